@@ -2,6 +2,6 @@
 //! See `raudal_fuzz::schema_formats`.
 
 use raudal_fuzz::schema_formats::run_record;
-use schemas::Format;
+use schemas::SchemaFormat;
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| run_record(Format::Json, data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| run_record(SchemaFormat::Json, data));

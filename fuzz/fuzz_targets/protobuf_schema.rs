@@ -2,6 +2,6 @@
 //! See `raudal_fuzz::schema_formats`.
 
 use raudal_fuzz::schema_formats::run_schema;
-use schemas::Format;
+use schemas::SchemaFormat;
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| run_schema(Format::Protobuf, data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| run_schema(SchemaFormat::Protobuf, data));

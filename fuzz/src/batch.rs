@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use protocol::records::{
-    Batch, BatchBuilder, Compression, CompressionLevels, Record, RecordShape, Rules, TimestampType,
-    TopicCompression, crc32c, split_batches, validate_for_append, verify_crc,
+    Batch, BatchBuilder, BatchValidationRules, Compression, CompressionLevels, Record, RecordShape,
+    TimestampType, TopicCompression, crc32c, split_batches, validate_for_append, verify_crc,
 };
 
 const LIMIT_BYTES: usize = 1 << 20;
@@ -114,8 +114,8 @@ fn check_append(batch: &Batch) {
     }
 }
 
-fn rules(compression: TopicCompression) -> Rules {
-    Rules {
+fn rules(compression: TopicCompression) -> BatchValidationRules {
+    BatchValidationRules {
         message_bytes_max: usize::MAX,
         segment_bytes: usize::MAX,
         is_compacted: true,

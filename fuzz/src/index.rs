@@ -1,6 +1,6 @@
 //! A sound log beside indexes that hold anything.
 
-use storage::Shutdown;
+use storage::LastShutdown;
 use types::Offset;
 
 use super::storage_bench::{self, Bench, NOW_MS};
@@ -14,7 +14,7 @@ pub fn run(data: &[u8]) {
         return;
     };
     let bench = Bench::new();
-    let (mut log, _) = bench.open(0, Shutdown::Clean).expect("an empty folder");
+    let (mut log, _) = bench.open(0, LastShutdown::Clean).expect("an empty folder");
     storage_bench::fill(&mut log, BATCHES);
     log.close().expect("a healthy disk");
     let expected = storage_bench::read_all(&log).expect("a sound log");
@@ -29,9 +29,9 @@ pub fn run(data: &[u8]) {
     bench.put(&format!("{base}.index"), offsets);
     bench.put(&format!("{base}.timeindex"), times);
     let shutdown = if how & 2 == 0 {
-        Shutdown::Clean
+        LastShutdown::Clean
     } else {
-        Shutdown::Unclean
+        LastShutdown::Unclean
     };
     let recovery_point = if how & 4 == 0 {
         log.recovery_point()

@@ -1,6 +1,6 @@
 //! Recovery of a partition whose log files hold anything.
 
-use storage::{Error, Shutdown};
+use storage::{Error, LastShutdown};
 
 use super::storage_bench::{self, Bench};
 
@@ -12,9 +12,9 @@ pub fn run(data: &[u8]) {
         return;
     };
     let shutdown = match how & 3 {
-        0 => Shutdown::Clean,
-        1 => Shutdown::PowerLoss,
-        _ => Shutdown::Unclean,
+        0 => LastShutdown::Clean,
+        1 => LastShutdown::PowerLoss,
+        _ => LastShutdown::Unclean,
     };
     let bench = Bench::new();
     bench.put("00000000000000000000.log", file);
@@ -40,7 +40,7 @@ pub fn run(data: &[u8]) {
         return;
     }
     let (mut log, report) = bench
-        .open(log.recovery_point(), Shutdown::Clean)
+        .open(log.recovery_point(), LastShutdown::Clean)
         .expect("closed cleanly");
     assert_eq!(report.cut_bytes, 0);
     assert_eq!(storage_bench::read_all(&log).ok(), Some(served));

@@ -1,22 +1,24 @@
 //! Logins: what a client says before it is known, what a server answers, and the lines of configuration about both.
 
 use security::Principal;
-use security::jaas::Jaas;
-use security::mapping::Mapping;
-use security::sasl::bearer::{Expected, Identity, KeySet};
-use security::sasl::scram::Credential;
-use security::sasl::{Accounts, ClientLogin, Hash, Login, Mechanism, Refused, Step};
+use security::jaas::JaasEntry;
+use security::mapping::PrincipalMapper;
+use security::sasl::bearer::{BearerIdentity, ExpectedClaims, JsonWebKeySet};
+use security::sasl::scram::StoredScramCredential;
+use security::sasl::{
+    CredentialProvider, Hash, SaslClient, SaslError, SaslMechanism, SaslServer, SaslServerStep,
+};
 
 /// The user `u` has the password `p`, in keys that take no time to make. The token `p` names them, too.
 struct OneUser;
 
-impl Accounts for OneUser {
+impl CredentialProvider for OneUser {
     fn has_password(&self, user: &str, password: &str) -> bool {
         (user, password) == ("u", "p")
     }
 
-    fn credential(&self, hash: Hash, user: &str) -> Credential {
-        Credential::new(
+    fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential {
+        StoredScramCredential::new(
             hash,
             if user == "u" { "p" } else { "" },
             b"salt".to_vec(),
@@ -24,24 +26,24 @@ impl Accounts for OneUser {
         )
     }
 
-    fn bearer(&self, token: &str) -> Result<Identity, Refused> {
-        let expected = Expected {
+    fn bearer(&self, token: &str) -> Result<BearerIdentity, SaslError> {
+        let expected = ExpectedClaims {
             issuer: None,
             audience: Vec::new(),
             skew: std::time::Duration::ZERO,
             user_claim: "sub".to_owned(),
             scope_claim: "scope".to_owned(),
         };
-        let keys = KeySet::parse(KEYS).expect("a key");
+        let keys = JsonWebKeySet::parse(KEYS).expect("a key");
         let refused = expected
             .check(token, &keys, 0)
             .expect_err("nobody can sign");
         match token {
-            "p" => Ok(Identity {
+            "p" => Ok(BearerIdentity {
                 user: "u".to_owned(),
                 expires_ms: 0,
             }),
-            _ => Err(Refused::Token(refused.to_string())),
+            _ => Err(SaslError::Token(refused.to_string())),
         }
     }
 }
@@ -54,17 +56,17 @@ pub fn run(data: &[u8]) {
     let Some((choice, rest)) = data.split_first() else {
         return;
     };
-    let _keys = KeySet::parse(rest);
+    let _keys = JsonWebKeySet::parse(rest);
     if let Ok(text) = std::str::from_utf8(rest) {
-        let _jaas = Jaas::parse(text);
-        if let Ok(mapping) = Mapping::parse(text) {
+        let _jaas = JaasEntry::parse(text);
+        if let Ok(mapping) = PrincipalMapper::parse(text) {
             let _name = mapping.apply("CN=a,OU=b");
         }
     }
-    let mechanism = Mechanism::ALL[usize::from(choice >> 1) % Mechanism::ALL.len()];
+    let mechanism = SaslMechanism::ALL[usize::from(choice >> 1) % SaslMechanism::ALL.len()];
     let messages: Vec<&[u8]> = match mechanism {
-        Mechanism::Plain | Mechanism::OAuthBearer | Mechanism::External => vec![rest],
-        Mechanism::Scram(_) => rest.split(|byte| *byte == 0).take(3).collect(),
+        SaslMechanism::Plain | SaslMechanism::OAuthBearer | SaslMechanism::External => vec![rest],
+        SaslMechanism::Scram(_) => rest.split(|byte| *byte == 0).take(3).collect(),
     };
     match choice & 1 {
         0 => serve(mechanism, &messages),
@@ -72,12 +74,12 @@ pub fn run(data: &[u8]) {
     }
 }
 
-fn serve(mechanism: Mechanism, messages: &[&[u8]]) {
-    let mut login = Login::new(mechanism, "nonce".to_owned());
+fn serve(mechanism: SaslMechanism, messages: &[&[u8]]) {
+    let mut login = SaslServer::new(mechanism, "nonce".to_owned());
     for message in messages {
         match login.on_message(message, &OneUser) {
-            Ok(Step::Next(next, _answer)) => login = next,
-            Ok(Step::Done { visitor, .. }) => {
+            Ok(SaslServerStep::Next(next, _answer)) => login = next,
+            Ok(SaslServerStep::Done { visitor, .. }) => {
                 return assert_eq!(
                     visitor.principal,
                     Principal::user("u"),
@@ -98,8 +100,8 @@ fn asks_for_much(answer: &[u8]) -> bool {
         .any(|number| number.parse().is_ok_and(|count: u32| count > 4096))
 }
 
-fn connect(mechanism: Mechanism, answers: &[&[u8]]) {
-    let (mut login, _first) = ClientLogin::new(mechanism, "u", "p", "nonce");
+fn connect(mechanism: SaslMechanism, answers: &[&[u8]]) {
+    let (mut login, _first) = SaslClient::new(mechanism, "u", "p", "nonce");
     for answer in answers {
         if asks_for_much(answer) {
             return;

@@ -1,7 +1,7 @@
 //! A sound log beside a producer snapshot that holds anything.
 
 use protocol::records::crc32c;
-use storage::Shutdown;
+use storage::LastShutdown;
 use types::LeaderEpoch;
 
 use super::storage_bench::{self, Bench};
@@ -13,7 +13,7 @@ pub fn run(data: &[u8]) {
         return;
     };
     let bench = Bench::new();
-    let (mut log, _) = bench.open(0, Shutdown::Clean).expect("an empty folder");
+    let (mut log, _) = bench.open(0, LastShutdown::Clean).expect("an empty folder");
     storage_bench::fill(&mut log, 8);
     log.close().expect("a healthy disk");
     let mut snapshot = contents.to_vec();
@@ -23,13 +23,13 @@ pub fn run(data: &[u8]) {
     }
     bench.put("00000000000000000016.snapshot", &snapshot);
     let (mut log, _) = bench
-        .open(16, Shutdown::Clean)
+        .open(16, LastShutdown::Clean)
         .expect("the log itself is sound");
     assert!(log.last_stable_offset(16) <= 16);
     let mut before = log.producers();
     before.sort_by_key(|producer| producer.producer_id);
     log.close().expect("a healthy disk");
-    let (mut log, _) = bench.open(16, Shutdown::Clean).expect("closed cleanly");
+    let (mut log, _) = bench.open(16, LastShutdown::Clean).expect("closed cleanly");
     let mut after = log.producers();
     after.sort_by_key(|producer| producer.producer_id);
     assert_eq!(before, after);

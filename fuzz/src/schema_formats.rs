@@ -2,7 +2,7 @@
 //!
 //! Random bytes are rarely a schema, so the input is an edit of a sample: see [`edited`].
 
-use schemas::{Budget, Format, Schema};
+use schemas::{ParsedSchema, SchemaFormat, WorkBudget};
 use serde_json::value::RawValue;
 
 const AVRO: &str = r#"{"type":"record","name":"Order","namespace":"shop","fields":[
@@ -45,12 +45,12 @@ const XML: &str = r#"<schema xmlns="http://www.w3.org/2001/XMLSchema" xmlns:t="u
 const XML_RECORD: &str = r#""<?xml version='1.0'?><t:order xmlns:t='urn:t' xmlns:i='http://www.w3.org/2001/XMLSchema-instance'><item i:type='t:More' code=' A&#49;'><sizes>1.5 2024-02-29</sizes><id><![CDATA[7]]></id></item><item i:nil='true'/><!-- c --><o xmlns='urn:o'>&lt;</o></t:order>""#;
 
 /// A schema of the format, and one of its records as JSON.
-const fn sample(format: Format) -> (&'static str, &'static str) {
+const fn sample(format: SchemaFormat) -> (&'static str, &'static str) {
     match format {
-        Format::Avro => (AVRO, AVRO_RECORD),
-        Format::Json => (JSON, JSON_RECORD),
-        Format::Protobuf => (PROTOBUF, PROTOBUF_RECORD),
-        Format::Xml => (XML, XML_RECORD),
+        SchemaFormat::Avro => (AVRO, AVRO_RECORD),
+        SchemaFormat::Json => (JSON, JSON_RECORD),
+        SchemaFormat::Protobuf => (PROTOBUF, PROTOBUF_RECORD),
+        SchemaFormat::Xml => (XML, XML_RECORD),
     }
 }
 
@@ -69,20 +69,21 @@ fn edited(sample: &[u8], data: &[u8]) -> Vec<u8> {
 }
 
 /// The sample schema, which is parsed once.
-fn sample_schema(format: Format) -> &'static Schema {
-    static SCHEMAS: std::sync::LazyLock<[Schema; 4]> = std::sync::LazyLock::new(|| {
-        Format::ALL
-            .map(|format| Schema::parse(format, sample(format).0, &[]).expect("a valid sample"))
+fn sample_schema(format: SchemaFormat) -> &'static ParsedSchema {
+    static SCHEMAS: std::sync::LazyLock<[ParsedSchema; 4]> = std::sync::LazyLock::new(|| {
+        SchemaFormat::ALL.map(|format| {
+            ParsedSchema::parse(format, sample(format).0, &[]).expect("a valid sample")
+        })
     });
     let found = SCHEMAS.iter().find(|schema| schema.format() == format);
     found.expect("one for each format")
 }
 
-fn budget() -> Budget {
-    Budget::new(200_000)
+fn budget() -> WorkBudget {
+    WorkBudget::new(200_000)
 }
 
-fn encode(schema: &Schema, json: &[u8]) -> schemas::Result<Vec<u8>> {
+fn encode(schema: &ParsedSchema, json: &[u8]) -> schemas::Result<Vec<u8>> {
     let json: &RawValue =
         serde_json::from_slice(json).map_err(|error| schemas::Error::Invalid(error.to_string()))?;
     let mut bytes = Vec::new();
@@ -92,15 +93,15 @@ fn encode(schema: &Schema, json: &[u8]) -> schemas::Result<Vec<u8>> {
 }
 
 /// A schema that is accepted can be stored and parsed again, compared, and used for records.
-pub fn run_schema(format: Format, data: &[u8]) {
+pub fn run_schema(format: SchemaFormat, data: &[u8]) {
     let (text, record) = sample(format);
     let text = String::from_utf8_lossy(&edited(text.as_bytes(), data)).into_owned();
-    let Ok(schema) = Schema::parse(format, &text, &[]) else {
+    let Ok(schema) = ParsedSchema::parse(format, &text, &[]) else {
         return;
     };
     for is_normalised in [false, true] {
         let stored = schema.canonical(is_normalised);
-        if let Err(error) = Schema::parse(format, &stored, &[]) {
+        if let Err(error) = ParsedSchema::parse(format, &stored, &[]) {
             panic!("{text}\nis stored as\n{stored}\nwhich is refused: {error}");
         }
     }
@@ -115,7 +116,7 @@ pub fn run_schema(format: Format, data: &[u8]) {
 }
 
 /// The edit is applied both to the bytes of a record and to its JSON.
-pub fn run_record(format: Format, data: &[u8]) {
+pub fn run_record(format: SchemaFormat, data: &[u8]) {
     let (schema, record) = (sample_schema(format), sample(format).1.as_bytes());
     let bytes = encode(schema, record).expect("a valid sample");
     exercise_bytes(schema, &edited(&bytes, data));
@@ -123,23 +124,23 @@ pub fn run_record(format: Format, data: &[u8]) {
 }
 
 /// What is encoded passes validation, so the REST proxy writes nothing that a validating topic would refuse.
-fn exercise_json(schema: &Schema, json: &[u8]) {
+fn exercise_json(schema: &ParsedSchema, json: &[u8]) {
     if let Ok(bytes) = encode(schema, json) {
-        let checked = schema.check(bytes[..].into(), &mut Budget::for_record(bytes.len()));
+        let checked = schema.check(bytes[..].into(), &mut WorkBudget::for_record(bytes.len()));
         assert_eq!(checked, Ok(()), "{}", String::from_utf8_lossy(json));
         exercise_bytes(schema, &bytes);
     }
 }
 
 /// A valid record has the same JSON after it has been encoded from its JSON.
-fn exercise_bytes(schema: &Schema, bytes: &[u8]) {
+fn exercise_bytes(schema: &ParsedSchema, bytes: &[u8]) {
     let checked = schema.check(bytes.into(), &mut budget());
     let decoded = schema.decode(bytes.into(), &mut budget());
     let (Ok(()), Ok(json)) = (checked, decoded) else {
         return;
     };
     // Message indexes may name any message, and JSON is always encoded as the first.
-    if schema.format() == Format::Protobuf && bytes.first() != Some(&0) {
+    if schema.format() == SchemaFormat::Protobuf && bytes.first() != Some(&0) {
         return;
     }
     // Binary formats may be nested more deeply than JSON, and the work is limited.

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use protocol::records::{BatchBuilder, Compression, split_batches};
 use storage::disk::{Disk, FaultDisk};
 use storage::{
-    Error, Log, LogConfig, LogDeps, OpenOptions, ReadError, RecoveryReport, Shutdown,
+    Error, LastShutdown, Log, LogConfig, LogDeps, LogOpenOptions, ReadError, RecoveryReport,
     ValidatedBatch,
 };
 use types::{LeaderEpoch, ManualClock, Offset, ProducerEpoch, ProducerId, TopicPartition};
@@ -47,9 +47,9 @@ impl Bench {
     pub fn open(
         &self,
         recovery_point: Offset,
-        shutdown: Shutdown,
+        shutdown: LastShutdown,
     ) -> Result<(Log, RecoveryReport), Error> {
-        let options = OpenOptions {
+        let options = LogOpenOptions {
             dir: PathBuf::from(DIR),
             topic_partition: TopicPartition::new("t", 0),
             topic_id: None,

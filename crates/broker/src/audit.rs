@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use protocol::records::{BatchHeader, verify_crc};
 use rpc::audit::{
-    Auditor, BatchSummary, DataLossFuture, DataLossReport, MissingRecords, PartitionId, Piece,
-    PieceFuture, Range, Refusal, Replica, ReplicaState,
+    AuditError, AuditPortion, AuditPortionFuture, AuditRange, AuditSource, AuditedReplica,
+    BatchSummary, DataLossFuture, DataLossReport, MissingRecords, PartitionId, ReplicaState,
 };
 use storage::ReadError;
 use types::{LeaderEpoch, Offset};
 
 use crate::executor::workers::run_blocking;
-use crate::partition::{Partition, Readable};
+use crate::partition::{Partition, PartitionReadView};
 use crate::state::BrokerState;
 
 /// Record bytes read at once. A batch that is larger comes alone.
@@ -19,11 +19,11 @@ const PIECE_BYTES: usize = 1 << 20;
 
 /// The audit service for the replicas of one broker.
 #[derive(Debug)]
-pub(crate) struct Replicas {
+pub(crate) struct ReplicaAuditService {
     state: Arc<BrokerState>,
 }
 
-impl Replicas {
+impl ReplicaAuditService {
     pub(crate) const fn new(state: Arc<BrokerState>) -> Self {
         Self { state }
     }
@@ -39,9 +39,9 @@ impl Replicas {
     }
 }
 
-impl Auditor for Replicas {
-    fn position(&self, id: PartitionId) -> Replica {
-        let without_offsets = |state| Replica {
+impl AuditSource for ReplicaAuditService {
+    fn position(&self, id: PartitionId) -> AuditedReplica {
+        let without_offsets = |state| AuditedReplica {
             state,
             leader_epoch: LeaderEpoch::NONE,
             log_start_offset: -1,
@@ -52,7 +52,7 @@ impl Auditor for Replicas {
             return without_offsets(self.state_of_missing(id));
         };
         match partition.inspect() {
-            Some(found) => Replica {
+            Some(found) => AuditedReplica {
                 state: if found.is_leader {
                     ReplicaState::Leader
                 } else {
@@ -71,22 +71,22 @@ impl Auditor for Replicas {
         let state = Arc::clone(&self.state);
         Box::pin(async move {
             let report = run_blocking(move || data_loss(&state)).await;
-            report.map_err(|error| Refusal::Unreadable(error.to_string()))
+            report.map_err(|error| AuditError::Unreadable(error.to_string()))
         })
     }
 
-    fn read(&self, range: Range) -> PieceFuture {
+    fn read(&self, range: AuditRange) -> AuditPortionFuture {
         let id = range.partition;
         let found = self.state.partitions.get(id.topic_id, id.partition);
-        let reading = found.ok_or(Refusal::Absent).and_then(|partition| {
+        let reading = found.ok_or(AuditError::Absent).and_then(|partition| {
             let job = move || read(&partition, range);
             self.state
                 .client_workers
                 .run(job)
-                .map_err(|_busy| Refusal::Busy)
+                .map_err(|_busy| AuditError::Busy)
         });
         Box::pin(async move {
-            let stopped = |_panicked| Refusal::Unreadable("the log reader panicked".to_owned());
+            let stopped = |_panicked| AuditError::Unreadable("the log reader panicked".to_owned());
             reading?.await.map_err(stopped)?
         })
     }
@@ -123,14 +123,14 @@ fn data_loss(state: &BrokerState) -> DataLossReport {
 }
 
 /// Blocks for the disk.
-fn read(partition: &Partition, range: Range) -> Result<Piece, Refusal> {
-    let readable = partition.inspect().ok_or(Refusal::Absent)?;
+fn read(partition: &Partition, range: AuditRange) -> Result<AuditPortion, AuditError> {
+    let readable = partition.inspect().ok_or(AuditError::Absent)?;
     let (from, end) = (range.from_offset, range.end_offset);
     if from < readable.log_start_offset || end > readable.high_watermark {
         return Err(out_of_range(&readable));
     }
     if from >= end {
-        return Ok(Piece {
+        return Ok(AuditPortion {
             batches: Vec::new(),
             next_offset: from,
         });
@@ -144,10 +144,12 @@ fn read(partition: &Partition, range: Range) -> Result<Piece, Refusal> {
         Ok(found) => found,
         // Truncated or deleted meanwhile.
         Err(ReadError::Changed | ReadError::OffsetOutOfRange { .. }) => {
-            return Err(out_of_range(&partition.inspect().ok_or(Refusal::Absent)?));
+            return Err(out_of_range(
+                &partition.inspect().ok_or(AuditError::Absent)?,
+            ));
         }
-        Err(ReadError::WouldBlock) => return Err(Refusal::Busy),
-        Err(ReadError::Storage(error)) => return Err(Refusal::Unreadable(error.to_string())),
+        Err(ReadError::WouldBlock) => return Err(AuditError::Busy),
+        Err(ReadError::Storage(error)) => return Err(AuditError::Unreadable(error.to_string())),
     };
     summaries(
         &found.bytes,
@@ -157,8 +159,8 @@ fn read(partition: &Partition, range: Range) -> Result<Piece, Refusal> {
     )
 }
 
-fn out_of_range(readable: &Readable) -> Refusal {
-    Refusal::OutOfRange {
+fn out_of_range(readable: &PartitionReadView) -> AuditError {
+    AuditError::OutOfRange {
         log_start_offset: readable.log_start_offset,
         high_watermark: readable.high_watermark,
     }
@@ -169,16 +171,16 @@ fn summaries(
     end_offset: Offset,
     checks_crc: bool,
     next_offset: Offset,
-) -> Result<Piece, Refusal> {
+) -> Result<AuditPortion, AuditError> {
     let mut batches = Vec::new();
     let mut rest = bytes;
     while !rest.is_empty() {
         let header =
-            BatchHeader::parse(rest).map_err(|error| Refusal::Unreadable(error.to_string()))?;
+            BatchHeader::parse(rest).map_err(|error| AuditError::Unreadable(error.to_string()))?;
         let size = header.size_in_bytes();
         let Some((batch, behind)) = rest.split_at_checked(size) else {
             let message = format!("the batch at {} is truncated", header.base_offset);
-            return Err(Refusal::Unreadable(message));
+            return Err(AuditError::Unreadable(message));
         };
         if header.base_offset >= end_offset {
             break;
@@ -196,7 +198,7 @@ fn summaries(
     let end = batches
         .last()
         .map(|batch| batch.last_offset.saturating_add(1));
-    Ok(Piece {
+    Ok(AuditPortion {
         next_offset: end.unwrap_or(next_offset),
         batches,
     })

@@ -22,7 +22,7 @@ const TOPICS_MAX: usize = 1_000;
 
 /// The topics whose creation is in flight. Dropping this stops waiting for the controller, but cancels no creation.
 #[derive(Debug, Default)]
-pub(crate) struct AutoCreate {
+pub(crate) struct AutoTopicCreationManager {
     under_way: Mutex<UnderWay>,
 }
 
@@ -32,7 +32,7 @@ struct UnderWay {
     tasks: JoinSet<()>,
 }
 
-impl AutoCreate {
+impl AutoTopicCreationManager {
     /// Marks the names as in flight, and returns those that were not in flight before.
     pub(crate) fn claim(&self, names: Vec<Str>) -> Vec<Str> {
         let mut under_way = self.under_way.lock();

@@ -19,23 +19,23 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
 
 use crate::api::KafkaService;
-use crate::audit::Replicas;
-use crate::background::{Background, housekeeping};
-use crate::broker_metrics::Scrape;
-use crate::broker_metrics::lag::{self, OwnEnds};
-use crate::coordinators::group::MovedGroups;
+use crate::audit::ReplicaAuditService;
+use crate::background::{BackgroundThreads, housekeeping};
+use crate::broker_metrics::BrokerMetricsExporter;
+use crate::broker_metrics::lag::{self, LeaderLagService};
+use crate::coordinators::group::MovedGroupsService;
 use crate::error::BrokerError;
 use crate::executor::threads::join;
 use crate::executor::workers::run_blocking;
-use crate::lifecycle::from_brokers::FromBrokers;
-use crate::lifecycle::heartbeat::{self, Pulse};
-use crate::lifecycle::inter_broker::InterBroker;
-use crate::lifecycle::signs::Signs;
+use crate::lifecycle::heartbeat::{self, BrokerLifecycleState};
+use crate::lifecycle::inter_broker::InterBrokerAcceptor;
+use crate::lifecycle::liveness::BrokerLiveness;
+use crate::lifecycle::rpc_handler::BrokerRpcHandler;
 use crate::lifecycle::{listeners, registration};
-use crate::observer::Observer;
+use crate::observer::BrokerMetadataObserver;
 use crate::replica;
 use crate::schema_registry;
-use crate::stage::Stage;
+use crate::stage::BrokerStage;
 use crate::state::{BrokerOptions, BrokerState};
 
 /// How long a stopping broker waits for its leaderships to be taken over.
@@ -53,16 +53,16 @@ type Failure = watch::Sender<Option<BrokerError>>;
 pub struct Broker {
     state: Arc<BrokerState>,
     addresses: Vec<(String, SocketAddr)>,
-    pulse: Arc<Pulse>,
+    pulse: Arc<BrokerLifecycleState>,
     failure: Arc<Failure>,
-    stage: watch::Sender<Stage>,
+    stage: watch::Sender<BrokerStage>,
     servers: JoinSet<()>,
     stop_servers: CancellationToken,
     tasks: JoinSet<()>,
     stop_tasks: CancellationToken,
-    background: Option<Background>,
+    background: Option<BackgroundThreads>,
     /// Tells of the broker as long as it is here.
-    scrape: Option<Arc<Scrape>>,
+    scrape: Option<Arc<BrokerMetricsExporter>>,
 }
 
 impl Broker {
@@ -75,7 +75,7 @@ impl Broker {
     /// # Cancel safety
     /// Dropping the future stops the broker without goodbye.
     pub async fn start(options: BrokerOptions) -> Result<Self, BrokerError> {
-        Self::start_telling(options, watch::Sender::new(Stage::default())).await
+        Self::start_telling(options, watch::Sender::new(BrokerStage::default())).await
     }
 
     /// As [`Broker::start`], and tells what the broker is busy with, until it has stopped.
@@ -87,7 +87,7 @@ impl Broker {
     /// Dropping the future stops the broker without goodbye.
     pub async fn start_telling(
         options: BrokerOptions,
-        stage: watch::Sender<Stage>,
+        stage: watch::Sender<BrokerStage>,
     ) -> Result<Self, BrokerError> {
         let config = Arc::clone(&options.config);
         let cluster_id = options.cluster_id.clone();
@@ -99,7 +99,7 @@ impl Broker {
             .map(|one| (one.name.clone(), one.address))
             .collect();
         let state = Arc::clone(&broker.state);
-        broker.scrape = Some(Scrape::register(
+        broker.scrape = Some(BrokerMetricsExporter::register(
             Arc::clone(&state),
             broker.stage.subscribe(),
         ));
@@ -115,8 +115,9 @@ impl Broker {
         broker.start_heartbeat();
         state.start_events();
 
-        broker.stage.send_replace(Stage::ReadingMetadata);
-        let mut observer = Observer::new(Arc::clone(&state), Arc::clone(&broker.pulse));
+        broker.stage.send_replace(BrokerStage::ReadingMetadata);
+        let mut observer =
+            BrokerMetadataObserver::new(Arc::clone(&state), Arc::clone(&broker.pulse));
         observer.catch_up(epoch).await?;
         broker.open_logs(&observer).await?;
         // The image, which has these configs, is published only when the logs are open.
@@ -132,7 +133,7 @@ impl Broker {
         let stop = &broker.stop_servers;
         broker.servers = listeners::serve_all(bound, &state, &service, &preface, stop);
         info!(addresses = ?broker.addresses, "serving clients");
-        broker.stage.send_replace(Stage::Serving);
+        broker.stage.send_replace(BrokerStage::Serving);
         Ok(broker)
     }
 
@@ -140,9 +141,9 @@ impl Broker {
         Self {
             state,
             addresses: Vec::new(),
-            pulse: Arc::new(Pulse::new()),
+            pulse: Arc::new(BrokerLifecycleState::new()),
             failure: Arc::new(watch::Sender::new(None)),
-            stage: watch::Sender::new(Stage::default()),
+            stage: watch::Sender::new(BrokerStage::default()),
             servers: JoinSet::new(),
             stop_servers: CancellationToken::new(),
             tasks: JoinSet::new(),
@@ -153,13 +154,14 @@ impl Broker {
     }
 
     /// Opens the logs, and tells how far that is.
-    async fn open_logs(&self, observer: &Observer) -> Result<(), BrokerError> {
+    async fn open_logs(&self, observer: &BrokerMetadataObserver) -> Result<(), BrokerError> {
         let begun = self.state.clock.monotonic();
         let opening = observer.load();
         tokio::pin!(opening);
         loop {
             let (done, found) = self.state.log_dirs.opening();
-            self.stage.send_replace(Stage::OpeningLogs { done, found });
+            self.stage
+                .send_replace(BrokerStage::OpeningLogs { done, found });
             if let Ok(opened) = timeout(PROGRESS_INTERVAL, &mut opening).await {
                 let took = self.state.clock.monotonic().saturating_sub(begun);
                 self.state.metrics.recovery.get_or_init(|| took);
@@ -181,7 +183,7 @@ impl Broker {
         self.spawn("heartbeat", heartbeat::run(state, pulse, session, stop));
     }
 
-    fn start_observer(&mut self, observer: Observer) {
+    fn start_observer(&mut self, observer: BrokerMetadataObserver) {
         self.spawn("metadata observer", observer.run(self.stop_tasks.clone()));
     }
 
@@ -216,7 +218,7 @@ impl Broker {
 
     /// Sends to followers, receives from leaders, keeps ISRs. Returns what takes over connections of
     /// other brokers.
-    fn start_replication(&mut self) -> InterBroker {
+    fn start_replication(&mut self) -> InterBrokerAcceptor {
         let (state, stop) = (Arc::clone(&self.state), self.stop_tasks.clone());
         let sender = replica::send_to_followers(Arc::clone(&state), stop.clone());
         self.spawn("replication sender", sender);
@@ -227,12 +229,13 @@ impl Broker {
         let telling = replica::tell_logs(Arc::clone(&state), stop.clone());
         self.spawn("log reporting", telling);
         let config = TransportConfig::bulk();
-        let (preface, connections) = InterBroker::pair(Arc::clone(&self.state));
+        let (preface, connections) = InterBrokerAcceptor::pair(Arc::clone(&self.state));
         let (listener, incoming, others) = rpc::replication::listen(&config, connections);
-        let listener = listener.serving(Arc::new(FromBrokers(Arc::clone(&state))));
-        let audits = rpc::audit::service(Arc::new(Replicas::new(Arc::clone(&state))));
-        let groups = rpc::groups::service(Arc::new(MovedGroups::new(Arc::clone(&state.groups))));
-        let ends = rpc::lag::service(Arc::new(OwnEnds(Arc::clone(&state))));
+        let listener = listener.serving(Arc::new(BrokerRpcHandler(Arc::clone(&state))));
+        let audits = rpc::audit::service(Arc::new(ReplicaAuditService::new(Arc::clone(&state))));
+        let groups =
+            rpc::groups::service(Arc::new(MovedGroupsService::new(Arc::clone(&state.groups))));
+        let ends = rpc::lag::service(Arc::new(LeaderLagService(Arc::clone(&state))));
         let receiver = replica::receive(state, incoming, stop.clone());
         self.spawn("replication receiver", receiver);
         let stopped = stop.clone();
@@ -260,7 +263,7 @@ impl Broker {
     fn start_background(&mut self) -> Result<(), BrokerError> {
         let failure = Arc::clone(&self.failure);
         let on_failure = move |error| fail(&failure, error);
-        let started = Background::start(&self.state, &self.pulse, on_failure);
+        let started = BackgroundThreads::start(&self.state, &self.pulse, on_failure);
         let no_thread = |error| BrokerError::Metadata(format!("cannot start a thread: {error}"));
         self.background = Some(started.map_err(no_thread)?);
         Ok(())
@@ -287,10 +290,10 @@ impl Broker {
 
     /// Clients that come earlier would be told that this broker is not there.
     async fn wait_until_unfenced(&self) -> Result<(), BrokerError> {
-        let signs = self.signs();
+        let liveness = self.liveness();
         let telling = async {
             loop {
-                self.stage.send_replace(signs.stage());
+                self.stage.send_replace(liveness.stage());
                 sleep(PROGRESS_INTERVAL).await;
             }
         };
@@ -309,8 +312,8 @@ impl Broker {
 
     /// Tells whether the broker serves, and whether its loops still turn.
     #[must_use]
-    pub fn signs(&self) -> Signs {
-        Signs {
+    pub fn liveness(&self) -> BrokerLiveness {
+        BrokerLiveness {
             state: Arc::clone(&self.state),
             pulse: Arc::clone(&self.pulse),
         }
@@ -349,7 +352,7 @@ impl Broker {
         }
         let is_replaced = matches!(&*self.failure.borrow(), Some(BrokerError::Register(_)));
         if self.state.config.sessions.controlled_shutdown_enable && !is_replaced {
-            self.stage.send_replace(Stage::HandingOver);
+            self.stage.send_replace(BrokerStage::HandingOver);
             self.pulse.want_shutdown();
             if timeout(patience, self.pulse.wait_for_shutdown())
                 .await
@@ -358,7 +361,7 @@ impl Broker {
                 warn!("controlled shutdown timed out; stopping anyway");
             }
         }
-        self.stage.send_replace(Stage::ClosingLogs);
+        self.stage.send_replace(BrokerStage::ClosingLogs);
         self.stop_servers.cancel();
         self.state.retire_all();
         let served = async { while self.servers.join_next().await.is_some() {} };
@@ -389,8 +392,8 @@ async fn until_stopped<T>(stop: &CancellationToken, serving: impl Future<Output 
 }
 
 /// Ends the threads and closes the logs.
-fn close(state: &BrokerState, background: Option<&Background>) {
-    let mut threads = background.map(Background::stop).unwrap_or_default();
+fn close(state: &BrokerState, background: Option<&BackgroundThreads>) {
+    let mut threads = background.map(BackgroundThreads::stop).unwrap_or_default();
     threads.extend(state.workers.stop());
     threads.extend(state.client_workers.stop());
     threads.extend(state.lister.stop());

@@ -19,7 +19,7 @@ pub enum BrokerError {
         /// The listener's name.
         listener: String,
         /// The key at fault, and what to do.
-        source: net::tls::Invalid,
+        source: net::tls::TlsConfigError,
     },
     /// The controllers do not take the broker in.
     #[error("cannot register with the controllers: {0}")]

@@ -2,13 +2,18 @@
 
 use std::ops::Range;
 
-use events::{Code, Event, Severity, Subject};
+use events::{Event, EventCode, EventSubject, Severity};
 use serde_json::{Value, json};
-use storage::{LoadReport, Restart};
+use storage::{LoadReport, RestartKind};
 use types::{NodeId, Offset, TopicPartition};
 
-fn of_partition(code: Code, partition: &TopicPartition, message: String, details: Value) -> Event {
-    let about = Subject::Partition(&partition.topic, partition.partition);
+fn of_partition(
+    code: EventCode,
+    partition: &TopicPartition,
+    message: String,
+    details: Value,
+) -> Event {
+    let about = EventSubject::Partition(&partition.topic, partition.partition);
     Event::new(code, about, message, details)
 }
 
@@ -31,7 +36,7 @@ pub(crate) fn truncated(
     };
     let details = json!({ "before": from, "after": to, "isBelowHighWatermark": were_committed });
     of_partition(
-        Code::LogTruncated,
+        EventCode::LogTruncated,
         partition,
         format!("{what}: {from} → {to}"),
         details,
@@ -44,7 +49,7 @@ pub(crate) fn missing(partition: &TopicPartition, offsets: &[Range<Offset>]) -> 
     let message = format!("files of this replica are gone, with {count} offsets");
     let details =
         json!({ "count": count, "firstOffset": offsets.first().map(|range| range.start) });
-    of_partition(Code::RecordsMissing, partition, message, details)
+    of_partition(EventCode::RecordsMissing, partition, message, details)
 }
 
 /// A log with these offsets was renamed to a stray. `None` if it has no records.
@@ -57,13 +62,13 @@ pub(crate) fn set_aside(
     let message =
         format!("broker {broker} is not a replica, and has set aside a log with {count} offsets");
     let details = json!({ "broker": broker.0, "count": count, "firstOffset": first });
-    (count > 0).then(|| of_partition(Code::LogSetAside, partition, message, details))
+    (count > 0).then(|| of_partition(EventCode::LogSetAside, partition, message, details))
 }
 
 /// What a start has found in the logs. Errors name paths, so their texts stay in the log.
-pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> Vec<Event> {
+pub(crate) fn of_load(broker: NodeId, restart: RestartKind, report: &LoadReport) -> Vec<Event> {
     let mut events = Vec::new();
-    if !matches!(restart, Restart::Clean { .. }) {
+    if !matches!(restart, RestartKind::Clean { .. }) {
         let count = report.opened.len();
         let bytes: u64 = report.opened.iter().map(|(_, it)| it.scanned_bytes).sum();
         let message = format!(
@@ -71,8 +76,8 @@ pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> 
         );
         let details = json!({ "broker": broker.0, "logs": count, "scannedBytes": bytes });
         events.push(Event::new(
-            Code::LogsRecovered,
-            Subject::Broker(broker.0),
+            EventCode::LogsRecovered,
+            EventSubject::Broker(broker.0),
             message,
             details,
         ));
@@ -83,14 +88,19 @@ pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> 
             recovery.cut_bytes
         );
         let details = json!({ "cutBytes": recovery.cut_bytes, "after": recovery.cut_at_offset });
-        events.push(of_partition(Code::LogRepaired, partition, message, details));
+        events.push(of_partition(
+            EventCode::LogRepaired,
+            partition,
+            message,
+            details,
+        ));
     }
     let displaced = report.displaced.iter();
     events.extend(displaced.filter_map(|(name, offsets)| set_aside(broker, name, offsets)));
     for (partition, _error) in &report.failed {
         let message = format!("the log cannot be opened on broker {broker}; see its server log");
         events.push(of_partition(
-            Code::LogOffline,
+            EventCode::LogOffline,
             partition,
             message,
             json!({ "broker": broker.0 }),
@@ -101,13 +111,13 @@ pub(crate) fn of_load(broker: NodeId, restart: Restart, report: &LoadReport) -> 
 
 pub(crate) fn disk(broker: NodeId, is_full: bool) -> Event {
     let (code, what) = match is_full {
-        true => (Code::DiskFull, "has run out of disk space"),
-        false => (Code::DiskUsable, "has free disk space again"),
+        true => (EventCode::DiskFull, "has run out of disk space"),
+        false => (EventCode::DiskUsable, "has free disk space again"),
     };
     let message = format!("broker {broker} {what}");
     Event::new(
         code,
-        Subject::Broker(broker.0),
+        EventSubject::Broker(broker.0),
         message,
         json!({ "broker": broker.0 }),
     )

@@ -8,8 +8,8 @@ use config::server::ServerConfig;
 use metadata::BrokerRegistration;
 use parking_lot::Mutex;
 use protocol::{Request, frame};
-use rpc::requests::{self, Caller, Failed, Origin, Token};
-use rpc::transport::Dialler;
+use rpc::requests::{self, CallOrigin, IncarnationToken, InterBrokerClient, InterBrokerError};
+use rpc::transport::NodeDialler;
 use rpc::transport::address;
 use tracing::debug;
 use types::{BrokerEpoch, NodeId};
@@ -18,25 +18,25 @@ use crate::metadata_cache::MetadataCache;
 
 /// The streams to other brokers. The lock is held only for a lookup.
 #[derive(Debug)]
-pub(crate) struct Peers {
+pub(crate) struct InterBrokerClients {
     config: Arc<ServerConfig>,
     metadata_cache: Arc<MetadataCache>,
-    dialler: Dialler,
+    dialler: NodeDialler,
     by_node: Mutex<HashMap<NodeId, Peer>>,
 }
 
 #[derive(Debug)]
 struct Peer {
-    caller: Caller,
+    caller: InterBrokerClient,
     /// The broker epochs of the peer and of this broker. A stream is valid only between these two processes.
     epochs: (BrokerEpoch, BrokerEpoch),
 }
 
-impl Peers {
+impl InterBrokerClients {
     pub(crate) fn new(
         config: Arc<ServerConfig>,
         metadata_cache: Arc<MetadataCache>,
-        dialler: Dialler,
+        dialler: NodeDialler,
     ) -> Self {
         Self {
             config,
@@ -64,7 +64,7 @@ impl Peers {
             self.call_raw(
                 own_epoch,
                 node,
-                requests::Request {
+                requests::InterBrokerRequest {
                     api_key,
                     version,
                     body,
@@ -79,17 +79,17 @@ impl Peers {
         }
     }
 
-    /// As [`Peers::call`], for an encoded body. Returns `None` if the broker has no address.
+    /// As [`InterBrokerClients::call`], for an encoded body. Returns `None` if the broker has no address.
     pub(crate) fn call_raw(
         &self,
         own_epoch: BrokerEpoch,
         node: NodeId,
-        request: requests::Request,
-    ) -> Option<impl Future<Output = Result<Bytes, Failed>> + Send + use<>> {
+        request: requests::InterBrokerRequest,
+    ) -> Option<impl Future<Output = Result<Bytes, InterBrokerError>> + Send + use<>> {
         Some(self.caller(own_epoch, node)?.call(request))
     }
 
-    fn caller(&self, own_epoch: BrokerEpoch, node: NodeId) -> Option<Caller> {
+    fn caller(&self, own_epoch: BrokerEpoch, node: NodeId) -> Option<InterBrokerClient> {
         let mut peers = self.by_node.lock();
         let image = self.metadata_cache.newest();
         let broker = image.broker(node)?;
@@ -98,14 +98,14 @@ impl Peers {
             return Some(peer.caller.clone());
         }
         let address = address_of(broker, &self.config.listeners.inter_broker_name)?;
-        let origin = Origin {
+        let origin = CallOrigin {
             node: self.config.node_id,
             broker_epoch: own_epoch,
         };
-        let caller = Caller::new(
+        let caller = InterBrokerClient::new(
             self.dialler.to(address),
             origin,
-            Token::of(broker.incarnation),
+            IncarnationToken::of(broker.incarnation),
         );
         peers.insert(
             node,
@@ -133,7 +133,7 @@ impl Peers {
     }
 }
 
-/// The address of a broker's listener, in the form that a [`Dialler`](rpc::transport::Dialler) takes.
+/// The address of a broker's listener, in the form that a [`NodeDialler`](rpc::transport::NodeDialler) takes.
 pub(crate) fn address_of(broker: &BrokerRegistration, listener_name: &str) -> Option<String> {
     let listener = broker.listener(listener_name)?;
     let host_and_port = if listener.host.contains(':') {

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use protocol::Str;
 use protocol::frame::RequestHeader;
 use security::Principal;
-use security::quota::{Kind, Meters, Share};
+use security::quota::{Kind, QuotaBuckets, Share};
 
 use crate::access;
 use crate::state::BrokerState;
@@ -24,7 +24,7 @@ use crate::state::BrokerState;
 pub(crate) struct ClientQuotaManager {
     /// Whether the cluster has any quota. Most have none, and then requests skip the accounting.
     is_limited: AtomicBool,
-    meters: Mutex<Meters>,
+    meters: Mutex<QuotaBuckets>,
     window: Duration,
     /// The burst that a quota allows, in seconds of its rate.
     saved_seconds: f64,

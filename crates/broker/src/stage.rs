@@ -4,7 +4,7 @@ use std::fmt;
 
 /// The stage of a broker. `Display` gives a status line for operators, such as "recovering logs: 3 of 10".
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Stage {
+pub enum BrokerStage {
     /// The controller has not accepted the broker's registration yet.
     #[default]
     Registering,
@@ -29,7 +29,7 @@ pub enum Stage {
     ClosingLogs,
 }
 
-impl fmt::Display for Stage {
+impl fmt::Display for BrokerStage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
             Self::Registering => "waiting to register with the controllers",

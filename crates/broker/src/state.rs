@@ -6,46 +6,46 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use arc_swap::Guard;
-use config::Layers;
+use config::ConfigLayers;
 use config::server::ServerConfig;
 use config::topic::TopicConfig;
-use events::Recorder;
+use events::EventRecorder;
 use metadata::MetadataImage;
-use metrics::Registry;
+use metrics::MetricsRegistry;
 use parking_lot::Mutex;
 use rpc::ControllerClient;
-use rpc::transport::Dialler;
+use rpc::transport::NodeDialler;
 use storage::LogDirs;
 use types::{BrokerEpoch, Clock, NodeId};
 
 use crate::access::audit_log::AuditLog;
-use crate::auto_create::AutoCreate;
+use crate::auto_create::AutoTopicCreationManager;
 use crate::broker_metrics::BrokerMetrics;
-use crate::broker_metrics::subscriptions::Subscriptions;
+use crate::broker_metrics::subscriptions::ClientTelemetryState;
 use crate::coordinators::group::GroupCoordinator;
-use crate::coordinators::producer_ids::ProducerIds;
+use crate::coordinators::producer_ids::ProducerIdManager;
 use crate::coordinators::runtime::{AnyCoordinator, CoordinatorDeps};
 use crate::coordinators::transaction::TransactionCoordinator;
-use crate::executor::timers::Timers;
-use crate::executor::workers::Workers;
+use crate::executor::purgatory::Purgatory;
+use crate::executor::workers::WorkerPool;
 use crate::fetch_session::response_budget::ResponseBudget;
-use crate::fetch_session::{Limits, SessionCache};
+use crate::fetch_session::{FetchSessionCache, FetchSessionLimits};
 use crate::metadata_cache::MetadataCache;
 use crate::metadata_cache::configs;
-use crate::metadata_cache::lease::Lease;
-use crate::metadata_cache::recently_lost::RecentlyLost;
-use crate::metadata_cache::topic_listings::TopicListings;
+use crate::metadata_cache::lease::MetadataLease;
+use crate::metadata_cache::recently_lost::RecentlyLostBrokers;
+use crate::metadata_cache::topic_listings::TopicListingCache;
 use crate::partition::disk_space::DiskSpace;
 use crate::partition::failed_partitions::FailedPartitions;
-use crate::partition::map::Partitions;
+use crate::partition::map::LocalPartitions;
 use crate::partition::sync_queue::SyncQueues;
-use crate::partition::unclaimed::Unclaimed;
-use crate::peers::Peers;
+use crate::partition::unclaimed::UnclaimedLogs;
+use crate::peers::InterBrokerClients;
 use crate::quota::ClientQuotaManager;
-use crate::replica::Replication;
+use crate::replica::ReplicationState;
 use crate::replica::recovery::BrokerRecovery;
 use crate::schema_registry::SchemaRegistryLeader;
-use crate::schema_registry::validation::Validator;
+use crate::schema_registry::validation::RecordSchemaValidator;
 
 /// Threads of each kind that may wait for a disk: so many for each log directory, up to a maximum.
 const WORKER_THREADS_PER_DISK: usize = 4;
@@ -73,13 +73,13 @@ pub struct BrokerOptions {
     /// The way to the controllers.
     pub controllers: ControllerClient,
     /// Calls other brokers.
-    pub dialler: Dialler,
+    pub dialler: NodeDialler,
     /// The stores of `dialler`, if it uses TLS. Dynamic configs of the inter-broker listener replace them.
-    pub inter_broker_tls: Option<net::tls::Connector>,
+    pub inter_broker_tls: Option<net::tls::ReloadingTlsConnector>,
     /// What time it is.
     pub clock: Arc<dyn Clock>,
     /// Where the broker tells what it measures.
-    pub metrics: Arc<Registry>,
+    pub metrics: Arc<MetricsRegistry>,
 }
 
 impl fmt::Debug for BrokerOptions {
@@ -95,47 +95,47 @@ pub(crate) struct BrokerState {
     pub(crate) config: Arc<ServerConfig>,
     pub(crate) log_dirs: Arc<LogDirs>,
     pub(crate) controllers: ControllerClient,
-    pub(crate) dialler: Dialler,
-    pub(crate) inter_broker_tls: Option<net::tls::Connector>,
+    pub(crate) dialler: NodeDialler,
+    pub(crate) inter_broker_tls: Option<net::tls::ReloadingTlsConnector>,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) auto_create: AutoCreate,
-    pub(crate) producer_ids: Arc<ProducerIds>,
-    pub(crate) partitions: Partitions,
-    pub(crate) fetch_sessions: SessionCache,
-    pub(crate) timers: Arc<Timers>,
+    pub(crate) auto_create: AutoTopicCreationManager,
+    pub(crate) producer_ids: Arc<ProducerIdManager>,
+    pub(crate) partitions: LocalPartitions,
+    pub(crate) fetch_sessions: FetchSessionCache,
+    pub(crate) timers: Arc<Purgatory>,
     /// For the broker's own work: followers that are behind, and coordinators that load. No client waits before them.
-    pub(crate) workers: Arc<Workers>,
+    pub(crate) workers: Arc<WorkerPool>,
     /// For reads and searches of clients.
-    pub(crate) client_workers: Workers,
+    pub(crate) client_workers: WorkerPool,
     /// For responses that list so many partitions that other clients would wait. One thread: the next finds them made.
-    pub(crate) lister: Workers,
-    pub(crate) topic_listings: TopicListings,
+    pub(crate) lister: WorkerPool,
+    pub(crate) topic_listings: TopicListingCache,
     pub(crate) sync_queues: SyncQueues,
     pub(crate) response_budget: Arc<ResponseBudget>,
-    pub(crate) replication: Replication,
+    pub(crate) replication: ReplicationState,
     pub(crate) disk_space: Arc<DiskSpace>,
-    pub(crate) events: Arc<Recorder>,
-    pub(crate) recently_lost: RecentlyLost,
+    pub(crate) events: Arc<EventRecorder>,
+    pub(crate) recently_lost: RecentlyLostBrokers,
     /// Every coordinator, for what the broker does with all of them alike.
     pub(crate) coordinators: Vec<Arc<dyn AnyCoordinator>>,
     pub(crate) coordinator_deps: CoordinatorDeps,
     pub(crate) groups: Arc<GroupCoordinator>,
     pub(crate) transactions: TransactionCoordinator,
-    pub(crate) peers: Peers,
+    pub(crate) peers: InterBrokerClients,
     pub(crate) schema_registry: SchemaRegistryLeader,
-    pub(crate) validator: Validator,
+    pub(crate) validator: RecordSchemaValidator,
     /// Recompress produced batches for topics with a custom compression level.
-    pub(crate) compressors: Workers,
+    pub(crate) compressors: WorkerPool,
     /// Set once such a topic exists. Until then Produce does not look for one.
     pub(crate) has_custom_compression_level: AtomicBool,
-    pub(crate) lease: Arc<Lease>,
+    pub(crate) lease: Arc<MetadataLease>,
     pub(crate) metadata_cache: Arc<MetadataCache>,
     /// One thread at a time acts on what the cluster decided.
     pub(crate) applying: Mutex<()>,
     pub(crate) failed_partitions: Arc<FailedPartitions>,
-    pub(crate) unclaimed: Unclaimed,
+    pub(crate) unclaimed: UnclaimedLogs,
     pub(crate) recovery: BrokerRecovery,
-    pub(crate) subscriptions: Subscriptions,
+    pub(crate) subscriptions: ClientTelemetryState,
     pub(crate) audit: AuditLog,
     pub(crate) quotas: ClientQuotaManager,
     pub(crate) metrics: BrokerMetrics,
@@ -153,12 +153,12 @@ impl BrokerState {
             options.controllers.name_cluster(cluster_id);
         }
         let metadata_cache = Arc::<MetadataCache>::default();
-        let lease = Arc::<Lease>::default();
-        let events = Arc::<Recorder>::default();
+        let lease = Arc::<MetadataLease>::default();
+        let events = Arc::<EventRecorder>::default();
         let disk_space = DiskSpace::new(options.config.node_id, Arc::clone(&events));
         let threads_max = WORKER_THREADS_PER_DISK * options.log_dirs.directory_count();
         let threads_max = threads_max.min(WORKER_THREADS_MAX);
-        let workers = Arc::new(Workers::new("worker", threads_max, WORKER_JOBS_MAX));
+        let workers = Arc::new(WorkerPool::new("worker", threads_max, WORKER_JOBS_MAX));
         let coordinator_deps = CoordinatorDeps {
             config: Arc::clone(&options.config),
             clock: Arc::clone(&options.clock),
@@ -166,7 +166,7 @@ impl BrokerState {
             lease: Arc::clone(&lease),
             workers: Arc::clone(&workers),
         };
-        let producer_ids = Arc::new(ProducerIds::new());
+        let producer_ids = Arc::new(ProducerIdManager::new());
         let groups = GroupCoordinator::new(&coordinator_deps, options.dialler.clone());
         let transactions =
             TransactionCoordinator::new(&coordinator_deps, Arc::clone(&producer_ids));
@@ -174,7 +174,7 @@ impl BrokerState {
             Arc::clone(&groups.runtime) as _,
             Arc::clone(&transactions.runtime) as _,
         ];
-        let subscriptions = Subscriptions::new(
+        let subscriptions = ClientTelemetryState::new(
             &options.config.client_telemetry,
             &options.clock,
             &metadata_cache,
@@ -187,21 +187,21 @@ impl BrokerState {
             coordinator_deps,
             groups,
             transactions,
-            peers: Peers::new(
+            peers: InterBrokerClients::new(
                 Arc::clone(&options.config),
                 Arc::clone(&metadata_cache),
                 options.dialler.clone(),
             ),
             schema_registry: SchemaRegistryLeader::default(),
-            validator: Validator::default(),
-            compressors: Workers::new("compressor", COMPRESSOR_THREADS_MAX, WORKER_JOBS_MAX),
+            validator: RecordSchemaValidator::default(),
+            compressors: WorkerPool::new("compressor", COMPRESSOR_THREADS_MAX, WORKER_JOBS_MAX),
             has_custom_compression_level: AtomicBool::new(false),
             lease,
             metadata_cache,
             workers,
-            lister: Workers::new("lister", 1, WORKER_JOBS_MAX),
-            topic_listings: TopicListings::default(),
-            client_workers: Workers::new("reader", threads_max, WORKER_JOBS_MAX),
+            lister: WorkerPool::new("lister", 1, WORKER_JOBS_MAX),
+            topic_listings: TopicListingCache::default(),
+            client_workers: WorkerPool::new("reader", threads_max, WORKER_JOBS_MAX),
             quotas: ClientQuotaManager::new(&options.config.quotas),
             config: options.config,
             sync_queues: SyncQueues::new(&options.log_dirs, &options.clock),
@@ -210,22 +210,22 @@ impl BrokerState {
             dialler: options.dialler,
             inter_broker_tls: options.inter_broker_tls,
             clock: options.clock,
-            auto_create: AutoCreate::default(),
+            auto_create: AutoTopicCreationManager::default(),
             producer_ids,
-            partitions: Partitions::default(),
-            fetch_sessions: SessionCache::new(Limits {
+            partitions: LocalPartitions::default(),
+            fetch_sessions: FetchSessionCache::new(FetchSessionLimits {
                 slots: usize::try_from(slots).unwrap_or(0),
                 evict_after: SESSION_EVICT_AFTER,
             }),
-            timers: Arc::new(Timers::new()),
+            timers: Arc::new(Purgatory::new()),
             response_budget: ResponseBudget::new(UNSENT_BYTES_MAX),
-            replication: Replication::new(),
+            replication: ReplicationState::new(),
             disk_space: Arc::new(disk_space),
             events,
-            recently_lost: RecentlyLost::default(),
+            recently_lost: RecentlyLostBrokers::default(),
             applying: Mutex::default(),
             failed_partitions: Arc::default(),
-            unclaimed: Unclaimed::default(),
+            unclaimed: UnclaimedLogs::default(),
             recovery: BrokerRecovery::default(),
             audit: AuditLog::default(),
             metrics: BrokerMetrics::new(options.metrics),
@@ -288,7 +288,7 @@ impl BrokerState {
         self.broker_epoch.store(epoch.0, Ordering::Relaxed);
     }
 
-    /// See [`ProducerIds::reserve`].
+    /// See [`ProducerIdManager::reserve`].
     pub(crate) async fn reserve_producer_ids(&self) -> Result<(), rpc::Error> {
         let broker = (self.node_id(), self.broker_epoch());
         let timeout = self.config.sockets.request_timeout;
@@ -300,7 +300,7 @@ impl BrokerState {
     /// Begins to keep events, once the broker is registered.
     pub(crate) fn start_events(&self) {
         let config = &self.config;
-        let settings = events::Settings {
+        let settings = events::EventStoreConfig {
             node_id: config.node_id,
             cluster_id: self.cluster_id.clone(),
             registered_at: self.broker_epoch().0,
@@ -320,7 +320,7 @@ impl BrokerState {
     pub(crate) fn with_broker_layers<T>(
         &self,
         image: &MetadataImage,
-        read: impl FnOnce(&Layers<'_>) -> T,
+        read: impl FnOnce(&ConfigLayers<'_>) -> T,
     ) -> T {
         configs::of_broker(&self.config, image, read)
     }

@@ -6,13 +6,13 @@ use rand::RngExt as _;
 
 /// Computes the next pause.
 #[derive(Debug, Clone)]
-pub(crate) struct Backoff {
+pub(crate) struct ExponentialBackoff {
     first: Duration,
     max: Duration,
     tries: u32,
 }
 
-impl Backoff {
+impl ExponentialBackoff {
     /// Pauses that grow from `first` to `max`.
     pub(crate) fn new(first: Duration, max: Duration) -> Self {
         Self {
@@ -43,7 +43,8 @@ mod tests {
 
     #[test]
     fn pauses_grow_to_the_limit_and_stay_there() {
-        let mut backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(1));
+        let mut backoff =
+            ExponentialBackoff::new(Duration::from_millis(100), Duration::from_secs(1));
         let pauses: Vec<_> = (0..40).map(|_| backoff.next_pause()).collect();
         assert!(pauses[0] >= Duration::from_millis(80) && pauses[0] <= Duration::from_millis(120));
         assert!(pauses.iter().all(|p| *p <= Duration::from_millis(1200)));

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout};
 
-use crate::client::Lane;
+use crate::client::ConnectionPurpose;
 use crate::connection::BrokerConnection;
 use crate::{Address, Client, Result};
 
@@ -28,7 +28,7 @@ const DOUBT_FOR: Duration = Duration::from_secs(5);
 
 /// Why a broker should rather not be asked. Ordered: the later, the worse.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Doubt {
+pub(crate) enum BrokerSuspicion {
     #[default]
     None,
     /// It has not answered a request for records.
@@ -39,16 +39,16 @@ pub(crate) enum Doubt {
 
 /// The suspects, and until when.
 #[derive(Debug, Default)]
-pub(crate) struct Doubts(Mutex<HashMap<Address, (Doubt, Instant)>>);
+pub(crate) struct SuspectBrokers(Mutex<HashMap<Address, (BrokerSuspicion, Instant)>>);
 
-impl Doubts {
-    fn of(&self, address: &Address, now: Instant) -> Doubt {
+impl SuspectBrokers {
+    fn of(&self, address: &Address, now: Instant) -> BrokerSuspicion {
         let all = self.0.lock();
         let found = all.get(address).filter(|(_, until)| *until > now);
-        found.map_or(Doubt::None, |(doubt, _)| *doubt)
+        found.map_or(BrokerSuspicion::None, |(doubt, _)| *doubt)
     }
 
-    fn add(&self, address: &Address, doubt: Doubt, now: Instant) {
+    fn add(&self, address: &Address, doubt: BrokerSuspicion, now: Instant) {
         let mut all = self.0.lock();
         all.retain(|_, (_, until)| *until > now);
         let until = now + DOUBT_FOR;
@@ -60,7 +60,7 @@ impl Doubts {
     }
 }
 
-/// The order among brokers with the same [`Doubt`].
+/// The order among brokers with the same [`BrokerSuspicion`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     /// The connection from bootstrap, and all suspects.
@@ -71,7 +71,7 @@ enum Rank {
 
 /// A broker that may be asked.
 #[derive(Debug, Clone)]
-pub(crate) struct Candidate {
+pub(crate) struct BrokerCandidate {
     route: Route,
 }
 
@@ -80,12 +80,12 @@ enum Route {
     /// The connection that bootstrap made.
     Bootstrap(Arc<BrokerConnection>),
     /// A connection to a broker from the metadata.
-    Broker(Lane, i32, Address),
+    Broker(ConnectionPurpose, i32, Address),
     /// The bootstrap addresses are dialled again.
     BootstrapAgain,
 }
 
-impl Candidate {
+impl BrokerCandidate {
     /// The broker's address, if it is known before connecting.
     pub(crate) fn address(&self) -> Option<&Address> {
         match &self.route {
@@ -99,7 +99,7 @@ impl Candidate {
 impl Client {
     /// All brokers in the order in which to try them. Suspects are in random order: one that is cut off answers at
     /// once, but does not know the current leaders, so it must not always be the first.
-    pub(crate) fn candidates(&self) -> Vec<Candidate> {
+    pub(crate) fn candidates(&self) -> Vec<BrokerCandidate> {
         let now = Instant::now();
         let mut all = Vec::new();
         let bootstrap = Some(self.bootstrap()).filter(|connection| connection.is_open());
@@ -114,11 +114,13 @@ impl Client {
             }
             let doubt = self.doubts().of(&broker.address, now);
             let (rank, lane) = match doubt {
-                Doubt::None if self.is_connected(Lane::Data, broker.id) => {
-                    (Rank::Connected, Lane::Data)
+                BrokerSuspicion::None if self.is_connected(ConnectionPurpose::Data, broker.id) => {
+                    (Rank::Connected, ConnectionPurpose::Data)
                 }
-                Doubt::None => (Rank::Unconnected, Lane::Data),
-                Doubt::OwesAnswer | Doubt::Silent => (Rank::First, Lane::Metadata),
+                BrokerSuspicion::None => (Rank::Unconnected, ConnectionPurpose::Data),
+                BrokerSuspicion::OwesAnswer | BrokerSuspicion::Silent => {
+                    (Rank::First, ConnectionPurpose::Metadata)
+                }
             };
             let route = Route::Broker(lane, broker.id, broker.address.clone());
             all.push((doubt, rank, route));
@@ -127,11 +129,11 @@ impl Client {
         all.sort_by_key(|(doubt, rank, _)| (*doubt, *rank));
         let routes = all.into_iter().map(|(_, _, route)| route);
         let routes = routes.chain([Route::BootstrapAgain]);
-        routes.map(|route| Candidate { route }).collect()
+        routes.map(|route| BrokerCandidate { route }).collect()
     }
 
     /// The connection to a candidate, opened if there is none.
-    pub(crate) async fn reach(&self, candidate: &Candidate) -> Result<Arc<BrokerConnection>> {
+    pub(crate) async fn reach(&self, candidate: &BrokerCandidate) -> Result<Arc<BrokerConnection>> {
         match &candidate.route {
             Route::Bootstrap(connection) => Ok(Arc::clone(connection)),
             Route::Broker(lane, node_id, _) => self.broker_on(*lane, *node_id).await,
@@ -148,20 +150,20 @@ impl Client {
             match timeout(ANY_WITHIN, self.reach(&candidate)).await {
                 Ok(Ok(connection)) => return Ok(connection),
                 Ok(Err(_)) => {}
-                Err(_elapsed) => self.doubt(address, Doubt::Silent),
+                Err(_elapsed) => self.doubt(address, BrokerSuspicion::Silent),
             }
         }
         self.bootstrap_again().await
     }
 
     /// Makes the broker at that address a suspect for a while.
-    pub(crate) fn doubt(&self, address: &Address, doubt: Doubt) {
+    pub(crate) fn doubt(&self, address: &Address, doubt: BrokerSuspicion) {
         self.doubts().add(address, doubt, Instant::now());
     }
 
     /// Whether the broker at that address is a suspect.
     pub(crate) fn is_in_doubt(&self, address: &Address) -> bool {
-        self.doubts().of(address, Instant::now()) != Doubt::None
+        self.doubts().of(address, Instant::now()) != BrokerSuspicion::None
     }
 }
 
@@ -171,17 +173,17 @@ mod tests {
 
     #[test]
     fn a_silent_broker_stays_silent_while_it_owes_answers_too_and_is_asked_again_later() {
-        let (doubts, address) = (Doubts::default(), Address::new("h", 1));
+        let (doubts, address) = (SuspectBrokers::default(), Address::new("h", 1));
         let start = Instant::now();
-        assert_eq!(doubts.of(&address, start), Doubt::None);
-        doubts.add(&address, Doubt::OwesAnswer, start);
-        doubts.add(&address, Doubt::Silent, start);
+        assert_eq!(doubts.of(&address, start), BrokerSuspicion::None);
+        doubts.add(&address, BrokerSuspicion::OwesAnswer, start);
+        doubts.add(&address, BrokerSuspicion::Silent, start);
         let later = start + DOUBT_FOR / 2;
-        doubts.add(&address, Doubt::OwesAnswer, later);
-        assert_eq!(doubts.of(&address, later), Doubt::Silent);
+        doubts.add(&address, BrokerSuspicion::OwesAnswer, later);
+        assert_eq!(doubts.of(&address, later), BrokerSuspicion::Silent);
         let over = start + DOUBT_FOR;
-        assert_eq!(doubts.of(&address, over), Doubt::None);
-        doubts.add(&address, Doubt::OwesAnswer, over);
-        assert_eq!(doubts.of(&address, over), Doubt::OwesAnswer);
+        assert_eq!(doubts.of(&address, over), BrokerSuspicion::None);
+        doubts.add(&address, BrokerSuspicion::OwesAnswer, over);
+        assert_eq!(doubts.of(&address, over), BrokerSuspicion::OwesAnswer);
     }
 }

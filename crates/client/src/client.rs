@@ -16,11 +16,11 @@ use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::{Instant, timeout};
 use tokio_util::either::Either;
 
-use crate::broker_choice::{Doubt, Doubts};
-use crate::connection::{BrokerConnection, NotOpened, Obstacle};
-use crate::key_type::KeyType;
-use crate::metadata::{Cluster, Hint, Topic};
-use crate::security::Access;
+use crate::broker_choice::{BrokerSuspicion, SuspectBrokers};
+use crate::connection::{BrokerConnection, ConnectFailure, ConnectFailureKind};
+use crate::key_type::CoordinatorKeyType;
+use crate::metadata::{Cluster, NewLeaderHint, Topic};
+use crate::security::ConnectionSecurity;
 use crate::{Address, Attempt, Config, Error, Result, Security};
 
 /// The next bootstrap address is dialled, too, if the one before has not answered for this long.
@@ -43,8 +43,8 @@ pub struct Client {
 #[derive(Debug)]
 struct Inner {
     config: Config,
-    access: Access,
-    connections: Mutex<HashMap<(Lane, i32), Slot>>,
+    access: ConnectionSecurity,
+    connections: Mutex<HashMap<(ConnectionPurpose, i32), Slot>>,
     /// The broker that coordinates a group, as last heard.
     coordinators: Mutex<HashMap<String, i32>>,
     /// The same for transactional ids.
@@ -57,13 +57,13 @@ struct Inner {
     /// Allows one refresh of the metadata at a time.
     refreshing: Semaphore,
     /// Brokers that are asked last when any broker can answer.
-    doubts: Doubts,
+    doubts: SuspectBrokers,
 }
 
 /// The purpose of a connection. A broker answers the requests of one connection in order, so a heartbeat must not be
 /// sent behind a fetch that waits for records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) enum Lane {
+pub(crate) enum ConnectionPurpose {
     /// Records, metadata and administration.
     Data,
     /// Requests of group members to their coordinator.
@@ -93,7 +93,7 @@ impl Client {
     /// # Cancel safety
     /// Dropping the future closes the connections that it opened.
     pub async fn connect(config: Config) -> Result<Self> {
-        Self::over(config, Access::default()).await
+        Self::over(config, ConnectionSecurity::default()).await
     }
 
     /// As [`Client::connect`], with connections that are secured in this way.
@@ -146,8 +146,8 @@ impl Client {
         if let Some(proof) = &self.inner.access.proof {
             let account = proof.account().await.map_err(io::Error::other)?;
             let name = Str::from(self.inner.config.client_id.as_str());
-            let patience = self.inner.config.connect_timeout;
-            let logged_in = log_in(&mut stream, &account, Some(&name), patience).await;
+            let timeout = self.inner.config.connect_timeout;
+            let logged_in = log_in(&mut stream, &account, Some(&name), timeout).await;
             if let Err(error) = &logged_in
                 && error.is_refusal()
             {
@@ -158,7 +158,7 @@ impl Client {
         Ok(stream)
     }
 
-    pub(crate) async fn over(config: Config, access: Access) -> Result<Self> {
+    pub(crate) async fn over(config: Config, access: ConnectionSecurity) -> Result<Self> {
         let bootstrap = open_bootstrap(&config, &access).await?;
         let client = Self {
             inner: Arc::new(Inner {
@@ -171,7 +171,7 @@ impl Client {
                 cluster: RwLock::default(),
                 refreshed: Mutex::default(),
                 refreshing: Semaphore::new(1),
-                doubts: Doubts::default(),
+                doubts: SuspectBrokers::default(),
             }),
         };
         let refreshed = client.refresh(&[], false).await;
@@ -238,7 +238,7 @@ impl Client {
         Ok(start.elapsed())
     }
 
-    async fn open(&self, address: &Address) -> Result<BrokerConnection, NotOpened> {
+    async fn open(&self, address: &Address) -> Result<BrokerConnection, ConnectFailure> {
         BrokerConnection::open(address, &self.inner.config, &self.inner.access).await
     }
 
@@ -259,10 +259,13 @@ impl Client {
     }
 
     /// The coordinating broker of each group or transactional id, as last heard.
-    pub(crate) fn coordinators(&self, key_type: KeyType) -> &Mutex<HashMap<String, i32>> {
+    pub(crate) fn coordinators(
+        &self,
+        key_type: CoordinatorKeyType,
+    ) -> &Mutex<HashMap<String, i32>> {
         match key_type {
-            KeyType::Group => &self.inner.coordinators,
-            KeyType::Transaction => &self.inner.transaction_coordinators,
+            CoordinatorKeyType::Group => &self.inner.coordinators,
+            CoordinatorKeyType::Transaction => &self.inner.transaction_coordinators,
         }
     }
 
@@ -286,13 +289,13 @@ impl Client {
     /// # Cancel safety
     /// Cancel-safe. If several tasks wait for the connection, the next one continues to open it.
     pub(crate) async fn broker(&self, node_id: i32) -> Result<Arc<BrokerConnection>> {
-        self.broker_on(Lane::Data, node_id).await
+        self.broker_on(ConnectionPurpose::Data, node_id).await
     }
 
     /// As [`Client::broker`], with a connection for this purpose.
     pub(crate) async fn broker_on(
         &self,
-        lane: Lane,
+        lane: ConnectionPurpose,
         node_id: i32,
     ) -> Result<Arc<BrokerConnection>> {
         let cluster = self.cluster();
@@ -305,9 +308,9 @@ impl Client {
         opened.cloned().map_err(|error| {
             let attempt = error.attempt;
             match error.obstacle {
-                Obstacle::Certificate => Error::BrokerUntrusted { node_id, attempt },
-                Obstacle::Login => Error::LoginRefused { attempt },
-                Obstacle::Other => Error::BrokerUnreachable {
+                ConnectFailureKind::Certificate => Error::BrokerUntrusted { node_id, attempt },
+                ConnectFailureKind::Login => Error::LoginRefused { attempt },
+                ConnectFailureKind::Other => Error::BrokerUnreachable {
                     node_id,
                     bootstrap: self.bootstrap_address(),
                     attempt,
@@ -317,7 +320,7 @@ impl Client {
     }
 
     /// The broker's slot; a new one if the address changed or the connection broke.
-    fn slot(&self, place: (Lane, i32), address: &Address) -> Slot {
+    fn slot(&self, place: (ConnectionPurpose, i32), address: &Address) -> Slot {
         let mut connections = self.inner.connections.lock();
         let is_usable = |slot: &Slot| {
             let is_open = slot.connection.get().is_none_or(|c| c.is_open());
@@ -348,12 +351,12 @@ impl Client {
         Ok(found)
     }
 
-    pub(crate) fn doubts(&self) -> &Doubts {
+    pub(crate) fn doubts(&self) -> &SuspectBrokers {
         &self.inner.doubts
     }
 
     /// Whether a connection to the broker for this purpose is open.
-    pub(crate) fn is_connected(&self, lane: Lane, node_id: i32) -> bool {
+    pub(crate) fn is_connected(&self, lane: ConnectionPurpose, node_id: i32) -> bool {
         let connections = self.inner.connections.lock();
         let slot = connections.get(&(lane, node_id));
         slot.is_some_and(|slot| slot.connection.get().is_some_and(|c| c.is_open()))
@@ -361,21 +364,25 @@ impl Client {
 
     /// Closes the connection to a broker. Requests that wait for a response on it fail as disconnected.
     pub(crate) fn abandon(&self, node_id: i32) {
-        let slot = self.inner.connections.lock().remove(&(Lane::Data, node_id));
+        let slot = self
+            .inner
+            .connections
+            .lock()
+            .remove(&(ConnectionPurpose::Data, node_id));
         if let Some(connection) = slot.as_ref().and_then(|slot| slot.connection.get()) {
-            self.doubt(&connection.address, Doubt::Silent);
+            self.doubt(&connection.address, BrokerSuspicion::Silent);
             connection.close();
         }
     }
 
     /// Stores the new leaders that a broker has named in a response (KIP-951). Returns the hints that were news.
-    pub(crate) fn learn_leaders<'h>(&self, hints: &'h [Hint]) -> Vec<&'h Hint> {
+    pub(crate) fn learn_leaders<'h>(&self, hints: &'h [NewLeaderHint]) -> Vec<&'h NewLeaderHint> {
         if hints.is_empty() {
             return Vec::new();
         }
         let mut cluster = self.inner.cluster.write();
         // The first hint that is news copies what readers still hold, and the others change that copy.
-        let is_learnt = |hint: &&Hint| {
+        let is_learnt = |hint: &&NewLeaderHint| {
             let is_news = cluster.is_news(hint);
             if is_news {
                 Arc::make_mut(&mut cluster).learn(hint);
@@ -404,7 +411,7 @@ impl Client {
 
 /// Dials the bootstrap addresses in order, the next one when the others have failed or not answered for
 /// [`NEXT_DIAL_AFTER`]. The first connection that succeeds is used.
-async fn open_bootstrap(config: &Config, access: &Access) -> Result<BrokerConnection> {
+async fn open_bootstrap(config: &Config, access: &ConnectionSecurity) -> Result<BrokerConnection> {
     let mut dialling = FuturesUnordered::new();
     let mut left = config.bootstrap.iter();
     let (mut attempts, mut refused) = (Vec::new(), None);
@@ -419,7 +426,7 @@ async fn open_bootstrap(config: &Config, access: &Access) -> Result<BrokerConnec
         match dialled {
             Ok(Some(Ok(connection))) => return Ok(connection),
             Ok(Some(Err(error))) => match error.obstacle {
-                Obstacle::Login => refused = Some(error.attempt),
+                ConnectFailureKind::Login => refused = Some(error.attempt),
                 _ => attempts.push(error.attempt),
             },
             Ok(None) if !has_next => {

@@ -159,6 +159,7 @@ pub struct ConsumerConfig {
 
 /// The new position of a consumer whose old one is out of range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias = "AutoOffsetResetStrategy")]
 pub enum Reset {
     /// The log start offset.
     Earliest,

@@ -5,9 +5,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use net::client::{Connection, Options, Response};
-use net::tls::{Connector, why_closed};
-use protocol::ask::{Answer, Question};
+use net::client::{ClientConnection, ClientConnectionOptions, ResponseFuture};
+use net::tls::{ReloadingTlsConnector, why_closed};
+use protocol::broker_query::{BrokerQuery, BrokerQueryResponse};
 use protocol::frame::{self, RequestHeader};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::wire::Reader;
@@ -15,8 +15,8 @@ use protocol::{ApiKey, Request, Str};
 use tokio::time::Instant;
 use types::ErrorCode;
 
-use crate::login::Proof;
-use crate::security::Access;
+use crate::login::LoginCredential;
+use crate::security::ConnectionSecurity;
 use crate::versions::BrokerVersions;
 use crate::{Address, Attempt, Config, Error, Result};
 
@@ -28,23 +28,23 @@ const NEGOTIATION_CORRELATION_ID: i32 = i32::MAX;
 pub(crate) struct BrokerConnection {
     pub(crate) address: Address,
     pub(crate) versions: BrokerVersions,
-    connection: Connection,
+    connection: ClientConnection,
     /// When the login is too old to send further requests. The broker would close the connection soon after.
     expires: Option<Instant>,
 }
 
 /// Why there is no connection.
 #[derive(Debug)]
-pub(crate) struct NotOpened {
+pub(crate) struct ConnectFailure {
     /// For a message that lists all attempts.
     pub(crate) attempt: Attempt,
     /// What is in the way.
-    pub(crate) obstacle: Obstacle,
+    pub(crate) obstacle: ConnectFailureKind,
 }
 
 /// What is in the way of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Obstacle {
+pub(crate) enum ConnectFailureKind {
     /// The broker's certificate is refused. Another attempt would end in the same way.
     Certificate,
     /// The broker refuses the login. Another attempt would end in the same way.
@@ -53,7 +53,7 @@ pub(crate) enum Obstacle {
     Other,
 }
 
-impl Obstacle {
+impl ConnectFailureKind {
     fn of(error: &net::client::Error) -> Self {
         use net::client::Error as Net;
         match error {
@@ -66,11 +66,11 @@ impl Obstacle {
     }
 }
 
-impl From<Attempt> for NotOpened {
+impl From<Attempt> for ConnectFailure {
     fn from(attempt: Attempt) -> Self {
         Self {
             attempt,
-            obstacle: Obstacle::Other,
+            obstacle: ConnectFailureKind::Other,
         }
     }
 }
@@ -83,18 +83,18 @@ impl BrokerConnection {
     pub(crate) async fn open(
         address: &Address,
         config: &Config,
-        access: &Access,
-    ) -> Result<Self, NotOpened> {
+        access: &ConnectionSecurity,
+    ) -> Result<Self, ConnectFailure> {
         let start = Instant::now();
         let reroute = access.reroute.as_ref();
         let reroute = reroute.filter(|(advertised, _)| advertised == address);
-        let options = Options {
+        let options = ClientConnectionOptions {
             client_id: Some(Str::from(config.client_id.as_str())),
             dial_instead: reroute.map(|(_, local)| (local.host.clone(), local.port)),
             connect_timeout: config.connect_timeout,
             request_timeout: config.request_timeout,
             max_response_bytes: config.response_bytes_max,
-            ..Options::default()
+            ..ClientConnectionOptions::default()
         };
         let attempt = |error: &net::client::Error| Attempt {
             address: address.clone(),
@@ -106,22 +106,24 @@ impl BrokerConnection {
         let tls = access.tls.as_ref();
         let connected = match (&access.proof, tls) {
             (Some(proof), tls) => log_in(address, tls, proof, options).await,
-            (None, None) => Connection::connect(host, port, options).await.map(forever),
-            (None, Some(tls)) => Connection::connect_encrypted(host, port, tls, options)
+            (None, None) => ClientConnection::connect(host, port, options)
+                .await
+                .map(forever),
+            (None, Some(tls)) => ClientConnection::connect_encrypted(host, port, tls, options)
                 .await
                 .map(forever),
         };
         let since = Instant::now();
-        let (connection, lifetime) = connected.map_err(|error| NotOpened {
+        let (connection, lifetime) = connected.map_err(|error| ConnectFailure {
             attempt: attempt(&error),
-            obstacle: Obstacle::of(&error),
+            obstacle: ConnectFailureKind::of(&error),
         })?;
         let negotiated = tokio::time::timeout(config.connect_timeout, negotiate(&connection)).await;
         let response = match negotiated {
             Ok(Ok(response)) => response,
             // Whichever of the two timeouts is shorter: the address does not answer as a broker.
             Ok(Err(net::client::Error::Timeout { .. })) | Err(_) => {
-                return Err(NotOpened::from(Attempt {
+                return Err(ConnectFailure::from(Attempt {
                     address: address.clone(),
                     reason: "connected, but received no response".to_owned(),
                     is_name_unknown: false,
@@ -129,13 +131,15 @@ impl BrokerConnection {
                 }));
             }
             Ok(Err(net::client::Error::Io(error))) if why_closed(&error).is_some() => {
-                return Err(NotOpened::from(attempt(&net::client::Error::Io(error))));
+                return Err(ConnectFailure::from(attempt(&net::client::Error::Io(
+                    error,
+                ))));
             }
             Ok(Err(error)) => {
                 let who = other_protocol(&error);
                 let reason =
                     format!("connected, but it does not speak the Kafka protocol: {who} ({error})");
-                return Err(NotOpened::from(Attempt {
+                return Err(ConnectFailure::from(Attempt {
                     reason,
                     ..attempt(&error)
                 }));
@@ -176,9 +180,9 @@ impl BrokerConnection {
         &self,
         request: &R,
         version: i16,
-        patience: Duration,
-    ) -> Result<Response<R>> {
-        let sent = self.connection.send_within(request, version, patience);
+        timeout: Duration,
+    ) -> Result<ResponseFuture<R>> {
+        let sent = self.connection.send_within(request, version, timeout);
         sent.map_err(|error| self.error(R::KEY, &error))
     }
 
@@ -233,8 +237,13 @@ impl BrokerConnection {
     }
 
     /// Sends Raudal's own request, and waits for the answer. Any other broker closes the connection.
-    pub(crate) async fn ask(&self, client_id: Str, subject: Str, body: Bytes) -> Result<Answer> {
-        let question = Question {
+    pub(crate) async fn ask(
+        &self,
+        client_id: Str,
+        subject: Str,
+        body: Bytes,
+    ) -> Result<BrokerQueryResponse> {
+        let question = BrokerQuery {
             correlation_id: NEGOTIATION_CORRELATION_ID,
             client_id: Some(client_id),
             subject,
@@ -244,7 +253,7 @@ impl BrokerConnection {
             let message = question.encode()?;
             self.connection.ready().await?;
             let sent = self.connection.send_raw(message, question.correlation_id)?;
-            Ok(Answer::decode(sent.await?)?)
+            Ok(BrokerQueryResponse::decode(sent.await?)?)
         };
         let answer = asked.await;
         answer.map_err(|error| self.error_of("a Raudal request", &error))
@@ -284,13 +293,13 @@ impl BrokerConnection {
 /// A connection, and how long its login lasts.
 async fn log_in(
     address: &Address,
-    tls: Option<&Connector>,
-    proof: &Proof,
-    options: Options,
-) -> Result<(Connection, Option<Duration>), net::client::Error> {
+    tls: Option<&ReloadingTlsConnector>,
+    proof: &LoginCredential,
+    options: ClientConnectionOptions,
+) -> Result<(ClientConnection, Option<Duration>), net::client::Error> {
     let account = proof.account().await?;
     let (host, port) = (&address.host, address.port);
-    let connected = Connection::connect_as(host, port, tls, &account, options).await;
+    let connected = ClientConnection::connect_as(host, port, tls, &account, options).await;
     if let Err(net::client::Error::Login(error)) = &connected
         && error.is_refusal()
     {
@@ -301,7 +310,7 @@ async fn log_in(
 }
 
 /// A connection that needs no login.
-fn forever(connection: Connection) -> (Connection, Option<Duration>) {
+fn forever(connection: ClientConnection) -> (ClientConnection, Option<Duration>) {
     (connection, None)
 }
 
@@ -345,7 +354,9 @@ fn reason(error: &net::client::Error) -> String {
 
 /// Sends `ApiVersions` in our highest version. A broker that lacks this version answers in version 0 with error 35 and
 /// its own range.
-async fn negotiate(connection: &Connection) -> Result<ApiVersionsResponse, net::client::Error> {
+async fn negotiate(
+    connection: &ClientConnection,
+) -> Result<ApiVersionsResponse, net::client::Error> {
     let highest = *ApiKey::ApiVersions.versions().end();
     let first = request_versions(connection, highest).await?;
     if first.error_code != ErrorCode::UnsupportedVersion.to_wire() {
@@ -358,7 +369,7 @@ async fn negotiate(connection: &Connection) -> Result<ApiVersionsResponse, net::
 }
 
 async fn request_versions(
-    connection: &Connection,
+    connection: &ClientConnection,
     version: i16,
 ) -> Result<ApiVersionsResponse, net::client::Error> {
     let request = ApiVersionsRequest {

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use protocol::Str;
 use protocol::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
 
-use crate::client::Lane;
+use crate::client::ConnectionPurpose;
 use crate::connection::BrokerConnection;
-use crate::key_type::KeyType;
+use crate::key_type::CoordinatorKeyType;
 use crate::{Client, Error, Result};
 
 /// The first version of `FindCoordinator` for several groups.
@@ -18,7 +18,7 @@ impl Client {
     /// The connection to a group's coordinator. It is not the one for records.
     pub(crate) async fn coordinator(&self, group: &str) -> Result<Arc<BrokerConnection>> {
         let node_id = self.coordinator_id(group).await?;
-        self.broker_on(Lane::Group, node_id).await
+        self.broker_on(ConnectionPurpose::Group, node_id).await
     }
 
     /// The node id of a group's coordinator. The metadata contains that broker afterwards.
@@ -26,20 +26,22 @@ impl Client {
     /// # Errors
     /// The response names no coordinator. A retry may help.
     pub(crate) async fn coordinator_id(&self, group: &str) -> Result<i32> {
-        self.find_coordinator(KeyType::Group, group).await
+        self.find_coordinator(CoordinatorKeyType::Group, group)
+            .await
     }
 
     /// The connection to a coordinator for the requests of transactions.
     pub(crate) async fn coordinator_for_transactions(
         &self,
-        key_type: KeyType,
+        key_type: CoordinatorKeyType,
         key: &str,
     ) -> Result<Arc<BrokerConnection>> {
         let node_id = self.find_coordinator(key_type, key).await?;
-        self.broker_on(Lane::Transaction, node_id).await
+        self.broker_on(ConnectionPurpose::Transaction, node_id)
+            .await
     }
 
-    async fn find_coordinator(&self, key_type: KeyType, key: &str) -> Result<i32> {
+    async fn find_coordinator(&self, key_type: CoordinatorKeyType, key: &str) -> Result<i32> {
         let found = self.find_coordinators(key_type, &[key]).await?.remove(key);
         found.unwrap_or_else(|| Err(key_type.unnamed(key)))
     }
@@ -47,7 +49,7 @@ impl Client {
     /// The coordinators of several keys, with a result for each key. Does not retry.
     pub(crate) async fn find_coordinators(
         &self,
-        key_type: KeyType,
+        key_type: CoordinatorKeyType,
         keys: &[&str],
     ) -> Result<BTreeMap<String, Result<i32>>> {
         let mut found = BTreeMap::new();
@@ -84,15 +86,19 @@ impl Client {
 
     /// Forgets the group's coordinator, because it has moved or cannot be reached.
     pub(crate) fn forget_coordinator(&self, group: &str) {
-        self.forget_coordinator_of(KeyType::Group, group);
+        self.forget_coordinator_of(CoordinatorKeyType::Group, group);
     }
 
-    pub(crate) fn forget_coordinator_of(&self, key_type: KeyType, key: &str) {
+    pub(crate) fn forget_coordinator_of(&self, key_type: CoordinatorKeyType, key: &str) {
         self.coordinators(key_type).lock().remove(key);
     }
 }
 
-fn requests(key_type: KeyType, keys: &[&str], version: i16) -> Vec<FindCoordinatorRequest> {
+fn requests(
+    key_type: CoordinatorKeyType,
+    keys: &[&str],
+    version: i16,
+) -> Vec<FindCoordinatorRequest> {
     let many = |keys: &[&str]| FindCoordinatorRequest {
         key_type: key_type.to_wire(),
         coordinator_keys: keys.iter().map(|key| Str::from(*key)).collect(),
@@ -110,7 +116,7 @@ fn requests(key_type: KeyType, keys: &[&str], version: i16) -> Vec<FindCoordinat
 }
 
 fn answers(
-    key_type: KeyType,
+    key_type: CoordinatorKeyType,
     request: &FindCoordinatorRequest,
     response: &FindCoordinatorResponse,
     version: i16,

@@ -36,6 +36,7 @@ impl fmt::Display for Attempt {
 
 /// An error that a broker returned: its code and sometimes a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "ApiError")]
 pub struct Refusal {
     /// Kafka's number.
     pub code: i16,
@@ -267,7 +268,7 @@ impl Error {
     #[must_use]
     pub fn refusal(&self) -> Option<&Refusal> {
         match self {
-            Self::Refused(refusal) => Some(refusal),
+            Self::Refused(error) => Some(error),
             Self::TimedOut { last, .. } => last.as_deref().and_then(Self::refusal),
             _ => None,
         }
@@ -283,7 +284,7 @@ impl Error {
             | Self::TimedOut { last: None, .. } => true,
             // A host name that does not resolve will not resolve a second later.
             Self::BrokerUnreachable { attempt, .. } => !attempt.is_name_unknown,
-            Self::Refused(refusal) => refusal.error_code().is_some_and(ErrorCode::is_retriable),
+            Self::Refused(error) => error.error_code().is_some_and(ErrorCode::is_retriable),
             _ => false,
         }
     }

@@ -4,12 +4,12 @@ use crate::Error;
 
 /// What a coordinator is looked up for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum KeyType {
+pub(crate) enum CoordinatorKeyType {
     Group,
     Transaction,
 }
 
-impl KeyType {
+impl CoordinatorKeyType {
     pub(crate) fn to_wire(self) -> i8 {
         match self {
             Self::Group => 0,

@@ -9,7 +9,7 @@ use protocol::Str;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::security::Access;
+use crate::security::ConnectionSecurity;
 use crate::{Address, Client, Config, Result, Security};
 
 /// A machine reaches its own address at once, if it does at all.
@@ -73,7 +73,7 @@ impl Client {
         security: &Security,
         route: Option<LocalRoute>,
     ) -> Result<Self> {
-        let access = Access {
+        let access = ConnectionSecurity {
             reroute: route.map(|route| (route.advertised, route.local)),
             ..security.access().await?
         };

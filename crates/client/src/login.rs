@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use net::login::{Account, Grant, Remote, TokenSource};
-use security::jaas::Jaas;
-use security::sasl::Mechanism;
-use security::sasl::bearer::Location;
+use net::login::{ClientCredentialsGrant, RemoteDocument, SaslAccount, TokenSource};
+use security::jaas::JaasEntry;
+use security::sasl::SaslMechanism;
+use security::sasl::bearer::OAuthEndpoint;
 
 const MECHANISM: &str = "sasl.mechanism";
 const JAAS: &str = "sasl.jaas.config";
@@ -18,23 +18,23 @@ const SCOPE: &str = "sasl.oauthbearer.scope";
 
 /// What a client shows at each login.
 #[derive(Clone, Debug)]
-pub(crate) enum Proof {
+pub(crate) enum LoginCredential {
     /// A name and a password.
-    Password(Account),
+    Password(SaslAccount),
     /// A token, which may be another one each time.
     Token(Arc<TokenSource>),
 }
 
-impl Proof {
+impl LoginCredential {
     /// What is shown now.
     ///
     /// # Errors
     /// There is no token.
-    pub(crate) async fn account(&self) -> Result<Account, net::login::Error> {
+    pub(crate) async fn account(&self) -> Result<SaslAccount, net::login::Error> {
         match self {
             Self::Password(account) => Ok(account.clone()),
-            Self::Token(source) => Ok(Account {
-                mechanism: Mechanism::OAuthBearer,
+            Self::Token(source) => Ok(SaslAccount {
+                mechanism: SaslMechanism::OAuthBearer,
                 user: String::new(),
                 // Most clients have a password, and their tasks would be larger by this future.
                 password: Box::pin(source.token()).await?,
@@ -53,7 +53,7 @@ impl Proof {
 
 /// The values in the order in which they were set: a later one wins, also over a part of `sasl.jaas.config`.
 #[derive(Clone, Default)]
-pub(crate) struct Login {
+pub(crate) struct SaslClientSettings {
     values: Vec<(&'static str, String)>,
 }
 
@@ -73,7 +73,7 @@ struct Parts {
     trust: Vec<(String, String)>,
 }
 
-impl Login {
+impl SaslClientSettings {
     /// Sets a value. Returns whether the key is one of these.
     pub(crate) fn set(&mut self, key: &str, value: &str) -> bool {
         let key = match key {
@@ -107,16 +107,16 @@ impl Login {
     ///
     /// # Errors
     /// What is missing or cannot be used, without a password.
-    pub(crate) fn proof(&self) -> Result<Proof, String> {
+    pub(crate) fn proof(&self) -> Result<LoginCredential, String> {
         let parts = self.parts()?;
         let mechanism = mechanism(parts.mechanism.as_deref().unwrap_or_default())?;
-        if parts.is_delegation && !matches!(mechanism, Mechanism::Scram(_)) {
+        if parts.is_delegation && !matches!(mechanism, SaslMechanism::Scram(_)) {
             return Err(format!(
                 "{JAAS} has a delegation token: set {MECHANISM} to SCRAM-SHA-512 or SCRAM-SHA-256"
             ));
         }
-        if mechanism == Mechanism::OAuthBearer {
-            return parts.tokens().map(Arc::new).map(Proof::Token);
+        if mechanism == SaslMechanism::OAuthBearer {
+            return parts.tokens().map(Arc::new).map(LoginCredential::Token);
         }
         let has_jaas = self.keys().any(|key| key == JAAS);
         let given = |part: Option<String>, key: &str, option: &str| match part {
@@ -129,7 +129,7 @@ impl Login {
                 "{key} is missing: set it, or set {JAAS} as for a Java client"
             )),
         };
-        Ok(Proof::Password(Account {
+        Ok(LoginCredential::Password(SaslAccount {
             mechanism,
             user: given(parts.user, USER, "username")?,
             password: given(parts.password, PASSWORD, "password")?,
@@ -161,7 +161,7 @@ impl Login {
 
 impl Parts {
     fn take_jaas(&mut self, text: &str) -> Result<(), String> {
-        let jaas = Jaas::parse(text).map_err(|error| format!("{JAAS} {error}"))?;
+        let jaas = JaasEntry::parse(text).map_err(|error| format!("{JAAS} {error}"))?;
         let option = |name| jaas.option(name).map(ToOwned::to_owned);
         let is_delegation = jaas.option("tokenauth");
         self.is_delegation = is_delegation.is_some_and(|it| it.eq_ignore_ascii_case("true"));
@@ -185,31 +185,32 @@ impl Parts {
                  file that contains a token, such as file:/run/token"
             )
         })?;
-        let location = Location::parse(&url).map_err(|error| format!("{TOKEN_URL}: {error}"))?;
+        let location =
+            OAuthEndpoint::parse(&url).map_err(|error| format!("{TOKEN_URL}: {error}"))?;
         let needed = |text: Option<String>, key: &str, option: &str| {
             let missing = || format!("{key} is missing: set it, or {option} in {JAAS}");
             given(text).ok_or_else(missing)
         };
         let grant = match &location {
-            Location::File(_) => None,
-            Location::Web(_) => Some(Grant {
+            OAuthEndpoint::File(_) => None,
+            OAuthEndpoint::Web(_) => Some(ClientCredentialsGrant {
                 client_id: needed(self.client_id, CLIENT_ID, "clientId")?,
                 client_secret: needed(self.client_secret, CLIENT_SECRET, "clientSecret")?,
                 scope: given(self.scope),
             }),
         };
-        let remote = Remote::new(location, &self.trust);
+        let remote = RemoteDocument::new(location, &self.trust);
         let remote = remote.map_err(|error| format!("{JAAS}: {error}"))?;
         Ok(TokenSource::new(remote, grant))
     }
 }
 
-fn mechanism(name: &str) -> Result<Mechanism, String> {
+fn mechanism(name: &str) -> Result<SaslMechanism, String> {
     let name = name.trim();
-    if let Some(mechanism) = Mechanism::named(&name.to_ascii_uppercase()) {
+    if let Some(mechanism) = SaslMechanism::named(&name.to_ascii_uppercase()) {
         return Ok(mechanism);
     }
-    let known = Mechanism::ALL.map(Mechanism::name).join(", ");
+    let known = SaslMechanism::ALL.map(SaslMechanism::name).join(", ");
     Err(match name {
         "" => format!(
             "{MECHANISM} is missing: set it to a mechanism that the brokers enable, one of {known}"
@@ -225,15 +226,15 @@ mod tests {
     const ALICE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required \
                          username=\"alice\" password=\"hunter2\";";
 
-    fn account(login: &Login) -> Account {
+    fn account(login: &SaslClientSettings) -> SaslAccount {
         match login.proof() {
-            Ok(Proof::Password(account)) => account,
+            Ok(LoginCredential::Password(account)) => account,
             other => panic!("{other:?}"),
         }
     }
 
-    fn login(values: &[(&str, &str)]) -> Login {
-        let mut login = Login::default();
+    fn login(values: &[(&str, &str)]) -> SaslClientSettings {
+        let mut login = SaslClientSettings::default();
         for (key, value) in values {
             assert!(login.set(key, value), "{key}");
         }

@@ -13,11 +13,11 @@ use protocol::messages::metadata::{
 use tokio::time::{Instant, timeout, timeout_at};
 use types::{ErrorCode, Uuid};
 
-use crate::backoff::Backoff;
-use crate::broker_choice::{Candidate, Doubt};
+use crate::backoff::ExponentialBackoff;
+use crate::broker_choice::{BrokerCandidate, BrokerSuspicion};
 use crate::connection::BrokerConnection;
 use crate::metadata::{Broker, Cluster, Partition, Topic};
-use crate::request::Retry;
+use crate::request::RequestRetry;
 use crate::{Address, Client, Error, Result};
 
 /// How long the client retries if a topic is unknown. Brokers learn of a new topic a moment after the controller has
@@ -32,7 +32,7 @@ const NEXT_AFTER_MAX: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// A response: the cluster's metadata, and the topics with an error code.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct MetadataLookupResult {
     pub(crate) cluster: Cluster,
     pub(crate) refused: Vec<(String, i16)>,
 }
@@ -69,7 +69,8 @@ impl Client {
         };
         let unknown_until = Instant::now() + grace;
         let config = self.config();
-        let mut backoff = Backoff::new(config.retry_backoff / 2, config.retry_backoff_max);
+        let mut backoff =
+            ExponentialBackoff::new(config.retry_backoff / 2, config.retry_backoff_max);
         let deadline = Instant::now() + config.api_timeout;
         loop {
             let refused = self.refresh(&[name], may_create).await?;
@@ -80,12 +81,12 @@ impl Client {
                 .first()
                 .map_or(ErrorCode::LeaderNotAvailable.to_wire(), |r| r.1);
             let error = Error::refused(code, None, format!("topic {name}"));
-            let patience = match error.code() {
+            let timeout = match error.code() {
                 Some(ErrorCode::UnknownTopicOrPartition) => unknown_until.min(deadline),
                 _ => deadline,
             };
             let pause = backoff.next_pause();
-            if !error.is_retriable() || Instant::now() + pause >= patience {
+            if !error.is_retriable() || Instant::now() + pause >= timeout {
                 return Err(error);
             }
             tokio::time::sleep(pause).await;
@@ -135,7 +136,7 @@ impl Client {
     /// # Errors
     /// No broker answered within `default.api.timeout.ms`.
     pub async fn all_topics(&self) -> Result<Arc<Cluster>> {
-        let mut retry = Retry::new(self, "list topics");
+        let mut retry = RequestRetry::new(self, "list topics");
         let answer = loop {
             match timeout_at(retry.deadline, self.request_metadata(None, false)).await {
                 Ok(Ok(answer)) => break answer,
@@ -148,7 +149,11 @@ impl Client {
         Ok(cluster)
     }
 
-    async fn request_metadata(&self, topics: Option<&[&str]>, may_create: bool) -> Result<Answer> {
+    async fn request_metadata(
+        &self,
+        topics: Option<&[&str]>,
+        may_create: bool,
+    ) -> Result<MetadataLookupResult> {
         let request = |version: i16| MetadataRequest {
             topics: match topics {
                 // In version 0 an empty list means all topics, so a name is sent that does not exist.
@@ -175,14 +180,14 @@ impl Client {
     async fn request_from_candidates(
         &self,
         request: &(impl Fn(i16) -> MetadataRequest + Sync),
-    ) -> Result<Answer> {
+    ) -> Result<MetadataLookupResult> {
         let mut asked = FuturesUnordered::new();
         let mut patience = NEXT_AFTER;
         loop {
             let mut unreachable = None;
             // After the last candidate there is one more pause for brokers that have not answered yet.
             for next in self.candidates().into_iter().map(Some).chain([None]) {
-                let address = next.as_ref().and_then(Candidate::address).cloned();
+                let address = next.as_ref().and_then(BrokerCandidate::address).cloned();
                 if let Some(candidate) = next {
                     asked.push(async move {
                         let connection = self.reach(&candidate).await?;
@@ -196,7 +201,7 @@ impl Client {
                     Err(_elapsed) => {
                         patience = (patience * 2).min(NEXT_AFTER_MAX);
                         if let Some(address) = address {
-                            self.doubt(&address, Doubt::Silent);
+                            self.doubt(&address, BrokerSuspicion::Silent);
                         }
                     }
                 }
@@ -212,7 +217,7 @@ impl Client {
 async fn request_on(
     connection: &BrokerConnection,
     request: &(impl Fn(i16) -> MetadataRequest + Sync),
-) -> Result<Answer> {
+) -> Result<MetadataLookupResult> {
     let version = connection.version(protocol::ApiKey::Metadata)?;
     let response = connection
         .request_version(&request(version), version)
@@ -242,7 +247,7 @@ fn named(name: &str) -> MetadataRequestTopic {
     }
 }
 
-fn answer(response: &MetadataResponse) -> Answer {
+fn answer(response: &MetadataResponse) -> MetadataLookupResult {
     let brokers = response.brokers.iter().map(|broker| Broker {
         id: broker.node_id,
         address: Address::new(&*broker.host, u16::try_from(broker.port).unwrap_or(0)),
@@ -258,7 +263,7 @@ fn answer(response: &MetadataResponse) -> Answer {
         let name: Arc<str> = Arc::from(&**name);
         topics.insert(Arc::clone(&name), Arc::new(topic_of(name, topic)));
     }
-    Answer {
+    MetadataLookupResult {
         cluster: Cluster {
             cluster_id: response.cluster_id.as_ref().map(ToString::to_string),
             controller_id: response.controller_id,

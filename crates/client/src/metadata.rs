@@ -71,7 +71,7 @@ impl Topic {
 
 /// A new leader, named by a broker that does not lead the partition (KIP-951).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Hint {
+pub(crate) struct NewLeaderHint {
     pub(crate) topic: Arc<str>,
     pub(crate) partition: PartitionIndex,
     pub(crate) leader: i32,
@@ -122,7 +122,7 @@ impl Cluster {
     }
 
     /// Whether the hint is newer than the metadata, and the address of its leader is known.
-    pub(crate) fn is_news(&self, hint: &Hint) -> bool {
+    pub(crate) fn is_news(&self, hint: &NewLeaderHint) -> bool {
         let topic = self.topics.get(&hint.topic);
         let known = topic.and_then(|topic| topic.partition(hint.partition));
         let is_reachable = hint.broker.is_some() || self.brokers.contains_key(&hint.leader);
@@ -132,7 +132,7 @@ impl Cluster {
     }
 
     /// Takes over the leader of a hint that [is news](Self::is_news).
-    pub(crate) fn learn(&mut self, hint: &Hint) {
+    pub(crate) fn learn(&mut self, hint: &NewLeaderHint) {
         let topic = self.topics.get_mut(&hint.topic).map(Arc::make_mut);
         let place = topic.zip(usize::try_from(hint.partition).ok());
         if let Some(partition) = place.and_then(|(topic, index)| topic.partitions.get_mut(index)) {
@@ -223,7 +223,7 @@ mod tests {
             address: Address::new("h", 1),
             rack: None,
         };
-        let hint = |leader, leader_epoch, broker| Hint {
+        let hint = |leader, leader_epoch, broker| NewLeaderHint {
             topic: "t".into(),
             partition: 0,
             leader,

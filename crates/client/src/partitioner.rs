@@ -48,13 +48,13 @@ pub fn murmur2(data: &[u8]) -> u32 {
 /// Sends records without a key to one partition until that has received `batch.size` bytes, in however many batches,
 /// and then to another (KIP-794).
 #[derive(Debug, Default)]
-pub(crate) struct Sticky {
+pub(crate) struct StickyPartitioner {
     current: Option<PartitionIndex>,
     /// Appended since the last switch.
     appended_bytes: usize,
 }
 
-impl Sticky {
+impl StickyPartitioner {
     /// The current partition. `usable` are the partitions with a leader, or all if none has one.
     pub(crate) fn partition(&mut self, usable: &[PartitionIndex]) -> PartitionIndex {
         match self.current {
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn sticky_stays_until_told_to_switch() {
-        let mut sticky = Sticky::default();
+        let mut sticky = StickyPartitioner::default();
         let first = sticky.partition(&[0, 1, 2]);
         assert_eq!(sticky.partition(&[0, 1, 2]), first);
         let second = sticky.switch(&[0, 1, 2]);
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn sticky_leaves_a_partition_that_lost_its_leader() {
-        let mut sticky = Sticky::default();
+        let mut sticky = StickyPartitioner::default();
         assert_eq!(sticky.partition(&[1]), 1);
         assert_eq!(sticky.partition(&[2]), 2);
         assert_eq!(sticky.switch(&[2]), 2);

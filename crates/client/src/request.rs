@@ -7,9 +7,9 @@ use protocol::Request;
 use tokio::time::{Instant, Sleep, timeout_at};
 use types::ErrorCode;
 
-use crate::backoff::Backoff;
+use crate::backoff::ExponentialBackoff;
 use crate::connection::BrokerConnection;
-use crate::key_type::KeyType;
+use crate::key_type::CoordinatorKeyType;
 use crate::{Client, Error, Result};
 
 /// How often metadata may lack the requested broker before the call fails.
@@ -20,7 +20,7 @@ pub(crate) const MARKERS_PAUSE: Duration = Duration::from_millis(20);
 
 /// The broker to send a request to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Target<'a> {
+pub(crate) enum RequestTarget<'a> {
     /// Any broker.
     Any,
     /// The controller. In KRaft any broker forwards the request.
@@ -35,7 +35,7 @@ pub(crate) enum Target<'a> {
     PendingOffsets(&'a str),
 }
 
-impl Target<'_> {
+impl RequestTarget<'_> {
     /// This broker, or any.
     pub(crate) fn node_or_any(node_id: Option<i32>) -> Self {
         node_id.map_or(Self::Any, Self::Node)
@@ -44,21 +44,21 @@ impl Target<'_> {
 
 /// The response to a request that changes something.
 #[derive(Debug)]
-pub(crate) struct Answered<T> {
+pub(crate) struct MutationResponse<T> {
     pub(crate) response: T,
     /// Whether an earlier try may have been carried out although its response was lost.
     pub(crate) is_repeated: bool,
 }
 
-impl<T> Answered<T> {
+impl<T> MutationResponse<T> {
     /// Whether this code only means that an earlier try has succeeded.
-    pub(crate) fn was_done_before(&self, code: i16, refusal: ErrorCode) -> bool {
-        self.is_repeated && code == refusal.to_wire()
+    pub(crate) fn was_done_before(&self, code: i16, error: ErrorCode) -> bool {
+        self.is_repeated && code == error.to_wire()
     }
 
     /// The code, or 0 if it only means that an earlier try has succeeded.
-    pub(crate) fn code(&self, code: i16, refusal: ErrorCode) -> i16 {
-        match self.was_done_before(code, refusal) {
+    pub(crate) fn code(&self, code: i16, error: ErrorCode) -> i16 {
+        match self.was_done_before(code, error) {
             true => 0,
             false => code,
         }
@@ -71,7 +71,7 @@ impl Client {
     /// response.
     pub(crate) async fn request<R: Request>(
         &self,
-        target: Target<'_>,
+        target: RequestTarget<'_>,
         make: impl Fn(i16) -> R,
         check: impl Fn(&R::Response) -> Result<()>,
     ) -> Result<(i16, R::Response)> {
@@ -82,7 +82,7 @@ impl Client {
     pub(crate) async fn request_up_to<R: Request>(
         &self,
         cap: i16,
-        target: Target<'_>,
+        target: RequestTarget<'_>,
         make: impl Fn(i16) -> R,
         check: impl Fn(&R::Response) -> Result<()>,
     ) -> Result<(i16, R::Response)> {
@@ -96,11 +96,11 @@ impl Client {
     pub(crate) async fn request_noting_retries<R: Request>(
         &self,
         cap: i16,
-        target: Target<'_>,
+        target: RequestTarget<'_>,
         make: impl Fn(i16) -> R,
         check: impl Fn(&R::Response) -> Result<()>,
-    ) -> Result<(i16, Answered<R::Response>)> {
-        let mut retry = Retry::new(self, R::KEY.name());
+    ) -> Result<(i16, MutationResponse<R::Response>)> {
+        let mut retry = RequestRetry::new(self, R::KEY.name());
         let (mut unknown_count, mut is_repeated) = (0, false);
         loop {
             let attempt = timeout_at(retry.deadline, self.request_once(cap, target, &make)).await;
@@ -110,7 +110,7 @@ impl Client {
                 Ok(Ok((version, response))) => match check(&response) {
                     Err(error) if error.is_retriable() => error,
                     _ => {
-                        let answered = Answered {
+                        let answered = MutationResponse {
                             response,
                             is_repeated,
                         };
@@ -122,7 +122,7 @@ impl Client {
             // Metadata was refreshed before each retry and still lacks the broker.
             if matches!(
                 (target, &error),
-                (Target::Node(_), Error::UnknownBroker { .. })
+                (RequestTarget::Node(_), Error::UnknownBroker { .. })
             ) {
                 unknown_count += 1;
                 if unknown_count > UNKNOWN_MAX {
@@ -134,11 +134,13 @@ impl Client {
                 continue;
             }
             match target {
-                Target::Coordinator(group) | Target::PendingOffsets(group) => {
+                RequestTarget::Coordinator(group) | RequestTarget::PendingOffsets(group) => {
                     self.forget_coordinator(group);
                 }
-                Target::Transaction(id) => self.forget_coordinator_of(KeyType::Transaction, id),
-                Target::Any | Target::Controller | Target::Node(_) => {}
+                RequestTarget::Transaction(id) => {
+                    self.forget_coordinator_of(CoordinatorKeyType::Transaction, id);
+                }
+                RequestTarget::Any | RequestTarget::Controller | RequestTarget::Node(_) => {}
             }
             retry.on_error(error).await?;
         }
@@ -147,7 +149,7 @@ impl Client {
     async fn request_once<R: Request>(
         &self,
         cap: i16,
-        target: Target<'_>,
+        target: RequestTarget<'_>,
         make: &impl Fn(i16) -> R,
     ) -> Result<(i16, R::Response)> {
         let connection = self.connection(target).await?;
@@ -157,20 +159,23 @@ impl Client {
         Ok((version, response))
     }
 
-    pub(crate) async fn connection(&self, target: Target<'_>) -> Result<Arc<BrokerConnection>> {
+    pub(crate) async fn connection(
+        &self,
+        target: RequestTarget<'_>,
+    ) -> Result<Arc<BrokerConnection>> {
         match target {
             // Kafka's controllers do not forward requests to the active one.
-            Target::Any if self.is_to_controllers() => self.controller().await,
-            Target::Any => self.any_broker().await,
-            Target::Controller => self.controller().await,
-            Target::Node(id) => self.broker(id).await,
-            Target::Coordinator(group) => self.coordinator(group).await,
-            Target::Transaction(id) => {
-                self.coordinator_for_transactions(KeyType::Transaction, id)
+            RequestTarget::Any if self.is_to_controllers() => self.controller().await,
+            RequestTarget::Any => self.any_broker().await,
+            RequestTarget::Controller => self.controller().await,
+            RequestTarget::Node(id) => self.broker(id).await,
+            RequestTarget::Coordinator(group) => self.coordinator(group).await,
+            RequestTarget::Transaction(id) => {
+                self.coordinator_for_transactions(CoordinatorKeyType::Transaction, id)
                     .await
             }
-            Target::PendingOffsets(group) => {
-                self.coordinator_for_transactions(KeyType::Group, group)
+            RequestTarget::PendingOffsets(group) => {
+                self.coordinator_for_transactions(CoordinatorKeyType::Group, group)
                     .await
             }
         }
@@ -185,22 +190,22 @@ fn may_have_arrived(error: &Error) -> bool {
 
 /// The deadline and the pauses of one call.
 #[derive(Debug)]
-pub(crate) struct Retry<'a> {
+pub(crate) struct RequestRetry<'a> {
     client: &'a Client,
     what: String,
     pub(crate) deadline: Instant,
-    backoff: Backoff,
+    backoff: ExponentialBackoff,
     last: Option<Error>,
 }
 
-impl<'a> Retry<'a> {
+impl<'a> RequestRetry<'a> {
     pub(crate) fn new(client: &'a Client, what: &str) -> Self {
         let config = client.config();
         Self {
             client,
             what: what.to_owned(),
             deadline: Instant::now() + config.api_timeout,
-            backoff: Backoff::new(config.retry_backoff, config.retry_backoff_max),
+            backoff: ExponentialBackoff::new(config.retry_backoff, config.retry_backoff_max),
             last: None,
         }
     }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use net::login::Account;
-use net::tls::{Connector, Settings};
-use security::sasl::Mechanism;
+use net::login::SaslAccount;
+use net::tls::{ReloadingTlsConnector, TlsSettings};
+use security::sasl::SaslMechanism;
 
-use crate::login::{Login, Proof};
+use crate::login::{LoginCredential, SaslClientSettings};
 use crate::{Address, Error, Result, SettingError};
 
 const PROTOCOL: &str = "security.protocol";
@@ -66,26 +66,26 @@ const LIBRDKAFKA_KEYS: [(&str, &str); 5] = [
 pub struct Security {
     is_encrypted: bool,
     has_login: bool,
-    login: Login,
+    login: SaslClientSettings,
     /// Replaces `login`.
-    account: Option<Account>,
+    account: Option<SaslAccount>,
     values: BTreeMap<String, String>,
 }
 
 /// What every connection needs, read once.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Access {
+pub(crate) struct ConnectionSecurity {
     /// For encrypted connections.
-    pub(crate) tls: Option<Connector>,
+    pub(crate) tls: Option<ReloadingTlsConnector>,
     /// For connections that begin with a login.
-    pub(crate) proof: Option<Proof>,
+    pub(crate) proof: Option<LoginCredential>,
     /// For the one broker that is not dialled at its advertised address, with the address to dial.
     pub(crate) reroute: Option<(Address, Address)>,
     /// Whether the bootstrap addresses are those of controllers.
     pub(crate) is_to_controllers: bool,
 }
 
-impl Access {
+impl ConnectionSecurity {
     /// Adds the probable reason if the very first request of a client breaks its connection: a port that wants a login
     /// tells its versions to all, and closes the connection at anything else.
     pub(crate) fn explain(&self, error: Error) -> Error {
@@ -184,18 +184,18 @@ impl Security {
 
     /// Logs in with this OAUTHBEARER token, whatever the `sasl.*` keys say. The token is never renewed.
     pub fn set_bearer_token(&mut self, token: &str) {
-        self.set_account(Mechanism::OAuthBearer, "", token);
+        self.set_account(SaslMechanism::OAuthBearer, "", token);
     }
 
     /// Acts as this user, through SASL EXTERNAL on an SSL listener. Only Raudal's brokers allow that, and only if the
     /// client's certificate names a super user.
     pub fn impersonate(&mut self, user: &str) {
-        self.set_account(Mechanism::External, user, "");
+        self.set_account(SaslMechanism::External, user, "");
     }
 
-    fn set_account(&mut self, mechanism: Mechanism, user: &str, password: &str) {
+    fn set_account(&mut self, mechanism: SaslMechanism, user: &str, password: &str) {
         let (user, password) = (user.to_owned(), password.to_owned());
-        self.account = Some(Account {
+        self.account = Some(SaslAccount {
             mechanism,
             user,
             password,
@@ -222,12 +222,12 @@ impl Security {
     }
 
     /// Reads what connections need: the certificates, and who logs in.
-    pub(crate) async fn access(&self) -> Result<Access> {
+    pub(crate) async fn access(&self) -> Result<ConnectionSecurity> {
         let proof = match &self.account {
-            Some(account) => Ok(Some(Proof::Password(account.clone()))),
+            Some(account) => Ok(Some(LoginCredential::Password(account.clone()))),
             None => self.has_login.then(|| self.login.proof()).transpose(),
         };
-        Ok(Access {
+        Ok(ConnectionSecurity {
             proof: proof.map_err(|reason| Error::InvalidConfig { reason })?,
             tls: self.connector().await?,
             reroute: None,
@@ -242,7 +242,7 @@ impl Security {
             .chain(self.login.keys())
     }
 
-    async fn connector(&self) -> Result<Option<Connector>> {
+    async fn connector(&self) -> Result<Option<ReloadingTlsConnector>> {
         if !self.is_encrypted {
             return Ok(None);
         }
@@ -260,8 +260,8 @@ impl Security {
         }
         let values = self.values.clone();
         let reading = tokio::task::spawn_blocking(move || {
-            let settings = Settings::read(|key| values.get(key).map(String::as_str))?;
-            Connector::new(&settings)
+            let settings = TlsSettings::read(|key| values.get(key).map(String::as_str))?;
+            ReloadingTlsConnector::new(&settings)
         });
         let read = reading.await.map_err(|error| invalid(error.to_string()))?;
         read.map(Some).map_err(|error| invalid(error.to_string()))

@@ -24,7 +24,7 @@ impl BrokerVersions {
     /// Whether the broker answers Raudal's own questions; `None` if it is not Raudal.
     pub(crate) fn question_support(&self) -> Option<bool> {
         let (_, max) = self.supported_features.get("raudal.version")?;
-        Some(*max >= protocol::ask::SINCE_LEVEL)
+        Some(*max >= protocol::broker_query::SINCE_LEVEL)
     }
 
     pub(crate) fn from_response(response: &ApiVersionsResponse) -> Self {

@@ -140,16 +140,16 @@ async fn a_request_whose_response_was_lost_succeeds_on_retry() {
 
 #[tokio::test]
 async fn a_request_that_changes_nothing_is_refused() {
-    let refusal = |result: Result<(), Error>| result.expect_err("refused").code();
+    let error = |result: Result<(), Error>| result.expect_err("refused").code();
     let admin = admin(0).await;
     let created = create(&admin, 1).await.map(drop);
-    assert_eq!(refusal(created), Some(ErrorCode::TopicAlreadyExists));
+    assert_eq!(error(created), Some(ErrorCode::TopicAlreadyExists));
     let grown = admin.create_partitions("t", 1, false).await;
-    assert_eq!(refusal(grown), Some(ErrorCode::InvalidPartitions));
+    assert_eq!(error(grown), Some(ErrorCode::InvalidPartitions));
     let deleted = delete_topic(&admin).await;
-    assert_eq!(refusal(deleted), Some(ErrorCode::UnknownTopicOrPartition));
+    assert_eq!(error(deleted), Some(ErrorCode::UnknownTopicOrPartition));
     let deleted = delete_group(&admin).await;
-    assert_eq!(refusal(deleted), Some(ErrorCode::GroupIdNotFound));
+    assert_eq!(error(deleted), Some(ErrorCode::GroupIdNotFound));
 }
 
 #[tokio::test]

@@ -1,13 +1,13 @@
 //! Dynamic broker configs: which keys may change while the broker runs, and to which values.
 
+use crate::config_error::ConfigError;
 use crate::group;
-use crate::invalid::Invalid;
-use crate::key::Scope;
-use crate::layers::Lookup;
+use crate::key::ConfigKeyScope;
+use crate::layers::ValueLookup;
 use crate::listener_keys;
 use crate::security_keys;
 use crate::table;
-use crate::value::Value;
+use crate::value::ConfigValue;
 
 /// Checks changes to the dynamic configs of one broker, or of all brokers (resource name `""`). `file` has the limits
 /// of some values. Keys that are neither in the table nor a listener's are accepted unchecked, as in Kafka, because
@@ -19,36 +19,36 @@ use crate::value::Value;
 pub fn check<'a>(
     for_all_brokers: bool,
     overrides: impl IntoIterator<Item = (&'a str, &'a str)>,
-    file: Lookup<'_>,
-) -> Result<(), Invalid> {
+    file: ValueLookup<'_>,
+) -> Result<(), ConfigError> {
     for (name, text) in overrides {
-        let Some(key) = table::key(Scope::Broker, name) else {
+        let Some(key) = table::key(ConfigKeyScope::Broker, name) else {
             let owned = || name.to_owned();
             if let Some(key) = listener_keys::known(name) {
                 key.validate(text)?;
             } else if security_keys::dynamic_listener_of(name).is_some() {
                 // That broker has checked the value, because only it has the files.
                 if for_all_brokers {
-                    return Err(Invalid::PerBroker { name: owned() });
+                    return Err(ConfigError::PerBroker { name: owned() });
                 }
             } else if security_keys::is_about_security(name) {
                 let why = Some(security_keys::ONLY_THESE);
-                return Err(Invalid::ReadOnly { name: owned(), why });
+                return Err(ConfigError::ReadOnly { name: owned(), why });
             }
             continue;
         };
         key.may_change(for_all_brokers)?;
         if security_keys::is_about_security(name) {
             let why = Some(security_keys::ONLY_THESE);
-            return Err(Invalid::ReadOnly {
+            return Err(ConfigError::ReadOnly {
                 name: name.to_owned(),
                 why,
             });
         }
-        if let Value::Whole(n) = key.validate(text)?
+        if let ConfigValue::Whole(n) = key.validate(text)?
             && let Some(breach) = group::breach(name, name, n, file)
         {
-            return Err(Invalid::Conflict(breach));
+            return Err(ConfigError::Conflict(breach));
         }
     }
     Ok(())
@@ -60,18 +60,18 @@ mod tests {
 
     #[test]
     fn only_dynamic_keys_change_and_some_only_for_one_broker() {
-        let refusal = |for_all, name, text| {
+        let error = |for_all, name, text| {
             check(for_all, [(name, text)], &|_| None).map_err(|invalid| invalid.to_string())
         };
-        assert_eq!(refusal(true, "log.retention.ms", "5"), Ok(()));
-        assert_eq!(refusal(false, "no.such.key", "5"), Ok(()));
+        assert_eq!(error(true, "log.retention.ms", "5"), Ok(()));
+        assert_eq!(error(false, "no.such.key", "5"), Ok(()));
         for idle in ["num.io.threads", "max.conections"] {
-            assert_eq!(refusal(true, idle, "16"), Ok(()), "{idle}");
+            assert_eq!(error(true, idle, "16"), Ok(()), "{idle}");
         }
         let own = "listener.name.external.max.connections";
-        assert_eq!(refusal(false, own, "5"), Ok(()));
-        assert!(refusal(false, own, "five").is_err());
-        let beyond = refusal(true, "group.consumer.assignment.interval.ms", "15001");
+        assert_eq!(error(false, own, "5"), Ok(()));
+        assert!(error(false, own, "five").is_err());
+        let beyond = error(true, "group.consumer.assignment.interval.ms", "15001");
         assert!(beyond.expect_err("a limit").contains("which is 15000"));
         let cases = [
             (
@@ -94,7 +94,7 @@ mod tests {
             ),
         ];
         for (for_all, name, message) in cases {
-            assert_eq!(refusal(for_all, name, "x"), Err(message.to_owned()));
+            assert_eq!(error(for_all, name, "x"), Err(message.to_owned()));
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::layers::Layers;
-use crate::value::Value;
+use crate::layers::ConfigLayers;
+use crate::value::ConfigValue;
 
 /// The settings of the log cleaner. They may change while the node runs.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -38,14 +38,14 @@ pub(crate) const KEYS: &[&str] = &[
 
 /// The effective settings.
 #[must_use]
-pub fn effective(layers: &Layers<'_>) -> CleanerConfig {
+pub fn effective(layers: &ConfigLayers<'_>) -> CleanerConfig {
     let read = Reader { layers };
     let unsigned = |name| u64::try_from(read.whole(name)).unwrap_or(0);
     let size = |name| usize::try_from(read.whole(name)).unwrap_or(0);
     CleanerConfig {
         enable: matches!(
             layers.broker_value("log.cleaner.enable"),
-            Some(Value::Boolean(true))
+            Some(ConfigValue::Boolean(true))
         ),
         threads: size("log.cleaner.threads"),
         backoff: Duration::from_millis(unsigned("log.cleaner.backoff.ms")),
@@ -57,20 +57,20 @@ pub fn effective(layers: &Layers<'_>) -> CleanerConfig {
 }
 
 struct Reader<'a, 'b> {
-    layers: &'a Layers<'b>,
+    layers: &'a ConfigLayers<'b>,
 }
 
 impl Reader<'_, '_> {
     fn whole(&self, name: &str) -> i64 {
         match self.layers.broker_value(name) {
-            Some(Value::Whole(n)) => n,
+            Some(ConfigValue::Whole(n)) => n,
             _ => 0,
         }
     }
 
     fn fraction(&self, name: &str) -> f64 {
         match self.layers.broker_value(name) {
-            Some(Value::Fraction(x)) => x,
+            Some(ConfigValue::Fraction(x)) => x,
             _ => 0.0,
         }
     }
@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn defaults_are_kafkas() {
-        let config = effective(&Layers::default());
+        let config = effective(&ConfigLayers::default());
         let expected = CleanerConfig {
             enable: true,
             threads: 1,
@@ -108,7 +108,7 @@ mod tests {
             "log.cleaner.enable" => Some("false"),
             _ => None,
         };
-        let config = effective(&Layers {
+        let config = effective(&ConfigLayers {
             resource: None,
             broker: Some(&broker),
             cluster: Some(&cluster),

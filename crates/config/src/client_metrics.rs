@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use patterns::{CompiledPattern, PatternBudget, PatternSyntax};
 
-use crate::invalid::Invalid;
-use crate::key::Scope;
-use crate::layers::Lookup;
+use crate::config_error::ConfigError;
+use crate::key::ConfigKeyScope;
+use crate::layers::ValueLookup;
 use crate::table;
-use crate::value::{Value, items};
+use crate::value::{ConfigValue, items};
 
 const MATCH: &str = "match";
 
@@ -25,7 +25,7 @@ const PATTERNS_MAX: usize = 16;
 
 /// What a pattern is compared with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Selector {
+pub enum ClientMatchSelector {
     /// The id that a broker gave to the client.
     InstanceId,
     /// `client.id`.
@@ -40,7 +40,7 @@ pub enum Selector {
     SourcePort,
 }
 
-impl Selector {
+impl ClientMatchSelector {
     fn from_name(name: &str) -> Option<Self> {
         Some(match name {
             "client_instance_id" => Self::InstanceId,
@@ -56,25 +56,26 @@ impl Selector {
 
 /// The configs of one resource of type `CLIENT_METRICS`.
 #[derive(Clone, Debug)]
-pub struct Subscription {
+pub struct MetricsSubscription {
     /// `metrics`: beginnings of names, or `*`.
     pub metrics: Arc<[String]>,
     /// `interval.ms`.
     pub interval: Duration,
-    patterns: Arc<[(Selector, CompiledPattern)]>,
+    patterns: Arc<[(ClientMatchSelector, CompiledPattern)]>,
 }
 
-impl Subscription {
+impl MetricsSubscription {
     /// Reads the configs of a subscription.
     ///
     /// # Errors
     /// A value is invalid. Earlier versions recorded `match` without a check.
-    pub fn read(configs: Lookup<'_>) -> Result<Self, Invalid> {
+    pub fn read(configs: ValueLookup<'_>) -> Result<Self, ConfigError> {
         let name = "interval.ms";
-        let default = table::key(Scope::ClientMetrics, name).and_then(|key| key.default_text());
+        let default =
+            table::key(ConfigKeyScope::ClientMetrics, name).and_then(|key| key.default_text());
         let text = configs(name).or(default).unwrap_or_default();
-        let interval_ms = match crate::validate(Scope::ClientMetrics, name, text)? {
-            Value::Whole(ms) => ms.unsigned_abs(),
+        let interval_ms = match crate::validate(ConfigKeyScope::ClientMetrics, name, text)? {
+            ConfigValue::Whole(ms) => ms.unsigned_abs(),
             _ => 0,
         };
         let metrics = items(configs("metrics").unwrap_or_default());
@@ -88,7 +89,7 @@ impl Subscription {
     }
 
     /// Whether it is meant for the client that has these values. A value that is too costly to match does not match.
-    pub fn matches(&self, value: impl Fn(Selector) -> String) -> bool {
+    pub fn matches(&self, value: impl Fn(ClientMatchSelector) -> String) -> bool {
         let (mut patterns, mut budget) = (self.patterns.iter(), PatternBudget::new(MATCH_STEPS));
         patterns
             .all(|(selector, pattern)| pattern.is_match(&value(*selector), &mut budget) == Ok(true))
@@ -101,7 +102,7 @@ impl Subscription {
 /// A selector is unknown, or a pattern is not a regular expression or is too large.
 pub fn check_match<'a>(
     changes: impl IntoIterator<Item = (&'a str, &'a str)>,
-) -> Result<(), Invalid> {
+) -> Result<(), ConfigError> {
     let mut changed = changes.into_iter().filter(|(name, _)| *name == MATCH);
     changed.try_for_each(|(_, text)| compile_all(text, PatternBudget::new(COMPILE_STEPS)).map(drop))
 }
@@ -109,20 +110,23 @@ pub fn check_match<'a>(
 fn compile_all(
     text: &str,
     mut budget: PatternBudget,
-) -> Result<Vec<(Selector, CompiledPattern)>, Invalid> {
+) -> Result<Vec<(ClientMatchSelector, CompiledPattern)>, ConfigError> {
     if items(text).count() > PATTERNS_MAX {
         let reason =
             format!("A subscription can have at most {PATTERNS_MAX} client matching patterns");
-        return Err(Invalid::Conflict(reason));
+        return Err(ConfigError::Conflict(reason));
     }
-    let illegal = |item| Invalid::Conflict(format!("Illegal client matching pattern: {item}"));
+    let illegal = |item| ConfigError::Conflict(format!("Illegal client matching pattern: {item}"));
     let read = items(text).map(|item| compile(item, &mut budget).ok_or_else(|| illegal(item)));
     read.collect()
 }
 
-fn compile(item: &str, budget: &mut PatternBudget) -> Option<(Selector, CompiledPattern)> {
+fn compile(
+    item: &str,
+    budget: &mut PatternBudget,
+) -> Option<(ClientMatchSelector, CompiledPattern)> {
     let (name, pattern) = item.split_once('=').filter(|(_, it)| !it.is_empty())?;
-    let selector = Selector::from_name(name.trim())?;
+    let selector = ClientMatchSelector::from_name(name.trim())?;
     let compiled = CompiledPattern::compile(pattern.trim(), PatternSyntax::Java, budget);
     Some((selector, compiled.ok()?))
 }
@@ -134,12 +138,12 @@ mod tests {
     #[test]
     fn every_pattern_has_to_match_a_whole_value() {
         let text = "client_id=shop-.*|till, client_software_name = librdkafka";
-        let subscription = Subscription::read(&|key| (key == MATCH).then_some(text));
+        let subscription = MetricsSubscription::read(&|key| (key == MATCH).then_some(text));
         let subscription = subscription.expect("valid");
         assert_eq!(subscription.interval, Duration::from_mins(5));
         let matches = |client_id: &str, software: &str| {
             subscription.matches(|selector| match selector {
-                Selector::ClientId => client_id.to_owned(),
+                ClientMatchSelector::ClientId => client_id.to_owned(),
                 _ => software.to_owned(),
             })
         };
@@ -152,7 +156,7 @@ mod tests {
         let text = r"client_id=\p{L}+\Q.\E[a-z&&[^b]]";
         assert_eq!(check_match([(MATCH, text)]), Ok(()));
         let subscription =
-            Subscription::read(&|key| (key == MATCH).then_some(text)).expect("valid");
+            MetricsSubscription::read(&|key| (key == MATCH).then_some(text)).expect("valid");
         assert!(subscription.matches(|_| "año.a".to_owned()));
         assert!(!subscription.matches(|_| "año.b".to_owned()));
     }

@@ -1,8 +1,8 @@
 //! How many connections a listener accepts, and how fast. The limits may change while the node runs.
 
-use crate::layers::Layers;
-use crate::of_listener;
-use crate::value::{Value, overrides_in};
+use crate::layers::ConfigLayers;
+use crate::listener_prefix;
+use crate::value::{ConfigValue, overrides_in};
 
 /// The limits on a listener's connections.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +29,11 @@ pub(crate) const KEYS: &[&str] = &[MAX, RATE, MAX_PER_IP, OVERRIDES];
 /// The effective limits of the listener called `listener`. On one that is for brokers alone, the node's own rate does not
 /// count: as in Kafka, clients cannot keep them out.
 #[must_use]
-pub fn effective(layers: &Layers<'_>, listener: &str, is_for_brokers: bool) -> ConnectionConfig {
+pub fn effective(
+    layers: &ConfigLayers<'_>,
+    listener: &str,
+    is_for_brokers: bool,
+) -> ConnectionConfig {
     // Invalid items in a file are ignored; the others apply.
     let overrides = layers.broker_texts(OVERRIDES).next();
     let overrides = overrides.map(|(text, _)| overrides_in(text).flatten().collect());
@@ -45,16 +49,16 @@ pub fn effective(layers: &Layers<'_>, listener: &str, is_for_brokers: bool) -> C
 }
 
 /// What is set for the listener alone.
-fn own(layers: &Layers<'_>, listener: &str, name: &str) -> usize {
-    let key = of_listener::join(listener, name);
+fn own(layers: &ConfigLayers<'_>, listener: &str, name: &str) -> usize {
+    let key = listener_prefix::join(listener, name);
     let mut texts = layers.broker_texts(&key);
     let own = texts.find_map(|(text, _)| text.trim().parse().ok());
     own.unwrap_or(usize::MAX)
 }
 
-fn count(layers: &Layers<'_>, name: &str) -> usize {
+fn count(layers: &ConfigLayers<'_>, name: &str) -> usize {
     match layers.broker_value(name) {
-        Some(Value::Whole(n)) => usize::try_from(n).unwrap_or(usize::MAX),
+        Some(ConfigValue::Whole(n)) => usize::try_from(n).unwrap_or(usize::MAX),
         _ => usize::MAX,
     }
 }
@@ -73,10 +77,10 @@ mod tests {
              max.connection.creation.rate=20\nlistener.name.internal.max.connection.creation.rate=3",
         );
         let cluster = read("max.connections.per.ip=3");
-        let layers = Layers {
+        let layers = ConfigLayers {
             cluster: Some(&|name| cluster.get(name)),
             file: Some(&|name| file.get(name)),
-            ..Layers::default()
+            ..ConfigLayers::default()
         };
         let config = effective(&layers, "EXTERNAL", false);
         assert_eq!((config.max, config.max_per_ip), (7, 3));
@@ -92,11 +96,11 @@ mod tests {
         );
         assert_eq!(effective(&layers, "INTERNAL", true).max_per_second, 3);
         let at_run_time = read("listener.name.external.max.connections=5");
-        let layers = Layers {
+        let layers = ConfigLayers {
             broker: Some(&|name| at_run_time.get(name)),
             ..layers
         };
         assert_eq!(effective(&layers, "EXTERNAL", false).max, 5);
-        assert!(effective(&Layers::default(), "A", false).max >= i32::MAX as usize);
+        assert!(effective(&ConfigLayers::default(), "A", false).max >= i32::MAX as usize);
     }
 }

@@ -2,83 +2,86 @@
 //! would apply without it.
 
 use crate::docs::{describe_unlisted, documentation};
-use crate::key::{Key, Scope};
-use crate::layers::{Layers, Source};
+use crate::key::{ConfigKey, ConfigKeyScope};
+use crate::layers::{ConfigLayers, ValueSource};
 use crate::listener_keys;
 use crate::table;
 use crate::topic::default_min_insync_replicas;
-use crate::value::Kind;
-use crate::value::Value;
+use crate::value::ConfigType;
+use crate::value::ConfigValue;
 
 /// The description of one key.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Entry {
+pub struct DescribedConfig {
     /// The key.
     pub name: String,
     /// The effective value; `None` if there is none, or if it is sensitive.
     pub value: Option<String>,
     /// Where the value comes from.
-    pub source: Source,
+    pub source: ValueSource,
     /// The value's type; `None` for an unknown key.
-    pub kind: Option<Kind>,
+    pub kind: Option<ConfigType>,
     /// Whether only a restart can change it.
     pub is_read_only: bool,
     /// Whether the value is not shown.
     pub is_sensitive: bool,
     /// All places that have a value. The first one applies.
-    pub synonyms: Vec<Synonym>,
+    pub synonyms: Vec<DescribedSynonym>,
     /// What the key does in Raudal, or why it has no effect.
     pub documentation: Option<&'static str>,
 }
 
 /// A value in one of the places.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Synonym {
+pub struct DescribedSynonym {
     /// The key there, which may be another one.
     pub name: &'static str,
     /// The value there; `None` if it is sensitive.
     pub value: Option<String>,
     /// The place.
-    pub source: Source,
+    pub source: ValueSource,
 }
 
 /// Describes a topic. The default of `min.insync.replicas` depends on `replication_factor`. A hidden key is described
 /// only if the topic sets it.
 #[must_use]
-pub fn topic(layers: &Layers<'_>, replication_factor: i32) -> Vec<Entry> {
+pub fn topic(layers: &ConfigLayers<'_>, replication_factor: i32) -> Vec<DescribedConfig> {
     some_of_topic(layers, replication_factor, |_| true)
 }
 
 /// As [`topic`], and works out only the keys whose name is wanted.
 #[must_use]
 pub fn some_of_topic(
-    layers: &Layers<'_>,
+    layers: &ConfigLayers<'_>,
     replication_factor: i32,
     is_wanted: impl Fn(&str) -> bool,
-) -> Vec<Entry> {
-    let entry = |key| resource_entry(Scope::Topic, key, layers, replication_factor);
-    let wanted = shown(Scope::Topic, layers).filter(|key| is_wanted(key.name()));
+) -> Vec<DescribedConfig> {
+    let entry = |key| resource_entry(ConfigKeyScope::Topic, key, layers, replication_factor);
+    let wanted = shown(ConfigKeyScope::Topic, layers).filter(|key| is_wanted(key.name()));
     wanted.map(entry).collect()
 }
 
 /// Describes a group or a client metrics subscription.
 #[must_use]
-pub fn resource(scope: Scope, layers: &Layers<'_>) -> Vec<Entry> {
+pub fn resource(scope: ConfigKeyScope, layers: &ConfigLayers<'_>) -> Vec<DescribedConfig> {
     let entry = |key| resource_entry(scope, key, layers, 1);
     shown(scope, layers).map(entry).collect()
 }
 
 /// Describes a broker. `names_set` are the keys in its dynamic configs, which are described even if they are unknown.
 #[must_use]
-pub fn broker<'n>(layers: &Layers<'_>, names_set: impl IntoIterator<Item = &'n str>) -> Vec<Entry> {
-    let mut entries: Vec<Entry> = listed(Scope::Broker)
+pub fn broker<'n>(
+    layers: &ConfigLayers<'_>,
+    names_set: impl IntoIterator<Item = &'n str>,
+) -> Vec<DescribedConfig> {
+    let mut entries: Vec<DescribedConfig> = listed(ConfigKeyScope::Broker)
         .map(|key| broker_entry(key, layers))
         .collect();
     let mut others: Vec<&str> = names_set.into_iter().collect();
     others.sort_unstable();
     others.dedup();
     for name in others {
-        match table::key(Scope::Broker, name) {
+        match table::key(ConfigKeyScope::Broker, name) {
             Some(key) if key.is_hidden() => entries.push(broker_entry(key, layers)),
             Some(_) => {}
             None => entries.push(unlisted_entry(name, layers)),
@@ -90,19 +93,19 @@ pub fn broker<'n>(layers: &Layers<'_>, names_set: impl IntoIterator<Item = &'n s
 /// Describes the dynamic configs of all brokers. Only keys that are set are included.
 #[must_use]
 pub fn cluster<'n>(
-    layers: &Layers<'_>,
+    layers: &ConfigLayers<'_>,
     names_set: impl IntoIterator<Item = &'n str>,
-) -> Vec<Entry> {
-    let only_cluster = Layers {
+) -> Vec<DescribedConfig> {
+    let only_cluster = ConfigLayers {
         cluster: layers.cluster,
-        ..Layers::default()
+        ..ConfigLayers::default()
     };
-    let entry = |name| match table::key(Scope::Broker, name) {
+    let entry = |name| match table::key(ConfigKeyScope::Broker, name) {
         Some(key) => {
             let mut entry = broker_entry(key, &only_cluster);
             entry
                 .synonyms
-                .retain(|synonym| synonym.source == Source::Cluster);
+                .retain(|synonym| synonym.source == ValueSource::Cluster);
             entry
         }
         None => unlisted_entry(name, &only_cluster),
@@ -110,27 +113,30 @@ pub fn cluster<'n>(
     names_set.into_iter().map(entry).collect()
 }
 
-fn listed(scope: Scope) -> impl Iterator<Item = &'static Key> {
+fn listed(scope: ConfigKeyScope) -> impl Iterator<Item = &'static ConfigKey> {
     table::keys(scope).iter().filter(|key| !key.is_hidden())
 }
 
 /// The keys that are not hidden, and those that the resource sets.
-fn shown(scope: Scope, layers: &Layers<'_>) -> impl Iterator<Item = &'static Key> {
-    let is_set = |key: &Key| layers.resource.is_some_and(|get| get(key.name()).is_some());
+fn shown(
+    scope: ConfigKeyScope,
+    layers: &ConfigLayers<'_>,
+) -> impl Iterator<Item = &'static ConfigKey> {
+    let is_set = |key: &ConfigKey| layers.resource.is_some_and(|get| get(key.name()).is_some());
     let keys = table::keys(scope).iter();
     keys.filter(move |key| !key.is_hidden() || is_set(key))
 }
 
 fn resource_entry(
-    scope: Scope,
-    key: &'static Key,
-    layers: &Layers<'_>,
+    scope: ConfigKeyScope,
+    key: &'static ConfigKey,
+    layers: &ConfigLayers<'_>,
     replication_factor: i32,
-) -> Entry {
+) -> DescribedConfig {
     let mut synonyms = Vec::new();
     let own = layers.resource.and_then(|get| get(key.name()));
     if let Some(text) = own {
-        synonyms.push(synonym(key, text, Source::of(scope)));
+        synonyms.push(synonym(key, text, ValueSource::of(scope)));
     }
     push_broker_synonyms(
         &mut synonyms,
@@ -140,16 +146,16 @@ fn resource_entry(
     );
     let set = layers.set_value(scope, key);
     let default = || default_text(key, replication_factor);
-    if scope == Scope::Group && key.synonym_names().is_empty() {
+    if scope == ConfigKeyScope::Group && key.synonym_names().is_empty() {
         // Like Kafka, lists the default of a group's key if there is no broker key for it.
-        let default = default().map(|text| synonym(key, &text, Source::Default));
+        let default = default().map(|text| synonym(key, &text, ValueSource::Default));
         synonyms.extend(default);
     }
     let (value, source) = match set {
         Some((value, source)) => (Some(own_text(own, source, scope, value)), source),
-        None => (default(), Source::Default),
+        None => (default(), ValueSource::Default),
     };
-    Entry {
+    DescribedConfig {
         name: key.name().to_owned(),
         value: value.filter(|_| !key.is_sensitive()),
         source,
@@ -162,14 +168,19 @@ fn resource_entry(
 }
 
 /// The text as it was set on the resource, or a broker's value converted to the key's unit.
-fn own_text(own: Option<&str>, source: Source, scope: Scope, value: Value) -> String {
+fn own_text(
+    own: Option<&str>,
+    source: ValueSource,
+    scope: ConfigKeyScope,
+    value: ConfigValue,
+) -> String {
     match own {
-        Some(text) if source == Source::of(scope) => text.to_owned(),
+        Some(text) if source == ValueSource::of(scope) => text.to_owned(),
         _ => value.into_text(),
     }
 }
 
-fn broker_entry(key: &'static Key, layers: &Layers<'_>) -> Entry {
+fn broker_entry(key: &'static ConfigKey, layers: &ConfigLayers<'_>) -> DescribedConfig {
     let replication_factor = default_replication_factor(layers);
     let mut synonyms = Vec::new();
     push_broker_synonyms(&mut synonyms, family(key), layers, replication_factor);
@@ -180,33 +191,33 @@ fn broker_entry(key: &'static Key, layers: &Layers<'_>) -> Entry {
     };
     let source = synonyms
         .first()
-        .map_or(Source::Default, |first| first.source);
-    Entry {
+        .map_or(ValueSource::Default, |first| first.source);
+    DescribedConfig {
         name: key.name().to_owned(),
         value: value.filter(|_| !key.is_sensitive()),
         source,
         kind: Some(key.kind()),
-        is_read_only: key.mode() == crate::key::Mode::ReadOnly,
+        is_read_only: key.mode() == crate::key::UpdateMode::ReadOnly,
         is_sensitive: key.is_sensitive(),
         synonyms,
-        documentation: documentation(Scope::Broker, key.name()),
+        documentation: documentation(ConfigKeyScope::Broker, key.name()),
     }
 }
 
 /// Describes a listener's own value, or an unknown key. The value of an unknown key is not shown, because it may be a
 /// secret.
-fn unlisted_entry(name: &str, layers: &Layers<'_>) -> Entry {
+fn unlisted_entry(name: &str, layers: &ConfigLayers<'_>) -> DescribedConfig {
     let store_key =
         crate::security_keys::dynamic_listener_of(name).and(listener_keys::known_in_file(name));
     let of_listener = listener_keys::known(name).or(store_key.filter(|key| !key.is_sensitive()));
     let set = layers.broker_texts(name).next();
-    Entry {
+    DescribedConfig {
         name: name.to_owned(),
         value: set
             .filter(|_| of_listener.is_some())
             .map(|(text, _)| text.to_owned()),
-        source: set.map_or(Source::Default, |(_, source)| source),
-        kind: of_listener.map(Key::kind),
+        source: set.map_or(ValueSource::Default, |(_, source)| source),
+        kind: of_listener.map(ConfigKey::kind),
         is_read_only: false,
         is_sensitive: of_listener.is_none(),
         synonyms: Vec::new(),
@@ -217,18 +228,18 @@ fn unlisted_entry(name: &str, layers: &Layers<'_>) -> Entry {
 /// Adds every value of these broker keys: place by place, and within a place in the order of the keys. If none is set,
 /// only the default of the first key is added, because the value is in its unit.
 fn push_broker_synonyms(
-    synonyms: &mut Vec<Synonym>,
+    synonyms: &mut Vec<DescribedSynonym>,
     names: &[&str],
-    layers: &Layers<'_>,
+    layers: &ConfigLayers<'_>,
     replication_factor: i32,
 ) {
     let keys = || {
         names
             .iter()
-            .filter_map(|name| table::key(Scope::Broker, name))
+            .filter_map(|name| table::key(ConfigKeyScope::Broker, name))
     };
     let first_set = synonyms.len();
-    for place in [Source::Broker, Source::Cluster, Source::File] {
+    for place in [ValueSource::Broker, ValueSource::Cluster, ValueSource::File] {
         for key in keys() {
             let mut texts = layers.broker_texts(key.name());
             if let Some((text, source)) = texts.find(|(_, source)| *source == place) {
@@ -242,34 +253,34 @@ fn push_broker_synonyms(
     };
     for key in keys().take(default_count) {
         if let Some(text) = default_text(key, replication_factor) {
-            synonyms.push(synonym(key, &text, Source::Default));
+            synonyms.push(synonym(key, &text, ValueSource::Default));
         }
     }
 }
 
-fn synonym(key: &'static Key, text: &str, source: Source) -> Synonym {
-    Synonym {
+fn synonym(key: &'static ConfigKey, text: &str, source: ValueSource) -> DescribedSynonym {
+    DescribedSynonym {
         name: key.name(),
         value: (!key.is_sensitive()).then(|| text.to_owned()),
         source,
     }
 }
 
-fn default_text(key: &Key, replication_factor: i32) -> Option<String> {
+fn default_text(key: &ConfigKey, replication_factor: i32) -> Option<String> {
     if key.name() == "min.insync.replicas" {
         return Some(default_min_insync_replicas(replication_factor).to_string());
     }
     key.default_text().map(str::to_owned)
 }
 
-fn default_replication_factor(layers: &Layers<'_>) -> i32 {
+fn default_replication_factor(layers: &ConfigLayers<'_>) -> i32 {
     let mut texts = layers.broker_texts("default.replication.factor");
     let factor = texts.next().and_then(|(text, _)| text.trim().parse().ok());
     factor.unwrap_or(1)
 }
 
 /// The key itself, and the other keys that can set the same value.
-fn family(key: &'static Key) -> &'static [&'static str] {
+fn family(key: &'static ConfigKey) -> &'static [&'static str] {
     const FAMILIES: &[&[&str]] = &[
         &[
             "log.retention.ms",
@@ -290,10 +301,10 @@ mod tests {
     use super::*;
     use crate::properties::Properties;
 
-    fn described(dynamic: &str, cluster_wide: &str, file: &str) -> Vec<Entry> {
+    fn described(dynamic: &str, cluster_wide: &str, file: &str) -> Vec<DescribedConfig> {
         let read = |text| Properties::parse(text).expect("a properties text");
         let (dynamic, cluster_wide, file) = (read(dynamic), read(cluster_wide), read(file));
-        let layers = Layers {
+        let layers = ConfigLayers {
             resource: None,
             broker: Some(&|name| dynamic.get(name)),
             cluster: Some(&|name| cluster_wide.get(name)),
@@ -303,13 +314,14 @@ mod tests {
         broker(&layers, names)
     }
 
-    fn find<'e>(entries: &'e [Entry], name: &str) -> &'e Entry {
+    fn find<'e>(entries: &'e [DescribedConfig], name: &str) -> &'e DescribedConfig {
         let found = entries.iter().find(|entry| entry.name == name);
         found.expect("the key is described")
     }
 
-    fn chain(entry: &Entry) -> Vec<String> {
-        let text = |it: &Synonym| format!("{}={:?}", it.name, it.value.as_deref().unwrap_or("-"));
+    fn chain(entry: &DescribedConfig) -> Vec<String> {
+        let text =
+            |it: &DescribedSynonym| format!("{}={:?}", it.name, it.value.as_deref().unwrap_or("-"));
         entry.synonyms.iter().map(text).collect()
     }
 
@@ -340,7 +352,7 @@ mod tests {
         );
         let entry = find(&entries, "log.retention.ms");
         assert_eq!(entry.value.as_deref(), Some("1"));
-        assert_eq!(entry.source, Source::Broker);
+        assert_eq!(entry.source, ValueSource::Broker);
         assert_eq!(
             chain(entry),
             [
@@ -357,7 +369,7 @@ mod tests {
         let entries = described("no.such=1", "", "ssl.key.password=hunter2");
         let secret = find(&entries, "ssl.key.password");
         assert!(secret.is_sensitive && secret.value.is_none());
-        assert_eq!(secret.source, Source::File);
+        assert_eq!(secret.source, ValueSource::File);
         assert_eq!(secret.synonyms[0].value, None);
         let unknown = find(&entries, "no.such");
         assert!(unknown.is_sensitive && unknown.value.is_none() && unknown.kind.is_none());
@@ -366,19 +378,19 @@ mod tests {
     #[test]
     fn the_cluster_resource_has_only_keys_that_are_set() {
         let set = Properties::parse("compression.type=lz4").expect("a properties text");
-        let layers = Layers {
+        let layers = ConfigLayers {
             cluster: Some(&|name| set.get(name)),
-            ..Layers::default()
+            ..ConfigLayers::default()
         };
         let entries = cluster(&layers, set.iter().map(|(name, _)| name));
         assert_eq!(entries.len(), 1);
-        assert_eq!(entries[0].source, Source::Cluster);
+        assert_eq!(entries[0].source, ValueSource::Cluster);
         assert_eq!(chain(&entries[0]), ["compression.type=\"lz4\""]);
     }
 
     #[test]
     fn a_default_in_another_unit_is_no_synonym() {
-        let layers = Layers::default();
+        let layers = ConfigLayers::default();
         let entries = topic(&layers, 1);
         for name in [
             "retention.ms",
@@ -397,21 +409,21 @@ mod tests {
     #[test]
     fn a_hidden_key_is_described_if_it_is_set() {
         let set = Properties::parse("internal.segment.bytes=1000").expect("a properties text");
-        let layers = Layers {
+        let layers = ConfigLayers {
             resource: Some(&|name| set.get(name)),
-            ..Layers::default()
+            ..ConfigLayers::default()
         };
         let entries = topic(&layers, 1);
         let entry = find(&entries, "internal.segment.bytes");
         assert_eq!(entry.value.as_deref(), Some("1000"));
-        assert_eq!(entry.source, Source::Topic);
+        assert_eq!(entry.source, ValueSource::Topic);
         assert_eq!(chain(entry), ["internal.segment.bytes=\"1000\""]);
-        assert_eq!(topic(&Layers::default(), 1).len(), entries.len() - 1);
+        assert_eq!(topic(&ConfigLayers::default(), 1).len(), entries.len() - 1);
     }
 
     #[test]
     fn a_group_has_its_own_default_if_there_is_no_broker_key() {
-        let entries = resource(Scope::Group, &Layers::default());
+        let entries = resource(ConfigKeyScope::Group, &ConfigLayers::default());
         let isolation = find(&entries, "share.isolation.level");
         assert_eq!(
             chain(isolation),
@@ -431,17 +443,17 @@ mod tests {
     #[test]
     fn a_topic_describes_values_in_its_own_units() {
         let file = Properties::parse("log.retention.hours=2").expect("a properties text");
-        let layers = Layers {
+        let layers = ConfigLayers {
             file: Some(&|name| file.get(name)),
-            ..Layers::default()
+            ..ConfigLayers::default()
         };
         let entries = topic(&layers, 3);
         assert_eq!(entries.len(), 37);
         let retention = find(&entries, "retention.ms");
         assert_eq!(retention.value.as_deref(), Some("7200000"));
-        assert_eq!(retention.source, Source::File);
+        assert_eq!(retention.source, ValueSource::File);
         let min_insync = find(&entries, "min.insync.replicas");
         assert_eq!(min_insync.value.as_deref(), Some("2"));
-        assert_eq!(min_insync.source, Source::Default);
+        assert_eq!(min_insync.source, ValueSource::Default);
     }
 }

@@ -1,17 +1,17 @@
 //! The stores and the PLAIN users of a broker's listener, which `kafka-configs` changes for one broker at run time.
 
-use security::jaas::Jaas;
-use security::sasl::Mechanism;
+use security::jaas::JaasEntry;
+use security::sasl::SaslMechanism;
 
 use crate::properties::Properties;
 use crate::security_keys::{PLAIN_USERS, dynamic_listener_of};
 use crate::server::ServerConfig;
-use crate::{of_listener, sasl};
+use crate::{listener_prefix, sasl};
 
 /// The full name of the key with a listener's PLAIN users.
 #[must_use]
 pub fn plain_users_key(listener: &str) -> String {
-    of_listener::join(listener, PLAIN_USERS)
+    listener_prefix::join(listener, PLAIN_USERS)
 }
 
 /// The node's file, with those of a broker's dynamic configs that are such keys.
@@ -61,15 +61,15 @@ pub fn check(config: &ServerConfig, next: &Properties, name: &str) -> Result<(),
             .ok_or_else(|| "the listener does not use TLS".to_owned());
     }
     let logins = config.logins.get(&listener.name);
-    if !logins.is_some_and(|logins| logins.mechanisms.contains(&Mechanism::Plain)) {
+    if !logins.is_some_and(|logins| logins.mechanisms.contains(&SaslMechanism::Plain)) {
         return Err("the listener does not enable PLAIN".to_owned());
     }
     let users = sasl::plain_users(next, &listener.name).map_err(|problem| problem.reason)?;
     let own = config.node_logins.get(&listener.name);
-    let Some(own) = own.filter(|own| own.mechanism == Mechanism::Plain) else {
+    let Some(own) = own.filter(|own| own.mechanism == SaslMechanism::Plain) else {
         return Ok(());
     };
-    let jaas = next.get(name).and_then(|line| Jaas::parse(line).ok());
+    let jaas = next.get(name).and_then(|line| JaasEntry::parse(line).ok());
     let keeps = |option, value: &str| {
         jaas.as_ref()
             .and_then(|jaas| jaas.option(option))
@@ -89,7 +89,7 @@ pub fn check(config: &ServerConfig, next: &Properties, name: &str) -> Result<(),
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::Surroundings;
+    use crate::server::StartupContext;
 
     #[test]
     fn a_change_that_could_not_act_or_would_lock_brokers_out_is_rejected() {
@@ -100,7 +100,7 @@ mod tests {
              sasl.mechanism.inter.broker.protocol=PLAIN\n{key}={}",
             line("username=n password=p user_n=p")
         );
-        let surroundings = Surroundings {
+        let surroundings = StartupContext {
             host_name: "here".to_owned(),
             has_file: true,
         };

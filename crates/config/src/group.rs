@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::invalid::Invalid;
-use crate::key::{Key, Scope};
-use crate::layers::Lookup;
+use crate::config_error::ConfigError;
+use crate::key::{ConfigKey, ConfigKeyScope};
+use crate::layers::ValueLookup;
 use crate::table;
-use crate::value::Value;
+use crate::value::ConfigValue;
 
 /// Checks changes to a group's overrides. `group` has all overrides after the change, `file` has the limits.
 ///
@@ -15,19 +15,19 @@ use crate::value::Value;
 /// heartbeat interval, so that members would count as dead between two heartbeats.
 pub fn check<'a>(
     changes: impl IntoIterator<Item = (&'a str, &'a str)>,
-    group: Lookup<'_>,
-    file: Lookup<'_>,
-) -> Result<(), Invalid> {
+    group: ValueLookup<'_>,
+    file: ValueLookup<'_>,
+) -> Result<(), ConfigError> {
     let mut kinds = BTreeSet::new();
     for (name, text) in changes {
-        let value = crate::validate(Scope::Group, name, text)?;
-        let synonym = table::key(Scope::Group, name)
+        let value = crate::validate(ConfigKeyScope::Group, name, text)?;
+        let synonym = table::key(ConfigKeyScope::Group, name)
             .and_then(|key| key.synonym_names().first())
             .copied();
-        if let (Some(synonym), Value::Whole(n)) = (synonym, value)
+        if let (Some(synonym), ConfigValue::Whole(n)) = (synonym, value)
             && let Some(breach) = breach(name, synonym, n, file)
         {
-            return Err(Invalid::Conflict(breach));
+            return Err(ConfigError::Conflict(breach));
         }
         if let Some((kind, "session.timeout.ms" | "heartbeat.interval.ms")) = name.split_once('.') {
             kinds.insert(kind);
@@ -38,15 +38,19 @@ pub fn check<'a>(
 }
 
 /// Checks that the session timeout is longer than the heartbeat interval, for this type of group.
-fn check_session(kind: &str, group: Lookup<'_>, file: Lookup<'_>) -> Result<(), Invalid> {
+fn check_session(
+    kind: &str,
+    group: ValueLookup<'_>,
+    file: ValueLookup<'_>,
+) -> Result<(), ConfigError> {
     let value = |name: &str| {
-        let of_group = group(name).map(|text| crate::validate(Scope::Group, name, text));
+        let of_group = group(name).map(|text| crate::validate(ConfigKeyScope::Group, name, text));
         let of_broker = || {
-            let key = table::key(Scope::Broker, &format!("group.{name}"))?;
+            let key = table::key(ConfigKeyScope::Broker, &format!("group.{name}"))?;
             Some(key.validate(file(key.name()).or_else(|| key.default_text())?))
         };
         match of_group.or_else(of_broker) {
-            Some(Ok(Value::Whole(n))) => Some(n),
+            Some(Ok(ConfigValue::Whole(n))) => Some(n),
             _ => None,
         }
     };
@@ -55,20 +59,20 @@ fn check_session(kind: &str, group: Lookup<'_>, file: Lookup<'_>) -> Result<(), 
         format!("{kind}.heartbeat.interval.ms"),
     );
     match (value(&session), value(&heartbeat)) {
-        (Some(timeout), Some(interval)) if timeout <= interval => Err(Invalid::Conflict(format!(
-            "{session} must be greater than {heartbeat}, which is {interval}"
-        ))),
+        (Some(timeout), Some(interval)) if timeout <= interval => Err(ConfigError::Conflict(
+            format!("{session} must be greater than {heartbeat}, which is {interval}"),
+        )),
         _ => Ok(()),
     }
 }
 
 /// Why a value of `name` is outside the limits, which are those of the broker key `of`; `None` if it is within them.
-pub(crate) fn breach(name: &str, of: &str, n: i64, file: Lookup<'_>) -> Option<String> {
+pub(crate) fn breach(name: &str, of: &str, n: i64, file: ValueLookup<'_>) -> Option<String> {
     let limit = |which: &str| {
         let key = limit_key(of, which)?;
         let text = file(key.name()).or_else(|| key.default_text())?;
         match key.validate(text) {
-            Ok(Value::Whole(limit)) => Some((limit, key.name())),
+            Ok(ConfigValue::Whole(limit)) => Some((limit, key.name())),
             _ => None,
         }
     };
@@ -84,17 +88,20 @@ pub(crate) fn breach(name: &str, of: &str, n: i64, file: Lookup<'_>) -> Option<S
 }
 
 /// The key of a limit, if it exists: `group.consumer.min.session.timeout.ms` for `group.consumer.session.timeout.ms`.
-fn limit_key(of: &str, which: &str) -> Option<&'static Key> {
+fn limit_key(of: &str, which: &str) -> Option<&'static ConfigKey> {
     let mut words = of.splitn(3, '.');
     let (group, kind, rest) = (words.next()?, words.next()?, words.next()?);
-    table::key(Scope::Broker, &format!("{group}.{kind}.{which}.{rest}"))
+    table::key(
+        ConfigKeyScope::Broker,
+        &format!("{group}.{kind}.{which}.{rest}"),
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn refusal(name: &str, text: &str) -> Option<String> {
+    fn error(name: &str, text: &str) -> Option<String> {
         let file = |key: &str| (key == "group.consumer.max.session.timeout.ms").then_some("90000");
         let checked = check([(name, text)], &|_| None, &file);
         checked.err().map(|invalid| invalid.to_string())
@@ -123,10 +130,10 @@ mod tests {
             ),
             ("no.such", "1", "Unknown group config name: no.such"),
         ] {
-            assert_eq!(refusal(name, text).as_deref(), Some(message));
+            assert_eq!(error(name, text).as_deref(), Some(message));
         }
-        assert_eq!(refusal("consumer.session.timeout.ms", "90000"), None);
-        assert_eq!(refusal("share.isolation.level", "read_committed"), None);
+        assert_eq!(error("consumer.session.timeout.ms", "90000"), None);
+        assert_eq!(error("share.isolation.level", "read_committed"), None);
     }
 
     #[test]
@@ -136,21 +143,21 @@ mod tests {
             "group.consumer.heartbeat.interval.ms" => Some("7000"),
             _ => None,
         };
-        let refusal = |changes: &[(&str, &str)]| {
+        let error = |changes: &[(&str, &str)]| {
             let group = |name: &str| changes.iter().find(|it| it.0 == name).map(|it| it.1);
             let checked = check(changes.iter().copied(), &group, &file);
             checked.err().map(|invalid| invalid.to_string())
         };
         let session = "consumer.session.timeout.ms";
-        assert_eq!(refusal(&[(session, "7001")]), None);
+        assert_eq!(error(&[(session, "7001")]), None);
         assert_eq!(
-            refusal(&[(session, "7000")]).as_deref(),
+            error(&[(session, "7000")]).as_deref(),
             Some(
                 "consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms, which is 7000"
             )
         );
         let heartbeat = ("consumer.heartbeat.interval.ms", "6000");
-        assert_eq!(refusal(&[heartbeat, (session, "6500")]), None);
-        assert!(refusal(&[heartbeat, (session, "6000")]).is_some());
+        assert_eq!(error(&[heartbeat, (session, "6500")]), None);
+        assert!(error(&[heartbeat, (session, "6000")]).is_some());
     }
 }

@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use security::jaas::{Jaas, JaasFile};
-use security::sasl::Mechanism;
+use security::jaas::{JaasEntry, JaasFile};
+use security::sasl::SaslMechanism;
 
 use crate::properties::Properties;
-use crate::providers::System;
-use crate::server::Problem;
-use crate::{of_listener, sasl, text};
+use crate::providers::ProviderEnvironment;
+use crate::server::StartupProblem;
+use crate::{listener_prefix, sasl, text};
 
 const PROPERTY: &str = "java.security.auth.login.config";
 /// The variables with options for the JVM, in the order in which it gets them. The last value of a property counts.
@@ -35,7 +35,7 @@ struct NamedJaasFile {
 }
 
 impl NamedJaasFile {
-    fn read(system: &dyn System) -> Result<Option<Self>, Problem> {
+    fn read(system: &dyn ProviderEnvironment) -> Result<Option<Self>, StartupProblem> {
         let options: Vec<String> = VARIABLES
             .iter()
             .filter_map(|name| system.variable(name))
@@ -70,9 +70,13 @@ impl NamedJaasFile {
     }
 
     /// The line for a mechanism. Of several modules for it, the first that has an option decides its value.
-    fn line(&self, section: &[Jaas], mechanism: Mechanism) -> Result<Option<String>, Problem> {
-        let is_known = |jaas: &&Jaas| {
-            let mut modules = Mechanism::ALL
+    fn line(
+        &self,
+        section: &[JaasEntry],
+        mechanism: SaslMechanism,
+    ) -> Result<Option<String>, StartupProblem> {
+        let is_known = |jaas: &&JaasEntry| {
+            let mut modules = SaslMechanism::ALL
                 .iter()
                 .map(|known| sasl::module_of(*known))
                 .chain([KERBEROS_MODULE]);
@@ -98,11 +102,11 @@ impl NamedJaasFile {
         }
         let options = last_first.flat_map(|jaas| jaas.options_after(""));
         let options = options.map(|(name, value)| Ok((name.to_owned(), self.expand(name, value)?)));
-        let options = options.collect::<Result<_, Problem>>()?;
-        Ok(Some(Jaas::new(module.to_owned(), options).to_line()))
+        let options = options.collect::<Result<_, StartupProblem>>()?;
+        Ok(Some(JaasEntry::new(module.to_owned(), options).to_line()))
     }
 
-    fn expand(&self, option: &str, mut rest: &str) -> Result<String, Problem> {
+    fn expand(&self, option: &str, mut rest: &str) -> Result<String, StartupProblem> {
         let mut value = String::new();
         while let Some((before, after)) = rest.split_once("${")
             && let Some((name, after)) = after.split_once('}')
@@ -120,8 +124,8 @@ impl NamedJaasFile {
     }
 }
 
-fn problem(path: &str, reason: String) -> Problem {
-    Problem::new(
+fn problem(path: &str, reason: String) -> StartupProblem {
+    StartupProblem::new(
         PROPERTY,
         Some(path),
         reason,
@@ -133,13 +137,16 @@ fn problem(path: &str, reason: String) -> Problem {
 ///
 /// # Errors
 /// A listener depends on the file, and it cannot be used.
-pub fn apply_to_server(properties: &mut Properties, system: &dyn System) -> Result<(), Problem> {
-    let listeners = of_listener::speaking(properties, |protocol| protocol.starts_with("SASL"));
+pub fn apply_to_server(
+    properties: &mut Properties,
+    system: &dyn ProviderEnvironment,
+) -> Result<(), StartupProblem> {
+    let listeners = listener_prefix::speaking(properties, |protocol| protocol.starts_with("SASL"));
     let has_own = |properties: &Properties, listener: &str, mechanism| {
-        of_listener::own_text(properties, listener, &sasl::jaas_key(mechanism)).is_some()
+        listener_prefix::own_text(properties, listener, &sasl::jaas_key(mechanism)).is_some()
     };
     let has_any = |listener: &String| {
-        Mechanism::ALL
+        SaslMechanism::ALL
             .iter()
             .any(|mechanism| has_own(properties, listener, *mechanism))
     };
@@ -153,14 +160,14 @@ pub fn apply_to_server(properties: &mut Properties, system: &dyn System) -> Resu
         let Some(section) = own.or_else(|| file.file.section("KafkaServer")) else {
             continue;
         };
-        for mechanism in Mechanism::ALL {
+        for mechanism in SaslMechanism::ALL {
             if !has_own(properties, listener, mechanism)
                 && let Some(line) = file.line(section, mechanism)?
             {
-                let key = of_listener::join(listener, &sasl::jaas_key(mechanism));
+                let key = listener_prefix::join(listener, &sasl::jaas_key(mechanism));
                 properties.set_from_variable(key, &line, &file.path);
                 // Kafka's default is GSSAPI, with which the node could not start.
-                if mechanism == Mechanism::Plain && properties.get(sasl::MECHANISMS).is_none() {
+                if mechanism == SaslMechanism::Plain && properties.get(sasl::MECHANISMS).is_none() {
                     properties.set(sasl::MECHANISMS, mechanism.name());
                 }
             }
@@ -173,8 +180,11 @@ pub fn apply_to_server(properties: &mut Properties, system: &dyn System) -> Resu
 ///
 /// # Errors
 /// The file cannot be used.
-pub fn client_line(mechanism: &str, system: &dyn System) -> Result<Option<String>, Problem> {
-    let Some(mechanism) = Mechanism::named(&mechanism.trim().to_ascii_uppercase()) else {
+pub fn client_line(
+    mechanism: &str,
+    system: &dyn ProviderEnvironment,
+) -> Result<Option<String>, StartupProblem> {
+    let Some(mechanism) = SaslMechanism::named(&mechanism.trim().to_ascii_uppercase()) else {
         return Ok(None);
     };
     let Some(file) = NamedJaasFile::read(system)? else {
@@ -183,9 +193,9 @@ pub fn client_line(mechanism: &str, system: &dyn System) -> Result<Option<String
     let section = file.file.section("KafkaClient").unwrap_or_default();
     // In Java both modules only provide a name and a password, so files use them for either mechanism.
     let mut line = file.line(section, mechanism)?;
-    for other in Mechanism::ALL
+    for other in SaslMechanism::ALL
         .into_iter()
-        .filter(|other| *other != Mechanism::OAuthBearer)
+        .filter(|other| *other != SaslMechanism::OAuthBearer)
     {
         line = line.or(file.line(section, other)?);
     }
@@ -195,7 +205,7 @@ pub fn client_line(mechanism: &str, system: &dyn System) -> Result<Option<String
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sasl::Logins;
+    use crate::sasl::SaslServerConfig;
     use crate::testing::FakeSystem;
 
     const LISTENERS: &str =
@@ -211,7 +221,7 @@ mod tests {
         let mut properties = Properties::parse(&format!("{LISTENERS}{lines}")).unwrap();
         apply_to_server(&mut properties, &system(file)).map_err(|problem| problem.to_string())?;
         Ok(["IN", "OUT"].map(|listener| {
-            let users = Logins::read(&properties, listener).unwrap().users;
+            let users = SaslServerConfig::read(&properties, listener).unwrap().users;
             Vec::from_iter(
                 users
                     .iter()
@@ -268,6 +278,9 @@ mod tests {
         let line = client_line("scram-sha-256", &system(file))
             .unwrap()
             .unwrap();
-        assert_eq!(Jaas::parse(&line).unwrap().option("username"), Some("ana"));
+        assert_eq!(
+            JaasEntry::parse(&line).unwrap().option("username"),
+            Some("ana")
+        );
     }
 }

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use crate::rule::Rule;
-use crate::value::Kind;
+use crate::validator::ConfigValidator;
+use crate::value::ConfigType;
 
 /// The type of resource that a key configures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Scope {
+pub enum ConfigKeyScope {
     /// A node: `server.properties` and dynamic broker configs.
     Broker,
     /// A topic.
@@ -18,7 +18,7 @@ pub enum Scope {
     ClientMetrics,
 }
 
-impl fmt::Display for Scope {
+impl fmt::Display for ConfigKeyScope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Broker => "broker",
@@ -31,7 +31,7 @@ impl fmt::Display for Scope {
 
 /// How a broker key may change while the node runs. Keys of other scopes can always change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Mode {
+pub enum UpdateMode {
     /// Only with a restart.
     ReadOnly,
     /// For one broker at a time.
@@ -42,7 +42,7 @@ pub enum Mode {
 
 /// How important a key is, as in Kafka's documentation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Importance {
+pub enum ConfigImportance {
     /// Should be checked before production.
     High,
     /// Useful for some clusters.
@@ -51,21 +51,21 @@ pub enum Importance {
     Low,
 }
 
-/// A configuration key. The table has it as constant data; compare keys by [`Key::name`].
+/// A configuration key. The table has it as constant data; compare keys by [`ConfigKey::name`].
 #[derive(Clone, Copy, Debug)]
-pub struct Key {
+pub struct ConfigKey {
     name: &'static str,
-    kind: Kind,
+    kind: ConfigType,
     default: Option<&'static str>,
-    rule: Rule,
-    mode: Mode,
-    importance: Importance,
+    validator: ConfigValidator,
+    mode: UpdateMode,
+    importance: ConfigImportance,
     synonyms: &'static [&'static str],
     hidden: bool,
     since_level: Option<i16>,
 }
 
-impl Key {
+impl ConfigKey {
     /// The name, as in `server.properties`.
     #[must_use]
     pub const fn name(&self) -> &'static str {
@@ -74,7 +74,7 @@ impl Key {
 
     /// The type of the value.
     #[must_use]
-    pub const fn kind(&self) -> Kind {
+    pub const fn kind(&self) -> ConfigType {
         self.kind
     }
 
@@ -86,19 +86,19 @@ impl Key {
 
     /// The condition for values, in addition to the type.
     #[must_use]
-    pub const fn rule(&self) -> Rule {
-        self.rule
+    pub const fn validator(&self) -> ConfigValidator {
+        self.validator
     }
 
     /// Whether and how a broker key can change at run time.
     #[must_use]
-    pub const fn mode(&self) -> Mode {
+    pub const fn mode(&self) -> UpdateMode {
         self.mode
     }
 
     /// How important the key is.
     #[must_use]
-    pub const fn importance(&self) -> Importance {
+    pub const fn importance(&self) -> ConfigImportance {
         self.importance
     }
 
@@ -129,20 +129,20 @@ impl Key {
     /// Whether the value must never be shown.
     #[must_use]
     pub const fn is_sensitive(&self) -> bool {
-        matches!(self.kind, Kind::Password)
+        matches!(self.kind, ConfigType::Password)
     }
 }
 
 /// The functions with which the table is written.
-impl Key {
-    const fn new(name: &'static str, kind: Kind) -> Self {
+impl ConfigKey {
+    const fn new(name: &'static str, kind: ConfigType) -> Self {
         Self {
             name,
             kind,
             default: None,
-            rule: Rule::Any,
-            mode: Mode::ReadOnly,
-            importance: Importance::Medium,
+            validator: ConfigValidator::Any,
+            mode: UpdateMode::ReadOnly,
+            importance: ConfigImportance::Medium,
             synonyms: &[],
             hidden: false,
             since_level: None,
@@ -154,56 +154,56 @@ impl Key {
         self
     }
 
-    pub(crate) const fn rule_is(mut self, rule: Rule) -> Self {
-        self.rule = rule;
+    pub(crate) const fn with_validator(mut self, rule: ConfigValidator) -> Self {
+        self.validator = rule;
         self
     }
 
     pub(crate) const fn at_least(self, min: i64) -> Self {
-        self.rule_is(Rule::Between(min, i64::MAX))
+        self.with_validator(ConfigValidator::Between(min, i64::MAX))
     }
 
     pub(crate) const fn at_least_or_negative(self, min: i64) -> Self {
-        self.rule_is(Rule::AtLeastOrNegative(min))
+        self.with_validator(ConfigValidator::AtLeastOrNegative(min))
     }
 
     pub(crate) const fn between(self, min: i64, max: i64) -> Self {
-        self.rule_is(Rule::Between(min, max))
+        self.with_validator(ConfigValidator::Between(min, max))
     }
 
     pub(crate) const fn within(self, min: f64, max: f64) -> Self {
-        self.rule_is(Rule::Within(min, max))
+        self.with_validator(ConfigValidator::Within(min, max))
     }
 
     pub(crate) const fn one_of(self, words: &'static [&'static str]) -> Self {
-        self.rule_is(Rule::OneOf(words))
+        self.with_validator(ConfigValidator::OneOf(words))
     }
 
     pub(crate) const fn one_of_any_case(self, words: &'static [&'static str]) -> Self {
-        self.rule_is(Rule::OneOfAnyCase(words))
+        self.with_validator(ConfigValidator::OneOfAnyCase(words))
     }
 
     pub(crate) const fn non_empty(self) -> Self {
-        self.rule_is(Rule::NonEmpty)
+        self.with_validator(ConfigValidator::NonEmpty)
     }
 
     pub(crate) const fn cluster_wide(mut self) -> Self {
-        self.mode = Mode::ClusterWide;
+        self.mode = UpdateMode::ClusterWide;
         self
     }
 
     pub(crate) const fn per_broker(mut self) -> Self {
-        self.mode = Mode::PerBroker;
+        self.mode = UpdateMode::PerBroker;
         self
     }
 
     pub(crate) const fn high(mut self) -> Self {
-        self.importance = Importance::High;
+        self.importance = ConfigImportance::High;
         self
     }
 
     pub(crate) const fn low(mut self) -> Self {
-        self.importance = Importance::Low;
+        self.importance = ConfigImportance::Low;
         self
     }
 
@@ -225,8 +225,8 @@ impl Key {
 
 macro_rules! constructors {
     ($($function:ident $kind:ident,)*) => {
-        $(pub(crate) const fn $function(name: &'static str) -> Key {
-            Key::new(name, Kind::$kind)
+        $(pub(crate) const fn $function(name: &'static str) -> ConfigKey {
+            ConfigKey::new(name, ConfigType::$kind)
         })*
     };
 }

@@ -1,31 +1,31 @@
 //! Where the effective value of a key comes from.
 
-use crate::key::{Key, Scope};
+use crate::key::{ConfigKey, ConfigKeyScope};
 use crate::table;
-use crate::value::Value;
+use crate::value::ConfigValue;
 
 /// The only key that cannot be set for a single broker: elections depend on it, so every node must have the same value.
 pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// Looks up a value by the key's name.
-pub type Lookup<'a> = &'a dyn Fn(&str) -> Option<&'a str>;
+pub type ValueLookup<'a> = &'a dyn Fn(&str) -> Option<&'a str>;
 
 /// The places where a value can be set, in order of precedence. The default comes last.
 #[derive(Clone, Copy, Default)]
-pub struct Layers<'a> {
+pub struct ConfigLayers<'a> {
     /// Overrides of the topic or group itself.
-    pub resource: Option<Lookup<'a>>,
+    pub resource: Option<ValueLookup<'a>>,
     /// Dynamic configs of this broker.
-    pub broker: Option<Lookup<'a>>,
+    pub broker: Option<ValueLookup<'a>>,
     /// Dynamic configs of all brokers.
-    pub cluster: Option<Lookup<'a>>,
+    pub cluster: Option<ValueLookup<'a>>,
     /// This node's `server.properties`, overrides and environment.
-    pub file: Option<Lookup<'a>>,
+    pub file: Option<ValueLookup<'a>>,
 }
 
-impl std::fmt::Debug for Layers<'_> {
+impl std::fmt::Debug for ConfigLayers<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Layers")
+        f.debug_struct("ConfigLayers")
             .field("resource", &self.resource.is_some())
             .field("broker", &self.broker.is_some())
             .field("cluster", &self.cluster.is_some())
@@ -37,7 +37,7 @@ impl std::fmt::Debug for Layers<'_> {
 /// The place of a value. The discriminant is the code in a `DescribeConfigs` response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(i8)]
-pub enum Source {
+pub enum ValueSource {
     /// Set on the topic.
     Topic = 1,
     /// Set on the broker at run time.
@@ -56,7 +56,7 @@ pub enum Source {
     Group = 8,
 }
 
-impl Source {
+impl ValueSource {
     /// The code of a `DescribeConfigs` response.
     #[must_use]
     pub const fn to_wire(self) -> i8 {
@@ -65,27 +65,31 @@ impl Source {
 
     /// The source of overrides on a resource of this type.
     #[must_use]
-    pub const fn of(scope: Scope) -> Self {
+    pub const fn of(scope: ConfigKeyScope) -> Self {
         match scope {
-            Scope::Broker => Self::Broker,
-            Scope::Topic => Self::Topic,
-            Scope::Group => Self::Group,
-            Scope::ClientMetrics => Self::ClientMetrics,
+            ConfigKeyScope::Broker => Self::Broker,
+            ConfigKeyScope::Topic => Self::Topic,
+            ConfigKeyScope::Group => Self::Group,
+            ConfigKeyScope::ClientMetrics => Self::ClientMetrics,
         }
     }
 }
 
-impl<'a> Layers<'a> {
+impl<'a> ConfigLayers<'a> {
     /// The effective value of a topic's or group's key, converted to the key's unit; `None` if it is not set anywhere.
     /// Invalid texts count as not set, because [`crate::validate`] would have refused them.
     #[must_use]
-    pub fn set_value(&self, scope: Scope, key: &Key) -> Option<(Value, Source)> {
+    pub fn set_value(
+        &self,
+        scope: ConfigKeyScope,
+        key: &ConfigKey,
+    ) -> Option<(ConfigValue, ValueSource)> {
         let own = self.resource.and_then(|get| get(key.name()));
         if let Some(value) = own.and_then(|text| key.validate(text).ok()) {
-            return Some((value, Source::of(scope)));
+            return Some((value, ValueSource::of(scope)));
         }
         for name in key.synonym_names() {
-            let Some(synonym) = table::key(Scope::Broker, name) else {
+            let Some(synonym) = table::key(ConfigKeyScope::Broker, name) else {
                 continue;
             };
             for (text, source) in self.broker_texts(name) {
@@ -100,22 +104,22 @@ impl<'a> Layers<'a> {
 
     /// The effective value of a broker's key, or its default; `None` if that is null. Invalid texts count as not set.
     #[must_use]
-    pub fn broker_value(&self, name: &str) -> Option<Value> {
-        let key = table::key(Scope::Broker, name)?;
+    pub fn broker_value(&self, name: &str) -> Option<ConfigValue> {
+        let key = table::key(ConfigKeyScope::Broker, name)?;
         let mut texts = self.broker_texts(name);
         let set = texts.find_map(|(text, _)| key.validate(text).ok());
         set.or_else(|| key.validate(key.default_text()?).ok())
     }
 
     /// All texts of a broker key, in order of precedence.
-    pub(crate) fn broker_texts(&self, name: &str) -> impl Iterator<Item = (&'a str, Source)> {
+    pub(crate) fn broker_texts(&self, name: &str) -> impl Iterator<Item = (&'a str, ValueSource)> {
         [
-            (self.broker, Source::Broker),
-            (self.cluster, Source::Cluster),
-            (self.file, Source::File),
+            (self.broker, ValueSource::Broker),
+            (self.cluster, ValueSource::Cluster),
+            (self.file, ValueSource::File),
         ]
         .map(|(layer, source)| {
-            let may_hold = source == Source::Cluster || name != MIN_INSYNC_REPLICAS;
+            let may_hold = source == ValueSource::Cluster || name != MIN_INSYNC_REPLICAS;
             Some((
                 layer.filter(|_| may_hold).and_then(|get| get(name))?,
                 source,
@@ -127,7 +131,7 @@ impl<'a> Layers<'a> {
 }
 
 /// Converts the value of a broker key to the unit of the topic's key.
-fn converted(value: Value, key: &str, synonym: &str) -> Value {
+fn converted(value: ConfigValue, key: &str, synonym: &str) -> ConfigValue {
     const MINUTE_MS: i64 = 60_000;
     let factor = match synonym.rsplit_once('.') {
         _ if !key.ends_with(".ms") => 1,
@@ -136,9 +140,9 @@ fn converted(value: Value, key: &str, synonym: &str) -> Value {
         _ => 1,
     };
     match value {
-        Value::Whole(n) if n > 0 => Value::Whole(n.saturating_mul(factor)),
+        ConfigValue::Whole(n) if n > 0 => ConfigValue::Whole(n.saturating_mul(factor)),
         // For a topic, only -1 means "no limit"; for a broker, any negative number does.
-        Value::Whole(n) if n < 0 && key.starts_with("retention.") => Value::Whole(-1),
+        ConfigValue::Whole(n) if n < 0 && key.starts_with("retention.") => ConfigValue::Whole(-1),
         other => other,
     }
 }

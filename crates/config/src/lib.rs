@@ -11,31 +11,30 @@
 //!       (resource)              (broker)               (cluster)         (file)
 //! ```
 //!
-//! See [`layers::Layers`]. A topic's key has broker keys as synonyms (`retention.ms` → `log.retention.ms`,
+//! See [`layers::ConfigLayers`]. A topic's key has broker keys as synonyms (`retention.ms` → `log.retention.ms`,
 //! `log.retention.minutes`, `log.retention.hours`), which are looked up in the last four places.
 
 pub mod broker;
 pub mod cleaner;
 pub mod client_metrics;
+mod config_error;
 pub mod connections;
 pub mod describe;
 mod docs;
 pub mod dynamic_security;
 mod environment;
 pub mod group;
-mod invalid;
 pub mod jaas_file;
 pub mod key;
 pub mod layers;
 pub mod list;
 mod listener_keys;
+mod listener_prefix;
 pub mod oauthbearer;
-mod of_listener;
 pub mod otel;
 mod problem;
 pub mod properties;
 pub mod providers;
-mod rule;
 pub mod sasl;
 pub mod security_keys;
 pub mod server;
@@ -45,24 +44,29 @@ mod testing;
 pub mod text;
 pub mod tls;
 pub mod topic;
+mod validator;
 mod value;
 
-pub use docs::{documentation, has_effect, why_idle_in_file};
-pub use invalid::{Invalid, nearest, shown};
-pub use key::{Importance, Key, Mode, Scope};
-pub use layers::{Layers, Source};
+pub use config_error::{ConfigError, nearest, shown};
+pub use docs::{documentation, has_effect, why_ignored_in_file};
+pub use key::{ConfigImportance, ConfigKey, ConfigKeyScope, UpdateMode};
+pub use layers::{ConfigLayers, ValueSource};
 pub use properties::Properties;
-pub use rule::Rule;
 pub use table::{key, keys};
-pub use value::{Kind, Value, items};
+pub use validator::ConfigValidator;
+pub use value::{ConfigType, ConfigValue, items};
 
 /// Checks a value against its key's type and range.
 ///
 /// # Errors
 /// The key is unknown, or the value is invalid.
-pub fn validate(scope: Scope, name: &str, value: &str) -> Result<Value, Invalid> {
+pub fn validate(
+    scope: ConfigKeyScope,
+    name: &str,
+    value: &str,
+) -> Result<ConfigValue, ConfigError> {
     let Some(key) = key(scope, name) else {
-        return Err(Invalid::unknown(scope, name));
+        return Err(ConfigError::unknown(scope, name));
     };
     key.validate(value)
 }

@@ -12,14 +12,14 @@
 use std::fmt;
 use std::time::Duration;
 
-use security::jaas::Jaas;
-use security::sasl::bearer::{Expected, Location, NoLocation};
+use security::jaas::JaasEntry;
+use security::sasl::bearer::{ExpectedClaims, OAuthEndpoint, OAuthEndpointError};
 
-use crate::key::Scope;
-use crate::problem::Problem;
+use crate::key::ConfigKeyScope;
+use crate::problem::StartupProblem;
 use crate::properties::Properties;
-use crate::value::Value;
-use crate::{of_listener, table};
+use crate::value::ConfigValue;
+use crate::{listener_prefix, table};
 
 const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
@@ -66,9 +66,9 @@ const UNSECURED: &str = "OAuthBearerUnsecuredValidatorCallbackHandler";
 
 /// Whose tokens a listener accepts.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Tokens {
+pub struct OAuthBearerConfig {
     /// Where the public keys of the identity provider are (JWKS).
-    pub keys: Location,
+    pub keys: OAuthEndpoint,
     /// The `ssl.*` options of the JAAS line: which server is trusted with the keys.
     pub trust: Vec<(String, String)>,
     /// After this time the keys are fetched again.
@@ -78,14 +78,14 @@ pub struct Tokens {
     /// The longest pause.
     pub backoff_max: Duration,
     /// What is expected of tokens.
-    pub expected: Expected,
+    pub expected: ExpectedClaims,
 }
 
 /// Prints no values of `ssl.*` options: some are passwords.
-impl fmt::Debug for Tokens {
+impl fmt::Debug for OAuthBearerConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let trust: Vec<&str> = self.trust.iter().map(|(name, _)| name.as_str()).collect();
-        f.debug_struct("Tokens")
+        f.debug_struct("OAuthBearerConfig")
             .field("keys", &self.keys)
             .field("trust", &trust)
             .field("expected", &self.expected)
@@ -99,12 +99,12 @@ struct Reader<'p> {
     listener: &'p str,
 }
 
-impl Tokens {
+impl OAuthBearerConfig {
     /// Reads the keys of a listener with OAUTHBEARER.
     ///
     /// # Errors
     /// A key is missing without which anyone could log in, or a value cannot be used.
-    pub(crate) fn read(properties: &Properties, listener: &str) -> Result<Self, Problem> {
+    pub(crate) fn read(properties: &Properties, listener: &str) -> Result<Self, StartupProblem> {
         let reader = Reader {
             properties,
             listener,
@@ -119,7 +119,7 @@ impl Tokens {
             refresh: Duration::from_millis(reader.number(REFRESH)?.max(1000)),
             backoff: pause(BACKOFF)?,
             backoff_max: pause(BACKOFF_MAX)?,
-            expected: Expected {
+            expected: ExpectedClaims {
                 issuer: reader.issuer()?,
                 audience: reader.audience()?,
                 skew: Duration::from_secs(reader.number(SKEW)?),
@@ -136,35 +136,37 @@ impl<'p> Reader<'p> {
         let (properties, listener) = (self.properties, self.listener);
         let names = [format!("oauthbearer.{key}"), key.to_owned()];
         let mut found = names.iter().filter_map(|name| {
-            let text = of_listener::text(properties, listener, name)?;
+            let text = listener_prefix::text(properties, listener, name)?;
             let name = match properties.get(name) == Some(text) {
                 true => name.clone(),
-                false => of_listener::join(listener, name),
+                false => listener_prefix::join(listener, name),
             };
             Some((name, text.trim()))
         });
         found.next().filter(|(_, text)| !text.is_empty())
     }
 
-    fn value(&self, key: &str) -> Result<Option<Value>, Problem> {
-        let known = table::key(Scope::Broker, key);
+    fn value(&self, key: &str) -> Result<Option<ConfigValue>, StartupProblem> {
+        let known = table::key(ConfigKeyScope::Broker, key);
         let Some((name, text)) = self.find(key) else {
             let default = known.and_then(|key| key.validate(key.default_text()?).ok());
             return Ok(default);
         };
         let value = known.map(|key| key.validate(text)).transpose();
-        value.map_err(|error| Problem::new(&name, Some(text), error.to_string(), "correct it"))
+        value.map_err(|error| {
+            StartupProblem::new(&name, Some(text), error.to_string(), "correct it")
+        })
     }
 
     /// A whole number. Negative ones are 0.
-    fn number(&self, key: &str) -> Result<u64, Problem> {
+    fn number(&self, key: &str) -> Result<u64, StartupProblem> {
         Ok(match self.value(key)? {
-            Some(Value::Whole(number)) => u64::try_from(number).unwrap_or(0),
+            Some(ConfigValue::Whole(number)) => u64::try_from(number).unwrap_or(0),
             _ => 0,
         })
     }
 
-    fn location(&self) -> Result<Location, Problem> {
+    fn location(&self) -> Result<OAuthEndpoint, StartupProblem> {
         const REMEDY: &str =
             "set it to the identity provider's JWKS URL, such as https://id.example.com/keys";
         let Some((name, text)) = self.find(KEYS_URL) else {
@@ -173,18 +175,18 @@ impl<'p> Reader<'p> {
                  validate tokens",
                 self.listener
             );
-            return Err(Problem::new(KEYS_URL, None, reason, REMEDY));
+            return Err(StartupProblem::new(KEYS_URL, None, reason, REMEDY));
         };
-        Location::parse(text).map_err(|error| {
+        OAuthEndpoint::parse(text).map_err(|error| {
             // A password may stand in it.
-            let shown = (error != NoLocation::Secret).then_some(text);
-            Problem::new(&name, shown.or(Some("[hidden]")), error.to_string(), REMEDY)
+            let shown = (error != OAuthEndpointError::Secret).then_some(text);
+            StartupProblem::new(&name, shown.or(Some("[hidden]")), error.to_string(), REMEDY)
         })
     }
 
-    fn issuer(&self) -> Result<Option<String>, Problem> {
+    fn issuer(&self) -> Result<Option<String>, StartupProblem> {
         let issuer = self.find(ISSUER).map(|(_, text)| text.to_owned());
-        if issuer.is_some() || self.value(ANY_ISSUER)? == Some(Value::Boolean(true)) {
+        if issuer.is_some() || self.value(ANY_ISSUER)? == Some(ConfigValue::Boolean(true)) {
             return Ok(issuer);
         }
         let reason = "without an issuer check, tokens of any issuer that uses one of these keys \
@@ -193,16 +195,16 @@ impl<'p> Reader<'p> {
             "set it to the expected issuer (iss claim), such as https://id.example.com, or set \
              {ANY_ISSUER}=true"
         );
-        Err(Problem::new(ISSUER, None, reason, remedy))
+        Err(StartupProblem::new(ISSUER, None, reason, remedy))
     }
 
-    fn audience(&self) -> Result<Vec<String>, Problem> {
+    fn audience(&self) -> Result<Vec<String>, StartupProblem> {
         let audience = match self.value(AUDIENCE)? {
-            Some(Value::List(items)) => items,
+            Some(ConfigValue::List(items)) => items,
             _ => Vec::new(),
         };
         let audience: Vec<String> = audience.into_iter().filter(|it| !it.is_empty()).collect();
-        if !audience.is_empty() || self.value(ANY_AUDIENCE)? == Some(Value::Boolean(true)) {
+        if !audience.is_empty() || self.value(ANY_AUDIENCE)? == Some(ConfigValue::Boolean(true)) {
             return Ok(audience);
         }
         let reason = "without an audience check, any other service that receives a client's token could \
@@ -211,16 +213,16 @@ impl<'p> Reader<'p> {
             "set it to the expected audience (aud claim), such as kafka, or set \
                  {ANY_AUDIENCE}=true"
         );
-        Err(Problem::new(AUDIENCE, None, reason, remedy))
+        Err(StartupProblem::new(AUDIENCE, None, reason, remedy))
     }
 
     fn claim(&self, key: &str) -> String {
-        let default = || table::key(Scope::Broker, key)?.default_text();
+        let default = || table::key(ConfigKeyScope::Broker, key)?.default_text();
         let set = self.find(key).map(|(_, text)| text);
         set.or_else(default).unwrap_or_default().to_owned()
     }
 
-    fn check_class(&self, key: &str) -> Result<(), Problem> {
+    fn check_class(&self, key: &str) -> Result<(), StartupProblem> {
         let Some((name, text)) = self.find(key) else {
             return Ok(());
         };
@@ -233,11 +235,11 @@ impl<'p> Reader<'p> {
         };
         let remedy =
             "remove it: the built-in validator checks the signature, issuer and audience of tokens";
-        Err(Problem::new(&name, Some(text), reason, remedy))
+        Err(StartupProblem::new(&name, Some(text), reason, remedy))
     }
 
     /// The options for TLS in the line of JAAS, which may be missing.
-    fn trust(&self) -> Result<Vec<(String, String)>, Problem> {
+    fn trust(&self) -> Result<Vec<(String, String)>, StartupProblem> {
         let Some((name, text)) = self.find(JAAS) else {
             return Ok(Vec::new());
         };
@@ -245,8 +247,9 @@ impl<'p> Reader<'p> {
         let remedy =
             format!("write org.apache.kafka.common.security.oauthbearer.{MODULE} required;");
         // The value may have passwords.
-        let wrong = |reason: String| Problem::new(&name, Some("[hidden]"), reason, remedy.clone());
-        let jaas = match Jaas::parse(text) {
+        let wrong =
+            |reason: String| StartupProblem::new(&name, Some("[hidden]"), reason, remedy.clone());
+        let jaas = match JaasEntry::parse(text) {
             Ok(jaas) if jaas.module() == MODULE => jaas,
             // It is that of another mechanism.
             _ if !is_own => return Ok(Vec::new()),
@@ -270,8 +273,8 @@ mod tests {
                             sasl.oauthbearer.expected.issuer=https://id.example.com\n\
                             sasl.oauthbearer.expected.audience=kafka, raudal\n";
 
-    fn read(text: &str) -> Result<Tokens, Problem> {
-        Tokens::read(&Properties::parse(text).expect("a properties file"), "OUT")
+    fn read(text: &str) -> Result<OAuthBearerConfig, StartupProblem> {
+        OAuthBearerConfig::read(&Properties::parse(text).expect("a properties file"), "OUT")
     }
 
     #[test]

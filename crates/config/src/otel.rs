@@ -4,10 +4,10 @@ use std::fmt;
 use std::time::Duration;
 
 use http::{HeaderName, HeaderValue, Uri};
-use security::sasl::bearer::{Location, NoLocation};
+use security::sasl::bearer::{OAuthEndpoint, OAuthEndpointError};
 
-use crate::key::Scope;
-use crate::problem::{Problem, Warning};
+use crate::key::ConfigKeyScope;
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
 use crate::table;
 use crate::value::items;
@@ -25,7 +25,7 @@ const PATH: &str = "/v1/metrics";
 
 /// A receiver of OTLP over HTTP.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Export {
+pub struct OtlpExportConfig {
     /// Its address, with the path.
     pub endpoint: Uri,
     /// Names and values that are valid in HTTP.
@@ -37,21 +37,21 @@ pub struct Export {
 }
 
 /// Prints no headers: they have passwords.
-impl fmt::Debug for Export {
+impl fmt::Debug for OtlpExportConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Export")
+        f.debug_struct("OtlpExportConfig")
             .field("endpoint", &self.endpoint)
             .field("interval", &self.interval)
             .finish_non_exhaustive()
     }
 }
 
-impl Export {
+impl OtlpExportConfig {
     /// Reads the keys, whose types have been checked. `None` without an endpoint.
     pub(crate) fn read(
         properties: &Properties,
-        warnings: &mut Vec<Warning>,
-    ) -> Result<Option<Self>, Problem> {
+        warnings: &mut Vec<StartupWarning>,
+    ) -> Result<Option<Self>, StartupProblem> {
         let text = |key| {
             properties
                 .get(key)
@@ -63,12 +63,12 @@ impl Export {
         };
         let endpoint = endpoint(address)?;
         let headers = headers(text(HEADERS).unwrap_or_default())?;
-        if !headers.is_empty() && Location::parse(address) == Err(NoLocation::Open) {
+        if !headers.is_empty() && OAuthEndpoint::parse(address) == Err(OAuthEndpointError::Open) {
             let message = "the headers are sent to the endpoint unencrypted; use https://";
-            warnings.push(Warning::new(HEADERS, message));
+            warnings.push(StartupWarning::new(HEADERS, message));
         }
         let interval =
-            text(INTERVAL).or_else(|| table::key(Scope::Broker, INTERVAL)?.default_text());
+            text(INTERVAL).or_else(|| table::key(ConfigKeyScope::Broker, INTERVAL)?.default_text());
         let interval_ms = interval.and_then(|it| it.parse().ok());
         let trust = text(TRUSTSTORE).into_iter().flat_map(|path| {
             [
@@ -88,15 +88,20 @@ impl Export {
 }
 
 /// Collectors mostly listen without TLS, so `http://` is accepted for any host.
-fn endpoint(address: &str) -> Result<Uri, Problem> {
-    let uri = match Location::parse(address) {
-        Ok(Location::Web(uri)) => Some(uri),
-        Err(NoLocation::Open) => address.parse().ok(),
-        Err(secret @ NoLocation::Secret) => {
+fn endpoint(address: &str) -> Result<Uri, StartupProblem> {
+    let uri = match OAuthEndpoint::parse(address) {
+        Ok(OAuthEndpoint::Web(uri)) => Some(uri),
+        Err(OAuthEndpointError::Open) => address.parse().ok(),
+        Err(secret @ OAuthEndpointError::Secret) => {
             let remedy = format!("put an Authorization header into {HEADERS}");
-            return Err(Problem::new(ENDPOINT, None, secret.to_string(), remedy));
+            return Err(StartupProblem::new(
+                ENDPOINT,
+                None,
+                secret.to_string(),
+                remedy,
+            ));
         }
-        Ok(Location::File(_)) | Err(NoLocation::Unknown) => None,
+        Ok(OAuthEndpoint::File(_)) | Err(OAuthEndpointError::Unknown) => None,
     };
     let whole = uri.and_then(|uri: Uri| match (uri.path(), uri.query()) {
         ("/", None) => format!("{}{PATH}", address.trim_end_matches('/'))
@@ -107,11 +112,11 @@ fn endpoint(address: &str) -> Result<Uri, Problem> {
     whole.ok_or_else(|| {
         let reason = "it is not an http:// or https:// URL";
         let remedy = "set it to a URL such as http://collector:4318/v1/metrics";
-        Problem::new(ENDPOINT, Some(address), reason, remedy)
+        StartupProblem::new(ENDPOINT, Some(address), reason, remedy)
     })
 }
 
-fn headers(text: &str) -> Result<Vec<(String, String)>, Problem> {
+fn headers(text: &str) -> Result<Vec<(String, String)>, StartupProblem> {
     let header = |item: &str| {
         let (name, value) = item.split_once('=')?;
         let (name, value) = (name.trim(), value.trim());
@@ -121,7 +126,7 @@ fn headers(text: &str) -> Result<Vec<(String, String)>, Problem> {
     let all: Option<Vec<_>> = items(text).map(header).collect();
     all.ok_or_else(|| {
         let remedy = "write them as name=value,name=value";
-        Problem::new(
+        StartupProblem::new(
             HEADERS,
             None,
             "one of them is not a valid HTTP header",
@@ -134,12 +139,15 @@ fn headers(text: &str) -> Result<Vec<(String, String)>, Problem> {
 mod tests {
     use super::*;
 
-    fn read(address: &str, headers: &str) -> Result<(Option<Export>, usize), Problem> {
+    fn read(
+        address: &str,
+        headers: &str,
+    ) -> Result<(Option<OtlpExportConfig>, usize), StartupProblem> {
         let mut properties = Properties::default();
         properties.set(ENDPOINT, address);
         properties.set(HEADERS, headers);
         let mut warnings = Vec::new();
-        let export = Export::read(&properties, &mut warnings)?;
+        let export = OtlpExportConfig::read(&properties, &mut warnings)?;
         Ok((export, warnings.len()))
     }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// A reason why the node cannot start.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problem {
+pub struct StartupProblem {
     /// The key.
     pub key: String,
     /// Its value; `None` if it is not set. Hidden if it is sensitive.
@@ -15,7 +15,7 @@ pub struct Problem {
     pub remedy: String,
 }
 
-impl Problem {
+impl StartupProblem {
     pub(crate) fn new(
         key: &str,
         value: Option<&str>,
@@ -31,7 +31,7 @@ impl Problem {
     }
 }
 
-impl fmt::Display for Problem {
+impl fmt::Display for StartupProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.value {
             Some(value) => write!(f, "{}={value}", self.key)?,
@@ -43,9 +43,9 @@ impl fmt::Display for Problem {
 
 /// All reasons why the node cannot start; at least one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problems(pub Vec<Problem>);
+pub struct StartupProblems(pub Vec<StartupProblem>);
 
-impl fmt::Display for Problems {
+impl fmt::Display for StartupProblems {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (i, problem) in self.0.iter().enumerate() {
             if i > 0 {
@@ -57,24 +57,24 @@ impl fmt::Display for Problems {
     }
 }
 
-impl std::error::Error for Problems {}
+impl std::error::Error for StartupProblems {}
 
-impl From<Problem> for Problems {
-    fn from(problem: Problem) -> Self {
+impl From<StartupProblem> for StartupProblems {
+    fn from(problem: StartupProblem) -> Self {
         Self(vec![problem])
     }
 }
 
 /// Something that the operator should know, although the node starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Warning {
+pub struct StartupWarning {
     /// The key.
     pub key: String,
     /// The message, with a remedy if there is one.
     pub message: String,
 }
 
-impl Warning {
+impl StartupWarning {
     pub(crate) fn new(key: &str, message: impl Into<String>) -> Self {
         Self {
             key: key.to_owned(),
@@ -83,7 +83,7 @@ impl Warning {
     }
 }
 
-impl fmt::Display for Warning {
+impl fmt::Display for StartupWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.key, self.message)
     }

@@ -47,7 +47,7 @@ impl Properties {
     ///
     /// # Errors
     /// `\u` is not followed by four hexadecimal digits.
-    pub fn parse(text: &str) -> Result<Self, ParseError> {
+    pub fn parse(text: &str) -> Result<Self, ParsePropertiesError> {
         let mut properties = Self::new();
         let mut lines = lines(text).zip(1..);
         while let Some((line, number)) = lines.next() {
@@ -67,7 +67,7 @@ impl Properties {
                 last = number;
             }
             let (key, value) = split(&logical);
-            let unescape = |text| unescape(text).ok_or(ParseError { line: number });
+            let unescape = |text| unescape(text).ok_or(ParsePropertiesError { line: number });
             let (key, value) = (unescape(key)?, unescape(value)?);
             let visible = logical.trim_end();
             let looks_joined = visible.len() < logical.len() && ends_in_continuation(visible);
@@ -176,7 +176,7 @@ impl Properties {
 #[error(
     "line {line}: \\u is not followed by four hexadecimal digits (a lone backslash is written \\\\)"
 )]
-pub struct ParseError {
+pub struct ParsePropertiesError {
     /// The line number, beginning with 1.
     pub line: usize,
 }
@@ -322,7 +322,10 @@ mod tests {
         for text in ["a=\\u12", "a=\\uxyzw", "b=1\na=\\u00é"] {
             assert!(Properties::parse(text).is_err(), "{text}");
         }
-        assert_eq!(Properties::parse("\n\na=\\u"), Err(ParseError { line: 3 }));
+        assert_eq!(
+            Properties::parse("\n\na=\\u"),
+            Err(ParsePropertiesError { line: 3 })
+        );
     }
 
     #[test]

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
-use crate::docs::why_idle_in_file;
-use crate::key::{Key, Scope};
+use crate::docs::why_ignored_in_file;
+use crate::key::{ConfigKey, ConfigKeyScope};
 use crate::listener_keys;
 use crate::properties::Properties;
-use crate::server::{self, Problem, Problems, Warning};
+use crate::server::{self, StartupProblem, StartupProblems, StartupWarning};
 use crate::text::decode;
 use crate::value::items;
 use crate::{sasl, table, tls};
@@ -20,7 +20,7 @@ use crate::{sasl, table, tls};
 const PROVIDERS: &str = "config.providers";
 
 /// Access to files and environment variables for the providers. This crate reads nothing itself.
-pub trait System {
+pub trait ProviderEnvironment {
     /// The value of an environment variable.
     fn variable(&self, name: &str) -> Option<String>;
 
@@ -53,15 +53,18 @@ struct Placeholder<'v> {
 }
 
 /// A provider by its name, or why it cannot be used.
-type Named = (String, Result<Provider, Problem>);
+type Named = (String, Result<Provider, StartupProblem>);
 
 /// Replaces the placeholders by the values that the providers find. Placeholders in these values are not replaced.
 /// Returns warnings about faulty providers that are not needed.
 ///
 /// # Errors
 /// A key that has an effect needs an unknown provider, or one that does not find the value.
-pub fn resolve(properties: &mut Properties, system: &dyn System) -> Result<Vec<Warning>, Problems> {
-    let mut problems: Vec<Problem> = Vec::new();
+pub fn resolve(
+    properties: &mut Properties,
+    system: &dyn ProviderEnvironment,
+) -> Result<Vec<StartupWarning>, StartupProblems> {
+    let mut problems: Vec<StartupProblem> = Vec::new();
     let mut providers: Vec<Named> = Vec::new();
     let names = properties.get(PROVIDERS).unwrap_or_default();
     for name in items(names) {
@@ -71,8 +74,8 @@ pub fn resolve(properties: &mut Properties, system: &dyn System) -> Result<Vec<W
     let has_tls = tls::is_used(properties);
     let has_sasl = sasl::is_used(properties);
     let has_authorizer = server::is_access_controlled(properties);
-    let needs_value = |key: &Key, text: &str| {
-        let is_idle = why_idle_in_file(key.name()).is_some()
+    let needs_value = |key: &ConfigKey, text: &str| {
+        let is_idle = why_ignored_in_file(key.name()).is_some()
             || (tls::KEYS.contains(&key.name()) && !has_tls)
             || (sasl::has_key(key.name()) && !has_sasl)
             || (server::KEYS_OF_ACCESS.contains(&key.name()) && !has_authorizer);
@@ -89,7 +92,8 @@ pub fn resolve(properties: &mut Properties, system: &dyn System) -> Result<Vec<W
             Err(obstacle) => obstacle,
         };
         // Keys of plugins are never read.
-        let known = table::key(Scope::Broker, key).or_else(|| listener_keys::known_in_file(key));
+        let known =
+            table::key(ConfigKeyScope::Broker, key).or_else(|| listener_keys::known_in_file(key));
         let Some(key) = known.filter(|key| needs_value(key, text)) else {
             continue;
         };
@@ -102,7 +106,7 @@ pub fn resolve(properties: &mut Properties, system: &dyn System) -> Result<Vec<W
         }
     }
     if !problems.is_empty() {
-        return Err(Problems(problems));
+        return Err(StartupProblems(problems));
     }
     for (key, value) in found {
         properties.put_in(&key, value);
@@ -110,7 +114,8 @@ pub fn resolve(properties: &mut Properties, system: &dyn System) -> Result<Vec<W
     let unusable = providers
         .into_iter()
         .filter_map(|(_, provider)| provider.err());
-    let warning = |it: Problem| Warning::new(&it.key, format!("{}; {}", it.reason, it.remedy));
+    let warning =
+        |it: StartupProblem| StartupWarning::new(&it.key, format!("{}; {}", it.reason, it.remedy));
     Ok(unusable.map(warning).collect())
 }
 
@@ -120,9 +125,9 @@ pub fn resolve(properties: &mut Properties, system: &dyn System) -> Result<Vec<W
 /// A key for which `is_used` holds has a placeholder that stands for nothing.
 pub fn resolve_for_client(
     properties: &mut Properties,
-    system: &dyn System,
+    system: &dyn ProviderEnvironment,
     is_used: impl Fn(&str) -> bool,
-) -> Result<(), Problem> {
+) -> Result<(), StartupProblem> {
     let names = items(properties.get(PROVIDERS).unwrap_or_default());
     let providers: Vec<Named> = names
         .map(|name| (name.to_owned(), read_provider(properties, system, name)))
@@ -145,15 +150,15 @@ pub fn resolve_for_client(
     Ok(())
 }
 
-fn hidden_problem(key: &str) -> Problem {
+fn hidden_problem(key: &str) -> StartupProblem {
     let reason = "a placeholder in the value cannot be resolved";
     let remedy = format!("correct the placeholder, or the provider in {PROVIDERS}");
-    Problem::new(key, Some("[hidden]"), reason, remedy)
+    StartupProblem::new(key, Some("[hidden]"), reason, remedy)
 }
 
-fn problem_of(key: &Key, text: &str, (reason, remedy): Complaint) -> Problem {
+fn problem_of(key: &ConfigKey, text: &str, (reason, remedy): Complaint) -> StartupProblem {
     if !key.is_sensitive() {
-        return Problem::new(key.name(), Some(text), reason, remedy);
+        return StartupProblem::new(key.name(), Some(text), reason, remedy);
     }
     // Text that looks like a placeholder may be part of the secret, so it is not shown.
     hidden_problem(key.name())
@@ -161,9 +166,9 @@ fn problem_of(key: &Key, text: &str, (reason, remedy): Complaint) -> Problem {
 
 fn read_provider(
     properties: &Properties,
-    system: &dyn System,
+    system: &dyn ProviderEnvironment,
     name: &str,
-) -> Result<Provider, Problem> {
+) -> Result<Provider, StartupProblem> {
     let class_key = format!("{PROVIDERS}.{name}.class");
     let parameter = |parameter: &str| {
         let key = format!("{PROVIDERS}.{name}.param.{parameter}");
@@ -175,7 +180,7 @@ fn read_provider(
         let reason = format!("{PROVIDERS} lists {name}, but the provider has no class");
         let remedy = "set it to org.apache.kafka.common.config.provider.EnvVarConfigProvider, \
                       FileConfigProvider or DirectoryConfigProvider";
-        return Err(Problem::new(&class_key, None, reason, remedy));
+        return Err(StartupProblem::new(&class_key, None, reason, remedy));
     };
     let short = class.strip_prefix("org.apache.kafka.common.config.provider.");
     match short {
@@ -190,7 +195,7 @@ fn read_provider(
         Some("DirectoryConfigProvider") => Ok(Provider::Directory {
             allowed: read_paths(parameter("allowed.paths"), system)?,
         }),
-        _ => Err(Problem::new(
+        _ => Err(StartupProblem::new(
             &class_key,
             Some(class),
             "this provider is not built in, and Java classes cannot be loaded",
@@ -200,17 +205,17 @@ fn read_provider(
     }
 }
 
-fn read_pattern(key: &str, text: &str) -> Result<Regex, Problem> {
+fn read_pattern(key: &str, text: &str) -> Result<Regex, StartupProblem> {
     Regex::new(&format!("^(?:{text})$")).map_err(|_error| {
         let reason = "is not a supported regular expression";
-        Problem::new(key, Some(text), reason, "correct it, or remove it")
+        StartupProblem::new(key, Some(text), reason, "correct it, or remove it")
     })
 }
 
 fn read_paths(
     parameter: Option<(String, String)>,
-    system: &dyn System,
-) -> Result<Vec<PathBuf>, Problem> {
+    system: &dyn ProviderEnvironment,
+) -> Result<Vec<PathBuf>, StartupProblem> {
     let Some((key, text)) = parameter else {
         return Ok(Vec::new());
     };
@@ -219,7 +224,7 @@ fn read_paths(
         let real = path.is_absolute().then(|| system.real_path(path));
         real.flatten().ok_or_else(|| {
             let reason = format!("{item} is not an absolute path, or does not exist");
-            Problem::new(&key, Some(&text), reason, "correct it, or remove it")
+            StartupProblem::new(&key, Some(&text), reason, "correct it, or remove it")
         })
     };
     items(&text).map(read).collect()
@@ -231,7 +236,7 @@ type Complaint = (String, String);
 /// Why a placeholder cannot be replaced.
 enum Obstacle {
     /// Its provider cannot be used.
-    Provider(Problem),
+    Provider(StartupProblem),
     /// There is no such provider, or it did not find the value.
     Value(Complaint),
 }
@@ -240,7 +245,7 @@ enum Obstacle {
 fn fill_in(
     text: &str,
     providers: &[Named],
-    system: &dyn System,
+    system: &dyn ProviderEnvironment,
 ) -> Result<Option<String>, Obstacle> {
     let mut value = String::new();
     let mut rest = text;
@@ -294,7 +299,7 @@ impl Provider {
     fn look_up(
         &self,
         placeholder: &Placeholder<'_>,
-        system: &dyn System,
+        system: &dyn ProviderEnvironment,
     ) -> Result<String, Complaint> {
         let Placeholder { path, key, .. } = placeholder;
         let no_path = |form: &str| {
@@ -347,7 +352,7 @@ impl Provider {
 fn read_allowed(
     path: &Path,
     allowed: &[PathBuf],
-    system: &dyn System,
+    system: &dyn ProviderEnvironment,
 ) -> Result<Vec<u8>, Complaint> {
     let shown = path.to_string_lossy();
     let is_below = |real: &PathBuf| allowed.iter().any(|allowed| real.starts_with(allowed));

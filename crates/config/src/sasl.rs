@@ -11,12 +11,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use security::jaas::Jaas;
-use security::sasl::Mechanism;
+use security::jaas::JaasEntry;
+use security::sasl::SaslMechanism;
 
-use crate::oauthbearer::{self, Tokens};
-use crate::of_listener;
-use crate::problem::Problem;
+use crate::listener_prefix;
+use crate::oauthbearer::{self, OAuthBearerConfig};
+use crate::problem::StartupProblem;
 use crate::properties::Properties;
 use crate::value::items;
 
@@ -40,7 +40,7 @@ pub(crate) fn is_own(name: &str) -> bool {
 
 /// Whether a listener has SASL, so that the keys of this module matter. Works on values that were not checked yet.
 pub(crate) fn is_used(properties: &Properties) -> bool {
-    of_listener::any_speaks(properties, |protocol| protocol.starts_with("SASL"))
+    listener_prefix::any_speaks(properties, |protocol| protocol.starts_with("SASL"))
 }
 
 /// A SCRAM user that a new cluster begins with.
@@ -62,16 +62,16 @@ impl fmt::Debug for InitialScramUser {
 }
 
 /// The key with the JAAS line of a mechanism, without the listener's prefix.
-pub(crate) fn jaas_key(mechanism: Mechanism) -> String {
+pub(crate) fn jaas_key(mechanism: SaslMechanism) -> String {
     format!("{}.{JAAS}", mechanism.name().to_lowercase())
 }
 
 /// The name of Kafka's login module for a mechanism, without its package.
-pub(crate) const fn module_of(mechanism: Mechanism) -> &'static str {
+pub(crate) const fn module_of(mechanism: SaslMechanism) -> &'static str {
     match mechanism {
-        Mechanism::Plain | Mechanism::External => "PlainLoginModule",
-        Mechanism::Scram(_) => "ScramLoginModule",
-        Mechanism::OAuthBearer => "OAuthBearerLoginModule",
+        SaslMechanism::Plain | SaslMechanism::External => "PlainLoginModule",
+        SaslMechanism::Scram(_) => "ScramLoginModule",
+        SaslMechanism::OAuthBearer => "OAuthBearerLoginModule",
     }
 }
 
@@ -86,34 +86,34 @@ pub(crate) fn without_mechanism(key: &str) -> &str {
 
 /// How the clients of one listener log in.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Logins {
+pub struct SaslServerConfig {
     /// Those that are offered.
-    pub mechanisms: Vec<Mechanism>,
+    pub mechanisms: Vec<SaslMechanism>,
     /// The users of PLAIN, with their passwords. Those of SCRAM are in the metadata.
     pub users: BTreeMap<String, String>,
     /// Whose tokens are accepted, with OAUTHBEARER.
-    pub tokens: Option<Tokens>,
+    pub tokens: Option<OAuthBearerConfig>,
     /// How long a client waits for the news that it has failed.
     pub failure_delay: Duration,
     /// After this time a client has to log in again; `None`: never.
     pub session_max: Option<Duration>,
 }
 
-impl Logins {
+impl SaslServerConfig {
     /// Reads the keys of a listener.
     ///
     /// # Errors
     /// A mechanism that is not supported, or one without users.
-    pub(crate) fn read(properties: &Properties, listener: &str) -> Result<Self, Problem> {
-        let key = of_listener::join(listener, MECHANISMS);
-        let (key, text) = match of_listener::text(properties, listener, MECHANISMS) {
+    pub(crate) fn read(properties: &Properties, listener: &str) -> Result<Self, StartupProblem> {
+        let key = listener_prefix::join(listener, MECHANISMS);
+        let (key, text) = match listener_prefix::text(properties, listener, MECHANISMS) {
             Some(text) if properties.get(MECHANISMS) == Some(text) => (MECHANISMS.to_owned(), text),
             Some(text) => (key, text),
             None => (MECHANISMS.to_owned(), ""),
         };
         let mut mechanisms = Vec::new();
         for name in items(text) {
-            let mechanism = Mechanism::named(&name.to_uppercase());
+            let mechanism = SaslMechanism::named(&name.to_uppercase());
             mechanisms.push(mechanism.ok_or_else(|| refused(&key, text, name))?);
         }
         if mechanisms.is_empty() {
@@ -122,23 +122,23 @@ impl Logins {
                  is not supported"
             );
             let text = Some(text).filter(|text| !text.is_empty());
-            return Err(Problem::new(&key, text, reason, REMEDY));
+            return Err(StartupProblem::new(&key, text, reason, REMEDY));
         }
-        let users = match mechanisms.contains(&Mechanism::Plain) {
+        let users = match mechanisms.contains(&SaslMechanism::Plain) {
             true => plain_users(properties, listener)?,
             false => BTreeMap::new(),
         };
-        let has_tokens = mechanisms.contains(&Mechanism::OAuthBearer);
-        let tokens = has_tokens.then(|| Tokens::read(properties, listener));
-        let own = |mechanism: &Mechanism| {
+        let has_tokens = mechanisms.contains(&SaslMechanism::OAuthBearer);
+        let tokens = has_tokens.then(|| OAuthBearerConfig::read(properties, listener));
+        let own = |mechanism: &SaslMechanism| {
             let name = mechanism.name().to_lowercase();
-            of_listener::text(properties, listener, &format!("{name}.{SESSION}"))
+            listener_prefix::text(properties, listener, &format!("{name}.{SESSION}"))
         };
-        let general = of_listener::text(properties, listener, SESSION);
+        let general = listener_prefix::text(properties, listener, SESSION);
         let sessions = mechanisms.iter().filter_map(own).chain(general);
         let sessions = sessions.map(|text| milliseconds(SESSION, text));
-        let sessions = sessions.collect::<Result<Vec<Duration>, Problem>>()?;
-        let delay = of_listener::text(properties, listener, DELAY);
+        let sessions = sessions.collect::<Result<Vec<Duration>, StartupProblem>>()?;
+        let delay = listener_prefix::text(properties, listener, DELAY);
         let delay = delay.map(|text| milliseconds(DELAY, text)).transpose()?;
         Ok(Self {
             mechanisms,
@@ -152,11 +152,11 @@ impl Logins {
 }
 
 /// Reads a time. Negative numbers are 0.
-fn milliseconds(key: &str, text: &str) -> Result<Duration, Problem> {
+fn milliseconds(key: &str, text: &str) -> Result<Duration, StartupProblem> {
     let number: Result<i64, _> = text.trim().parse();
     let number = number.map_err(|_error| {
         let reason = "it is not a whole number of milliseconds";
-        Problem::new(
+        StartupProblem::new(
             key,
             Some(text),
             reason,
@@ -168,7 +168,7 @@ fn milliseconds(key: &str, text: &str) -> Result<Duration, Problem> {
 
 const REMEDY: &str = "set it to SCRAM-SHA-512, and create users with `kcli user create`";
 
-fn refused(key: &str, text: &str, name: &str) -> Problem {
+fn refused(key: &str, text: &str, name: &str) -> StartupProblem {
     let reason = match name.to_uppercase().as_str() {
         "GSSAPI" => "GSSAPI is Kerberos, which is not supported".to_owned(),
         _ => format!(
@@ -176,7 +176,7 @@ fn refused(key: &str, text: &str, name: &str) -> Problem {
              OAUTHBEARER or PLAIN)"
         ),
     };
-    Problem::new(key, Some(text), reason, REMEDY)
+    StartupProblem::new(key, Some(text), reason, REMEDY)
 }
 
 /// The users of PLAIN on a listener, with their passwords.
@@ -186,21 +186,22 @@ fn refused(key: &str, text: &str, name: &str) -> Problem {
 pub fn plain_users(
     properties: &Properties,
     listener: &str,
-) -> Result<BTreeMap<String, String>, Problem> {
+) -> Result<BTreeMap<String, String>, StartupProblem> {
     let own = format!("plain.{JAAS}");
-    let key = of_listener::join(listener, &own);
+    let key = listener_prefix::join(listener, &own);
     let remedy = format!(
         "write {key}=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"her password\"; \
          or name a JAAS file in KAFKA_OPTS"
     );
-    let text = of_listener::text(properties, listener, &own);
-    let Some(text) = text.or_else(|| of_listener::text(properties, listener, JAAS)) else {
+    let text = listener_prefix::text(properties, listener, &own);
+    let Some(text) = text.or_else(|| listener_prefix::text(properties, listener, JAAS)) else {
         let reason = "the listener enables PLAIN, but no user has a password";
-        return Err(Problem::new(&key, None, reason, remedy));
+        return Err(StartupProblem::new(&key, None, reason, remedy));
     };
     // The value has passwords.
-    let wrong = |reason: String| Problem::new(&key, Some("[hidden]"), reason, remedy.clone());
-    let jaas = Jaas::parse(text).map_err(|error| wrong(error.to_string()))?;
+    let wrong =
+        |reason: String| StartupProblem::new(&key, Some("[hidden]"), reason, remedy.clone());
+    let jaas = JaasEntry::parse(text).map_err(|error| wrong(error.to_string()))?;
     if jaas.module() != "PlainLoginModule" {
         return Err(wrong(format!(
             "{} is not the login module for PLAIN",
@@ -218,9 +219,9 @@ pub fn plain_users(
 }
 
 /// Prints no passwords.
-impl fmt::Debug for Logins {
+impl fmt::Debug for SaslServerConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Logins")
+        f.debug_struct("SaslServerConfig")
             .field("mechanisms", &self.mechanisms)
             .field("users", &self.users.keys())
             .finish_non_exhaustive()
@@ -233,8 +234,8 @@ mod tests {
 
     use super::*;
 
-    fn read(text: &str) -> Result<Logins, Problem> {
-        Logins::read(&Properties::parse(text).expect("a properties file"), "OUT")
+    fn read(text: &str) -> Result<SaslServerConfig, StartupProblem> {
+        SaslServerConfig::read(&Properties::parse(text).expect("a properties file"), "OUT")
     }
 
     #[test]
@@ -247,7 +248,7 @@ mod tests {
         let logins = logins.expect("valid");
         assert_eq!(
             logins.mechanisms,
-            [Mechanism::Plain, Mechanism::Scram(Hash::Sha256)]
+            [SaslMechanism::Plain, SaslMechanism::Scram(Hash::Sha256)]
         );
         assert_eq!(logins.users.get("ana").map(String::as_str), Some("s3cret"));
         assert_eq!(logins.session_max, Some(Duration::from_secs(5)));

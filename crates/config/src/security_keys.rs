@@ -1,9 +1,9 @@
 //! The keys about trust, identity and secrets. One of them that has no effect is rejected, unless it is listed here as one
 //! that cannot change who is trusted or who a client is.
 
-use crate::key::Scope;
-use crate::value::Kind;
-use crate::{of_listener, table, tls};
+use crate::key::ConfigKeyScope;
+use crate::value::ConfigType;
+use crate::{listener_prefix, table, tls};
 
 const PREFIXES: [&str; 9] = [
     "allow.everyone.",
@@ -66,7 +66,7 @@ fn is_store_key(key: &str) -> bool {
 /// The listener, if `name` is one of its security keys that change at run time.
 #[must_use]
 pub fn dynamic_listener_of(name: &str) -> Option<&str> {
-    let (listener, key) = of_listener::split(name)?;
+    let (listener, key) = listener_prefix::split(name)?;
     let is_applied =
         (key == PLAIN_USERS || is_store_key(key)) && !listener.contains(char::is_uppercase);
     is_applied.then_some(listener)
@@ -86,7 +86,7 @@ fn is_built_in(key: &str, value: &str) -> bool {
 
 /// The key without the prefixes of a listener and of a mechanism.
 pub(crate) fn unprefixed(name: &str) -> &str {
-    let key = of_listener::split(name).map_or(name, |(_, key)| key);
+    let key = listener_prefix::split(name).map_or(name, |(_, key)| key);
     match key.split_once('.') {
         Some((mechanism, rest))
             if ["plain", "oauthbearer", "gssapi"].contains(&mechanism)
@@ -103,7 +103,8 @@ pub(crate) fn unprefixed(name: &str) -> &str {
 pub fn is_about_security(name: &str) -> bool {
     let key = unprefixed(name);
     PREFIXES.iter().any(|prefix| key.starts_with(prefix))
-        || table::key(Scope::Broker, key).is_some_and(|known| known.kind() == Kind::Password)
+        || table::key(ConfigKeyScope::Broker, key)
+            .is_some_and(|known| known.kind() == ConfigType::Password)
 }
 
 /// Whether a server or a client that does not act on this security key may go on without it.
@@ -116,19 +117,21 @@ pub fn may_be_ignored(name: &str, value: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::{ServerConfig, Surroundings};
+    use crate::server::{ServerConfig, StartupContext};
     use crate::{Properties, broker, has_effect};
 
     const SECURED: &str =
         "listeners=SASL_SSL://localhost:1\nsasl.enabled.mechanisms=SCRAM-SHA-256\n";
 
     fn security_keys() -> Vec<&'static str> {
-        let names = table::keys(Scope::Broker).iter().map(crate::Key::name);
+        let names = table::keys(ConfigKeyScope::Broker)
+            .iter()
+            .map(crate::ConfigKey::name);
         names.filter(|name| is_about_security(name)).collect()
     }
 
     fn start(line: &str) -> Result<ServerConfig, String> {
-        let surroundings = Surroundings {
+        let surroundings = StartupContext {
             host_name: "here".to_owned(),
             has_file: true,
         };
@@ -141,7 +144,7 @@ mod tests {
         start("").unwrap();
         let idle = security_keys()
             .into_iter()
-            .filter(|name| !has_effect(Scope::Broker, name));
+            .filter(|name| !has_effect(ConfigKeyScope::Broker, name));
         let deciding: Vec<&str> = idle
             .filter(|name| !may_be_ignored(name, "com.example.Own"))
             .collect();

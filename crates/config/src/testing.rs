@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::providers::System;
+use crate::providers::ProviderEnvironment;
 
 /// A machine with these variables and files.
 pub(crate) struct FakeSystem {
@@ -26,7 +26,7 @@ impl FakeSystem {
     }
 }
 
-impl System for FakeSystem {
+impl ProviderEnvironment for FakeSystem {
     fn variable(&self, name: &str) -> Option<String> {
         self.variables.get(name).cloned()
     }

@@ -12,9 +12,9 @@ pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
 ///
 /// # Errors
 /// The bytes are not text.
-pub fn decode(bytes: &[u8]) -> Result<String, NoText> {
+pub fn decode(bytes: &[u8]) -> Result<String, TextDecodeError> {
     let text = match bytes {
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(NoText::Utf32),
+        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(TextDecodeError::Utf32),
         [0xff, 0xfe, rest @ ..] => decode_wide(rest, u16::from_le_bytes)?,
         [0xfe, 0xff, rest @ ..] => decode_wide(rest, u16::from_be_bytes)?,
         // UTF-16 without a byte order mark: Latin letters have one byte that is zero.
@@ -28,23 +28,23 @@ pub fn decode(bytes: &[u8]) -> Result<String, NoText> {
     if let Some(at) = text.find('\0') {
         let before = text.get(..at).unwrap_or_default();
         let line = before.matches('\n').count() + 1;
-        return Err(NoText::Binary { line });
+        return Err(TextDecodeError::Binary { line });
     }
     Ok(text.trim_start_matches(BYTE_ORDER_MARK).to_owned())
 }
 
-fn decode_wide(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NoText> {
+fn decode_wide(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextDecodeError> {
     let (pairs, rest) = bytes.as_chunks::<2>();
     if !rest.is_empty() {
-        return Err(NoText::Utf16);
+        return Err(TextDecodeError::Utf16);
     }
     let units: Vec<u16> = pairs.iter().map(|pair| unit(*pair)).collect();
-    String::from_utf16(&units).map_err(|_broken| NoText::Utf16)
+    String::from_utf16(&units).map_err(|_broken| TextDecodeError::Utf16)
 }
 
 /// Why bytes are not text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoText {
+pub enum TextDecodeError {
     /// They are UTF-32, which no editor writes by default.
     #[error("is encoded in UTF-32; save it as UTF-8")]
     Utf32,
@@ -93,10 +93,13 @@ mod tests {
     fn bytes_that_are_no_text_are_refused() {
         let mut cut = wide(TEXT, u16::to_le_bytes);
         cut.pop();
-        assert_eq!(decode(&cut), Err(NoText::Utf16));
-        assert_eq!(decode(b"a=1\nb=\0"), Err(NoText::Binary { line: 2 }));
-        assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(NoText::Utf32));
-        assert_eq!(decode(b"\0\0\0"), Err(NoText::Binary { line: 1 }));
+        assert_eq!(decode(&cut), Err(TextDecodeError::Utf16));
+        assert_eq!(
+            decode(b"a=1\nb=\0"),
+            Err(TextDecodeError::Binary { line: 2 })
+        );
+        assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(TextDecodeError::Utf32));
+        assert_eq!(decode(b"\0\0\0"), Err(TextDecodeError::Binary { line: 1 }));
     }
 
     proptest::proptest! {

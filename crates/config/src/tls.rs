@@ -1,6 +1,6 @@
 //! The `ssl.*` keys of a listener. The crate `net` checks them together with the files that they name.
 
-use crate::of_listener;
+use crate::listener_prefix;
 use crate::properties::Properties;
 
 /// The keys that act.
@@ -37,14 +37,14 @@ pub const HTTP_KEYS: [&str; 3] = [
 /// The value of one of [`KEYS`] for the listener called `listener`: its own, or else the one of all listeners.
 #[must_use]
 pub fn text<'p>(properties: &'p Properties, listener: &str, key: &str) -> Option<&'p str> {
-    of_listener::text(properties, listener, key).filter(|_| KEYS.contains(&key))
+    listener_prefix::text(properties, listener, key).filter(|_| KEYS.contains(&key))
 }
 
 /// Whether a listener of this node, or of the controllers that it calls, has TLS, so that [`KEYS`] matter. Works on
 /// values that were not checked yet.
 pub(crate) fn is_used(properties: &Properties) -> bool {
     let mut http = HTTP_KEYS.into_iter().filter_map(|key| properties.get(key));
-    of_listener::any_speaks(properties, |protocol| protocol.ends_with("SSL"))
+    listener_prefix::any_speaks(properties, |protocol| protocol.ends_with("SSL"))
         || http.any(|it| it.to_ascii_uppercase().contains("HTTPS://"))
 }
 

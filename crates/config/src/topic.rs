@@ -1,11 +1,11 @@
 //! The typed configuration of a topic.
 
-use crate::invalid::Invalid;
-use crate::key::{Key, Scope};
-use crate::layers::{Layers, MIN_INSYNC_REPLICAS};
+use crate::config_error::ConfigError;
+use crate::key::{ConfigKey, ConfigKeyScope};
+use crate::layers::{ConfigLayers, MIN_INSYNC_REPLICAS};
 use crate::properties::Properties;
 use crate::table;
-use crate::value::Value;
+use crate::value::ConfigValue;
 
 /// The codec in which the leader stores batches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -26,7 +26,7 @@ pub enum CompressionType {
 
 /// The clock from which a record's timestamp comes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum TimestampType {
+pub enum MessageTimestampType {
     /// The producer's.
     CreateTime,
     /// The leader's, when it appends the record.
@@ -86,7 +86,7 @@ pub struct TopicConfig {
     /// How far a record's timestamp may be behind the leader's clock.
     pub message_timestamp_before_max_ms: i64,
     /// The clock from which timestamps come.
-    pub message_timestamp_type: TimestampType,
+    pub message_timestamp_type: MessageTimestampType,
     /// Share of the log that may be dirty before it is compacted.
     pub min_cleanable_dirty_ratio: f64,
     /// A record is not compacted before this time.
@@ -148,7 +148,7 @@ pub fn outvoted_min_insync_replicas(file: &Properties, cluster: Option<&str>) ->
 
 /// The effective configuration of a topic.
 #[must_use]
-pub fn effective(layers: &Layers<'_>) -> TopicConfig {
+pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
     let read = Reader { layers };
     let cleanup = read.list("cleanup.policy");
     let has_policy = |policy: &str| cleanup.iter().any(|item| item == policy);
@@ -198,21 +198,23 @@ pub fn effective(layers: &Layers<'_>) -> TopicConfig {
 ///
 /// # Errors
 /// A key is unknown, a value is invalid, or two values contradict each other.
-pub fn check<'a>(overrides: impl IntoIterator<Item = (&'a str, &'a str)>) -> Result<(), Invalid> {
+pub fn check<'a>(
+    overrides: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> Result<(), ConfigError> {
     let mut min_lag = None;
     let mut max_lag = None;
     for (name, text) in overrides {
-        match (name, crate::validate(Scope::Topic, name, text)?) {
-            ("min.compaction.lag.ms", Value::Whole(ms)) => min_lag = Some(ms),
-            ("max.compaction.lag.ms", Value::Whole(ms)) => max_lag = Some(ms),
-            ("remote.storage.enable", Value::Boolean(true)) => {
-                return Err(Invalid::Conflict(NO_TIERED_STORAGE.to_owned()));
+        match (name, crate::validate(ConfigKeyScope::Topic, name, text)?) {
+            ("min.compaction.lag.ms", ConfigValue::Whole(ms)) => min_lag = Some(ms),
+            ("max.compaction.lag.ms", ConfigValue::Whole(ms)) => max_lag = Some(ms),
+            ("remote.storage.enable", ConfigValue::Boolean(true)) => {
+                return Err(ConfigError::Conflict(NO_TIERED_STORAGE.to_owned()));
             }
             _ => {}
         }
     }
     match (min_lag, max_lag) {
-        (Some(min), Some(max)) if min > max => Err(Invalid::Conflict(format!(
+        (Some(min), Some(max)) if min > max => Err(ConfigError::Conflict(format!(
             "conflict topic config setting min.compaction.lag.ms ({min}) > \
              max.compaction.lag.ms ({max})"
         ))),
@@ -225,26 +227,27 @@ const NO_TIERED_STORAGE: &str = "Tiered Storage functionality is disabled in the
 
 /// Reads the effective values of topic keys.
 struct Reader<'r, 'a> {
-    layers: &'r Layers<'a>,
+    layers: &'r ConfigLayers<'a>,
 }
 
 impl Reader<'_, '_> {
-    fn key(name: &str) -> &'static Key {
-        table::key(Scope::Topic, name).expect("a topic key named in this file is in the table")
+    fn key(name: &str) -> &'static ConfigKey {
+        table::key(ConfigKeyScope::Topic, name)
+            .expect("a topic key named in this file is in the table")
     }
 
-    fn value(&self, name: &str) -> Value {
+    fn value(&self, name: &str) -> ConfigValue {
         let key = Self::key(name);
-        if let Some((value, _)) = self.layers.set_value(Scope::Topic, key) {
+        if let Some((value, _)) = self.layers.set_value(ConfigKeyScope::Topic, key) {
             return value;
         }
         let default = key.default_text().unwrap_or_default();
-        Value::parse(key.kind(), default).expect("a default is of its key's type")
+        ConfigValue::parse(key.kind(), default).expect("a default is of its key's type")
     }
 
     fn long(&self, name: &str) -> i64 {
         match self.value(name) {
-            Value::Whole(n) => n,
+            ConfigValue::Whole(n) => n,
             other => unreachable!("{name} is a whole number, not {other:?}"),
         }
     }
@@ -254,8 +257,11 @@ impl Reader<'_, '_> {
     }
 
     fn int_if_set(&self, name: &str) -> Option<i32> {
-        match self.layers.set_value(Scope::Topic, Self::key(name)) {
-            Some((Value::Whole(n), _)) => i32::try_from(n).ok(),
+        match self
+            .layers
+            .set_value(ConfigKeyScope::Topic, Self::key(name))
+        {
+            Some((ConfigValue::Whole(n), _)) => i32::try_from(n).ok(),
             _ => None,
         }
     }
@@ -277,28 +283,28 @@ impl Reader<'_, '_> {
 
     fn double(&self, name: &str) -> f64 {
         match self.value(name) {
-            Value::Fraction(x) => x,
+            ConfigValue::Fraction(x) => x,
             other => unreachable!("{name} is a fraction, not {other:?}"),
         }
     }
 
     fn boolean(&self, name: &str) -> bool {
         match self.value(name) {
-            Value::Boolean(yes) => yes,
+            ConfigValue::Boolean(yes) => yes,
             other => unreachable!("{name} is a boolean, not {other:?}"),
         }
     }
 
     fn text(&self, name: &str) -> String {
         match self.value(name) {
-            Value::Text(text) => text,
+            ConfigValue::Text(text) => text,
             other => unreachable!("{name} is a text, not {other:?}"),
         }
     }
 
     fn list(&self, name: &str) -> Vec<String> {
         match self.value(name) {
-            Value::List(items) => items,
+            ConfigValue::List(items) => items,
             other => unreachable!("{name} is a list, not {other:?}"),
         }
     }
@@ -319,22 +325,27 @@ fn compression_type(text: &str) -> CompressionType {
     }
 }
 
-fn timestamp_type(text: &str) -> TimestampType {
+fn timestamp_type(text: &str) -> MessageTimestampType {
     match text {
-        "LogAppendTime" => TimestampType::LogAppendTime,
-        _ => TimestampType::CreateTime,
+        "LogAppendTime" => MessageTimestampType::LogAppendTime,
+        _ => MessageTimestampType::CreateTime,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layers::Source;
+    use crate::layers::ValueSource;
 
-    fn layered(topic: &str, broker: &str, cluster: &str, file: &str) -> (TopicConfig, Vec<Source>) {
+    fn layered(
+        topic: &str,
+        broker: &str,
+        cluster: &str,
+        file: &str,
+    ) -> (TopicConfig, Vec<ValueSource>) {
         let read = |text: &str| Properties::parse(text).expect("a properties text");
         let (topic, broker, cluster, file) = (read(topic), read(broker), read(cluster), read(file));
-        let layers = Layers {
+        let layers = ConfigLayers {
             resource: Some(&|name| topic.get(name)),
             broker: Some(&|name| broker.get(name)),
             cluster: Some(&|name| cluster.get(name)),
@@ -350,14 +361,17 @@ mod tests {
 
     #[test]
     fn without_overrides_kafkas_defaults_apply() {
-        let config = effective(&Layers::default());
+        let config = effective(&ConfigLayers::default());
         assert_eq!(config.retention_ms, Some(7 * 24 * 3_600_000));
         assert_eq!(config.retention_bytes, None);
         assert_eq!(config.segment_bytes, 1 << 30);
         assert_eq!(config.max_message_bytes, 1_048_588);
         assert!(config.cleanup_delete && !config.cleanup_compact);
         assert_eq!(config.compression_type, CompressionType::Producer);
-        assert_eq!(config.message_timestamp_type, TimestampType::CreateTime);
+        assert_eq!(
+            config.message_timestamp_type,
+            MessageTimestampType::CreateTime
+        );
     }
 
     #[test]
@@ -369,7 +383,7 @@ mod tests {
             "log.retention.minutes=8",
         );
         assert_eq!(config.retention_ms, Some(5));
-        use Source::{Broker, Cluster, Default, File, Topic};
+        use ValueSource::{Broker, Cluster, Default, File, Topic};
         assert_eq!(sources, [Topic, Broker, Cluster, File, Default]);
         let (config, _) = layered("", "", "log.retention.ms=7", "log.retention.ms=6");
         assert_eq!(config.retention_ms, Some(7));
@@ -396,7 +410,7 @@ mod tests {
 
     #[test]
     fn unset_min_insync_replicas_is_half_the_replicas_rounded_up() {
-        let config = effective(&Layers::default());
+        let config = effective(&ConfigLayers::default());
         let unset: Vec<i32> = (1..=6)
             .map(|factor| config.min_insync_replicas(factor))
             .collect();
@@ -466,8 +480,8 @@ mod tests {
             (&[("remote.storage.enable", "true")], NO_TIERED_STORAGE),
         ];
         for (overrides, message) in cases {
-            let refusal = check(overrides.iter().copied()).expect_err(message);
-            assert_eq!(refusal.to_string(), *message);
+            let error = check(overrides.iter().copied()).expect_err(message);
+            assert_eq!(error.to_string(), *message);
         }
         let fine = [
             ("retention.ms", " 7 "),

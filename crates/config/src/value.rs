@@ -3,7 +3,7 @@
 /// The type of a key's value. The discriminant is the code of a `DescribeConfigs` response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(i8)]
-pub enum Kind {
+pub enum ConfigType {
     /// `true` or `false`, in any case.
     Boolean = 1,
     /// Text.
@@ -24,7 +24,7 @@ pub enum Kind {
     Password = 9,
 }
 
-impl Kind {
+impl ConfigType {
     /// The code of a `DescribeConfigs` response.
     #[must_use]
     pub const fn to_wire(self) -> i8 {
@@ -50,37 +50,39 @@ impl Kind {
 
 /// A configuration value.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Value {
-    /// [`Kind::Boolean`].
+pub enum ConfigValue {
+    /// [`ConfigType::Boolean`].
     Boolean(bool),
-    /// [`Kind::Short`], [`Kind::Int`] or [`Kind::Long`].
+    /// [`ConfigType::Short`], [`ConfigType::Int`] or [`ConfigType::Long`].
     Whole(i64),
-    /// [`Kind::Double`].
+    /// [`ConfigType::Double`].
     Fraction(f64),
-    /// [`Kind::String`], [`Kind::Class`] or [`Kind::Password`].
+    /// [`ConfigType::String`], [`ConfigType::Class`] or [`ConfigType::Password`].
     Text(String),
-    /// [`Kind::List`]: the items in order, without surrounding spaces.
+    /// [`ConfigType::List`]: the items in order, without surrounding spaces.
     List(Vec<String>),
 }
 
-impl Value {
+impl ConfigValue {
     /// Parses text as a value of this type. The error has the reason, without the key's name.
     ///
     /// # Errors
     /// The text is not of the type.
-    pub fn parse(kind: Kind, text: &str) -> Result<Self, String> {
+    pub fn parse(kind: ConfigType, text: &str) -> Result<Self, String> {
         let text = text.trim();
         match kind {
-            Kind::Boolean => parse_boolean(text).map(Self::Boolean),
-            Kind::Short => parse_whole(kind, text, i16::MIN.into(), i16::MAX.into()),
-            Kind::Int => parse_whole(kind, text, i32::MIN.into(), i32::MAX.into()),
-            Kind::Long => parse_whole(kind, text, i64::MIN, i64::MAX),
-            Kind::Double => match text.parse::<f64>() {
+            ConfigType::Boolean => parse_boolean(text).map(Self::Boolean),
+            ConfigType::Short => parse_whole(kind, text, i16::MIN.into(), i16::MAX.into()),
+            ConfigType::Int => parse_whole(kind, text, i32::MIN.into(), i32::MAX.into()),
+            ConfigType::Long => parse_whole(kind, text, i64::MIN, i64::MAX),
+            ConfigType::Double => match text.parse::<f64>() {
                 Ok(x) if x.is_finite() => Ok(Self::Fraction(x)),
                 _ => Err(not_a_number(kind)),
             },
-            Kind::String | Kind::Class | Kind::Password => Ok(Self::Text(text.to_owned())),
-            Kind::List => Ok(Self::List(items(text).map(str::to_owned).collect())),
+            ConfigType::String | ConfigType::Class | ConfigType::Password => {
+                Ok(Self::Text(text.to_owned()))
+            }
+            ConfigType::List => Ok(Self::List(items(text).map(str::to_owned).collect())),
         }
     }
 
@@ -133,14 +135,14 @@ fn parse_boolean(text: &str) -> Result<bool, String> {
     Err("Expected value to be either true or false".to_owned())
 }
 
-fn parse_whole(kind: Kind, text: &str, min: i64, max: i64) -> Result<Value, String> {
+fn parse_whole(kind: ConfigType, text: &str, min: i64, max: i64) -> Result<ConfigValue, String> {
     match text.parse::<i64>() {
-        Ok(n) if (min..=max).contains(&n) => Ok(Value::Whole(n)),
+        Ok(n) if (min..=max).contains(&n) => Ok(ConfigValue::Whole(n)),
         _ => Err(not_a_number(kind)),
     }
 }
 
-fn not_a_number(kind: Kind) -> String {
+fn not_a_number(kind: ConfigType) -> String {
     format!("Not a number of type {}", kind.name())
 }
 
@@ -150,26 +152,32 @@ mod tests {
 
     #[test]
     fn numbers_keep_to_the_width_of_their_type() {
-        assert_eq!(Value::parse(Kind::Int, " 7 "), Ok(Value::Whole(7)));
-        assert!(Value::parse(Kind::Int, "2147483648").is_err());
-        assert!(Value::parse(Kind::Short, "32768").is_err());
         assert_eq!(
-            Value::parse(Kind::Long, "9223372036854775807"),
-            Ok(Value::Whole(i64::MAX))
+            ConfigValue::parse(ConfigType::Int, " 7 "),
+            Ok(ConfigValue::Whole(7))
+        );
+        assert!(ConfigValue::parse(ConfigType::Int, "2147483648").is_err());
+        assert!(ConfigValue::parse(ConfigType::Short, "32768").is_err());
+        assert_eq!(
+            ConfigValue::parse(ConfigType::Long, "9223372036854775807"),
+            Ok(ConfigValue::Whole(i64::MAX))
         );
         for text in ["", "7x", "1.0", "0x10"] {
-            assert!(Value::parse(Kind::Long, text).is_err(), "{text}");
+            assert!(
+                ConfigValue::parse(ConfigType::Long, text).is_err(),
+                "{text}"
+            );
         }
-        assert!(Value::parse(Kind::Double, "NaN").is_err());
+        assert!(ConfigValue::parse(ConfigType::Double, "NaN").is_err());
     }
 
     #[test]
     fn lists_are_split_at_commas_and_an_empty_text_has_no_items() {
-        let list = |text| Value::parse(Kind::List, text);
-        assert_eq!(list(""), Ok(Value::List(vec![])));
+        let list = |text| ConfigValue::parse(ConfigType::List, text);
+        assert_eq!(list(""), Ok(ConfigValue::List(vec![])));
         assert_eq!(
             list(" a , b"),
-            Ok(Value::List(vec!["a".to_owned(), "b".to_owned()]))
+            Ok(ConfigValue::List(vec!["a".to_owned(), "b".to_owned()]))
         );
     }
 

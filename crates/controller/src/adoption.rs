@@ -6,9 +6,9 @@ use storage::disk::RealDisk;
 use types::{DirectoryId, LeaderEpoch, Offset, TimestampMs};
 
 use crate::controller::store_dir;
-use crate::founders::{InitialVoter, called};
-use crate::quorum::adoption::{BEGIN, Inherited, inherit};
-use crate::quorum::{Identity, VoterNode};
+use crate::initial_voters::{InitialVoter, controller_address};
+use crate::quorum::adoption::{BEGIN, InheritedMetadata, inherit};
+use crate::quorum::{VoterIdentity, VoterNode};
 use crate::{Controller, Error};
 
 /// The metadata become one entry, which has to fit into a message between voters. That is room for half a million
@@ -17,9 +17,9 @@ const RECORDS_BYTES_MAX: usize = 64 << 20;
 
 /// A controller's copy of Kafka's metadata, ready to be stored.
 #[derive(Debug)]
-pub struct Adopted(Inherited);
+pub struct AdoptedMetadata(InheritedMetadata);
 
-impl Adopted {
+impl AdoptedMetadata {
     /// `image` is what Kafka's log adds up to, and `end` the leader epoch and the offset at which that log ends.
     ///
     /// # Errors
@@ -46,12 +46,12 @@ impl Adopted {
         };
         let voters = voters.iter().filter_map(|voter| {
             let node = VoterNode {
-                address: called(config, &voter.address),
+                address: controller_address(config, &voter.address),
                 directory_id: voter.directory_id,
             };
             Some((u64::try_from(voter.node_id.0).ok()?, node))
         });
-        Ok(Self(Inherited {
+        Ok(Self(InheritedMetadata {
             records,
             voters: voters.collect(),
             epoch,
@@ -69,11 +69,11 @@ impl Controller {
     pub fn adopt(
         config: &ServerConfig,
         directory_id: DirectoryId,
-        adopted: Adopted,
+        adopted: AdoptedMetadata,
         now_ms: TimestampMs,
     ) -> Result<(), Error> {
         let dir = store_dir(config);
-        let identity = Identity {
+        let identity = VoterIdentity {
             node_id: config.node_id,
             directory_id,
         };

@@ -6,12 +6,14 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use config::server::{Endpoint, Quorum as Voters, ServerConfig};
+use config::server::{HostAndPort, QuorumVoters, ServerConfig};
 use futures_util::FutureExt as _;
 use metadata::MetadataImage;
-use metrics::Source;
+use metrics::MetricsSource;
 use rpc::ControllerView;
-use rpc::transport::{Connector, Dialler, Incoming, TransportConfig, host_and_port, serve};
+use rpc::transport::{
+    IncomingConnections, NodeDialler, PeerConnector, TransportConfig, host_and_port, serve,
+};
 use storage::disk::RealDisk;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -21,17 +23,17 @@ use tonic::service::Routes;
 use types::{Clock, DirectoryId, NodeId};
 
 use crate::Error;
-use crate::active::{ActiveConfig, ActiveTask, EngineConfig, Mailbox};
-use crate::decide::{FirstUser, Settings};
+use crate::active::{ActiveConfig, ActiveTask, ControllerMailbox, EngineConfig};
+use crate::controller_metrics::ControllerMetrics;
+use crate::decide::{ControllerSettings, FirstUser};
 use crate::exposure::warn_of_public_addresses;
-use crate::founders::{InitialVoter, called, founders, own_address};
-use crate::measured::Measured;
+use crate::initial_voters::{InitialVoter, controller_address, find_initial_voters, own_address};
+use crate::liveness::ControllerLiveness;
 use crate::quorum::{
-    FileStore, ForeignController, Identity, Joining, MissingStore, Quorum, QuorumConfig,
-    SnapshotPolicy, Timing, Voter, VoterNode,
+    AutoJoinPolicy, FileStore, ForeignController, MissingStore, QuorumConfig, QuorumNode,
+    QuorumTiming, SnapshotPolicy, VoterConfig, VoterIdentity, VoterNode,
 };
 use crate::service::ControlService;
-use crate::signs::Signs;
 
 /// The folder of the store within `metadata.log.dir`. It is one level down, so that a new store can be prepared
 /// beside it without another folder among those of the partitions.
@@ -66,11 +68,11 @@ pub struct ControllerOptions {
     /// Who can log in with SCRAM from the start, if this controller founds the cluster.
     pub first_users: Vec<FirstUser>,
     /// The connections of the broker in this process.
-    pub in_process: Incoming,
+    pub in_process: IncomingConnections,
     /// The bound controller listeners.
     pub listeners: Vec<BoundListener>,
     /// Calls other controllers.
-    pub dialler: Dialler,
+    pub dialler: NodeDialler,
     /// The clock.
     pub clock: Arc<dyn Clock>,
 }
@@ -83,15 +85,15 @@ pub struct BoundListener {
     /// Whether it refuses callers that do not show who they are, by a certificate or a login.
     pub admits_only_known: bool,
     /// Its connections.
-    pub incoming: Incoming,
+    pub incoming: IncomingConnections,
 }
 
 /// A running controller. Dropping it without [`Controller::shutdown`] leaves its tasks running until
 /// the runtime ends.
 pub struct Controller {
-    quorum: Arc<Quorum>,
-    mailbox: Mailbox,
-    measured: Arc<Measured>,
+    quorum: Arc<QuorumNode>,
+    mailbox: ControllerMailbox,
+    controller_metrics: Arc<ControllerMetrics>,
     failure: watch::Receiver<Option<String>>,
     servers: TaskTracker,
     streams: TaskTracker,
@@ -127,13 +129,13 @@ impl Controller {
             );
         }
         let dir = quorum_config.dir.clone();
-        let started = Quorum::start(quorum_config).await;
+        let started = QuorumNode::start(quorum_config).await;
         let quorum = started.map_err(|error| Error::from_quorum(error, dir))?;
         let active_config = ActiveConfig {
             engine: EngineConfig {
-                settings: Settings {
+                settings: ControllerSettings {
                     first_users: options.first_users,
-                    ..Settings::of(&options.config)
+                    ..ControllerSettings::of(&options.config)
                 },
                 cluster_id: options.cluster_id,
                 new_cluster_id: options.new_cluster_id,
@@ -156,21 +158,21 @@ impl Controller {
     }
 
     pub(crate) fn run(
-        quorum: Quorum,
+        quorum: QuorumNode,
         config: ActiveConfig,
-        incomings: Vec<Incoming>,
+        incomings: Vec<IncomingConnections>,
         clock: Arc<dyn Clock>,
     ) -> Self {
         let quorum = Arc::new(quorum);
         let (failure, failed) = watch::channel(None);
-        let (mailbox, messages) = Mailbox::new(MAILBOX_CAPACITY);
+        let (mailbox, messages) = ControllerMailbox::new(MAILBOX_CAPACITY);
         let stop_deciding = CancellationToken::new();
         let (mailboxes, stop) = ((mailbox.clone(), messages), stop_deciding.clone());
         let task = ActiveTask::new(Arc::clone(&quorum), config, clock, mailboxes, stop, failure);
         let controller = Self {
             quorum,
             mailbox: mailbox.clone(),
-            measured: Arc::clone(&task.measured),
+            controller_metrics: Arc::clone(&task.controller_metrics),
             failure: failed,
             servers: TaskTracker::new(),
             streams: TaskTracker::new(),
@@ -186,7 +188,7 @@ impl Controller {
         controller
     }
 
-    fn routes(&self, mailbox: Mailbox) -> Routes {
+    fn routes(&self, mailbox: ControllerMailbox) -> Routes {
         let transport = TransportConfig::default();
         let control = ControlService::new(
             Arc::clone(&self.quorum),
@@ -202,7 +204,7 @@ impl Controller {
         routes.routes()
     }
 
-    fn serve(&self, routes: Routes, incoming: Incoming) {
+    fn serve(&self, routes: Routes, incoming: IncomingConnections) {
         let stop = self.stop_serving.clone();
         self.servers.spawn(async move {
             let transport = TransportConfig::default();
@@ -252,7 +254,7 @@ impl Controller {
     }
 
     /// A function that returns this controller's current view of the cluster.
-    pub fn viewer(&self) -> impl Fn() -> ControllerView + Send + Sync + use<> {
+    pub fn view_provider(&self) -> impl Fn() -> ControllerView + Send + Sync + use<> {
         let quorum = Arc::clone(&self.quorum);
         move || {
             let members = quorum.members().into_iter();
@@ -268,14 +270,14 @@ impl Controller {
 
     /// What the controller measures, for as long as it runs.
     #[must_use]
-    pub fn metrics(&self) -> Weak<dyn Source> {
-        Arc::<Measured>::downgrade(&self.measured)
+    pub fn metrics(&self) -> Weak<dyn MetricsSource> {
+        Arc::<ControllerMetrics>::downgrade(&self.controller_metrics)
     }
 
     /// Tells whether the controller's tasks get on.
     #[must_use]
-    pub fn signs(&self) -> Signs {
-        Signs::new(Arc::clone(&self.quorum), self.mailbox.clone())
+    pub fn liveness(&self) -> ControllerLiveness {
+        ControllerLiveness::new(Arc::clone(&self.quorum), self.mailbox.clone())
     }
 
     /// Waits until the controller cannot continue, and returns the reason. The process should stop then.
@@ -330,7 +332,7 @@ async fn join(tasks: &TaskTracker) {
 
 /// Warns once if the configuration names only this controller although the quorum has others: after a loss of its
 /// disk it would found a new cluster instead of joining them.
-async fn warn_of_others(quorum: &Quorum) {
+async fn warn_of_others(quorum: &QuorumNode) {
     let mut leadership = quorum.watch_leadership();
     loop {
         // Read before the members, so that no change is missed.
@@ -363,12 +365,12 @@ async fn or_abort(work: impl Future<Output = ()>) {
 
 fn quorum_config(options: &ControllerOptions) -> QuorumConfig {
     let config = &*options.config;
-    let identity = Identity {
+    let identity = VoterIdentity {
         node_id: config.node_id,
         directory_id: options.directory_id,
     };
     QuorumConfig {
-        own_address: called(config, &own_address(config)),
+        own_address: controller_address(config, &own_address(config)),
         listener_name: config
             .listeners
             .controller
@@ -376,7 +378,7 @@ fn quorum_config(options: &ControllerOptions) -> QuorumConfig {
             .map_or_else(|| "CONTROLLER".to_owned(), |first| first.name.clone()),
         joining: joining(options),
         voters: voters(options),
-        names_voters: matches!(config.quorum, Voters::Voters(_))
+        names_voters: matches!(config.quorum, QuorumVoters::Voters(_))
             && options.initial_voters.is_none(),
         may_create_cluster: config.metadata_log.auto_create_cluster_enable,
         observed: observed(options),
@@ -404,37 +406,42 @@ pub(crate) fn store_dir(config: &ServerConfig) -> PathBuf {
 }
 
 /// Whether this node asks for a vote.
-fn joining(options: &ControllerOptions) -> Joining {
+fn joining(options: &ControllerOptions) -> AutoJoinPolicy {
     const KEY: &str = "controller.quorum.auto.join.enable";
     let key = options.config.properties.get(KEY);
     match key.is_some_and(|text| text.trim() == "true") {
-        true => Joining::Always,
-        false if options.joins_restored => Joining::Once,
-        false => Joining::Never,
+        true => AutoJoinPolicy::Always,
+        false if options.joins_restored => AutoJoinPolicy::Once,
+        false => AutoJoinPolicy::Never,
     }
 }
 
 /// The controllers that are asked for the quorum by a controller that is not one of the first voters.
-fn observed(options: &ControllerOptions) -> Vec<Connector> {
+fn observed(options: &ControllerOptions) -> Vec<PeerConnector> {
     let config = &*options.config;
-    let to = |endpoint: &Endpoint| options.dialler.to(called(config, &endpoint.to_string()));
+    let to = |endpoint: &HostAndPort| {
+        options
+            .dialler
+            .to(controller_address(config, &endpoint.to_string()))
+    };
     match &config.quorum {
-        Voters::Bootstrap(servers) => servers.iter().map(to).collect(),
-        Voters::Voters(voters) if options.joins_restored => {
+        QuorumVoters::Bootstrap(servers) => servers.iter().map(to).collect(),
+        QuorumVoters::Voters(voters) if options.joins_restored => {
             let others = voters.iter().filter(|it| it.node_id != config.node_id);
             others.map(|it| to(&it.endpoint)).collect()
         }
-        Voters::Embedded | Voters::Voters(_) => Vec::new(),
+        QuorumVoters::Embedded | QuorumVoters::Voters(_) => Vec::new(),
     }
 }
 
 /// The first voters of a new cluster, with their connections.
-fn voters(options: &ControllerOptions) -> Vec<Voter> {
+fn voters(options: &ControllerOptions) -> Vec<VoterConfig> {
     let formatted = options.initial_voters.as_deref();
-    let founders = founders(&options.config, formatted, options.directory_id).into_iter();
+    let founders =
+        find_initial_voters(&options.config, formatted, options.directory_id).into_iter();
     let voter = |founder: InitialVoter| {
-        let address = called(&options.config, &founder.address);
-        Voter {
+        let address = controller_address(&options.config, &founder.address);
+        VoterConfig {
             node_id: founder.node_id,
             connector: options.dialler.to(address.clone()),
             node: VoterNode {
@@ -447,15 +454,15 @@ fn voters(options: &ControllerOptions) -> Vec<Voter> {
 }
 
 /// The election timeouts: those of this software, unless the configuration sets one. Kafka's default is one second.
-fn timing(config: &ServerConfig) -> Timing {
+fn timing(config: &ServerConfig) -> QuorumTiming {
     const KEY: &str = "controller.quorum.election.timeout.ms";
     if config.properties.get(KEY).is_none() {
-        return Timing::default();
+        return QuorumTiming::default();
     }
     let election = config.metadata_log.controller_quorum_election_timeout;
     let election = election.max(Duration::from_millis(50));
-    let default = Timing::default();
-    Timing {
+    let default = QuorumTiming::default();
+    QuorumTiming {
         heartbeat_interval: (election / 5).min(default.heartbeat_interval),
         election_timeout_min: election,
         election_timeout_max: election * 2,

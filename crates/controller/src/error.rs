@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::quorum::{OpenError, QuorumError, StopReason};
+use crate::quorum::{OpenStoreError, QuorumError, QuorumStopReason};
 
 /// Why a controller cannot start or continue.
 #[derive(Debug, thiserror::Error)]
@@ -97,20 +97,22 @@ impl Error {
         }
     }
 
-    pub(crate) fn from_stop(reason: StopReason) -> Self {
+    pub(crate) fn from_stop(reason: QuorumStopReason) -> Self {
         match reason {
-            StopReason::ReplacedDisk { .. } => Self::ReplacedDisk(reason.to_string()),
-            StopReason::Raft(reason) => Self::Quorum(reason),
+            QuorumStopReason::ReplacedDisk { .. } => Self::ReplacedDisk(reason.to_string()),
+            QuorumStopReason::Raft(reason) => Self::Quorum(reason),
         }
     }
 
-    fn from_open(error: OpenError, dir: PathBuf) -> Self {
+    fn from_open(error: OpenStoreError, dir: PathBuf) -> Self {
         match error {
-            OpenError::Missing(_) | OpenError::Lost(_) | OpenError::Unreadable(_) => {
+            OpenStoreError::Missing(_)
+            | OpenStoreError::Lost(_)
+            | OpenStoreError::Unreadable(_) => {
                 let reason = error.to_string();
                 Self::LostStore { dir, reason }
             }
-            OpenError::Foreign {
+            OpenStoreError::Foreign {
                 field,
                 found,
                 expected,
@@ -120,8 +122,8 @@ impl Error {
                 found,
                 expected,
             },
-            OpenError::Locked => Self::LockedStore { dir },
-            OpenError::Io(source) => Self::Disk { dir, source },
+            OpenStoreError::Locked => Self::LockedStore { dir },
+            OpenStoreError::Io(source) => Self::Disk { dir, source },
         }
     }
 }

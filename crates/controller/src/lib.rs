@@ -15,17 +15,17 @@ pub mod active;
 mod adoption;
 pub mod api;
 mod controller;
+mod controller_metrics;
 pub mod decide;
 mod error;
 mod exposure;
-mod founders;
+mod initial_voters;
+mod liveness;
 mod long_work;
-mod measured;
 mod quorum;
 mod restore;
 mod service;
 pub mod session;
-mod signs;
 #[cfg(test)]
 mod tests;
 mod voters;
@@ -33,12 +33,14 @@ mod voters;
 /// The APIs whose requests brokers forward: those that change metadata, and those that change the quorum itself.
 pub const FORWARDED: [&[protocol::ApiKey]; 2] = [api::APIS, voters::APIS];
 
-pub use adoption::Adopted;
+pub use adoption::AdoptedMetadata;
 pub use controller::{BoundListener, Controller, ControllerOptions};
 pub use decide::FirstUser;
 pub use error::Error;
-pub use founders::{InitialVoter, called, founders, spoken};
+pub use initial_voters::{
+    InitialVoter, controller_address, find_initial_voters, security_protocol_of,
+};
+pub use liveness::ControllerLiveness;
 #[cfg(feature = "simulation")]
 pub use quorum::simulation;
 pub use quorum::{ForeignController, MissingStore};
-pub use signs::Signs;

@@ -47,8 +47,8 @@ mod tests {
         let step = tokio::spawn(async {
             let (beat, heard) = std::sync::mpsc::sync_channel(1);
             tokio::spawn(async move { beat.send(()) });
-            let patience = std::time::Duration::from_secs(30);
-            LongWork::of(PARTITIONS_MIN).run(|| heard.recv_timeout(patience))
+            let timeout = std::time::Duration::from_secs(30);
+            LongWork::of(PARTITIONS_MIN).run(|| heard.recv_timeout(timeout))
         });
         assert_eq!(step.await.unwrap(), Ok(()));
     }

@@ -6,8 +6,8 @@ use storage::disk::RealDisk;
 use types::{DirectoryId, TimestampMs};
 
 use crate::controller::store_dir;
-use crate::founders::{called, own_address};
-use crate::quorum::{Identity, found_anew, stored_image};
+use crate::initial_voters::{controller_address, own_address};
+use crate::quorum::{VoterIdentity, recreate_quorum, stored_image};
 use crate::{Controller, Error};
 
 impl Controller {
@@ -16,7 +16,7 @@ impl Controller {
     ///
     /// # Errors
     /// There is a store, the disk fails, or a counter in the image is too close to its maximum.
-    pub fn found_anew(
+    pub fn recreate_cluster(
         config: &ServerConfig,
         directory_id: DirectoryId,
         image: &MetadataImage,
@@ -25,15 +25,15 @@ impl Controller {
         let image = metadata::restored(image, config.node_id, now_ms);
         let image = image.map_err(|exhausted| Error::Quorum(exhausted.to_string()))?;
         let dir = store_dir(config);
-        let identity = Identity {
+        let identity = VoterIdentity {
             node_id: config.node_id,
             directory_id,
         };
-        let address = called(config, &own_address(config));
+        let address = controller_address(config, &own_address(config));
         // Terms grow by far less than one a second, so this one is later than all before, those after an earlier restore
         // included.
         let term = u64::try_from(now_ms / 1000).unwrap_or(0);
-        found_anew(&RealDisk, &dir, &identity, address, &image, term)
+        recreate_quorum(&RealDisk, &dir, &identity, address, &image, term)
             .map_err(|error| Error::from_quorum(error.into(), dir))
     }
 

@@ -4,7 +4,7 @@ use types::TimestampMs;
 
 /// What decides whether a group's offsets grow old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Emptiness {
+pub enum GroupEmptiness {
     /// It has members: offsets of topics that they do not subscribe grow old from their commit.
     Occupied,
     /// Its members have only just joined, and what they subscribe is not known before their generation

@@ -5,15 +5,15 @@ use protocol::messages::describe_groups::DescribedGroup;
 use protocol::messages::list_groups::ListedGroup;
 use types::{ErrorCode, PartitionIndex, TopicId};
 
-use crate::classic::{Group as ClassicGroup, describe_missing as describe_missing_classic};
-use crate::consumer::{Group as ConsumerGroup, describe_missing as describe_missing_consumer};
-use crate::emptiness::Emptiness;
-use crate::env::{Call, Committer, Env, Out};
+use crate::classic::{ClassicGroup, describe_missing as describe_missing_classic};
+use crate::consumer::{ConsumerGroup, describe_missing as describe_missing_consumer};
+use crate::emptiness::GroupEmptiness;
+use crate::env::{CommitterIdentity, CoordinatorResult, GroupCall, GroupEnvironment};
 use crate::record::GroupId;
 
 /// What is known of a group id.
 #[derive(Debug, Default)]
-pub enum Group {
+pub enum CoordinatedGroup {
     /// No group, though offsets may be kept under its id.
     #[default]
     Absent,
@@ -23,18 +23,21 @@ pub enum Group {
     Consumer(ConsumerGroup),
 }
 
-impl Group {
+impl CoordinatedGroup {
     /// Whether the committer may write offsets now.
     ///
     /// # Errors
     /// The code for the wire.
-    pub fn may_commit(&self, committer: &Committer<'_>) -> Result<(), ErrorCode> {
+    pub fn validate_offset_commit(
+        &self,
+        committer: &CommitterIdentity<'_>,
+    ) -> Result<(), ErrorCode> {
         match self {
             // Offsets without a group belong to consumers that assign themselves.
             Self::Absent if committer.generation_or_epoch < 0 => Ok(()),
             Self::Absent => Err(ErrorCode::IllegalGeneration),
-            Self::Classic(group) => group.may_commit(committer),
-            Self::Consumer(group) => group.may_commit(committer),
+            Self::Classic(group) => group.validate_offset_commit(committer),
+            Self::Consumer(group) => group.validate_offset_commit(committer),
         }
     }
 
@@ -43,14 +46,16 @@ impl Group {
     ///
     /// # Errors
     /// The code for the wire.
-    pub fn may_commit_partition(
+    pub fn validate_partition_commit(
         &self,
-        committer: &Committer<'_>,
+        committer: &CommitterIdentity<'_>,
         topic_id: TopicId,
         partition: PartitionIndex,
     ) -> Result<(), ErrorCode> {
         match self {
-            Self::Consumer(group) => group.may_commit_partition(committer, topic_id, partition),
+            Self::Consumer(group) => {
+                group.validate_partition_commit(committer, topic_id, partition)
+            }
             Self::Absent | Self::Classic(_) => Ok(()),
         }
     }
@@ -59,9 +64,13 @@ impl Group {
     ///
     /// # Errors
     /// The code for the wire.
-    pub fn may_fetch(&self, member_id: Option<&str>, member_epoch: i32) -> Result<(), ErrorCode> {
+    pub fn validate_offset_fetch(
+        &self,
+        member_id: Option<&str>,
+        member_epoch: i32,
+    ) -> Result<(), ErrorCode> {
         match self {
-            Self::Consumer(group) => group.may_fetch(member_id, member_epoch),
+            Self::Consumer(group) => group.validate_offset_fetch(member_id, member_epoch),
             Self::Absent | Self::Classic(_) => Ok(()),
         }
     }
@@ -80,10 +89,10 @@ impl Group {
     ///
     /// # Errors
     /// The code for the wire.
-    pub fn may_delete_offsets(&self) -> Result<(), ErrorCode> {
+    pub fn validate_offset_delete(&self) -> Result<(), ErrorCode> {
         match self {
             Self::Absent | Self::Consumer(_) => Ok(()),
-            Self::Classic(group) => group.may_delete_offsets(),
+            Self::Classic(group) => group.validate_offset_delete(),
         }
     }
 
@@ -91,11 +100,11 @@ impl Group {
     ///
     /// # Errors
     /// The code for the wire.
-    pub fn may_delete(&self) -> Result<(), ErrorCode> {
+    pub fn validate_delete_group(&self) -> Result<(), ErrorCode> {
         match self {
             Self::Absent => Ok(()),
-            Self::Classic(group) => group.may_delete(),
-            Self::Consumer(group) => group.may_delete(),
+            Self::Classic(group) => group.validate_delete_group(),
+            Self::Consumer(group) => group.validate_delete_group(),
         }
     }
 
@@ -103,7 +112,7 @@ impl Group {
         matches!(self, Self::Consumer(_))
     }
 
-    pub(crate) fn on_loaded(&mut self, id: &GroupId, env: &mut Env<'_>) {
+    pub(crate) fn on_loaded(&mut self, id: &GroupId, env: &mut GroupEnvironment<'_>) {
         match self {
             Self::Absent => {}
             Self::Classic(group) => group.on_loaded(env),
@@ -112,7 +121,12 @@ impl Group {
     }
 
     /// A member spoke through another request than a heartbeat: it lives.
-    pub(crate) fn on_heard(&mut self, call: &Call<'_>, member_id: &str, env: &mut Env<'_>) {
+    pub(crate) fn on_heard(
+        &mut self,
+        call: &GroupCall<'_>,
+        member_id: &str,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         match self {
             Self::Absent => {}
             Self::Classic(group) => group.on_heard(member_id, env),
@@ -121,7 +135,7 @@ impl Group {
     }
 
     /// For `DescribeGroups`: a consumer group does not answer to it. Kafka's words and codes by version.
-    pub(crate) fn describe(&self, call: &Call<'_>) -> DescribedGroup {
+    pub(crate) fn describe(&self, call: &GroupCall<'_>) -> DescribedGroup {
         match self {
             Self::Classic(group) => group.describe(),
             Self::Absent | Self::Consumer(_) => describe_missing_classic(call),
@@ -131,8 +145,8 @@ impl Group {
     /// For `ConsumerGroupDescribe`.
     pub(crate) fn consumer_describe(
         &self,
-        call: &Call<'_>,
-        env: &Env<'_>,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
     ) -> ConsumerDescribedGroup {
         match self {
             Self::Consumer(group) => group.describe(call, env),
@@ -150,16 +164,16 @@ impl Group {
     }
 
     /// The name of its state, and the number of its members.
-    pub(crate) fn standing(&self) -> Option<(&'static str, usize)> {
+    pub(crate) fn state_and_size(&self) -> Option<(&'static str, usize)> {
         match self {
             Self::Absent => None,
-            Self::Classic(group) => Some(group.standing()),
-            Self::Consumer(group) => Some(group.standing()),
+            Self::Classic(group) => Some(group.state_and_size()),
+            Self::Consumer(group) => Some(group.state_and_size()),
         }
     }
 
     /// Writes the records that end the group. Its offsets are not among them.
-    pub fn delete(&self, id: &GroupId, out: &mut Out) {
+    pub fn delete(&self, id: &GroupId, out: &mut CoordinatorResult) {
         match self {
             Self::Absent => {}
             Self::Classic(group) => group.delete(out),
@@ -170,9 +184,9 @@ impl Group {
     /// Since when, in wall-clock milliseconds, it has had no members; `None` while it has some. A group
     /// id without a group counts each offset from its own commit.
     #[must_use]
-    pub fn empty_since(&self) -> Emptiness {
+    pub fn empty_since(&self) -> GroupEmptiness {
         match self {
-            Self::Absent => Emptiness::NoGroup,
+            Self::Absent => GroupEmptiness::NoGroup,
             Self::Classic(group) => group.empty_since(),
             Self::Consumer(group) => group.empty_since(),
         }

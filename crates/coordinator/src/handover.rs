@@ -5,15 +5,15 @@
 //!
 //! ```text
 //!  leader of the former partition           leader of the new partition
-//!    loads its log at level 3:                loads its log at level 3, finds no `Complete`:
+//!    loads its log at level 3:                loads its log at level 3, finds no `HandoverCompleteRecord`:
 //!    writes nothing more of these groups      answers for all other groups
 //!                            ◄──── asks ────
-//!    the newest record of each key ────────►  appends them, `Complete` last, and loads its log anew:
+//!    the newest record of each key ────────►  appends them, `HandoverCompleteRecord` last, and loads its log anew:
 //!                                             answers for these groups, too
 //! ```
 //!
 //! The former partition's records stay as they are. So whatever dies on the way, the next leader begins anew, and writes the
-//! same records again. A log that has `Complete` has all records that were copied before it.
+//! same records again. A log that has `HandoverCompleteRecord` has all records that were copied before it.
 
 use std::collections::HashMap;
 
@@ -22,21 +22,21 @@ use protocol::records::Outcome;
 use types::{PartitionIndex, ProducerId};
 
 use crate::partitioner::GroupPartitioner;
-use crate::record::Record;
-use crate::runtime::{KeyAndValue, ReplayEntry};
+use crate::record::GroupRecord;
+use crate::runtime::{EncodedKeyValue, ReplayEntry};
 
 /// Gathers, from the log of the former partition, the newest record of each key of the groups that moved to another.
 #[derive(Debug)]
-pub struct Moved {
+pub struct MovedGroupsCollector {
     partitioner: GroupPartitioner,
     to: PartitionIndex,
     newest: HashMap<Bytes, (usize, Option<Bytes>)>,
     /// What producers wrote in transactions whose end was not read yet: the log may be Kafka's own.
-    open: HashMap<ProducerId, Vec<(usize, KeyAndValue)>>,
+    open: HashMap<ProducerId, Vec<(usize, EncodedKeyValue)>>,
     count: usize,
 }
 
-impl Moved {
+impl MovedGroupsCollector {
     /// For the groups that belong to `to` now.
     #[must_use]
     pub fn new(partitioner: GroupPartitioner, to: PartitionIndex) -> Self {
@@ -75,8 +75,8 @@ impl Moved {
     }
 
     /// The record and its position, if its group has moved to this partition.
-    fn take(&mut self, key: &Bytes, value: Option<&Bytes>) -> Option<(usize, KeyAndValue)> {
-        let record = Record::decode(key, value).ok()??;
+    fn take(&mut self, key: &Bytes, value: Option<&Bytes>) -> Option<(usize, EncodedKeyValue)> {
+        let record = GroupRecord::decode(key, value).ok()??;
         let group = record.group();
         if !self.partitioner.has_moved(group) || self.partitioner.partition_of(group) != self.to {
             return None;
@@ -87,7 +87,7 @@ impl Moved {
         Some((self.count, (owned(key), value.map(owned))))
     }
 
-    fn keep(&mut self, position: usize, (key, value): KeyAndValue) {
+    fn keep(&mut self, position: usize, (key, value): EncodedKeyValue) {
         if self
             .newest
             .get(&key)
@@ -99,7 +99,7 @@ impl Moved {
 
     /// The records in their order, as compaction would leave them.
     #[must_use]
-    pub fn into_records(self) -> Vec<KeyAndValue> {
+    pub fn into_records(self) -> Vec<EncodedKeyValue> {
         let newest = self.newest.into_iter();
         let mut records: Vec<_> = newest
             .map(|(key, (position, value))| (position, key, value))
@@ -113,12 +113,12 @@ impl Moved {
 /// The record that follows the last copied record of the groups which moved to a partition. Kafka passes over records whose type
 /// it does not know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Complete {
+pub struct HandoverCompleteRecord {
     /// The partition they came from.
     pub former: PartitionIndex,
 }
 
-impl Complete {
+impl HandoverCompleteRecord {
     /// Far from Kafka's own types, which are numbered from 0 on.
     pub const RECORD_TYPE: i16 = 0x5241;
     const VERSION: i16 = 0;
@@ -131,7 +131,7 @@ impl Complete {
 
     /// Key and value. All have the same key, so that compaction leaves one.
     #[must_use]
-    pub fn encode(self) -> KeyAndValue {
+    pub fn encode(self) -> EncodedKeyValue {
         let key = Bytes::copy_from_slice(&Self::RECORD_TYPE.to_be_bytes());
         let mut value = BytesMut::with_capacity(6);
         value.put_i16(Self::VERSION);
@@ -144,15 +144,15 @@ impl Complete {
 const RECORD_OVERHEAD_BYTES: usize = 32;
 const BATCH_OVERHEAD_BYTES: usize = 128;
 
-/// The batches in which the records are appended, the last with [`Complete`] at its end. None is larger than `batch_bytes`,
+/// The batches in which the records are appended, the last with [`HandoverCompleteRecord`] at its end. None is larger than `batch_bytes`,
 /// but for one with a single record that is.
 #[must_use]
 pub fn batches(
-    records: Vec<KeyAndValue>,
+    records: Vec<EncodedKeyValue>,
     former: PartitionIndex,
     batch_bytes: usize,
-) -> Vec<Vec<KeyAndValue>> {
-    let complete = Complete { former }.encode();
+) -> Vec<Vec<EncodedKeyValue>> {
+    let complete = HandoverCompleteRecord { former }.encode();
     let mut batches = Vec::new();
     let (mut batch, mut size) = (Vec::new(), BATCH_OVERHEAD_BYTES);
     for record in records.into_iter().chain([complete]) {

@@ -36,20 +36,23 @@ mod request;
 pub mod runtime;
 mod settings;
 mod shard;
-mod standing;
+mod summary;
 mod timers;
 pub mod transaction;
 
 pub use by_topic::by_topic;
-pub use emptiness::Emptiness;
-pub use env::{Call, Caller, Committer, Env, Out, TopicFilter};
-pub use group::Group;
-pub use offsets::Offsets;
+pub use emptiness::GroupEmptiness;
+pub use env::{
+    CommitterIdentity, CoordinatorResult, DescribableTopics, GroupCall, GroupCaller,
+    GroupEnvironment,
+};
+pub use group::CoordinatedGroup;
+pub use offsets::OffsetMetadataManager;
 pub use partitioner::{GroupPartitioner, OFFSETS_TOPIC};
-pub use record::{ConsumerPart, GroupId, Mode, Record};
-pub use records::RecordError;
-pub use request::{GroupResponse, Request};
-pub use settings::{Choice, MigrationPolicy, Settings};
+pub use record::{ConsumerGroupPart, GroupId, GroupRecord, ReplayMode};
+pub use records::CoordinatorRecordError;
+pub use request::{GroupRequest, GroupResponse};
+pub use settings::{GroupConfigBounds, GroupCoordinatorConfig, MigrationPolicy};
 pub use shard::GroupShard;
-pub use standing::{Position, Standing};
-pub use timers::{TimerKey, TimerKind, Timers};
+pub use summary::{GroupOffsetPosition, GroupSummary};
+pub use timers::{GroupTimerKey, GroupTimerKind, GroupTimers};

@@ -17,7 +17,7 @@ pub type GroupId = Arc<str>;
 
 /// One record: a key and its newest value. `None` is a tombstone.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Record {
+pub enum GroupRecord {
     /// A committed offset.
     OffsetCommit {
         /// Whose.
@@ -41,13 +41,13 @@ pub enum Record {
         /// Which.
         group: GroupId,
         /// Which part, and what it is now.
-        part: ConsumerPart,
+        part: ConsumerGroupPart,
     },
 }
 
 /// A part of a consumer group, each with a key of its own.
 #[derive(Clone, Debug, PartialEq)]
-pub enum ConsumerPart {
+pub enum ConsumerGroupPart {
     /// The group's epoch.
     Metadata(Option<ConsumerGroupMetadataValue>),
     /// Written by Kafka before 4.1 only; read and dropped.
@@ -64,7 +64,7 @@ pub enum ConsumerPart {
     Regex(Arc<str>, Option<ConsumerGroupRegularExpressionValue>),
 }
 
-impl Record {
+impl GroupRecord {
     /// The group it is about.
     #[must_use]
     pub fn group(&self) -> &GroupId {
@@ -78,7 +78,7 @@ impl Record {
 
 /// How a record comes to be replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mode {
+pub enum ReplayMode {
     /// From the log, before the shard serves.
     Loading,
     /// Just written by the shard itself.

@@ -1,6 +1,6 @@
 //! What groups are asked and what they answer, in the words of the protocol.
 //!
-//! A request that names many groups comes as one [`Request`] for each: they may live in different shards.
+//! A request that names many groups comes as one [`GroupRequest`] for each: they may live in different shards.
 
 use protocol::Str;
 use protocol::messages::consumer_group_describe::DescribedGroup as ConsumerDescribedGroup;
@@ -22,7 +22,7 @@ const NAME_OVERHEAD_BYTES: usize = 5;
 
 /// A question to one group.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Request {
+pub enum GroupRequest {
     /// `JoinGroup`.
     Join(JoinGroupRequest),
     /// `SyncGroup`.
@@ -59,34 +59,34 @@ pub enum Request {
     ConsumerDescribe(Str),
 }
 
-/// The answer to a [`Request`].
+/// The answer to a [`GroupRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum GroupResponse {
-    /// To [`Request::Join`].
+    /// To [`GroupRequest::Join`].
     Join(JoinGroupResponse),
-    /// To [`Request::Sync`].
+    /// To [`GroupRequest::Sync`].
     Sync(SyncGroupResponse),
-    /// To [`Request::Heartbeat`].
+    /// To [`GroupRequest::Heartbeat`].
     Heartbeat(HeartbeatResponse),
-    /// To [`Request::Leave`].
+    /// To [`GroupRequest::Leave`].
     Leave(LeaveGroupResponse),
-    /// To [`Request::ConsumerHeartbeat`].
+    /// To [`GroupRequest::ConsumerHeartbeat`].
     ConsumerHeartbeat(ConsumerGroupHeartbeatResponse),
-    /// To [`Request::OffsetCommit`] and [`Request::TxnOffsetCommit`].
+    /// To [`GroupRequest::OffsetCommit`] and [`GroupRequest::TxnOffsetCommit`].
     OffsetCommit(OffsetCommitResponse),
-    /// To [`Request::OffsetFetch`].
+    /// To [`GroupRequest::OffsetFetch`].
     OffsetFetch(OffsetFetchResponseGroup),
-    /// To [`Request::OffsetDelete`].
+    /// To [`GroupRequest::OffsetDelete`].
     OffsetDelete(OffsetDeleteResponse),
-    /// To [`Request::Delete`].
+    /// To [`GroupRequest::Delete`].
     Delete(ErrorCode),
-    /// To [`Request::Describe`].
+    /// To [`GroupRequest::Describe`].
     Describe(DescribedGroup),
-    /// To [`Request::ConsumerDescribe`].
+    /// To [`GroupRequest::ConsumerDescribe`].
     ConsumerDescribe(ConsumerDescribedGroup),
 }
 
-impl Request {
+impl GroupRequest {
     /// The group that is asked.
     #[must_use]
     pub fn group_id(&self) -> &Str {

@@ -13,7 +13,7 @@ pub struct MigrationPolicy {
 
 /// Limits of a value that groups may choose, and what they get if they do not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Choice {
+pub struct GroupConfigBounds {
     /// Without a choice of the group's own.
     pub default: Duration,
     /// Smaller choices are raised to it.
@@ -22,7 +22,7 @@ pub struct Choice {
     pub max: Duration,
 }
 
-impl Choice {
+impl GroupConfigBounds {
     /// The value that holds for a group that chose `chosen`.
     #[must_use]
     pub fn of(&self, chosen: Option<Duration>) -> Duration {
@@ -35,8 +35,8 @@ impl Choice {
 
 /// Configuration of all groups of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settings {
-    /// Whether heartbeats carry a [`TopicFilter`](crate::TopicFilter).
+pub struct GroupCoordinatorConfig {
+    /// Whether heartbeats carry a [`DescribableTopics`](crate::DescribableTopics).
     pub has_authorizer: bool,
     /// `group.min.session.timeout.ms`.
     pub min_session_timeout: Duration,
@@ -49,11 +49,11 @@ pub struct Settings {
     /// `group.consumer.max.size`.
     pub consumer_max_size: usize,
     /// `group.consumer.session.timeout.ms` with its limits.
-    pub consumer_session_timeout: Choice,
+    pub consumer_session_timeout: GroupConfigBounds,
     /// `group.consumer.heartbeat.interval.ms` with its limits.
-    pub consumer_heartbeat_interval: Choice,
+    pub consumer_heartbeat_interval: GroupConfigBounds,
     /// `group.consumer.assignment.interval.ms` with its limits.
-    pub consumer_assignment_interval: Choice,
+    pub consumer_assignment_interval: GroupConfigBounds,
     /// `group.consumer.regex.refresh.interval.ms`.
     pub consumer_regex_refresh_interval: Duration,
     /// `group.consumer.assignors`, the first of which is the default.
@@ -77,10 +77,10 @@ pub struct Settings {
     pub pause_poll_interval: Duration,
 }
 
-impl Default for Settings {
+impl Default for GroupCoordinatorConfig {
     /// Kafka's defaults.
     fn default() -> Self {
-        let choice = |default, min, max| Choice {
+        let choice = |default, min, max| GroupConfigBounds {
             default: Duration::from_millis(default),
             min: Duration::from_millis(min),
             max: Duration::from_millis(max),

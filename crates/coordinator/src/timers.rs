@@ -12,7 +12,7 @@ use crate::record::GroupId;
 
 /// What a timer is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum TimerKind {
+pub enum GroupTimerKind {
     /// A member was not heard of for its session timeout.
     Session,
     /// A member was asked to give up partitions, or to rejoin, and did not.
@@ -33,25 +33,25 @@ pub enum TimerKind {
 
 /// Names a timer. Arming it again replaces its time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct TimerKey {
+pub struct GroupTimerKey {
     /// The group.
     pub group: GroupId,
     /// The member's id; empty for timers of the whole group.
     pub member: Arc<str>,
     /// What for.
-    pub kind: TimerKind,
+    pub kind: GroupTimerKind,
 }
 
-impl TimerKey {
+impl GroupTimerKey {
     /// A timer of the whole group.
     #[must_use]
-    pub fn group(group: &GroupId, kind: TimerKind) -> Self {
+    pub fn group(group: &GroupId, kind: GroupTimerKind) -> Self {
         Self::member(group, &Arc::from(""), kind)
     }
 
     /// A timer of one member.
     #[must_use]
-    pub fn member(group: &GroupId, member: &Arc<str>, kind: TimerKind) -> Self {
+    pub fn member(group: &GroupId, member: &Arc<str>, kind: GroupTimerKind) -> Self {
         Self {
             group: Arc::clone(group),
             member: Arc::clone(member),
@@ -62,10 +62,10 @@ impl TimerKey {
 
 /// The timers of a shard. Times are monotonic.
 #[derive(Debug, Default)]
-pub struct Timers {
+pub struct GroupTimers {
     /// What is armed, and where in `queue` its entry stands (which is never later).
-    armed: HashMap<TimerKey, Armed>,
-    queue: BinaryHeap<Reverse<(Duration, TimerKey)>>,
+    armed: HashMap<GroupTimerKey, Armed>,
+    queue: BinaryHeap<Reverse<(Duration, GroupTimerKey)>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -75,9 +75,9 @@ struct Armed {
     queued: Duration,
 }
 
-impl Timers {
+impl GroupTimers {
     /// Fires at `deadline`, and not at the time set before.
-    pub fn arm(&mut self, key: TimerKey, deadline: Duration) {
+    pub fn arm(&mut self, key: GroupTimerKey, deadline: Duration) {
         if let Some(armed) = self.armed.get_mut(&key) {
             armed.deadline = deadline;
             if deadline >= armed.queued {
@@ -92,7 +92,7 @@ impl Timers {
     }
 
     /// Does not fire any more.
-    pub fn disarm(&mut self, key: &TimerKey) {
+    pub fn disarm(&mut self, key: &GroupTimerKey) {
         self.armed.remove(key);
         // What is left in the queue is dropped when its time comes, or when it is most of the queue.
         if self.queue.len() > 2 * self.armed.len() + QUEUE_SLACK {
@@ -102,11 +102,11 @@ impl Timers {
 
     /// When it fires, if it is armed.
     #[must_use]
-    pub fn deadline(&self, key: &TimerKey) -> Option<Duration> {
+    pub fn deadline(&self, key: &GroupTimerKey) -> Option<Duration> {
         self.armed.get(key).map(|armed| armed.deadline)
     }
 
-    /// When [`Timers::pop_due`] should be asked next. Never later than the first deadline; it may be
+    /// When [`GroupTimers::pop_due`] should be asked next. Never later than the first deadline; it may be
     /// earlier.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Duration> {
@@ -114,7 +114,7 @@ impl Timers {
     }
 
     /// Takes one that is due. It is no longer armed.
-    pub fn pop_due(&mut self, now: Duration) -> Option<TimerKey> {
+    pub fn pop_due(&mut self, now: Duration) -> Option<GroupTimerKey> {
         while let Some(Reverse((at, _))) = self.queue.peek() {
             if *at > now {
                 return None;
@@ -153,8 +153,8 @@ const QUEUE_SLACK: usize = 64;
 mod tests {
     use super::*;
 
-    fn key(member: &str) -> TimerKey {
-        TimerKey::member(&Arc::from("g"), &Arc::from(member), TimerKind::Session)
+    fn key(member: &str) -> GroupTimerKey {
+        GroupTimerKey::member(&Arc::from("g"), &Arc::from(member), GroupTimerKind::Session)
     }
 
     fn at(ms: u64) -> Duration {
@@ -163,7 +163,7 @@ mod tests {
 
     #[test]
     fn timers_fire_in_order_and_once() {
-        let mut timers = Timers::default();
+        let mut timers = GroupTimers::default();
         timers.arm(key("b"), at(20));
         timers.arm(key("a"), at(10));
         assert_eq!(timers.next_deadline(), Some(at(10)));
@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn arming_again_moves_a_timer_both_ways() {
-        let mut timers = Timers::default();
+        let mut timers = GroupTimers::default();
         timers.arm(key("a"), at(10));
         timers.arm(key("a"), at(50));
         assert_eq!(timers.pop_due(at(49)), None);
@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn a_disarmed_timer_stays_silent_even_if_armed_again() {
-        let mut timers = Timers::default();
+        let mut timers = GroupTimers::default();
         timers.arm(key("a"), at(10));
         timers.disarm(&key("a"));
         assert_eq!(timers.pop_due(at(10)), None);
@@ -203,7 +203,7 @@ mod tests {
 
     #[test]
     fn timers_that_are_gone_do_not_pile_up() {
-        let mut timers = Timers::default();
+        let mut timers = GroupTimers::default();
         for round in 0..10_000 {
             timers.arm(key(&round.to_string()), at(1_000_000));
             timers.disarm(&key(&round.to_string()));

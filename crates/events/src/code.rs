@@ -8,11 +8,11 @@ macro_rules! codes {
     ($($variant:ident $name:literal $severity:ident $is_change:literal $doc:literal;)*) => {
         /// What kind of thing happened.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Code {
+        pub enum EventCode {
             $(#[doc = $doc] $variant,)*
         }
 
-        impl Code {
+        impl EventCode {
             /// All of them.
             pub const ALL: &[Self] = &[$(Self::$variant,)*];
 
@@ -94,7 +94,7 @@ codes! {
     VoterChanged "voterChanged" Info true "A controller became a voter or an observer, or left the quorum.";
 }
 
-impl Code {
+impl EventCode {
     /// The code of that name, if this version knows it.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
@@ -102,7 +102,7 @@ impl Code {
     }
 }
 
-impl fmt::Display for Code {
+impl fmt::Display for EventCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
@@ -120,7 +120,7 @@ mod tests {
         let rows = table.lines().filter_map(|line| line.strip_prefix("| `"));
         let mut listed: Vec<_> = rows.filter_map(|row| row.split('`').next()).collect();
         listed.sort_unstable();
-        let known: Vec<_> = Code::ALL.iter().map(|code| code.name()).collect();
+        let known: Vec<_> = EventCode::ALL.iter().map(|code| code.name()).collect();
         assert_eq!(listed, known);
     }
 }

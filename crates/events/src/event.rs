@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use types::{PartitionIndex, TimestampMs};
 use utoipa::ToSchema;
 
-use crate::Code;
+use crate::EventCode;
 
 /// A cluster event, such as a leader election or a config change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -66,7 +66,7 @@ pub struct Author {
 impl Event {
     /// An event without id, time and node yet: the recorder adds them. `details` is an object.
     #[must_use]
-    pub fn new(code: Code, about: Subject<'_>, message: String, details: Value) -> Self {
+    pub fn new(code: EventCode, about: EventSubject<'_>, message: String, details: Value) -> Self {
         Self {
             id: String::new(),
             code: code.name().to_owned(),
@@ -92,8 +92,8 @@ impl Event {
 
     /// What it is about.
     #[must_use]
-    pub fn subject(&self) -> Subject<'_> {
-        Subject::parse(&self.about)
+    pub fn subject(&self) -> EventSubject<'_> {
+        EventSubject::parse(&self.about)
     }
 
     /// Sorts by time, and within a millisecond by metadata offset: of two ids the longer one has the higher offset.
@@ -105,7 +105,7 @@ impl Event {
 
 /// What an event is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Subject<'a> {
+pub enum EventSubject<'a> {
     /// `broker/2`
     Broker(i32),
     /// `topic/cities`
@@ -116,8 +116,8 @@ pub enum Subject<'a> {
     Other(&'a str, &'a str),
 }
 
-impl<'a> Subject<'a> {
-    /// Reads what [`Subject`] prints. Names may hold further slashes.
+impl<'a> EventSubject<'a> {
+    /// Reads what [`EventSubject`] prints. Names may hold further slashes.
     #[must_use]
     pub fn parse(text: &'a str) -> Self {
         let (kind, name) = text.split_once('/').unwrap_or((text, ""));
@@ -135,9 +135,9 @@ impl<'a> Subject<'a> {
     /// Whether an event about `other` is one about this: a topic includes its partitions, and a kind without a name all
     /// of that kind.
     #[must_use]
-    pub fn includes(self, other: Subject<'_>) -> bool {
+    pub fn includes(self, other: EventSubject<'_>) -> bool {
         match (self, other) {
-            (Self::Topic(name), Subject::Partition(topic, _)) => name == topic,
+            (Self::Topic(name), EventSubject::Partition(topic, _)) => name == topic,
             (Self::Other(kind, ""), _) => kind == other.kind(),
             _ => self == other,
         }
@@ -153,7 +153,7 @@ impl<'a> Subject<'a> {
     }
 }
 
-impl fmt::Display for Subject<'_> {
+impl fmt::Display for EventSubject<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind())?;
         match self {
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_topic_includes_its_own_partitions_and_no_others() {
-        let includes = |a, b| Subject::parse(a).includes(Subject::parse(b));
+        let includes = |a, b| EventSubject::parse(a).includes(EventSubject::parse(b));
         assert!(includes("topic/a-1", "partition/a-1-0"));
         assert!(!includes("topic/a", "partition/a-1-0"));
         assert!(!includes("topic/a", "topic/a-1"));

@@ -15,12 +15,11 @@
 
 mod access;
 mod code;
+mod collector;
 mod derive;
 mod event;
-mod keeper;
-mod newest;
-mod question;
-mod recent;
+mod query;
+mod recent_events;
 mod recorder;
 mod settings;
 mod store;
@@ -30,11 +29,14 @@ mod testing;
 mod tests;
 mod topic;
 mod work;
+mod worker;
 
 pub use access::as_seen_by;
-pub use code::Code;
-pub use event::{Author, Event, Severity, Subject};
-pub use question::{EVENTS, Found, HISTORY, LIMIT_MAX, Question, TopicAt, TopicQuestion};
-pub use recorder::{Recorder, Unanswered};
-pub use settings::Settings;
+pub use code::EventCode;
+pub use event::{Author, Event, EventSubject, Severity};
+pub use query::{
+    EVENTS, EventPage, EventQuery, HISTORY, LIMIT_MAX, TopicHistoryQuery, TopicHistoryResult,
+};
+pub use recorder::{EventQueryError, EventRecorder};
+pub use settings::EventStoreConfig;
 pub use topic::{PastPartition, PastTopic};

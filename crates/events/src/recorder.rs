@@ -12,10 +12,13 @@ use tokio::time::timeout;
 use tracing::warn;
 use types::Clock;
 
-use crate::derive::Entry;
-use crate::keeper::Keeper;
-use crate::work::{Shared, Work, weight};
-use crate::{Event, Found, Question, Settings, Subject, TopicAt, TopicQuestion};
+use crate::derive::ReplayedEntry;
+use crate::work::{EventQueueState, EventWorkItem, weight};
+use crate::worker::EventWorker;
+use crate::{
+    Event, EventPage, EventQuery, EventStoreConfig, EventSubject, TopicHistoryQuery,
+    TopicHistoryResult,
+};
 
 /// Entries, events and questions that may wait. A start replays thousands of entries while the store opens.
 const WORK_MAX: usize = 8192;
@@ -37,30 +40,30 @@ const STOP_MAX: Duration = Duration::from_millis(500);
 /// Takes a broker's events, and questions about them. Shared by all threads; only questions take a lock. Until it is
 /// started it drops everything.
 #[derive(Debug, Default)]
-pub struct Recorder {
+pub struct EventRecorder {
     started: OnceLock<Started>,
-    shared: Arc<Shared>,
+    shared: Arc<EventQueueState>,
     /// The places in the queue of each user who has a question now.
-    places: Mutex<HashMap<String, Weak<Semaphore>>>,
+    query_permits: Mutex<HashMap<String, Weak<Semaphore>>>,
 }
 
 #[derive(Debug)]
 struct Started {
-    queue: SyncSender<Work>,
+    queue: SyncSender<EventWorkItem>,
     clock: Arc<dyn Clock>,
 }
 
 /// The keeper's thread is busy, waits for its disk, or has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the event store is busy, or its disk is not responding")]
-pub struct Unanswered;
+pub struct EventQueryError;
 
-impl Recorder {
+impl EventRecorder {
     /// Starts the keeper's thread, which opens the store. The thread is not joined, since its disk may hang: it ends
-    /// with [`Recorder::stop`], or when the recorder is dropped.
-    pub fn start(&self, settings: Settings, clock: Arc<dyn Clock>) {
+    /// with [`EventRecorder::stop`], or when the recorder is dropped.
+    pub fn start(&self, settings: EventStoreConfig, clock: Arc<dyn Clock>) {
         let (queue, works) = sync_channel(WORK_MAX);
-        let keeper = Keeper::new(settings, Arc::clone(&clock), Arc::clone(&self.shared));
+        let keeper = EventWorker::new(settings, Arc::clone(&clock), Arc::clone(&self.shared));
         let thread = std::thread::Builder::new().name("events".to_owned());
         match thread.spawn(move || keeper.run(&works)) {
             Ok(_unjoined) => drop(self.started.set(Started { queue, clock })),
@@ -82,26 +85,29 @@ impl Recorder {
         if !self.shared.records.try_add(count, RECORDS_MAX) {
             return self.shared.dropped.add_one();
         }
-        let entry = Entry {
+        let entry = ReplayedEntry {
             before,
             after,
             records,
         };
-        if !self.send(Work::Entry(Box::new((entry, started.clock.wall_ms())))) {
+        if !self.send(EventWorkItem::Entry(Box::new((
+            entry,
+            started.clock.wall_ms(),
+        )))) {
             self.shared.records.subtract(count);
             self.shared.dropped.add_one();
         }
     }
 
     /// Something happened that only this broker sees. The caller writes the log's line.
-    pub fn tell(&self, mut event: Event) {
+    pub fn record(&self, mut event: Event) {
         let Some(started) = self.started.get() else {
             return;
         };
         event.at = started.clock.wall_ms();
-        let has_room = !matches!(event.subject(), Subject::Partition(..))
+        let has_room = !matches!(event.subject(), EventSubject::Partition(..))
             || self.shared.of_partitions.try_add(1, OF_PARTITIONS_MAX);
-        if !has_room || !self.send(Work::Local(Box::new(event))) {
+        if !has_room || !self.send(EventWorkItem::Local(Box::new(event))) {
             self.shared.dropped.add_one();
         }
     }
@@ -109,25 +115,25 @@ impl Recorder {
     /// The events that are asked for, as `sight` returns them. Includes all that was handed over before the call.
     ///
     /// # Errors
-    /// See [`Unanswered`].
+    /// See [`EventQueryError`].
     ///
     /// # Cancel safety
     /// Cancel-safe.
     pub async fn events(
         &self,
         user: &str,
-        mut question: Question,
+        mut question: EventQuery,
         sight: impl Fn(Event) -> Option<Event> + Clone + Send + 'static,
-    ) -> Result<Found, Unanswered> {
+    ) -> Result<EventPage, EventQueryError> {
         let wait = Duration::from_millis(question.wait_ms).min(WAIT_MAX);
         let waited = tokio::time::sleep(wait);
         tokio::pin!(waited);
         let mut cursor = self.shared.cursor.subscribe();
         loop {
             let (asked, sight) = (question.clone(), Box::new(sight.clone()));
-            let found = self.ask(|reply| Work::Events(Box::new((asked, sight, reply))));
-            let place = timeout(ANSWER_MAX, self.places_of(user).acquire_owned()).await;
-            let place = place.map_err(|_elapsed| Unanswered)?;
+            let found = self.ask(|reply| EventWorkItem::Events(Box::new((asked, sight, reply))));
+            let place = timeout(ANSWER_MAX, self.query_permits_of(user).acquire_owned()).await;
+            let place = place.map_err(|_elapsed| EventQueryError)?;
             let found = found.await?;
             drop(place);
             if !found.events.is_empty() || wait.is_zero() {
@@ -146,12 +152,15 @@ impl Recorder {
     /// What a topic looked like.
     ///
     /// # Errors
-    /// See [`Unanswered`].
+    /// See [`EventQueryError`].
     ///
     /// # Cancel safety
     /// Cancel-safe.
-    pub async fn topic_at(&self, question: TopicQuestion) -> Result<TopicAt, Unanswered> {
-        self.ask(|reply| Work::Topic(Box::new((question, reply))))
+    pub async fn topic_at(
+        &self,
+        question: TopicHistoryQuery,
+    ) -> Result<TopicHistoryResult, EventQueryError> {
+        self.ask(|reply| EventWorkItem::Topic(Box::new((question, reply))))
             .await
     }
 
@@ -161,13 +170,13 @@ impl Recorder {
     /// Cancel-safe.
     pub async fn stop(&self) {
         let (reply, stopped) = oneshot::channel();
-        if self.send(Work::Stop(reply)) {
+        if self.send(EventWorkItem::Stop(reply)) {
             let _in_time = timeout(STOP_MAX, stopped).await;
         }
     }
 
-    fn places_of(&self, user: &str) -> Arc<Semaphore> {
-        let mut places = self.places.lock();
+    fn query_permits_of(&self, user: &str) -> Arc<Semaphore> {
+        let mut places = self.query_permits.lock();
         places.retain(|_, it| it.strong_count() > 0);
         let own = places.get(user).and_then(Weak::upgrade);
         let own = own.unwrap_or_else(|| Arc::new(Semaphore::new(QUESTIONS_OF_USER_MAX)));
@@ -175,22 +184,25 @@ impl Recorder {
         own
     }
 
-    async fn ask<T>(&self, work: impl FnOnce(oneshot::Sender<T>) -> Work) -> Result<T, Unanswered> {
+    async fn ask<T>(
+        &self,
+        work: impl FnOnce(oneshot::Sender<T>) -> EventWorkItem,
+    ) -> Result<T, EventQueryError> {
         if !self.shared.questions.try_add(1, QUESTIONS_MAX) {
-            return Err(Unanswered);
+            return Err(EventQueryError);
         }
         let (reply, answer) = oneshot::channel();
         if !self.send(work(reply)) {
             self.shared.questions.subtract(1);
-            return Err(Unanswered);
+            return Err(EventQueryError);
         }
         match timeout(ANSWER_MAX, answer).await {
             Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(_)) | Err(_) => Err(Unanswered),
+            Ok(Err(_)) | Err(_) => Err(EventQueryError),
         }
     }
 
-    fn send(&self, work: Work) -> bool {
+    fn send(&self, work: EventWorkItem) -> bool {
         let started = self.started.get();
         started.is_some_and(|it| it.queue.try_send(work).is_ok())
     }

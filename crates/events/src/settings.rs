@@ -8,7 +8,7 @@ use types::{NodeId, TimestampMs};
 
 /// Where and how a broker keeps its events.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct EventStoreConfig {
     /// The broker.
     pub node_id: NodeId,
     /// Its cluster. The store of another one is begun anew.
@@ -23,7 +23,7 @@ pub struct Settings {
     pub retention_bytes: u64,
 }
 
-impl Settings {
+impl EventStoreConfig {
     /// What happened up to this time is forgotten.
     pub(crate) fn horizon(&self, now: TimestampMs) -> TimestampMs {
         let retention_ms = TimestampMs::try_from(self.retention.as_millis());

@@ -3,7 +3,7 @@
 use metadata::{MetadataImage, MetadataRecord, replay, v1};
 use types::TimestampMs;
 
-use crate::derive::Entry;
+use crate::derive::ReplayedEntry;
 
 /// When the clusters of tests begin.
 pub(crate) const BEGIN: TimestampMs = 1_800_000_000_000;
@@ -35,17 +35,21 @@ impl Log {
     }
 
     /// Adds an entry with one decision.
-    pub(crate) fn decide(&mut self, principal: &str, mut records: Vec<MetadataRecord>) -> Entry {
+    pub(crate) fn decide(
+        &mut self,
+        principal: &str,
+        mut records: Vec<MetadataRecord>,
+    ) -> ReplayedEntry {
         records.push(cause(principal, self.now() + 1000).into());
         self.append(records)
     }
 
-    pub(crate) fn append(&mut self, records: Vec<MetadataRecord>) -> Entry {
+    pub(crate) fn append(&mut self, records: Vec<MetadataRecord>) -> ReplayedEntry {
         let (after, _) = replay(&self.image, self.image.offset() + 1, &records).expect("fits");
         let before = std::mem::replace(&mut self.image, after.clone());
         self.entries
             .push((before.clone(), after.clone(), records.clone()));
-        Entry {
+        ReplayedEntry {
             before,
             after,
             records,

@@ -11,8 +11,8 @@ use types::{ManualClock, NodeId, TimestampMs};
 
 use crate::testing::{BEGIN, Log, cause, config, fence, remove_topic, topic};
 use crate::{
-    Code, Event, Found, LIMIT_MAX, PastTopic, Question, Recorder, Settings, Subject, TopicAt,
-    TopicQuestion,
+    Event, EventCode, EventPage, EventQuery, EventRecorder, EventStoreConfig, EventSubject,
+    LIMIT_MAX, PastTopic, TopicHistoryQuery, TopicHistoryResult,
 };
 
 const DAY: Duration = Duration::from_hours(24);
@@ -37,8 +37,8 @@ impl Machine {
     }
 
     /// A process that registers behind the log's last entry, and has not replayed anything yet.
-    fn start(&self, log: &Log) -> Recorder {
-        let settings = Settings {
+    fn start(&self, log: &Log) -> EventRecorder {
+        let settings = EventStoreConfig {
             node_id: NodeId(3),
             cluster_id: "ours".to_owned(),
             registered_at: log.image.offset() + 1,
@@ -46,24 +46,24 @@ impl Machine {
             retention: 8 * DAY,
             retention_bytes: self.retention_bytes,
         };
-        let recorder = Recorder::default();
+        let recorder = EventRecorder::default();
         recorder.start(settings, Arc::clone(&self.clock) as _);
         recorder
     }
 
     /// A process that has replayed the whole log.
-    fn replay(&self, log: &Log) -> Recorder {
+    fn replay(&self, log: &Log) -> EventRecorder {
         let recorder = self.start(log);
         follow(&recorder, log, 0);
         recorder
     }
 
     /// Ends a process, and copies its files: sled lets go of its lock some time after it is closed.
-    async fn stop(&mut self, recorder: Recorder) {
+    async fn stop(&mut self, recorder: EventRecorder) {
         recorder.stop().await;
         // An overloaded machine may need longer than a stop waits. The thread takes questions until it has ended.
         while recorder
-            .events("ana", Question::default(), Some)
+            .events("ana", EventQuery::default(), Some)
             .await
             .is_ok()
         {}
@@ -103,27 +103,27 @@ fn files(dir: &Path) -> Vec<std::path::PathBuf> {
         .collect()
 }
 
-fn follow(recorder: &Recorder, log: &Log, from: usize) {
+fn follow(recorder: &EventRecorder, log: &Log, from: usize) {
     for (before, after, records) in log.entries[from..].iter().cloned() {
         recorder.on_entry(before, after, records);
     }
 }
 
-fn all() -> Question {
-    Question {
+fn all() -> EventQuery {
+    EventQuery {
         limit: LIMIT_MAX,
-        ..Question::default()
+        ..EventQuery::default()
     }
 }
 
-async fn find(recorder: &Recorder, question: Question) -> Found {
+async fn find(recorder: &EventRecorder, question: EventQuery) -> EventPage {
     recorder
         .events("ana", question, Some)
         .await
         .expect("answered")
 }
 
-async fn codes(recorder: &Recorder) -> Vec<String> {
+async fn codes(recorder: &EventRecorder) -> Vec<String> {
     let events = find(recorder, all()).await.events.into_iter();
     events
         .map(|it| it.code)
@@ -131,23 +131,23 @@ async fn codes(recorder: &Recorder) -> Vec<String> {
         .collect()
 }
 
-async fn topic_at(recorder: &Recorder, at: TimestampMs) -> TopicAt {
+async fn topic_at(recorder: &EventRecorder, at: TimestampMs) -> TopicHistoryResult {
     let topic = "t".to_owned();
     recorder
-        .topic_at(TopicQuestion { topic, at })
+        .topic_at(TopicHistoryQuery { topic, at })
         .await
         .expect("answered")
 }
 
-async fn exactly(recorder: &Recorder, at: TimestampMs) -> Option<PastTopic> {
+async fn exactly(recorder: &EventRecorder, at: TimestampMs) -> Option<PastTopic> {
     match topic_at(recorder, at).await {
-        TopicAt::Exactly { topic } => topic,
+        TopicHistoryResult::Exactly { topic } => topic,
         other => panic!("{other:?}"),
     }
 }
 
-fn local(about: Subject<'_>) -> Event {
-    Event::new(Code::LogTruncated, about, String::new(), json!({}))
+fn local(about: EventSubject<'_>) -> Event {
+    Event::new(EventCode::LogTruncated, about, String::new(), json!({}))
 }
 
 #[tokio::test]
@@ -156,7 +156,7 @@ async fn a_replay_after_a_restart_adds_only_what_is_new() {
     log.decide("User:ana", topic(1, "t", 1));
     let recorder = machine.replay(&log);
     machine.clock.advance(Duration::from_millis(1500));
-    recorder.tell(local(Subject::Partition("t", 0)));
+    recorder.record(local(EventSubject::Partition("t", 0)));
     machine.stop(recorder).await;
     log.decide("User:ana", vec![remove_topic(1)]);
     let recorder = machine.replay(&log);
@@ -166,7 +166,7 @@ async fn a_replay_after_a_restart_adds_only_what_is_new() {
     );
     let newest = find(
         &recorder,
-        Question {
+        EventQuery {
             limit: 1,
             until: Some(BEGIN + 1000),
             ..all()
@@ -218,7 +218,7 @@ async fn a_topic_is_known_at_every_moment_also_once_its_name_has_another_one() {
     assert_eq!(seen, expected);
     assert_eq!(
         topic_at(&recorder, BEGIN - 1).await,
-        TopicAt::Nothing { since: Some(BEGIN) }
+        TopicHistoryResult::Nothing { since: Some(BEGIN) }
     );
 }
 
@@ -236,7 +236,9 @@ async fn a_snapshot_leaves_a_gap_that_is_told_and_the_time_before_it_known() {
     assert_eq!(codes(&recorder).await, ["topicCreated", "eventsMissed"]);
     assert!(exactly(&recorder, BEGIN + 1000).await.is_some());
     let within = topic_at(&recorder, BEGIN + 2500).await;
-    assert!(matches!(within, TopicAt::Earlier { topic: Some(_), as_of } if as_of == BEGIN + 1000));
+    assert!(
+        matches!(within, TopicHistoryResult::Earlier { topic: Some(_), as_of } if as_of == BEGIN + 1000)
+    );
     assert_eq!(exactly(&recorder, log.now()).await, None);
 }
 
@@ -272,7 +274,7 @@ async fn without_a_disk_the_newest_events_are_in_memory() {
     assert_eq!(codes(&recorder).await, ["topicCreated"]);
     assert_eq!(
         topic_at(&recorder, log.now()).await,
-        TopicAt::Nothing { since: None }
+        TopicHistoryResult::Nothing { since: None }
     );
     assert_eq!(machine.size_bytes(), 0);
 }
@@ -285,7 +287,7 @@ async fn a_question_waits_for_the_next_event_that_it_wants() {
     let about = Some("topic/t".to_owned());
     let waiting = find(
         &recorder,
-        Question {
+        EventQuery {
             after,
             about,
             wait_ms: 25_000,
@@ -293,9 +295,9 @@ async fn a_question_waits_for_the_next_event_that_it_wants() {
         },
     );
     let telling = async {
-        recorder.tell(local(Subject::Partition("other", 0)));
+        recorder.record(local(EventSubject::Partition("other", 0)));
         find(&recorder, all()).await;
-        recorder.tell(local(Subject::Partition("t", 0)));
+        recorder.record(local(EventSubject::Partition("t", 0)));
     };
     let (found, ()) = tokio::join!(waiting, telling);
     assert_eq!(
@@ -308,13 +310,13 @@ async fn a_question_waits_for_the_next_event_that_it_wants() {
 async fn a_flood_of_local_events_is_counted() {
     let machine = Machine::new();
     let recorder = machine.replay(&Log::of_three());
-    (0..250).for_each(|index| recorder.tell(local(Subject::Partition("t", index))));
+    (0..250).for_each(|index| recorder.record(local(EventSubject::Partition("t", index))));
     find(&recorder, all()).await;
     machine.clock.advance(Duration::from_secs(2));
     let codes = vec!["eventsMissed".to_owned()];
     let found = find(
         &recorder,
-        Question {
+        EventQuery {
             codes,
             wait_ms: 25_000,
             ..all()
@@ -336,7 +338,7 @@ async fn the_oldest_go_when_the_store_is_too_large_or_they_are_too_old() {
         log.decide("", vec![config("t", "retention.ms", &value)]);
         follow(&recorder, &log, log.entries.len() - 1);
         if round % 50 == 0 {
-            find(&recorder, Question::default()).await;
+            find(&recorder, EventQuery::default()).await;
             assert!(machine.size_bytes() <= machine.retention_bytes, "{round}");
         }
     }
@@ -347,7 +349,7 @@ async fn the_oldest_go_when_the_store_is_too_large_or_they_are_too_old() {
     assert_eq!(kept[0].details["after"], oldest.configs["retention.ms"]);
     assert!(matches!(
         topic_at(&recorder, BEGIN + 1000).await,
-        TopicAt::Nothing { .. }
+        TopicHistoryResult::Nothing { .. }
     ));
 
     machine.stop(recorder).await;
@@ -376,8 +378,8 @@ async fn a_store_that_has_failed_once_keeps_what_it_had() {
         machine.dir.path().join("away"),
     );
     fs::rename(&folder, &away).expect("moved");
-    recorder.tell(local(Subject::Partition("t", 0)));
-    let is_closed = |known| known == TopicAt::Nothing { since: None };
+    recorder.record(local(EventSubject::Partition("t", 0)));
+    let is_closed = |known| known == TopicHistoryResult::Nothing { since: None };
     assert!(is_closed(topic_at(&recorder, log.now()).await));
     fs::rename(&away, &folder).expect("moved");
     // sled lets go of its lock some time after it is closed.
@@ -403,6 +405,6 @@ async fn a_topic_whose_events_were_summarised_says_so() {
     log.decide("", [topic(1, "large", 100), topic(2, "t", 1)].concat());
     log.decide("", vec![fence(1, true)]);
     let about = Some("topic/t".to_owned());
-    let found = find(&machine.replay(&log), Question { about, ..all() }).await;
+    let found = find(&machine.replay(&log), EventQuery { about, ..all() }).await;
     assert!(found.events.iter().any(|it| it.code == "eventsSummarised"));
 }

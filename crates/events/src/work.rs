@@ -6,19 +6,19 @@ use metadata::{Kind, MetadataRecord};
 use tokio::sync::{oneshot, watch};
 use types::TimestampMs;
 
-use crate::derive::Entry;
-use crate::{Event, Found, Question, TopicAt, TopicQuestion};
+use crate::derive::ReplayedEntry;
+use crate::{Event, EventPage, EventQuery, TopicHistoryQuery, TopicHistoryResult};
 
 /// Returns an event as the user who asks may see it.
-pub(crate) type Sight = Box<dyn Fn(Event) -> Option<Event> + Send>;
+pub(crate) type EventRedactor = Box<dyn Fn(Event) -> Option<Event> + Send>;
 
 /// Boxed, since the queue allocates all of its places at once.
-pub(crate) enum Work {
+pub(crate) enum EventWorkItem {
     /// An entry, and when this broker replayed it.
-    Entry(Box<(Entry, TimestampMs)>),
+    Entry(Box<(ReplayedEntry, TimestampMs)>),
     Local(Box<Event>),
-    Events(Box<(Question, Sight, oneshot::Sender<Found>)>),
-    Topic(Box<(TopicQuestion, oneshot::Sender<TopicAt>)>),
+    Events(Box<(EventQuery, EventRedactor, oneshot::Sender<EventPage>)>),
+    Topic(Box<(TopicHistoryQuery, oneshot::Sender<TopicHistoryResult>)>),
     /// Answered once all is on disk.
     Stop(oneshot::Sender<()>),
 }
@@ -36,23 +36,23 @@ pub(crate) fn weight(records: &[MetadataRecord]) -> usize {
 
 /// What both sides count. The counts order nothing else, so all accesses are relaxed.
 #[derive(Debug, Default)]
-pub(crate) struct Shared {
+pub(crate) struct EventQueueState {
     /// Metadata records in the queue.
-    pub(crate) records: Count,
+    pub(crate) records: RelaxedCount,
     /// Questions in the queue.
-    pub(crate) questions: Count,
+    pub(crate) questions: RelaxedCount,
     /// Local events about partitions since the last flush.
-    pub(crate) of_partitions: Count,
+    pub(crate) of_partitions: RelaxedCount,
     /// Events and entries that were dropped since the last flush.
-    pub(crate) dropped: Count,
+    pub(crate) dropped: RelaxedCount,
     /// Changes with every new event.
     pub(crate) cursor: watch::Sender<u64>,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Count(AtomicUsize);
+pub(crate) struct RelaxedCount(AtomicUsize);
 
-impl Count {
+impl RelaxedCount {
     /// Adds to the count unless it has reached `max`. Returns whether it did.
     pub(crate) fn try_add(&self, more: usize, max: usize) -> bool {
         let add = |count: usize| (count < max).then(|| count.saturating_add(more));

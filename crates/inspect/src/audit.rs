@@ -3,7 +3,9 @@
 
 use client::{Address, Client};
 use rpc::audit::AuditClient;
-use rpc::transport::{Connection, Connector, Handshake, Shaking, TransportConfig};
+use rpc::transport::{
+    HandshakeFuture, NodeHandshake, PeerConnector, RpcConnection, TransportConfig,
+};
 use tokio::net::TcpStream;
 
 /// The audit service of the broker at that address. Connects at the first call, and needs a tokio runtime.
@@ -12,17 +14,20 @@ pub fn audit_service(client: &Client, at: &Address) -> AuditClient {
     AuditClient::new(&connector(client, at), &TransportConfig::default())
 }
 
-fn connector(client: &Client, at: &Address) -> Connector {
+fn connector(client: &Client, at: &Address) -> PeerConnector {
     if !client.is_encrypted() && !client.has_login() {
-        return Connector::tcp(at.to_string());
+        return PeerConnector::tcp(at.to_string());
     }
     let client = client.clone();
-    let secure = move |host: String, socket: TcpStream| -> Shaking {
+    let secure = move |host: String, socket: TcpStream| -> HandshakeFuture {
         let client = client.clone();
         Box::pin(async move {
             let stream = client.secure(&host, socket).await?;
-            Ok(Connection::encrypted(stream))
+            Ok(RpcConnection::encrypted(stream))
         })
     };
-    Connector::shaking_hands(&at.to_string(), Handshake::new(secure, ToString::to_string))
+    PeerConnector::with_handshake(
+        &at.to_string(),
+        NodeHandshake::new(secure, ToString::to_string),
+    )
 }

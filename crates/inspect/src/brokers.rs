@@ -7,7 +7,7 @@ use std::time::Duration;
 use client::admin::{ClusterDescription, Resource, ResourceKind};
 use client::metadata::{Broker, Cluster, Topic};
 use client::{Address, Admin};
-use config::server::Endpoint;
+use config::server::HostAndPort;
 use serde::Deserialize;
 
 /// How long a broker may take to say whether it drains. A hanging broker must not delay the list.
@@ -71,7 +71,7 @@ pub fn replicas(topics: &Cluster, id: i32) -> usize {
 
 /// What a cluster has.
 #[derive(Debug)]
-pub struct Counts {
+pub struct ClusterCounts {
     /// Users' topics.
     pub topics: usize,
     /// Topics of the cluster itself.
@@ -84,7 +84,7 @@ pub struct Counts {
     pub under_replicated: usize,
 }
 
-impl Counts {
+impl ClusterCounts {
     /// Counts them.
     #[must_use]
     pub fn new(cluster: &Cluster) -> Self {
@@ -113,7 +113,7 @@ impl Counts {
 
 /// What only a broker itself knows. Each part is `None` if it does not tell.
 #[derive(Clone, Debug, Default)]
-pub struct About {
+pub struct BrokerSelfReport {
     /// Whether it drains.
     pub is_draining: Option<bool>,
     /// The version of its program.
@@ -143,7 +143,7 @@ impl Console {
     fn url(&self, host: &str) -> Option<String> {
         let is_loopback = |host: &str| {
             let (host, port) = (host.to_owned(), self.port);
-            Endpoint { host, port }.is_loopback()
+            HostAndPort { host, port }.is_loopback()
         };
         let is_local = self.host.as_deref().is_some_and(is_loopback);
         let is_web = matches!(&*self.scheme, "http" | "https");
@@ -153,11 +153,11 @@ impl Console {
 }
 
 /// Asks a broker about itself. Older ones tell nothing.
-pub async fn about(admin: &Admin, broker: &Broker) -> About {
+pub async fn about(admin: &Admin, broker: &Broker) -> BrokerSelfReport {
     let told = admin.ask::<Told>(broker.id, "about", &()).await;
     told.map_or_else(
-        |_untold| About::default(),
-        |told| About {
+        |_untold| BrokerSelfReport::default(),
+        |told| BrokerSelfReport {
             is_draining: told.is_draining,
             console_url: told
                 .consoles

@@ -29,14 +29,14 @@ pub const PREVENTION: &str = "a quorum of three voters tolerates one failure, a 
 
 /// Why a request had no result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Untold {
+pub struct QueryFailure {
     /// A human-readable description.
     pub why: String,
     /// Whether there was no answer, rather than a refusal.
     pub is_silent: bool,
 }
 
-impl Untold {
+impl QueryFailure {
     /// No answer in time.
     pub fn within(time: Duration) -> Self {
         Self {
@@ -46,7 +46,7 @@ impl Untold {
     }
 }
 
-impl From<Error> for Untold {
+impl From<Error> for QueryFailure {
     fn from(error: Error) -> Self {
         let is_silent = match &error {
             Error::TimedOut { .. }
@@ -65,12 +65,15 @@ impl From<Error> for Untold {
 
 /// Describes the quorum; `None` in clusters without KRaft. A broker that is cut off from healthy controllers cannot
 /// answer, so the others are asked as well.
-pub async fn quorum(admin: &Admin, within: Duration) -> Option<Result<QuorumDescription, Untold>> {
+pub async fn quorum(
+    admin: &Admin,
+    within: Duration,
+) -> Option<Result<QuorumDescription, QueryFailure>> {
     let until = Instant::now() + within;
     let ask = |node_id| admin.describe_quorum_through(node_id);
     let mut asked = FuturesUnordered::from_iter([ask(None)]);
     let mut are_all_asked = false;
-    let mut last = Err(Untold::within(within));
+    let mut last = Err(QueryFailure::within(within));
     loop {
         let next_at = match are_all_asked {
             true => until,
@@ -96,36 +99,36 @@ pub async fn quorum(admin: &Admin, within: Duration) -> Option<Result<QuorumDesc
 
 /// Whether the controllers have a leader.
 #[derive(Debug)]
-pub enum Controllers {
+pub enum ControllerAvailability {
     /// They have one.
     Decide(QuorumDescription),
     /// They have no majority.
-    Silent(Silent),
+    Silent(SilentBrokers),
     /// The cluster has no quorum, or may not be asked about it.
     Unknown,
 }
 
 /// Brokers that do not answer, and that no controller can fence now.
 #[derive(Debug, Default)]
-pub struct Silent {
+pub struct SilentBrokers {
     /// Brokers that the metadata still shows as up.
     pub brokers: Vec<i32>,
 }
 
-impl Controllers {
+impl ControllerAvailability {
     /// Asks the cluster. Connections to brokers that do not answer stay busy for a while.
     pub async fn ask(admin: &Admin) -> Self {
         match quorum(admin, QUORUM_WITHIN).await {
             Some(Ok(quorum)) if quorum.leader_id >= 0 => Self::Decide(quorum),
             Some(Err(untold)) if !untold.is_silent => Self::Unknown,
-            Some(_) => Self::Silent(Silent::look(admin).await),
+            Some(_) => Self::Silent(SilentBrokers::query(admin).await),
             None => Self::Unknown,
         }
     }
 }
 
-impl Silent {
-    async fn look(admin: &Admin) -> Self {
+impl SilentBrokers {
+    async fn query(admin: &Admin) -> Self {
         let cluster = admin.client().cluster();
         let tried = cluster.brokers.values().map(|broker| async {
             let probe = admin.client().probe(&broker.address);
@@ -182,18 +185,18 @@ mod tests {
     use client::metadata::{Partition, Topic};
 
     use super::*;
-    use crate::State;
+    use crate::PartitionHealth;
 
     #[test]
     fn who_refuses_to_answer_is_not_silent() {
         let denied = Error::refused(31, None, "describe the quorum".to_owned());
-        assert!(!Untold::from(denied).is_silent);
+        assert!(!QueryFailure::from(denied).is_silent);
         let timed_out = Error::TimedOut {
             what: "DescribeQuorum".to_owned(),
             after: Duration::from_secs(1),
             last: None,
         };
-        assert!(Untold::from(timed_out).is_silent);
+        assert!(QueryFailure::from(timed_out).is_silent);
     }
 
     #[test]
@@ -214,15 +217,15 @@ mod tests {
         };
         let mut shown = Cluster::default();
         shown.topics.insert("t".into(), Arc::new(topic));
-        let silent = Silent { brokers: vec![2] };
+        let silent = SilentBrokers { brokers: vec![2] };
         let corrected = silent.corrected(&shown);
         let states = corrected.topics["t"].partitions.iter().map(|it| {
             assert_eq!((&*it.isr, &*it.offline_replicas), (&[1][..], &[2][..]));
-            State::of(it.leader, &it.replicas, &it.isr, Some(1))
+            PartitionHealth::of(it.leader, &it.replicas, &it.isr, Some(1))
         });
         assert_eq!(
             states.collect::<Vec<_>>(),
-            [State::AtMinIsr, State::Offline]
+            [PartitionHealth::AtMinIsr, PartitionHealth::Offline]
         );
         assert_eq!(shown.topics["t"].partitions[1].leader, 2);
     }

@@ -4,20 +4,21 @@ use client::metadata::Partition;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::reasons::{self, Reason};
-use crate::{Look, State};
+use crate::reasons::{self, HealthReason};
+use crate::{ClusterSnapshot, PartitionHealth};
 
 /// Whether the cluster is healthy, and if not, why.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Health {
+#[schema(as = Health)]
+pub struct ClusterHealth {
     /// Whether the cluster is healthy. An unknown state counts as unhealthy.
     pub is_healthy: bool,
     /// Causes before their consequences. A topic has one reason, with the code of its worst partition; internal topics
     /// come last.
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<HealthReason>,
     /// Findings that do not make the cluster unhealthy.
-    pub warnings: Vec<Reason>,
+    pub warnings: Vec<HealthReason>,
     troubles: Vec<String>,
     brokers_up: Vec<i32>,
     brokers_fenced: Vec<i32>,
@@ -60,7 +61,7 @@ struct BadLogDir {
     error: String,
 }
 
-impl Health {
+impl ClusterHealth {
     /// Adds a reason if fewer than `expected` brokers are up. The cluster cannot know of a broker that has never
     /// registered.
     pub fn expect_brokers(&mut self, expected: usize) {
@@ -69,34 +70,37 @@ impl Health {
             let message = format!("only {count} of {expected} expected brokers are up");
             self.troubles.insert(0, message.clone());
             self.reasons
-                .insert(0, Reason::new("brokersMissing", message));
+                .insert(0, HealthReason::new("brokersMissing", message));
             self.is_healthy = false;
         }
     }
 
     /// Judges a snapshot.
     #[must_use]
-    pub fn of(look: &Look, now_ms: i64) -> Self {
+    pub fn of(snapshot: &ClusterSnapshot, now_ms: i64) -> Self {
         let (mut reasons, mut warnings) = (Vec::new(), Vec::new());
-        for (mismatch, brokers) in look.voter_mismatches().unwrap_or_default() {
-            let reason = Reason::of_voter_mismatch(&mismatch, &brokers);
+        for (mismatch, brokers) in snapshot.voter_mismatches().unwrap_or_default() {
+            let reason = HealthReason::of_voter_mismatch(&mismatch, &brokers);
             if mismatch.is_critical() {
                 reasons.push(reason);
             } else {
                 warnings.push(reason);
             }
         }
-        reasons.extend(reasons::summary(look, now_ms));
-        let partitions = look.partitions();
+        reasons.extend(reasons::summary(snapshot, now_ms));
+        let partitions = snapshot.partitions();
         let count = |state| partitions.iter().filter(|(_, _, s)| *s == state).count();
         let is_out_of_sync = |topic: &str, p: &Partition| {
-            let expected = look.expected(topic, p);
+            let expected = snapshot.expected(topic, p);
             expected.iter().any(|id| !p.isr.contains(id))
         };
         let out_of_sync = partitions
             .iter()
             .filter(|(topic, p, _)| is_out_of_sync(topic, p));
-        let quorum = look.quorum.as_ref().and_then(|quorum| quorum.as_ref().ok());
+        let quorum = snapshot
+            .quorum
+            .as_ref()
+            .and_then(|quorum| quorum.as_ref().ok());
         let quorum = quorum.map(|quorum| QuorumHealth {
             leader: (quorum.leader_id >= 0).then_some(quorum.leader_id),
             leader_epoch: quorum.leader_epoch,
@@ -107,14 +111,14 @@ impl Health {
                 .collect(),
             margin: reasons::margin(quorum, now_ms),
         });
-        let missing = look.data_loss.missing.iter().map(|it| MissingRecords {
+        let missing = snapshot.data_loss.missing.iter().map(|it| MissingRecords {
             broker: it.broker,
             topic: it.partition.topic.to_string(),
             partition: it.partition.partition,
             from_offset: it.from_offset,
             end_offset: it.end_offset,
         });
-        let dirs = look
+        let dirs = snapshot
             .bad_dirs()
             .into_iter()
             .map(|(broker, path, error)| BadLogDir {
@@ -127,11 +131,11 @@ impl Health {
             troubles: reasons.iter().map(|it| it.message.clone()).collect(),
             reasons,
             warnings,
-            brokers_up: look.up(),
-            brokers_fenced: look.fenced(),
+            brokers_up: snapshot.up(),
+            brokers_fenced: snapshot.fenced(),
             partitions: partitions.len(),
-            offline_partitions: count(State::Offline),
-            under_min_isr_partitions: count(State::UnderMinIsr),
+            offline_partitions: count(PartitionHealth::Offline),
+            under_min_isr_partitions: count(PartitionHealth::UnderMinIsr),
             under_replicated_partitions: out_of_sync.count(),
             quorum,
             missing_records: missing.collect(),
@@ -143,7 +147,7 @@ impl Health {
 #[cfg(test)]
 mod tests {
     use client::admin::{QuorumDescription, QuorumReplica};
-    use config::server::Quorum;
+    use config::server::QuorumVoters;
 
     use super::*;
     use crate::testing;
@@ -151,7 +155,7 @@ mod tests {
     const THREE: &str = "1@a:9093,2@b:9093,3@c:9093";
 
     /// `configured` has `controller.quorum.voters` of brokers 1, 2 and so on.
-    fn look(configured: &[&str], stored: &[i32], leader_id: i32) -> Look {
+    fn snapshot(configured: &[&str], stored: &[i32], leader_id: i32) -> ClusterSnapshot {
         let voter = |&node_id| QuorumReplica {
             node_id,
             directory_id: types::Uuid::ZERO,
@@ -159,8 +163,8 @@ mod tests {
             last_fetch_ms: 1,
             last_caught_up_ms: 1,
         };
-        let parse = |voters: &&str| Quorum::parse(voters, "").expect("valid");
-        Look {
+        let parse = |voters: &&str| QuorumVoters::parse(voters, "").expect("valid");
+        ClusterSnapshot {
             quorum: Some(Ok(QuorumDescription {
                 leader_id,
                 leader_epoch: 1,
@@ -170,30 +174,30 @@ mod tests {
                 listeners: Vec::new(),
             })),
             quorum_configs: (1..).zip(configured.iter().map(parse)).collect(),
-            ..testing::look(&[], Vec::new())
+            ..testing::snapshot(&[], Vec::new())
         }
     }
 
-    fn findings(reasons: &[Reason]) -> Vec<(&str, &[i32])> {
+    fn findings(reasons: &[HealthReason]) -> Vec<(&str, &[i32])> {
         reasons.iter().map(|r| (r.code, &*r.nodes)).collect()
     }
 
     #[test]
     fn a_critical_voter_mismatch_is_unhealthy_but_does_not_block_restarts() {
-        let look = look(&[THREE, "1@a:9093", THREE], &[1], 1);
-        let health = Health::of(&look, 0);
+        let snapshot = snapshot(&[THREE, "1@a:9093", THREE], &[1], 1);
+        let health = ClusterHealth::of(&snapshot, 0);
         assert!(!health.is_healthy);
         assert_eq!(
             findings(&health.reasons),
             [("votersNoMajority", &[1, 3][..])]
         );
         assert!(health.reasons[0].remedy.is_some());
-        assert_eq!(reasons::all(&look, 0), []);
+        assert_eq!(reasons::all(&snapshot, 0), []);
     }
 
     #[test]
     fn fewer_brokers_than_expected_are_unhealthy() {
-        let mut health = Health::of(&testing::look(&[], Vec::new()), 0);
+        let mut health = ClusterHealth::of(&testing::snapshot(&[], Vec::new()), 0);
         health.expect_brokers(3);
         assert!(health.is_healthy);
         health.expect_brokers(4);
@@ -203,7 +207,7 @@ mod tests {
 
     #[test]
     fn any_other_voter_mismatch_is_a_warning() {
-        let health = Health::of(&look(&[THREE; 3], &[1, 2], 1), 0);
+        let health = ClusterHealth::of(&snapshot(&[THREE; 3], &[1, 2], 1), 0);
         assert!(health.is_healthy && health.troubles.is_empty());
         assert_eq!(
             findings(&health.warnings),
@@ -214,10 +218,10 @@ mod tests {
     #[test]
     fn voters_are_compared_only_if_both_sides_are_known() {
         assert_eq!(
-            look(&[THREE], &[1, 2, 3], 1).voter_mismatches(),
+            snapshot(&[THREE], &[1, 2, 3], 1).voter_mismatches(),
             Some(vec![])
         );
-        assert_eq!(look(&[], &[1], 1).voter_mismatches(), None);
-        assert_eq!(look(&[THREE], &[1], -1).voter_mismatches(), None);
+        assert_eq!(snapshot(&[], &[1], 1).voter_mismatches(), None);
+        assert_eq!(snapshot(&[THREE], &[1], -1).voter_mismatches(), None);
     }
 }

@@ -5,13 +5,13 @@
 pub mod audit;
 pub mod brokers;
 pub mod bytes_text;
+mod cluster_snapshot;
 pub mod controllers;
+pub mod data_loss;
 pub mod group_records;
 pub mod groups;
 mod health;
-mod look;
 pub mod min_isr;
-pub mod missing;
 pub mod numbers;
 pub mod offsets;
 mod partition_faults;
@@ -22,15 +22,15 @@ mod state;
 pub mod survey;
 #[cfg(test)]
 mod testing;
+pub mod time_spec;
 pub mod timeline;
 pub mod topics;
 pub mod transactions;
-pub mod when;
 
-pub use controllers::Untold;
-pub use health::Health;
-pub use look::Look;
-pub use state::State;
+pub use cluster_snapshot::ClusterSnapshot;
+pub use controllers::QueryFailure;
+pub use health::ClusterHealth;
+pub use state::PartitionHealth;
 
 /// The feature that Raudal's brokers have, and Apache Kafka's do not.
 pub const RAUDAL_VERSION: &str = "raudal.version";

@@ -8,11 +8,11 @@ use client::{Admin, Error, IsolationLevel, OffsetSpec, Result};
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
 
 /// Offsets by partition, or the error for it.
-pub type Offsets = BTreeMap<TopicPartition, Result<Offset>>;
+pub type OffsetLookupResults = BTreeMap<TopicPartition, Result<Offset>>;
 
 /// A position in a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Point {
+pub enum LogPoint {
     /// The log start offset.
     Start,
     /// The log end offset when reading begins.
@@ -27,7 +27,7 @@ pub enum Point {
     Time(TimestampMs),
 }
 
-impl Point {
+impl LogPoint {
     /// The offset for a partition. `answer` is the broker's answer for a time; without a record at or after the time,
     /// it is the end of the log.
     pub fn resolve(self, answer: Option<i64>, log_start: i64, log_end: i64) -> i64 {
@@ -45,7 +45,7 @@ impl Point {
 }
 
 /// The offset of a partition, if its leader has told it.
-pub fn known(offsets: &Offsets, partition: &TopicPartition) -> Option<Offset> {
+pub fn known(offsets: &OffsetLookupResults, partition: &TopicPartition) -> Option<Offset> {
     offsets.get(partition)?.as_ref().ok().copied()
 }
 
@@ -58,7 +58,7 @@ pub async fn offsets_at(
     admin: &Admin,
     partitions: &BTreeSet<TopicPartition>,
     place: OffsetSpec,
-) -> Result<Offsets> {
+) -> Result<OffsetLookupResults> {
     let cluster = admin.client().all_topics().await?;
     let (led, mut offsets) = by_leader(&cluster, partitions);
     let led = led.into_values().flatten();
@@ -72,8 +72,8 @@ pub async fn offsets_at(
 pub(crate) fn by_leader(
     cluster: &Cluster,
     partitions: &BTreeSet<TopicPartition>,
-) -> (BTreeMap<i32, Vec<TopicPartition>>, Offsets) {
-    let (mut led, mut leaderless) = (BTreeMap::<_, Vec<_>>::new(), Offsets::new());
+) -> (BTreeMap<i32, Vec<TopicPartition>>, OffsetLookupResults) {
+    let (mut led, mut leaderless) = (BTreeMap::<_, Vec<_>>::new(), OffsetLookupResults::new());
     for key in partitions {
         let topic = cluster.topics.get(&key.topic);
         match topic.and_then(|topic| topic.partition(key.partition)) {
@@ -90,7 +90,9 @@ pub(crate) fn by_leader(
 }
 
 /// The offsets of a leader's answer.
-pub(crate) fn only_offsets(found: BTreeMap<TopicPartition, Result<FoundOffset>>) -> Offsets {
+pub(crate) fn only_offsets(
+    found: BTreeMap<TopicPartition, Result<FoundOffset>>,
+) -> OffsetLookupResults {
     let found = found.into_iter();
     let offsets = found.map(|(key, result)| (key, result.map(|found| found.offset)));
     offsets.collect()
@@ -102,11 +104,11 @@ mod tests {
 
     #[test]
     fn points_stay_within_the_log() {
-        assert_eq!(Point::BeforeEnd(10).resolve(None, 5, 8), 5);
-        assert_eq!(Point::AfterStart(10).resolve(None, 5, 8), 8);
-        assert_eq!(Point::Time(1).resolve(Some(-1), 5, 8), 8);
-        assert_eq!(Point::Time(1).resolve(Some(6), 5, 8), 6);
-        assert_eq!(Point::At(7).resolve(None, 5, 8), 7);
-        assert_eq!(Point::At(100).resolve(None, 5, 8), 8);
+        assert_eq!(LogPoint::BeforeEnd(10).resolve(None, 5, 8), 5);
+        assert_eq!(LogPoint::AfterStart(10).resolve(None, 5, 8), 8);
+        assert_eq!(LogPoint::Time(1).resolve(Some(-1), 5, 8), 8);
+        assert_eq!(LogPoint::Time(1).resolve(Some(6), 5, 8), 6);
+        assert_eq!(LogPoint::At(7).resolve(None, 5, 8), 7);
+        assert_eq!(LogPoint::At(100).resolve(None, 5, 8), 8);
     }
 }

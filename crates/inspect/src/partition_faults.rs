@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use client::metadata::Partition;
 
 use crate::topics::is_internal;
-use crate::{Look, State, brokers};
+use crate::{ClusterSnapshot, PartitionHealth, brokers};
 
 /// A line lists this many partitions for each kind of fault, and counts the others.
 const LISTED_MAX: usize = 8;
@@ -59,12 +59,19 @@ pub(crate) struct PartitionFault<'a> {
 }
 
 impl<'a> PartitionFault<'a> {
-    fn find(topic: &'a str, partition: &Partition, state: State, fenced: &[i32]) -> Option<Self> {
+    fn find(
+        topic: &'a str,
+        partition: &Partition,
+        state: PartitionHealth,
+        fenced: &[i32],
+    ) -> Option<Self> {
         let kind = match state {
-            State::Ok => return None,
-            State::Offline => PartitionFaultKind::Offline,
-            State::UnderMinIsr => PartitionFaultKind::UnderMinIsr,
-            State::AtMinIsr | State::UnderReplicated => PartitionFaultKind::UnderReplicated,
+            PartitionHealth::Ok => return None,
+            PartitionHealth::Offline => PartitionFaultKind::Offline,
+            PartitionHealth::UnderMinIsr => PartitionFaultKind::UnderMinIsr,
+            PartitionHealth::AtMinIsr | PartitionHealth::UnderReplicated => {
+                PartitionFaultKind::UnderReplicated
+            }
         };
         let mut brokers = partition.replicas.clone();
         if kind == PartitionFaultKind::Offline {
@@ -83,10 +90,10 @@ impl<'a> PartitionFault<'a> {
 
 /// The faults of each topic that has any, the worst first. The user's topics come before internal ones, and within both
 /// groups the topics with the worst faults come first.
-pub(crate) fn by_topic(look: &Look) -> Vec<Vec<PartitionFault<'_>>> {
-    let fenced = look.fenced();
+pub(crate) fn by_topic(snapshot: &ClusterSnapshot) -> Vec<Vec<PartitionFault<'_>>> {
+    let fenced = snapshot.fenced();
     let mut topics = Vec::new();
-    for partitions in look.partitions().chunk_by(|a, b| a.0 == b.0) {
+    for partitions in snapshot.partitions().chunk_by(|a, b| a.0 == b.0) {
         let faults = partitions.iter().filter_map(|&(topic, partition, state)| {
             PartitionFault::find(topic, partition, state, &fenced)
         });

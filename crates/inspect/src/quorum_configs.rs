@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::Admin;
 use client::admin::ClusterDescription;
-use config::server::Quorum;
+use config::server::QuorumVoters;
 use futures_util::future::join_all;
 use protocol::Str;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
@@ -25,7 +25,7 @@ pub(crate) async fn of_brokers(
     admin: &Admin,
     cluster: &ClusterDescription,
     within: Duration,
-) -> BTreeMap<i32, Quorum> {
+) -> BTreeMap<i32, QuorumVoters> {
     let deadline = Instant::now() + within;
     if timeout_at(deadline, may_describe_configs(admin)).await != Ok(true) {
         return BTreeMap::new();
@@ -49,7 +49,7 @@ async fn may_describe_configs(admin: &Admin) -> bool {
 }
 
 /// Requests the two keys only; [`Admin::describe_configs`] would transfer several hundred.
-async fn of_broker(admin: &Admin, id: i32) -> Option<Quorum> {
+async fn of_broker(admin: &Admin, id: i32) -> Option<QuorumVoters> {
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
             resource_type: BROKER_RESOURCE,
@@ -65,5 +65,5 @@ async fn of_broker(admin: &Admin, id: i32) -> Option<Quorum> {
         let entry = result.configs.iter().find(|entry| *entry.name == *key);
         entry.and_then(|entry| entry.value.as_deref()).unwrap_or("")
     };
-    Quorum::parse(value(VOTERS), value(BOOTSTRAP_SERVERS))
+    QuorumVoters::parse(value(VOTERS), value(BOOTSTRAP_SERVERS))
 }

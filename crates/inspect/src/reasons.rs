@@ -8,10 +8,10 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::controllers::{LOSS, REMEDY};
-use crate::missing::Missing;
+use crate::data_loss::ReplicaDataLoss;
 use crate::partition_faults::{self, PartitionFault, PartitionFaultKind};
 use crate::topics::is_internal;
-use crate::{Look, brokers};
+use crate::{ClusterSnapshot, brokers};
 
 /// A voter that has fetched nothing for this long does not keep up.
 const VOTER_LAG_MS: i64 = 10_000;
@@ -28,7 +28,8 @@ const DISCARDED_REMEDY: &str = "a log that was set aside is in a `-stray` direct
 
 /// A reason why the cluster is unhealthy, or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
-pub struct Reason {
+#[schema(as = Reason)]
+pub struct HealthReason {
     /// A stable, machine-readable code.
     pub code: &'static str,
     /// A human-readable description.
@@ -42,7 +43,7 @@ pub struct Reason {
     pub nodes: Vec<i32>,
 }
 
-impl Reason {
+impl HealthReason {
     pub(crate) fn new(code: &'static str, message: impl Into<String>) -> Self {
         Self {
             code,
@@ -83,38 +84,39 @@ impl Reason {
 /// The reasons of all nodes, then one for each faulty partition. Commands that restart nodes use these, because they
 /// need to know which node each fault is due to. Voter mismatches are left out: a restart is how a corrected
 /// configuration takes effect. So are discarded records, which a restart does not affect.
-pub fn all(look: &Look, now_ms: i64) -> Vec<Reason> {
-    let mut reasons = of_nodes(look, now_ms);
-    let topics = partition_faults::by_topic(look);
+pub fn all(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
+    let mut reasons = of_nodes(snapshot, now_ms);
+    let topics = partition_faults::by_topic(snapshot);
     let partitions = topics.iter().flat_map(|faults| faults.chunks(1));
     reasons.extend(partitions.map(of_partitions));
     reasons
 }
 
 /// As [`all`], with one reason for each topic: the user's topics first, internal ones last.
-pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
-    let mut reasons = of_nodes(look, now_ms);
-    let topics = partition_faults::by_topic(look);
+pub(crate) fn summary(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
+    let mut reasons = of_nodes(snapshot, now_ms);
+    let topics = partition_faults::by_topic(snapshot);
     // A broker keeps the controller's last response for a moment after the election.
     if (topics.iter()).any(|faults| faults[0].kind == PartitionFaultKind::Offline) {
         reasons.extend(
-            look.data_loss
+            snapshot
+                .data_loss
                 .recovery_blockers
                 .iter()
-                .map(|blocker| Reason {
+                .map(|blocker| HealthReason {
                     remedy: Some(RECOVERY_REMEDY.to_owned()),
-                    ..Reason::new("recoveryBlocked", format!("cannot recover {blocker}"))
+                    ..HealthReason::new("recoveryBlocked", format!("cannot recover {blocker}"))
                 }),
         );
     }
-    reasons.extend(discarded(&look.data_loss.discarded));
-    if let count @ 1.. = look.data_loss.unchecked_count {
+    reasons.extend(discarded(&snapshot.data_loss.discarded));
+    if let count @ 1.. = snapshot.data_loss.unchecked_count {
         let message = format!(
             "logs that were set aside and could not be compared with their leaders: {count}"
         );
-        reasons.push(Reason {
+        reasons.push(HealthReason {
             remedy: Some(DISCARDED_REMEDY.to_owned()),
-            ..Reason::new("discardedRecordsUnchecked", message)
+            ..HealthReason::new("discardedRecordsUnchecked", message)
         });
     }
     let user_count = topics.partition_point(|faults| !is_internal(faults[0].topic));
@@ -125,7 +127,7 @@ pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
         let kind = alike[0][0].kind;
         let message = kind.describe_more_topics(alike.len());
         let brokers = partition_faults::brokers(alike.iter().flatten());
-        reasons.push(Reason::new(kind.code(), message).blames(brokers));
+        reasons.push(HealthReason::new(kind.code(), message).blames(brokers));
     }
     reasons.extend(internal.iter().map(|faults| of_partitions(faults)));
     // A topic's reason has only the code of its worst fault, and scripts look for the code of each kind.
@@ -137,7 +139,7 @@ pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
         if faults().next().is_some() && reasons.iter().all(|reason| reason.code != kind.code()) {
             let message = format!("{} in these topics: {}", kind.plural(), faults().count());
             reasons.push(
-                Reason::new(kind.code(), message).blames(partition_faults::brokers(faults())),
+                HealthReason::new(kind.code(), message).blames(partition_faults::brokers(faults())),
             );
         }
     }
@@ -145,69 +147,69 @@ pub(crate) fn summary(look: &Look, now_ms: i64) -> Vec<Reason> {
 }
 
 /// One reason for faulty partitions of one topic. It has the code of the first fault, which is the worst.
-fn of_partitions(faults: &[PartitionFault<'_>]) -> Reason {
-    Reason::new(faults[0].kind.code(), partition_faults::describe(faults))
+fn of_partitions(faults: &[PartitionFault<'_>]) -> HealthReason {
+    HealthReason::new(faults[0].kind.code(), partition_faults::describe(faults))
         .blames(partition_faults::brokers(faults))
 }
 
 /// The reasons that concern the quorum, brokers and disks: causes before their consequences.
-fn of_nodes(look: &Look, now_ms: i64) -> Vec<Reason> {
-    let mut reasons = quorum(look, now_ms);
-    let fenced = look.fenced().into_iter();
-    reasons.extend(
-        fenced.map(|id| Reason::new("brokerFenced", format!("broker {id} is fenced")).blames([id])),
-    );
-    for (id, dirs) in &look.log_dirs {
+fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
+    let mut reasons = quorum(snapshot, now_ms);
+    let fenced = snapshot.fenced().into_iter();
+    reasons.extend(fenced.map(|id| {
+        HealthReason::new("brokerFenced", format!("broker {id} is fenced")).blames([id])
+    }));
+    for (id, dirs) in &snapshot.log_dirs {
         if let Err(untold) = dirs {
             let what = match untold.is_silent {
                 true => "does not respond",
                 false => "did not describe its log directories",
             };
             let message = format!("broker {id} {what}: {}", untold.why);
-            reasons.push(Reason::new("brokerUnreachable", message).blames([*id]));
+            reasons.push(HealthReason::new("brokerUnreachable", message).blames([*id]));
         }
     }
-    for (id, path, why) in look.bad_dirs() {
+    for (id, path, why) in snapshot.bad_dirs() {
         let code = match why.as_str() {
             "full" => "diskFull",
             _ => "logDirOffline",
         };
-        reasons.push(Reason::new(code, format!("broker {id}: {path} is {why}")).blames([id]));
+        reasons.push(HealthReason::new(code, format!("broker {id}: {path} is {why}")).blames([id]));
     }
-    reasons.extend(incomplete(&look.data_loss.missing));
+    reasons.extend(incomplete(&snapshot.data_loss.missing));
     reasons
 }
 
 /// One reason for each of the first replicas that lack records, and one that counts the others.
-fn incomplete(missing: &[Missing]) -> Vec<Reason> {
+fn incomplete(missing: &[ReplicaDataLoss]) -> Vec<HealthReason> {
     let of_replicas = missing.chunk_by(|a, b| (a.broker, &a.partition) == (b.broker, &b.partition));
-    let mut replicas: Vec<&[Missing]> = of_replicas.collect();
+    let mut replicas: Vec<&[ReplicaDataLoss]> = of_replicas.collect();
     replicas.sort_by_key(|missing| is_internal(&missing[0].partition.topic));
     let (named, others) = replicas.split_at(replicas.len().min(NAMED_REPLICAS_MAX));
-    let reason = |missing: &[Missing]| {
+    let reason = |missing: &[ReplicaDataLoss]| {
         let ranges = missing.iter();
         let ranges = ranges.map(|it| format!("{}-{}", it.from_offset, it.end_offset - 1));
         let ranges = ranges.collect::<Vec<_>>().join(", ");
-        let Missing {
+        let ReplicaDataLoss {
             partition, broker, ..
         } = &missing[0];
         let message = format!(
             "broker {broker}: partition {partition} lacks offsets {ranges} because segment files \
              are missing"
         );
-        Reason::new("recordsMissing", message).blames([*broker])
+        HealthReason::new("recordsMissing", message).blames([*broker])
     };
-    let mut reasons: Vec<Reason> = named.iter().copied().map(reason).collect();
+    let mut reasons: Vec<HealthReason> = named.iter().copied().map(reason).collect();
     if !others.is_empty() {
         let brokers: BTreeSet<i32> = others.iter().map(|missing| missing[0].broker).collect();
         let message = format!("{} more replicas lack records", others.len());
-        reasons.push(Reason::new("recordsMissing", message).blames(brokers));
+        reasons.push(HealthReason::new("recordsMissing", message).blames(brokers));
     }
     reasons
 }
 
 /// One reason for each broker that has discarded records which the leaders lack.
-fn discarded(records: &[Missing]) -> Vec<Reason> {
+fn discarded(records: &[ReplicaDataLoss]) -> Vec<HealthReason> {
     let brokers: BTreeSet<i32> = records.iter().map(|range| range.broker).collect();
     let reason = |broker| {
         let mut own: Vec<_> = records
@@ -227,16 +229,16 @@ fn discarded(records: &[Missing]) -> Vec<Reason> {
             "broker {broker} has truncated or set aside records that the leader lacks: {}",
             named.join(", ")
         );
-        Reason {
+        HealthReason {
             remedy: Some(DISCARDED_REMEDY.to_owned()),
-            ..Reason::new("recordsDiscarded", message).blames([broker])
+            ..HealthReason::new("recordsDiscarded", message).blames([broker])
         }
     };
     brokers.into_iter().map(reason).collect()
 }
 
-fn quorum(look: &Look, now_ms: i64) -> Vec<Reason> {
-    match &look.quorum {
+fn quorum(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
+    match &snapshot.quorum {
         None => Vec::new(),
         Some(Err(untold)) => {
             let why = &untold.why;
@@ -244,17 +246,19 @@ fn quorum(look: &Look, now_ms: i64) -> Vec<Reason> {
                 true => format!("the controllers do not respond ({why}): {LOSS}; {REMEDY}"),
                 false => format!("cannot describe the controller quorum: {why}"),
             };
-            vec![Reason::new("quorumUnreachable", message)]
+            vec![HealthReason::new("quorumUnreachable", message)]
         }
         Some(Ok(quorum)) if quorum.leader_id < 0 => {
-            vec![Reason::new(
+            vec![HealthReason::new(
                 "quorumLeaderless",
                 format!("the controller quorum has no leader: {LOSS}; {REMEDY}"),
             )]
         }
         Some(Ok(quorum)) => lagging(quorum, now_ms)
             .into_iter()
-            .map(|(id, why)| Reason::new("voterLagging", format!("voter {id} {why}")).blames([id]))
+            .map(|(id, why)| {
+                HealthReason::new("voterLagging", format!("voter {id} {why}")).blames([id])
+            })
             .collect(),
     }
 }
@@ -341,7 +345,7 @@ mod tests {
     use client::admin::QuorumReplica;
 
     use super::*;
-    use crate::testing::{look, topic};
+    use crate::testing::{snapshot, topic};
 
     fn voter(
         node_id: i32,
@@ -358,14 +362,14 @@ mod tests {
         }
     }
 
-    fn messages(reasons: &[Reason]) -> Vec<&str> {
+    fn messages(reasons: &[HealthReason]) -> Vec<&str> {
         reasons.iter().map(|reason| &*reason.message).collect()
     }
 
     #[test]
     fn each_topic_has_one_line_and_internal_topics_come_last() {
         let lacks_3: (&[i32], &[i32]) = (&[1, 2, 3], &[1, 2]);
-        let look = look(
+        let snapshot = snapshot(
             &[3],
             vec![
                 topic("__consumer_offsets", &[lacks_3; 50]),
@@ -375,7 +379,7 @@ mod tests {
                 topic("orders", &[lacks_3, (&[1, 2, 3], &[1]), (&[3], &[])]),
             ],
         );
-        let reasons = summary(&look, 0);
+        let reasons = summary(&snapshot, 0);
         assert_eq!(
             messages(&reasons),
             [
@@ -399,7 +403,7 @@ mod tests {
     fn a_thousand_topics_are_not_a_thousand_lines() {
         let numbered = (0..1000).map(|number| topic(&format!("t{number}"), &[(&[3], &[])]));
         let others = ["__consumer_offsets", "z"].map(|name| topic(name, &[(&[1, 2, 3], &[1, 2])]));
-        let reasons = summary(&look(&[3], numbered.chain(others).collect()), 0);
+        let reasons = summary(&snapshot(&[3], numbered.chain(others).collect()), 0);
         assert_eq!(
             messages(&reasons[1 + NAMED_TOPICS_MAX..]),
             [
@@ -414,7 +418,7 @@ mod tests {
     #[test]
     fn restarts_see_the_cause_of_each_partition() {
         let partitions: [(&[i32], &[i32]); 2] = [(&[2], &[]), (&[1, 2, 3], &[1, 3])];
-        let reasons = all(&look(&[], vec![topic("t", &partitions)]), 0);
+        let reasons = all(&snapshot(&[], vec![topic("t", &partitions)]), 0);
         let causes: Vec<_> = reasons.iter().map(|r| (r.code, &*r.nodes)).collect();
         assert_eq!(
             causes,
@@ -427,7 +431,7 @@ mod tests {
 
     #[test]
     fn missing_records_of_the_users_topics_are_named_first() {
-        let missing = |topic: &str, partition| Missing {
+        let missing = |topic: &str, partition| ReplicaDataLoss {
             partition: types::TopicPartition::new(topic, partition),
             broker: 1,
             from_offset: 0,
@@ -444,7 +448,7 @@ mod tests {
 
     #[test]
     fn what_a_replica_lacks_is_told_in_one_line() {
-        let missing = |broker, from_offset, end_offset| Missing {
+        let missing = |broker, from_offset, end_offset| ReplicaDataLoss {
             partition: types::TopicPartition::new("t", 3),
             broker,
             from_offset,

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 #[schema(as = PartitionState)]
-pub enum State {
+pub enum PartitionHealth {
     /// It has no leader.
     Offline,
     /// Fewer replicas are in sync than `min.insync.replicas`: writes with `acks=all` are refused.
@@ -20,7 +20,7 @@ pub enum State {
     Ok,
 }
 
-impl State {
+impl PartitionHealth {
     /// The state of a partition with these replicas. `min_isr` is `None` if it is not known.
     pub fn of(leader: i32, replicas: &[i32], isr: &[i32], min_isr: Option<usize>) -> Self {
         let is_complete = replicas.iter().all(|id| isr.contains(id));
@@ -40,15 +40,18 @@ mod tests {
 
     #[test]
     fn the_worst_thing_is_what_is_said() {
-        let of = |leader, isr: &[i32]| State::of(leader, &[1, 2, 3], isr, Some(2));
-        assert_eq!(of(-1, &[1]), State::Offline);
-        assert_eq!(of(1, &[1]), State::UnderMinIsr);
-        assert_eq!(of(1, &[1, 2]), State::AtMinIsr);
-        assert_eq!(of(1, &[3, 2, 1]), State::Ok);
-        assert_eq!(State::of(1, &[1, 2], &[1, 2], Some(2)), State::Ok);
+        let of = |leader, isr: &[i32]| PartitionHealth::of(leader, &[1, 2, 3], isr, Some(2));
+        assert_eq!(of(-1, &[1]), PartitionHealth::Offline);
+        assert_eq!(of(1, &[1]), PartitionHealth::UnderMinIsr);
+        assert_eq!(of(1, &[1, 2]), PartitionHealth::AtMinIsr);
+        assert_eq!(of(1, &[3, 2, 1]), PartitionHealth::Ok);
         assert_eq!(
-            State::of(1, &[1, 2, 3], &[1, 2], None),
-            State::UnderReplicated
+            PartitionHealth::of(1, &[1, 2], &[1, 2], Some(2)),
+            PartitionHealth::Ok
+        );
+        assert_eq!(
+            PartitionHealth::of(1, &[1, 2, 3], &[1, 2], None),
+            PartitionHealth::UnderReplicated
         );
     }
 }

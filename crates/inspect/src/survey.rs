@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 use types::TopicPartition;
 
-use crate::offsets::{Offsets, by_leader, only_offsets};
+use crate::offsets::{OffsetLookupResults, by_leader, only_offsets};
 
 /// How long one broker may take for one step.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(2);
@@ -23,7 +23,7 @@ pub const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 ///
 /// Its lock is held for map operations only. All its methods are cancel-safe.
 #[derive(Debug)]
-pub struct Survey {
+pub struct ClusterSurvey {
     admin: Admin,
     cluster: Arc<Cluster>,
     unreached: Mutex<BTreeMap<i32, Error>>,
@@ -47,7 +47,7 @@ pub async fn within<T>(
     })
 }
 
-impl Survey {
+impl ClusterSurvey {
     /// Begins with the metadata of all topics.
     ///
     /// # Errors
@@ -72,10 +72,10 @@ impl Survey {
         Ok((Self::new(admin, Arc::new(cluster)), topic))
     }
 
-    /// As [`Survey::of_topic`], after leaders have changed. Brokers that have not answered are still left out.
+    /// As [`ClusterSurvey::of_topic`], after leaders have changed. Brokers that have not answered are still left out.
     ///
     /// # Errors
-    /// Those of [`Survey::of_topic`].
+    /// Those of [`ClusterSurvey::of_topic`].
     pub async fn renew(&mut self, name: &str) -> Result<Arc<Topic>> {
         let (newer, topic) = Self::of_topic(&self.admin, name).await?;
         self.cluster = newer.cluster;
@@ -147,7 +147,7 @@ impl Survey {
         partitions: &BTreeSet<TopicPartition>,
         place: OffsetSpec,
         isolation_level: IsolationLevel,
-    ) -> Offsets {
+    ) -> OffsetLookupResults {
         let (led, mut offsets) = by_leader(&self.cluster, partitions);
         offsets.keys().for_each(|key| self.note_replicas_down(key));
         let answers = led.into_iter().map(|(leader, keys)| async move {
@@ -168,7 +168,10 @@ impl Survey {
     }
 
     /// The start offsets and the high watermarks of logs.
-    pub async fn bounds(&self, partitions: &BTreeSet<TopicPartition>) -> (Offsets, Offsets) {
+    pub async fn bounds(
+        &self,
+        partitions: &BTreeSet<TopicPartition>,
+    ) -> (OffsetLookupResults, OffsetLookupResults) {
         let at = |place| self.offsets(partitions, place, IsolationLevel::ReadUncommitted);
         (at(OffsetSpec::Earliest).await, at(OffsetSpec::Latest).await)
     }

@@ -7,8 +7,8 @@ use client::Address;
 use client::admin::{ClusterDescription, DescribedBroker};
 use client::metadata::{Broker, Cluster, Partition, Topic};
 
-use crate::Look;
-use crate::missing::ClusterDataLoss;
+use crate::ClusterSnapshot;
+use crate::data_loss::ClusterDataLoss;
 
 /// A topic from the replicas and the ISR of each partition. The first replica in the ISR leads.
 pub(crate) fn topic(name: &str, partitions: &[(&[i32], &[i32])]) -> Topic {
@@ -30,7 +30,7 @@ pub(crate) fn topic(name: &str, partitions: &[(&[i32], &[i32])]) -> Topic {
 }
 
 /// Brokers 1 to 3 without a quorum. All topics have `min.insync.replicas=2`.
-pub(crate) fn look(fenced: &[i32], topics: Vec<Topic>) -> Look {
+pub(crate) fn snapshot(fenced: &[i32], topics: Vec<Topic>) -> ClusterSnapshot {
     let broker = |id| DescribedBroker {
         broker: Broker {
             id,
@@ -43,7 +43,7 @@ pub(crate) fn look(fenced: &[i32], topics: Vec<Topic>) -> Look {
     let min_isrs = min_isrs.collect();
     let topics = topics.into_iter();
     let topics = topics.map(|topic| (Arc::clone(&topic.name), Arc::new(topic)));
-    Look {
+    ClusterSnapshot {
         cluster: ClusterDescription {
             cluster_id: String::new(),
             controller_id: 1,

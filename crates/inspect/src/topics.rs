@@ -10,7 +10,7 @@ use types::{InternalTopic, TopicPartition};
 
 /// How long a broker may take to show a change that the controller has made.
 const KNOWN_WITHIN: Duration = Duration::from_secs(5);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Whether the cluster keeps the topic for itself. This includes the schema registry's topic, which Kafka's protocol does
 /// not mark as internal.
@@ -32,7 +32,7 @@ pub async fn wait_until(
         {
             return true;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     false
 }

@@ -26,23 +26,23 @@ pub struct PartitionProducer {
     /// What the partition knows of the producer.
     pub state: ActiveProducer,
     /// Its open transaction.
-    pub open: Option<Open>,
+    pub open: Option<OpenTransaction>,
 }
 
 /// A transaction that is open in a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Open {
+pub struct OpenTransaction {
     /// Its first offset.
     pub start_offset: Offset,
     /// The producer's transactional id, if a coordinator tells.
     pub transactional_id: Option<String>,
     /// Whether it is going to end.
-    pub fate: Fate,
+    pub fate: TransactionOutlook,
 }
 
 /// Whether an open transaction is going to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
+pub enum TransactionOutlook {
     /// Its coordinator ends it, at its timeout at the latest.
     Coordinated,
     /// It stays open until an operator aborts it.
@@ -56,13 +56,13 @@ impl PartitionProducer {
     /// Whether it has a transaction that hangs.
     #[must_use]
     pub fn is_hanging(&self) -> bool {
-        self.open.as_ref().map(|it| it.fate) == Some(Fate::Hanging)
+        self.open.as_ref().map(|it| it.fate) == Some(TransactionOutlook::Hanging)
     }
 }
 
 /// The producers of some partitions.
 #[derive(Debug, Default)]
-pub struct Producers {
+pub struct PartitionProducers {
     /// By partition and producer id.
     pub all: Vec<PartitionProducer>,
     /// Why partitions are missing.
@@ -71,7 +71,7 @@ pub struct Producers {
 
 /// Where to look, and how to judge.
 #[derive(Debug, Clone, Copy)]
-pub struct Search<'a> {
+pub struct OpenTransactionSearch<'a> {
     /// The partitions.
     pub partitions: &'a [TopicPartition],
     /// The broker whose replicas are asked; `None` for the leaders.
@@ -82,22 +82,24 @@ pub struct Search<'a> {
     pub now_ms: TimestampMs,
 }
 
-impl Search<'_> {
+impl OpenTransactionSearch<'_> {
     /// The producers, with the fate of each open transaction.
     ///
     /// # Errors
     /// No leader or no coordinator answers.
-    pub async fn run(&self, admin: &Admin) -> Result<Producers> {
-        let mut found = Producers::default();
-        for (partition, states) in self.look(admin, self.partitions).await? {
+    pub async fn run(&self, admin: &Admin) -> Result<PartitionProducers> {
+        let mut found = PartitionProducers::default();
+        for (partition, states) in self.snapshot(admin, self.partitions).await? {
             match states {
                 Ok(states) => found.all.extend(states.into_iter().map(|state| {
                     let partition = partition.clone();
-                    let open = state.transaction_start_offset.map(|start_offset| Open {
-                        start_offset,
-                        transactional_id: None,
-                        fate: Fate::Unclaimed,
-                    });
+                    let open = state
+                        .transaction_start_offset
+                        .map(|start_offset| OpenTransaction {
+                            start_offset,
+                            transactional_id: None,
+                            fate: TransactionOutlook::Unclaimed,
+                        });
                     PartitionProducer {
                         partition,
                         state,
@@ -112,7 +114,7 @@ impl Search<'_> {
         Ok(found)
     }
 
-    async fn look(
+    async fn snapshot(
         &self,
         admin: &Admin,
         partitions: &[TopicPartition],
@@ -160,8 +162,8 @@ impl Search<'_> {
             open.transactional_id = id.map(str::to_owned);
             open.fate = match id.and_then(|id| described.get(id)) {
                 Some(described) => fate(described, &producer.partition),
-                None if is_old && is_whole => Fate::Hanging,
-                None => Fate::Unclaimed,
+                None if is_old && is_whole => TransactionOutlook::Hanging,
+                None => TransactionOutlook::Unclaimed,
             };
         }
         Ok(())
@@ -172,7 +174,7 @@ impl Search<'_> {
         let is_suspect = |it: &&mut PartitionProducer| {
             it.open
                 .as_ref()
-                .is_some_and(|open| open.fate != Fate::Coordinated)
+                .is_some_and(|open| open.fate != TransactionOutlook::Coordinated)
         };
         let suspects: Vec<_> = all.iter_mut().filter(is_suspect).collect();
         let mut partitions: Vec<_> = suspects.iter().map(|it| it.partition.clone()).collect();
@@ -180,7 +182,7 @@ impl Search<'_> {
         if partitions.is_empty() {
             return Ok(());
         }
-        let again = self.look(admin, &partitions).await?;
+        let again = self.snapshot(admin, &partitions).await?;
         for suspect in suspects {
             let now = again.get(&suspect.partition).cloned().transpose()?;
             let is_same = |it: &ActiveProducer| {
@@ -230,12 +232,17 @@ async fn lists_all(admin: &Admin, coordinators_before: Option<Vec<(i32, i32)>>) 
     })
 }
 
-fn fate(described: &Result<TransactionDescription>, partition: &TopicPartition) -> Fate {
+fn fate(
+    described: &Result<TransactionDescription>,
+    partition: &TopicPartition,
+) -> TransactionOutlook {
     match described {
-        Ok(it) if it.partitions.contains(partition) => Fate::Coordinated,
-        Ok(_) => Fate::Hanging,
-        Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => Fate::Hanging,
-        Err(_) => Fate::Unclaimed,
+        Ok(it) if it.partitions.contains(partition) => TransactionOutlook::Coordinated,
+        Ok(_) => TransactionOutlook::Hanging,
+        Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => {
+            TransactionOutlook::Hanging
+        }
+        Err(_) => TransactionOutlook::Unclaimed,
     }
 }
 

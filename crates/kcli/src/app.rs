@@ -6,11 +6,11 @@ use std::process::ExitCode;
 use clap::{CommandFactory as _, Parser as _};
 use clap_complete::CompleteEnv;
 
-use crate::cli::{self, Cli, Command, for_help, with_brokers_as_bootstrap};
+use crate::cli::{self, Command, KcliArgs, for_help, with_brokers_as_bootstrap};
 use crate::cmd::{broker, cluster, migrate, mirror, partition};
-use crate::context::{Context, output_before_context};
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::{CommandContext, output_before_context};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::session::{start_log, until_interrupted, with_context};
 use crate::{compat, removed_options};
 
@@ -21,9 +21,9 @@ pub(crate) fn main() -> ExitCode {
         return ExitCode::from(exit.code());
     }
     // Shell completion calls kcli with an environment variable set. It is answered here, and the process ends.
-    CompleteEnv::with_factory(Cli::command).complete();
+    CompleteEnv::with_factory(KcliArgs::command).complete();
     let arguments = with_brokers_as_bootstrap(arguments);
-    let exit = match Cli::try_parse_from(&arguments) {
+    let exit = match KcliArgs::try_parse_from(&arguments) {
         Ok(cli) => run(cli),
         Err(error) => usage(&with_short_help(error, &arguments), &arguments),
     };
@@ -44,22 +44,22 @@ fn with_short_help(error: clap::Error, arguments: &[OsString]) -> clap::Error {
 
 /// Help and version go to standard output. Anything else is a usage error, also printed as JSON if the arguments ask
 /// for JSON.
-fn usage(error: &clap::Error, arguments: &[OsString]) -> Exit {
+fn usage(error: &clap::Error, arguments: &[OsString]) -> ExitReason {
     // If standard error is closed, there is no place left to report to.
     drop(error.print());
     if !error.use_stderr() {
-        return Exit::Ok;
+        return ExitReason::Ok;
     }
     if wants_json(arguments) {
         let text = error.render().to_string();
         let message = text.lines().next().unwrap_or_default();
         let message = message.trim_start_matches("error: ");
-        let json = serde_json::json!({ "error": Failure::usage(message).to_json() });
+        let json = serde_json::json!({ "error": CommandFailure::usage(message).to_json() });
         drop(crate::output::write_stdout(
             format!("{json:#}\n").as_bytes(),
         ));
     }
-    Exit::Usage
+    ExitReason::Usage
 }
 
 fn wants_json(arguments: &[OsString]) -> bool {
@@ -80,7 +80,7 @@ fn wants_json(arguments: &[OsString]) -> bool {
         || words.iter().any(|word| attached.contains(&&**word))
 }
 
-fn run(cli: Cli) -> Exit {
+fn run(cli: KcliArgs) -> ExitReason {
     start_log(cli.global.verbose);
     let early_output = output_before_context(&cli.global);
     let outcome = early_hints(&cli).and_then(|()| {
@@ -89,7 +89,7 @@ fn run(cli: Cli) -> Exit {
         })
     });
     match outcome {
-        Ok(()) => Exit::Ok,
+        Ok(()) => ExitReason::Ok,
         Err(failure) => {
             early_output.print_failure(&failure);
             failure.exit
@@ -98,7 +98,7 @@ fn run(cli: Cli) -> Exit {
 }
 
 /// Refuses options that Kafka's tools have removed, with a hint at their replacement.
-fn early_hints(cli: &Cli) -> Result {
+fn early_hints(cli: &KcliArgs) -> Result {
     let global = &cli.global;
     if let Some(servers) = &global.broker_list {
         return Err(removed_options::broker_list(servers));
@@ -110,7 +110,7 @@ fn early_hints(cli: &Cli) -> Result {
 }
 
 /// Runs a command.
-async fn carry_out(command: Command, context: &Context) -> Result {
+async fn carry_out(command: Command, context: &CommandContext) -> Result {
     let says_goodbye = matches!(
         command,
         Command::Produce(_)

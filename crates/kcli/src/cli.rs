@@ -6,9 +6,9 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 
 use crate::cmd;
 use crate::compat;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::flags::Global;
+use crate::flags::GlobalArgs;
 
 /// A command-line client and admin tool for any Kafka cluster.
 #[derive(Debug, Parser)]
@@ -26,10 +26,10 @@ use crate::flags::Global;
     propagate_version = false,
     max_term_width = 100
 )]
-pub(crate) struct Cli {
+pub(crate) struct KcliArgs {
     /// Flags of every command.
     #[command(flatten)]
-    pub(crate) global: Global,
+    pub(crate) global: GlobalArgs,
     /// The command to run.
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -42,12 +42,12 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Topic(cmd::topic::Command),
     /// Produce records to a topic, one per input line
-    Produce(Box<cmd::produce::Produce>),
+    Produce(Box<cmd::produce::ProduceArgs>),
     /// Consume records from topics and print them
     ///
     /// Without a start offset, only new records are read. `--timeout` is how long to wait for
     /// another record before exiting.
-    Consume(Box<cmd::consume::Consume>),
+    Consume(Box<cmd::consume::ConsumeArgs>),
     /// Manage consumer groups: show lag and members, reset offsets
     #[command(subcommand, visible_alias = "consumer-groups")]
     Group(cmd::group::Command),
@@ -86,7 +86,7 @@ pub(crate) enum Command {
     Partition(cmd::partition::Command),
     /// Reassign partitions to other brokers (alias of `kcli partition move`)
     #[command(after_help = "For examples, see `kcli partition move --help`.")]
-    Reassign(cmd::partition::Move),
+    Reassign(cmd::partition::PartitionMoveArgs),
     /// Describe the KRaft metadata quorum, and add or remove voters
     #[command(subcommand)]
     Quorum(cmd::quorum::Command),
@@ -97,9 +97,9 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Migrate(cmd::migrate::Command),
     /// List cluster events: elections, fencing, ISR changes and administrative changes
-    Events(cmd::events::Events),
+    Events(cmd::events::EventsArgs),
     /// Show the change history of a topic, broker, user or other resource: who changed what, and when
-    History(cmd::events::History),
+    History(cmd::events::HistoryArgs),
     /// Generate TLS certificates and a secured configuration
     #[command(subcommand)]
     Security(cmd::security::Command),
@@ -113,7 +113,7 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Drill(cmd::drill::Command),
     /// Verify that all replicas of a topic are identical, byte for byte
-    Audit(cmd::audit::Audit),
+    Audit(cmd::audit::AuditArgs),
     /// Troubleshoot: look up error codes, test listeners, dump log segments, collect a support bundle
     #[command(subcommand)]
     Debug(cmd::debug::Command),
@@ -128,11 +128,11 @@ pub(crate) enum Command {
     /// Print the version of kcli
     Version,
     /// Show the help of a command, or a reference page: exit-codes, format, offsets
-    Help(cmd::help::Help),
+    Help(cmd::help::HelpArgs),
 }
 
 /// Runs a command.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Topic(command) => cmd::topic::run(command, context).await,
         Command::Produce(command) => cmd::produce::run(*command, context).await,
@@ -166,7 +166,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Audit(audit) => cmd::audit::run(audit, context).await,
         Command::Debug(command) => cmd::debug::run(command, context).await,
         Command::Compat(command) => compat::run(&command, context),
-        Command::Generate(command) => cmd::generate::run(&command, Cli::command()),
+        Command::Generate(command) => cmd::generate::run(&command, KcliArgs::command()),
         Command::Cheat => cmd::cheat::run(),
         Command::Version => cmd::version::run(context),
         Command::Help(command) => cmd::help::run(&command, for_help()),
@@ -175,7 +175,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
 
 /// The command tree for help output. Global options are listed by `kcli --help` only.
 pub(crate) fn for_help() -> clap::Command {
-    let mut root = Cli::command();
+    let mut root = KcliArgs::command();
     root.build();
     root.mut_subcommands(without_globals)
 }
@@ -214,13 +214,13 @@ pub(crate) fn with_brokers_as_bootstrap(arguments: Vec<OsString>) -> Vec<OsStrin
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::exit::Exit;
-    use crate::output::Format;
+    use crate::exit::ExitReason;
+    use crate::output::OutputFormat;
     use crate::promises::{self, Promises};
 
     #[test]
     fn the_tree_is_sound() {
-        Cli::command().debug_assert();
+        KcliArgs::command().debug_assert();
     }
 
     #[test]
@@ -257,16 +257,21 @@ mod tests {
 
     #[test]
     fn global_flags_may_stand_behind_the_command() {
-        let cli = Cli::try_parse_from(["kcli", "topic", "list", "-b", "a:1", "-o", "json", "-y"]);
+        let cli =
+            KcliArgs::try_parse_from(["kcli", "topic", "list", "-b", "a:1", "-o", "json", "-y"]);
         let cli = cli.expect("parses");
         assert_eq!(cli.global.bootstrap_server.as_deref(), Some("a:1"));
-        assert_eq!(cli.global.output, Some(Format::Json));
+        assert_eq!(cli.global.output, Some(OutputFormat::Json));
         assert!(cli.global.yes);
     }
 
     #[test]
     fn the_usual_names_are_visible_aliases() {
-        let parse = |line: &str| Cli::try_parse_from(line.split(' ')).expect(line).command;
+        let parse = |line: &str| {
+            KcliArgs::try_parse_from(line.split(' '))
+                .expect(line)
+                .command
+        };
         assert!(matches!(
             parse("kcli consumer-groups list"),
             Command::Group(_)
@@ -287,7 +292,7 @@ mod tests {
         ] {
             parse(line);
         }
-        let root = Cli::command();
+        let root = KcliArgs::command();
         let visible: Vec<&str> = root
             .get_subcommands()
             .filter(|command| !command.is_hide_set())
@@ -317,8 +322,8 @@ mod tests {
     #[test]
     fn commands_options_and_exit_codes_stay() {
         let mut promises = Promises::new();
-        promise(&Cli::command(), "kcli", &mut promises);
-        let codes = Exit::PAGE.lines().filter_map(|line| {
+        promise(&KcliArgs::command(), "kcli", &mut promises);
+        let codes = ExitReason::PAGE.lines().filter_map(|line| {
             let number = line.split_whitespace().next()?.parse::<u8>().ok()?;
             Some(number.to_string())
         });

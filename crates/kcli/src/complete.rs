@@ -6,10 +6,10 @@ use std::time::Duration;
 use clap_complete::CompletionCandidate;
 use client::admin::{GroupFilter, TransactionFilter};
 use client::{Address, Admin, Client, Settings};
-use config::Scope;
+use config::ConfigKeyScope;
 use security::acl::{Operation, ResourceKind};
 
-use crate::wording::word;
+use crate::enum_names::word;
 
 /// The longest time for a completion, since the shell waits for it.
 const BUDGET: Duration = Duration::from_millis(300);
@@ -122,13 +122,17 @@ pub(crate) fn acl_operations(typed: &OsStr) -> Vec<CompletionCandidate> {
 
 /// Topic config keys that begin as typed, with `=` behind.
 pub(crate) fn topic_settings(typed: &OsStr) -> Vec<CompletionCandidate> {
-    let keys = config::keys(Scope::Topic).iter();
+    let keys = config::keys(ConfigKeyScope::Topic).iter();
     candidates(typed, keys.map(|key| format!("{}=", key.name())).collect())
 }
 
 /// Config keys of topics, brokers and groups that begin as typed.
 pub(crate) fn config_keys(typed: &OsStr) -> Vec<CompletionCandidate> {
-    let scopes = [Scope::Topic, Scope::Broker, Scope::Group];
+    let scopes = [
+        ConfigKeyScope::Topic,
+        ConfigKeyScope::Broker,
+        ConfigKeyScope::Group,
+    ];
     let keys = scopes
         .into_iter()
         .flat_map(|scope| config::keys(scope).iter());

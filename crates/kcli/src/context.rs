@@ -16,10 +16,10 @@ use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use types::{Clock as _, SystemClock, TimestampMs};
 
-use crate::failure::{Failure, Result};
-use crate::flags::Global;
-use crate::output::{Format, Output, note};
-use crate::sources::{self, Sources};
+use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
+use crate::output::{OutputFormat, OutputOptions, note};
+use crate::sources::{self, SettingSources};
 
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 /// Kafka's default of 100 ms would take most of the time of a failover.
@@ -30,7 +30,7 @@ type LoginHint = fn(&[Address]) -> Option<String>;
 
 /// The settings, output and connection of a command.
 #[derive(Debug)]
-pub(crate) struct Context {
+pub(crate) struct CommandContext {
     /// Settings of connections, producers and consumers.
     pub(crate) settings: Settings,
     /// Whether and how connections are encrypted, and who logs in.
@@ -46,7 +46,7 @@ pub(crate) struct Context {
     /// The properties file of `--command-config`.
     pub(crate) command_config: Option<PathBuf>,
     /// How to print.
-    pub(crate) output: Output,
+    pub(crate) output: OutputOptions,
     /// `--timeout` or a setting for it, if there is one.
     pub(crate) timeout_given: Option<Duration>,
     /// `--yes`.
@@ -68,15 +68,15 @@ pub(crate) struct Context {
     clock: SystemClock,
 }
 
-impl Context {
+impl CommandContext {
     /// Reads flags, files and environment. If none of them names a cluster, `dev_bootstrap` is used, or else the
     /// usual port.
     pub(crate) fn new(
-        global: &Global,
+        global: &GlobalArgs,
         dev_bootstrap: Option<String>,
         login_hint: LoginHint,
     ) -> Result<Self> {
-        let sources = Sources::collect(global)?;
+        let sources = SettingSources::collect(global)?;
         let timeout_given = sources.timeout()?;
         let mut settings = Settings::new(vec![Address::new("localhost", client::DEFAULT_PORT)]);
         if let Some(bootstrap) = dev_bootstrap {
@@ -133,7 +133,7 @@ impl Context {
             Client::connect_via(config, security, route).await
         };
         connected.map_err(|error| {
-            let mut failure = Failure::from(error);
+            let mut failure = CommandFailure::from(error);
             if !security.has_login()
                 && let Some(hint) = (self.login_hint)(&bootstrap)
             {
@@ -149,7 +149,7 @@ impl Context {
         if let Some(user) = security.lacks_password_of() {
             let typed = self.ask_password(&format!("password for {user}")).await?;
             let password = typed.ok_or_else(|| {
-                Failure::usage(format!("the password of {user} is missing"))
+                CommandFailure::usage(format!("the password of {user} is missing"))
                     .hint("set KCLI_SASL_PASSWORD, or sasl.password in the --command-config file")
             })?;
             security.set("sasl.password", &password)?;
@@ -196,7 +196,7 @@ impl Context {
             return Ok(());
         }
         self.is_asking.store(true, Ordering::Relaxed);
-        let answer = crate::ask::confirm(what, &self.interrupt).await;
+        let answer = crate::confirmation::confirm(what, &self.interrupt).await;
         self.is_asking.store(false, Ordering::Relaxed);
         answer
     }
@@ -208,15 +208,15 @@ impl Context {
 }
 
 /// The output for failures that happen before there is a context, from the flags and the environment.
-pub(crate) fn output_before_context(global: &Global) -> Output {
+pub(crate) fn output_before_context(global: &GlobalArgs) -> OutputOptions {
     let from_environment = sources::environment_format();
     output(global, global.output.or(from_environment))
 }
 
-fn output(global: &Global, format: Option<Format>) -> Output {
+fn output(global: &GlobalArgs, format: Option<OutputFormat>) -> OutputOptions {
     let lower = |names: &Vec<String>| names.iter().map(|n| n.trim().to_lowercase()).collect();
-    Output {
-        format: format.unwrap_or(Format::Table),
+    OutputOptions {
+        format: format.unwrap_or(OutputFormat::Table),
         columns: global.columns.as_ref().map(lower),
         has_header: !global.no_header,
         is_colored: global.color.applies(),
@@ -234,7 +234,7 @@ fn terminal_width() -> Option<u16> {
         .filter(|columns| *columns >= 20)
 }
 
-impl From<client::SettingError> for Failure {
+impl From<client::SettingError> for CommandFailure {
     fn from(error: client::SettingError) -> Self {
         let failure = Self::usage(error.to_string());
         match &error {

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use client::Admin;
 use client::metadata::Cluster;
-use inspect::controllers::{Controllers, LOSS, PREVENTION, REMEDY, Silent};
+use inspect::controllers::{ControllerAvailability, LOSS, PREVENTION, REMEDY, SilentBrokers};
 
 use crate::output::note;
 
 /// Warns the user: what does not work, and what to do.
-pub(crate) fn tell(silent: &Silent) {
+pub(crate) fn tell(silent: &SilentBrokers) {
     note(&format!(
         "warning: the controllers are not responding; until they do, {LOSS}"
     ));
@@ -27,11 +27,11 @@ pub(crate) fn tell(silent: &Silent) {
 /// The topics as they really are: without brokers that have died since the controllers lost their majority. Warns if
 /// that changes anything.
 pub(crate) async fn as_they_are(admin: &Admin, shown: Arc<Cluster>) -> Arc<Cluster> {
-    match Controllers::ask(admin).await {
-        Controllers::Silent(silent) => {
+    match ControllerAvailability::ask(admin).await {
+        ControllerAvailability::Silent(silent) => {
             tell(&silent);
             Arc::new(silent.corrected(&shown))
         }
-        Controllers::Decide(_) | Controllers::Unknown => shown,
+        ControllerAvailability::Decide(_) | ControllerAvailability::Unknown => shown,
     }
 }

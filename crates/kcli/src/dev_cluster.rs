@@ -5,20 +5,20 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use client::{Address, Security, SettingError};
 use config::Properties;
-use lab::cluster::{HOST, Life, SavedCluster};
+use lab::cluster::{HOST, ProcessState, SavedCluster};
 
-use crate::failure::{Failure, Result};
-use crate::text_file::{self, NotUnicode};
+use crate::failure::{CommandFailure, Result};
+use crate::text_file::{self, NonUnicodePolicy};
 
 /// Where the cluster's files are.
 #[derive(Debug, Clone, Default, Args)]
-pub(crate) struct Place {
+pub(crate) struct DevClusterDir {
     /// The dev cluster's directory [default: `KCLI_DEV_DIR`, or raudal/dev in `XDG_STATE_HOME` or ~/.local/state]
     #[arg(long, value_name = "FOLDER")]
     pub(crate) dir: Option<PathBuf>,
 }
 
-impl Place {
+impl DevClusterDir {
     /// Loads the cluster in this place, if there is one.
     ///
     /// # Errors
@@ -34,7 +34,7 @@ impl Place {
     pub(crate) fn find(&self) -> Result<SavedCluster> {
         let dir = dir_of(self)?;
         SavedCluster::load(&dir)?.ok_or_else(|| {
-            Failure::failed(format!("there is no dev cluster in {}", dir.display()))
+            CommandFailure::failed(format!("there is no dev cluster in {}", dir.display()))
                 .hint("create one with `kcli dev start`, or select another directory with --dir")
         })
     }
@@ -43,21 +43,26 @@ impl Place {
 /// The bootstrap addresses of the cluster in the default place, if it is up and one of its brokers has Kafka's usual
 /// port. With all addresses, kcli still connects after that broker was killed.
 pub(crate) fn running_bootstrap() -> Option<String> {
-    let cluster = Place::default().load().ok()??;
+    let cluster = DevClusterDir::default().load().ok()??;
     let ports = cluster.nodes.iter().filter_map(|node| node.port);
     let owns_port = ports.into_iter().any(|port| port == client::DEFAULT_PORT);
-    let is_up = || cluster.nodes.iter().any(|node| node.life() == Life::Up);
+    let is_up = || {
+        cluster
+            .nodes
+            .iter()
+            .any(|node| node.life() == ProcessState::Up)
+    };
     (owns_port && is_up()).then(|| cluster.bootstrap())
 }
 
 /// The absolute path of the cluster's folder.
-pub(crate) fn dir_of(place: &Place) -> Result<PathBuf> {
+pub(crate) fn dir_of(place: &DevClusterDir) -> Result<PathBuf> {
     let dir = match &place.dir {
         Some(dir) => dir.clone(),
         None => default_dir(),
     };
     std::path::absolute(&dir)
-        .map_err(|error| Failure::failed(format!("--dir {}: {error}", dir.display())))
+        .map_err(|error| CommandFailure::failed(format!("--dir {}: {error}", dir.display())))
 }
 
 fn default_dir() -> PathBuf {
@@ -82,8 +87,13 @@ pub(crate) fn security_of(cluster: &SavedCluster) -> Result<Option<Security>> {
 
 /// The administrator's login, if these are addresses of the cluster in that place, and it is up: another cluster may have
 /// taken its ports.
-pub(crate) fn login_for(place: &Place, bootstrap: &[Address]) -> Result<Option<Security>> {
-    let is_up = |cluster: &SavedCluster| cluster.nodes.iter().any(|node| node.life() == Life::Up);
+pub(crate) fn login_for(place: &DevClusterDir, bootstrap: &[Address]) -> Result<Option<Security>> {
+    let is_up = |cluster: &SavedCluster| {
+        cluster
+            .nodes
+            .iter()
+            .any(|node| node.life() == ProcessState::Up)
+    };
     match place.load()? {
         Some(cluster) if is_at(&cluster, bootstrap) && is_up(&cluster) => security_of(&cluster),
         _ => Ok(None),
@@ -92,7 +102,7 @@ pub(crate) fn login_for(place: &Place, bootstrap: &[Address]) -> Result<Option<S
 
 /// What to say to those who reached the cluster in the usual place without a login.
 pub(crate) fn login_hint(bootstrap: &[Address]) -> Option<String> {
-    let cluster = Place::default().load().ok()??;
+    let cluster = DevClusterDir::default().load().ok()??;
     let admin: PathBuf = cluster
         .admin
         .clone()
@@ -113,14 +123,15 @@ fn is_at(cluster: &SavedCluster, bootstrap: &[Address]) -> bool {
 
 /// The keys for connections in a client's properties file.
 fn read(path: &Path) -> Result<Security> {
-    let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::failed)?;
+    let text =
+        text_file::read(path, NonUnicodePolicy::ReadAsLatin1).map_err(CommandFailure::failed)?;
     let properties = Properties::parse(&text)
-        .map_err(|error| Failure::failed(format!("{}: {error}", path.display())))?;
+        .map_err(|error| CommandFailure::failed(format!("{}: {error}", path.display())))?;
     let mut security = Security::default();
     for (key, value) in properties.iter() {
         match security.set(key, value) {
             Ok(()) | Err(SettingError::UnknownKey(_)) => {}
-            Err(error) => return Err(Failure::from(error).at(&path.display())),
+            Err(error) => return Err(CommandFailure::from(error).at(&path.display())),
         }
     }
     Ok(security)
@@ -133,7 +144,7 @@ mod tests {
     #[test]
     fn a_place_without_a_cluster_is_told() {
         let dir = tempfile::tempdir().expect("a folder");
-        let place = Place {
+        let place = DevClusterDir {
             dir: Some(dir.path().to_owned()),
         };
         assert!(place.load().expect("readable").is_none());

@@ -2,7 +2,7 @@
 
 /// How a command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Exit {
+pub(crate) enum ExitReason {
     /// Done.
     Ok = 0,
     /// Failed, or failed for some items.
@@ -25,7 +25,7 @@ pub(crate) enum Exit {
     Interrupted = 130,
 }
 
-impl Exit {
+impl ExitReason {
     /// The number for the operating system.
     pub(crate) fn code(self) -> u8 {
         self as u8

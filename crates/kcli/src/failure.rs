@@ -7,10 +7,10 @@ use client::admin::AskError;
 use serde_json::{Value, json};
 use types::ErrorCode;
 
-use crate::exit::Exit;
+use crate::exit::ExitReason;
 
 /// Shorthand for results of commands.
-pub(crate) type Result<T = (), E = Failure> = std::result::Result<T, E>;
+pub(crate) type Result<T = (), E = CommandFailure> = std::result::Result<T, E>;
 
 const NO_MAJORITY: &str = "a majority of the controllers may be down: see `kcli cluster health`";
 
@@ -19,9 +19,9 @@ const UNACKNOWLEDGED: &str =
 
 /// A failure, with everything that a person or a script needs to act on it.
 #[derive(Debug, Clone)]
-pub(crate) struct Failure {
+pub(crate) struct CommandFailure {
     /// The exit code it leads to.
-    pub(crate) exit: Exit,
+    pub(crate) exit: ExitReason,
     /// What failed and why.
     pub(crate) message: String,
     /// Kafka's error name and code, if a broker returned one.
@@ -32,9 +32,9 @@ pub(crate) struct Failure {
     pub(crate) is_reported: bool,
 }
 
-impl Failure {
+impl CommandFailure {
     /// A failure with this exit code and message.
-    pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
+    pub(crate) fn new(exit: ExitReason, message: impl Into<String>) -> Self {
         Self {
             exit,
             message: message.into(),
@@ -46,16 +46,16 @@ impl Failure {
 
     /// The operation failed.
     pub(crate) fn failed(message: impl Into<String>) -> Self {
-        Self::new(Exit::Failed, message)
+        Self::new(ExitReason::Failed, message)
     }
 
     /// The command line makes no sense.
     pub(crate) fn usage(message: impl Into<String>) -> Self {
-        Self::new(Exit::Usage, message)
+        Self::new(ExitReason::Usage, message)
     }
 
     /// A failure that was already printed: only its exit code is used.
-    pub(crate) fn reported(exit: Exit) -> Self {
+    pub(crate) fn reported(exit: ExitReason) -> Self {
         Self {
             is_reported: true,
             ..Self::new(exit, "")
@@ -103,15 +103,15 @@ impl Failure {
     }
 }
 
-impl fmt::Display for Failure {
+impl fmt::Display for CommandFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
     }
 }
 
-impl std::error::Error for Failure {}
+impl std::error::Error for CommandFailure {}
 
-impl From<Error> for Failure {
+impl From<Error> for CommandFailure {
     fn from(error: Error) -> Self {
         let refusal = error.refusal();
         let mut failure = Self::new(exit_of(&error), message_of(&error));
@@ -121,7 +121,7 @@ impl From<Error> for Failure {
     }
 }
 
-impl From<AskError> for Failure {
+impl From<AskError> for CommandFailure {
     fn from(error: AskError) -> Self {
         match error {
             AskError::Failed(error) => error.into(),
@@ -130,7 +130,7 @@ impl From<AskError> for Failure {
     }
 }
 
-impl From<mirror::Error> for Failure {
+impl From<mirror::Error> for CommandFailure {
     fn from(error: mirror::Error) -> Self {
         match error {
             // The usual hints are about the options of one cluster.
@@ -143,7 +143,7 @@ impl From<mirror::Error> for Failure {
     }
 }
 
-impl From<std::io::Error> for Failure {
+impl From<std::io::Error> for CommandFailure {
     fn from(error: std::io::Error) -> Self {
         Self::failed(error.to_string())
     }
@@ -199,24 +199,24 @@ fn may_lack_controllers(error: &Error) -> bool {
     }
 }
 
-fn exit_of(error: &Error) -> Exit {
+fn exit_of(error: &Error) -> ExitReason {
     match error {
         Error::BootstrapUnreachable { .. }
         | Error::BrokerUnreachable { .. }
         | Error::BrokerUntrusted { .. }
-        | Error::Disconnected { .. } => Exit::Unreachable,
-        Error::LoginRefused { .. } => Exit::Denied,
+        | Error::Disconnected { .. } => ExitReason::Unreachable,
+        Error::LoginRefused { .. } => ExitReason::Denied,
         Error::TimedOut { last, .. } => match last.as_deref().map(exit_of) {
-            Some(Exit::Denied) => Exit::Denied,
-            _ => Exit::Unreachable,
+            Some(ExitReason::Denied) => ExitReason::Denied,
+            _ => ExitReason::Unreachable,
         },
         Error::Refused(refusal) => exit_of_code(refusal.error_code()),
-        Error::InvalidConfig { .. } => Exit::Usage,
-        _ => Exit::Failed,
+        Error::InvalidConfig { .. } => ExitReason::Usage,
+        _ => ExitReason::Failed,
     }
 }
 
-fn exit_of_code(code: Option<ErrorCode>) -> Exit {
+fn exit_of_code(code: Option<ErrorCode>) -> ExitReason {
     use ErrorCode as E;
     match code {
         Some(
@@ -230,9 +230,9 @@ fn exit_of_code(code: Option<ErrorCode>) -> Exit {
             | E::SaslAuthenticationFailed
             | E::UnsupportedSaslMechanism
             | E::IllegalSaslState,
-        ) => Exit::Denied,
-        Some(E::RequestTimedOut) => Exit::Unreachable,
-        _ => Exit::Failed,
+        ) => ExitReason::Denied,
+        Some(E::RequestTimedOut) => ExitReason::Unreachable,
+        _ => ExitReason::Failed,
     }
 }
 
@@ -383,16 +383,16 @@ mod tests {
     #[test]
     fn each_kind_of_error_has_its_exit_code() {
         let cases = [
-            (Error::refused(3, None, "x".into()), Exit::Failed),
-            (Error::refused(29, None, "x".into()), Exit::Denied),
-            (Error::refused(7, None, "x".into()), Exit::Unreachable),
+            (Error::refused(3, None, "x".into()), ExitReason::Failed),
+            (Error::refused(29, None, "x".into()), ExitReason::Denied),
+            (Error::refused(7, None, "x".into()), ExitReason::Unreachable),
             (
                 Error::BootstrapUnreachable { attempts: vec![] },
-                Exit::Unreachable,
+                ExitReason::Unreachable,
             ),
         ];
         for (error, exit) in cases {
-            assert_eq!(Failure::from(error.clone()).exit, exit, "{error}");
+            assert_eq!(CommandFailure::from(error.clone()).exit, exit, "{error}");
         }
     }
 
@@ -404,14 +404,14 @@ mod tests {
             last: last.map(std::sync::Arc::new),
         };
         let silent = timed_out("CreateTopics to h:1", 5000, None);
-        let failure = Failure::from(timed_out("CreateTopics", 30_000, Some(silent)));
+        let failure = CommandFailure::from(timed_out("CreateTopics", 30_000, Some(silent)));
         assert_eq!(failure.message, "CreateTopics: timed out after 30000 ms");
         assert_eq!(failure.hints.len(), 2, "{:?}", failure.hints);
         assert_eq!(failure.hints[0], NO_MAJORITY);
-        let produced = Failure::from(timed_out("Produce to h:1", 5000, None));
+        let produced = CommandFailure::from(timed_out("Produce to h:1", 5000, None));
         assert_eq!(produced.hints, ["allow more time with --timeout"]);
         let refused = Error::refused(41, None, "create topic a".into());
-        let failure = Failure::from(timed_out("CreateTopics", 30_000, Some(refused)));
+        let failure = CommandFailure::from(timed_out("CreateTopics", 30_000, Some(refused)));
         assert!(failure.message.contains(", last error: create topic a"));
         assert!(!failure.hints.iter().any(|hint| hint == NO_MAJORITY));
     }
@@ -422,14 +422,14 @@ mod tests {
             what: "batch at offset 7 of t-0".to_owned(),
             reason: "wrong checksum".to_owned(),
         };
-        let hints = Failure::from(damaged).hints.join("\n");
+        let hints = CommandFailure::from(damaged).hints.join("\n");
         assert!(hints.contains("kcli audit"), "{hints}");
         assert!(!hints.contains("listener"), "{hints}");
     }
 
     #[test]
     fn the_json_of_a_failure_names_kafkas_error() {
-        let failure = Failure::from(Error::refused(36, None, "create topic a".into()));
+        let failure = CommandFailure::from(Error::refused(36, None, "create topic a".into()));
         let json = failure.to_json();
         assert_eq!(json["kafkaError"], "TOPIC_ALREADY_EXISTS");
         assert_eq!(json["kafkaErrorCode"], 36);

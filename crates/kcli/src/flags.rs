@@ -7,13 +7,13 @@ use std::time::Duration;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 
-use crate::output::{ColorChoice, Format};
-use crate::{complete, when};
+use crate::output::{ColorChoice, OutputFormat};
+use crate::{complete, time_spec};
 
 /// Flags that are accepted anywhere on the command line.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Global options")]
-pub(crate) struct Global {
+pub(crate) struct GlobalArgs {
     /// The bootstrap servers, as a comma-separated list of host:port
     #[arg(
         short = 'b',
@@ -65,7 +65,7 @@ pub(crate) struct Global {
         add = ArgValueCompleter::new(complete::formats),
         global = true
     )]
-    pub(crate) output: Option<Format>,
+    pub(crate) output: Option<OutputFormat>,
 
     /// Print only these comma-separated columns
     #[arg(long, value_name = "NAMES", value_delimiter = ',', global = true)]
@@ -94,7 +94,7 @@ pub(crate) struct Global {
     pub(crate) dry_run: bool,
 
     /// The timeout for the command, such as 500ms, 5s or 2m [default: 30s]
-    #[arg(long, value_name = "TIME", value_parser = when::duration, global = true)]
+    #[arg(long, value_name = "TIME", value_parser = time_spec::duration, global = true)]
     pub(crate) timeout: Option<Duration>,
 
     /// Print less on standard error
@@ -106,7 +106,7 @@ pub(crate) struct Global {
     pub(crate) verbose: u8,
 }
 
-impl Global {
+impl GlobalArgs {
     /// The options that say which cluster it is and how to log in.
     pub(crate) fn connection_arguments(&self) -> Vec<OsString> {
         let mut arguments = Vec::new();
@@ -127,15 +127,15 @@ impl Global {
 }
 
 /// Parses `-o`. A value that looks like an offset gets a hint, since `-o` is the offset in kcat and rpk.
-pub(crate) fn parse_format(text: &str) -> Result<Format, String> {
+pub(crate) fn parse_format(text: &str) -> Result<OutputFormat, String> {
     Ok(match text {
-        "table" => Format::Table,
-        "wide" => Format::Wide,
-        "json" => Format::Json,
-        "jsonl" | "ndjson" => Format::Jsonl,
-        "yaml" => Format::Yaml,
-        "csv" => Format::Csv,
-        "name" => Format::Name,
+        "table" => OutputFormat::Table,
+        "wide" => OutputFormat::Wide,
+        "json" => OutputFormat::Json,
+        "jsonl" | "ndjson" => OutputFormat::Jsonl,
+        "yaml" => OutputFormat::Yaml,
+        "csv" => OutputFormat::Csv,
+        "name" => OutputFormat::Name,
         other if looks_like_offset(other) => {
             return Err(format!(
                 "-o is --output here. Did you mean --offset {other}?"
@@ -169,7 +169,7 @@ mod tests {
                 format!("-o is --output here. Did you mean --offset {offset}?")
             );
         }
-        assert_eq!(parse_format("json"), Ok(Format::Json));
+        assert_eq!(parse_format("json"), Ok(OutputFormat::Json));
         assert!(parse_format("xml").is_err());
     }
 }

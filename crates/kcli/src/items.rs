@@ -3,14 +3,14 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Column, Report, Table, note, note_hints};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{CommandReport, TableCell, TableColumn, TextTable, note, note_hints};
 
 /// The result for one item.
 #[derive(Debug)]
-pub(crate) struct Item {
+pub(crate) struct ItemResult {
     /// Its name.
     pub(crate) name: String,
     /// The result in words: `created`, `deleted`, `would be created`.
@@ -18,11 +18,11 @@ pub(crate) struct Item {
     /// Further values, by column title.
     pub(crate) details: Vec<(&'static str, Value)>,
     /// Why it failed, if it did.
-    pub(crate) failure: Option<Failure>,
+    pub(crate) failure: Option<CommandFailure>,
     is_config: bool,
 }
 
-impl Item {
+impl ItemResult {
     /// An item that succeeded.
     pub(crate) fn done(name: impl Into<String>, result: &'static str) -> Self {
         Self {
@@ -35,7 +35,7 @@ impl Item {
     }
 
     /// An item that failed.
-    pub(crate) fn failed(name: impl Into<String>, failure: Failure) -> Self {
+    pub(crate) fn failed(name: impl Into<String>, failure: CommandFailure) -> Self {
         Self {
             failure: Some(failure),
             ..Self::done(name, "failed")
@@ -73,17 +73,21 @@ impl Item {
 }
 
 /// Prints all items. Fails if one of them failed.
-pub(crate) fn finish(context: &Context, label: &'static str, items: &[Item]) -> Result {
-    let failures: Vec<&Failure> = items
+pub(crate) fn finish(
+    context: &CommandContext,
+    label: &'static str,
+    items: &[ItemResult],
+) -> Result {
+    let failures: Vec<&CommandFailure> = items
         .iter()
         .filter_map(|item| item.failure.as_ref())
         .collect();
     let is_json = context.output.format.is_json();
     if is_json || failures.len() < items.len() {
-        let json: Vec<Value> = items.iter().map(Item::to_json).collect();
+        let json: Vec<Value> = items.iter().map(ItemResult::to_json).collect();
         context
             .output
-            .print(&Report::new(&json, table(label, items)))?;
+            .print(&CommandReport::new(&json, table(label, items)))?;
     }
     for failure in &failures {
         note(&format!("error: {}", failure.message));
@@ -93,42 +97,44 @@ pub(crate) fn finish(context: &Context, label: &'static str, items: &[Item]) -> 
         return Ok(());
     };
     let is_same = failures.iter().all(|failure| failure.exit == first.exit);
-    Err(Failure::reported(if is_same {
+    Err(CommandFailure::reported(if is_same {
         first.exit
     } else {
-        Exit::Failed
+        ExitReason::Failed
     }))
 }
 
 /// The items that succeeded. Failures are printed to standard error.
-fn table(label: &'static str, items: &[Item]) -> Table {
-    let done: Vec<&Item> = items.iter().filter(|item| item.failure.is_none()).collect();
+fn table(label: &'static str, items: &[ItemResult]) -> TextTable {
+    let done: Vec<&ItemResult> = items.iter().filter(|item| item.failure.is_none()).collect();
     let mut details: Vec<&'static str> = Vec::new();
     for (column, _) in done.iter().flat_map(|item| &item.details) {
         if !details.contains(column) {
             details.push(column);
         }
     }
-    let mut columns = vec![Column::new(label)];
-    columns.extend(details.iter().map(|column| Column::new(column)));
-    columns.push(Column::new("RESULT"));
-    let mut table = Table::new(columns);
+    let mut columns = vec![TableColumn::new(label)];
+    columns.extend(details.iter().map(|column| TableColumn::new(column)));
+    columns.push(TableColumn::new("RESULT"));
+    let mut table = TextTable::new(columns);
     for item in done {
-        let mut row = vec![Cell::from(item.name.as_str())];
+        let mut row = vec![TableCell::from(item.name.as_str())];
         let detail = |column| item.details.iter().find(|(name, _)| *name == column);
         let cells = details.iter().map(|column| detail(*column));
-        row.extend(cells.map(|found| found.map_or_else(|| Cell::from("-"), |(_, v)| item.cell(v))));
-        row.push(Cell::from(item.result));
+        row.extend(
+            cells.map(|found| found.map_or_else(|| TableCell::from("-"), |(_, v)| item.cell(v))),
+        );
+        row.push(TableCell::from(item.result));
         table.push(item.name.as_str(), row);
     }
     table
 }
 
-impl Item {
-    fn cell(&self, value: &Value) -> Cell {
+impl ItemResult {
+    fn cell(&self, value: &Value) -> TableCell {
         match value {
-            Value::String(text) if self.is_config => Cell::config(&self.name, Some(text)),
-            other => Cell::of(other),
+            Value::String(text) if self.is_config => TableCell::config(&self.name, Some(text)),
+            other => TableCell::of(other),
         }
     }
 }
@@ -151,8 +157,8 @@ mod tests {
 
     #[test]
     fn a_failed_item_carries_its_error_in_json() {
-        let failure = Failure::failed("topic a: it broke");
-        let json = Item::failed("a", failure).to_json();
+        let failure = CommandFailure::failed("topic a: it broke");
+        let json = ItemResult::failed("a", failure).to_json();
         assert_eq!(json["result"], "failed");
         assert_eq!(json["error"]["message"], "topic a: it broke");
     }
@@ -160,12 +166,12 @@ mod tests {
     #[test]
     fn items_may_have_different_details() {
         let items = [
-            Item::done("a", "moved").with("TO", json!([1, 2])),
-            Item::done("b", "is there"),
+            ItemResult::done("a", "moved").with("TO", json!([1, 2])),
+            ItemResult::done("b", "is there"),
         ];
         let table = table("PARTITION", &items);
-        assert_eq!(table.rows[0][1], Cell::from("1,2"));
-        assert_eq!(table.rows[1][1], Cell::from("-"));
+        assert_eq!(table.rows[0][1], TableCell::from("1,2"));
+        assert_eq!(table.rows[1][1], TableCell::from("-"));
     }
 
     #[test]

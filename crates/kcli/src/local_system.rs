@@ -3,17 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use config::Properties;
-use config::providers::{self, System};
+use config::providers::{self, ProviderEnvironment};
 
-use crate::failure::{Failure, Result};
-use crate::text_file::{self, NotUnicode};
+use crate::failure::{CommandFailure, Result};
+use crate::text_file::{self, NonUnicodePolicy};
 
 /// Far more than any configuration needs. A path may lead to a device that never ends.
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
 
 pub(crate) struct LocalSystem;
 
-impl System for LocalSystem {
+impl ProviderEnvironment for LocalSystem {
     fn variable(&self, name: &str) -> Option<String> {
         std::env::var(name).ok()
     }
@@ -31,9 +31,11 @@ impl System for LocalSystem {
 
 /// Reads a client's properties file, and resolves the placeholders of its `config.providers` in the keys that kcli uses.
 pub(crate) fn client_properties(path: &Path) -> Result<Properties> {
-    let invalid =
-        |error: &dyn std::fmt::Display| Failure::usage(format!("{}: {error}", path.display()));
-    let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::usage)?;
+    let invalid = |error: &dyn std::fmt::Display| {
+        CommandFailure::usage(format!("{}: {error}", path.display()))
+    };
+    let text =
+        text_file::read(path, NonUnicodePolicy::ReadAsLatin1).map_err(CommandFailure::usage)?;
     let mut properties = Properties::parse(&text).map_err(|error| invalid(&error))?;
     let is_used =
         |key: &str| client::Settings::KEYS.contains(&key) || client::Security::KEYS.contains(&key);

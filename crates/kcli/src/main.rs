@@ -10,14 +10,15 @@
 //! Standard output carries data only. What went wrong, hints and progress go to standard error.
 
 mod app;
-mod ask;
 mod cli;
 mod cmd;
 mod compat;
 mod complete;
+mod confirmation;
 mod context;
 mod controllers;
 mod dev_cluster;
+mod enum_names;
 mod exit;
 mod failure;
 mod flags;
@@ -45,9 +46,8 @@ mod sources;
 mod template;
 mod text_file;
 mod topics;
-mod wording;
 
-use inspect::{bytes_text, when};
+use inspect::{bytes_text, time_spec};
 
 /// Fetches come in buffers of megabytes. The system's allocator maps each anew, which cost a mirror 250 page faults a
 /// megabyte.

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use clap::CommandFactory as _;
 
-use crate::cli::Cli;
-use crate::exit::Exit;
+use crate::cli::KcliArgs;
+use crate::exit::ExitReason;
 
 const BEGIN: &str = "<!-- written by crates/kcli/src/manual.rs -->\n";
 const END: &str = "<!-- end -->\n";
@@ -16,7 +16,7 @@ const END: &str = "<!-- end -->\n";
 /// A table for each noun.
 fn commands() -> String {
     let mut text = String::new();
-    let root = Cli::command();
+    let root = KcliArgs::command();
     let (nouns, verbs): (Vec<_>, Vec<_>) = root
         .get_subcommands()
         .filter(|command| !command.is_hide_set())
@@ -47,7 +47,7 @@ fn commands() -> String {
 }
 
 fn exit_codes() -> String {
-    let page = Exit::PAGE.trim_start_matches("EXIT CODES\n\n");
+    let page = ExitReason::PAGE.trim_start_matches("EXIT CODES\n\n");
     format!("\n```text\n{page}```\n")
 }
 

@@ -1,36 +1,36 @@
 //! `--offset`: the start of reading and, optionally, its end.
 
-pub(crate) use inspect::offsets::Point;
+pub(crate) use inspect::offsets::LogPoint;
 use types::TimestampMs;
 
-use crate::{numbers, when};
+use crate::{numbers, time_spec};
 
 /// Where to begin and, perhaps, where to end (exclusive).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Range {
+pub(crate) struct OffsetRangeSpec {
     /// The first record wanted.
-    pub(crate) from: Point,
+    pub(crate) from: LogPoint,
     /// The first record no longer wanted.
-    pub(crate) to: Option<Point>,
+    pub(crate) to: Option<LogPoint>,
 }
 
 /// Reads `start`, `end`, `N`, `-N`, `+N`, `@TIME`, `A:B`, `:end` or `@A..@B`.
 ///
 /// # Errors
 /// A sentence with the forms understood.
-pub(crate) fn parse(text: &str, now_ms: TimestampMs) -> Result<Range, String> {
+pub(crate) fn parse(text: &str, now_ms: TimestampMs) -> Result<OffsetRangeSpec, String> {
     let (from, to) = match split(text) {
         Some((from, to)) => (from, Some(to)),
         None => (text, None),
     };
-    Ok(Range {
+    Ok(OffsetRangeSpec {
         from: match (from, to) {
-            ("", Some(_)) => Point::Start,
+            ("", Some(_)) => LogPoint::Start,
             _ => point(from, now_ms)?,
         },
         to: match to {
             None => None,
-            Some("") => Some(Point::End),
+            Some("") => Some(LogPoint::End),
             Some(to) => Some(point(to, now_ms)?),
         },
     })
@@ -45,7 +45,7 @@ fn split(text: &str) -> Option<(&str, &str)> {
         })
 }
 
-fn point(text: &str, now_ms: TimestampMs) -> Result<Point, String> {
+fn point(text: &str, now_ms: TimestampMs) -> Result<LogPoint, String> {
     let error = || {
         format!(
             "{text:?} is not an offset: expected start, end, 42, -10 (ten before the end), +10 \
@@ -54,15 +54,15 @@ fn point(text: &str, now_ms: TimestampMs) -> Result<Point, String> {
     };
     let count = |digits: &str| numbers::natural(digits).ok_or_else(error);
     match text {
-        "start" | "earliest" | "beginning" => return Ok(Point::Start),
-        "end" | "latest" => return Ok(Point::End),
+        "start" | "earliest" | "beginning" => return Ok(LogPoint::Start),
+        "end" | "latest" => return Ok(LogPoint::End),
         _ => {}
     }
     match text.split_at_checked(1) {
-        Some(("@", time)) => when::parse(time, now_ms).map(Point::Time),
-        Some(("-", digits)) => count(digits).map(Point::BeforeEnd),
-        Some(("+", digits)) => count(digits).map(Point::AfterStart),
-        _ => count(text).map(Point::At),
+        Some(("@", time)) => time_spec::parse(time, now_ms).map(LogPoint::Time),
+        Some(("-", digits)) => count(digits).map(LogPoint::BeforeEnd),
+        Some(("+", digits)) => count(digits).map(LogPoint::AfterStart),
+        _ => count(text).map(LogPoint::At),
     }
 }
 
@@ -91,12 +91,12 @@ Transaction markers and compaction leave gaps in the offsets of a partition.
 mod tests {
     use super::*;
 
-    fn range(text: &str) -> Result<Range, String> {
+    fn range(text: &str) -> Result<OffsetRangeSpec, String> {
         parse(text, 1_700_000_000_000)
     }
 
-    fn from(point: Point) -> Result<Range, String> {
-        Ok(Range {
+    fn from(point: LogPoint) -> Result<OffsetRangeSpec, String> {
+        Ok(OffsetRangeSpec {
             from: point,
             to: None,
         })
@@ -104,29 +104,35 @@ mod tests {
 
     #[test]
     fn one_word_is_where_to_begin() {
-        assert_eq!(range("start"), from(Point::Start));
-        assert_eq!(range("end"), from(Point::End));
-        assert_eq!(range("42"), from(Point::At(42)));
-        assert_eq!(range("-10"), from(Point::BeforeEnd(10)));
-        assert_eq!(range("+10"), from(Point::AfterStart(10)));
-        assert_eq!(range("-5000000000"), from(Point::BeforeEnd(5_000_000_000)));
-        assert_eq!(range("@1700000000"), from(Point::Time(1_700_000_000_000)));
+        assert_eq!(range("start"), from(LogPoint::Start));
+        assert_eq!(range("end"), from(LogPoint::End));
+        assert_eq!(range("42"), from(LogPoint::At(42)));
+        assert_eq!(range("-10"), from(LogPoint::BeforeEnd(10)));
+        assert_eq!(range("+10"), from(LogPoint::AfterStart(10)));
+        assert_eq!(
+            range("-5000000000"),
+            from(LogPoint::BeforeEnd(5_000_000_000))
+        );
+        assert_eq!(
+            range("@1700000000"),
+            from(LogPoint::Time(1_700_000_000_000))
+        );
         assert_eq!(
             range("@2023-11-14T22:13:20Z"),
-            from(Point::Time(1_700_000_000_000))
+            from(LogPoint::Time(1_700_000_000_000))
         );
     }
 
     #[test]
     fn a_colon_says_where_to_end() {
-        let both = |from, to| Ok(Range { from, to: Some(to) });
-        assert_eq!(range("10:20"), both(Point::At(10), Point::At(20)));
-        assert_eq!(range(":end"), both(Point::Start, Point::End));
-        assert_eq!(range("10:"), both(Point::At(10), Point::End));
-        assert_eq!(range("-5:end"), both(Point::BeforeEnd(5), Point::End));
+        let both = |from, to| Ok(OffsetRangeSpec { from, to: Some(to) });
+        assert_eq!(range("10:20"), both(LogPoint::At(10), LogPoint::At(20)));
+        assert_eq!(range(":end"), both(LogPoint::Start, LogPoint::End));
+        assert_eq!(range("10:"), both(LogPoint::At(10), LogPoint::End));
+        assert_eq!(range("-5:end"), both(LogPoint::BeforeEnd(5), LogPoint::End));
         assert_eq!(
             range("@0..@now"),
-            both(Point::Time(0), Point::Time(1_700_000_000_000))
+            both(LogPoint::Time(0), LogPoint::Time(1_700_000_000_000))
         );
     }
 

@@ -6,8 +6,8 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio_util::sync::CancellationToken;
 
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 
 /// Asks for it. `None` without a terminal, and if nothing is typed.
@@ -31,11 +31,11 @@ pub(crate) async fn ask(what: &str, interrupt: &CancellationToken) -> Result<Opt
     drop(silent);
     writeln!(terminal)?;
     match typed {
-        None => Err(Failure::new(
-            Exit::Interrupted,
+        None => Err(CommandFailure::new(
+            ExitReason::Interrupted,
             "interrupted, nothing was done",
         )),
-        Some(Err(error)) => Err(Failure::failed(error.to_string())),
+        Some(Err(error)) => Err(CommandFailure::failed(error.to_string())),
         Some(Ok(line)) => {
             let line = line?;
             let password = line.trim_end_matches(['\r', '\n']);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use indicatif::ProgressBar;
 use tokio::time::Instant;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::output::note;
 
 /// Without a terminal, a line that differs from the last one in its numbers is printed this often.
@@ -15,14 +15,14 @@ const PRINT_EVERY: Duration = Duration::from_secs(5);
 
 /// On a terminal one line that changes, and is gone at the end. Elsewhere a line for each change.
 #[derive(Debug)]
-pub(crate) struct Line {
+pub(crate) struct ProgressLine {
     spinner: Option<ProgressBar>,
     is_quiet: bool,
     printed: RefCell<(Instant, String)>,
 }
 
-impl Line {
-    pub(crate) fn new(context: &Context) -> Self {
+impl ProgressLine {
+    pub(crate) fn new(context: &CommandContext) -> Self {
         let is_shown = !context.is_quiet && std::io::stderr().is_terminal();
         Self {
             spinner: is_shown.then(ProgressBar::new_spinner),
@@ -45,7 +45,7 @@ impl Line {
     }
 }
 
-impl Drop for Line {
+impl Drop for ProgressLine {
     fn drop(&mut self) {
         if let Some(spinner) = &self.spinner {
             spinner.finish_and_clear();

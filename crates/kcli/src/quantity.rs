@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::{numbers, when};
+use crate::{numbers, time_spec};
 
 /// The unit of a config's number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Unit {
+pub(crate) enum QuantityUnit {
     /// Time, as the number of milliseconds in one unit.
     Time(u64),
     /// Bytes, or bytes per second.
@@ -14,21 +14,21 @@ pub(crate) enum Unit {
 }
 
 /// Endings of config keys that tell the unit.
-const ENDINGS: [(&str, Unit); 14] = [
-    (".ms", Unit::Time(1)),
-    (".millis", Unit::Time(1)),
-    (".per.second", Unit::Bytes),
-    (".seconds", Unit::Time(1000)),
-    (".secs", Unit::Time(1000)),
-    (".minutes", Unit::Time(60_000)),
-    (".hours", Unit::Time(3_600_000)),
-    (".bytes", Unit::Bytes),
-    (".bytes.between.snapshots", Unit::Bytes),
-    (".throttled.rate", Unit::Bytes),
-    ("buffer.size", Unit::Bytes),
-    ("buffer.memory", Unit::Bytes),
-    ("batch.size", Unit::Bytes),
-    ("request.size", Unit::Bytes),
+const ENDINGS: [(&str, QuantityUnit); 14] = [
+    (".ms", QuantityUnit::Time(1)),
+    (".millis", QuantityUnit::Time(1)),
+    (".per.second", QuantityUnit::Bytes),
+    (".seconds", QuantityUnit::Time(1000)),
+    (".secs", QuantityUnit::Time(1000)),
+    (".minutes", QuantityUnit::Time(60_000)),
+    (".hours", QuantityUnit::Time(3_600_000)),
+    (".bytes", QuantityUnit::Bytes),
+    (".bytes.between.snapshots", QuantityUnit::Bytes),
+    (".throttled.rate", QuantityUnit::Bytes),
+    ("buffer.size", QuantityUnit::Bytes),
+    ("buffer.memory", QuantityUnit::Bytes),
+    ("batch.size", QuantityUnit::Bytes),
+    ("request.size", QuantityUnit::Bytes),
 ];
 
 /// The letters of size units. Each step is 1024, with and without an `i`.
@@ -45,7 +45,7 @@ const TIMES: [(&str, u64); 4] = [
     ("s", 1000),
 ];
 
-impl Unit {
+impl QuantityUnit {
     /// The unit of a config, if its key tells it.
     pub(crate) fn of(key: &str) -> Option<Self> {
         let found = ENDINGS.iter().find(|(ending, _)| key.ends_with(ending));
@@ -72,11 +72,13 @@ pub(crate) fn config_value(key: &str, text: &str) -> Result<String, String> {
     if text.parse::<f64>().is_ok() {
         return as_it_is();
     }
-    match Unit::of(key) {
+    match QuantityUnit::of(key) {
         None => as_it_is(),
-        Some(Unit::Bytes) => bytes(text).map_or_else(as_it_is, |bytes| Ok(bytes.to_string())),
-        Some(Unit::Time(unit_ms)) => {
-            let Ok(time) = when::duration(text) else {
+        Some(QuantityUnit::Bytes) => {
+            bytes(text).map_or_else(as_it_is, |bytes| Ok(bytes.to_string()))
+        }
+        Some(QuantityUnit::Time(unit_ms)) => {
+            let Ok(time) = time_spec::duration(text) else {
                 return as_it_is();
             };
             let ms = whole_ms(time).filter(|ms| ms.is_multiple_of(unit_ms));
@@ -94,7 +96,7 @@ fn whole_ms(time: Duration) -> Option<u64> {
 
 /// A config's value on terminals: `604800000 (7d)`.
 pub(crate) fn shown(key: &str, value: &str) -> Option<String> {
-    let readable = Unit::of(key)?.readable(value)?;
+    let readable = QuantityUnit::of(key)?.readable(value)?;
     Some(format!("{value} ({readable})"))
 }
 

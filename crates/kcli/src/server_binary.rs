@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 const NAME: &str = "raudal";
 
@@ -14,7 +14,7 @@ pub(crate) fn find(asked: Option<&Path>) -> Result<PathBuf> {
     if let Some(path) = asked {
         return match path.is_file() {
             true => Ok(std::path::absolute(path)?),
-            false => Err(Failure::usage(format!(
+            false => Err(CommandFailure::usage(format!(
                 "--raudal {}: no such file",
                 path.display()
             ))),
@@ -29,7 +29,7 @@ pub(crate) fn find(asked: Option<&Path>) -> Result<PathBuf> {
     let mut places = beside.into_iter().chain(of_path);
     let found = places.find(|place| place.is_file());
     found.ok_or_else(|| {
-        Failure::failed("cannot find the server binary, raudal, next to kcli or on the PATH")
+        CommandFailure::failed("cannot find the server binary, raudal, next to kcli or on the PATH")
             .hint(remedy(own.as_deref()))
             .hint("give its path with --raudal FILE")
     })
@@ -56,12 +56,12 @@ pub(crate) fn become_server(words: &[OsString]) -> Result {
 
 pub(crate) fn exec(mut command: Command) -> Result {
     let error = command.exec();
-    Err(Failure::failed(error.to_string()).at(&command.get_program().display()))
+    Err(CommandFailure::failed(error.to_string()).at(&command.get_program().display()))
 }
 
 /// The server's program.
 pub(crate) fn program() -> Result<PathBuf> {
-    find(None).map_err(|failure| Failure {
+    find(None).map_err(|failure| CommandFailure {
         hints: vec!["install the package raudal, or put the program on the PATH".to_owned()],
         ..failure
     })

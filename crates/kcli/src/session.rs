@@ -4,16 +4,19 @@ use std::io::IsTerminal as _;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::dev_cluster;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::flags::Global;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::output::note;
 
 /// Does something with a context, in a runtime of its own.
-pub(crate) fn with_context(global: &Global, work: impl AsyncFnOnce(&Context) -> Result) -> Result {
-    let context = Context::new(
+pub(crate) fn with_context(
+    global: &GlobalArgs,
+    work: impl AsyncFnOnce(&CommandContext) -> Result,
+) -> Result {
+    let context = CommandContext::new(
         global,
         dev_cluster::running_bootstrap(),
         dev_cluster::login_hint,
@@ -33,7 +36,7 @@ pub(crate) fn with_context(global: &Global, work: impl AsyncFnOnce(&Context) -> 
 pub(crate) async fn until_interrupted(
     work: impl AsyncFnOnce() -> Result,
     says_goodbye: bool,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result {
     let interrupt = context.interrupt.clone();
     let mut stops = Stops {
@@ -51,7 +54,7 @@ pub(crate) async fn until_interrupted(
     tokio::select! {
         // Polled first, so that Ctrl-C is handled before the command can ask a question.
         biased;
-        () = interrupted => Err(Failure::reported(Exit::Interrupted)),
+        () = interrupted => Err(CommandFailure::reported(ExitReason::Interrupted)),
         outcome = work() => outcome,
     }
 }

@@ -6,12 +6,12 @@ use std::time::Duration;
 use client::{Security, Settings};
 use config::{jaas_file, security_keys};
 
-use crate::failure::{Failure, Result};
-use crate::flags::{Global, parse_format};
+use crate::failure::{CommandFailure, Result};
+use crate::flags::{GlobalArgs, parse_format};
 use crate::local_system::{LocalSystem, client_properties};
-use crate::output::Format;
-use crate::text_file::{self, NotUnicode};
-use crate::{quantity, when};
+use crate::output::OutputFormat;
+use crate::text_file::{self, NonUnicodePolicy};
+use crate::{quantity, time_spec};
 
 const PROJECT_FILE: &str = ".kcli.toml";
 const ENV_PREFIX: &str = "KCLI_";
@@ -28,18 +28,18 @@ struct Setting {
 
 /// All settings. Later ones override earlier ones.
 #[derive(Debug, Default)]
-pub(crate) struct Sources {
+pub(crate) struct SettingSources {
     settings: Vec<Setting>,
     format: Option<(String, &'static str)>,
     timeout: Option<(String, &'static str)>,
     is_protected: bool,
-    format_flag: Option<Format>,
+    format_flag: Option<OutputFormat>,
     timeout_flag: Option<Duration>,
 }
 
-impl Sources {
+impl SettingSources {
     /// Reads files, environment and flags.
-    pub(crate) fn collect(global: &Global) -> Result<Self> {
+    pub(crate) fn collect(global: &GlobalArgs) -> Result<Self> {
         let mut sources = Self::default();
         if let Some(path) = project_file() {
             sources.add_project_file(&path)?;
@@ -65,7 +65,7 @@ impl Sources {
         for setting in &self.settings {
             let (key, origin) = (&setting.key, &setting.origin);
             let value = quantity::config_value(key, &setting.value);
-            let value = value.map_err(|error| Failure::usage(error).at(origin))?;
+            let value = value.map_err(|error| CommandFailure::usage(error).at(origin))?;
             let is_of_security = |key: &str| {
                 Security::KEYS.contains(&key) || key.starts_with("ssl.") || key.starts_with("sasl.")
             };
@@ -75,7 +75,7 @@ impl Sources {
             };
             match set {
                 Err(client::SettingError::UnknownKey(_)) if setting.is_lenient => {}
-                Err(error) => return Err(Failure::from(error).at(origin)),
+                Err(error) => return Err(CommandFailure::from(error).at(origin)),
                 Ok(()) => {}
             }
         }
@@ -95,7 +95,7 @@ impl Sources {
         self.settings.iter().find(is_unsupported).map_or(
             Ok(()),
             |Setting { key, origin, .. }| {
-                let failure = Failure::usage(format!(
+                let failure = CommandFailure::usage(format!(
                     "{key} is not supported, and a security setting is never ignored"
                 ));
                 Err(failure
@@ -119,7 +119,7 @@ impl Sources {
             return Ok(());
         };
         let line = jaas_file::client_line(&mechanism.value, &LocalSystem);
-        if let Some(line) = line.map_err(|problem| Failure::usage(problem.to_string()))? {
+        if let Some(line) = line.map_err(|problem| CommandFailure::usage(problem.to_string()))? {
             security.set("sasl.jaas.config", &line)?;
         }
         Ok(())
@@ -138,10 +138,10 @@ impl Sources {
     }
 
     /// The output format, from any source.
-    pub(crate) fn format(&self) -> Result<Option<Format>> {
+    pub(crate) fn format(&self) -> Result<Option<OutputFormat>> {
         let parsed = self.format.as_ref().map(|(text, origin)| {
             parse_format(text)
-                .map_err(|error| Failure::usage(format!("{origin}: {text:?}: {error}")))
+                .map_err(|error| CommandFailure::usage(format!("{origin}: {text:?}: {error}")))
         });
         Ok(self.format_flag.or(parsed.transpose()?))
     }
@@ -149,12 +149,15 @@ impl Sources {
     /// The timeout, from any source.
     pub(crate) fn timeout(&self) -> Result<Option<Duration>> {
         let parsed = self.timeout.as_ref().map(|(text, origin)| {
-            when::duration(text).map_err(|error| Failure::usage(format!("{origin}: {error}")))
+            time_spec::duration(text)
+                .map_err(|error| CommandFailure::usage(format!("{origin}: {error}")))
         });
         let timeout = self.timeout_flag.or(parsed.transpose()?);
         match timeout {
-            Some(Duration::ZERO) => Err(Failure::usage("the timeout must be greater than 0")
-                .hint("specify how long the command may take, for example --timeout 30s")),
+            Some(Duration::ZERO) => {
+                Err(CommandFailure::usage("the timeout must be greater than 0")
+                    .hint("specify how long the command may take, for example --timeout 30s"))
+            }
             timeout => Ok(timeout),
         }
     }
@@ -171,10 +174,11 @@ impl Sources {
 
     fn add_project_file(&mut self, path: &Path) -> Result {
         let origin = path.display().to_string();
-        let text = text_file::read(path, NotUnicode::Refuse).map_err(Failure::usage)?;
+        let text =
+            text_file::read(path, NonUnicodePolicy::Refuse).map_err(CommandFailure::usage)?;
         let table: toml::Table = text
             .parse()
-            .map_err(|error| Failure::usage(format!("{origin}: {error}")))?;
+            .map_err(|error| CommandFailure::usage(format!("{origin}: {error}")))?;
         for (key, value) in flat(&table) {
             match key.as_str() {
                 "output" => self.format = Some((value, PROJECT_FILE)),
@@ -214,10 +218,10 @@ impl Sources {
         Ok(())
     }
 
-    fn add_flags(&mut self, global: &Global) -> Result {
+    fn add_flags(&mut self, global: &GlobalArgs) -> Result {
         for pair in &global.settings {
             let (key, value) = pair.split_once('=').ok_or_else(|| {
-                Failure::usage(format!(
+                CommandFailure::usage(format!(
                     "-X {pair}: expected KEY=VALUE, for example -X linger.ms=50"
                 ))
             })?;
@@ -233,7 +237,7 @@ impl Sources {
 }
 
 /// The format in `KCLI_OUTPUT`, if it is valid.
-pub(crate) fn environment_format() -> Option<Format> {
+pub(crate) fn environment_format() -> Option<OutputFormat> {
     env("OUTPUT").and_then(|text| parse_format(&text).ok())
 }
 
@@ -291,7 +295,7 @@ mod tests {
 
     #[test]
     fn the_strongest_source_is_applied_last() {
-        let mut sources = Sources::default();
+        let mut sources = SettingSources::default();
         sources.add("client.id", "weak", "file", false);
         sources.add("client.id", "strong", "-X", false);
         let mut settings = Settings::new(vec![]);
@@ -304,7 +308,7 @@ mod tests {
 
     #[test]
     fn a_java_file_for_tls_encrypts_the_connections() {
-        let mut sources = Sources::default();
+        let mut sources = SettingSources::default();
         for (key, value) in [
             ("security.protocol", "SSL"),
             ("ssl.truststore.location", "/ca.pem"),
@@ -320,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_password_may_come_from_elsewhere_than_the_file() {
-        let mut sources = Sources::default();
+        let mut sources = SettingSources::default();
         for (key, value) in [
             ("security.protocol", "SASL_PLAINTEXT"),
             ("sasl.mechanism", "SCRAM-SHA-512"),
@@ -329,7 +333,7 @@ mod tests {
         ] {
             sources.add(key, value, "file", true);
         }
-        let lacks_password_of = |sources: &Sources| {
+        let lacks_password_of = |sources: &SettingSources| {
             let mut security = Security::default();
             let applied = sources.apply(&mut Settings::new(vec![]), &mut security);
             applied.expect("applies");
@@ -342,7 +346,7 @@ mod tests {
 
     #[test]
     fn the_group_of_an_applications_file_is_not_ours() {
-        let mut sources = Sources::default();
+        let mut sources = SettingSources::default();
         assert_eq!(sources.group_of_application(), None);
         sources.add("group.id", "app", "app.properties", true);
         assert_eq!(sources.group_of_application(), Some("app.properties"));
@@ -352,18 +356,18 @@ mod tests {
 
     #[test]
     fn no_time_at_all_is_refused() {
-        let sources = Sources {
+        let sources = SettingSources {
             timeout_flag: Some(Duration::ZERO),
-            ..Sources::default()
+            ..SettingSources::default()
         };
         let failure = sources.timeout().expect_err("refused");
-        assert_eq!(failure.exit, crate::exit::Exit::Usage);
+        assert_eq!(failure.exit, crate::exit::ExitReason::Usage);
         assert_eq!(failure.message, "the timeout must be greater than 0");
     }
 
     #[test]
     fn a_java_file_may_hold_what_is_not_for_us() {
-        let mut sources = Sources::default();
+        let mut sources = SettingSources::default();
         sources.add("key.serializer", "org.x.Y", "file", true);
         sources
             .apply(&mut Settings::new(vec![]), &mut Security::default())

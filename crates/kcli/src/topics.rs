@@ -8,7 +8,7 @@ use inspect::topics::chosen;
 pub(crate) use inspect::topics::wait_until;
 use types::ErrorCode;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
 use crate::quantity;
 
@@ -24,9 +24,9 @@ pub(crate) async fn find(client: &Client, name: &str) -> Result<Arc<Topic>> {
 }
 
 /// An error about a topic as a failure. If the topic is unknown, with the nearest names as a hint.
-pub(crate) async fn explain(client: &Client, name: &str, error: Error) -> Failure {
+pub(crate) async fn explain(client: &Client, name: &str, error: Error) -> CommandFailure {
     let is_unknown = error.code() == Some(ErrorCode::UnknownTopicOrPartition);
-    let mut failure = Failure::from(error);
+    let mut failure = CommandFailure::from(error);
     if is_unknown && let Ok(cluster) = client.all_topics().await {
         let known: Vec<&str> = cluster.topics.keys().map(AsRef::as_ref).collect();
         if let Some(hint) = did_you_mean(name, known) {
@@ -41,7 +41,7 @@ pub(crate) async fn explain(client: &Client, name: &str, error: Error) -> Failur
 /// # Errors
 /// A wanted partition does not exist.
 pub(crate) fn partitions(topic: &Topic, wanted: Option<&[i32]>) -> Result<Vec<i32>> {
-    chosen(topic, wanted).map_err(|error| Failure::failed(error.to_string()))
+    chosen(topic, wanted).map_err(|error| CommandFailure::failed(error.to_string()))
 }
 
 /// Parses `K=V`, as in `-c` and `config set`.

@@ -15,12 +15,12 @@ const TRIES_MAX: u32 = 1000;
 
 /// A port of the loopback interface, reserved until this is dropped.
 #[derive(Debug)]
-pub struct Port {
+pub struct ReservedPort {
     number: u16,
     _placeholder: Socket,
 }
 
-impl Port {
+impl ReservedPort {
     /// Reserves a free port.
     ///
     /// # Panics
@@ -72,7 +72,7 @@ impl Port {
     }
 }
 
-impl fmt::Display for Port {
+impl fmt::Display for ReservedPort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.number.fmt(f)
     }
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn a_reserved_port_refuses_connections_and_may_be_listened_on() {
-        let port = Port::reserve();
+        let port = ReservedPort::reserve();
         assert!(TcpStream::connect(port.address()).is_err());
         let server = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
         server.set_reuse_address(true).expect("set");
@@ -112,15 +112,15 @@ mod tests {
 
     #[test]
     fn rows_lie_one_above_the_other() {
-        let ports = Port::reserve_rows(2, 3, 100);
+        let ports = ReservedPort::reserve_rows(2, 3, 100);
         let first = ports[0].number();
-        let numbers: Vec<u16> = ports.iter().map(Port::number).collect();
+        let numbers: Vec<u16> = ports.iter().map(ReservedPort::number).collect();
         assert_eq!(numbers, [0, 1, 2, 100, 101, 102].map(|more| first + more));
     }
 
     #[test]
     fn no_other_test_gets_a_reserved_port() {
-        let port = Port::reserve();
+        let port = ReservedPort::reserve();
         assert!(try_reserve(port.number()).is_none());
     }
 }

@@ -46,7 +46,7 @@ impl SecurityProtocol {
 
 /// Where clients reach a broker under one listener name.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Listener {
+pub struct RegisteredListener {
     /// The listener's name, such as `PLAINTEXT` or `INTERNAL`.
     pub name: Arc<str>,
     /// The advertised host.
@@ -76,7 +76,7 @@ pub struct BrokerRegistration {
     /// The metadata offset of the registration. Grows with every new incarnation, never otherwise.
     pub epoch: BrokerEpoch,
     /// Where clients reach the broker.
-    pub listeners: Vec<Listener>,
+    pub listeners: Vec<RegisteredListener>,
     /// The broker's rack or zone.
     pub rack: Option<Arc<str>>,
     /// The feature levels that the broker can serve.
@@ -105,7 +105,7 @@ impl BrokerRegistration {
 
     /// The listener of that name. Names are compared without regard to case, as Kafka does.
     #[must_use]
-    pub fn listener(&self, name: &str) -> Option<&Listener> {
+    pub fn listener(&self, name: &str) -> Option<&RegisteredListener> {
         self.listeners
             .iter()
             .find(|listener| listener.name.eq_ignore_ascii_case(name))

@@ -7,7 +7,7 @@ use imbl::OrdMap;
 
 /// What a config belongs to, with Kafka's numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum ResourceKind {
+pub enum ConfigResourceType {
     /// A topic, by name.
     Topic,
     /// A broker, by id; the empty name stands for all brokers.
@@ -18,7 +18,7 @@ pub enum ResourceKind {
     Group,
 }
 
-impl ResourceKind {
+impl ConfigResourceType {
     /// Kafka's number.
     #[must_use]
     pub const fn to_wire(self) -> i8 {
@@ -43,7 +43,7 @@ impl ResourceKind {
     }
 }
 
-impl fmt::Display for ResourceKind {
+impl fmt::Display for ConfigResourceType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Topic => "topic",
@@ -58,14 +58,14 @@ impl fmt::Display for ResourceKind {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConfigResource {
     /// What it is.
-    pub kind: ResourceKind,
+    pub kind: ConfigResourceType,
     /// Its name; empty for the defaults of all brokers.
     pub name: Arc<str>,
 }
 
 impl ConfigResource {
     /// Puts the two together.
-    pub fn new(kind: ResourceKind, name: impl Into<Arc<str>>) -> Self {
+    pub fn new(kind: ConfigResourceType, name: impl Into<Arc<str>>) -> Self {
         Self {
             kind,
             name: name.into(),
@@ -74,25 +74,25 @@ impl ConfigResource {
 
     /// A topic.
     pub fn topic(name: impl Into<Arc<str>>) -> Self {
-        Self::new(ResourceKind::Topic, name)
+        Self::new(ConfigResourceType::Topic, name)
     }
 
     /// One broker.
     #[must_use]
     pub fn broker(id: types::NodeId) -> Self {
-        Self::new(ResourceKind::Broker, id.to_string())
+        Self::new(ConfigResourceType::Broker, id.to_string())
     }
 
     /// The defaults of all brokers.
     #[must_use]
     pub fn broker_defaults() -> Self {
-        Self::new(ResourceKind::Broker, "")
+        Self::new(ConfigResourceType::Broker, "")
     }
 }
 
 impl fmt::Display for ConfigResource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.kind == ResourceKind::Broker && self.name.is_empty() {
+        if self.kind == ConfigResourceType::Broker && self.name.is_empty() {
             return f.write_str("broker defaults");
         }
         write!(f, "{} {}", self.kind, self.name)
@@ -101,9 +101,9 @@ impl fmt::Display for ConfigResource {
 
 /// The configs set on one resource, in the order of their keys. Cheap to clone; never holds defaults.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Configs(OrdMap<Arc<str>, Arc<str>>);
+pub struct ResourceConfigs(OrdMap<Arc<str>, Arc<str>>);
 
-impl Configs {
+impl ResourceConfigs {
     /// The value set for a key.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {

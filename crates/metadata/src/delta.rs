@@ -6,11 +6,11 @@ use std::sync::Arc;
 use imbl::ordmap::DiffItem;
 use types::{NodeId, PartitionIndex, TopicId};
 
-use crate::{ConfigResource, MetadataImage, ResourceKind};
+use crate::{ConfigResource, ConfigResourceType, MetadataImage};
 
 /// How something changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Change {
+pub enum ChangeKind {
     /// It is new.
     Created,
     /// It was there and is different now.
@@ -19,7 +19,7 @@ pub enum Change {
     Removed,
 }
 
-impl Change {
+impl ChangeKind {
     /// This change followed by another; `None` if nothing is left of the two.
     const fn then(self, later: Self) -> Option<Self> {
         match (self, later) {
@@ -37,7 +37,7 @@ pub struct TopicDelta {
     /// The topic's name, which the newer image no longer has if the topic was removed.
     pub name: Arc<str>,
     /// Whether the topic was created, changed or removed.
-    pub change: Change,
+    pub change: ChangeKind,
     /// The partitions that are new or different. Empty for a removed topic: there, all of the older
     /// image's partitions are gone.
     pub partitions: BTreeSet<PartitionIndex>,
@@ -46,12 +46,12 @@ pub struct TopicDelta {
 /// The names of everything that differs between an older and a newer image. What was removed can be looked up in the
 /// older image only, all else in the newer one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Delta {
+pub struct MetadataDelta {
     /// Topics and their partitions. A topic that was deleted and created again under its old name is
     /// two topics here.
     pub topics: BTreeMap<TopicId, TopicDelta>,
     /// Registrations of brokers.
-    pub brokers: BTreeMap<NodeId, Change>,
+    pub brokers: BTreeMap<NodeId, ChangeKind>,
     /// Keys that were set or unset. All keys of a removed topic are among them.
     pub configs: BTreeMap<ConfigResource, BTreeSet<Arc<str>>>,
     /// Whether a finalized feature level differs.
@@ -72,7 +72,7 @@ pub struct Delta {
     pub tokens: bool,
 }
 
-impl Delta {
+impl MetadataDelta {
     /// Whether nothing changed except the offset.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -86,7 +86,7 @@ impl Delta {
             .flat_map(|(id, topic)| topic.partitions.iter().map(|index| (*id, *index)))
     }
 
-    /// How many [`Delta::partitions`] there are.
+    /// How many [`MetadataDelta::partitions`] there are.
     #[must_use]
     pub fn partition_count(&self) -> usize {
         self.topics.values().map(|it| it.partitions.len()).sum()
@@ -148,7 +148,7 @@ impl Delta {
         delta
     }
 
-    pub(crate) fn on_topic(&mut self, id: TopicId, name: &Arc<str>, change: Change) {
+    pub(crate) fn on_topic(&mut self, id: TopicId, name: &Arc<str>, change: ChangeKind) {
         let Some(earlier) = self.topics.get_mut(&id) else {
             let topic = TopicDelta {
                 name: Arc::clone(name),
@@ -159,8 +159,8 @@ impl Delta {
             return;
         };
         match earlier.change.then(change) {
-            Some(Change::Removed) => {
-                earlier.change = Change::Removed;
+            Some(ChangeKind::Removed) => {
+                earlier.change = ChangeKind::Removed;
                 earlier.partitions.clear();
             }
             Some(change) => earlier.change = change,
@@ -171,13 +171,13 @@ impl Delta {
     }
 
     pub(crate) fn on_partition(&mut self, id: TopicId, name: &Arc<str>, index: PartitionIndex) {
-        self.on_topic(id, name, Change::Changed);
+        self.on_topic(id, name, ChangeKind::Changed);
         if let Some(topic) = self.topics.get_mut(&id) {
             topic.partitions.insert(index);
         }
     }
 
-    pub(crate) fn on_broker(&mut self, id: NodeId, change: Change) {
+    pub(crate) fn on_broker(&mut self, id: NodeId, change: ChangeKind) {
         let merged = match self.brokers.get(&id) {
             Some(earlier) => earlier.then(change),
             None => Some(change),
@@ -195,12 +195,12 @@ impl Delta {
     fn on_topic_difference(&mut self, item: DiffItem<'_, '_, TopicId, crate::TopicImage>) {
         match item {
             DiffItem::Add(id, topic) => {
-                self.on_topic(*id, &topic.name, Change::Created);
+                self.on_topic(*id, &topic.name, ChangeKind::Created);
                 for (index, _) in topic.partitions() {
                     self.on_partition(*id, &topic.name, index);
                 }
             }
-            DiffItem::Remove(id, topic) => self.on_topic(*id, &topic.name, Change::Removed),
+            DiffItem::Remove(id, topic) => self.on_topic(*id, &topic.name, ChangeKind::Removed),
             DiffItem::Update { old, new } => {
                 let (id, newer) = new;
                 let mut older = old.1.partitions();
@@ -215,7 +215,7 @@ impl Delta {
 
     fn on_config_differences(
         &mut self,
-        kind: ResourceKind,
+        kind: ConfigResourceType,
         older: &MetadataImage,
         newer: &MetadataImage,
     ) {
@@ -227,10 +227,13 @@ impl Delta {
                 DiffItem::Remove(name, old) => (name, Some(old), None),
                 DiffItem::Update { old, new } => (new.0, Some(old.1), Some(new.1)),
             };
-            let value = |configs: Option<&crate::Configs>, key: &str| {
+            let value = |configs: Option<&crate::ResourceConfigs>, key: &str| {
                 configs.and_then(|set| set.get(key).map(str::to_owned))
             };
-            let keys = old.into_iter().chain(new).flat_map(crate::Configs::iter);
+            let keys = old
+                .into_iter()
+                .chain(new)
+                .flat_map(crate::ResourceConfigs::iter);
             for (key, _) in keys {
                 if value(old, key) != value(new, key) {
                     let resource = ConfigResource::new(kind, Arc::clone(name));
@@ -241,17 +244,17 @@ impl Delta {
     }
 }
 
-const RESOURCE_KINDS: [ResourceKind; 4] = [
-    ResourceKind::Topic,
-    ResourceKind::Broker,
-    ResourceKind::ClientMetrics,
-    ResourceKind::Group,
+const RESOURCE_KINDS: [ConfigResourceType; 4] = [
+    ConfigResourceType::Topic,
+    ConfigResourceType::Broker,
+    ConfigResourceType::ClientMetrics,
+    ConfigResourceType::Group,
 ];
 
-const fn difference<'a, K, V>(item: &DiffItem<'a, 'a, K, V>) -> (&'a K, Change) {
+const fn difference<'a, K, V>(item: &DiffItem<'a, 'a, K, V>) -> (&'a K, ChangeKind) {
     match item {
-        DiffItem::Add(key, _) => (key, Change::Created),
-        DiffItem::Remove(key, _) => (key, Change::Removed),
-        DiffItem::Update { new, .. } => (new.0, Change::Changed),
+        DiffItem::Add(key, _) => (key, ChangeKind::Created),
+        DiffItem::Remove(key, _) => (key, ChangeKind::Removed),
+        DiffItem::Update { new, .. } => (new.0, ChangeKind::Changed),
     }
 }

@@ -25,23 +25,23 @@
 
 use types::{DirectoryId, NodeId};
 
-pub use crate::feature::Rules;
+pub use crate::feature::FeatureRules;
 use crate::{MetadataImage, PartitionRegistration};
 
 /// The image and the rules that the functions decide by: the same on every node at the same offset.
 #[derive(Clone, Copy, Debug)]
-pub struct World<'a> {
+pub struct DerivationContext<'a> {
     image: &'a MetadataImage,
-    rules: Rules,
+    rules: FeatureRules,
 }
 
-impl<'a> World<'a> {
+impl<'a> DerivationContext<'a> {
     /// Takes an image in which the change of the broker itself has been applied already.
     #[must_use]
     pub fn of(image: &'a MetadataImage) -> Self {
         Self {
             image,
-            rules: Rules::of(image),
+            rules: FeatureRules::of(image),
         }
     }
 
@@ -72,7 +72,7 @@ impl<'a> World<'a> {
 /// disk failed. `None` if that changes nothing.
 #[must_use]
 pub fn after_fence(
-    world: World<'_>,
+    world: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
     broker: NodeId,
@@ -98,7 +98,7 @@ pub fn after_fence(
 /// The partition after its replica on that broker came into service. `None` if that changes nothing.
 #[must_use]
 pub fn after_unfence(
-    world: World<'_>,
+    world: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
     broker: NodeId,
@@ -116,7 +116,7 @@ pub fn after_unfence(
 /// leadership that no other live in-sync replica can take.
 #[must_use]
 pub fn after_drain(
-    world: World<'_>,
+    world: DerivationContext<'_>,
     partition: &PartitionRegistration,
     broker: NodeId,
 ) -> Option<PartitionRegistration> {
@@ -138,7 +138,7 @@ pub fn after_drain(
 /// follower.
 #[must_use]
 pub fn after_giving_up(
-    world: World<'_>,
+    world: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
 ) -> Option<PartitionRegistration> {
@@ -153,7 +153,7 @@ pub fn after_giving_up(
 
 /// What may be missing from a replica, the smaller loss first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Loss {
+pub enum ReplicaLoss {
     /// Records that were not flushed.
     Unflushed,
     /// All records: the disk is gone.
@@ -162,7 +162,7 @@ pub enum Loss {
 
 /// A broker's disks before and after its process was restarted.
 #[derive(Clone, Copy, Debug)]
-pub struct Restart<'a> {
+pub struct BrokerRestart<'a> {
     /// The broker.
     pub broker: NodeId,
     /// Whether records that the broker had not flushed may be missing.
@@ -173,9 +173,9 @@ pub struct Restart<'a> {
     pub log_dirs: &'a [DirectoryId],
 }
 
-impl Restart<'_> {
+impl BrokerRestart<'_> {
     /// What a replica in that directory may have lost.
-    fn loss(&self, directory: DirectoryId) -> Option<Loss> {
+    fn loss(&self, directory: DirectoryId) -> Option<ReplicaLoss> {
         let is_gone = match directory {
             DirectoryId::ZERO => self.is_wiped(directory),
             known => !self.log_dirs.contains(&known),
@@ -186,9 +186,9 @@ impl Restart<'_> {
             directory == DirectoryId::ZERO && former.any(|dir| !self.log_dirs.contains(dir))
         };
         if is_gone {
-            Some(Loss::Everything)
+            Some(ReplicaLoss::Everything)
         } else if self.is_lossy || may_be_gone() {
-            Some(Loss::Unflushed)
+            Some(ReplicaLoss::Unflushed)
         } else {
             None
         }
@@ -221,10 +221,10 @@ impl Restart<'_> {
 /// changes nothing.
 #[must_use]
 pub fn after_restart(
-    world: World<'_>,
+    world: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
-    restart: Restart<'_>,
+    restart: BrokerRestart<'_>,
 ) -> Option<PartitionRegistration> {
     let broker = restart.broker;
     let place = partition.replicas.iter().position(|node| *node == broker)?;
@@ -251,9 +251,9 @@ pub fn after_restart(
 pub fn after_loss(
     partition: &PartitionRegistration,
     broker: NodeId,
-    loss: Loss,
+    loss: ReplicaLoss,
 ) -> Option<PartitionRegistration> {
-    if loss == Loss::Unflushed && partition.replicas == [broker] {
+    if loss == ReplicaLoss::Unflushed && partition.replicas == [broker] {
         return None;
     }
     let mut next = partition.clone();
@@ -274,7 +274,7 @@ pub fn after_loss(
 /// is cleared in the same metadata entry.
 #[must_use]
 pub fn after_min_isr_change(
-    world: World<'_>,
+    world: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
 ) -> Option<PartitionRegistration> {
@@ -299,7 +299,7 @@ pub fn without_elr(partition: &PartitionRegistration) -> Option<PartitionRegistr
 }
 
 /// Elects the first live replica of the isr, else of the elr. Without one, the partition has no leader.
-fn elect(world: World<'_>, topic: &str, next: &mut PartitionRegistration) {
+fn elect(world: DerivationContext<'_>, topic: &str, next: &mut PartitionRegistration) {
     if let Some(leader) = world.first_live(next, &next.isr) {
         next.leader = Some(leader);
         return;

@@ -9,7 +9,7 @@ use crate::{MetadataImage, TopicImage};
 
 /// One feature of this version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Feature {
+pub struct FeatureDefinition {
     /// Kafka's name, or ours.
     pub name: &'static str,
     /// The lowest level that may be finalized.
@@ -54,43 +54,43 @@ pub const SCHEMAS_NEED: &str = "The schema registry needs version 8 of raudal.ve
                                 cluster upgrade";
 
 /// Everything this version serves.
-pub const FEATURES: &[Feature] = &[
-    Feature {
+pub const FEATURES: &[FeatureDefinition] = &[
+    FeatureDefinition {
         name: ELIGIBLE_LEADER_REPLICAS,
         min_level: 0,
         max_level: 1,
         default_level: 1,
         first_max_level: 1,
     },
-    Feature {
+    FeatureDefinition {
         name: GROUP_VERSION,
         min_level: 0,
         max_level: 1,
         default_level: 1,
         first_max_level: 1,
     },
-    Feature {
+    FeatureDefinition {
         name: KRAFT_VERSION,
         min_level: 1,
         max_level: 1,
         default_level: 1,
         first_max_level: 1,
     },
-    Feature {
+    FeatureDefinition {
         name: METADATA_VERSION,
         min_level: 30,
         max_level: 33,
         default_level: 33,
         first_max_level: 30,
     },
-    Feature {
+    FeatureDefinition {
         name: RAUDAL_VERSION,
         min_level: 1,
         max_level: RaudalVersion::NEWEST.0,
         default_level: RaudalVersion::NEWEST.0,
         first_max_level: 1,
     },
-    Feature {
+    FeatureDefinition {
         name: TRANSACTION_VERSION,
         min_level: 0,
         max_level: 2,
@@ -101,7 +101,7 @@ pub const FEATURES: &[Feature] = &[
 
 /// The feature of that name, `None` if this version does not serve it.
 #[must_use]
-pub fn feature(name: &str) -> Option<&'static Feature> {
+pub fn feature(name: &str) -> Option<&'static FeatureDefinition> {
     FEATURES.iter().find(|feature| feature.name == name)
 }
 
@@ -157,19 +157,19 @@ impl RaudalVersion {
 
     /// Whether every node knows the records of access control lists and of SCRAM credentials.
     #[must_use]
-    pub const fn keeps_access(self) -> bool {
+    pub const fn has_acls_and_scram(self) -> bool {
         self.0 >= 4
     }
 
     /// Whether every node knows the records of quotas and of delegation tokens.
     #[must_use]
-    pub const fn keeps_quotas(self) -> bool {
+    pub const fn has_quotas(self) -> bool {
         self.0 >= 5
     }
 
     /// Whether every node knows the records that tell who decided what, and when.
     #[must_use]
-    pub const fn keeps_causes(self) -> bool {
+    pub const fn has_cause_records(self) -> bool {
         self.0 >= 6
     }
 
@@ -198,12 +198,12 @@ impl RaudalVersion {
 /// Pure functions that replay calls take this instead of the version of the software: nodes of different versions
 /// that hold equal images must derive equal images.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rules {
+pub struct FeatureRules {
     /// Whether replicas that leave a small ISR become eligible leaders.
     pub eligible_leader_replicas: bool,
 }
 
-impl Rules {
+impl FeatureRules {
     /// The rules of that image.
     #[must_use]
     pub fn of(image: &MetadataImage) -> Self {

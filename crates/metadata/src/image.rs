@@ -5,16 +5,17 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
-use security::acl::Acls;
+use security::acl::AclSet;
 use security::quota::Quotas;
 use security::sasl::Hash;
-use security::sasl::scram::Credential;
-use security::token::{Fingerprint, Token};
+use security::sasl::scram::StoredScramCredential;
+use security::token::{TokenFingerprint, TokenInformation};
 use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
-use crate::index::{Index, Key};
+use crate::index::{ReplicaIndex, ReplicaIndexKey};
 use crate::{
-    BrokerRegistration, ConfigResource, Configs, PartitionRegistration, ResourceKind, TopicImage,
+    BrokerRegistration, ConfigResource, ConfigResourceType, PartitionRegistration, ResourceConfigs,
+    TopicImage,
 };
 
 /// The config that drains a broker: while it is `true`, the broker leads only what no other broker can lead.
@@ -70,17 +71,17 @@ pub struct MetadataImage {
     /// Only topics whose name contains a dot or an underscore, by the name with all dots as underscores.
     pub(crate) topic_collisions: OrdMap<Arc<str>, Arc<str>>,
     pub(crate) partition_count: usize,
-    pub(crate) index: Index,
-    pub(crate) configs: OrdMap<ResourceKind, OrdMap<Arc<str>, Configs>>,
+    pub(crate) index: ReplicaIndex,
+    pub(crate) configs: OrdMap<ConfigResourceType, OrdMap<Arc<str>, ResourceConfigs>>,
     pub(crate) features: OrdMap<Arc<str>, i16>,
     pub(crate) next_producer_id: i64,
-    pub(crate) acls: Acls,
+    pub(crate) acls: AclSet,
     /// By user. No user is without any.
-    pub(crate) scram: OrdMap<Arc<str>, OrdMap<Hash, Arc<Credential>>>,
+    pub(crate) scram: OrdMap<Arc<str>, OrdMap<Hash, Arc<StoredScramCredential>>>,
     pub(crate) quotas: Quotas,
     /// By id.
-    pub(crate) tokens: OrdMap<Arc<str>, Arc<Token>>,
-    pub(crate) token_ids: OrdMap<Fingerprint, Arc<str>>,
+    pub(crate) tokens: OrdMap<Arc<str>, Arc<TokenInformation>>,
+    pub(crate) token_ids: OrdMap<TokenFingerprint, Arc<str>>,
 }
 
 impl Default for MetadataImage {
@@ -94,11 +95,11 @@ impl Default for MetadataImage {
             topic_ids: OrdMap::new(),
             topic_collisions: OrdMap::new(),
             partition_count: 0,
-            index: Index::default(),
+            index: ReplicaIndex::default(),
             configs: OrdMap::new(),
             features: OrdMap::new(),
             next_producer_id: 0,
-            acls: Acls::default(),
+            acls: AclSet::default(),
             scram: OrdMap::new(),
             quotas: Quotas::default(),
             tokens: OrdMap::new(),
@@ -171,7 +172,7 @@ impl MetadataImage {
         self.find(self.index.offline().iter().copied())
     }
 
-    fn find(&self, keys: impl Iterator<Item = Key>) -> impl Iterator<Item = Found<'_>> {
+    fn find(&self, keys: impl Iterator<Item = ReplicaIndexKey>) -> impl Iterator<Item = Found<'_>> {
         let mut last: Option<&TopicImage> = None;
         keys.filter_map(move |(topic_id, index)| {
             last = last.filter(|topic| topic.id == topic_id);
@@ -290,7 +291,7 @@ impl MetadataImage {
     #[must_use]
     pub fn is_draining(&self, id: NodeId) -> bool {
         // Called for every partition, and most clusters have no config on any broker.
-        let Some(brokers) = self.configs.get(&ResourceKind::Broker) else {
+        let Some(brokers) = self.configs.get(&ConfigResourceType::Broker) else {
             return false;
         };
         let configs = brokers.get(&*id.to_string());
@@ -304,24 +305,27 @@ impl MetadataImage {
 impl MetadataImage {
     /// The configs that were set on a resource; `None` if none were.
     #[must_use]
-    pub fn configs(&self, resource: &ConfigResource) -> Option<&Configs> {
+    pub fn configs(&self, resource: &ConfigResource) -> Option<&ResourceConfigs> {
         self.configs_of(resource.kind, &resource.name)
     }
 
     /// The configs that were set on a resource; `None` if none were.
     #[must_use]
-    pub fn configs_of(&self, kind: ResourceKind, name: &str) -> Option<&Configs> {
+    pub fn configs_of(&self, kind: ConfigResourceType, name: &str) -> Option<&ResourceConfigs> {
         self.configs.get(&kind)?.get(name)
     }
 
     /// One key of a resource, `None` unless it was set on that very resource.
     #[must_use]
-    pub fn config(&self, kind: ResourceKind, name: &str, key: &str) -> Option<&str> {
+    pub fn config(&self, kind: ConfigResourceType, name: &str, key: &str) -> Option<&str> {
         self.configs_of(kind, name)?.get(key)
     }
 
     /// All resources of a kind on which something is set, in the order of their names.
-    pub fn config_resources(&self, kind: ResourceKind) -> impl Iterator<Item = (&str, &Configs)> {
+    pub fn config_resources(
+        &self,
+        kind: ConfigResourceType,
+    ) -> impl Iterator<Item = (&str, &ResourceConfigs)> {
         self.configs
             .get(&kind)
             .into_iter()
@@ -345,8 +349,8 @@ impl MetadataImage {
     #[must_use]
     pub fn min_insync_replicas(&self, topic: &str, replica_count: usize) -> usize {
         let key = MIN_INSYNC_REPLICAS;
-        self.config(ResourceKind::Topic, topic, key)
-            .or_else(|| self.config(ResourceKind::Broker, "", key))
+        self.config(ConfigResourceType::Topic, topic, key)
+            .or_else(|| self.config(ConfigResourceType::Broker, "", key))
             // Validation refuses values that are no number. If there is one all the same, the default applies.
             .and_then(|value| value.parse().ok())
             .unwrap_or_else(|| replica_count.div_ceil(2))
@@ -358,18 +362,20 @@ impl MetadataImage {
 impl MetadataImage {
     /// The access control lists.
     #[must_use]
-    pub const fn acls(&self) -> &Acls {
+    pub const fn acls(&self) -> &AclSet {
         &self.acls
     }
 
     /// What is kept of a user's password for that mechanism.
     #[must_use]
-    pub fn scram_credential(&self, hash: Hash, user: &str) -> Option<&Arc<Credential>> {
+    pub fn scram_credential(&self, hash: Hash, user: &str) -> Option<&Arc<StoredScramCredential>> {
         self.scram.get(user)?.get(&hash)
     }
 
     /// All users that can log in with SCRAM, in the order of their names. One with two mechanisms comes twice.
-    pub fn scram_credentials(&self) -> impl Iterator<Item = (&Arc<str>, Hash, &Arc<Credential>)> {
+    pub fn scram_credentials(
+        &self,
+    ) -> impl Iterator<Item = (&Arc<str>, Hash, &Arc<StoredScramCredential>)> {
         let users = self.scram.iter();
         users.flat_map(|(user, all)| all.iter().map(move |(hash, one)| (user, *hash, one)))
     }
@@ -382,14 +388,14 @@ impl MetadataImage {
 
     /// The delegation token of that id. It may have expired.
     #[must_use]
-    pub fn token(&self, id: &str) -> Option<&Arc<Token>> {
+    pub fn token(&self, id: &str) -> Option<&Arc<TokenInformation>> {
         self.tokens.get(id)
     }
 
     /// The delegation token with that password. It may have expired.
     #[must_use]
-    pub fn token_with(&self, password: &[u8]) -> Option<&Arc<Token>> {
-        self.token(self.token_ids.get(&Fingerprint::of(password))?)
+    pub fn token_with(&self, password: &[u8]) -> Option<&Arc<TokenInformation>> {
+        self.token(self.token_ids.get(&TokenFingerprint::of(password))?)
     }
 
     /// How many delegation tokens there are.
@@ -399,7 +405,7 @@ impl MetadataImage {
     }
 
     /// All delegation tokens in the order of their ids, also those that have expired.
-    pub fn tokens(&self) -> impl Iterator<Item = &Arc<Token>> {
+    pub fn tokens(&self) -> impl Iterator<Item = &Arc<TokenInformation>> {
         self.tokens.values()
     }
 }

@@ -6,31 +6,31 @@ use types::{NodeId, PartitionIndex, TopicId};
 use crate::PartitionRegistration;
 
 /// Names a partition.
-pub(crate) type Key = (TopicId, PartitionIndex);
+pub(crate) type ReplicaIndexKey = (TopicId, PartitionIndex);
 
 /// Follows from the partitions of an image. Equal partitions give equal indexes, however they came about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Index {
+pub(crate) struct ReplicaIndex {
     /// No set is empty.
-    by_replica: OrdMap<NodeId, OrdSet<Key>>,
-    offline: OrdSet<Key>,
+    by_replica: OrdMap<NodeId, OrdSet<ReplicaIndexKey>>,
+    offline: OrdSet<ReplicaIndexKey>,
 }
 
-impl Index {
+impl ReplicaIndex {
     /// The partitions that have this broker among their replicas.
-    pub(crate) fn of_replica(&self, broker: NodeId) -> impl Iterator<Item = Key> {
+    pub(crate) fn of_replica(&self, broker: NodeId) -> impl Iterator<Item = ReplicaIndexKey> {
         self.by_replica.get(&broker).into_iter().flatten().copied()
     }
 
     /// The partitions without a leader.
-    pub(crate) fn offline(&self) -> &OrdSet<Key> {
+    pub(crate) fn offline(&self) -> &OrdSet<ReplicaIndexKey> {
         &self.offline
     }
 
     /// A partition has changed. Without `before` it is new, and without `after` it is gone.
     pub(crate) fn on_change(
         &mut self,
-        key: Key,
+        key: ReplicaIndexKey,
         before: Option<&PartitionRegistration>,
         after: Option<&PartitionRegistration>,
     ) {

@@ -38,14 +38,14 @@ mod properties;
 #[cfg(test)]
 mod testing;
 
-pub use broker::{BrokerRegistration, Listener, SecurityProtocol, SupportedLevels};
-pub use config::{ConfigResource, Configs, ResourceKind};
-pub use delta::{Change, Delta, TopicDelta};
+pub use broker::{BrokerRegistration, RegisteredListener, SecurityProtocol, SupportedLevels};
+pub use config::{ConfigResource, ConfigResourceType, ResourceConfigs};
+pub use delta::{ChangeKind, MetadataDelta, TopicDelta};
 pub use hash::content_hash;
 pub use image::{ActiveController, BROKER_DRAIN, MetadataImage, MetadataOffset, TopicNames};
 pub use record::v1;
 pub use record::{Kind, MetadataRecord};
-pub use replay::{Misfit, ReplayError, replay, replay_more};
-pub use restore::{Exhausted, restored};
+pub use replay::{ReplayError, ReplayErrorKind, replay, replay_more};
+pub use restore::{CounterExhaustedError, restored};
 pub use snapshot::{snapshot, snapshot_records};
 pub use topic::{InvalidPartition, PartitionRegistration, TopicImage};

@@ -12,12 +12,12 @@ const CHUNK_LEN: usize = 8;
 
 /// Partitions by index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Partitions {
+pub(crate) struct PartitionTable {
     /// All but the last one are full.
     chunks: Vector<Arc<[Arc<PartitionRegistration>]>>,
 }
 
-impl Partitions {
+impl PartitionTable {
     pub(crate) fn len(&self) -> usize {
         let last = self.chunks.back();
         last.map_or(0, |last| (self.chunks.len() - 1) * CHUNK_LEN + last.len())
@@ -51,7 +51,7 @@ impl Partitions {
     }
 }
 
-impl FromIterator<Arc<PartitionRegistration>> for Partitions {
+impl FromIterator<Arc<PartitionRegistration>> for PartitionTable {
     fn from_iter<I: IntoIterator<Item = Arc<PartitionRegistration>>>(all: I) -> Self {
         let mut partitions = Self::default();
         all.into_iter().for_each(|one| partitions.push(one));
@@ -75,7 +75,7 @@ mod tests {
     #[test]
     fn a_change_of_a_copy_leaves_the_original_as_it_is() {
         for count in [1, 7, 8, 9, 100, 1000] {
-            let original: Partitions = (0..count).map(numbered).collect();
+            let original: PartitionTable = (0..count).map(numbered).collect();
             let last = usize::try_from(count).unwrap() - 1;
             assert_eq!((original.len(), original.get(last + 1)), (last + 1, None));
             let (mut changed, mut longer) = (original.clone(), original.clone());

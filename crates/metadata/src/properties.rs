@@ -8,7 +8,9 @@ use types::{DirectoryId, NodeId, PartitionIndex, Uuid};
 use self::checks::{check_delta, check_image, check_step};
 use crate::snapshot::id_bytes;
 use crate::testing::{acl, config, feature, partition, password_of, register, topic};
-use crate::{Delta, MetadataImage, MetadataRecord, TopicImage, content_hash, replay, snapshot, v1};
+use crate::{
+    MetadataDelta, MetadataImage, MetadataRecord, TopicImage, content_hash, replay, snapshot, v1,
+};
 
 mod checks;
 
@@ -385,7 +387,7 @@ proptest! {
         }
         // A second node that replays the same entries gets the same image.
         let mut twin = MetadataImage::empty();
-        let mut merged = Delta::default();
+        let mut merged = MetadataDelta::default();
         for entry in &log {
             let (next, delta) = replay(&twin, twin.offset() + 1, entry).expect("it fits");
             merged.merge(delta);
@@ -405,7 +407,7 @@ proptest! {
             prop_assert_eq!(&late, &image);
         }
         // The merged deltas name everything that differs between the first and the last image.
-        let real = Delta::between(&empty, &image);
+        let real = MetadataDelta::between(&empty, &image);
         for (id, topic) in &real.topics {
             prop_assert!(topic.partitions.is_subset(&merged.topics[id].partitions));
         }

@@ -17,10 +17,10 @@ use bytes::Bytes;
 use security::acl::Acl;
 use security::quota::{Clients, Kind as QuotaKind, Limit, Whom};
 use security::sasl::Hash;
-use security::sasl::scram::Credential;
-use security::token::Token;
+use security::sasl::scram::StoredScramCredential;
+use security::token::TokenInformation;
 
-use crate::ResourceKind;
+use crate::ConfigResourceType;
 use crate::feature::RAUDAL_VERSION;
 
 pub use v1::MetadataRecord;
@@ -124,7 +124,7 @@ record_from! {
     Cause VoterChange
 }
 
-impl ResourceKind {
+impl ConfigResourceType {
     pub(crate) const fn to_record(self) -> v1::ResourceType {
         match self {
             Self::Topic => v1::ResourceType::Topic,
@@ -162,7 +162,7 @@ impl From<&Acl> for v1::Acl {
 impl v1::ScramCredential {
     /// What is kept of a user's password for that mechanism.
     #[must_use]
-    pub fn new(user: &str, hash: Hash, credential: &Credential) -> Self {
+    pub fn new(user: &str, hash: Hash, credential: &StoredScramCredential) -> Self {
         Self {
             user: user.to_owned(),
             mechanism: hash.to_wire().into(),
@@ -192,8 +192,8 @@ impl v1::Quota {
     }
 }
 
-impl From<&Token> for v1::DelegationToken {
-    fn from(token: &Token) -> Self {
+impl From<&TokenInformation> for v1::DelegationToken {
+    fn from(token: &TokenInformation) -> Self {
         let renewers = token.renewers.iter();
         Self {
             id: token.id.to_string(),

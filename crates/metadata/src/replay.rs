@@ -10,9 +10,9 @@ mod quota;
 mod token;
 mod topic;
 
-use crate::{Delta, Kind, MetadataImage, MetadataOffset, MetadataRecord};
+use crate::{Kind, MetadataDelta, MetadataImage, MetadataOffset, MetadataRecord};
 
-pub use error::{Misfit, ReplayError};
+pub use error::{ReplayError, ReplayErrorKind};
 
 /// Replays one entry of the metadata log, or the records of a snapshot onto an empty image.
 ///
@@ -25,7 +25,7 @@ pub fn replay(
     image: &MetadataImage,
     offset: MetadataOffset,
     records: &[MetadataRecord],
-) -> Result<(MetadataImage, Delta), ReplayError> {
+) -> Result<(MetadataImage, MetadataDelta), ReplayError> {
     if offset <= image.offset {
         return Err(ReplayError::not_newer(offset, image.offset));
     }
@@ -42,28 +42,28 @@ pub fn replay(
 pub fn replay_more(
     image: &MetadataImage,
     records: &[MetadataRecord],
-) -> Result<(MetadataImage, Delta), ReplayError> {
+) -> Result<(MetadataImage, MetadataDelta), ReplayError> {
     Replay::of(image).apply_all(records)
 }
 
 /// An image while records are applied to it, and what changed so far.
 struct Replay {
     image: MetadataImage,
-    delta: Delta,
+    delta: MetadataDelta,
 }
 
 impl Replay {
     fn of(image: &MetadataImage) -> Self {
         Self {
             image: image.clone(),
-            delta: Delta::default(),
+            delta: MetadataDelta::default(),
         }
     }
 
     fn apply_all(
         mut self,
         records: &[MetadataRecord],
-    ) -> Result<(MetadataImage, Delta), ReplayError> {
+    ) -> Result<(MetadataImage, MetadataDelta), ReplayError> {
         for (index, record) in records.iter().enumerate() {
             self.apply(record).map_err(|misfit| ReplayError {
                 offset: self.image.offset,
@@ -75,12 +75,12 @@ impl Replay {
         Ok((self.image, self.delta))
     }
 
-    fn apply(&mut self, record: &MetadataRecord) -> Result<(), Misfit> {
-        let kind = record.kind.as_ref().ok_or(Misfit::UnknownKind)?;
+    fn apply(&mut self, record: &MetadataRecord) -> Result<(), ReplayErrorKind> {
+        let kind = record.kind.as_ref().ok_or(ReplayErrorKind::UnknownKind)?;
         let newest = kind.newest_version();
         if record.version > newest {
             let version = record.version;
-            return Err(Misfit::NewerVersion { version, newest });
+            return Err(ReplayErrorKind::NewerVersion { version, newest });
         }
         match kind {
             Kind::RegisterBroker(body) => self.on_register_broker(body),

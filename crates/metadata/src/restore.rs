@@ -24,12 +24,12 @@ const LEAP: i64 = 1 << 20;
 /// The same for 64-bit counters, which count microseconds since 1970.
 const LONG_LEAP: i64 = 1 << 40;
 /// What a counter has left at least to grow after a restore.
-const ROOM: i32 = 1 << 24;
+const HEADROOM: i32 = 1 << 24;
 
 /// A counter has no room left for another restore.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{counter} is {value} and cannot be increased far enough")]
-pub struct Exhausted {
+pub struct CounterExhaustedError {
     /// What counts.
     pub counter: &'static str,
     /// Its value in the backup.
@@ -45,7 +45,7 @@ pub fn restored(
     backup: &MetadataImage,
     controller: NodeId,
     now_ms: TimestampMs,
-) -> Result<MetadataImage, Exhausted> {
+) -> Result<MetadataImage, CounterExhaustedError> {
     let offset = later_long("the metadata offset", backup.offset, now_ms)?;
     let epoch = backup.controller.map_or(0, |active| active.epoch);
     let mut image = backup.clone();
@@ -63,7 +63,7 @@ pub fn restored(
         let partitions = topic.partitions.iter();
         let partitions = partitions.map(|it| Ok(Arc::new(leaderless(it, now_ms)?)));
         let topic = TopicImage {
-            partitions: partitions.collect::<Result<_, Exhausted>>()?,
+            partitions: partitions.collect::<Result<_, CounterExhaustedError>>()?,
             ..topic.clone()
         };
         for (index, partition) in topic.partitions() {
@@ -91,7 +91,7 @@ fn unknown_process(broker: &BrokerRegistration, offset: MetadataOffset) -> Broke
 fn leaderless(
     partition: &PartitionRegistration,
     now_ms: TimestampMs,
-) -> Result<PartitionRegistration, Exhausted> {
+) -> Result<PartitionRegistration, CounterExhaustedError> {
     let leader_epoch = later("a leader epoch", partition.leader_epoch.0, now_ms)?;
     let partition_epoch = later("a partition epoch", partition.partition_epoch.0, now_ms)?;
     // Version 0.2.0 recognizes a restored partition by this list.
@@ -111,19 +111,27 @@ fn leaderless(
     })
 }
 
-fn later(counter: &'static str, value: i32, now_ms: TimestampMs) -> Result<i32, Exhausted> {
+fn later(
+    counter: &'static str,
+    value: i32,
+    now_ms: TimestampMs,
+) -> Result<i32, CounterExhaustedError> {
     let clock = now_ms.saturating_sub(CLOCK_BEGINS_MS) / 1000;
     let value = i64::from(value);
     let next = i32::try_from(beyond(value, clock, LEAP)).ok();
-    let next = next.filter(|next| *next <= i32::MAX - ROOM);
-    next.ok_or(Exhausted { counter, value })
+    let next = next.filter(|next| *next <= i32::MAX - HEADROOM);
+    next.ok_or(CounterExhaustedError { counter, value })
 }
 
-fn later_long(counter: &'static str, value: i64, now_ms: TimestampMs) -> Result<i64, Exhausted> {
+fn later_long(
+    counter: &'static str,
+    value: i64,
+    now_ms: TimestampMs,
+) -> Result<i64, CounterExhaustedError> {
     let next = beyond(value, now_ms.saturating_mul(1000), LONG_LEAP);
     match next <= i64::MAX / 2 {
         true => Ok(next),
-        false => Err(Exhausted { counter, value }),
+        false => Err(CounterExhaustedError { counter, value }),
     }
 }
 

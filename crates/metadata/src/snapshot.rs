@@ -4,15 +4,15 @@ use bytes::Bytes;
 use types::{DirectoryId, NodeId, TopicId, Uuid};
 
 use crate::{
-    BrokerRegistration, MetadataImage, MetadataRecord, PartitionRegistration, ResourceKind,
+    BrokerRegistration, ConfigResourceType, MetadataImage, MetadataRecord, PartitionRegistration,
     TopicImage, v1,
 };
 
 /// Resources whose configs are replayed before the topics.
-const BEFORE_TOPICS: [ResourceKind; 3] = [
-    ResourceKind::Broker,
-    ResourceKind::ClientMetrics,
-    ResourceKind::Group,
+const BEFORE_TOPICS: [ConfigResourceType; 3] = [
+    ConfigResourceType::Broker,
+    ConfigResourceType::ClientMetrics,
+    ConfigResourceType::Group,
 ];
 
 /// The records that rebuild the image from an empty one, replayed at the image's own offset. Their
@@ -47,7 +47,7 @@ fn before_topics(image: &MetadataImage) -> Vec<MetadataRecord> {
 
 fn after_topics(image: &MetadataImage) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
-    push_configs(image, ResourceKind::Topic, &mut records);
+    push_configs(image, ConfigResourceType::Topic, &mut records);
     records.extend(image.acls().iter().map(|acl| v1::Acl::from(acl).into()));
     for (user, hash, credential) in image.scram_credentials() {
         records.push(v1::ScramCredential::new(user, hash, credential).into());
@@ -153,7 +153,11 @@ pub(crate) fn partition_record(
     }
 }
 
-fn push_configs(image: &MetadataImage, kind: ResourceKind, records: &mut Vec<MetadataRecord>) {
+fn push_configs(
+    image: &MetadataImage,
+    kind: ConfigResourceType,
+    records: &mut Vec<MetadataRecord>,
+) {
     for (name, configs) in image.config_resources(kind) {
         for (key, value) in configs.iter() {
             let config = v1::Config {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use types::{DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
-use crate::partitions::Partitions;
+use crate::partitions::PartitionTable;
 
 /// A topic with its partitions. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub struct TopicImage {
     pub(crate) id: TopicId,
     pub(crate) name: Arc<str>,
     pub(crate) created_at_level: i32,
-    pub(crate) partitions: Partitions,
+    pub(crate) partitions: PartitionTable,
     /// See [`TopicImage::placement`]: the sum of [`placement_of`] over all partitions.
     pub(crate) placement: u64,
 }
@@ -29,7 +29,7 @@ impl TopicImage {
             id,
             name,
             created_at_level,
-            partitions: Partitions::default(),
+            partitions: PartitionTable::default(),
             placement: 0,
         }
     }

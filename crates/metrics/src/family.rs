@@ -2,11 +2,11 @@
 
 /// All samples of one name.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Family {
+pub struct MetricFamily {
     /// Its name: users' dashboards and alerts depend on it.
     pub name: &'static str,
     /// How its samples are to be read.
-    pub kind: Kind,
+    pub kind: MetricType,
     /// The names of its labels, in the order in which samples give their values.
     pub labels: &'static [&'static str],
     /// What it measures, in a sentence.
@@ -15,7 +15,7 @@ pub struct Family {
 
 /// How the samples of a family are to be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum MetricType {
     /// Only grows while the process lives.
     Counter,
     /// Goes up and down.
@@ -26,7 +26,7 @@ pub enum Kind {
     Summary,
 }
 
-impl Kind {
+impl MetricType {
     /// Its name in the text format.
     #[must_use]
     pub const fn name(self) -> &'static str {

@@ -1,23 +1,23 @@
 //! The labels of a sample, as the text format has them.
 
-use crate::family::Family;
+use crate::family::MetricFamily;
 
 /// The value of a label.
 #[derive(Clone, Copy, Debug)]
-pub enum Label<'a> {
+pub enum LabelValue<'a> {
     /// Any text.
     Text(&'a str),
     /// An id, or a partition.
     Number(i64),
 }
 
-impl<'a> From<&'a str> for Label<'a> {
+impl<'a> From<&'a str> for LabelValue<'a> {
     fn from(text: &'a str) -> Self {
         Self::Text(text)
     }
 }
 
-impl From<i32> for Label<'_> {
+impl From<i32> for LabelValue<'_> {
     fn from(number: i32) -> Self {
         Self::Number(number.into())
     }
@@ -25,15 +25,15 @@ impl From<i32> for Label<'_> {
 
 /// Labels that are written once and copied into many families: a partition has 15 samples.
 #[derive(Clone, Debug)]
-pub struct Labels {
+pub struct LabelSet {
     pub(crate) names: &'static [&'static str],
     pub(crate) text: String,
 }
 
-impl Labels {
+impl LabelSet {
     /// For this family, and all that have labels of the same names.
     #[must_use]
-    pub fn of(family: &'static Family, values: &[Label<'_>]) -> Self {
+    pub fn of(family: &'static MetricFamily, values: &[LabelValue<'_>]) -> Self {
         let mut text = String::with_capacity(64);
         write(&mut text, family.labels.iter().copied().zip(values));
         Self {
@@ -44,7 +44,10 @@ impl Labels {
 }
 
 /// Writes names and values in braces; nothing if there are none.
-pub(crate) fn write<'a>(out: &mut String, labels: impl Iterator<Item = (&'a str, &'a Label<'a>)>) {
+pub(crate) fn write<'a>(
+    out: &mut String,
+    labels: impl Iterator<Item = (&'a str, &'a LabelValue<'a>)>,
+) {
     let mut before = '{';
     for (name, value) in labels {
         out.push(before);
@@ -52,8 +55,8 @@ pub(crate) fn write<'a>(out: &mut String, labels: impl Iterator<Item = (&'a str,
         out.push_str(name);
         out.push_str("=\"");
         match *value {
-            Label::Text(text) => escape(text, out),
-            Label::Number(number) => out.push_str(itoa::Buffer::new().format(number)),
+            LabelValue::Text(text) => escape(text, out),
+            LabelValue::Number(number) => out.push_str(itoa::Buffer::new().format(number)),
         }
         out.push('"');
     }

@@ -11,18 +11,18 @@
 //! partitions tells more than 100,000 of them. Here a sample is written into the answer right away.
 
 mod counter;
-mod durations;
 mod family;
+mod histogram;
 mod labels;
-mod lately;
 pub mod names;
 mod page;
 mod registry;
+mod sample_window;
 
 pub use counter::{Counter, real};
-pub use durations::{Distribution, Durations};
-pub use family::{Family, Kind};
-pub use labels::{Label, Labels};
-pub use lately::Lately;
-pub use page::{Page, Samples, Subject, Value};
-pub use registry::{Preparation, Registry, Source};
+pub use family::{MetricFamily, MetricType};
+pub use histogram::{DurationHistogram, HistogramSnapshot};
+pub use labels::{LabelSet, LabelValue};
+pub use page::{FamilyWriter, MetricsPage, SampleSubject, SampleValue};
+pub use registry::{MetricsRegistry, MetricsSource, ScrapePreparation};
+pub use sample_window::SampleWindow;

@@ -2,13 +2,13 @@
 
 use std::fmt::{self, Write as _};
 
-use crate::durations::Distribution;
-use crate::family::Family;
-use crate::labels::{self, Label, Labels};
+use crate::family::MetricFamily;
+use crate::histogram::HistogramSnapshot;
+use crate::labels::{self, LabelSet, LabelValue};
 
 /// What a sample may be about, which access control lists may hide from a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Subject<'a> {
+pub enum SampleSubject<'a> {
     /// A topic's name.
     Topic(&'a str),
     /// A group's id.
@@ -16,32 +16,34 @@ pub enum Subject<'a> {
 }
 
 /// An answer that is being written.
-pub struct Page<'a> {
+pub struct MetricsPage<'a> {
     out: &'a mut String,
-    may_see: &'a dyn Fn(Subject<'_>) -> bool,
+    may_see: &'a dyn Fn(SampleSubject<'_>) -> bool,
 }
 
-impl fmt::Debug for Page<'_> {
+impl fmt::Debug for MetricsPage<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bytes = self.out.len();
-        f.debug_struct("Page").field("bytes", &bytes).finish()
+        f.debug_struct("MetricsPage")
+            .field("bytes", &bytes)
+            .finish()
     }
 }
 
-impl<'a> Page<'a> {
-    pub(crate) fn new(out: &'a mut String, may_see: &'a dyn Fn(Subject<'_>) -> bool) -> Self {
+impl<'a> MetricsPage<'a> {
+    pub(crate) fn new(out: &'a mut String, may_see: &'a dyn Fn(SampleSubject<'_>) -> bool) -> Self {
         Self { out, may_see }
     }
 
     /// Whether the reader may know of it. Ask once for each topic and group, not for each sample.
     #[must_use]
-    pub fn may_see(&self, subject: Subject<'_>) -> bool {
+    pub fn may_see(&self, subject: SampleSubject<'_>) -> bool {
         (self.may_see)(subject)
     }
 
     /// Begins a family. All its samples have to follow before the next one.
-    pub fn family(&mut self, family: &'static Family) -> Samples<'_> {
-        Samples {
+    pub fn family(&mut self, family: &'static MetricFamily) -> FamilyWriter<'_> {
+        FamilyWriter {
             out: self.out,
             family,
             has_header: false,
@@ -49,27 +51,27 @@ impl<'a> Page<'a> {
     }
 
     /// Writes a family that has one sample, without labels.
-    pub fn one(&mut self, family: &'static Family, value: impl Into<Value>) {
+    pub fn one(&mut self, family: &'static MetricFamily, value: impl Into<SampleValue>) {
         self.family(family).add(&[], value);
     }
 }
 
 /// The samples of one family. Without any, its name is not mentioned.
 #[derive(Debug)]
-pub struct Samples<'a> {
+pub struct FamilyWriter<'a> {
     out: &'a mut String,
-    family: &'static Family,
+    family: &'static MetricFamily,
     has_header: bool,
 }
 
-impl Samples<'_> {
-    /// Writes a sample. The values of the labels are in the order of [`Family::labels`]; the last ones may be missing.
-    pub fn add(&mut self, labels: &[Label<'_>], value: impl Into<Value>) {
+impl FamilyWriter<'_> {
+    /// Writes a sample. The values of the labels are in the order of [`MetricFamily::labels`]; the last ones may be missing.
+    pub fn add(&mut self, labels: &[LabelValue<'_>], value: impl Into<SampleValue>) {
         self.line("", labels, None, value.into());
     }
 
     /// Writes a sample whose labels are written already.
-    pub fn add_with(&mut self, labels: &Labels, value: impl Into<Value>) {
+    pub fn add_with(&mut self, labels: &LabelSet, value: impl Into<SampleValue>) {
         debug_assert_eq!(labels.names, self.family.labels);
         self.begin();
         self.out.push_str(&labels.text);
@@ -77,7 +79,7 @@ impl Samples<'_> {
     }
 
     /// Writes the buckets, the sum and the count of a histogram, in seconds.
-    pub fn add_durations(&mut self, labels: &[Label<'_>], durations: &Distribution) {
+    pub fn add_durations(&mut self, labels: &[LabelValue<'_>], durations: &HistogramSnapshot) {
         for (limit_s, count) in durations.shown() {
             self.line("_bucket", labels, Some(&limit_s.to_string()), count.into());
         }
@@ -87,10 +89,16 @@ impl Samples<'_> {
         self.line("_count", labels, None, count.into());
     }
 
-    fn line(&mut self, suffix: &str, values: &[Label<'_>], limit: Option<&str>, value: Value) {
+    fn line(
+        &mut self,
+        suffix: &str,
+        values: &[LabelValue<'_>],
+        limit: Option<&str>,
+        value: SampleValue,
+    ) {
         self.begin();
         self.out.push_str(suffix);
-        let limit = limit.map(Label::Text);
+        let limit = limit.map(LabelValue::Text);
         let named = self.family.labels.iter().copied().zip(values);
         labels::write(self.out, named.chain(limit.iter().map(|it| ("le", it))));
         self.end(value);
@@ -104,14 +112,14 @@ impl Samples<'_> {
         self.out.push_str(self.family.name);
     }
 
-    fn end(&mut self, value: Value) {
+    fn end(&mut self, value: SampleValue) {
         self.out.push(' ');
         value.write(self.out);
         self.out.push('\n');
     }
 
     fn header(&mut self) {
-        let Family {
+        let MetricFamily {
             name, kind, help, ..
         } = self.family;
         for part in ["# HELP ", name, " ", help, "\n# TYPE ", name, " "] {
@@ -124,14 +132,14 @@ impl Samples<'_> {
 
 /// The value of a sample.
 #[derive(Clone, Copy, Debug)]
-pub enum Value {
+pub enum SampleValue {
     /// A count, a size or an offset.
     Integer(i64),
     /// Seconds, or a part of a whole.
     Real(f64),
 }
 
-impl Value {
+impl SampleValue {
     fn write(self, out: &mut String) {
         match self {
             Self::Integer(number) => out.push_str(itoa::Buffer::new().format(number)),
@@ -142,37 +150,37 @@ impl Value {
     }
 }
 
-impl From<i64> for Value {
+impl From<i64> for SampleValue {
     fn from(number: i64) -> Self {
         Self::Integer(number)
     }
 }
 
-impl From<u64> for Value {
+impl From<u64> for SampleValue {
     fn from(number: u64) -> Self {
         Self::Integer(i64::try_from(number).unwrap_or(i64::MAX))
     }
 }
 
-impl From<usize> for Value {
+impl From<usize> for SampleValue {
     fn from(number: usize) -> Self {
         Self::Integer(i64::try_from(number).unwrap_or(i64::MAX))
     }
 }
 
-impl From<i32> for Value {
+impl From<i32> for SampleValue {
     fn from(number: i32) -> Self {
         Self::Integer(number.into())
     }
 }
 
-impl From<bool> for Value {
+impl From<bool> for SampleValue {
     fn from(is: bool) -> Self {
         Self::Integer(is.into())
     }
 }
 
-impl From<f64> for Value {
+impl From<f64> for SampleValue {
     fn from(number: f64) -> Self {
         Self::Real(number)
     }

@@ -7,26 +7,26 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use crate::names::requests::CERTIFICATE_EXPIRY;
-use crate::page::{Page, Subject};
+use crate::page::{MetricsPage, SampleSubject};
 
-/// What has to be awaited before a [`Source`] can tell the newest.
-pub type Preparation = Pin<Box<dyn Future<Output = ()> + Send>>;
+/// What has to be awaited before a [`MetricsSource`] can tell the newest.
+pub type ScrapePreparation = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// A part of the process that measures something.
-pub trait Source: Send + Sync {
-    /// Asks others for what this part does not know itself. Without it, [`Source::write`] leaves that out.
-    fn prepare(&self) -> Option<Preparation> {
+pub trait MetricsSource: Send + Sync {
+    /// Asks others for what this part does not know itself. Without it, [`MetricsSource::write`] leaves that out.
+    fn prepare(&self) -> Option<ScrapePreparation> {
         None
     }
 
     /// Writes all samples. No other source writes families of the same names.
-    fn write(&self, page: &mut Page<'_>);
+    fn write(&self, page: &mut MetricsPage<'_>);
 }
 
 /// All parts of the process that measure something.
 #[derive(Default)]
-pub struct Registry {
-    sources: Mutex<Vec<Weak<dyn Source>>>,
+pub struct MetricsRegistry {
+    sources: Mutex<Vec<Weak<dyn MetricsSource>>>,
     /// By listener. Broker, controller and HTTP each have listeners, and a family has to be written in one piece.
     certificates: Mutex<Vec<(String, Arc<Expiry>)>>,
 }
@@ -34,9 +34,9 @@ pub struct Registry {
 /// When a certificate expires, in milliseconds since 1970.
 type Expiry = dyn Fn() -> Option<i64> + Send + Sync;
 
-impl Registry {
+impl MetricsRegistry {
     /// Has a part asked from now on, as long as it exists.
-    pub fn add(&self, source: Weak<dyn Source>) {
+    pub fn add(&self, source: Weak<dyn MetricsSource>) {
         self.sources.lock().push(source);
     }
 
@@ -50,16 +50,16 @@ impl Registry {
         self.certificates.lock().push(certificate);
     }
 
-    /// What should be awaited before [`Registry::write`], side by side and not for long.
+    /// What should be awaited before [`MetricsRegistry::write`], side by side and not for long.
     #[must_use]
-    pub fn prepare(&self) -> Vec<Preparation> {
+    pub fn prepare(&self) -> Vec<ScrapePreparation> {
         let sources = self.living();
         sources.iter().filter_map(|it| it.prepare()).collect()
     }
 
     /// Writes everything in Prometheus' text format, version 0.0.4. Leaves out topics and groups that `may_see` refuses.
-    pub fn write(&self, out: &mut String, may_see: &dyn Fn(Subject<'_>) -> bool) {
-        let mut page = Page::new(out, may_see);
+    pub fn write(&self, out: &mut String, may_see: &dyn Fn(SampleSubject<'_>) -> bool) {
+        let mut page = MetricsPage::new(out, may_see);
         for source in self.living() {
             source.write(&mut page);
         }
@@ -73,17 +73,17 @@ impl Registry {
     }
 
     /// Without the lock, so that a slow source delays only who asks for it.
-    fn living(&self) -> Vec<Arc<dyn Source>> {
+    fn living(&self) -> Vec<Arc<dyn MetricsSource>> {
         let mut sources = self.sources.lock();
         sources.retain(|source| source.strong_count() > 0);
         sources.iter().filter_map(Weak::upgrade).collect()
     }
 }
 
-impl fmt::Debug for Registry {
+impl fmt::Debug for MetricsRegistry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let sources = self.sources.lock().len();
-        f.debug_struct("Registry")
+        f.debug_struct("MetricsRegistry")
             .field("sources", &sources)
             .finish_non_exhaustive()
     }
@@ -92,21 +92,23 @@ impl fmt::Debug for Registry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Family, Kind};
+    use crate::{MetricFamily, MetricType};
 
-    const LAG: Family = Family {
+    const LAG: MetricFamily = MetricFamily {
         name: "lag",
-        kind: Kind::Gauge,
+        kind: MetricType::Gauge,
         labels: &["group", "partition"],
         help: "How far it is behind.",
     };
 
     struct Groups(&'static [&'static str]);
 
-    impl Source for Groups {
-        fn write(&self, page: &mut Page<'_>) {
+    impl MetricsSource for Groups {
+        fn write(&self, page: &mut MetricsPage<'_>) {
             let seen = self.0.iter().copied();
-            let seen: Vec<_> = seen.filter(|it| page.may_see(Subject::Group(it))).collect();
+            let seen: Vec<_> = seen
+                .filter(|it| page.may_see(SampleSubject::Group(it)))
+                .collect();
             let mut samples = page.family(&LAG);
             for group in seen {
                 samples.add(&[group.into(), 3.into()], 7);
@@ -114,7 +116,7 @@ mod tests {
         }
     }
 
-    fn written(registry: &Registry, may_see: impl Fn(Subject<'_>) -> bool) -> String {
+    fn written(registry: &MetricsRegistry, may_see: impl Fn(SampleSubject<'_>) -> bool) -> String {
         let mut out = String::new();
         registry.write(&mut out, &may_see);
         out
@@ -122,8 +124,8 @@ mod tests {
 
     #[test]
     fn names_of_users_stay_within_their_quotes() {
-        let registry = Registry::default();
-        let source: Arc<dyn Source> = Arc::new(Groups(&["a\"} 1\nb\\", "ñ€"]));
+        let registry = MetricsRegistry::default();
+        let source: Arc<dyn MetricsSource> = Arc::new(Groups(&["a\"} 1\nb\\", "ñ€"]));
         registry.add(Arc::downgrade(&source));
         let expected = "# HELP lag How far it is behind.\n# TYPE lag gauge\n\
             lag{group=\"a\\\"} 1\\nb\\\\\",partition=\"3\"} 7\n\
@@ -133,18 +135,18 @@ mod tests {
 
     #[test]
     fn who_may_not_see_anything_gets_no_names() {
-        let registry = Registry::default();
-        let source: Arc<dyn Source> = Arc::new(Groups(&["a", "b"]));
+        let registry = MetricsRegistry::default();
+        let source: Arc<dyn MetricsSource> = Arc::new(Groups(&["a", "b"]));
         registry.add(Arc::downgrade(&source));
-        let some = written(&registry, |subject| subject == Subject::Group("b"));
+        let some = written(&registry, |subject| subject == SampleSubject::Group("b"));
         assert!(some.contains("\"b\"") && !some.contains("\"a\""), "{some}");
         assert_eq!(written(&registry, |_| false), "");
     }
 
     #[test]
     fn what_is_gone_is_not_told() {
-        let registry = Registry::default();
-        let source: Arc<dyn Source> = Arc::new(Groups(&["a"]));
+        let registry = MetricsRegistry::default();
+        let source: Arc<dyn MetricsSource> = Arc::new(Groups(&["a"]));
         registry.add(Arc::downgrade(&source));
         drop(source);
         assert_eq!(written(&registry, |_| true), "");

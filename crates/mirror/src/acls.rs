@@ -6,13 +6,13 @@ use client::admin::{AclFilter, AclListing};
 use security::acl::{Acl, Operation, PatternKind, Permission, ResourceKind};
 use types::ErrorCode;
 
-use crate::{Error, Pair, Result, Side, topics};
+use crate::{AliasedCluster, ClusterPair, Error, Result, topics};
 
 /// Rules that one request creates.
 const CREATED_AT_ONCE: usize = 1000;
 
 /// All rules of a cluster; `None` if it has no authorizer.
-pub(crate) async fn list(side: &Side) -> Result<Option<AclListing>> {
+pub(crate) async fn list(side: &AliasedCluster) -> Result<Option<AclListing>> {
     match side.admin.describe_acls(&AclFilter::default()).await {
         Ok(listing) => Ok(Some(listing)),
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Ok(None),
@@ -21,7 +21,7 @@ pub(crate) async fn list(side: &Side) -> Result<Option<AclListing>> {
 }
 
 /// The rules for the copies of a mirror.
-pub(crate) async fn of_copies(pair: &Pair) -> Result<BTreeSet<Acl>> {
+pub(crate) async fn of_copies(pair: &ClusterPair) -> Result<BTreeSet<Acl>> {
     let Some(listing) = list(&pair.source).await? else {
         return Ok(BTreeSet::new());
     };
@@ -75,7 +75,7 @@ fn for_copies(acl: &Acl, names: &[(&str, &str)]) -> Vec<Acl> {
 }
 
 /// Creates the rules that the cluster lacks, those that deny first. Returns their number.
-pub(crate) async fn create(side: &Side, wanted: &BTreeSet<Acl>) -> Result<usize> {
+pub(crate) async fn create(side: &AliasedCluster, wanted: &BTreeSet<Acl>) -> Result<usize> {
     if wanted.is_empty() {
         return Ok(0);
     }

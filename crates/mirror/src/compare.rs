@@ -7,14 +7,14 @@
 use types::Offset;
 
 use crate::Result;
-use crate::anchors::Anchor;
-use crate::records::{Batches, Records};
+use crate::anchors::OffsetAnchor;
+use crate::records::{BatchSource, RecordCursor};
 
 /// The result of reading the target to its end.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Comparison {
+pub(crate) struct LogComparison {
     /// The place after the last record that both have.
-    pub(crate) reached: Option<Anchor>,
+    pub(crate) reached: Option<OffsetAnchor>,
     /// That record's leader epoch in the source.
     pub(crate) leader_epoch: i32,
     /// Records that both have.
@@ -29,7 +29,7 @@ pub(crate) struct Comparison {
 
 /// What to do with the target when the source has no further record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Rest {
+pub(crate) enum TargetRemainder {
     /// Its records are counted.
     Read,
     /// The comparison ends.
@@ -38,18 +38,18 @@ pub(crate) enum Rest {
 
 /// Compares two stretches. `source` is left after the record that is missing.
 pub(crate) async fn compare(
-    source: &mut Records<impl Batches>,
-    target: &mut Records<impl Batches>,
-    rest: Rest,
-) -> Result<Comparison> {
-    let mut result = Comparison::default();
+    source: &mut RecordCursor<impl BatchSource>,
+    target: &mut RecordCursor<impl BatchSource>,
+    rest: TargetRemainder,
+) -> Result<LogComparison> {
+    let mut result = LogComparison::default();
     let mut wanted = source.next().await?;
-    while (wanted.is_some() || rest == Rest::Read)
+    while (wanted.is_some() || rest == TargetRemainder::Read)
         && let Some(copy) = target.next().await?
     {
         match wanted.as_ref().filter(|original| copy.is_copy_of(original)) {
             Some(original) => {
-                result.reached = Some(Anchor::new(original.offset + 1, copy.offset + 1));
+                result.reached = Some(OffsetAnchor::new(original.offset + 1, copy.offset + 1));
                 result.leader_epoch = original.leader_epoch;
                 result.same_count += 1;
                 wanted = source.next().await?;

@@ -4,40 +4,40 @@ use std::collections::{BTreeMap, HashMap};
 
 use types::{Offset, TimestampMs, TopicPartition};
 
-use crate::anchors::{Anchor, Anchors, Run};
-use crate::formats::{Checkpoint, Position};
-use crate::groups::{self, Existing};
+use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
+use crate::formats::{CopyPosition, GroupCheckpoint};
+use crate::groups::{self, ExistingOffsetPolicy};
 use crate::logs::PartitionLogs;
 use crate::pair::is_same_topic;
-use crate::settings::{Choice, Flow};
-use crate::{Error, Pair, Result, Side, journal, topics, translate};
+use crate::settings::{FlowConfig, NameFilter};
+use crate::{AliasedCluster, ClusterPair, Error, Result, journal, topics, translate};
 
 /// Which groups move where.
 #[derive(Clone, Debug)]
-pub struct Order<'a> {
+pub struct FailoverRequest<'a> {
     /// The flow from the cluster that the groups leave to the one that they go to. It need not be enabled.
-    pub flow: &'a Flow,
+    pub flow: &'a FlowConfig,
     /// The flow in the other direction, if it is enabled: groups that have read its copies go back to the originals.
-    pub back: Option<&'a Flow>,
+    pub back: Option<&'a FlowConfig>,
     /// The groups; `None` for all that the flow chooses.
-    pub groups: Option<Choice>,
+    pub groups: Option<NameFilter>,
     /// Whether nothing is committed.
     pub is_dry_run: bool,
 }
 
 /// What was done.
 #[derive(Clone, Debug)]
-pub struct Outcome {
+pub struct FailoverOutcome {
     /// Why the cluster that the groups leave, or one of its coordinators, could not be asked. The last checkpoints of the
     /// affected groups were used then.
     pub source_error: Option<Error>,
     /// Each group by name, with its new offsets or why it has not moved.
-    pub groups: BTreeMap<String, Result<Vec<Moved>>>,
+    pub groups: BTreeMap<String, Result<Vec<MovedOffset>>>,
 }
 
 /// The offset of a group for one partition.
 #[derive(Clone, Debug)]
-pub struct Moved {
+pub struct MovedOffset {
     /// The partition in the cluster that the group goes to.
     pub partition: TopicPartition,
     /// Its offset in the cluster that it leaves.
@@ -50,15 +50,15 @@ pub struct Moved {
     pub checkpoint_ms: Option<TimestampMs>,
 }
 
-type Translated = BTreeMap<String, Result<Vec<(Checkpoint, Option<TimestampMs>)>>>;
+type Translated = BTreeMap<String, Result<Vec<(GroupCheckpoint, Option<TimestampMs>)>>>;
 
 /// Commits the translated offsets of the groups that have members in neither cluster. Offsets never move back, so it may
 /// be repeated.
 ///
 /// # Errors
 /// The cluster that the groups go to cannot be asked.
-pub async fn fail_over(order: &Order<'_>) -> Result<Outcome> {
-    let target = Side::connect(&order.flow.target).await?;
+pub async fn fail_over(order: &FailoverRequest<'_>) -> Result<FailoverOutcome> {
+    let target = AliasedCluster::connect(&order.flow.target).await?;
     let choice = order.groups.as_ref().unwrap_or(&order.flow.rules.groups);
     let (translated, source_error) = match Box::pin(translate_all(order, choice, &target)).await {
         Ok((translated, None)) => (translated, None),
@@ -84,7 +84,7 @@ pub async fn fail_over(order: &Order<'_>) -> Result<Outcome> {
         };
         outcome.insert(name, moved);
     }
-    Ok(Outcome {
+    Ok(FailoverOutcome {
         source_error,
         groups: outcome,
     })
@@ -102,7 +102,7 @@ fn is_down(error: &Error, source_alias: &str) -> bool {
     **alias == *source_alias && (is_silent || error.is_retriable())
 }
 
-fn has_members(side: &Side) -> Error {
+fn has_members(side: &AliasedCluster) -> Error {
     Error::State(format!(
         "the group has active members in {}; stop them first",
         side.alias
@@ -111,19 +111,19 @@ fn has_members(side: &Side) -> Error {
 
 /// Translates what the groups have committed by now. Also returns why groups may be missing from the result.
 async fn translate_all(
-    order: &Order<'_>,
-    choice: &Choice,
-    target: &Side,
+    order: &FailoverRequest<'_>,
+    choice: &NameFilter,
+    target: &AliasedCluster,
 ) -> Result<(Translated, Option<Error>)> {
-    let source = Side::connect(&order.flow.source).await?;
+    let source = AliasedCluster::connect(&order.flow.source).await?;
     let survey = groups::survey(&source, choice).await?;
     let there = order
         .flow
         .is_enabled
-        .then(|| Pair::of(order.flow, source.clone(), target.clone()));
+        .then(|| ClusterPair::of(order.flow, source.clone(), target.clone()));
     let back = order
         .back
-        .map(|flow| Pair::of(flow, target.clone(), source.clone()));
+        .map(|flow| ClusterPair::of(flow, target.clone(), source.clone()));
     let (there, back) = (Way::open(there).await?, Way::open(back).await?);
     let unreadable = survey.unreadable.into_iter();
     let mut translated: Translated = unreadable.map(|(name, error)| (name, Err(error))).collect();
@@ -139,10 +139,10 @@ async fn translate_all(
                 (None, Some(back)) => back.backward(partition, from).await?,
                 (None, None) => None,
             };
-            checkpoints.extend(moved.map(|(partition, to)| Checkpoint {
+            checkpoints.extend(moved.map(|(partition, to)| GroupCheckpoint {
                 group: group.name.clone(),
                 partition,
-                offsets: Anchor::new(from, to),
+                offsets: OffsetAnchor::new(from, to),
                 metadata: committed.metadata.clone(),
             }));
         }
@@ -161,14 +161,14 @@ async fn translate_all(
 
 /// A flow with the topics that it has copied, its positions and its offset syncs.
 struct Way {
-    pair: Pair,
-    listed: Vec<topics::Listed>,
-    positions: BTreeMap<TopicPartition, Position>,
-    anchors: HashMap<TopicPartition, Anchors>,
+    pair: ClusterPair,
+    listed: Vec<topics::TopicToCopy>,
+    positions: BTreeMap<TopicPartition, CopyPosition>,
+    anchors: HashMap<TopicPartition, OffsetAnchors>,
 }
 
 impl Way {
-    async fn open(pair: Option<Pair>) -> Result<Option<Self>> {
+    async fn open(pair: Option<ClusterPair>) -> Result<Option<Self>> {
         let Some(pair) = pair else { return Ok(None) };
         let mut listed = topics::list(&pair).await?;
         listed.retain(|topic| topic.target.is_some());
@@ -183,7 +183,7 @@ impl Way {
         }))
     }
 
-    fn topic(&self, name: &str) -> Option<&topics::Listed> {
+    fn topic(&self, name: &str) -> Option<&topics::TopicToCopy> {
         let found = self
             .listed
             .binary_search_by(|topic| (*topic.source.name).cmp(name));
@@ -195,7 +195,7 @@ impl Way {
     }
 
     /// The offset syncs of a partition, and its position if that still holds.
-    async fn anchors(&self, logs: &PartitionLogs<'_>) -> Result<Anchors> {
+    async fn anchors(&self, logs: &PartitionLogs<'_>) -> Result<OffsetAnchors> {
         let mut anchors = self
             .anchors
             .get(logs.partition)
@@ -229,9 +229,9 @@ impl Way {
             }
         };
         if holds {
-            anchors.push(Run {
+            anchors.push(OffsetRun {
                 count: 0,
-                ..Run::of_record(place)
+                ..OffsetRun::of_record(place)
             });
         }
         Ok(anchors)
@@ -272,7 +272,11 @@ impl Way {
 }
 
 /// What the last checkpoints say.
-async fn of_checkpoints(flow: &Flow, choice: &Choice, target: &Side) -> Result<Translated> {
+async fn of_checkpoints(
+    flow: &FlowConfig,
+    choice: &NameFilter,
+    target: &AliasedCluster,
+) -> Result<Translated> {
     let all = journal::checkpoints(target, &flow.source.alias, &flow.rules).await?;
     let existing = target.client().all_topics().await.map_err(target.blame())?;
     let mut by_group: BTreeMap<String, Vec<_>> = BTreeMap::new();
@@ -291,14 +295,20 @@ async fn of_checkpoints(flow: &Flow, choice: &Choice, target: &Side) -> Result<T
 }
 
 async fn commit(
-    target: &Side,
-    translated: Vec<(Checkpoint, Option<TimestampMs>)>,
+    target: &AliasedCluster,
+    translated: Vec<(GroupCheckpoint, Option<TimestampMs>)>,
     is_dry_run: bool,
-) -> Result<Vec<Moved>> {
+) -> Result<Vec<MovedOffset>> {
     let (checkpoints, times): (Vec<_>, Vec<_>) = translated.into_iter().unzip();
-    let offsets = groups::commit(target, &checkpoints, Existing::KeptIfLater, is_dry_run).await?;
+    let offsets = groups::commit(
+        target,
+        &checkpoints,
+        ExistingOffsetPolicy::KeptIfLater,
+        is_dry_run,
+    )
+    .await?;
     let all = checkpoints.into_iter().zip(times).zip(offsets);
-    let moved = all.map(|((checkpoint, checkpoint_ms), to)| Moved {
+    let moved = all.map(|((checkpoint, checkpoint_ms), to)| MovedOffset {
         partition: checkpoint.partition,
         from: checkpoint.offsets.upstream,
         to,

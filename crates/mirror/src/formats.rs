@@ -6,7 +6,7 @@ use bytes::{Buf as _, BufMut as _, Bytes};
 use serde::{Deserialize, Serialize};
 use types::{Offset, TimestampMs, TopicPartition};
 
-use crate::anchors::Anchor;
+use crate::anchors::OffsetAnchor;
 
 /// The connector under whose name Kafka Connect stores MirrorMaker's positions.
 const CONNECTOR: &str = "MirrorSourceConnector";
@@ -21,10 +21,10 @@ const VERSION: i16 = 0;
 const OFFSET_MAX: Offset = 1 << 62;
 
 /// A key and a value.
-pub(crate) type Entry = (Bytes, Bytes);
+pub(crate) type MirrorStateRecord = (Bytes, Bytes);
 
 /// Says that a mirror from `source` to `target` runs.
-pub(crate) fn heartbeat(source: &str, target: &str, now_ms: TimestampMs) -> Entry {
+pub(crate) fn heartbeat(source: &str, target: &str, now_ms: TimestampMs) -> MirrorStateRecord {
     let (mut key, mut value) = (Vec::new(), Vec::new());
     put_text(&mut key, source);
     put_text(&mut key, target);
@@ -38,11 +38,11 @@ pub(crate) fn heartbeat(source: &str, target: &str, now_ms: TimestampMs) -> Entr
 pub(crate) struct OffsetSync {
     /// The partition of the source.
     pub(crate) partition: TopicPartition,
-    pub(crate) record: Anchor,
+    pub(crate) record: OffsetAnchor,
 }
 
 impl OffsetSync {
-    pub(crate) fn encode(&self) -> Entry {
+    pub(crate) fn encode(&self) -> MirrorStateRecord {
         let (mut key, mut value) = (Vec::new(), Vec::new());
         put_partition(&mut key, &self.partition);
         put_anchor(&mut value, self.record);
@@ -59,17 +59,17 @@ impl OffsetSync {
 
 /// A group's offset in the source, and where it goes on in the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Checkpoint {
+pub(crate) struct GroupCheckpoint {
     pub(crate) group: String,
     /// The partition of the target.
     pub(crate) partition: TopicPartition,
-    pub(crate) offsets: Anchor,
+    pub(crate) offsets: OffsetAnchor,
     /// What the group has committed with its offset.
     pub(crate) metadata: String,
 }
 
-impl Checkpoint {
-    pub(crate) fn encode(&self) -> Entry {
+impl GroupCheckpoint {
+    pub(crate) fn encode(&self) -> MirrorStateRecord {
         let (mut key, mut value) = (Vec::new(), Vec::new());
         put_text(&mut key, &self.group);
         put_partition(&mut key, &self.partition);
@@ -93,7 +93,7 @@ impl Checkpoint {
 /// How far a partition is copied. MirrorMaker 2 reads and writes only `offset`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Position {
+pub(crate) struct CopyPosition {
     /// The last offset of the source that is copied. Inclusive.
     pub(crate) offset: Offset,
     /// The offset after its copy. Exclusive.
@@ -120,24 +120,31 @@ struct PositionKey {
     topic: String,
 }
 
-impl Position {
+impl CopyPosition {
     /// The offset of the source from which on nothing is copied.
     pub(crate) fn copied_end(&self) -> Offset {
         self.offset.clamp(-1, OFFSET_MAX) + 1
     }
 
     /// The place in both logs, unless MirrorMaker 2 wrote the position.
-    pub(crate) fn anchor(&self) -> Option<Anchor> {
-        Some(Anchor::new(self.copied_end(), self.target_end?.max(0)))
+    pub(crate) fn anchor(&self) -> Option<OffsetAnchor> {
+        Some(OffsetAnchor::new(
+            self.copied_end(),
+            self.target_end?.max(0),
+        ))
     }
 
-    pub(crate) fn move_to(&mut self, anchor: Anchor, leader_epoch: i32) {
+    pub(crate) fn move_to(&mut self, anchor: OffsetAnchor, leader_epoch: i32) {
         self.offset = anchor.upstream - 1;
         self.target_end = Some(anchor.downstream);
         self.leader_epoch = Some(leader_epoch);
     }
 
-    pub(crate) fn encode(&self, source_alias: &str, partition: &TopicPartition) -> Entry {
+    pub(crate) fn encode(
+        &self,
+        source_alias: &str,
+        partition: &TopicPartition,
+    ) -> MirrorStateRecord {
         let key = PositionKey {
             cluster: source_alias.to_owned(),
             partition: partition.partition,
@@ -167,7 +174,7 @@ pub(crate) fn status_key(source_alias: &str) -> Bytes {
 pub(crate) fn status_record(
     source_alias: &str,
     problems: Option<&BTreeMap<String, String>>,
-) -> Entry {
+) -> MirrorStateRecord {
     let first: Option<BTreeMap<_, _>> =
         problems.map(|all| all.iter().take(STATUS_PROBLEMS_MAX).collect());
     (status_key(source_alias), json(&first))
@@ -203,19 +210,19 @@ fn partition(bytes: &mut &[u8]) -> Option<TopicPartition> {
     Some(TopicPartition::new(text(bytes)?, bytes.try_get_i32().ok()?))
 }
 
-fn put_anchor(out: &mut Vec<u8>, anchor: Anchor) {
+fn put_anchor(out: &mut Vec<u8>, anchor: OffsetAnchor) {
     out.put_i64(anchor.upstream);
     out.put_i64(anchor.downstream);
 }
 
-fn anchor(bytes: &mut &[u8]) -> Option<Anchor> {
+fn anchor(bytes: &mut &[u8]) -> Option<OffsetAnchor> {
     let mut offset = || {
         bytes
             .try_get_i64()
             .ok()
             .filter(|it| (0..OFFSET_MAX).contains(it))
     };
-    Some(Anchor::new(offset()?, offset()?))
+    Some(OffsetAnchor::new(offset()?, offset()?))
 }
 
 #[cfg(test)]
@@ -225,33 +232,33 @@ mod tests {
     #[test]
     fn a_position_has_the_key_that_mirror_maker_writes() {
         let partition = TopicPartition::new("orders", 2);
-        let (key, value) = Position::default().encode("A", &partition);
+        let (key, value) = CopyPosition::default().encode("A", &partition);
         let theirs = br#"["MirrorSourceConnector",{"cluster":"A","partition":2,"topic":"orders"}]"#;
         assert_eq!((&*key, &*value), (&theirs[..], &br#"{"offset":0}"#[..]));
-        assert_eq!(Position::partition_of(&key, "A"), Some(partition));
-        assert_eq!(Position::partition_of(&key, "B"), None);
+        assert_eq!(CopyPosition::partition_of(&key, "A"), Some(partition));
+        assert_eq!(CopyPosition::partition_of(&key, "B"), None);
     }
 
     #[test]
     fn offsets_that_no_log_reaches_cannot_overflow() {
-        let position = Position::decode(br#"{"offset":9223372036854775807}"#).unwrap();
+        let position = CopyPosition::decode(br#"{"offset":9223372036854775807}"#).unwrap();
         assert_eq!(position.copied_end(), OFFSET_MAX + 1);
         let mut stored = Vec::new();
-        put_anchor(&mut stored, Anchor::new(1, Offset::MAX));
+        put_anchor(&mut stored, OffsetAnchor::new(1, Offset::MAX));
         assert_eq!(anchor(&mut &stored[..]), None);
     }
 
     #[test]
     fn a_checkpoint_is_read_whole_or_not_at_all() {
-        let checkpoint = Checkpoint {
+        let checkpoint = GroupCheckpoint {
             group: "g".to_owned(),
             partition: TopicPartition::new("A.t", 1),
-            offsets: Anchor::new(7, 5),
+            offsets: OffsetAnchor::new(7, 5),
             metadata: "ñ".to_owned(),
         };
         let (key, value) = checkpoint.encode();
         assert_eq!(&*key, b"\0\x01g\0\x03A.t\0\0\0\x01");
-        assert_eq!(Checkpoint::decode(&key, &value), Some(checkpoint));
-        assert!((0..value.len()).all(|cut| Checkpoint::decode(&key, &value[..cut]).is_none()));
+        assert_eq!(GroupCheckpoint::decode(&key, &value), Some(checkpoint));
+        assert!((0..value.len()).all(|cut| GroupCheckpoint::decode(&key, &value[..cut]).is_none()));
     }
 }

@@ -10,19 +10,19 @@ use client::{IsolationLevel, OffsetSpec};
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, OFFSETS_TOPIC, Offset, TopicPartition};
 
-use crate::anchors::{Anchor, Anchors, Found, Run};
-use crate::board::Board;
-use crate::formats::{Checkpoint, Position};
-use crate::journal::{self, Past, Pen};
-use crate::settings::Choice;
-use crate::{Error, Pair, Result, Side, translate};
+use crate::anchors::{AnchorLookup, OffsetAnchor, OffsetAnchors, OffsetRun};
+use crate::flow_state::FlowState;
+use crate::formats::{CopyPosition, GroupCheckpoint};
+use crate::journal::{self, HistoryRetention, StateTopicWriter};
+use crate::settings::NameFilter;
+use crate::{AliasedCluster, ClusterPair, Error, Result, translate};
 
 /// How often the groups are listed while coordinators move between brokers.
 const LISTINGS_MAX: usize = 3;
 
 /// A group with its committed offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Group {
+pub(crate) struct GroupWithOffsets {
     pub(crate) name: String,
     pub(crate) has_members: bool,
     pub(crate) offsets: BTreeMap<TopicPartition, CommittedOffset>,
@@ -32,7 +32,7 @@ pub(crate) struct Group {
 #[derive(Debug)]
 pub(crate) struct GroupSurvey {
     /// The chosen groups that have committed offsets, by name.
-    pub(crate) groups: Vec<Group>,
+    pub(crate) groups: Vec<GroupWithOffsets>,
     /// The chosen groups whose offsets could not be fetched.
     pub(crate) unreadable: BTreeMap<String, Error>,
     /// Set if groups may be missing from both lists, because their coordinator is offline.
@@ -52,7 +52,7 @@ impl GroupSurvey {
 
 /// The groups of all live coordinators. A live broker that does not respond is an error. The groups of a dead broker are
 /// missing without an error; [`survey`] detects that.
-pub(crate) async fn list(side: &Side) -> Result<Vec<ListedGroup>> {
+pub(crate) async fn list(side: &AliasedCluster) -> Result<Vec<ListedGroup>> {
     let listing = side.admin.list_groups(&GroupFilter::default()).await;
     let mut listing = listing.map_err(side.blame())?;
     match listing.failed.pop() {
@@ -67,13 +67,16 @@ pub(crate) fn has_members(group: &ListedGroup) -> bool {
 }
 
 /// The chosen groups that have committed offsets, by name. Fails if one of them may be missing.
-pub(crate) async fn read(side: &Side, choice: &Choice) -> Result<Vec<Group>> {
+pub(crate) async fn read(
+    side: &AliasedCluster,
+    choice: &NameFilter,
+) -> Result<Vec<GroupWithOffsets>> {
     let survey = survey(side, choice).await?;
     survey.error().map_or(Ok(survey.groups), Err)
 }
 
 /// Reads the offsets of the chosen groups. A group that fails does not affect the others.
-pub(crate) async fn survey(side: &Side, choice: &Choice) -> Result<GroupSurvey> {
+pub(crate) async fn survey(side: &AliasedCluster, choice: &NameFilter) -> Result<GroupSurvey> {
     let (mut listed, coordinator_error) = list_checked(side).await?;
     listed.retain(|group| group.group_type != GroupType::Share && choice.has(&group.group_id));
     listed.sort_by(|a, b| a.group_id.cmp(&b.group_id));
@@ -85,7 +88,7 @@ pub(crate) async fn survey(side: &Side, choice: &Choice) -> Result<GroupSurvey> 
     for group in listed {
         match committed_of(side, committed.remove(&group.group_id)) {
             Ok(offsets) if offsets.is_empty() => {}
-            Ok(offsets) => groups.push(Group {
+            Ok(offsets) => groups.push(GroupWithOffsets {
                 has_members: has_members(&group),
                 name: group.group_id,
                 offsets,
@@ -102,7 +105,7 @@ pub(crate) async fn survey(side: &Side, choice: &Choice) -> Result<GroupSurvey> 
 
 /// Lists the groups, and returns why the list may be incomplete. It is complete if each partition of [`OFFSETS_TOPIC`] had
 /// the same leader before and after the listing.
-async fn list_checked(side: &Side) -> Result<(Vec<ListedGroup>, Option<Error>)> {
+async fn list_checked(side: &AliasedCluster) -> Result<(Vec<ListedGroup>, Option<Error>)> {
     let metadata = async || side.client().all_topics().await.map_err(side.blame());
     let leaders = |cluster: &Cluster| {
         let topic = cluster.topics.get(OFFSETS_TOPIC).into_iter();
@@ -125,7 +128,7 @@ async fn list_checked(side: &Side) -> Result<(Vec<ListedGroup>, Option<Error>)> 
 }
 
 /// Why a coordinator is offline, or may be.
-async fn coordinator_problem(side: &Side, cluster: &Cluster) -> Result<Option<String>> {
+async fn coordinator_problem(side: &AliasedCluster, cluster: &Cluster) -> Result<Option<String>> {
     if cluster.topics.contains_key(OFFSETS_TOPIC) {
         return Ok(offline_partitions(cluster, [OFFSETS_TOPIC]));
     }
@@ -168,7 +171,7 @@ pub(crate) fn offline_partitions<'n>(
 }
 
 /// The error code is the one that a request for a missing group would get, so callers treat both alike.
-fn incomplete_listing(side: &Side, why: &str) -> Error {
+fn incomplete_listing(side: &AliasedCluster, why: &str) -> Error {
     let code = ErrorCode::CoordinatorNotAvailable.to_wire();
     let what = "list all groups".to_owned();
     side.blame()(client::Error::refused(code, Some(why), what))
@@ -177,7 +180,7 @@ fn incomplete_listing(side: &Side, why: &str) -> Error {
 type Answered = client::Result<BTreeMap<TopicPartition, client::Result<CommittedOffset>>>;
 
 fn committed_of(
-    side: &Side,
+    side: &AliasedCluster,
     answered: Option<Answered>,
 ) -> Result<BTreeMap<TopicPartition, CommittedOffset>> {
     let mut offsets = BTreeMap::new();
@@ -194,7 +197,7 @@ fn committed_of(
 
 /// The committed offsets of one group.
 pub(crate) async fn committed(
-    side: &Side,
+    side: &AliasedCluster,
     group: &str,
 ) -> Result<BTreeMap<TopicPartition, CommittedOffset>> {
     let fetched = side.admin.committed_offsets(&[(group, None)]).await;
@@ -203,7 +206,7 @@ pub(crate) async fn committed(
 
 /// What [`commit`] does with an offset that the group has already.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Existing {
+pub(crate) enum ExistingOffsetPolicy {
     /// A later one stays if it is within the log: the group has read that far in this cluster.
     KeptIfLater,
     /// It is replaced.
@@ -212,9 +215,9 @@ pub(crate) enum Existing {
 
 /// Commits the checkpoints of one group without members. Returns the offset that the group has for each now.
 pub(crate) async fn commit(
-    side: &Side,
-    checkpoints: &[Checkpoint],
-    existing: Existing,
+    side: &AliasedCluster,
+    checkpoints: &[GroupCheckpoint],
+    existing: ExistingOffsetPolicy,
     is_dry_run: bool,
 ) -> Result<Vec<Offset>> {
     let Some(group) = checkpoints.first().map(|it| it.group.as_str()) else {
@@ -241,8 +244,10 @@ pub(crate) async fn commit(
         }
         let had = committed.get(&checkpoint.partition).map(|it| it.offset);
         let is_kept = |had: &Offset| match existing {
-            Existing::KeptIfLater => (wanted..=end.unwrap_or(Offset::MAX)).contains(had),
-            Existing::Replaced => *had == wanted,
+            ExistingOffsetPolicy::KeptIfLater => {
+                (wanted..=end.unwrap_or(Offset::MAX)).contains(had)
+            }
+            ExistingOffsetPolicy::Replaced => *had == wanted,
         };
         let kept = had.filter(is_kept);
         offsets.push(kept.unwrap_or(wanted));
@@ -265,9 +270,9 @@ pub(crate) async fn commit(
 
 /// Translates the offsets of groups with what a running flow knows.
 #[derive(Debug, Default)]
-pub(crate) struct Translator {
+pub(crate) struct OffsetTranslator {
     /// The last result for each group and partition of the source that needed reading, with the ids of both topics.
-    earlier: HashMap<(String, TopicPartition), (Anchor, Ids)>,
+    earlier: HashMap<(String, TopicPartition), (OffsetAnchor, Ids)>,
 }
 
 type Ids = (Option<String>, Option<String>);
@@ -276,26 +281,26 @@ type Ids = (Option<String>, Option<String>);
 enum Known {
     Downstream(Offset),
     /// The logs have to be read.
-    Between(Anchors, Ids),
+    Between(OffsetAnchors, Ids),
 }
 
 impl Known {
-    fn of(upstream: Offset, position: &Position, anchors: &Anchors) -> Self {
-        let end = position.anchor().unwrap_or(Anchor::ORIGIN);
+    fn of(upstream: Offset, position: &CopyPosition, anchors: &OffsetAnchors) -> Self {
+        let end = position.anchor().unwrap_or(OffsetAnchor::ORIGIN);
         match anchors.find(upstream) {
             // A group that is ahead of the mirror goes on with the next record that is copied.
             _ if upstream >= end.upstream => Self::Downstream(end.downstream),
-            Found::Exact(downstream) if anchors.end_by(end.downstream) => {
+            AnchorLookup::Exact(downstream) if anchors.end_by(end.downstream) => {
                 Self::Downstream(downstream)
             }
-            Found::After(anchor) if anchor.downstream == end.downstream => {
+            AnchorLookup::After(anchor) if anchor.downstream == end.downstream => {
                 Self::Downstream(end.downstream)
             }
             _ => {
                 let mut anchors = anchors.clone();
-                anchors.push(Run {
+                anchors.push(OffsetRun {
                     count: 0,
-                    ..Run::of_record(end)
+                    ..OffsetRun::of_record(end)
                 });
                 Self::Between(
                     anchors,
@@ -306,25 +311,25 @@ impl Known {
     }
 }
 
-impl Translator {
+impl OffsetTranslator {
     /// The checkpoints of a group, for the partitions that are being copied.
     pub(crate) async fn checkpoints(
         &mut self,
-        pair: &Pair,
-        board: &Board,
-        group: &Group,
-    ) -> Result<Vec<Checkpoint>> {
+        pair: &ClusterPair,
+        flow_state: &FlowState,
+        group: &GroupWithOffsets,
+    ) -> Result<Vec<GroupCheckpoint>> {
         let mut checkpoints = Vec::new();
         for (partition, committed) in &group.offsets {
             let upstream = committed.offset;
-            let translated = self.offset(pair, board, &group.name, (partition, upstream));
+            let translated = self.offset(pair, flow_state, &group.name, (partition, upstream));
             let Some(downstream) = translated.await? else {
                 continue;
             };
-            checkpoints.push(Checkpoint {
+            checkpoints.push(GroupCheckpoint {
                 group: group.name.clone(),
                 partition: pair.remote(partition),
-                offsets: Anchor::new(upstream, downstream),
+                offsets: OffsetAnchor::new(upstream, downstream),
                 metadata: committed.metadata.clone(),
             });
         }
@@ -334,12 +339,12 @@ impl Translator {
     /// Translates one offset of a group; `None` if the partition is not being copied.
     pub(crate) async fn offset(
         &mut self,
-        pair: &Pair,
-        board: &Board,
+        pair: &ClusterPair,
+        flow_state: &FlowState,
         group: &str,
         (partition, upstream): (&TopicPartition, Offset),
     ) -> Result<Option<Offset>> {
-        let known = board.resumed(partition, |at, anchors| Known::of(upstream, at, anchors));
+        let known = flow_state.resumed(partition, |at, anchors| Known::of(upstream, at, anchors));
         let (anchors, ids) = match known {
             None => return Ok(None),
             Some(Known::Downstream(downstream)) => return Ok(Some(downstream)),
@@ -355,35 +360,35 @@ impl Translator {
             }
         };
         self.earlier
-            .insert(key, (Anchor::new(upstream, downstream), ids));
+            .insert(key, (OffsetAnchor::new(upstream, downstream), ids));
         Ok(Some(downstream))
     }
 }
 
 /// Writes checkpoints, and commits them if the flow is to, for as long as it is polled.
-pub(crate) async fn watch(pair: Pair, board: Arc<Board>, every: Duration) {
+pub(crate) async fn watch(pair: ClusterPair, flow_state: Arc<FlowState>, every: Duration) {
     let mut writer = Writer {
         pair,
-        board: Arc::clone(&board),
+        flow_state: Arc::clone(&flow_state),
         pen: None,
-        translator: Translator::default(),
+        translator: OffsetTranslator::default(),
         written: HashMap::new(),
         committed_at: Instant::now(),
     };
     loop {
         sleep(every).await;
-        board.on_outcome("checkpoints", Box::pin(writer.round()).await);
+        flow_state.on_outcome("checkpoints", Box::pin(writer.round()).await);
     }
 }
 
 struct Writer {
-    pair: Pair,
-    board: Arc<Board>,
+    pair: ClusterPair,
+    flow_state: Arc<FlowState>,
     /// `None` until the topic exists.
-    pen: Option<Pen>,
-    translator: Translator,
+    pen: Option<StateTopicWriter>,
+    translator: OffsetTranslator,
     /// The last checkpoints of each group that were written.
-    written: HashMap<String, Vec<Checkpoint>>,
+    written: HashMap<String, Vec<GroupCheckpoint>>,
     committed_at: Instant,
 }
 
@@ -399,10 +404,10 @@ impl Writer {
                     &pair.target,
                     &name,
                     rules.own_topics.checkpoints_factor,
-                    Past::Short,
+                    HistoryRetention::Short,
                 )
                 .await?;
-                self.pen.insert(Pen::new(&pair.target, &name)?)
+                self.pen.insert(StateTopicWriter::new(&pair.target, &name)?)
             }
         };
         let survey = survey(&pair.source, &rules.groups).await?;
@@ -411,7 +416,11 @@ impl Writer {
         self.translator.earlier.retain(|(name, _), _| exists(name));
         let (mut newest, mut entries) = (HashMap::new(), Vec::new());
         for group in &groups {
-            match self.translator.checkpoints(pair, &self.board, group).await {
+            match self
+                .translator
+                .checkpoints(pair, &self.flow_state, group)
+                .await
+            {
                 Ok(checkpoints) => {
                     let written = self.written.get(&group.name).map_or(&[][..], Vec::as_slice);
                     let news = checkpoints
@@ -456,12 +465,18 @@ impl Writer {
         for (name, checkpoints) in idle() {
             let synced = async {
                 let offsets = committed_of(target, fetched.remove(name))?;
-                let is_reached = |checkpoint: &Checkpoint| {
+                let is_reached = |checkpoint: &GroupCheckpoint| {
                     let committed = offsets.get(&checkpoint.partition);
                     committed.is_some_and(|had| had.offset >= checkpoint.offsets.downstream)
                 };
                 if !checkpoints.iter().all(is_reached) {
-                    commit(target, checkpoints, Existing::KeptIfLater, false).await?;
+                    commit(
+                        target,
+                        checkpoints,
+                        ExistingOffsetPolicy::KeptIfLater,
+                        false,
+                    )
+                    .await?;
                 }
                 Ok(())
             };

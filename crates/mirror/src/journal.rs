@@ -9,15 +9,15 @@ use client::producer::Record;
 use client::{IsolationLevel, ProducerConfig};
 use types::{TimestampMs, TopicPartition};
 
-use crate::anchors::Anchors;
-use crate::board::Board;
+use crate::anchors::OffsetAnchors;
 use crate::cluster_client::{self, Producer};
-use crate::formats::{Checkpoint, Entry, OffsetSync, Position};
+use crate::flow_state::FlowState;
+use crate::formats::{CopyPosition, GroupCheckpoint, MirrorStateRecord, OffsetSync};
 use crate::pair::partitions_of;
-use crate::records::Item;
-use crate::settings::Rules;
-use crate::stretch::Stretch;
-use crate::{Pair, Result, Side, topics};
+use crate::range_reader::LogRangeReader;
+use crate::records::PositionedRecord;
+use crate::settings::FlowPolicy;
+use crate::{AliasedCluster, ClusterPair, Result, topics};
 
 /// MirrorMaker's default for its own topics.
 const REPLICAS_MAX: i16 = 3;
@@ -28,7 +28,7 @@ const WRITE_WITHIN: Duration = Duration::from_secs(15);
 
 /// How much of its past a topic keeps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Past {
+pub(crate) enum HistoryRetention {
     /// Only the newest record of a key matters.
     Short,
     /// Older records help too, so segments have the usual size and age.
@@ -36,13 +36,18 @@ pub(crate) enum Past {
 }
 
 /// Makes a compacted topic with one partition, unless it exists.
-pub(crate) async fn ensure(side: &Side, name: &str, factor: Option<i16>, past: Past) -> Result<()> {
+pub(crate) async fn ensure(
+    side: &AliasedCluster,
+    name: &str,
+    factor: Option<i16>,
+    past: HistoryRetention,
+) -> Result<()> {
     // Who may only write to it must not be refused for want of the right to create it.
     if side.topic(name).await?.is_some() {
         return Ok(());
     }
     let mut configs = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
-    if past == Past::Short {
+    if past == HistoryRetention::Short {
         configs.insert("segment.bytes".to_owned(), SEGMENT_BYTES.to_owned());
     }
     let factor = match factor {
@@ -61,13 +66,17 @@ pub(crate) async fn ensure(side: &Side, name: &str, factor: Option<i16>, past: P
 }
 
 /// Shows every record of a topic to `see`, partition by partition. A topic that does not exist has none.
-pub(crate) async fn read(side: &Side, name: &str, mut see: impl FnMut(Item) + Send) -> Result<()> {
+pub(crate) async fn read(
+    side: &AliasedCluster,
+    name: &str,
+    mut see: impl FnMut(PositionedRecord) + Send,
+) -> Result<()> {
     let Some(topic) = side.topic(name).await? else {
         return Ok(());
     };
     for partition in partitions_of(&topic) {
         let bounds = side.bounds(&partition, IsolationLevel::ReadUncommitted);
-        let mut records = Stretch::committed(side, &partition, bounds.await?).records();
+        let mut records = LogRangeReader::committed(side, &partition, bounds.await?).records();
         while let Some(item) = records.next().await? {
             see(item);
         }
@@ -75,22 +84,22 @@ pub(crate) async fn read(side: &Side, name: &str, mut see: impl FnMut(Item) + Se
     Ok(())
 }
 
-fn parts(item: &Item) -> (&[u8], &[u8]) {
+fn parts(item: &PositionedRecord) -> (&[u8], &[u8]) {
     let (key, value) = (item.record.key.as_deref(), item.record.value.as_deref());
     (key.unwrap_or_default(), value.unwrap_or_default())
 }
 
 /// How far each partition of the source is copied.
 pub(crate) async fn positions(
-    target: &Side,
+    target: &AliasedCluster,
     source_alias: &str,
-    rules: &Rules,
-) -> Result<BTreeMap<TopicPartition, Position>> {
+    rules: &FlowPolicy,
+) -> Result<BTreeMap<TopicPartition, CopyPosition>> {
     let mut positions = BTreeMap::new();
     let see = |item| {
         let (key, value) = parts(&item);
-        if let Some(partition) = Position::partition_of(key, source_alias) {
-            match Position::decode(value) {
+        if let Some(partition) = CopyPosition::partition_of(key, source_alias) {
+            match CopyPosition::decode(value) {
                 Some(position) => positions.insert(partition, position),
                 None => positions.remove(&partition),
             };
@@ -101,8 +110,8 @@ pub(crate) async fn positions(
 }
 
 /// What the offset syncs say of each partition of the source.
-pub(crate) async fn anchors(pair: &Pair) -> Result<HashMap<TopicPartition, Anchors>> {
-    let mut anchors: HashMap<TopicPartition, Anchors> = HashMap::new();
+pub(crate) async fn anchors(pair: &ClusterPair) -> Result<HashMap<TopicPartition, OffsetAnchors>> {
+    let mut anchors: HashMap<TopicPartition, OffsetAnchors> = HashMap::new();
     let see = |item| {
         let (key, value) = parts(&item);
         if let Some(sync) = OffsetSync::decode(key, value) {
@@ -119,14 +128,14 @@ pub(crate) async fn anchors(pair: &Pair) -> Result<HashMap<TopicPartition, Ancho
 
 /// The newest checkpoint of each group and partition, and when it was written.
 pub(crate) async fn checkpoints(
-    target: &Side,
+    target: &AliasedCluster,
     source_alias: &str,
-    rules: &Rules,
-) -> Result<Vec<(Checkpoint, TimestampMs)>> {
+    rules: &FlowPolicy,
+) -> Result<Vec<(GroupCheckpoint, TimestampMs)>> {
     let mut newest = BTreeMap::new();
     let see = |item| {
         let (key, value) = parts(&item);
-        match Checkpoint::decode(key, value) {
+        match GroupCheckpoint::decode(key, value) {
             Some(checkpoint) => newest.insert(key.to_vec(), (checkpoint, item.timestamp_ms)),
             None => newest.remove(key),
         };
@@ -137,14 +146,14 @@ pub(crate) async fn checkpoints(
 
 /// Writes to one of the topics.
 #[derive(Debug)]
-pub(crate) struct Pen {
-    side: Side,
+pub(crate) struct StateTopicWriter {
+    side: AliasedCluster,
     topic: Arc<str>,
     producer: Producer,
 }
 
-impl Pen {
-    pub(crate) fn new(side: &Side, topic: &str) -> Result<Self> {
+impl StateTopicWriter {
+    pub(crate) fn new(side: &AliasedCluster, topic: &str) -> Result<Self> {
         let config = ProducerConfig {
             may_create_topics: false,
             delivery_timeout: WRITE_WITHIN,
@@ -160,7 +169,7 @@ impl Pen {
     }
 
     /// Writes all entries, in order, each to the partition that Java's producer chooses for its key.
-    pub(crate) async fn write(&self, entries: Vec<Entry>) -> Result<()> {
+    pub(crate) async fn write(&self, entries: Vec<MirrorStateRecord>) -> Result<()> {
         let mut deliveries = Vec::new();
         for (key, value) in entries {
             let record = Record {
@@ -181,50 +190,56 @@ impl Pen {
 
 /// Writes how far the partitions are. Nothing depends on its being up to date: what it lacks is found by comparing.
 #[derive(Debug)]
-pub(crate) struct Journal {
+pub(crate) struct FlowJournal {
     source_alias: Arc<str>,
-    positions: Pen,
-    syncs: Option<Pen>,
+    positions: StateTopicWriter,
+    syncs: Option<StateTopicWriter>,
 }
 
-impl Journal {
+impl FlowJournal {
     /// Reads the state onto the board. The topic of positions must exist.
-    pub(crate) async fn open(pair: &Pair, board: &Board) -> Result<Self> {
+    pub(crate) async fn open(pair: &ClusterPair, flow_state: &FlowState) -> Result<Self> {
         let own = &pair.rules.own_topics;
         let (side, name) = pair.offset_syncs();
         if own.has_syncs {
-            ensure(side, &name, own.syncs_factor, Past::Long).await?;
+            ensure(side, &name, own.syncs_factor, HistoryRetention::Long).await?;
         }
         for (partition, position) in
             positions(&pair.target, &pair.source.alias, &pair.rules).await?
         {
-            board.track(&partition, |track| track.position = Some(position));
+            flow_state.track(&partition, |track| track.position = Some(position));
         }
         for (partition, anchors) in anchors(pair).await? {
-            board.track(&partition, |track| track.anchors = anchors);
+            flow_state.track(&partition, |track| track.anchors = anchors);
         }
         Ok(Self {
             source_alias: Arc::clone(&pair.source.alias),
-            positions: Pen::new(&pair.target, &own.positions)?,
-            syncs: own.has_syncs.then(|| Pen::new(side, &name)).transpose()?,
+            positions: StateTopicWriter::new(&pair.target, &own.positions)?,
+            syncs: own
+                .has_syncs
+                .then(|| StateTopicWriter::new(side, &name))
+                .transpose()?,
         })
     }
 
     /// Writes what has changed.
-    pub(crate) async fn write(&self, board: &Board) {
-        let changes = board.take_changes();
+    pub(crate) async fn write(&self, flow_state: &FlowState) {
+        let changes = flow_state.take_changes();
         let positions = async {
             let entries = changes.positions.iter();
             let entries = entries.map(|(key, it)| it.encode(&self.source_alias, key));
             let written = self.positions.write(entries.collect()).await;
-            if board.on_outcome("writing positions", written).is_none() {
-                board.on_unwritten(changes.positions.iter().map(|(partition, _)| partition));
+            if flow_state
+                .on_outcome("writing positions", written)
+                .is_none()
+            {
+                flow_state.on_unwritten(changes.positions.iter().map(|(partition, _)| partition));
             }
         };
         let syncs = async {
             if let Some(pen) = self.syncs.as_ref().filter(|_| !changes.syncs.is_empty()) {
                 let entries = changes.syncs.iter().map(OffsetSync::encode);
-                board.on_outcome("writing offset syncs", pen.write(entries.collect()).await);
+                flow_state.on_outcome("writing offset syncs", pen.write(entries.collect()).await);
             }
         };
         tokio::join!(positions, syncs);

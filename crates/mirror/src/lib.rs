@@ -15,33 +15,33 @@
 
 mod acls;
 mod anchors;
-mod board;
 mod cluster_client;
 mod compare;
 mod copy;
 mod error;
 pub mod failover;
 pub mod flow;
+mod flow_state;
 mod formats;
 mod groups;
 mod journal;
 mod logs;
 pub mod migrate;
 mod pair;
+mod range_reader;
 mod records;
 mod schema_sync;
 pub mod settings;
 #[cfg(test)]
 mod simulation;
 pub mod status;
-mod stretch;
 #[cfg(test)]
 mod testing;
 pub mod topics;
 mod translate;
 pub mod verify;
 
-pub use board::{Listener, Note};
 pub use error::{Error, Result};
-pub use pair::{Pair, Side};
+pub use flow_state::{FlowNotice, FlowNoticeListener};
+pub use pair::{AliasedCluster, ClusterPair};
 pub use schema_sync::SchemaComparison;

@@ -10,10 +10,10 @@ use std::ops::Range;
 use protocol::records::NO_TIMESTAMP;
 use types::{Offset, TimestampMs, TopicPartition};
 
-use crate::anchors::{Anchor, Anchors};
-use crate::records::{Item, Records};
-use crate::stretch::Stretch;
-use crate::{Pair, Result};
+use crate::anchors::{OffsetAnchor, OffsetAnchors};
+use crate::range_reader::LogRangeReader;
+use crate::records::{PositionedRecord, RecordCursor};
+use crate::{ClusterPair, Result};
 
 /// The number of records at the start of a trimmed copy that are looked for in the source. One is not enough, because
 /// the copy may begin with aborted records that MirrorMaker 2 copied, or with those of another producer.
@@ -23,7 +23,7 @@ const SYNC_CHECKS_MAX: usize = 16;
 
 /// A partition of the source and its copy, with their bounds at one moment.
 pub(crate) struct PartitionLogs<'a> {
-    pub(crate) pair: &'a Pair,
+    pub(crate) pair: &'a ClusterPair,
     pub(crate) partition: &'a TopicPartition,
     /// The offsets of the source.
     pub(crate) here: Range<Offset>,
@@ -33,7 +33,7 @@ pub(crate) struct PartitionLogs<'a> {
 
 impl<'a> PartitionLogs<'a> {
     /// Reads the bounds of the copy first, so that all of its records lie within the bounds of the source.
-    pub(crate) async fn open(pair: &'a Pair, partition: &'a TopicPartition) -> Result<Self> {
+    pub(crate) async fn open(pair: &'a ClusterPair, partition: &'a TopicPartition) -> Result<Self> {
         let there = pair.copy_bounds(partition).await?;
         Ok(Self {
             pair,
@@ -44,18 +44,18 @@ impl<'a> PartitionLogs<'a> {
     }
 
     /// The records of the source at these offsets, as far as they are within its bounds.
-    pub(crate) fn originals(&self, offsets: Range<Offset>) -> Records<Stretch> {
-        Stretch::of_source(self.pair, self.partition, overlap(offsets, &self.here)).records()
+    pub(crate) fn originals(&self, offsets: Range<Offset>) -> RecordCursor<LogRangeReader> {
+        LogRangeReader::of_source(self.pair, self.partition, overlap(offsets, &self.here)).records()
     }
 
     /// The records of the copy at these offsets, as far as they are within its bounds.
-    pub(crate) fn copies(&self, offsets: Range<Offset>) -> Records<Stretch> {
-        Stretch::of_copy(self.pair, self.partition, overlap(offsets, &self.there)).records()
+    pub(crate) fn copies(&self, offsets: Range<Offset>) -> RecordCursor<LogRangeReader> {
+        LogRangeReader::of_copy(self.pair, self.partition, overlap(offsets, &self.there)).records()
     }
 
     /// The offset of the source at which a comparison from `from` has to begin. That is later than `from` if the copies of
     /// the first records have been deleted: a comparison that waits for them would find nothing at all.
-    pub(crate) async fn comparison_start(&self, from: Anchor) -> Result<Offset> {
+    pub(crate) async fn comparison_start(&self, from: OffsetAnchor) -> Result<Offset> {
         let start = from.upstream.max(self.here.start);
         if self.there.start <= from.downstream || self.there.is_empty() {
             return Ok(start);
@@ -80,7 +80,10 @@ impl<'a> PartitionLogs<'a> {
     }
 
     /// The last record of the source before an offset. Markers and aborted records may lie in between.
-    pub(crate) async fn last_original_before(&self, offset: Offset) -> Result<Option<Item>> {
+    pub(crate) async fn last_original_before(
+        &self,
+        offset: Offset,
+    ) -> Result<Option<PositionedRecord>> {
         let (mut end, mut width) = (offset.min(self.here.end), 2_i64);
         while end > self.here.start {
             let start = end.saturating_sub(width);
@@ -97,7 +100,11 @@ impl<'a> PartitionLogs<'a> {
     }
 
     /// Whether the copy has this record of the source at one of these offsets.
-    pub(crate) async fn has_copy(&self, original: &Item, offsets: Range<Offset>) -> Result<bool> {
+    pub(crate) async fn has_copy(
+        &self,
+        original: &PositionedRecord,
+        offsets: Range<Offset>,
+    ) -> Result<bool> {
         let mut copies = self.copies(offsets);
         while let Some(copy) = copies.next().await? {
             if copy.is_copy_of(original) {
@@ -111,13 +118,13 @@ impl<'a> PartitionLogs<'a> {
     /// `is_before` tells on which side a sync lies.
     pub(crate) async fn confirm_syncs(
         &self,
-        anchors: &Anchors,
-        is_before: impl Fn(&Anchor) -> bool,
-    ) -> Result<Anchors> {
+        anchors: &OffsetAnchors,
+        is_before: impl Fn(&OffsetAnchor) -> bool,
+    ) -> Result<OffsetAnchors> {
         let (before, after) = anchors
             .syncs()
             .split_at(anchors.syncs().partition_point(is_before));
-        let before: Vec<Anchor> = before.iter().rev().copied().collect();
+        let before: Vec<OffsetAnchor> = before.iter().rev().copied().collect();
         let confirmed = [
             self.first_confirmed(&before).await?,
             self.first_confirmed(after).await?,
@@ -125,7 +132,7 @@ impl<'a> PartitionLogs<'a> {
         Ok(anchors.with_records(confirmed.into_iter().flatten()))
     }
 
-    async fn first_confirmed(&self, syncs: &[Anchor]) -> Result<Option<Anchor>> {
+    async fn first_confirmed(&self, syncs: &[OffsetAnchor]) -> Result<Option<OffsetAnchor>> {
         let mut readable = syncs.to_vec();
         readable.retain(|sync| {
             self.here.contains(&sync.upstream) && self.there.contains(&sync.downstream)
@@ -140,7 +147,7 @@ impl<'a> PartitionLogs<'a> {
     }
 
     /// Whether both logs have the same record at these offsets.
-    async fn confirms(&self, sync: Anchor) -> Result<bool> {
+    async fn confirms(&self, sync: OffsetAnchor) -> Result<bool> {
         let mut originals = self.originals(sync.upstream..sync.upstream + 1);
         match originals.next().await? {
             Some(original) => {
@@ -156,12 +163,12 @@ fn overlap(offsets: Range<Offset>, bounds: &Range<Offset>) -> Range<Offset> {
     offsets.start.max(bounds.start)..offsets.end.min(bounds.end)
 }
 
-/// Digests and timestamps of records of the copy. It matches by the rules of [`Item::is_copy_of`].
+/// Digests and timestamps of records of the copy. It matches by the rules of [`PositionedRecord::is_copy_of`].
 #[derive(Default)]
 struct Fingerprints(BTreeSet<(u64, TimestampMs)>);
 
 impl Fingerprints {
-    fn insert(&mut self, copy: &Item) {
+    fn insert(&mut self, copy: &PositionedRecord) {
         let timestamp_ms = if copy.is_stamped {
             NO_TIMESTAMP
         } else {
@@ -170,7 +177,7 @@ impl Fingerprints {
         self.0.insert((digest(copy), timestamp_ms));
     }
 
-    fn has_copy(&self, original: &Item) -> bool {
+    fn has_copy(&self, original: &PositionedRecord) -> bool {
         let digest = digest(original);
         if original.timestamp_ms == NO_TIMESTAMP {
             let any_time = (digest, TimestampMs::MIN)..=(digest, TimestampMs::MAX);
@@ -181,7 +188,7 @@ impl Fingerprints {
     }
 }
 
-fn digest(item: &Item) -> u64 {
+fn digest(item: &PositionedRecord) -> u64 {
     let mut hasher = DefaultHasher::new();
     (&item.record.key, &item.record.value).hash(&mut hasher);
     for header in &item.record.headers {

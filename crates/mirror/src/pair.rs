@@ -9,23 +9,23 @@ use client::{IsolationLevel, OffsetSpec};
 use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::cluster_client::{Admin, Client};
-use crate::settings::{Flow, Rules, Site};
+use crate::settings::{FlowConfig, FlowPolicy, MirrorClusterConfig};
 use crate::{Error, Result};
 
 /// A cluster under its alias. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Side {
+pub struct AliasedCluster {
     /// Its name in messages and in the names of topics.
     pub alias: Arc<str>,
     pub(crate) admin: Admin,
 }
 
-impl Side {
+impl AliasedCluster {
     /// Connects to a cluster of a file.
     ///
     /// # Errors
     /// No broker can be reached, or the login is refused.
-    pub async fn connect(site: &Site) -> Result<Self> {
+    pub async fn connect(site: &MirrorClusterConfig) -> Result<Self> {
         let connected = Client::connect_with(site.config.clone(), &site.security).await;
         let client = connected.map_err(|error| of_cluster(&site.alias, error))?;
         Ok(Self::new(&site.alias, client))
@@ -115,23 +115,27 @@ fn of_cluster(alias: &Arc<str>, error: client::Error) -> Error {
 
 /// A flow with both of its clusters. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Pair {
-    pub(crate) source: Side,
-    pub(crate) target: Side,
-    pub(crate) rules: Arc<Rules>,
+pub struct ClusterPair {
+    pub(crate) source: AliasedCluster,
+    pub(crate) target: AliasedCluster,
+    pub(crate) rules: Arc<FlowPolicy>,
 }
 
-impl Pair {
+impl ClusterPair {
     /// Connects to both clusters.
     ///
     /// # Errors
     /// One cannot be reached, or refuses the login.
-    pub async fn connect(flow: &Flow) -> Result<Self> {
-        let source = Side::connect(&flow.source).await?;
-        Ok(Self::of(flow, source, Side::connect(&flow.target).await?))
+    pub async fn connect(flow: &FlowConfig) -> Result<Self> {
+        let source = AliasedCluster::connect(&flow.source).await?;
+        Ok(Self::of(
+            flow,
+            source,
+            AliasedCluster::connect(&flow.target).await?,
+        ))
     }
 
-    pub(crate) fn of(flow: &Flow, source: Side, target: Side) -> Self {
+    pub(crate) fn of(flow: &FlowConfig, source: AliasedCluster, target: AliasedCluster) -> Self {
         let rules = Arc::clone(&flow.rules);
         Self {
             source,
@@ -166,7 +170,7 @@ impl Pair {
     }
 
     /// The cluster with the offset syncs, and their topic.
-    pub(crate) fn offset_syncs(&self) -> (&Side, String) {
+    pub(crate) fn offset_syncs(&self) -> (&AliasedCluster, String) {
         let (side, other) = match self.rules.own_topics.are_syncs_in_target {
             true => (&self.target, &self.source),
             false => (&self.source, &self.target),

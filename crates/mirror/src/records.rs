@@ -11,14 +11,14 @@ use crate::{Error, Result};
 const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Batches with records for applications, in the order of a log: from a broker, or from memory.
-pub(crate) trait Batches: Send {
+pub(crate) trait BatchSource: Send {
     /// The next batch; `None` at the end.
     fn next_batch(&mut self) -> impl Future<Output = Result<Option<Batch>>> + Send;
 }
 
 /// A record with its place and its time.
 #[derive(Clone, Debug)]
-pub(crate) struct Item {
+pub(crate) struct PositionedRecord {
     pub(crate) offset: Offset,
     pub(crate) leader_epoch: i32,
     pub(crate) timestamp_ms: TimestampMs,
@@ -27,7 +27,7 @@ pub(crate) struct Item {
     pub(crate) record: Record,
 }
 
-impl Item {
+impl PositionedRecord {
     fn of(header: &BatchHeader, record: Record) -> Self {
         Self {
             offset: header.offset_at(record.offset_delta),
@@ -51,12 +51,12 @@ impl Item {
 
 /// The records of one batch.
 #[derive(Debug)]
-pub(crate) struct Items {
+pub(crate) struct PositionedRecords {
     header: BatchHeader,
     records: RecordIter,
 }
 
-impl Items {
+impl PositionedRecords {
     /// Verifies the checksum, and decompresses.
     pub(crate) fn of(batch: &Batch) -> Result<Self> {
         let header = batch.header;
@@ -67,12 +67,12 @@ impl Items {
     }
 }
 
-impl Iterator for Items {
-    type Item = Result<Item>;
+impl Iterator for PositionedRecords {
+    type Item = Result<PositionedRecord>;
 
-    fn next(&mut self) -> Option<Result<Item>> {
+    fn next(&mut self) -> Option<Result<PositionedRecord>> {
         Some(match self.records.next()? {
-            Ok(record) => Ok(Item::of(&self.header, record)),
+            Ok(record) => Ok(PositionedRecord::of(&self.header, record)),
             Err(error) => Err(Error::batch(self.header.base_offset, &error)),
         })
     }
@@ -80,13 +80,13 @@ impl Iterator for Items {
 
 /// The records of batches, as far as they lie within some offsets.
 #[derive(Debug)]
-pub(crate) struct Records<B> {
+pub(crate) struct RecordCursor<B> {
     batches: B,
     offsets: Range<Offset>,
-    current: Option<Items>,
+    current: Option<PositionedRecords>,
 }
 
-impl<B: Batches> Records<B> {
+impl<B: BatchSource> RecordCursor<B> {
     pub(crate) const fn new(batches: B, offsets: Range<Offset>) -> Self {
         Self {
             batches,
@@ -96,7 +96,7 @@ impl<B: Batches> Records<B> {
     }
 
     /// The next record; `None` at the end.
-    pub(crate) async fn next(&mut self) -> Result<Option<Item>> {
+    pub(crate) async fn next(&mut self) -> Result<Option<PositionedRecord>> {
         loop {
             for item in self.current.iter_mut().flatten() {
                 let item = item?;
@@ -105,7 +105,7 @@ impl<B: Batches> Records<B> {
                 }
             }
             match self.batches.next_batch().await? {
-                Some(batch) => self.current = Some(Items::of(&batch)?),
+                Some(batch) => self.current = Some(PositionedRecords::of(&batch)?),
                 None => return Ok(None),
             }
         }

@@ -13,15 +13,15 @@ use client::admin::NewTopic;
 use client::consumer::SliceRequest;
 use client::metadata::Topic;
 use client::{ConsumerConfig, IsolationLevel};
-use registry::{RegistryMerge, State, TOPIC};
+use registry::{RegistryMerge, RegistryState, TOPIC};
 use tokio::time::sleep;
 use types::{ErrorCode, Offset, TopicPartition, Uuid};
 
-use crate::board::Board;
-use crate::formats::Entry;
-use crate::journal::Pen;
-use crate::stretch::Stretch;
-use crate::{Error, Pair, Result, Side, topics};
+use crate::flow_state::FlowState;
+use crate::formats::MirrorStateRecord;
+use crate::journal::StateTopicWriter;
+use crate::range_reader::LogRangeReader;
+use crate::{AliasedCluster, ClusterPair, Error, Result, topics};
 
 /// The name of this task in warnings and in the status.
 pub(crate) const TASK: &str = "schemas";
@@ -67,7 +67,7 @@ impl SchemaComparison {
 /// The state of a registry, replayed from its topic.
 #[derive(Debug, Default)]
 struct RegistryReader {
-    state: State,
+    state: RegistryState,
     /// The topic's ID and log start offset. If either changes, records that were replayed may be gone.
     origin: (Uuid, Offset),
     next_offset: Offset,
@@ -77,9 +77,9 @@ impl RegistryReader {
     /// Replays the new records, and passes those that have a value to `on_record`. Returns whether the state may differ.
     async fn catch_up(
         &mut self,
-        side: &Side,
+        side: &AliasedCluster,
         topic: &Topic,
-        mut on_record: impl FnMut(Entry) + Send,
+        mut on_record: impl FnMut(MirrorStateRecord) + Send,
     ) -> Result<bool> {
         if topic.partitions.len() > 1 {
             let alias = &side.alias;
@@ -91,10 +91,11 @@ impl RegistryReader {
         let bounds = bounds.await?;
         let (before, origin) = ((self.origin, self.next_offset), (topic.id, bounds.start));
         if self.origin != origin || bounds.end < self.next_offset {
-            (self.state, self.origin, self.next_offset) = (State::default(), origin, bounds.start);
+            (self.state, self.origin, self.next_offset) =
+                (RegistryState::default(), origin, bounds.start);
         }
         let unread = self.next_offset..bounds.end;
-        let mut records = Stretch::committed(side, &partition, unread).records();
+        let mut records = LogRangeReader::committed(side, &partition, unread).records();
         while let Some(item) = records.next().await? {
             let key = item.record.key.unwrap_or_default();
             self.state.replay(&key, item.record.value.as_deref());
@@ -108,7 +109,7 @@ impl RegistryReader {
 }
 
 /// Compares the registries without changing anything. `None` if the source has no `_schemas` that the mirror may describe.
-pub(crate) async fn compare(pair: &Pair) -> Result<Option<SchemaComparison>> {
+pub(crate) async fn compare(pair: &ClusterPair) -> Result<Option<SchemaComparison>> {
     let cluster = pair.source.client().all_topics().await;
     let cluster = cluster.map_err(pair.source.blame())?;
     let Some(topic) = cluster.topics.get(TOPIC) else {
@@ -125,7 +126,7 @@ pub(crate) async fn compare(pair: &Pair) -> Result<Option<SchemaComparison>> {
 }
 
 /// Creates `_schemas` with the configs that the registry gives it, or only validates the request.
-async fn create_topic(target: &Side, validates_only: bool) -> Result<()> {
+async fn create_topic(target: &AliasedCluster, validates_only: bool) -> Result<()> {
     let configs = [
         ("cleanup.policy", "compact"),
         ("flush.messages", "1"),
@@ -144,16 +145,16 @@ async fn create_topic(target: &Side, validates_only: bool) -> Result<()> {
 }
 
 /// Keeps the target's registry up to date for as long as it is polled.
-pub(crate) async fn watch(pair: &Pair, board: &Board) -> Infallible {
+pub(crate) async fn watch(pair: &ClusterPair, flow_state: &FlowState) -> Infallible {
     loop {
         // The registries are read again after a failure, because compaction may remove tombstones during an outage.
-        let Err(error) = Box::pin(follow(pair, board)).await;
-        board.on_outcome::<()>(TASK, Err(error));
+        let Err(error) = Box::pin(follow(pair, flow_state)).await;
+        flow_state.on_outcome::<()>(TASK, Err(error));
         sleep(ROUND_INTERVAL).await;
     }
 }
 
-async fn follow(pair: &Pair, board: &Board) -> Result<Infallible> {
+async fn follow(pair: &ClusterPair, flow_state: &FlowState) -> Result<Infallible> {
     // A long poll would delay the other fetches of a shared client.
     let source_side = pair.source.again().await?;
     let (mut source, mut target) = (RegistryReader::default(), RegistryReader::default());
@@ -169,7 +170,7 @@ async fn follow(pair: &Pair, board: &Board) -> Result<Infallible> {
         let topic = match topic {
             Ok(topic) => topic,
             Err(pause) => {
-                board.on_outcome(TASK, Ok(()));
+                flow_state.on_outcome(TASK, Ok(()));
                 sleep(pause).await;
                 continue;
             }
@@ -182,18 +183,18 @@ async fn follow(pair: &Pair, board: &Board) -> Result<Infallible> {
             if !merge.records.is_empty() {
                 let count = merge.records.len();
                 append(&pair.target, &target_topic, &mut target, merge.records).await?;
-                board.tell(format!("{TASK}: wrote {count} records to {TOPIC}"));
+                flow_state.notify(format!("{TASK}: wrote {count} records to {TOPIC}"));
                 merge = RegistryMerge::new(&source.state, &target.state);
             }
             conflict = SchemaComparison::of(merge).conflict_summary();
         }
         let outcome = conflict.clone().map(Error::State).map_or(Ok(()), Err);
-        board.on_outcome(TASK, outcome);
+        flow_state.on_outcome(TASK, outcome);
         wait_for_records(&source_side, topic, source.next_offset).await;
     }
 }
 
-async fn ensure_topic(target: &Side) -> Result<Arc<Topic>> {
+async fn ensure_topic(target: &AliasedCluster) -> Result<Arc<Topic>> {
     if let Some(topic) = target.topic(TOPIC).await? {
         return Ok(topic);
     }
@@ -205,14 +206,14 @@ async fn ensure_topic(target: &Side) -> Result<Arc<Topic>> {
 /// Appends the records, and restores those that the target's registry wrote under the same keys since `reader` caught up.
 /// Kafka has no conditional append that would prevent this race.
 async fn append(
-    target: &Side,
+    target: &AliasedCluster,
     topic: &Topic,
     reader: &mut RegistryReader,
-    records: Vec<registry::Record>,
+    records: Vec<registry::RegistryRecord>,
 ) -> Result<()> {
-    let entry = |record: registry::Record| Some((record.key.into(), record.value?.into()));
-    let written: Vec<Entry> = records.into_iter().filter_map(entry).collect();
-    let (pen, mut log) = (Pen::new(target, TOPIC)?, Vec::new());
+    let entry = |record: registry::RegistryRecord| Some((record.key.into(), record.value?.into()));
+    let written: Vec<MirrorStateRecord> = records.into_iter().filter_map(entry).collect();
+    let (pen, mut log) = (StateTopicWriter::new(target, TOPIC)?, Vec::new());
     pen.write(written.clone()).await?;
     let collect = |entry| log.push(entry);
     reader.catch_up(target, topic, collect).await?;
@@ -220,7 +221,7 @@ async fn append(
 }
 
 /// The records of other writers in `log` whose key now has the value from `written`.
-fn overwritten(written: &[Entry], log: &[Entry]) -> Vec<Entry> {
+fn overwritten(written: &[MirrorStateRecord], log: &[MirrorStateRecord]) -> Vec<MirrorStateRecord> {
     let own: BTreeMap<_, _> = written.iter().map(|(key, value)| (key, value)).collect();
     let (mut foreign, mut replaced) = (BTreeMap::new(), BTreeMap::new());
     for entry @ (key, value) in log {
@@ -235,7 +236,7 @@ fn overwritten(written: &[Entry], log: &[Entry]) -> Vec<Entry> {
 }
 
 /// Long-polls the source, so that a new schema is copied about as quickly as the first record that uses it.
-async fn wait_for_records(source: &Side, topic: Arc<Topic>, offset: Offset) {
+async fn wait_for_records(source: &AliasedCluster, topic: Arc<Topic>, offset: Offset) {
     let leader = topic.partition(0).map_or(-1, |partition| partition.leader);
     let request = [SliceRequest {
         topic,
@@ -262,7 +263,7 @@ async fn wait_for_records(source: &Side, topic: Arc<Topic>, offset: Offset) {
 mod tests {
     use super::*;
 
-    fn entries(text: &'static str) -> Vec<Entry> {
+    fn entries(text: &'static str) -> Vec<MirrorStateRecord> {
         let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
         pairs
             .map(|(key, value)| (key.into(), value.into()))

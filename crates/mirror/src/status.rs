@@ -9,12 +9,12 @@ use client::admin::GroupFilter;
 use tokio::time::{Instant, sleep};
 use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition};
 
-use crate::formats::{self, Position};
+use crate::formats::{self, CopyPosition};
 use crate::pair::partitions_of;
-use crate::records::Item;
+use crate::records::PositionedRecord;
 use crate::schema_sync::{self, SchemaComparison};
-use crate::settings::Flow;
-use crate::{Error, Pair, Result, Side, groups, journal, topics};
+use crate::settings::FlowConfig;
+use crate::{AliasedCluster, ClusterPair, Error, Result, groups, journal, topics};
 
 /// How long [`status`] waits for a running mirror to pick up a new topic or schema before it reports it as not copied.
 const PICKUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,7 +24,7 @@ const STATUS_RECORD_EXPIRY_MS: i64 = 120_000;
 
 /// The program that runs a flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Runner {
+pub enum FlowRunner {
     /// `kcli mirror run`, or a broker.
     Raudal,
     /// MirrorMaker 2.
@@ -33,9 +33,9 @@ pub enum Runner {
 
 /// The state of a flow.
 #[derive(Clone, Debug)]
-pub struct Status {
+pub struct FlowStatus {
     /// `None` if no process runs it.
-    pub runner: Option<Runner>,
+    pub runner: Option<FlowRunner>,
     /// Why the source could not be asked.
     pub source_error: Option<Error>,
     /// The partitions of the source, in order.
@@ -69,8 +69,8 @@ pub struct PartitionStatus {
 ///
 /// # Errors
 /// The target cannot be queried.
-pub async fn status(flow: &Flow) -> Result<Status> {
-    let target = Side::connect(&flow.target).await?;
+pub async fn status(flow: &FlowConfig) -> Result<FlowStatus> {
+    let target = AliasedCluster::connect(&flow.target).await?;
     let deadline = Instant::now() + PICKUP_TIMEOUT;
     loop {
         let (status, is_final) = Box::pin(observe(flow, &target)).await?;
@@ -82,7 +82,7 @@ pub async fn status(flow: &Flow) -> Result<Status> {
 }
 
 /// Returns the status, and `false` if its only problems are ones that the mirror may be about to resolve.
-async fn observe(flow: &Flow, target: &Side) -> Result<(Status, bool)> {
+async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStatus, bool)> {
     let (alias, rules) = (&flow.source.alias, &flow.rules);
     let runner = runner(target, &rules.own_topics.group).await?;
     let mut checkpoints = BTreeMap::new();
@@ -93,11 +93,15 @@ async fn observe(flow: &Flow, target: &Side) -> Result<(Status, bool)> {
     let positions = journal::positions(target, alias, rules).await?;
     let record = read_status_record(flow, target).await?;
     let (mut problems, expiry) = reported_problems(record, runner, SystemClock::new().wall_ms());
-    let mut is_final = runner != Some(Runner::Raudal) || !problems.is_empty();
+    let mut is_final = runner != Some(FlowRunner::Raudal) || !problems.is_empty();
     problems.extend(expiry.map(|reason| ("status".to_owned(), reason)));
 
     let source = async {
-        let pair = Pair::of(flow, Side::connect(&flow.source).await?, target.clone());
+        let pair = ClusterPair::of(
+            flow,
+            AliasedCluster::connect(&flow.source).await?,
+            target.clone(),
+        );
         Ok::<_, Error>((source_partitions(&pair).await?, pair))
     };
     let (sources, pair, source_error) = match source.await {
@@ -145,7 +149,7 @@ async fn observe(flow: &Flow, target: &Side) -> Result<(Status, bool)> {
     let problems = of_runner.into_iter().chain(of_source).chain(of_tasks);
     let problems: Vec<String> = problems.chain(stalled_summary(&partitions)).collect();
     is_final |= problems.is_empty();
-    let status = Status {
+    let status = FlowStatus {
         runner,
         source_error,
         partitions,
@@ -157,14 +161,14 @@ async fn observe(flow: &Flow, target: &Side) -> Result<(Status, bool)> {
 }
 
 /// A broker that does not respond matters only if no other broker has the flow's group.
-async fn runner(target: &Side, group_id: &str) -> Result<Option<Runner>> {
+async fn runner(target: &AliasedCluster, group_id: &str) -> Result<Option<FlowRunner>> {
     let listing = target.admin.list_groups(&GroupFilter::default()).await;
     let mut listing = listing.map_err(target.blame())?;
     let mut listed = listing.groups.iter();
     let own = listed.find(|group| group.group_id == group_id && groups::has_members(group));
     match (own, listing.failed.pop()) {
-        (Some(group), _) if group.protocol_type == "connect" => Ok(Some(Runner::MirrorMaker)),
-        (Some(_group), _) => Ok(Some(Runner::Raudal)),
+        (Some(group), _) if group.protocol_type == "connect" => Ok(Some(FlowRunner::MirrorMaker)),
+        (Some(_group), _) => Ok(Some(FlowRunner::Raudal)),
         (None, Some((_broker, error))) => Err(target.blame()(error)),
         (None, None) => Ok(None),
     }
@@ -174,9 +178,12 @@ async fn runner(target: &Side, group_id: &str) -> Result<Option<Runner>> {
 type StatusRecord = (BTreeMap<String, String>, TimestampMs);
 
 /// `None` if the last mirror stopped cleanly, or is of a version that writes no such record.
-async fn read_status_record(flow: &Flow, target: &Side) -> Result<Option<StatusRecord>> {
+async fn read_status_record(
+    flow: &FlowConfig,
+    target: &AliasedCluster,
+) -> Result<Option<StatusRecord>> {
     let (key, mut newest) = (formats::status_key(&flow.source.alias), None);
-    let on_item = |item: Item| {
+    let on_item = |item: PositionedRecord| {
         if item.record.key.as_ref() == Some(&key) {
             let value = item.record.value.unwrap_or_default();
             newest = formats::decode_status(&value).map(|problems| (problems, item.timestamp_ms));
@@ -191,10 +198,10 @@ async fn read_status_record(flow: &Flow, target: &Side) -> Result<Option<StatusR
 /// A recent record applies without a runner too: a mirror that fails to start gives the flow up between its attempts.
 fn reported_problems(
     record: Option<StatusRecord>,
-    runner: Option<Runner>,
+    runner: Option<FlowRunner>,
     now_ms: TimestampMs,
 ) -> (BTreeMap<String, String>, Option<String>) {
-    let Some((problems, at_ms)) = record.filter(|_| runner != Some(Runner::MirrorMaker)) else {
+    let Some((problems, at_ms)) = record.filter(|_| runner != Some(FlowRunner::MirrorMaker)) else {
         return (BTreeMap::new(), None);
     };
     let age_ms = now_ms.saturating_sub(at_ms);
@@ -249,9 +256,9 @@ impl SourcePartition {
 
     fn status(
         self,
-        flow: &Flow,
-        position: Option<&Position>,
-        runner: Option<Runner>,
+        flow: &FlowConfig,
+        position: Option<&CopyPosition>,
+        runner: Option<FlowRunner>,
     ) -> PartitionStatus {
         let naming = &flow.rules.naming;
         let remote = naming.remote(&flow.source.alias, &self.partition.topic);
@@ -264,10 +271,10 @@ impl SourcePartition {
             Some(error.to_string())
         } else {
             // MirrorMaker 2 stores positions only once a minute, and none for an empty partition.
-            let is_unstarted = position.is_none() && runner == Some(Runner::Raudal);
+            let is_unstarted = position.is_none() && runner == Some(FlowRunner::Raudal);
             is_unstarted.then(|| "the mirror has not stored a position for it".to_owned())
         };
-        let copied_end = position.map(Position::copied_end);
+        let copied_end = position.map(CopyPosition::copied_end);
         PartitionStatus {
             remote,
             copied_end,
@@ -280,7 +287,7 @@ impl SourcePartition {
 }
 
 /// The partitions that the flow has to copy, in order.
-pub(crate) async fn source_partitions(pair: &Pair) -> Result<Vec<SourcePartition>> {
+pub(crate) async fn source_partitions(pair: &ClusterPair) -> Result<Vec<SourcePartition>> {
     let (mut partitions, mut are_missing) = (Vec::new(), Vec::new());
     for topic in topics::list(pair).await? {
         for partition in partitions_of(&topic.source) {
@@ -313,10 +320,10 @@ mod tests {
     fn a_status_record_applies_until_it_expires_and_never_to_mirror_maker() {
         let problems = BTreeMap::from([("topics".to_owned(), "denied".to_owned())]);
         for (runner, age_ms, expected) in [
-            (Some(Runner::Raudal), 0, (1, false)),
+            (Some(FlowRunner::Raudal), 0, (1, false)),
             (None, 0, (1, false)),
-            (Some(Runner::MirrorMaker), 0, (0, false)),
-            (Some(Runner::Raudal), STATUS_RECORD_EXPIRY_MS, (0, true)),
+            (Some(FlowRunner::MirrorMaker), 0, (0, false)),
+            (Some(FlowRunner::Raudal), STATUS_RECORD_EXPIRY_MS, (0, true)),
             (None, STATUS_RECORD_EXPIRY_MS, (0, false)),
         ] {
             let (applying, expiry) = reported_problems(Some((problems.clone(), 0)), runner, age_ms);

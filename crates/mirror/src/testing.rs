@@ -3,12 +3,12 @@
 use protocol::records::{Batch, BatchBuilder, Compression};
 use types::{Offset, Uuid};
 
-use crate::records::Items;
-use crate::topics::Route;
+use crate::records::PositionedRecords;
+use crate::topics::TopicRoute;
 
 /// The route of a topic with one partition.
-pub(crate) const fn route(is_compacted: bool, batch_bytes_max: usize) -> Route {
-    Route {
+pub(crate) const fn route(is_compacted: bool, batch_bytes_max: usize) -> TopicRoute {
+    TopicRoute {
         ids: (Uuid::ZERO, Uuid::ZERO),
         partition_count: 1,
         is_compacted,
@@ -29,7 +29,9 @@ pub(crate) fn batch(base_offset: Offset, values: &[&str]) -> Batch {
 
 /// The value of each record.
 pub(crate) fn values(batches: &[Batch]) -> Vec<String> {
-    let items = batches.iter().flat_map(|batch| Items::of(batch).unwrap());
+    let items = batches
+        .iter()
+        .flat_map(|batch| PositionedRecords::of(batch).unwrap());
     let text = |value: &[u8]| String::from_utf8_lossy(value).into_owned();
     items
         .map(|item| text(&item.unwrap().record.value.unwrap()))

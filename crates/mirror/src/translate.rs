@@ -5,19 +5,19 @@
 
 use types::{Offset, TopicPartition};
 
-use crate::anchors::{Anchor, Anchors, Found};
-use crate::compare::{Rest, compare};
+use crate::anchors::{AnchorLookup, OffsetAnchor, OffsetAnchors};
+use crate::compare::{TargetRemainder, compare};
 use crate::logs::PartitionLogs;
-use crate::records::{Batches, Records};
-use crate::{Pair, Result};
+use crate::records::{BatchSource, RecordCursor};
+use crate::{ClusterPair, Result};
 
 /// The offset in the target of a reader that is at `upstream` in the source. `earlier` is a former result for the same
 /// partition, from which less has to be read.
 pub(crate) async fn downstream(
-    pair: &Pair,
+    pair: &ClusterPair,
     (partition, upstream): (&TopicPartition, Offset),
-    anchors: &Anchors,
-    earlier: Option<Anchor>,
+    anchors: &OffsetAnchors,
+    earlier: Option<OffsetAnchor>,
 ) -> Result<Offset> {
     let logs = PartitionLogs::open(pair, partition).await?;
     downstream_in(&logs, upstream, anchors, earlier).await
@@ -27,23 +27,23 @@ pub(crate) async fn downstream(
 pub(crate) async fn downstream_in(
     logs: &PartitionLogs<'_>,
     upstream: Offset,
-    anchors: &Anchors,
-    earlier: Option<Anchor>,
+    anchors: &OffsetAnchors,
+    earlier: Option<OffsetAnchor>,
 ) -> Result<Offset> {
     let (here, there) = (&logs.here, &logs.there);
     let anchors = usable(logs, anchors, |sync| sync.upstream < upstream).await?;
     let nearest = match anchors.find(upstream) {
-        Found::Exact(downstream) => return Ok(downstream),
-        Found::After(anchor) => Some(anchor),
-        Found::Nothing => None,
+        AnchorLookup::Exact(downstream) => return Ok(downstream),
+        AnchorLookup::After(anchor) => Some(anchor),
+        AnchorLookup::Nothing => None,
     };
     let earlier = earlier.filter(|it| it.upstream <= upstream && it.downstream <= there.end);
     let anchor = nearest
         .into_iter()
         .chain(earlier)
         .max_by_key(|it| it.downstream);
-    let from = anchor.unwrap_or(Anchor::ORIGIN);
-    let next = anchors.first_after(Anchor::new(upstream, from.downstream));
+    let from = anchor.unwrap_or(OffsetAnchor::ORIGIN);
+    let next = anchors.first_after(OffsetAnchor::new(upstream, from.downstream));
     let end = next.map_or(there.end, |next| next.downstream.min(there.end));
     // From an anchor the records are counted, so copies that have been deleted need not be found.
     let first = match anchor {
@@ -69,13 +69,13 @@ pub(crate) async fn downstream_in(
 /// The anchors near a place that hold for the logs as they are now.
 async fn usable(
     logs: &PartitionLogs<'_>,
-    anchors: &Anchors,
-    is_before: impl Fn(&Anchor) -> bool,
-) -> Result<Anchors> {
+    anchors: &OffsetAnchors,
+    is_before: impl Fn(&OffsetAnchor) -> bool,
+) -> Result<OffsetAnchors> {
     if anchors.end_by(logs.there.end) {
         logs.confirm_syncs(anchors, is_before).await
     } else {
-        Ok(Anchors::default())
+        Ok(OffsetAnchors::default())
     }
 }
 
@@ -84,7 +84,7 @@ async fn usable(
 async fn counted_back(
     logs: &PartitionLogs<'_>,
     upstream: Offset,
-    next: Anchor,
+    next: OffsetAnchor,
     earliest: Offset,
 ) -> Result<Option<Offset>> {
     let originals = || logs.originals(upstream..next.upstream);
@@ -93,17 +93,17 @@ async fn counted_back(
         return Ok(None);
     }
     let mut copies = logs.copies(start..next.downstream);
-    let compared = compare(&mut originals(), &mut copies, Rest::Ignored).await?;
+    let compared = compare(&mut originals(), &mut copies, TargetRemainder::Ignored).await?;
     Ok(compared.missing.is_none().then_some(start))
 }
 
 /// The offset after the copy of the last record of `source`. `target` begins at `start`.
 async fn walk(
-    anchor: Option<Anchor>,
-    mut source: Records<impl Batches>,
-    (start, mut target): (Offset, Records<impl Batches>),
+    anchor: Option<OffsetAnchor>,
+    mut source: RecordCursor<impl BatchSource>,
+    (start, mut target): (Offset, RecordCursor<impl BatchSource>),
 ) -> Result<Offset> {
-    let compared = compare(&mut source, &mut target, Rest::Ignored).await?;
+    let compared = compare(&mut source, &mut target, TargetRemainder::Ignored).await?;
     let matched = compared.reached.map_or(start, |it| it.downstream);
     let Some(anchor) = anchor else {
         return Ok(matched);
@@ -125,11 +125,11 @@ async fn walk(
 pub(crate) async fn upstream(
     logs: &PartitionLogs<'_>,
     downstream: Offset,
-    anchors: &Anchors,
+    anchors: &OffsetAnchors,
 ) -> Result<Offset> {
     let anchors = usable(logs, anchors, |sync| sync.downstream < downstream).await?;
     let from = anchors.before_downstream(downstream);
-    let from = from.unwrap_or(Anchor::ORIGIN);
+    let from = from.unwrap_or(OffsetAnchor::ORIGIN);
     // A reader before the start of the copy has not read all of the deleted records.
     let first = if downstream < logs.there.start {
         from.upstream
@@ -138,7 +138,7 @@ pub(crate) async fn upstream(
     };
     let mut originals = logs.originals(first..logs.here.end);
     let mut copies = logs.copies(from.downstream..downstream);
-    let compared = compare(&mut originals, &mut copies, Rest::Ignored).await?;
+    let compared = compare(&mut originals, &mut copies, TargetRemainder::Ignored).await?;
     let reached = compared.reached.map_or(first, |place| place.upstream);
     Ok(reached.min(logs.here.end).max(logs.here.start))
 }

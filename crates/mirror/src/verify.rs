@@ -8,14 +8,14 @@ use client::admin::ConfigEntry;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, TopicPartition};
 
-use crate::anchors::Anchor;
-use crate::compare::{Comparison, Rest, compare};
-use crate::formats::Position;
+use crate::anchors::OffsetAnchor;
+use crate::compare::{LogComparison, TargetRemainder, compare};
+use crate::formats::CopyPosition;
 use crate::pair::partitions_of;
-use crate::records::Records;
-use crate::stretch::Stretch;
+use crate::range_reader::LogRangeReader;
+use crate::records::RecordCursor;
 use crate::topics::{self, configs};
-use crate::{Error, Pair, Result, journal};
+use crate::{ClusterPair, Error, Result, journal};
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 4;
@@ -26,7 +26,7 @@ const KEYS_MAX: usize = 14_000_000;
 
 /// What the comparison of a partition found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Findings {
+pub struct VerificationFindings {
     /// Whether the newest record of each key was compared, because a log is compacted.
     pub is_by_key: bool,
     /// Records, or keys, that both have.
@@ -41,13 +41,13 @@ pub struct Findings {
 
 /// A partition of the source, and what its comparison found.
 #[derive(Clone, Debug)]
-pub struct Verified {
+pub struct VerifiedPartition {
     /// The partition.
     pub partition: TopicPartition,
     /// The name of its topic's copy.
     pub remote: String,
     /// The findings, or why there are none.
-    pub findings: Result<Findings>,
+    pub findings: Result<VerificationFindings>,
 }
 
 /// Reads the chosen topics in both clusters. `progress` is told how many partitions are done, and of how many.
@@ -55,10 +55,10 @@ pub struct Verified {
 /// # Errors
 /// The topics or the positions cannot be listed.
 pub async fn verify(
-    pair: &Pair,
+    pair: &ClusterPair,
     is_wanted: impl Fn(&str) -> bool,
     progress: impl Fn(usize, usize),
-) -> Result<Vec<Verified>> {
+) -> Result<Vec<VerifiedPartition>> {
     let mut listed = topics::list(pair).await?;
     listed.retain(|it| is_wanted(&it.source.name) || is_wanted(&it.remote));
     let positions = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
@@ -85,7 +85,7 @@ pub async fn verify(
         .map(async |(partition, position, policy)| {
             let findings = Box::pin(check_at_rest(pair, &partition, position, policy)).await;
             let remote = pair.remote_name(&partition.topic);
-            Verified {
+            VerifiedPartition {
                 partition,
                 remote,
                 findings,
@@ -103,11 +103,11 @@ pub async fn verify(
 
 /// A difference counts only if retention has deleted nothing while the logs were read.
 async fn check_at_rest(
-    pair: &Pair,
+    pair: &ClusterPair,
     partition: &TopicPartition,
-    position: Option<&Position>,
+    position: Option<&CopyPosition>,
     policy: Policy,
-) -> Result<Findings> {
+) -> Result<VerificationFindings> {
     for _ in 0..TRIES_MAX {
         let (findings, starts) = check(pair, partition, position, policy).await?;
         if findings.missing.is_none() && findings.extra_count == 0 {
@@ -115,7 +115,7 @@ async fn check_at_rest(
         }
         let here = pair.source_bounds(partition).await?;
         let there = pair.copy_bounds(partition).await?;
-        if starts == Anchor::new(here.start, there.start) {
+        if starts == OffsetAnchor::new(here.start, there.start) {
             return Ok(findings);
         }
     }
@@ -126,23 +126,23 @@ async fn check_at_rest(
 
 /// The findings, and where the logs began.
 async fn check(
-    pair: &Pair,
+    pair: &ClusterPair,
     partition: &TopicPartition,
-    position: Option<&Position>,
+    position: Option<&CopyPosition>,
     policy: Policy,
-) -> Result<(Findings, Anchor)> {
+) -> Result<(VerificationFindings, OffsetAnchor)> {
     let here = pair.source_bounds(partition).await?;
     let copied_end = position
-        .map_or(0, Position::copied_end)
+        .map_or(0, CopyPosition::copied_end)
         .min(here.end)
         .max(here.start);
     let lag = here.end - copied_end;
     if position.is_none() {
-        let findings = Findings {
+        let findings = VerificationFindings {
             lag,
-            ..Findings::default()
+            ..VerificationFindings::default()
         };
-        return Ok((findings, Anchor::ORIGIN));
+        return Ok((findings, OffsetAnchor::ORIGIN));
     }
     let there = pair.copy_bounds(partition).await?;
     let logs = Logs {
@@ -160,12 +160,15 @@ async fn check(
     } else {
         logs.in_order().await
     };
-    let findings = Findings {
+    let findings = VerificationFindings {
         is_by_key: policy.is_compacted,
         lag,
         ..findings?
     };
-    Ok((findings, Anchor::new(logs.here.start, logs.there.start)))
+    Ok((
+        findings,
+        OffsetAnchor::new(logs.here.start, logs.there.start),
+    ))
 }
 
 /// The `cleanup.policy` of a topic and of its copy together.
@@ -177,7 +180,7 @@ struct Policy {
 
 /// A partition and its copy.
 struct Logs<'a> {
-    pair: &'a Pair,
+    pair: &'a ClusterPair,
     partition: &'a TopicPartition,
     here: Range<Offset>,
     there: Range<Offset>,
@@ -188,19 +191,19 @@ struct Logs<'a> {
 }
 
 impl Logs<'_> {
-    fn originals(&self, offsets: Range<Offset>) -> Records<Stretch> {
-        Stretch::of_source(self.pair, self.partition, offsets).records()
+    fn originals(&self, offsets: Range<Offset>) -> RecordCursor<LogRangeReader> {
+        LogRangeReader::of_source(self.pair, self.partition, offsets).records()
     }
 
-    fn copies(&self, offsets: Range<Offset>) -> Records<Stretch> {
-        Stretch::of_copy(self.pair, self.partition, offsets).records()
+    fn copies(&self, offsets: Range<Offset>) -> RecordCursor<LogRangeReader> {
+        LogRangeReader::of_copy(self.pair, self.partition, offsets).records()
     }
 
     /// Every record of the source has to be in the copy, in order, unless the target's retention has deleted it.
-    async fn in_order(&self) -> Result<Findings> {
+    async fn in_order(&self) -> Result<VerificationFindings> {
         let (first, left_count) = self.compare_after(0, 0).await?;
         let (is_source_cut, is_target_cut) = (self.here.start > 0, self.there.start > 0);
-        let findings = Findings {
+        let findings = VerificationFindings {
             same_count: first.same_count,
             extra_count: first.other_count
                 + if is_source_cut {
@@ -209,7 +212,7 @@ impl Logs<'_> {
                     first.earlier_count
                 },
             missing: first.missing,
-            ..Findings::default()
+            ..VerificationFindings::default()
         };
         if findings.missing.is_none() && findings.extra_count == 0 {
             return Ok(findings);
@@ -233,12 +236,16 @@ impl Logs<'_> {
     }
 
     /// The findings without the first records of the logs, unless a record is missing.
-    async fn whole_after(&self, source_count: u64, target_count: u64) -> Result<Option<Findings>> {
+    async fn whole_after(
+        &self,
+        source_count: u64,
+        target_count: u64,
+    ) -> Result<Option<VerificationFindings>> {
         let (compared, _left_count) = self.compare_after(source_count, target_count).await?;
-        Ok(compared.missing.is_none().then(|| Findings {
+        Ok(compared.missing.is_none().then(|| VerificationFindings {
             same_count: compared.same_count,
             extra_count: compared.earlier_count + compared.other_count,
-            ..Findings::default()
+            ..VerificationFindings::default()
         }))
     }
 
@@ -247,12 +254,14 @@ impl Logs<'_> {
         &self,
         source_count: u64,
         target_count: u64,
-    ) -> Result<(Comparison, u64)> {
+    ) -> Result<(LogComparison, u64)> {
         let mut originals = self.originals(self.here.start..self.copied_end);
         let mut copies = self.copies(self.there.start..self.copies_end.unwrap_or(self.there.end));
         originals.skip(source_count).await?;
         copies.skip(target_count).await?;
-        let rest = self.copies_end.map_or(Rest::Ignored, |_| Rest::Read);
+        let rest = self
+            .copies_end
+            .map_or(TargetRemainder::Ignored, |_| TargetRemainder::Read);
         let compared = compare(&mut originals, &mut copies, rest).await?;
         let left_count = u64::from(compared.missing.is_some()) + originals.count().await?;
         Ok((compared, left_count))
@@ -276,7 +285,7 @@ impl Logs<'_> {
 
     /// Compaction runs at other times in each cluster, so only the newest record of each key is compared. Keys that are
     /// written to meanwhile are left out.
-    async fn by_key(&self, is_expiring: bool) -> Result<Findings> {
+    async fn by_key(&self, is_expiring: bool) -> Result<VerificationFindings> {
         let mut keys = Keys::default();
         let first = self.originals(self.here.clone()).next().await?;
         let mut copy_of_first = None;
@@ -303,7 +312,7 @@ impl Logs<'_> {
                 && self.here.start > 0
                 && first_shared.is_none_or(|first| key.copy_offset < first)
         };
-        let mut findings = Findings::default();
+        let mut findings = VerificationFindings::default();
         for key in copied() {
             match (key.original, key.copy) {
                 (NO_RECORD | TOMBSTONE, NO_RECORD | TOMBSTONE) => {}

@@ -95,7 +95,7 @@ impl Drop for Waiting<'_> {
 /// is charged when its length arrives, long before its body. Peers that announce large frames and send them slowly
 /// delay other large frames, but never the small requests of other clients.
 #[derive(Clone, Debug)]
-pub(crate) struct Budgets {
+pub(crate) struct ListenerBudgets {
     pub(crate) small: Arc<MemoryBudget>,
     pub(crate) large: Arc<MemoryBudget>,
 }
@@ -103,7 +103,7 @@ pub(crate) struct Budgets {
 /// Larger frames are charged to the budget for large ones.
 const SMALL_BYTES_MAX: usize = 1024 * 1024;
 
-impl Budgets {
+impl ListenerBudgets {
     pub(crate) fn new(limit_bytes: usize) -> Self {
         Self {
             small: MemoryBudget::new(limit_bytes / 2),

@@ -7,7 +7,7 @@
 //! └────────┴──────────────────────────────┘
 //! ```
 //!
-//! [`server`] accepts connections, cuts the bytes that arrive into frames and hands each frame to a [`server::Service`]
+//! [`server`] accepts connections, cuts the bytes that arrive into frames and hands each frame to a [`server::RequestService`]
 //! in the order of arrival. It writes the responses in that same order, while later requests are already being
 //! processed. [`client`] is the other end. Either may speak TLS: [`tls`]. Clients show who they are with [`login`].
 //!
@@ -24,7 +24,7 @@ mod buffers;
 pub mod client;
 mod frames;
 pub mod login;
-mod outbox;
+mod send_queue;
 pub mod server;
 pub mod tls;
 

@@ -16,7 +16,7 @@ const WIDE_STEPS: usize = 10_000;
 
 /// The symbols of one pattern.
 #[derive(Debug)]
-pub(crate) struct Alphabet {
+pub(crate) struct PatternAlphabet {
     /// The first code point of each interval above ASCII, in ascending order.
     starts: Vec<u32>,
     /// The symbol of each interval.
@@ -25,7 +25,7 @@ pub(crate) struct Alphabet {
     is_wide: bool,
 }
 
-impl Alphabet {
+impl PatternAlphabet {
     /// Returns the alphabet for these classes, and each of them as a class of symbols.
     pub(crate) fn new(
         classes: &[ClassUnicode],

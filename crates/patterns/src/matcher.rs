@@ -10,7 +10,7 @@ use regex_automata::nfa::thompson::{NFA, State};
 use regex_automata::util::look::Look;
 use regex_automata::util::start;
 
-use crate::alphabet::Alphabet;
+use crate::alphabet::PatternAlphabet;
 use crate::budget::{Error, PatternBudget, Result};
 
 /// Text that follows known transitions. Other characters than ASCII are looked up in the alphabet first.
@@ -32,17 +32,21 @@ pub(crate) fn scan_steps(text: &str) -> usize {
 
 /// The immutable part of a compiled pattern.
 #[derive(Debug)]
-pub(crate) struct Automaton {
+pub(crate) struct PatternAutomaton {
     nfa: NFA,
-    alphabet: Alphabet,
+    alphabet: PatternAlphabet,
     /// The characters that a text may have, if the NFA does not count them.
     length: Option<RangeInclusive<usize>>,
     /// See [`states_behind_assertions`].
     hidden_states: usize,
 }
 
-impl Automaton {
-    pub(crate) fn new(nfa: NFA, alphabet: Alphabet, length: Option<RangeInclusive<usize>>) -> Self {
+impl PatternAutomaton {
+    pub(crate) fn new(
+        nfa: NFA,
+        alphabet: PatternAlphabet,
+        length: Option<RangeInclusive<usize>>,
+    ) -> Self {
         Self {
             hidden_states: states_behind_assertions(&nfa),
             nfa,
@@ -88,7 +92,7 @@ fn states_behind_assertions(nfa: &NFA) -> usize {
 /// Matches texts against one pattern, and keeps the DFA states that it has built for the next text.
 #[derive(Debug)]
 pub struct PatternMatcher {
-    automaton: Arc<Automaton>,
+    automaton: Arc<PatternAutomaton>,
     dfa: DFA,
     cache: Cache,
     /// This and `states` are emptied whenever the DFA clears its cache, which invalidates all state ids.
@@ -105,7 +109,7 @@ struct CachedState {
 }
 
 impl PatternMatcher {
-    pub(crate) fn new(automaton: Arc<Automaton>, base_bytes: usize) -> Self {
+    pub(crate) fn new(automaton: Arc<PatternAutomaton>, base_bytes: usize) -> Self {
         let config = DFA::config()
             .cache_capacity(automaton.cache_bytes(base_bytes))
             .skip_cache_capacity_check(true);

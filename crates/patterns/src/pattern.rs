@@ -7,9 +7,9 @@ use regex_automata::nfa::thompson::{self, WhichCaptures};
 use regex_automata::util::pool::Pool;
 use regex_syntax::ast;
 
-use crate::alphabet::Alphabet;
+use crate::alphabet::PatternAlphabet;
 use crate::budget::{Error, PatternBudget, Result};
-use crate::matcher::{Automaton, PatternMatcher};
+use crate::matcher::{PatternAutomaton, PatternMatcher};
 use crate::rewrite::{PatternSyntax, rewrite};
 use crate::tree::PatternTree;
 
@@ -29,7 +29,7 @@ type MatcherFactory = Box<dyn Fn() -> PatternMatcher + Send + Sync + UnwindSafe 
 /// A compiled regular expression. Threads may share it.
 #[derive(Debug)]
 pub struct CompiledPattern {
-    automaton: Arc<Automaton>,
+    automaton: Arc<PatternAutomaton>,
     matchers: Pool<PatternMatcher, MatcherFactory>,
 }
 
@@ -58,7 +58,7 @@ impl CompiledPattern {
         let mut tree = PatternTree::new(&text, &parsed, syntax, budget)?;
         drop(parsed);
         let length = tree.take_length();
-        let (alphabet, classes) = Alphabet::new(&tree.classes, budget)?;
+        let (alphabet, classes) = PatternAlphabet::new(&tree.classes, budget)?;
         budget.spend(tree.root.nfa_steps(&classes))?;
         let config = thompson::Config::new()
             .which_captures(WhichCaptures::None)
@@ -67,7 +67,7 @@ impl CompiledPattern {
             .configure(config)
             .build_from_hir(&tree.root.to_hir(&classes))
             .map_err(|_too_many_states| Error::TooCostly)?;
-        let automaton = Arc::new(Automaton::new(nfa, alphabet, length));
+        let automaton = Arc::new(PatternAutomaton::new(nfa, alphabet, length));
         let shared = Arc::clone(&automaton);
         let create = move || PatternMatcher::new(Arc::clone(&shared), SHARED_CACHE_BYTES);
         Ok(Self {

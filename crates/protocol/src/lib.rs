@@ -20,7 +20,7 @@
 //! codegen`. To add an API, mark its line in `schema/apis.tsv`. `data/` has structures that are not messages of their
 //! own: records of internal topics, and bytes inside of other messages.
 
-pub mod ask;
+pub mod broker_query;
 pub mod data;
 pub mod frame;
 mod message;

@@ -11,28 +11,31 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use controller::FirstUser;
-use security::sasl::scram::{Credential, ITERATIONS_MAX, ITERATIONS_MIN, salt};
-use security::sasl::{Hash, Mechanism};
+use security::sasl::scram::{ITERATIONS_MAX, ITERATIONS_MIN, StoredScramCredential, salt};
+use security::sasl::{Hash, SaslMechanism};
 
-use crate::failure::Failure;
-use crate::outside;
+use crate::failure::FatalError;
+use crate::host_environment;
 
 const HOW: &str = "write it as SCRAM-SHA-512=[name=alice,password=her-password], with quotation marks around a \
      value that contains commas";
 
 /// The users in the options of a command line. `@FILE` stands for the lines of a file, and `-` for those of standard
 /// input: others on the machine can read command lines.
-pub(crate) fn of(options: &[String]) -> Result<Vec<FirstUser>, Failure> {
+pub(crate) fn of(options: &[String]) -> Result<Vec<FirstUser>, FatalError> {
     let mut users: Vec<FirstUser> = Vec::new();
     for option in options {
         let (from, text) = match option.strip_prefix('@') {
-            Some(path) => (path, from_outside(path, outside::read(Path::new(path)))?),
+            Some(path) => (
+                path,
+                from_outside(path, host_environment::read(Path::new(path)))?,
+            ),
             None if option == "-" => ("standard input", from_outside("standard input", typed())?),
             None => ("--add-scram", option.clone()),
         };
         let lines = text.lines().filter(|line| !line.trim().is_empty());
         for line in lines {
-            let wrong = |reason: String| Failure::Config(format!("{from}: {reason}"));
+            let wrong = |reason: String| FatalError::Config(format!("{from}: {reason}"));
             let user = user(line).map_err(wrong)?;
             let is_same = |it: &FirstUser| it.name == user.name && it.hash == user.hash;
             if users.iter().any(is_same) {
@@ -44,9 +47,9 @@ pub(crate) fn of(options: &[String]) -> Result<Vec<FirstUser>, Failure> {
     Ok(users)
 }
 
-fn from_outside(from: &str, bytes: Result<Vec<u8>, String>) -> Result<String, Failure> {
+fn from_outside(from: &str, bytes: Result<Vec<u8>, String>) -> Result<String, FatalError> {
     let text = bytes.and_then(|bytes| config::text::decode(&bytes).map_err(|it| it.to_string()));
-    text.map_err(|why| Failure::Config(format!("--add-scram: {from} cannot be read: {why}")))
+    text.map_err(|why| FatalError::Config(format!("--add-scram: {from} cannot be read: {why}")))
 }
 
 fn typed() -> Result<Vec<u8>, String> {
@@ -63,7 +66,8 @@ fn typed() -> Result<Vec<u8>, String> {
 /// Reads one user. Errors repeat nothing of the text, because any part of it may be a password.
 fn user(text: &str) -> Result<FirstUser, String> {
     let (mechanism, rest) = text.split_once('=').ok_or(HOW)?;
-    let Some(Mechanism::Scram(hash)) = Mechanism::named(&mechanism.trim().to_uppercase()) else {
+    let Some(SaslMechanism::Scram(hash)) = SaslMechanism::named(&mechanism.trim().to_uppercase())
+    else {
         return Err(format!(
             "it must begin with SCRAM-SHA-256 or SCRAM-SHA-512: {HOW}"
         ));
@@ -97,10 +101,10 @@ fn user(text: &str) -> Result<FirstUser, String> {
     let salt = |own: Option<Vec<u8>>| own.unwrap_or_else(|| salt(&rand::random::<[u8; 32]>()));
     let credential = match (password, salted, own_salt) {
         (Some(password), None, own) if !password.is_empty() => {
-            Credential::new(hash, &password, salt(own), iterations)
+            StoredScramCredential::new(hash, &password, salt(own), iterations)
         }
         (None, Some(salted), Some(own)) if salted.len() == length(hash) => {
-            Credential::of_salted_password(hash, &salted, own, iterations)
+            StoredScramCredential::of_salted_password(hash, &salted, own, iterations)
         }
         (None, Some(_), None) => {
             return Err("saltedpassword requires the salt that it was computed with".to_owned());

@@ -13,21 +13,21 @@ use crate::failure::EXIT_CODES;
 /// Overrides on the command line take precedence over both.
 #[derive(Debug, Parser)]
 #[command(name = "raudal", version, after_help = EXIT_CODES, args_conflicts_with_subcommands = true)]
-pub(crate) struct Cli {
+pub(crate) struct RaudalArgs {
     #[command(subcommand)]
     pub(crate) command: Option<Command>,
     #[command(flatten)]
-    pub(crate) run: Run,
+    pub(crate) run: ServerRunArgs,
 }
 
 /// Starts the node and stays in the foreground.
 #[derive(Debug, Args)]
-pub(crate) struct Run {
+pub(crate) struct ServerRunArgs {
     /// The configuration file, with Kafka's configuration keys
     #[arg(value_name = "server.properties")]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) overrides: Overrides,
+    pub(crate) overrides: ConfigOverrideArgs,
     /// The log format. The environment variable `RUST_LOG` sets the log level and filters
     #[arg(long, value_enum, default_value_t, env = "RAUDAL_LOG_FORMAT")]
     pub(crate) log_format: LogFormat,
@@ -35,7 +35,7 @@ pub(crate) struct Run {
 
 /// Keys given on the command line.
 #[derive(Debug, Args)]
-pub(crate) struct Overrides {
+pub(crate) struct ConfigOverrideArgs {
     /// Set a configuration key, overriding the file and the environment; may be repeated
     #[arg(long = "override", value_name = "key=value")]
     pub(crate) overrides: Vec<String>,
@@ -54,23 +54,23 @@ pub(crate) enum LogFormat {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Format the data directories of a node
-    Format(Format),
+    Format(FormatArgs),
     /// Adopt the data directories of a stopped Apache Kafka node, in place
-    Adopt(Adopt),
+    Adopt(AdoptArgs),
     /// Back up the cluster metadata to a file
-    Backup(Backup),
+    Backup(BackupArgs),
     /// Validate a configuration file without starting the node
-    CheckConfig(CheckConfig),
+    CheckConfig(CheckConfigArgs),
 }
 
 /// Formats the data directories of a node.
 #[derive(Debug, Args)]
-pub(crate) struct Format {
+pub(crate) struct FormatArgs {
     /// The node's configuration file
     #[arg(short, long, value_name = "server.properties")]
     pub(crate) config: PathBuf,
     #[command(flatten)]
-    pub(crate) overrides: Overrides,
+    pub(crate) overrides: ConfigOverrideArgs,
     /// The cluster ID, which must be the same on every node. The default is the environment variable `CLUSTER_ID`,
     /// or else a random ID
     #[arg(short = 't', long, value_name = "id")]
@@ -90,14 +90,14 @@ pub(crate) struct Format {
     #[arg(short = 'g', long)]
     pub(crate) ignore_formatted: bool,
     #[command(flatten)]
-    pub(crate) founding: Founding,
+    pub(crate) founding: InitialVoterArgs,
 }
 
 /// Who the first voters are, where the configuration has only
 /// `controller.quorum.bootstrap.servers`.
 #[derive(Debug, Args)]
 #[group(multiple = false)]
-pub(crate) struct Founding {
+pub(crate) struct InitialVoterArgs {
     /// Start a new cluster with this controller as its only voter; more voters can be added later
     #[arg(short = 's', long)]
     pub(crate) standalone: bool,
@@ -114,12 +114,12 @@ pub(crate) struct Founding {
 /// Run it on every node of the cluster with that node's Kafka configuration, and then start the nodes. It reads and
 /// verifies all data before it changes anything. If it is interrupted, run it again.
 #[derive(Debug, Args)]
-pub(crate) struct Adopt {
+pub(crate) struct AdoptArgs {
     /// The node's configuration file
     #[arg(short, long, value_name = "server.properties")]
     pub(crate) config: PathBuf,
     #[command(flatten)]
-    pub(crate) overrides: Overrides,
+    pub(crate) overrides: ConfigOverrideArgs,
     /// Report what would be adopted and what blocks the adoption, without changing anything
     #[arg(long)]
     pub(crate) check: bool,
@@ -135,12 +135,12 @@ pub(crate) struct Adopt {
 /// The backup contains no records; those stay on the brokers. The file is written atomically, and only its owner
 /// can read it, because it contains credentials. Restore it with `raudal format --restore`.
 #[derive(Debug, Args)]
-pub(crate) struct Backup {
+pub(crate) struct BackupArgs {
     /// The configuration file of the node on this machine
     #[arg(short, long, value_name = "server.properties")]
     pub(crate) config: PathBuf,
     #[command(flatten)]
-    pub(crate) overrides: Overrides,
+    pub(crate) overrides: ConfigOverrideArgs,
     /// Read the metadata from this controller's disk, for a cluster that has lost a majority of its controllers.
     /// The latest changes may be missing, and the backup is dated by the controller's last write. Of several
     /// backups, the one with the highest metadata offset is the newest
@@ -153,12 +153,12 @@ pub(crate) struct Backup {
 
 /// Validates a configuration file.
 #[derive(Debug, Args)]
-pub(crate) struct CheckConfig {
+pub(crate) struct CheckConfigArgs {
     /// The configuration file to validate
     #[arg(value_name = "server.properties")]
     pub(crate) file: PathBuf,
     #[command(flatten)]
-    pub(crate) overrides: Overrides,
+    pub(crate) overrides: ConfigOverrideArgs,
 }
 
 #[cfg(test)]
@@ -169,12 +169,12 @@ mod tests {
 
     #[test]
     fn the_command_line_is_valid() {
-        Cli::command().debug_assert();
+        RaudalArgs::command().debug_assert();
     }
 
     #[test]
     fn a_file_and_overrides_come_in_any_order() {
-        let cli = Cli::parse_from([
+        let cli = RaudalArgs::parse_from([
             "raudal",
             "--override",
             "a=1",

@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 
 use config::server::quorum_lines;
 
-use crate::args::CheckConfig;
-use crate::failure::Failure;
+use crate::args::CheckConfigArgs;
+use crate::failure::FatalError;
 use crate::output::say;
 use crate::settings;
 
 /// Reads the configuration and prints the warnings that a start would log.
-pub(crate) fn run(args: &CheckConfig) -> Result<(), Failure> {
+pub(crate) fn run(args: &CheckConfigArgs) -> Result<(), FatalError> {
     let config = settings::load(Some(&args.file), &args.overrides.overrides)?;
     settings::check_certificates(&config)?;
     crate::otel::receiver(&config)?;
-    let mirror = crate::mirroring::settings(&config)?;
+    let mirror = crate::embedded_mirror::settings(&config)?;
     for note in mirror.iter().flat_map(|it| &it.notes) {
         say(&format!("note: mirror: {note}"));
     }
@@ -40,7 +40,7 @@ pub(crate) fn run(args: &CheckConfig) -> Result<(), Failure> {
     );
     // The other signs do no harm on a node that is meant to be alone.
     if key == "default.replication.factor" {
-        return Err(Failure::Config(format!(
+        return Err(FatalError::Config(format!(
             "{verdict}\nFor a single node, remove {key}: topics that use it cannot be created there"
         )));
     }

@@ -8,7 +8,7 @@ use std::future::Future;
 use config::server::ServerConfig;
 use tokio::runtime::{Builder, Handle, Runtime};
 
-use crate::failure::Failure;
+use crate::failure::FatalError;
 use crate::machine;
 
 /// A runtime for the controller's tasks. They end when it is dropped.
@@ -16,14 +16,14 @@ use crate::machine;
 pub(crate) struct ControllerRuntime(Option<Runtime>);
 
 impl ControllerRuntime {
-    pub(crate) fn start(config: &ServerConfig) -> Result<Self, Failure> {
+    pub(crate) fn start(config: &ServerConfig) -> Result<Self, FatalError> {
         let started = Builder::new_multi_thread()
             .worker_threads(threads(config))
             .thread_name("raudal-quorum")
             .enable_all()
             .build();
         let started =
-            started.map_err(|error| Failure::Other(format!("cannot start threads: {error}")))?;
+            started.map_err(|error| FatalError::Other(format!("cannot start threads: {error}")))?;
         Ok(Self(Some(started)))
     }
 
@@ -38,13 +38,13 @@ impl ControllerRuntime {
     /// The work continues if the caller stops waiting.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
-        work: impl Future<Output = Result<T, Failure>> + Send + 'static,
-    ) -> Result<T, Failure> {
+        work: impl Future<Output = Result<T, FatalError>> + Send + 'static,
+    ) -> Result<T, FatalError> {
         let Some(runtime) = &self.0 else {
             return work.await;
         };
         let done = runtime.spawn(work).await;
-        done.unwrap_or_else(|error| Err(Failure::Other(format!("the controller: {error}"))))
+        done.unwrap_or_else(|error| Err(FatalError::Other(format!("the controller: {error}"))))
     }
 }
 

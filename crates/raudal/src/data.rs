@@ -13,7 +13,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use config::server::{Quorum, ServerConfig};
+use config::server::{QuorumVoters, ServerConfig};
 use controller::{Controller, FirstUser, InitialVoter};
 use rustix::fs::Mode;
 use rustix::io::Errno;
@@ -22,10 +22,10 @@ use storage::{LogDeps, LogDirs, LogDirsOptions, MetaProperties};
 use types::{DirectoryId, SystemClock, Uuid};
 
 use crate::cluster_id;
-use crate::failure::Failure;
+use crate::failure::FatalError;
 use crate::first_users;
 use crate::initial_voters;
-use crate::joining;
+use crate::voter_join;
 use last_start::LastStart;
 use remedy::folder_remedy;
 
@@ -86,7 +86,7 @@ impl UnopenedDirectories {
     pub(crate) async fn inspect(
         config: &Arc<ServerConfig>,
         clock: Arc<SystemClock>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, FatalError> {
         let config = Arc::clone(config);
         blocking(move || Self::inspect_blocking(config, clock)).await
     }
@@ -94,7 +94,7 @@ impl UnopenedDirectories {
     fn inspect_blocking(
         config: Arc<ServerConfig>,
         clock: Arc<SystemClock>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, FatalError> {
         let deps = deps(clock);
         let paths = directories(&config);
         refuse_kafkas(&paths, &deps)?;
@@ -140,7 +140,7 @@ impl UnopenedDirectories {
     }
 
     /// How the node's controller starts while the cluster's id is not known.
-    pub(crate) fn voter(&self) -> Result<VoterStart, Failure> {
+    pub(crate) fn voter(&self) -> Result<VoterStart, FatalError> {
         let founds = self.config.roles.controller;
         let new_cluster_id = founds.then(cluster_id::of_environment).transpose()?;
         Ok(VoterStart {
@@ -155,14 +155,14 @@ impl UnopenedDirectories {
     }
 
     /// Locks the directories and checks that they belong to this node. Empty directories get an identity.
-    pub(crate) async fn open(self, cluster_id: String) -> Result<Directories, Failure> {
-        blocking(move || Directories::open(&self, cluster_id)).await
+    pub(crate) async fn open(self, cluster_id: String) -> Result<DataDirectories, FatalError> {
+        blocking(move || DataDirectories::open(&self, cluster_id)).await
     }
 }
 
 /// The directories, locked until this is dropped.
 #[derive(Debug)]
-pub(crate) struct Directories {
+pub(crate) struct DataDirectories {
     cluster_id: String,
     log_dirs: Arc<LogDirs>,
     /// `metadata.log.dir`, which may be one of `log_dirs`.
@@ -172,8 +172,8 @@ pub(crate) struct Directories {
     last_start: Option<LastStart>,
 }
 
-impl Directories {
-    fn open(unopened: &UnopenedDirectories, cluster_id: String) -> Result<Self, Failure> {
+impl DataDirectories {
+    fn open(unopened: &UnopenedDirectories, cluster_id: String) -> Result<Self, FatalError> {
         let config = &unopened.config;
         let metadata_path = config.metadata_log_dir.clone();
         let open = |paths: Vec<PathBuf>| {
@@ -230,7 +230,7 @@ impl Directories {
     }
 
     /// How the node's controller starts.
-    pub(crate) fn voter(&self) -> Result<VoterStart, Failure> {
+    pub(crate) fn voter(&self) -> Result<VoterStart, FatalError> {
         let statuses = self.metadata_dirs.status();
         let status = statuses
             .iter()
@@ -241,14 +241,14 @@ impl Directories {
             directory_id: status.map_or(DirectoryId::ZERO, |status| status.directory_id),
             may_lack_store: is_marked(&self.metadata_path, &self.deps)?,
             initial_voters: initial_voters(&self.metadata_path)?,
-            joins_restored: joining::is_marked(&self.metadata_path, &*self.deps.disk)?,
+            joins_restored: voter_join::is_marked(&self.metadata_path, &*self.deps.disk)?,
             first_users: first_users::read(&self.metadata_path)?,
         })
     }
 
     /// Removes the marker of a new metadata directory, durably, once the quorum store exists. No other user of the machine may read that: it
     /// has what a server needs to check passwords.
-    pub(crate) fn has_quorum_store(&self) -> Result<(), Failure> {
+    pub(crate) fn has_quorum_store(&self) -> Result<(), FatalError> {
         let store = self.metadata_path.join(QUORUM_DIR);
         let closed = rustix::fs::chmod(&store, Mode::RWXU);
         // Only controllers have one.
@@ -270,7 +270,7 @@ impl Directories {
         let removed = self.deps.disk.remove(&marker);
         removed
             .and_then(|()| self.deps.disk.sync_dir(&self.metadata_path))
-            .map_err(|error| Failure::Data(format!("{}: {error}", marker.display())))
+            .map_err(|error| FatalError::Data(format!("{}: {error}", marker.display())))
     }
 }
 
@@ -330,7 +330,7 @@ fn warn_of_closed_folders(log_dirs: &LogDirs) {
 }
 
 /// Refuses the directories of Apache Kafka until they are adopted: without their metadata, all logs would be set aside.
-fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), Failure> {
+fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), FatalError> {
     // A node starts without a disk that has failed.
     let with = |name| {
         paths
@@ -350,7 +350,7 @@ fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), Failure> {
     if has_run && with(KEPT_ASIDE).is_none() {
         return Ok(());
     }
-    Err(Failure::Data(format!(
+    Err(FatalError::Data(format!(
         "log.dirs: {} contains the data of Apache Kafka ({KAFKA_METADATA}); adopt it with \
          `raudal adopt --config server.properties`, first with --check, or specify an empty \
          directory",
@@ -359,17 +359,17 @@ fn refuse_kafkas(paths: &[PathBuf], deps: &LogDeps) -> Result<(), Failure> {
 }
 
 /// Whether the directory has a file or folder of that name.
-pub(crate) fn has(directory: &Path, name: &str, deps: &LogDeps) -> Result<bool, Failure> {
+pub(crate) fn has(directory: &Path, name: &str, deps: &LogDeps) -> Result<bool, FatalError> {
     let path = directory.join(name);
     let exists = deps.disk.exists(&path);
-    exists.map_err(|error| Failure::Data(format!("{}: {error}", path.display())))
+    exists.map_err(|error| FatalError::Data(format!("{}: {error}", path.display())))
 }
 
 /// Refuses to create a folder where the operator would not look for the data: on the machine's own disk in the place of
 /// another one, or under a name that contains quotes or a comment. A folder that exists is used.
-pub(crate) fn refuse_slips(config: &ServerConfig) -> Result<(), Failure> {
+pub(crate) fn refuse_slips(config: &ServerConfig) -> Result<(), FatalError> {
     if let Some(missing) = missing_disk(config) {
-        return Err(Failure::Data(missing.to_string()));
+        return Err(FatalError::Data(missing.to_string()));
     }
     for path in directories(config) {
         let slip = path.to_str().and_then(config::server::likely_mistake);
@@ -382,7 +382,7 @@ pub(crate) fn refuse_slips(config: &ServerConfig) -> Result<(), Failure> {
             let message = format!(
                 "{key}: {path}: {slip}, or create the directory first if the path is correct"
             );
-            return Err(Failure::Config(message));
+            return Err(FatalError::Config(message));
         }
     }
     Ok(())
@@ -395,7 +395,7 @@ pub(crate) fn mark_new(
     voters: Option<&[InitialVoter]>,
     users: Option<&[FirstUser]>,
     deps: &LogDeps,
-) -> Result<(), Failure> {
+) -> Result<(), FatalError> {
     let disk = &deps.disk;
     let marked = disk.create_dir(path).and_then(|()| {
         let ours = [MARKER, VOTERS, first_users::FILE];
@@ -423,22 +423,22 @@ pub(crate) fn mark_new(
     });
     marked.map_err(|error| {
         let remedy = folder_remedy(path, &error);
-        Failure::Data(format!("log.dirs: {}: {error}{remedy}", path.display()))
+        FatalError::Data(format!("log.dirs: {}: {error}{remedy}", path.display()))
     })
 }
 
 /// Marks the metadata directory of a controller that another one takes into a restored cluster. It may have partitions.
-pub(crate) fn mark_joining(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
+pub(crate) fn mark_joining(path: &Path, deps: &LogDeps) -> Result<(), FatalError> {
     let disk = &deps.disk;
-    let files = [VOTERS, joining::FILE, MARKER].into_iter();
+    let files = [VOTERS, voter_join::FILE, MARKER].into_iter();
     let marked = files.map(|name| disk.replace(&path.join(name), b"", true));
     let marked: std::io::Result<()> = marked.collect();
-    marked.map_err(|error| Failure::Data(format!("{}: {error}", path.display())))
+    marked.map_err(|error| FatalError::Data(format!("{}: {error}", path.display())))
 }
 
 /// Notes this version in a metadata directory that no server has used, before a restore makes a quorum store there. A
 /// store without that note would pass for one of an earlier version.
-pub(crate) fn note_version(config: &ServerConfig, deps: &LogDeps) -> Result<(), Failure> {
+pub(crate) fn note_version(config: &ServerConfig, deps: &LogDeps) -> Result<(), FatalError> {
     let path = &config.metadata_log_dir;
     // In Kafka's directories the note would say that Raudal has run there.
     let is_kafkas = has(path, KAFKA_METADATA, deps)? || has(path, KEPT_ASIDE, deps)?;
@@ -450,39 +450,45 @@ pub(crate) fn note_version(config: &ServerConfig, deps: &LogDeps) -> Result<(), 
         disks: Vec::new(),
     };
     let written = start.write(path, &*deps.disk);
-    written.map_err(|error| Failure::Data(format!("{}: {error}", path.display())))
+    written.map_err(|error| FatalError::Data(format!("{}: {error}", path.display())))
 }
 
 /// Removes what an earlier formatting has left for the first start, durably.
-pub(crate) fn unmark(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
+pub(crate) fn unmark(path: &Path, deps: &LogDeps) -> Result<(), FatalError> {
     let disk = &deps.disk;
     let unmarked = || -> std::io::Result<()> {
         if !disk.exists(path)? {
             return Ok(());
         }
-        for name in [MARKER, VOTERS, first_users::FILE, joining::FILE] {
+        for name in [MARKER, VOTERS, first_users::FILE, voter_join::FILE] {
             disk.remove(&path.join(name))?;
         }
         disk.sync_dir(path)
     };
-    unmarked().map_err(|error| Failure::Data(format!("{}: {error}", path.display())))
+    unmarked().map_err(|error| FatalError::Data(format!("{}: {error}", path.display())))
 }
 
 /// Files in a data directory that do not belong to the logs.
 pub(crate) fn foreign_names() -> Vec<String> {
-    let ours = [QUORUM_DIR, MARKER, VOTERS, first_users::FILE, joining::FILE];
+    let ours = [
+        QUORUM_DIR,
+        MARKER,
+        VOTERS,
+        first_users::FILE,
+        voter_join::FILE,
+    ];
     ours.iter()
         .chain(&LEFT_ALONE)
         .map(|name| (*name).to_owned())
         .collect()
 }
 
-fn failure(error: &storage::Error) -> Failure {
+fn failure(error: &storage::Error) -> FatalError {
     let remedy = match error {
         storage::Error::Io { source, path } => folder_remedy(path, source),
         _ => String::new(),
     };
-    Failure::Data(format!("log.dirs: {error}{remedy}"))
+    FatalError::Data(format!("log.dirs: {error}{remedy}"))
 }
 
 /// The cluster that the node belongs to: the one that its directories name, or a new one if they are empty and the
@@ -490,7 +496,7 @@ fn failure(error: &storage::Error) -> Failure {
 fn own_cluster_id(
     config: &ServerConfig,
     found: &[Option<MetaProperties>],
-) -> Result<Option<String>, Failure> {
+) -> Result<Option<String>, FatalError> {
     if let Some(identity) = found.iter().flatten().next() {
         return Ok(Some(identity.cluster_id.clone()));
     }
@@ -498,13 +504,13 @@ fn own_cluster_id(
         // The controller would refuse too, but only after the directories have got a new cluster id.
         if !config.metadata_log.auto_create_cluster_enable {
             let error = controller::Error::CreationDisabled(config.metadata_log_dir.clone());
-            return Err(Failure::Data(error.to_string()));
+            return Err(FatalError::Data(error.to_string()));
         }
         let given = cluster_id::of_environment()?;
         return Ok(Some(given.unwrap_or_else(|| random_uuid().to_string())));
     }
-    if config.roles.controller && matches!(config.quorum, Quorum::Bootstrap(_)) {
-        return Err(Failure::Data(
+    if config.roles.controller && matches!(config.quorum, QuorumVoters::Bootstrap(_)) {
+        return Err(FatalError::Data(
             "log.dirs: the directories are empty, and controller.quorum.bootstrap.servers does \
              not define the initial voters; run raudal format with the cluster's --cluster-id \
              and --standalone (the first controller), --initial-controllers (one of the initial \
@@ -522,7 +528,7 @@ fn refuse_lost_log(
     config: &ServerConfig,
     deps: &LogDeps,
     found: &[Option<MetaProperties>],
-) -> Result<(), Failure> {
+) -> Result<(), FatalError> {
     let path = &config.metadata_log_dir;
     let Some(known) = found.iter().flatten().next() else {
         return Ok(());
@@ -530,7 +536,7 @@ fn refuse_lost_log(
     if !config.is_sole_voter() || is_marked(path, deps)? || stored_directory_id(config)?.is_some() {
         return Ok(());
     }
-    Err(Failure::Data(format!(
+    Err(FatalError::Data(format!(
         "metadata.log.dir: {} holds no metadata log, and another directory of this node belongs \
          to cluster {}: the disk was replaced, or is not mounted. Mount it; or, to start with an \
          empty log, in which none of the cluster's topics exist, run raudal format \
@@ -540,14 +546,17 @@ fn refuse_lost_log(
     )))
 }
 
-fn stored_directory_id(config: &ServerConfig) -> Result<Option<DirectoryId>, Failure> {
+fn stored_directory_id(config: &ServerConfig) -> Result<Option<DirectoryId>, FatalError> {
     let stored = Controller::stored_directory_id(config);
-    stored.map_err(|error| Failure::Data(error.to_string()))
+    stored.map_err(|error| FatalError::Data(error.to_string()))
 }
 
 /// The identity for a metadata directory that has none: that of the store in it, if an interrupted first start has
 /// made one, or a new identity.
-fn new_metadata_directory(config: &ServerConfig, deps: &LogDeps) -> Result<DirectoryId, Failure> {
+fn new_metadata_directory(
+    config: &ServerConfig,
+    deps: &LogDeps,
+) -> Result<DirectoryId, FatalError> {
     if !config.roles.controller {
         return Ok(DirectoryId(random_uuid()));
     }
@@ -558,14 +567,14 @@ fn new_metadata_directory(config: &ServerConfig, deps: &LogDeps) -> Result<Direc
     Ok(stored.unwrap_or_else(|| DirectoryId(random_uuid())))
 }
 
-fn is_marked(metadata_path: &Path, deps: &LogDeps) -> Result<bool, Failure> {
+fn is_marked(metadata_path: &Path, deps: &LogDeps) -> Result<bool, FatalError> {
     has(metadata_path, MARKER, deps)
 }
 
 /// The first voters, if the node was formatted with a list of them.
-fn initial_voters(metadata_path: &Path) -> Result<Option<Vec<InitialVoter>>, Failure> {
+fn initial_voters(metadata_path: &Path) -> Result<Option<Vec<InitialVoter>>, FatalError> {
     let path = metadata_path.join(VOTERS);
-    let failure = |what: String| Failure::Data(format!("{}: {what}", path.display()));
+    let failure = |what: String| FatalError::Data(format!("{}: {what}", path.display()));
     match std::fs::read_to_string(&path) {
         Ok(text) => match initial_voters::parse(&text) {
             Some(voters) => Ok(Some(voters)),
@@ -578,10 +587,10 @@ fn initial_voters(metadata_path: &Path) -> Result<Option<Vec<InitialVoter>>, Fai
 
 /// Runs work that waits for the disks on a thread of its own.
 pub(crate) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
-) -> Result<T, Failure> {
+    work: impl FnOnce() -> Result<T, FatalError> + Send + 'static,
+) -> Result<T, FatalError> {
     let done = tokio::task::spawn_blocking(work).await;
-    done.unwrap_or_else(|error| Err(Failure::Other(format!("opening directories: {error}"))))
+    done.unwrap_or_else(|error| Err(FatalError::Other(format!("opening directories: {error}"))))
 }
 
 fn options(

@@ -4,11 +4,11 @@ use std::io::{self, ErrorKind};
 use std::ops::RangeInclusive;
 use std::process::ExitCode;
 
-use crate::supervisor::Supervisor;
+use crate::supervisor::SystemdSupervisor;
 
 /// An error that ends the program. The texts are for the operator: they name what is at fault and what to do.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum FatalError {
     /// The configuration does not make sense.
     #[error("{0}")]
     Config(String),
@@ -29,7 +29,7 @@ pub(crate) enum Failure {
     Other(String),
 }
 
-/// The part of `--help` about exit codes. Must agree with [`Failure::code`].
+/// The part of `--help` about exit codes. Must agree with [`FatalError::code`].
 pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
   0  clean shutdown
@@ -46,11 +46,11 @@ Exit codes:
 /// failure may pass by itself.
 const NEEDS_OPERATOR: RangeInclusive<u8> = 2..=7;
 
-impl Failure {
+impl FatalError {
     /// All that the operator should read.
     pub(crate) fn for_operator(&self) -> String {
         let stays_stopped =
-            Supervisor::of_environment().is_there() && NEEDS_OPERATOR.contains(&self.code());
+            SystemdSupervisor::of_environment().is_there() && NEEDS_OPERATOR.contains(&self.code());
         match stays_stopped {
             true => format!(
                 "{self}\nthe service stays stopped until the problem is fixed; then run `sudo \
@@ -61,7 +61,7 @@ impl Failure {
     }
 
     /// The failure of a service that has run, or that nothing but time stands in the way of: systemd starts it again.
-    pub(crate) fn may_pass(self) -> Self {
+    pub(crate) fn into_transient(self) -> Self {
         match self {
             Self::Address(text) | Self::Data(text) | Self::Cluster(text) => Self::Other(text),
             other => other,
@@ -97,8 +97,8 @@ pub(crate) fn listen_remedy(error: &io::Error) -> &'static str {
     }
 }
 
-impl From<&Failure> for ExitCode {
-    fn from(failure: &Failure) -> Self {
+impl From<&FatalError> for ExitCode {
+    fn from(failure: &FatalError) -> Self {
         Self::from(failure.code())
     }
 }

@@ -10,13 +10,13 @@ use config::sasl::InitialScramUser;
 use config::server::ServerConfig;
 use controller::FirstUser;
 use metadata::MetadataImage;
-use security::sasl::Mechanism;
-use security::sasl::scram::{Credential, ITERATIONS_MIN, salt};
+use security::sasl::SaslMechanism;
+use security::sasl::scram::{ITERATIONS_MIN, StoredScramCredential, salt};
 use storage::disk::{Disk as _, RealDisk};
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
-use crate::failure::Failure;
+use crate::failure::FatalError;
 
 /// The file's name in `metadata.log.dir`. It has a line for each user.
 pub(crate) const FILE: &str = "quorum.users";
@@ -24,14 +24,14 @@ pub(crate) const FILE: &str = "quorum.users";
 /// The contents of [`FILE`]. A name comes last, because it may have blanks.
 pub(crate) fn to_text(users: &[FirstUser]) -> String {
     let lines = users.iter().map(|user| {
-        let Credential {
+        let StoredScramCredential {
             salt,
             iterations,
             stored_key,
             server_key,
         } = &user.credential;
         let [salt, stored, server] = [salt, stored_key, server_key].map(|it| STANDARD.encode(it));
-        let mechanism = Mechanism::Scram(user.hash);
+        let mechanism = SaslMechanism::Scram(user.hash);
         format!(
             "{mechanism} {iterations} {salt} {stored} {server} {}\n",
             user.name
@@ -44,12 +44,12 @@ pub(crate) fn to_text(users: &[FirstUser]) -> String {
 fn parse(text: &str) -> Option<Vec<FirstUser>> {
     let line = |line: &str| {
         let mut words = line.splitn(6, ' ');
-        let Some(Mechanism::Scram(hash)) = Mechanism::named(words.next()?) else {
+        let Some(SaslMechanism::Scram(hash)) = SaslMechanism::named(words.next()?) else {
             return None;
         };
         let iterations = words.next()?.parse().ok()?;
         let mut key = || STANDARD.decode(words.next()?).ok();
-        let credential = Credential {
+        let credential = StoredScramCredential {
             salt: key()?,
             iterations,
             stored_key: key()?,
@@ -65,9 +65,9 @@ fn parse(text: &str) -> Option<Vec<FirstUser>> {
 }
 
 /// The users that the node was formatted with, as long as the cluster is not founded.
-pub(crate) fn read(metadata_path: &Path) -> Result<Vec<FirstUser>, Failure> {
+pub(crate) fn read(metadata_path: &Path) -> Result<Vec<FirstUser>, FatalError> {
     let path = metadata_path.join(FILE);
-    let failure = |what: String| Failure::Data(format!("{}: {what}", path.display()));
+    let failure = |what: String| FatalError::Data(format!("{}: {what}", path.display()));
     match std::fs::read_to_string(&path) {
         Ok(text) => parse(&text).ok_or_else(|| failure("the file is malformed".to_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
@@ -89,7 +89,7 @@ pub(crate) fn with_configured(formatted: &[FirstUser], config: &ServerConfig) ->
         .map(|user| FirstUser {
             name: user.name.clone(),
             hash: user.hash,
-            credential: Credential::new(
+            credential: StoredScramCredential::new(
                 user.hash,
                 &user.password,
                 salt(&rand::random::<[u8; 32]>()),
@@ -103,7 +103,7 @@ pub(crate) fn with_configured(formatted: &[FirstUser], config: &ServerConfig) ->
 pub(crate) async fn forget(metadata_path: PathBuf, image: &MetadataImage, users: &[FirstUser]) {
     for FirstUser { name, hash, .. } in users {
         if image.scram_credential(*hash, name).is_none() {
-            let mechanism = Mechanism::Scram(*hash);
+            let mechanism = SaslMechanism::Scram(*hash);
             warn!(
                 user = name,
                 %mechanism,
@@ -135,7 +135,7 @@ mod tests {
         let user = |name: &str, hash| FirstUser {
             name: name.to_owned(),
             hash,
-            credential: Credential::new(hash, "s3cret", b"salt".to_vec(), 4096),
+            credential: StoredScramCredential::new(hash, "s3cret", b"salt".to_vec(), 4096),
         };
         let users = vec![user("alice", Hash::Sha256), user("ana maría", Hash::Sha512)];
         let text = to_text(&users);

@@ -2,27 +2,27 @@
 
 use std::sync::Arc;
 
-use config::server::{Quorum, ServerConfig};
+use config::server::{QuorumVoters, ServerConfig};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use storage::{LogDirs, MetaProperties};
 use types::{DirectoryId, SystemClock};
 
 use crate::add_scram;
-use crate::args::Format;
+use crate::args::FormatArgs;
 use crate::cluster_id;
 use crate::data::{deps, directories, mark_new, random_uuid, refuse_slips};
-use crate::failure::Failure;
+use crate::failure::FatalError;
 use crate::initial_voters;
 use crate::output::say;
 use crate::settings;
 
 /// Formats every directory of the node, or none.
-pub(crate) fn run(args: &Format) -> Result<(), Failure> {
+pub(crate) fn run(args: &FormatArgs) -> Result<(), FatalError> {
     let config = settings::load(Some(&args.config), &args.overrides.overrides)?;
     let deps = deps(Arc::new(SystemClock::new()));
     let paths = directories(&config);
-    let failure = |error: storage::Error| Failure::Data(error.to_string());
+    let failure = |error: storage::Error| FatalError::Data(error.to_string());
     let found = LogDirs::identities(&paths, &deps).map_err(failure)?;
     if found.iter().all(Option::is_none) {
         refuse_slips(&config)?;
@@ -50,7 +50,7 @@ pub(crate) fn run(args: &Format) -> Result<(), Failure> {
                     identity.node_id,
                     identity.cluster_id
                 );
-                return Err(Failure::Data(message));
+                return Err(FatalError::Data(message));
             }
         }
     }
@@ -93,16 +93,16 @@ pub(crate) fn run(args: &Format) -> Result<(), Failure> {
 }
 
 /// A controller that is not the only voter must be told whether it is one of the first voters.
-fn check_founding(args: &Format, config: &ServerConfig) -> Result<(), Failure> {
+fn check_founding(args: &FormatArgs, config: &ServerConfig) -> Result<(), FatalError> {
     let founding = &args.founding;
     let is_told = founding.standalone
         || founding.initial_controllers.is_some()
         || founding.no_initial_controllers;
     let must_be_told = config.roles.controller
-        && matches!(config.quorum, Quorum::Bootstrap(_))
+        && matches!(config.quorum, QuorumVoters::Bootstrap(_))
         && !config.is_sole_voter();
     match must_be_told && !is_told {
-        true => Err(Failure::Config(
+        true => Err(FatalError::Config(
             "controller.quorum.bootstrap.servers does not define the initial voters; add \
              --standalone (only this controller), --initial-controllers (the listed controllers) \
              or --no-initial-controllers (join an existing cluster)"
@@ -114,7 +114,10 @@ fn check_founding(args: &Format, config: &ServerConfig) -> Result<(), Failure> {
 
 /// The cluster's id: from the option, else from a directory that is formatted already, else from the environment,
 /// else a new one.
-fn choose_cluster_id(args: &Format, found: &[Option<MetaProperties>]) -> Result<String, Failure> {
+fn choose_cluster_id(
+    args: &FormatArgs,
+    found: &[Option<MetaProperties>],
+) -> Result<String, FatalError> {
     let known = found.iter().flatten().next().map(|it| &it.cluster_id);
     let Some(given) = &args.cluster_id else {
         return match known {
@@ -127,7 +130,7 @@ fn choose_cluster_id(args: &Format, found: &[Option<MetaProperties>]) -> Result<
     };
     cluster_id::check("--cluster-id", given)?;
     match known {
-        Some(known) if known != given => Err(Failure::Data(format!(
+        Some(known) if known != given => Err(FatalError::Data(format!(
             "--cluster-id {given}: a directory of this node belongs to cluster {known}"
         ))),
         _ => Ok(given.clone()),

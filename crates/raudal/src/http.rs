@@ -4,36 +4,36 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use broker::{Broker, Signs, Stage};
+use broker::{Broker, BrokerLiveness, BrokerStage};
 use bytes::Bytes;
-use config::server::{Listener, ServerConfig};
+use config::server::{ListenerConfig, ServerConfig};
 use config::tls::HTTP_KEYS;
 use futures_util::future::BoxFuture;
 use metadata::MetadataOffset;
-use metrics::Registry;
-use net::tls::Acceptor;
+use metrics::MetricsRegistry;
+use net::tls::ReloadingTlsAcceptor;
 use parking_lot::Mutex;
-use registry::Call;
+use registry::RegistryRequest;
 use security::Principal;
-use security::acl::Acls;
+use security::acl::AclSet;
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 use types::SystemClock;
-use web::{App, Entrance, Readiness, Site};
+use web::{AppState, BrokerListener, HttpSite, NodeReadiness};
 
-use crate::between_nodes::tls;
-use crate::failure::{Failure, listen_remedy};
-use crate::listening::bind;
-use crate::supervisor::Supervisor;
+use crate::failure::{FatalError, listen_remedy};
+use crate::inter_node::tls;
+use crate::socket::bind;
+use crate::supervisor::SystemdSupervisor;
 
 /// The listeners of a running node. Dropping this closes them.
-pub(crate) struct Http {
+pub(crate) struct HttpListeners {
     shown: Arc<Shown>,
     /// In the order of [`HTTP_KEYS`].
     urls: [Vec<String>; 3],
-    servers: Vec<web::Server>,
+    servers: Vec<web::HttpServer>,
     /// Read changed certificates.
     following: JoinSet<()>,
 }
@@ -42,8 +42,8 @@ pub(crate) struct Http {
 #[derive(Debug)]
 struct Shown {
     config: Arc<ServerConfig>,
-    metrics: Arc<Registry>,
-    supervisor: Supervisor,
+    metrics: Arc<MetricsRegistry>,
+    supervisor: SystemdSupervisor,
     /// The threads that serve clients.
     runtime: Handle,
     /// Held for a clone.
@@ -54,18 +54,18 @@ struct Shown {
 enum Phase {
     Starting,
     /// With the broker's signs and bound addresses, if the node is one.
-    Started(Option<(Signs, Vec<(String, SocketAddr)>)>),
+    Started(Option<(BrokerLiveness, Vec<(String, SocketAddr)>)>),
     Stopping,
 }
 
-impl Http {
+impl HttpListeners {
     /// Binds the listeners, and answers from now on.
     pub(crate) async fn start(
         config: &Arc<ServerConfig>,
         clock: Arc<SystemClock>,
-        metrics: Arc<Registry>,
-        supervisor: &Supervisor,
-    ) -> Result<Self, Failure> {
+        metrics: Arc<MetricsRegistry>,
+        supervisor: &SystemdSupervisor,
+    ) -> Result<Self, FatalError> {
         let shown = Arc::new(Shown {
             config: Arc::clone(config),
             metrics,
@@ -73,7 +73,7 @@ impl Http {
             runtime: Handle::current(),
             phase: Mutex::new(Phase::Starting),
         });
-        let app = App::new(Arc::clone(config), clock, shown.clone());
+        let app = AppState::new(Arc::clone(config), clock, shown.clone());
         let mut http = Self {
             shown,
             urls: Default::default(),
@@ -82,7 +82,7 @@ impl Http {
         };
         let (own, sites) = (
             &config.http,
-            [Site::Console, Site::Registry, Site::RestProxy],
+            [HttpSite::Console, HttpSite::Registry, HttpSite::RestProxy],
         );
         for (index, listeners) in [&own.listeners, &own.registry, &own.rest_proxy]
             .into_iter()
@@ -93,8 +93,8 @@ impl Http {
                 bound.extend(http.bind(index, listener).await?);
             }
             if !bound.is_empty() {
-                let server = web::Server::start(app.clone(), sites[index], bound);
-                let no_thread = |error| Failure::Other(format!("cannot start threads: {error}"));
+                let server = web::HttpServer::start(app.clone(), sites[index], bound);
+                let no_thread = |error| FatalError::Other(format!("cannot start threads: {error}"));
                 http.servers.push(server.map_err(no_thread)?);
             }
         }
@@ -105,8 +105,8 @@ impl Http {
     async fn bind(
         &mut self,
         index: usize,
-        listener: &Listener,
-    ) -> Result<Option<web::Listener>, Failure> {
+        listener: &ListenerConfig,
+    ) -> Result<Option<web::HttpListener>, FatalError> {
         let config = &self.shown.config;
         let Some((socket, address)) = listen(config, HTTP_KEYS[index], listener).await? else {
             return Ok(None);
@@ -115,7 +115,7 @@ impl Http {
             let (config, listener) = (Arc::clone(config), listener.clone());
             spawn_blocking(move || certificates(&config, &listener)).await
         };
-        let tls = tls.map_err(|error| Failure::Other(error.to_string()))??;
+        let tls = tls.map_err(|error| FatalError::Other(error.to_string()))??;
         if let Some(tls) = tls.clone() {
             let (name, shown) = (listener.name.clone(), Arc::clone(&tls));
             // All listeners for HTTPS have the same keys.
@@ -128,7 +128,7 @@ impl Http {
                 .spawn(async move { match tls.follow(&name).await {} });
         }
         self.urls[index].push(format!("{}://{address}", listener.name.to_lowercase()));
-        Ok(Some(web::Listener { socket, tls }))
+        Ok(Some(web::HttpListener { socket, tls }))
     }
 
     /// Where the listeners of the console, the schema registry and the REST proxy are bound, each with commas between.
@@ -138,7 +138,7 @@ impl Http {
 
     /// The node serves.
     pub(crate) fn started(&self, broker: Option<&Broker>) {
-        let broker = broker.map(|it| (it.signs(), it.addresses().to_vec()));
+        let broker = broker.map(|it| (it.liveness(), it.addresses().to_vec()));
         *self.shown.phase.lock() = Phase::Started(broker);
     }
 
@@ -149,16 +149,16 @@ impl Http {
 }
 
 /// Reads the certificates, to find mistakes before anything is started. Blocks.
-pub(crate) fn check(config: &ServerConfig) -> Result<(), Failure> {
+pub(crate) fn check(config: &ServerConfig) -> Result<(), FatalError> {
     let mut listeners = config.http.all();
     listeners.try_for_each(|listener| certificates(config, listener).map(drop))
 }
 
 fn certificates(
     config: &ServerConfig,
-    listener: &Listener,
-) -> Result<Option<Arc<Acceptor>>, Failure> {
-    let read = || tls(config, &listener.name, Acceptor::new).map(Arc::new);
+    listener: &ListenerConfig,
+) -> Result<Option<Arc<ReloadingTlsAcceptor>>, FatalError> {
+    let read = || tls(config, &listener.name, ReloadingTlsAcceptor::new).map(Arc::new);
     listener.protocol.has_tls().then(read).transpose()
 }
 
@@ -166,15 +166,15 @@ fn certificates(
 async fn listen(
     config: &ServerConfig,
     key: &str,
-    listener: &Listener,
-) -> Result<Option<(std::net::TcpListener, SocketAddr)>, Failure> {
+    listener: &ListenerConfig,
+) -> Result<Option<(std::net::TcpListener, SocketAddr)>, FatalError> {
     let binding = async {
         let (socket, address) = bind(&listener.bind).await?;
         io::Result::Ok((socket.into_std()?, address))
     };
     match binding.await {
         Ok(bound) => Ok(Some(bound)),
-        Err(error) if config.properties.get(key).is_some() => Err(Failure::Address(format!(
+        Err(error) if config.properties.get(key).is_some() => Err(FatalError::Address(format!(
             "{key}: cannot listen on {}://{}: {error}; {}",
             listener.name,
             listener.bind,
@@ -193,7 +193,7 @@ async fn listen(
 }
 
 impl Shown {
-    fn signs(&self) -> Option<Signs> {
+    fn signs(&self) -> Option<BrokerLiveness> {
         match &*self.phase.lock() {
             Phase::Started(Some((signs, _))) => Some(signs.clone()),
             Phase::Starting | Phase::Started(None) | Phase::Stopping => None,
@@ -209,34 +209,34 @@ impl Shown {
     }
 }
 
-impl web::Node for Shown {
+impl web::NodeProcess for Shown {
     fn sign_of_life(&self) -> BoxFuture<'static, ()> {
         let task = self.runtime.spawn(async {});
         Box::pin(async move { drop(task.await) })
     }
 
-    fn readiness(&self) -> Readiness {
+    fn readiness(&self) -> NodeReadiness {
         let phase = self.phase.lock().clone();
         let (stage, reason) = match phase {
             Phase::Starting => ("starting", self.supervisor.last_status()),
             Phase::Stopping => ("stopping", "shutdown was requested".to_owned()),
             Phase::Started(broker) => match broker.map(|(signs, _)| signs.stage()) {
-                None | Some(Stage::Serving) => return Readiness::Ready,
-                Some(Stage::NoRoom) => ("diskFull", Stage::NoRoom.to_string()),
+                None | Some(BrokerStage::Serving) => return NodeReadiness::Ready,
+                Some(BrokerStage::NoRoom) => ("diskFull", BrokerStage::NoRoom.to_string()),
                 Some(other) => ("fenced", other.to_string()),
             },
         };
-        Readiness::Not { stage, reason }
+        NodeReadiness::Not { stage, reason }
     }
 
-    fn entrances(&self) -> Vec<Entrance> {
+    fn broker_listeners(&self) -> Vec<BrokerListener> {
         let advertised = self.config.listeners.advertised.iter();
         let entrances = advertised.map(|listener| {
             let mut address = listener.endpoint.clone();
             if address.port == 0 {
                 address.port = self.bound_port(&listener.name).unwrap_or_default();
             }
-            Entrance {
+            BrokerListener {
                 name: listener.name.clone(),
                 protocol: listener.protocol,
                 address,
@@ -252,7 +252,7 @@ impl web::Node for Shown {
         )
     }
 
-    fn acls(&self) -> Option<Acls> {
+    fn acls(&self) -> Option<AclSet> {
         Some(self.signs()?.image().acls().clone())
     }
 
@@ -268,7 +268,7 @@ impl web::Node for Shown {
         &self,
         user: Principal,
         host: IpAddr,
-        call: Call,
+        call: RegistryRequest,
     ) -> BoxFuture<'static, Option<Bytes>> {
         let Some(signs) = self.signs() else {
             return Box::pin(async { None });
@@ -280,7 +280,7 @@ impl web::Node for Shown {
         Box::pin(async move { asking.await.ok() })
     }
 
-    fn metrics(&self) -> Arc<Registry> {
+    fn metrics(&self) -> Arc<MetricsRegistry> {
         Arc::clone(&self.metrics)
     }
 }

@@ -1,12 +1,12 @@
 //! The first voters of a cluster (KIP-853), in the form `id@host:port:directory-id`, separated by commas. `raudal
 //! format` takes them as an option and stores them; the first start reads them.
 
-use config::server::{Quorum, ServerConfig};
+use config::server::{QuorumVoters, ServerConfig};
 use controller::InitialVoter;
 use types::{DirectoryId, NodeId};
 
-use crate::args::Founding;
-use crate::failure::Failure;
+use crate::args::InitialVoterArgs;
+use crate::failure::FatalError;
 
 /// Reads a list of voters; `None` if one of them is malformed.
 pub(crate) fn parse(text: &str) -> Option<Vec<InitialVoter>> {
@@ -40,14 +40,14 @@ fn voter(item: &str) -> Option<InitialVoter> {
 /// The first voters according to the command line: an empty list for a node that joins a cluster, `None` without such
 /// an option. `directory_id` is the metadata directory's id unless the list has another one for this node.
 pub(crate) fn of(
-    founding: &Founding,
+    founding: &InitialVoterArgs,
     config: &ServerConfig,
     directory_id: DirectoryId,
-) -> Result<Option<Vec<InitialVoter>>, Failure> {
+) -> Result<Option<Vec<InitialVoter>>, FatalError> {
     let is_given = founding.standalone
         || founding.initial_controllers.is_some()
         || founding.no_initial_controllers;
-    if is_given && matches!(config.quorum, Quorum::Voters(_)) {
+    if is_given && matches!(config.quorum, QuorumVoters::Voters(_)) {
         return Err(wrong(
             "--standalone, --initial-controllers and --no-initial-controllers require \
              controller.quorum.bootstrap.servers; controller.quorum.voters already defines the \
@@ -92,8 +92,8 @@ pub(crate) fn of(
     Ok(Some(voters))
 }
 
-fn wrong(message: &str) -> Failure {
-    Failure::Config(message.to_owned())
+fn wrong(message: &str) -> FatalError {
+    FatalError::Config(message.to_owned())
 }
 
 #[cfg(test)]

@@ -14,9 +14,9 @@ use tracing_subscriber::filter::LevelFilter;
 use types::Clock;
 
 use crate::args::LogFormat;
-use journal::ForJournal;
-use rate_limit::RateLimited;
-use writer::Lines;
+use journal::JournalFormatter;
+use rate_limit::RateLimitedFormatter;
+use writer::LogLineWriter;
 
 /// The default. openraft logs errors for ordinary events, such as a voter that is down; the controller logs those
 /// that matter.
@@ -51,7 +51,7 @@ pub(crate) fn report(reason: &str) {
     };
     for line in reason.lines() {
         // If standard error is closed, the exit code still tells the kind of failure.
-        let _never_fails = Lines.write_all(format!("{begin}{line}\n").as_bytes());
+        let _never_fails = LogLineWriter.write_all(format!("{begin}{line}\n").as_bytes());
     }
 }
 
@@ -65,28 +65,28 @@ pub(crate) fn start(format: LogFormat, clock: Arc<dyn Clock>) -> std::io::Result
     let filter = EnvFilter::try_new(directives(&wanted));
     let lines = tracing_subscriber::fmt()
         .with_env_filter(filter.unwrap_or_else(|_malformed| EnvFilter::new(QUIET)))
-        .with_writer(|| Lines);
+        .with_writer(|| LogLineWriter);
     match format {
         LogFormat::Text if journal::is_reader() => lines
             .without_time()
             .with_ansi(false)
-            .map_event_format(|lines| ForJournal(RateLimited::new(lines, clock)))
+            .map_event_format(|lines| JournalFormatter(RateLimitedFormatter::new(lines, clock)))
             .init(),
         LogFormat::Json if journal::is_reader() => lines
             .json()
             .flatten_event(true)
             .with_ansi(false)
-            .map_event_format(|lines| ForJournal(RateLimited::new(lines, clock)))
+            .map_event_format(|lines| JournalFormatter(RateLimitedFormatter::new(lines, clock)))
             .init(),
         LogFormat::Text => lines
             .with_ansi(std::io::stderr().is_terminal())
-            .map_event_format(|lines| RateLimited::new(lines, clock))
+            .map_event_format(|lines| RateLimitedFormatter::new(lines, clock))
             .init(),
         LogFormat::Json => lines
             .json()
             .flatten_event(true)
             .with_ansi(false)
-            .map_event_format(|lines| RateLimited::new(lines, clock))
+            .map_event_format(|lines| RateLimitedFormatter::new(lines, clock))
             .init(),
     }
     std::panic::set_hook(Box::new(|panic| {

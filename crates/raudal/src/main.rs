@@ -7,38 +7,38 @@ mod add_scram;
 mod adopt;
 mod args;
 mod backup;
-mod between_nodes;
 mod check_config;
 mod cluster_id;
 mod controller_runtime;
 mod data;
+mod embedded_mirror;
 mod failure;
 mod first_users;
 mod format;
+mod host_environment;
 mod http;
 mod initial_voters;
-mod joining;
-mod listening;
+mod inter_node;
 mod logging;
 mod machine;
-mod mirroring;
 mod node;
 mod otel;
 mod output;
-mod outside;
 mod quorum;
 mod settings;
 mod signals;
+mod socket;
 mod supervisor;
 mod voter_check;
+mod voter_join;
 
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Parser;
 
-use args::{Cli, Command};
-use failure::Failure;
+use args::{Command, RaudalArgs};
+use failure::FatalError;
 
 /// Many threads allocate and free buffers of a few sizes. mimalloc is fast at that and returns memory to the system.
 #[global_allocator]
@@ -46,7 +46,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let clock = types::SystemClock::new();
-    let cli = Cli::parse();
+    let cli = RaudalArgs::parse();
     let outcome = match &cli.command {
         None => run(&cli, clock),
         Some(Command::Format(args)) => match &args.restore {
@@ -69,10 +69,10 @@ fn main() -> ExitCode {
 }
 
 /// Runs the node until it is asked to stop.
-fn run(cli: &Cli, clock: types::SystemClock) -> Result<(), Failure> {
+fn run(cli: &RaudalArgs, clock: types::SystemClock) -> Result<(), FatalError> {
     let config = settings::load(cli.run.file.as_deref(), &cli.run.overrides.overrides)?;
     settings::check_certificates(&config)?;
-    let no_threads = |error| Failure::Other(format!("cannot start threads: {error}"));
+    let no_threads = |error| FatalError::Other(format!("cannot start threads: {error}"));
     logging::start(cli.run.log_format, Arc::new(clock.clone())).map_err(no_threads)?;
     machine::raise_open_files();
     let runtime = machine::runtime(&config)

@@ -5,14 +5,14 @@
 //! stop    mirror ─► broker hands over, closes its logs ─► controller ─► directories unlocked
 //! ```
 
-mod late;
+mod boot_wait;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::{Broker, BrokerError, BrokerOptions, Process, Signs, Stage};
+use broker::{Broker, BrokerError, BrokerLiveness, BrokerOptions, BrokerStage, ProcessMetrics};
 use config::server::ServerConfig;
-use metrics::{Registry, Source};
+use metrics::{MetricsRegistry, MetricsSource};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -20,22 +20,22 @@ use tracing::{info, warn};
 use types::{Clock, ErrorCode, SystemClock};
 
 use crate::adopt;
-use crate::between_nodes::Diallers;
-use crate::data::{Directories, UnopenedDirectories, blocking};
-use crate::failure::{Failure, listen_remedy};
-use crate::http::Http;
+use crate::data::{DataDirectories, UnopenedDirectories, blocking};
+use crate::embedded_mirror::{self, EmbeddedMirror};
+use crate::failure::{FatalError, listen_remedy};
+use crate::http::HttpListeners;
+use crate::inter_node::NodeDialers;
 use crate::logging;
 use crate::machine;
-use crate::mirroring::{self, Mirroring};
 use crate::otel;
-use crate::quorum::Quorum;
+use crate::quorum::NodeQuorum;
 use crate::settings;
 use crate::signals::StopSignals;
-use crate::supervisor::{Part, Supervisor, Watchdog};
+use crate::supervisor::{SystemdSupervisor, SystemdWatchdog, WatchedComponent};
 
 /// Starts the node, runs it until a signal or a failure ends it, and stops it.
-pub(crate) async fn run(config: ServerConfig, clock: SystemClock) -> Result<(), Failure> {
-    let supervisor = Supervisor::of_environment();
+pub(crate) async fn run(config: ServerConfig, clock: SystemClock) -> Result<(), FatalError> {
+    let supervisor = SystemdSupervisor::of_environment();
     let outcome = Box::pin(run_for(&supervisor, config, clock)).await;
     if let Err(failure) = &outcome {
         supervisor.status(failure);
@@ -44,22 +44,22 @@ pub(crate) async fn run(config: ServerConfig, clock: SystemClock) -> Result<(), 
 }
 
 async fn run_for(
-    supervisor: &Supervisor,
+    supervisor: &SystemdSupervisor,
     config: ServerConfig,
     clock: SystemClock,
-) -> Result<(), Failure> {
+) -> Result<(), FatalError> {
     let mut signals = StopSignals::listen()
-        .map_err(|error| Failure::Other(format!("cannot listen for signals: {error}")))?;
+        .map_err(|error| FatalError::Other(format!("cannot listen for signals: {error}")))?;
     log_warnings(&config);
-    let mirror = mirroring::settings(&config)?;
+    let mirror = embedded_mirror::settings(&config)?;
     let config = Arc::new(config);
     let clock = Arc::new(clock);
-    let metrics = Arc::<Registry>::default();
+    let metrics = Arc::<MetricsRegistry>::default();
     let starting = async {
-        late::wait(&config, supervisor).await?;
+        boot_wait::wait(&config, supervisor).await?;
         supervisor.status("opening the log directories");
         let metrics = Arc::clone(&metrics);
-        let http = Http::start(
+        let http = HttpListeners::start(
             &config,
             Arc::clone(&clock),
             Arc::clone(&metrics),
@@ -67,7 +67,7 @@ async fn run_for(
         )
         .await?;
         let node = Node::start(Arc::clone(&config), Arc::clone(&clock), metrics, supervisor);
-        Ok::<_, Failure>((Box::pin(node).await?, http))
+        Ok::<_, FatalError>((Box::pin(node).await?, http))
     };
     let (mut node, http) = tokio::select! {
         started = supervisor.wait_for_start(starting) => started?,
@@ -79,7 +79,7 @@ async fn run_for(
     http.started(node.broker.as_ref());
     node.log_started(&config, &http, clock.monotonic());
     node.log_news(&config).await;
-    let mirror = mirror.map(|settings| Mirroring::start(settings, &metrics));
+    let mirror = mirror.map(|settings| EmbeddedMirror::start(settings, &metrics));
     let mirror = mirror.transpose()?;
     supervisor.ready();
     let watching = node
@@ -91,7 +91,7 @@ async fn run_for(
             Ok(())
         }
         failure = node.failed() => match supervisor.is_there() {
-            true => Err(failure.may_pass()),
+            true => Err(failure.into_transient()),
             false => Err(failure),
         },
     };
@@ -144,7 +144,7 @@ fn exit_at_once() -> ! {
 
 /// How long a broker waits for a controller once the one in its process has failed: to hand its partitions over, and for
 /// requests in flight. The other controllers elect another leader meanwhile; clients of a process that lingers only wait.
-const PATIENCE: Duration = Duration::from_millis(300);
+const QUORUM_FAILURE_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Between two heartbeats there are some seconds, and a controller has as long to answer.
 const HEARTBEAT_SILENCE_MAX: Duration = Duration::from_mins(1);
@@ -154,27 +154,28 @@ const METADATA_SILENCE_MAX: Duration = Duration::from_mins(10);
 /// A running node. The parts are in the order in which they are stopped.
 struct Node {
     broker: Option<Broker>,
-    quorum: Quorum,
+    quorum: NodeQuorum,
     has_quorum_failed: bool,
-    diallers: Diallers,
-    directories: Directories,
+    diallers: NodeDialers,
+    directories: DataDirectories,
     /// Exports metrics as long as it is here.
     _otel: JoinSet<()>,
     /// Told by `metrics` as long as it is here.
-    _process: Arc<dyn Source>,
+    _process: Arc<dyn MetricsSource>,
 }
 
 impl Node {
     async fn start(
         config: Arc<ServerConfig>,
         clock: Arc<SystemClock>,
-        metrics: Arc<Registry>,
-        supervisor: &Supervisor,
-    ) -> Result<Self, Failure> {
-        let process: Arc<dyn Source> = Arc::new(Process::new(env!("CARGO_PKG_VERSION"), &clock));
+        metrics: Arc<MetricsRegistry>,
+        supervisor: &SystemdSupervisor,
+    ) -> Result<Self, FatalError> {
+        let process: Arc<dyn MetricsSource> =
+            Arc::new(ProcessMetrics::new(env!("CARGO_PKG_VERSION"), &clock));
         metrics.add(Arc::downgrade(&process));
         let receiver = otel::receiver(&config)?;
-        let diallers = Diallers::new(&config).await?;
+        let diallers = NodeDialers::new(&config).await?;
         let to_controllers = &diallers.to_controllers;
         let unopened = UnopenedDirectories::inspect(&config, Arc::clone(&clock)).await?;
         let adopted = Arc::clone(&config);
@@ -184,14 +185,14 @@ impl Node {
                 let directories = unopened.open(cluster_id).await?;
                 let voter = directories.voter()?;
                 let quorum =
-                    Quorum::start(&config, to_controllers, voter, Arc::clone(&clock), &metrics);
+                    NodeQuorum::start(&config, to_controllers, voter, Arc::clone(&clock), &metrics);
                 (quorum.await?, directories)
             }
             // The first start of a node that is not the only voter: the quorum tells it the cluster's id.
             None => {
                 let voter = unopened.voter()?;
                 let quorum =
-                    Quorum::start(&config, to_controllers, voter, Arc::clone(&clock), &metrics);
+                    NodeQuorum::start(&config, to_controllers, voter, Arc::clone(&clock), &metrics);
                 let quorum = quorum.await?;
                 let cluster_id = quorum.cluster_id(supervisor).await?;
                 (quorum, unopened.open(cluster_id).await?)
@@ -226,15 +227,15 @@ impl Node {
             clock,
             metrics,
         };
-        let stage = watch::Sender::new(Stage::default());
-        supervisor.status(Stage::default());
+        let stage = watch::Sender::new(BrokerStage::default());
+        supervisor.status(BrokerStage::default());
         supervisor.follow(stage.subscribe());
         // A broker that waits for its own node's controller would wait in silence after that has failed.
         let started = tokio::select! {
             started = Broker::start_telling(options, stage) => started,
             failure = node.quorum.failed() => {
                 node.stop().await;
-                return Err(if supervisor.is_there() { failure.may_pass() } else { failure });
+                return Err(if supervisor.is_there() { failure.into_transient() } else { failure });
             }
         };
         match started {
@@ -247,7 +248,7 @@ impl Node {
                 let may_pass = supervisor.is_there() && is_about_time(&error);
                 let failure = broker_failure(error);
                 Err(if may_pass {
-                    failure.may_pass()
+                    failure.into_transient()
                 } else {
                     failure
                 })
@@ -256,7 +257,7 @@ impl Node {
     }
 
     /// Waits for a failure after which the node cannot go on.
-    async fn failed(&mut self) -> Failure {
+    async fn failed(&mut self) -> FatalError {
         let broker = async {
             match &self.broker {
                 Some(broker) => broker.failed().await,
@@ -273,11 +274,11 @@ impl Node {
     }
 
     /// Looks whether the parts get on without which the node does not serve.
-    fn watchdog(&self) -> Watchdog {
+    fn watchdog(&self) -> SystemdWatchdog {
         let mut parts = self.quorum.parts();
-        if let Some(signs) = self.broker.as_ref().map(Broker::signs) {
+        if let Some(signs) = self.broker.as_ref().map(Broker::liveness) {
             let observer = signs.clone();
-            parts.push(Part::new(
+            parts.push(WatchedComponent::new(
                 "the broker's heartbeat",
                 HEARTBEAT_SILENCE_MAX,
                 move || {
@@ -285,7 +286,7 @@ impl Node {
                     async move { signs.heartbeat().await }
                 },
             ));
-            parts.push(Part::new(
+            parts.push(WatchedComponent::new(
                 "the broker's metadata",
                 METADATA_SILENCE_MAX,
                 move || {
@@ -295,22 +296,27 @@ impl Node {
             ));
         }
         let runtimes = [Some(Handle::current()), self.quorum.threads()];
-        Watchdog::new(parts, runtimes.into_iter().flatten())
+        SystemdWatchdog::new(parts, runtimes.into_iter().flatten())
     }
 
     /// Has the status told to the supervisor whenever it is called.
-    fn status(&self, supervisor: &Supervisor) -> impl Fn() + Send + use<> {
-        let (supervisor, signs) = (supervisor.clone(), self.broker.as_ref().map(Broker::signs));
+    fn status(&self, supervisor: &SystemdSupervisor) -> impl Fn() + Send + use<> {
+        let (supervisor, signs) = (
+            supervisor.clone(),
+            self.broker.as_ref().map(Broker::liveness),
+        );
         let serving = format!("serving, in cluster {}", self.directories.cluster_id());
-        move || match signs.as_ref().map(Signs::stage) {
-            None | Some(Stage::Serving) => supervisor.status(&serving),
+        move || match signs.as_ref().map(BrokerLiveness::stage) {
+            None | Some(BrokerStage::Serving) => supervisor.status(&serving),
             Some(other) => supervisor.status(other),
         }
     }
 
     async fn stop(self) {
         match self.broker {
-            Some(broker) if self.has_quorum_failed => broker.shutdown_within(PATIENCE).await,
+            Some(broker) if self.has_quorum_failed => {
+                broker.shutdown_within(QUORUM_FAILURE_TIMEOUT).await;
+            }
             Some(broker) => broker.shutdown().await,
             None => {}
         }
@@ -341,7 +347,7 @@ impl Node {
         }
     }
 
-    fn log_started(&self, config: &ServerConfig, http: &Http, took: Duration) {
+    fn log_started(&self, config: &ServerConfig, http: &HttpListeners, took: Duration) {
         let broker = self.broker.as_ref().map(Broker::addresses);
         let listeners = broker.unwrap_or_default().iter();
         let listeners = listeners.map(|(name, address)| format!("{name}://{address}"));
@@ -395,14 +401,14 @@ fn is_about_time(error: &BrokerError) -> bool {
     code.is_none() || code == Some(ErrorCode::DuplicateBrokerRegistration)
 }
 
-fn broker_failure(error: BrokerError) -> Failure {
+fn broker_failure(error: BrokerError) -> FatalError {
     match error {
         BrokerError::Listen { ref source, .. } => {
-            Failure::Address(format!("listeners: {error}; {}", listen_remedy(source)))
+            FatalError::Address(format!("listeners: {error}; {}", listen_remedy(source)))
         }
-        BrokerError::Certificate { .. } => Failure::Config(error.to_string()),
-        BrokerError::Register(_) => Failure::Cluster(error.to_string()),
-        BrokerError::NoLogDir => Failure::Data(error.to_string()),
-        BrokerError::Metadata(_) | BrokerError::Panicked(_) => Failure::Other(error.to_string()),
+        BrokerError::Certificate { .. } => FatalError::Config(error.to_string()),
+        BrokerError::Register(_) => FatalError::Cluster(error.to_string()),
+        BrokerError::NoLogDir => FatalError::Data(error.to_string()),
+        BrokerError::Metadata(_) | BrokerError::Panicked(_) => FatalError::Other(error.to_string()),
     }
 }

@@ -6,21 +6,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::otel::Export;
+use config::otel::OtlpExportConfig;
 use config::server::ServerConfig;
-use metrics::Registry;
-use net::login::Remote;
-use security::sasl::bearer::Location;
-use telemetry::{Origin, export_requests};
+use metrics::MetricsRegistry;
+use net::login::RemoteDocument;
+use security::sasl::bearer::OAuthEndpoint;
+use telemetry::{ExportOrigin, export_requests};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tracing::{info, warn};
 use types::{Clock, SystemClock};
 
-use crate::failure::Failure;
+use crate::failure::FatalError;
 
 /// How long an export waits for what other nodes have to tell, such as the ends of partitions for a group's lag.
-const PREPARE_PATIENCE: Duration = Duration::from_secs(2);
+const PREPARE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between two warnings while exports fail.
 const WARNING_INTERVAL: Duration = Duration::from_mins(10);
 
@@ -28,21 +28,23 @@ const WARNING_INTERVAL: Duration = Duration::from_mins(10);
 ///
 /// # Errors
 /// Its truststore cannot be used.
-pub(crate) fn receiver(config: &ServerConfig) -> Result<Option<Remote>, Failure> {
+pub(crate) fn receiver(config: &ServerConfig) -> Result<Option<RemoteDocument>, FatalError> {
     let checked = config.otel.as_ref().map(|export| {
-        let remote = Remote::new(Location::Web(export.endpoint.clone()), &export.trust)?;
+        let remote =
+            RemoteDocument::new(OAuthEndpoint::Web(export.endpoint.clone()), &export.trust)?;
         remote.check().map(|()| remote)
     });
-    let failure = |invalid| Failure::Config(format!("raudal.otel.truststore.location: {invalid}"));
+    let failure =
+        |invalid| FatalError::Config(format!("raudal.otel.truststore.location: {invalid}"));
     checked.transpose().map_err(failure)
 }
 
 /// Starts to export, if there is a receiver. It ends when the set is dropped.
 pub(crate) fn start(
-    receiver: Option<Remote>,
+    receiver: Option<RemoteDocument>,
     config: &ServerConfig,
     cluster_id: &str,
-    registry: &Arc<Registry>,
+    registry: &Arc<MetricsRegistry>,
     clock: &Arc<SystemClock>,
 ) -> JoinSet<()> {
     let mut task = JoinSet::new();
@@ -70,7 +72,7 @@ pub(crate) fn start(
     let exporter = Exporter {
         receiver,
         export,
-        origin: Origin {
+        origin: ExportOrigin {
             attributes,
             start_ns,
             now_ns: start_ns,
@@ -83,10 +85,10 @@ pub(crate) fn start(
 }
 
 struct Exporter {
-    receiver: Remote,
-    export: Export,
-    origin: Origin,
-    registry: Arc<Registry>,
+    receiver: RemoteDocument,
+    export: OtlpExportConfig,
+    origin: ExportOrigin,
+    registry: Arc<MetricsRegistry>,
     clock: Arc<SystemClock>,
 }
 
@@ -114,9 +116,9 @@ impl Exporter {
     async fn export(&self) -> Result<(), String> {
         let preparations: JoinSet<()> = self.registry.prepare().into_iter().collect();
         // What has not arrived by then is left out.
-        let _late = timeout(PREPARE_PATIENCE, preparations.join_all()).await;
+        let _late = timeout(PREPARE_TIMEOUT, preparations.join_all()).await;
         let registry = Arc::clone(&self.registry);
-        let origin = Origin {
+        let origin = ExportOrigin {
             now_ns: now_ns(&self.clock),
             ..self.origin.clone()
         };

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::ControllerApis;
-use config::server::{self, Endpoint, Listener, ServerConfig};
+use config::server::{self, HostAndPort, ListenerConfig, ServerConfig};
 use controller::{BoundListener, Controller, ControllerOptions, MissingStore};
 use metadata::{MetadataImage, replay};
-use metrics::Registry;
+use metrics::MetricsRegistry;
 use net::server::serve_admitted;
 use rpc::client::{ClientConfig, ControllerEndpoint};
-use rpc::transport::{Connector, Dialler, in_process};
+use rpc::transport::{NodeDialler, PeerConnector, in_process};
 use rpc::{ControllerClient, TailEvent};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -20,15 +20,15 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, interval_at, sleep};
 use types::{NodeId, SystemClock};
 
-use crate::between_nodes::{AdminSender, Guard};
 use crate::controller_runtime::ControllerRuntime;
 use crate::data::VoterStart;
-use crate::failure::{Failure, listen_remedy};
+use crate::failure::{FatalError, listen_remedy};
 use crate::first_users;
-use crate::joining;
-use crate::listening;
-use crate::supervisor::{Part, Supervisor};
+use crate::inter_node::{AdminSender, ControllerAuthenticator};
+use crate::socket;
+use crate::supervisor::{SystemdSupervisor, WatchedComponent};
 use crate::voter_check;
+use crate::voter_join;
 
 /// When a node logs that it waits for its quorum, and how often after that.
 const WAIT_NOTICE: Duration = Duration::from_secs(10);
@@ -43,7 +43,7 @@ const ASK_PAUSE: Duration = Duration::from_millis(500);
 const ADMIN_BACKLOG: usize = 16;
 
 /// The running controller of this node, if it has the role, and a client of the active one.
-pub(crate) struct Quorum {
+pub(crate) struct NodeQuorum {
     controller: Option<Controller>,
     client: ControllerClient,
     addresses: Vec<(String, SocketAddr)>,
@@ -57,15 +57,15 @@ pub(crate) struct Quorum {
     waiting: JoinSet<()>,
 }
 
-impl Quorum {
+impl NodeQuorum {
     /// Binds the controller's listeners and starts the controller. Its store is durable on return.
     pub(crate) async fn start(
         config: &Arc<ServerConfig>,
-        dialler: &Dialler,
+        dialler: &NodeDialler,
         voter: VoterStart,
         clock: Arc<SystemClock>,
-        metrics: &Arc<Registry>,
-    ) -> Result<Self, Failure> {
+        metrics: &Arc<MetricsRegistry>,
+    ) -> Result<Self, FatalError> {
         if !config.roles.controller {
             return Ok(Self {
                 controller: None,
@@ -114,7 +114,7 @@ impl Quorum {
                 Arc::clone(config),
                 client.clone(),
                 clock,
-                controller.viewer(),
+                controller.view_provider(),
             );
             waiting.spawn(serve_admitted(admitted, apis.limits(), Arc::new(apis)));
         }
@@ -128,7 +128,7 @@ impl Quorum {
         }
         if voter.joins_restored {
             let (client, path) = (client.clone(), config.metadata_log_dir.clone());
-            waiting.spawn(joining::forget(path, client, config.node_id));
+            waiting.spawn(voter_join::forget(path, client, config.node_id));
         }
         Ok(Self {
             controller: Some(controller),
@@ -146,7 +146,10 @@ impl Quorum {
     ///
     /// # Errors
     /// The configured voters belong to different clusters.
-    pub(crate) async fn check_voters(&mut self, config: &Arc<ServerConfig>) -> Result<(), Failure> {
+    pub(crate) async fn check_voters(
+        &mut self,
+        config: &Arc<ServerConfig>,
+    ) -> Result<(), FatalError> {
         if self.joins_restored {
             return Ok(());
         }
@@ -160,14 +163,20 @@ impl Quorum {
     }
 
     /// The cluster's id, read from the metadata log. Waits until a majority of the controllers is up.
-    pub(crate) async fn cluster_id(&self, supervisor: &Supervisor) -> Result<String, Failure> {
+    pub(crate) async fn cluster_id(
+        &self,
+        supervisor: &SystemdSupervisor,
+    ) -> Result<String, FatalError> {
         let image = self.patiently(founded(&self.client), supervisor).await?;
-        let image = image.map_err(|error| Failure::Cluster(error.to_string()))?;
+        let image = image.map_err(|error| FatalError::Cluster(error.to_string()))?;
         Ok(image.cluster_id().unwrap_or_default().to_owned())
     }
 
     /// Waits until a majority of the controllers is up, however long that takes.
-    pub(crate) async fn wait_for_majority(&self, supervisor: &Supervisor) -> Result<(), Failure> {
+    pub(crate) async fn wait_for_majority(
+        &self,
+        supervisor: &SystemdSupervisor,
+    ) -> Result<(), FatalError> {
         let asking = async {
             // Any other answer than none comes from an active controller, which a majority has elected.
             while let Err(rpc::Error::NoController { last, .. }) =
@@ -184,8 +193,8 @@ impl Quorum {
     async fn patiently<T>(
         &self,
         work: impl Future<Output = T>,
-        supervisor: &Supervisor,
-    ) -> Result<T, Failure> {
+        supervisor: &SystemdSupervisor,
+    ) -> Result<T, FatalError> {
         let mut work = std::pin::pin!(work);
         let waiting =
             "waiting until a majority of the controllers is up and can be reached from here";
@@ -203,17 +212,17 @@ impl Quorum {
     }
 
     /// What has to get on for the controller to serve.
-    pub(crate) fn parts(&self) -> Vec<Part> {
-        let Some(signs) = self.controller.as_ref().map(Controller::signs) else {
+    pub(crate) fn parts(&self) -> Vec<WatchedComponent> {
+        let Some(signs) = self.controller.as_ref().map(Controller::liveness) else {
             return Vec::new();
         };
         let decider = signs.clone();
         vec![
-            Part::new("the quorum", SILENCE_MAX, move || {
+            WatchedComponent::new("the quorum", SILENCE_MAX, move || {
                 let signs = signs.clone();
                 async move { signs.quorum().await }
             }),
-            Part::new("the controller", SILENCE_MAX, move || {
+            WatchedComponent::new("the controller", SILENCE_MAX, move || {
                 let signs = decider.clone();
                 async move { signs.decider().await }
             }),
@@ -236,7 +245,7 @@ impl Quorum {
     }
 
     /// Waits for a failure after which the controller cannot go on.
-    pub(crate) async fn failed(&self) -> Failure {
+    pub(crate) async fn failed(&self) -> FatalError {
         match &self.controller {
             Some(controller) => failure(controller.failed().await),
             None => std::future::pending().await,
@@ -282,9 +291,9 @@ type Addresses = Vec<(String, SocketAddr)>;
 /// Binds the controller's listeners and starts it.
 async fn start_controller(
     mut options: ControllerOptions,
-    metrics: Arc<Registry>,
+    metrics: Arc<MetricsRegistry>,
     admins: AdminSender,
-) -> Result<(Controller, Addresses), Failure> {
+) -> Result<(Controller, Addresses), FatalError> {
     let config = Arc::clone(&options.config);
     let mut addresses = Vec::new();
     for listener in &config.listeners.controller {
@@ -300,15 +309,15 @@ async fn start_controller(
 /// Binds a listener, and reads its certificates if it has TLS.
 async fn listen(
     config: &Arc<ServerConfig>,
-    listener: &Listener,
-    metrics: &Registry,
+    listener: &ListenerConfig,
+    metrics: &MetricsRegistry,
     admins: AdminSender,
-) -> Result<BoundListener, Failure> {
+) -> Result<BoundListener, FatalError> {
     let guard = {
         let (config, listener) = (Arc::clone(config), listener.clone());
-        spawn_blocking(move || Guard::read(&config, &listener)).await
+        spawn_blocking(move || ControllerAuthenticator::read(&config, &listener)).await
     };
-    let guard = guard.map_err(|error| Failure::Other(error.to_string()))??;
+    let guard = guard.map_err(|error| FatalError::Other(error.to_string()))??;
     guard.tell_expiry(metrics);
     let (socket, address) = bind(listener).await?;
     Ok(BoundListener {
@@ -318,9 +327,9 @@ async fn listen(
     })
 }
 
-async fn bind(listener: &Listener) -> Result<(TcpListener, SocketAddr), Failure> {
-    listening::bind(&listener.bind).await.map_err(|error| {
-        Failure::Address(format!(
+async fn bind(listener: &ListenerConfig) -> Result<(TcpListener, SocketAddr), FatalError> {
+    socket::bind(&listener.bind).await.map_err(|error| {
+        FatalError::Address(format!(
             "listeners: cannot listen on {}://{}: {error}; {}",
             listener.name,
             listener.bind,
@@ -329,30 +338,40 @@ async fn bind(listener: &Listener) -> Result<(TcpListener, SocketAddr), Failure>
     })
 }
 
-fn named(quorum: &server::Quorum) -> String {
+fn named(quorum: &server::QuorumVoters) -> String {
     let named: Vec<String> = match quorum {
-        server::Quorum::Embedded => Vec::new(),
-        server::Quorum::Voters(voters) => voters
+        server::QuorumVoters::Embedded => Vec::new(),
+        server::QuorumVoters::Voters(voters) => voters
             .iter()
             .map(|voter| format!("{}@{}", voter.node_id, voter.endpoint))
             .collect(),
-        server::Quorum::Bootstrap(servers) => servers.iter().map(ToString::to_string).collect(),
+        server::QuorumVoters::Bootstrap(servers) => {
+            servers.iter().map(ToString::to_string).collect()
+        }
     };
     named.join(",")
 }
 
 /// A client that reaches this node's own controller in process, and the others over the network.
-fn client(config: &ServerConfig, dialler: &Dialler, own: Option<Connector>) -> ControllerClient {
-    let called =
-        |endpoint: &Endpoint| dialler.to(controller::called(config, &endpoint.to_string()));
+fn client(
+    config: &ServerConfig,
+    dialler: &NodeDialler,
+    own: Option<PeerConnector>,
+) -> ControllerClient {
+    let called = |endpoint: &HostAndPort| {
+        dialler.to(controller::controller_address(
+            config,
+            &endpoint.to_string(),
+        ))
+    };
     let mut endpoints: Vec<ControllerEndpoint> = Vec::new();
     endpoints.extend(own.map(|connector| ControllerEndpoint {
         node_id: Some(config.node_id),
         connector,
     }));
     match &config.quorum {
-        server::Quorum::Embedded => {}
-        server::Quorum::Voters(voters) => {
+        server::QuorumVoters::Embedded => {}
+        server::QuorumVoters::Voters(voters) => {
             let others = voters
                 .iter()
                 .filter(|voter| voter.node_id != config.node_id);
@@ -361,8 +380,8 @@ fn client(config: &ServerConfig, dialler: &Dialler, own: Option<Connector>) -> C
                 connector: called(&voter.endpoint),
             }));
         }
-        server::Quorum::Bootstrap(_) if config.is_sole_voter() => {}
-        server::Quorum::Bootstrap(servers) => {
+        server::QuorumVoters::Bootstrap(_) if config.is_sole_voter() => {}
+        server::QuorumVoters::Bootstrap(servers) => {
             endpoints.extend(servers.iter().map(|server| ControllerEndpoint {
                 node_id: None,
                 connector: called(server),
@@ -376,11 +395,11 @@ fn client(config: &ServerConfig, dialler: &Dialler, own: Option<Connector>) -> C
     ControllerClient::new(endpoints, client)
 }
 
-fn failure(error: controller::Error) -> Failure {
+fn failure(error: controller::Error) -> FatalError {
     match error.exit_code() {
-        5 => Failure::Data(error.to_string()),
-        6 => Failure::Cluster(error.to_string()),
-        7 => Failure::ReplacedDisk(error.to_string()),
-        _ => Failure::Other(error.to_string()),
+        5 => FatalError::Data(error.to_string()),
+        6 => FatalError::Cluster(error.to_string()),
+        7 => FatalError::ReplacedDisk(error.to_string()),
+        _ => FatalError::Other(error.to_string()),
     }
 }

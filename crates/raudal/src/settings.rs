@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
-use config::server::{Problem, Problems, ServerConfig, Surroundings};
+use config::server::{ServerConfig, StartupContext, StartupProblem, StartupProblems};
 use config::{Properties, jaas_file, providers};
 
-use crate::between_nodes;
-use crate::failure::Failure;
-use crate::outside::{self, Machine};
+use crate::failure::FatalError;
+use crate::host_environment::{self, HostEnvironment};
+use crate::inter_node;
 
 /// Reads and checks the configuration. A later source overrides an earlier one: file, `KAFKA_*` variables,
 /// `--override`. Then placeholders are replaced, and listeners without users get those of a JAAS file or of a container's
 /// variables.
-pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerConfig, Failure> {
+pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerConfig, FatalError> {
     let mut properties = match file {
         Some(path) => read(path)?,
         None => Properties::new(),
@@ -26,15 +26,17 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
     for text in overrides {
         if let Err(text) = properties.set_override(text) {
             let message = format!("--override {text}: write it as --override key=value");
-            return Err(Failure::Config(message));
+            return Err(FatalError::Config(message));
         }
     }
-    let wrong = |problems: Problems| Failure::Config(problems.to_string());
-    notes.extend(providers::resolve(&mut properties, &Machine).map_err(wrong)?);
-    let wrong_one = |problem: Problem| wrong(problem.into());
-    jaas_file::apply_to_server(&mut properties, &Machine).map_err(wrong_one)?;
+    let wrong = |problems: StartupProblems| FatalError::Config(problems.to_string());
+    notes.extend(providers::resolve(&mut properties, &HostEnvironment).map_err(wrong)?);
+    let wrong_one = |problem: StartupProblem| wrong(problem.into());
+    jaas_file::apply_to_server(&mut properties, &HostEnvironment).map_err(wrong_one)?;
     let explicit = properties.clone();
-    let scram_users = properties.set_image_logins(&Machine).map_err(wrong_one)?;
+    let scram_users = properties
+        .set_image_logins(&HostEnvironment)
+        .map_err(wrong_one)?;
     // `--override` goes before the variables of images, too.
     for (key, _) in overrides.iter().filter_map(|text| text.split_once('=')) {
         if let Some(value) = explicit
@@ -44,7 +46,7 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
             properties.set(key.trim(), value);
         }
     }
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         host_name: host_name(),
         has_file: file.is_some(),
     };
@@ -55,23 +57,24 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
 }
 
 /// Reads the certificates of the listeners, so that a mistake is found before anything is started.
-pub(crate) fn check_certificates(config: &ServerConfig) -> Result<(), Failure> {
-    broker::check_certificates(config).map_err(|error| Failure::Config(error.to_string()))?;
+pub(crate) fn check_certificates(config: &ServerConfig) -> Result<(), FatalError> {
+    broker::check_certificates(config).map_err(|error| FatalError::Config(error.to_string()))?;
     crate::http::check(config)?;
-    between_nodes::check(config)
+    inter_node::check(config)
 }
 
 /// Configured keys that have no effect, each with the reason.
 pub(crate) fn without_effect(config: &ServerConfig) -> Vec<(&str, &'static str)> {
     let names = config.properties.iter().map(|(name, _)| name);
     names
-        .filter_map(|name| Some((name, config.why_idle(name)?)))
+        .filter_map(|name| Some((name, config.why_ignored(name)?)))
         .collect()
 }
 
-fn read(path: &Path) -> Result<Properties, Failure> {
-    let failure = |what: String| Failure::Config(format!("{}: {what}", path.display()));
-    let bytes = outside::read(path).map_err(|why| failure(format!("cannot be read: {why}")))?;
+fn read(path: &Path) -> Result<Properties, FatalError> {
+    let failure = |what: String| FatalError::Config(format!("{}: {what}", path.display()));
+    let bytes =
+        host_environment::read(path).map_err(|why| failure(format!("cannot be read: {why}")))?;
     let text = config::text::decode(&bytes).map_err(|error| failure(error.to_string()))?;
     Properties::parse(&text).map_err(|error| failure(error.to_string()))
 }

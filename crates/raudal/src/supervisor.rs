@@ -20,13 +20,13 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::Stage;
+use broker::BrokerStage;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::warn;
 
-pub(crate) use watchdog::{Part, Watchdog};
+pub(crate) use watchdog::{SystemdWatchdog, WatchedComponent};
 
 /// How often systemd is asked for more time, and for how much: a process that stands still is ended after that.
 const EXTEND_EVERY: Duration = Duration::from_secs(15);
@@ -38,13 +38,13 @@ const STOP_MAX: Duration = Duration::from_mins(10);
 
 /// The service manager, if there is one. Cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Supervisor {
+pub(crate) struct SystemdSupervisor {
     socket: Option<Arc<OsStr>>,
     /// What it was told last.
     status: Arc<Mutex<String>>,
 }
 
-impl Supervisor {
+impl SystemdSupervisor {
     /// The one that the environment names.
     pub(crate) fn of_environment() -> Self {
         let socket = std::env::var_os("NOTIFY_SOCKET");
@@ -85,13 +85,13 @@ impl Supervisor {
     }
 
     /// Passes on what the broker is busy with, until it has stopped.
-    pub(crate) fn follow(&self, mut stage: watch::Receiver<Stage>) {
+    pub(crate) fn follow(&self, mut stage: watch::Receiver<BrokerStage>) {
         let this = self.clone();
         tokio::spawn(async move {
             while stage.changed().await.is_ok() {
                 let stage = *stage.borrow_and_update();
                 // What it serves as is told by `ready`.
-                if stage != Stage::Serving {
+                if stage != BrokerStage::Serving {
                     this.status(stage);
                 }
             }

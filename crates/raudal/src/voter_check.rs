@@ -10,7 +10,7 @@ use rpc::ControllerClient;
 use tokio::time::sleep;
 use types::NodeId;
 
-use crate::failure::Failure;
+use crate::failure::FatalError;
 
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 pub(crate) async fn check_own_store(
     config: &ServerConfig,
     controller: &Controller,
-) -> Result<(), Failure> {
+) -> Result<(), FatalError> {
     let stored = controller.stored_voters();
     let Some(mismatch) = VoterMismatch::find(&config.quorum, stored) else {
         return Ok(());
@@ -32,7 +32,7 @@ pub(crate) async fn check_own_store(
     if stored == [config.node_id]
         && let Some(other) = controller.find_foreign_controller().await
     {
-        return Err(Failure::Cluster(format!(
+        return Err(FatalError::Cluster(format!(
             "{mismatch}, and controller {} belongs to another cluster (id {}). Clients would see two clusters as one, so \
              this node does not start. To keep this node's data, stop the other controllers, start this node first, then \
              start them with new, empty log.dirs, and run `kcli quorum add-voter ID` for each. To join the other \

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use schemas::{Dependency, Format, Schema};
+use schemas::{ParsedSchema, SchemaDependency, SchemaFormat};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ pub const BODY_BYTES_MAX: usize = 2 << 20;
 /// An HTTP request.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Call {
+pub struct RegistryRequest {
     /// As in `GET`.
     pub method: String,
     /// The parts between the slashes, decoded.
@@ -25,7 +25,7 @@ pub struct Call {
     pub body: String,
 }
 
-impl Call {
+impl RegistryRequest {
     /// A request without query and body.
     #[must_use]
     pub fn new(method: &str, path: &[&str]) -> Self {
@@ -81,7 +81,7 @@ impl Call {
 
 /// An HTTP response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Reply {
+pub struct RegistryResponse {
     /// As in 200.
     pub status: u16,
     /// Null for none.
@@ -91,7 +91,7 @@ pub struct Reply {
     pub is_text: bool,
 }
 
-impl Reply {
+impl RegistryResponse {
     /// A success.
     pub fn json(body: impl Serialize) -> Self {
         Self {
@@ -128,7 +128,7 @@ impl Reply {
 /// Raudal has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Bundle {
+pub struct SchemaBundle {
     pub(crate) schema_type: String,
     pub(crate) schema: Arc<str>,
     /// The name and the text of all that it refers to, each after those that it refers to itself.
@@ -140,20 +140,20 @@ pub struct Bundle {
     pub is_encoded: bool,
 }
 
-impl Bundle {
+impl SchemaBundle {
     /// Parses the schema.
     ///
     /// # Errors
     /// Another registry has stored what this one does not read.
-    pub fn parse(&self) -> schemas::Result<Schema> {
+    pub fn parse(&self) -> schemas::Result<ParsedSchema> {
         let unknown =
             || schemas::Error::Invalid(format!("{} is not a schema type", self.schema_type));
         let dependencies = self.dependencies.iter().cloned();
         let dependencies: Vec<_> = dependencies
-            .map(|(name, text)| Dependency { name, text })
+            .map(|(name, text)| SchemaDependency { name, text })
             .collect();
-        Schema::parse(
-            Format::named(&self.schema_type).ok_or_else(unknown)?,
+        ParsedSchema::parse(
+            SchemaFormat::named(&self.schema_type).ok_or_else(unknown)?,
             &self.schema,
             &dependencies,
         )

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use md5::{Digest as _, Md5};
-use schemas::Format;
+use schemas::SchemaFormat;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::quoted;
+use crate::quoted_values;
 
 /// The property of metadata that names the version.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
@@ -17,7 +17,7 @@ pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 /// Its fields are those of requests, answers and records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct Content {
+pub(crate) struct SchemaContent {
     /// `None` for Avro: old clients know no other type.
     #[serde(
         skip_serializing_if = "Option::is_none",
@@ -25,9 +25,9 @@ pub(crate) struct Content {
     )]
     pub(crate) schema_type: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty", deserialize_with = "or_empty")]
-    pub(crate) references: Vec<Reference>,
+    pub(crate) references: Vec<SchemaReference>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) metadata: Option<Metadata>,
+    pub(crate) metadata: Option<SchemaMetadata>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) rule_set: Option<RuleSet>,
     #[serde(deserialize_with = "or_empty")]
@@ -35,16 +35,16 @@ pub(crate) struct Content {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Reference {
+pub(crate) struct SchemaReference {
     pub(crate) name: String,
     pub(crate) subject: String,
-    #[serde(deserialize_with = "quoted::required")]
+    #[serde(deserialize_with = "quoted_values::required")]
     pub(crate) version: i32,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Metadata {
+pub(crate) struct SchemaMetadata {
     #[serde(
         skip_serializing_if = "BTreeMap::is_empty",
         deserialize_with = "or_empty"
@@ -102,7 +102,7 @@ struct Rule {
     on_success: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     on_failure: Option<String>,
-    #[serde(deserialize_with = "quoted::or_false")]
+    #[serde(deserialize_with = "quoted_values::or_false")]
     disabled: bool,
 }
 
@@ -126,7 +126,7 @@ enum RuleMode {
     WriteRead,
 }
 
-impl Content {
+impl SchemaContent {
     /// Whether its rules encode payloads, which brokers then cannot check.
     pub(crate) fn is_encoded(&self) -> bool {
         let mut rules = self.rule_set.iter().flat_map(|it| &it.encoding_rules);
@@ -134,14 +134,16 @@ impl Content {
     }
 
     pub(crate) fn type_name(&self) -> &str {
-        self.schema_type.as_deref().unwrap_or(Format::Avro.name())
+        self.schema_type
+            .as_deref()
+            .unwrap_or(SchemaFormat::Avro.name())
     }
 
     /// Whether the schema is written in JSON.
     pub(crate) fn is_json_text(&self) -> bool {
         matches!(
-            Format::named(self.type_name()),
-            Some(Format::Avro | Format::Json)
+            SchemaFormat::named(self.type_name()),
+            Some(SchemaFormat::Avro | SchemaFormat::Json)
         )
     }
 
@@ -182,7 +184,7 @@ impl Content {
 }
 
 /// Settings that have layers: a default, what a request says, and an override.
-pub(crate) trait Layered: Clone {
+pub(crate) trait LayeredSetting: Clone {
     /// With what the upper layer says instead of its own.
     fn under(self, upper: &Self) -> Self;
 
@@ -194,7 +196,7 @@ pub(crate) trait Layered: Clone {
     }
 }
 
-impl Metadata {
+impl SchemaMetadata {
     /// Whether they are equal but for the property that names the version. None is like empty ones.
     pub(crate) fn are_alike(one: Option<&Self>, other: Option<&Self>) -> bool {
         let empty = Self::default();
@@ -208,7 +210,7 @@ impl Metadata {
     }
 }
 
-impl Layered for Metadata {
+impl LayeredSetting for SchemaMetadata {
     fn under(mut self, upper: &Self) -> Self {
         self.tags.extend(upper.tags.clone());
         self.properties.extend(upper.properties.clone());
@@ -217,7 +219,7 @@ impl Layered for Metadata {
     }
 }
 
-impl Layered for RuleSet {
+impl LayeredSetting for RuleSet {
     fn under(self, upper: &Self) -> Self {
         let join = |mut lower: Vec<Rule>, upper: &[Rule]| {
             let names: BTreeSet<_> = upper.iter().map(|it| &it.name).collect();
@@ -300,5 +302,5 @@ where
 
 fn schema_type<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
     let name = Option::<String>::deserialize(from)?.map(|it| it.to_ascii_uppercase());
-    Ok(name.filter(|it| !it.is_empty() && it != Format::Avro.name()))
+    Ok(name.filter(|it| !it.is_empty() && it != SchemaFormat::Avro.name()))
 }

@@ -12,18 +12,18 @@ mod api;
 mod call;
 mod content;
 mod merge;
-mod quoted;
+mod quoted_values;
 mod record;
 mod settings;
 mod state;
 mod subject;
 mod usage;
 
-pub use api::{Decision, decide};
-pub use call::{BODY_BYTES_MAX, Bundle, Call, Reply};
+pub use api::{RegistryDecision, decide};
+pub use call::{BODY_BYTES_MAX, RegistryRequest, RegistryResponse, SchemaBundle};
 pub use merge::RegistryMerge;
-pub use record::Record;
-pub use state::State;
+pub use record::RegistryRecord;
+pub use state::RegistryState;
 
 /// The topic that keeps the state.
 pub const TOPIC: &str = types::SCHEMAS_TOPIC;

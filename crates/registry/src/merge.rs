@@ -6,15 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use crate::record::{Key, TENANT};
-use crate::state::Version;
-use crate::{Record, State, subject};
+use crate::record::{RegistryRecordKey, TENANT};
+use crate::state::SchemaVersion;
+use crate::{RegistryRecord, RegistryState, subject};
 
 /// The difference between a source registry and a target registry.
 #[derive(Debug, Default)]
 pub struct RegistryMerge {
     /// The records to append to the target's topic. None replaces a value that the target has.
-    pub records: Vec<Record>,
+    pub records: Vec<RegistryRecord>,
     /// Schema versions in the source, including soft-deleted ones.
     pub version_count: usize,
     /// Those of them that the target lacks, including the versions of conflicting subjects.
@@ -29,9 +29,9 @@ impl RegistryMerge {
     /// A subject with a conflict is left out as a whole: adding its other versions would change the latest version of a
     /// subject that the target uses for something else.
     #[must_use]
-    pub fn new(source: &State, target: &State) -> Self {
+    pub fn new(source: &RegistryState, target: &RegistryState) -> Self {
         let versions = || source.subjects.values().flat_map(BTreeMap::values);
-        let mut missing: Vec<&Version> = versions().filter(|own| !has(target, own)).collect();
+        let mut missing: Vec<&SchemaVersion> = versions().filter(|own| !has(target, own)).collect();
         let missing_count = missing.len();
         let conflicts = conflicts(&missing, target);
         missing.retain(|version| !conflicts.contains_key(&*version.subject));
@@ -45,7 +45,7 @@ impl RegistryMerge {
                 let mut value = json!(config);
                 value["subject"] = json!(name);
                 let subject = Some(name.clone());
-                records.push(Key::Config { subject }.with(value));
+                records.push(RegistryRecordKey::Config { subject }.with(value));
             }
         }
         Self {
@@ -57,20 +57,20 @@ impl RegistryMerge {
     }
 }
 
-fn has(target: &State, version: &Version) -> bool {
+fn has(target: &RegistryState, version: &SchemaVersion) -> bool {
     let existing = target.version(&version.subject, version.number);
     existing.is_some_and(|existing| existing.id == version.id && is_same_schema(existing, version))
 }
 
 /// Metadata and rules are not compared, because versions that share an ID may differ in them.
-fn is_same_schema(left: &Version, right: &Version) -> bool {
+fn is_same_schema(left: &SchemaVersion, right: &SchemaVersion) -> bool {
     let (left, right) = (&left.stored.content, &right.stored.content);
     left.schema == right.schema
         && left.schema_type == right.schema_type
         && left.references == right.references
 }
 
-fn conflicts(missing: &[&Version], target: &State) -> BTreeMap<String, String> {
+fn conflicts(missing: &[&SchemaVersion], target: &RegistryState) -> BTreeMap<String, String> {
     let mut conflicts = BTreeMap::new();
     for version in missing {
         if let Some(reason) = collision(version, target) {
@@ -96,7 +96,7 @@ fn conflicts(missing: &[&Version], target: &State) -> BTreeMap<String, String> {
 }
 
 /// Why adding the version would change the meaning of an ID or of a version in the target.
-fn collision(version: &Version, target: &State) -> Option<String> {
+fn collision(version: &SchemaVersion, target: &RegistryState) -> Option<String> {
     let (id, number) = (version.id, version.number);
     let same_id = target.with_id(version.context(), id).next();
     if let Some(other) = same_id.filter(|other| !is_same_schema(other, version)) {
@@ -111,7 +111,7 @@ fn collision(version: &Version, target: &State) -> Option<String> {
     ))
 }
 
-fn new_contexts(versions: &[&Version], target: &State) -> Vec<Record> {
+fn new_contexts(versions: &[&SchemaVersion], target: &RegistryState) -> Vec<RegistryRecord> {
     let is_new = |name: &&str| {
         let known = target.contexts.get(*name);
         *name != subject::DEFAULT_CONTEXT && !known.is_some_and(|context| context.is_recorded)
@@ -119,7 +119,8 @@ fn new_contexts(versions: &[&Version], target: &State) -> Vec<Record> {
     let names: BTreeSet<&str> = versions.iter().map(|version| version.context()).collect();
     let record = |name: &str| {
         let (tenant, context) = (TENANT.to_owned(), name.to_owned());
-        Key::Context { tenant, context }.with(json!({ "tenant": TENANT, "context": name }))
+        RegistryRecordKey::Context { tenant, context }
+            .with(json!({ "tenant": TENANT, "context": name }))
     };
     names.into_iter().filter(is_new).map(record).collect()
 }

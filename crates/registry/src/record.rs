@@ -4,14 +4,14 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::content::Content;
+use crate::content::SchemaContent;
 
 /// The only one that a registry outside Confluent's cloud has.
 pub(crate) const TENANT: &str = "default";
 
 /// A record to append.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Record {
+pub struct RegistryRecord {
     /// JSON.
     pub key: String,
     /// JSON; `None` deletes the key.
@@ -20,7 +20,7 @@ pub struct Record {
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "keytype", rename_all = "SCREAMING_SNAKE_CASE")]
-pub(crate) enum Key {
+pub(crate) enum RegistryRecordKey {
     Schema {
         subject: String,
         version: i32,
@@ -59,7 +59,7 @@ pub(crate) struct SchemaValue {
     pub(crate) version: i32,
     pub(crate) id: i32,
     #[serde(flatten)]
-    pub(crate) content: Content,
+    pub(crate) content: SchemaContent,
     #[serde(default)]
     pub(crate) deleted: bool,
     /// Only Raudal writes this field, and only where a number could have been rounded.
@@ -86,12 +86,12 @@ pub(crate) struct AssociationKey {
 /// Tells serializers which subject a topic's keys or values have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Association {
+pub(crate) struct SubjectAssociation {
     #[serde(flatten)]
     pub(crate) key: AssociationKey,
     pub(crate) guid: String,
     pub(crate) resource_id: String,
-    pub(crate) lifecycle: Lifecycle,
+    pub(crate) lifecycle: AssociationLifecycle,
     /// Whether the subject takes no further version.
     #[serde(default)]
     pub(crate) frozen: bool,
@@ -99,31 +99,31 @@ pub(crate) struct Association {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
-pub(crate) enum Lifecycle {
+pub(crate) enum AssociationLifecycle {
     /// The subject belongs to the topic alone, and may be deleted with the association.
     Strong,
     Weak,
 }
 
-impl Key {
-    pub(crate) fn with(&self, value: impl Serialize) -> Record {
-        Record {
+impl RegistryRecordKey {
+    pub(crate) fn with(&self, value: impl Serialize) -> RegistryRecord {
+        RegistryRecord {
             value: Some(json!(value).to_string()),
             ..self.tombstone()
         }
     }
 
-    pub(crate) fn tombstone(&self) -> Record {
+    pub(crate) fn tombstone(&self) -> RegistryRecord {
         let mut key = json!(self);
         key["magic"] = Value::from(u8::from(matches!(self, Self::Schema { .. })));
-        Record {
+        RegistryRecord {
             key: key.to_string(),
             value: None,
         }
     }
 }
 
-impl Record {
+impl RegistryRecord {
     pub(crate) fn size_bytes(&self) -> usize {
         self.key.len() + self.value.as_ref().map_or(0, String::len)
     }

@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::content::{Metadata, RuleSet};
-use crate::quoted;
+use crate::content::{RuleSet, SchemaMetadata};
+use crate::quoted_values;
 
 /// With which earlier versions a new one is compared, and in which direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub(crate) enum Level {
+pub(crate) enum CompatibilityLevel {
     None,
     #[default]
     Backward,
@@ -19,7 +19,7 @@ pub(crate) enum Level {
     FullTransitive,
 }
 
-impl Level {
+impl CompatibilityLevel {
     /// Whether the new version has to read what earlier ones wrote.
     pub(crate) fn is_backward(self) -> bool {
         !matches!(self, Self::None | Self::Forward | Self::ForwardTransitive)
@@ -43,7 +43,7 @@ impl Level {
 /// Which changes are taken.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
-pub(crate) enum Mode {
+pub(crate) enum RegistryMode {
     #[default]
     ReadWrite,
     ReadOnly,
@@ -63,18 +63,18 @@ pub(crate) struct Config {
     pub(crate) alias: Option<String>,
     #[serde(
         skip_serializing_if = "Option::is_none",
-        deserialize_with = "quoted::optional"
+        deserialize_with = "quoted_values::optional"
     )]
     pub(crate) normalize: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) compatibility_level: Option<Level>,
+    pub(crate) compatibility_level: Option<CompatibilityLevel>,
     /// A property of metadata. Only versions in which it is the same are compared.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) compatibility_group: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) default_metadata: Option<Metadata>,
+    pub(crate) default_metadata: Option<SchemaMetadata>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) override_metadata: Option<Metadata>,
+    pub(crate) override_metadata: Option<SchemaMetadata>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) default_rule_set: Option<RuleSet>,
     #[serde(skip_serializing_if = "Option::is_none")]

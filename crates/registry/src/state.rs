@@ -6,9 +6,11 @@ use std::sync::{Arc, OnceLock};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::content::Content;
-use crate::record::{Association, AssociationKey, Key, Record, SchemaValue};
-use crate::settings::{Config, Mode};
+use crate::content::SchemaContent;
+use crate::record::{
+    AssociationKey, RegistryRecord, RegistryRecordKey, SchemaValue, SubjectAssociation,
+};
+use crate::settings::{Config, RegistryMode};
 use crate::subject::{self, GLOBAL};
 use crate::usage::PrincipalUsage;
 
@@ -16,26 +18,26 @@ use crate::usage::PrincipalUsage;
 const ENTRY_BYTES: usize = 400;
 
 /// A subject and one of its versions.
-pub(crate) type Place = (Arc<str>, i32);
+pub(crate) type SubjectAndVersion = (Arc<str>, i32);
 
 /// All subjects, with their versions and settings.
 #[derive(Debug, Default)]
-pub struct State {
-    pub(crate) subjects: BTreeMap<Arc<str>, BTreeMap<i32, Version>>,
-    pub(crate) contexts: BTreeMap<String, Context>,
+pub struct RegistryState {
+    pub(crate) subjects: BTreeMap<Arc<str>, BTreeMap<i32, SchemaVersion>>,
+    pub(crate) contexts: BTreeMap<String, SchemaContext>,
     /// The versions that refer to each version.
-    pub(crate) referrers: BTreeMap<Place, BTreeSet<Place>>,
+    pub(crate) referrers: BTreeMap<SubjectAndVersion, BTreeSet<SubjectAndVersion>>,
     /// By subject or context; the default context has the empty name.
     pub(crate) configs: BTreeMap<String, Config>,
-    pub(crate) modes: BTreeMap<String, Mode>,
-    pub(crate) associations: BTreeMap<AssociationKey, Association>,
+    pub(crate) modes: BTreeMap<String, RegistryMode>,
+    pub(crate) associations: BTreeMap<AssociationKey, SubjectAssociation>,
     /// About the memory that all of it takes.
     pub(crate) size_bytes: usize,
     pub(crate) usage: PrincipalUsage,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Version {
+pub(crate) struct SchemaVersion {
     pub(crate) subject: Arc<str>,
     pub(crate) number: i32,
     pub(crate) id: i32,
@@ -43,28 +45,28 @@ pub(crate) struct Version {
     pub(crate) is_deleted: bool,
     /// Whether its numbers are known to be as they were registered. Raudal 0.2.0 and other registries rewrite them.
     pub(crate) has_exact_numbers: bool,
-    pub(crate) stored: Arc<Stored>,
+    pub(crate) stored: Arc<StoredSchema>,
 }
 
 /// What the versions of one id share.
 #[derive(Debug)]
-pub(crate) struct Stored {
-    pub(crate) content: Content,
+pub(crate) struct StoredSchema {
+    pub(crate) content: SchemaContent,
     pub(crate) guid: u128,
-    /// Its [rounded text](schemas::Schema::rounded), where that differs from the stored one.
+    /// Its [rounded text](schemas::ParsedSchema::rounded), where that differs from the stored one.
     pub(crate) rounded: OnceLock<Option<String>>,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Context {
+pub(crate) struct SchemaContext {
     /// Whether it has a record of its own.
     pub(crate) is_recorded: bool,
     pub(crate) highest_id: i32,
-    pub(crate) places: BTreeMap<i32, BTreeSet<Place>>,
+    pub(crate) versions_by_id: BTreeMap<i32, BTreeSet<SubjectAndVersion>>,
     pub(crate) guids: BTreeSet<(u128, i32)>,
 }
 
-impl State {
+impl RegistryState {
     /// Applies a committed record. Returns false for one that it skips: other registries have kinds of their own.
     pub fn replay(&mut self, key: &[u8], value: Option<&[u8]>) -> bool {
         let before = self.size_bytes;
@@ -77,11 +79,11 @@ impl State {
 
     fn apply(&mut self, key: &[u8], value: Option<&[u8]>) -> Option<()> {
         match serde_json::from_slice(key).ok()? {
-            Key::Schema { subject, version } => match read(value)? {
+            RegistryRecordKey::Schema { subject, version } => match read(value)? {
                 Some(value) => self.put(subject.into(), version, value)?,
                 None => self.remove(&subject, version),
             },
-            Key::Config { subject } => {
+            RegistryRecordKey::Config { subject } => {
                 let subject = subject.unwrap_or_default();
                 set(
                     &mut self.configs,
@@ -90,7 +92,7 @@ impl State {
                     &mut self.size_bytes,
                 );
             }
-            Key::Mode { subject } => {
+            RegistryRecordKey::Mode { subject } => {
                 let mode =
                     read::<Value>(value)?.map(|it| serde_json::from_value(it["mode"].clone()));
                 let subject = subject.unwrap_or_default();
@@ -101,36 +103,39 @@ impl State {
                     &mut self.size_bytes,
                 );
             }
-            Key::Assoc(key) => set(
+            RegistryRecordKey::Assoc(key) => set(
                 &mut self.associations,
                 key,
                 read(value)?,
                 &mut self.size_bytes,
             ),
-            Key::DeleteSubject { subject } => {
+            RegistryRecordKey::DeleteSubject { subject } => {
                 let last = number(value, "version")?;
                 let versions = self.subjects.get_mut(&*subject).into_iter();
                 for (_, version) in versions.flat_map(|it| it.range_mut(..=last)) {
                     version.is_deleted = true;
                 }
             }
-            Key::ClearSubject { subject } if value.is_some() => {
+            RegistryRecordKey::ClearSubject { subject } if value.is_some() => {
                 let scope = subject.unwrap_or_default();
                 let deleted = self.versions_in(&scope).filter(|it| it.is_deleted);
-                for (subject, number) in deleted.map(Version::place).collect::<Vec<_>>() {
+                for (subject, number) in deleted
+                    .map(SchemaVersion::subject_and_version)
+                    .collect::<Vec<_>>()
+                {
                     self.remove(&subject, number);
                 }
             }
-            Key::Context { context, .. } => {
+            RegistryRecordKey::Context { context, .. } => {
                 self.context_mut(&context).is_recorded = value.is_some();
             }
-            Key::Noop {
+            RegistryRecordKey::Noop {
                 context: Some(context),
             } => {
                 let (highest, context) = (number(value, "highestId")?, self.context_mut(&context));
                 context.highest_id = context.highest_id.max(highest);
             }
-            Key::ClearSubject { .. } | Key::Noop { .. } => {}
+            RegistryRecordKey::ClearSubject { .. } | RegistryRecordKey::Noop { .. } => {}
         }
         Some(())
     }
@@ -152,13 +157,13 @@ impl State {
         let stored = known
             .filter(|it| it.content == value.content)
             .unwrap_or_else(|| {
-                Arc::new(Stored {
+                Arc::new(StoredSchema {
                     guid: value.content.guid(),
                     content: value.content,
                     rounded: OnceLock::new(),
                 })
             });
-        let version = Version {
+        let version = SchemaVersion {
             subject: Arc::clone(&subject),
             number,
             id,
@@ -169,16 +174,16 @@ impl State {
         let context = self.context_mut(context_name);
         context.highest_id = context.highest_id.max(id);
         context
-            .places
+            .versions_by_id
             .entry(id)
             .or_default()
-            .insert(version.place());
+            .insert(version.subject_and_version());
         context.guids.insert((version.stored.guid, id));
         for referred in version.referred() {
             self.referrers
                 .entry(referred)
                 .or_default()
-                .insert(version.place());
+                .insert(version.subject_and_version());
         }
         self.size_bytes += version.size_bytes();
         self.subjects
@@ -201,15 +206,23 @@ impl State {
         }
         self.size_bytes -= version.size_bytes();
         for referred in version.referred() {
-            take_out(&mut self.referrers, &referred, &version.place());
+            take_out(
+                &mut self.referrers,
+                &referred,
+                &version.subject_and_version(),
+            );
         }
         let context = self.context_mut(subject::split(subject).0);
-        if take_out(&mut context.places, &version.id, &version.place()) {
+        if take_out(
+            &mut context.versions_by_id,
+            &version.id,
+            &version.subject_and_version(),
+        ) {
             context.guids.remove(&(version.stored.guid, version.id));
         }
     }
 
-    fn context_mut(&mut self, name: &str) -> &mut Context {
+    fn context_mut(&mut self, name: &str) -> &mut SchemaContext {
         if !self.contexts.contains_key(name) {
             self.size_bytes += ENTRY_BYTES + name.len();
         }
@@ -220,7 +233,7 @@ impl State {
     pub(crate) fn versions(
         &self,
         subject: &str,
-    ) -> impl DoubleEndedIterator<Item = &Version> + use<'_> {
+    ) -> impl DoubleEndedIterator<Item = &SchemaVersion> + use<'_> {
         self.subjects
             .get(subject)
             .into_iter()
@@ -231,12 +244,15 @@ impl State {
     pub(crate) fn live(
         &self,
         subject: &str,
-    ) -> impl DoubleEndedIterator<Item = &Version> + use<'_> {
+    ) -> impl DoubleEndedIterator<Item = &SchemaVersion> + use<'_> {
         self.versions(subject).filter(|it| !it.is_deleted)
     }
 
     /// The versions of a subject, or of all subjects of a context.
-    pub(crate) fn versions_in<'s>(&'s self, scope: &'s str) -> impl Iterator<Item = &'s Version> {
+    pub(crate) fn versions_in<'s>(
+        &'s self,
+        scope: &'s str,
+    ) -> impl Iterator<Item = &'s SchemaVersion> {
         let (context, name) = subject::split(scope);
         let is_meant =
             move |it: &str| it == scope || (name.is_empty() && subject::split(it).0 == context);
@@ -244,7 +260,7 @@ impl State {
         subjects.flat_map(|(_, versions)| versions.values())
     }
 
-    pub(crate) fn version(&self, subject: &str, number: i32) -> Option<&Version> {
+    pub(crate) fn version(&self, subject: &str, number: i32) -> Option<&SchemaVersion> {
         self.subjects.get(subject)?.get(&number)
     }
 
@@ -252,8 +268,11 @@ impl State {
         &self,
         context: &str,
         id: i32,
-    ) -> impl Iterator<Item = &Version> + use<'_> {
-        let places = self.contexts.get(context).and_then(|it| it.places.get(&id));
+    ) -> impl Iterator<Item = &SchemaVersion> + use<'_> {
+        let places = self
+            .contexts
+            .get(context)
+            .and_then(|it| it.versions_by_id.get(&id));
         self.at(places)
     }
 
@@ -261,22 +280,25 @@ impl State {
         &self,
         context: &str,
         guid: u128,
-    ) -> impl Iterator<Item = &Version> + use<'_> {
+    ) -> impl Iterator<Item = &SchemaVersion> + use<'_> {
         let context = self.contexts.get(context).into_iter();
         context.flat_map(move |context| {
             let ids = context.guids.range((guid, i32::MIN)..=(guid, i32::MAX));
-            ids.flat_map(|(_, id)| self.at(context.places.get(id)))
+            ids.flat_map(|(_, id)| self.at(context.versions_by_id.get(id)))
         })
     }
 
     pub(crate) fn referring_to(
         &self,
-        version: &Version,
-    ) -> impl Iterator<Item = &Version> + use<'_> {
-        self.at(self.referrers.get(&version.place()))
+        version: &SchemaVersion,
+    ) -> impl Iterator<Item = &SchemaVersion> + use<'_> {
+        self.at(self.referrers.get(&version.subject_and_version()))
     }
 
-    fn at<'s>(&'s self, places: Option<&'s BTreeSet<Place>>) -> impl Iterator<Item = &'s Version> {
+    fn at<'s>(
+        &'s self,
+        places: Option<&'s BTreeSet<SubjectAndVersion>>,
+    ) -> impl Iterator<Item = &'s SchemaVersion> {
         let places = places.into_iter().flatten();
         places.filter_map(|(subject, number)| self.version(subject, *number))
     }
@@ -284,7 +306,7 @@ impl State {
     pub(crate) fn associations_of<'s>(
         &'s self,
         subject: &'s str,
-    ) -> impl Iterator<Item = &'s Association> {
+    ) -> impl Iterator<Item = &'s SubjectAssociation> {
         self.associations
             .values()
             .filter(move |it| it.key.subject == subject)
@@ -297,17 +319,17 @@ impl State {
         set.fold(Config::default(), Config::or).with_level()
     }
 
-    pub(crate) fn mode_of(&self, scope: &str) -> Mode {
+    pub(crate) fn mode_of(&self, scope: &str) -> RegistryMode {
         let set = layers(scope).map(|it| self.modes.get(&it).copied());
-        match set.contains(&Some(Mode::ReadOnlyOverride)) {
-            true => Mode::ReadOnlyOverride,
+        match set.contains(&Some(RegistryMode::ReadOnlyOverride)) {
+            true => RegistryMode::ReadOnlyOverride,
             false => set.into_iter().flatten().next().unwrap_or_default(),
         }
     }
 }
 
-impl Version {
-    pub(crate) fn place(&self) -> Place {
+impl SchemaVersion {
+    pub(crate) fn subject_and_version(&self) -> SubjectAndVersion {
         (Arc::clone(&self.subject), self.number)
     }
 
@@ -316,7 +338,7 @@ impl Version {
     }
 
     /// The record that stores it.
-    pub(crate) fn record(&self, deleted: bool) -> Record {
+    pub(crate) fn record(&self, deleted: bool) -> RegistryRecord {
         let (subject, version) = (self.subject.to_string(), self.number);
         let value = SchemaValue {
             subject: subject.clone(),
@@ -326,10 +348,10 @@ impl Version {
             deleted,
             has_exact_numbers: self.has_exact_numbers,
         };
-        Key::Schema { subject, version }.with(value)
+        RegistryRecordKey::Schema { subject, version }.with(value)
     }
 
-    pub(crate) fn referred(&self) -> impl Iterator<Item = Place> {
+    pub(crate) fn referred(&self) -> impl Iterator<Item = SubjectAndVersion> {
         let references = self.stored.content.references.iter();
         references.map(|it| {
             (
@@ -384,7 +406,11 @@ fn size_of_json(value: &impl serde::Serialize) -> usize {
 }
 
 /// Removes a place from an index, and returns whether it was the last one of its key.
-fn take_out<K: Ord>(index: &mut BTreeMap<K, BTreeSet<Place>>, key: &K, place: &Place) -> bool {
+fn take_out<K: Ord>(
+    index: &mut BTreeMap<K, BTreeSet<SubjectAndVersion>>,
+    key: &K,
+    place: &SubjectAndVersion,
+) -> bool {
     let is_last = index
         .get_mut(key)
         .is_some_and(|it| it.remove(place) && it.is_empty());

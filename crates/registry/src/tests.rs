@@ -3,16 +3,16 @@ mod input;
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
-use security::acl::Guard;
+use security::acl::Authorizer;
 use serde_json::{Value, json};
 
-use crate::{Call, Record, RegistryMerge, State, decide};
+use crate::{RegistryMerge, RegistryRecord, RegistryRequest, RegistryState, decide};
 
 /// A registry with its log.
 #[derive(Default)]
 struct Bench {
-    state: State,
-    log: Vec<Record>,
+    state: RegistryState,
+    log: Vec<RegistryRecord>,
 }
 
 impl Bench {
@@ -22,11 +22,12 @@ impl Bench {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let path: Vec<_> = path.split('/').filter(|it| !it.is_empty()).collect();
         let pairs = query.split('&').filter_map(|it| it.split_once('='));
-        let mut call = pairs.fold(Call::new(method, &path), |call, (name, value)| {
-            call.with(name, value)
-        });
+        let mut call = pairs.fold(
+            RegistryRequest::new(method, &path),
+            |call, (name, value)| call.with(name, value),
+        );
         call.body = body.to_string();
-        let decision = decide(&self.state, &call, Guard::OPEN);
+        let decision = decide(&self.state, &call, Authorizer::OPEN);
         assert!(decision.records.is_empty() || call.may_change(), "{line}");
         decision.records.into_iter().for_each(|it| self.append(it));
         match decision.reply.status {
@@ -45,7 +46,7 @@ impl Bench {
         reply.get("id").unwrap_or(&reply).clone()
     }
 
-    fn append(&mut self, record: Record) {
+    fn append(&mut self, record: RegistryRecord) {
         assert!(
             self.state.replay(
                 record.key.as_bytes(),
@@ -58,7 +59,7 @@ impl Bench {
 
     fn append_json(&mut self, key: &str, value: Value) {
         let (key, value) = (key.to_owned(), Some(value.to_string()));
-        self.append(Record { key, value });
+        self.append(RegistryRecord { key, value });
     }
 
     /// What a new leader makes of the log after compaction, when the tombstones are gone, too.
@@ -224,16 +225,16 @@ fn contexts_have_ids_of_their_own_and_a_guid_is_the_same_in_all() {
         .map(|(name, it)| bench.register(name, avro(it)));
     assert_eq!(ids, [1, 1, 2]);
     assert_eq!(bench.get("GET /contexts"), json!([".", ".eu"]));
-    let caller = security::acl::Caller {
-        acls: &security::acl::Acls::default(),
-        policy: &security::acl::Policy::default(),
+    let caller = security::acl::AuthorizationContext {
+        acls: &security::acl::AclSet::default(),
+        policy: &security::acl::AuthorizerConfig::default(),
         principal: &security::Principal::user("ana"),
         host: [127, 0, 0, 1].into(),
     };
     let hidden = decide(
         &bench.state,
-        &Call::new("GET", &["contexts"]),
-        Guard::of(caller),
+        &RegistryRequest::new("GET", &["contexts"]),
+        Authorizer::of(caller),
     )
     .reply
     .body;

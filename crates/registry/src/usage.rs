@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::Record;
+use crate::RegistryRecord;
 
 #[derive(Debug, Default)]
 pub(crate) struct PrincipalUsage {
@@ -48,7 +48,7 @@ impl PrincipalUsage {
 }
 
 /// Adds the field `principal` to the value of a record, which is a JSON object.
-pub(crate) fn charge_to(principal: &str, record: &mut Record) {
+pub(crate) fn charge_to(principal: &str, record: &mut RegistryRecord) {
     if let Some(value) = &mut record.value {
         value.pop();
         let comma = if value.len() > 1 { "," } else { "" };

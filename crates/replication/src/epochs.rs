@@ -11,7 +11,7 @@ pub trait EpochHistory {
 
 /// A log's extent, as its replica reports it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct LogExtent {
     /// First offset of the log.
     pub log_start_offset: Offset,
     /// Exclusive end of the log.
@@ -22,7 +22,7 @@ pub struct Position {
 
 /// How far the leader's log is committed and where it begins. They go with everything that a leader says.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Offsets {
+pub struct LeaderOffsets {
     /// The leader's high watermark.
     pub high_watermark: Offset,
     /// The leader's log start offset.
@@ -31,13 +31,13 @@ pub struct Offsets {
 
 /// What makes a follower's log a prefix of the leader's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reconcile {
+pub enum ReconcileAction {
     /// It is one: records follow from `offset` on, the follower's log end offset.
     Follow {
         /// Where the records begin.
         offset: Offset,
         /// What the follower takes over of the leader's offsets.
-        offsets: Offsets,
+        offsets: LeaderOffsets,
     },
     /// The follower has to cut its log, and to report its position again: one round may not do.
     Truncate {
@@ -55,20 +55,20 @@ pub enum Reconcile {
 
 /// Compares a follower's log with the leader's own, which has those offsets and ends at `log_end_offset` (exclusive).
 pub(crate) fn reconcile(
-    follower: &Position,
-    offsets: Offsets,
+    follower: &LogExtent,
+    offsets: LeaderOffsets,
     log_end_offset: Offset,
     history: &dyn EpochHistory,
-) -> Reconcile {
+) -> ReconcileAction {
     let log_start_offset = offsets.log_start_offset;
-    let restart = Reconcile::StartAt {
+    let restart = ReconcileAction::StartAt {
         offset: log_start_offset,
     };
     let end = follower.log_end_offset;
     if end < log_start_offset {
         return restart;
     }
-    let follow = Reconcile::Follow {
+    let follow = ReconcileAction::Follow {
         offset: end,
         offsets,
     };
@@ -84,7 +84,7 @@ pub(crate) fn reconcile(
     if epoch == follower.last_epoch && end <= end_offset {
         return follow;
     }
-    Reconcile::Truncate {
+    ReconcileAction::Truncate {
         leader_epoch: epoch,
         end_offset,
     }

@@ -4,12 +4,12 @@ use std::fmt;
 
 use types::{LeaderEpoch, NodeId, Offset};
 
-use crate::progress::{Phase, SessionId};
-use crate::{EpochHistory, Position};
+use crate::progress::{SessionId, SessionPhase};
+use crate::{EpochHistory, LogExtent};
 
 /// Why a leader may not open the partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OpenRefusal {
+pub enum OpenPartitionError {
     /// Its leadership is over.
     Stale {
         /// The epoch that this replica knows.
@@ -26,7 +26,7 @@ pub enum OpenRefusal {
 
 /// Why a message is not acted on. The leader opens the partition anew.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum FollowerError {
     /// Another session has taken over, or another leader epoch has begun.
     OtherSession,
     /// The message does not belong to this phase of the conversation.
@@ -40,7 +40,7 @@ pub enum Refusal {
     UnknownEpoch(LeaderEpoch),
 }
 
-impl fmt::Display for OpenRefusal {
+impl fmt::Display for OpenPartitionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Stale { current } => write!(f, "fenced by leader epoch {current}"),
@@ -50,7 +50,7 @@ impl fmt::Display for OpenRefusal {
     }
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for FollowerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OtherSession => f.write_str("the session was replaced"),
@@ -63,12 +63,12 @@ impl fmt::Display for Refusal {
     }
 }
 
-impl std::error::Error for OpenRefusal {}
-impl std::error::Error for Refusal {}
+impl std::error::Error for OpenPartitionError {}
+impl std::error::Error for FollowerError {}
 
 /// Where to cut the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Truncation {
+pub struct TruncationPoint {
     /// The log's new end. Exclusive. Epochs that begin there or beyond go too, even if no record does.
     pub offset: Offset,
     /// Whether records go that this replica knew as committed. Never, unless a leader was elected
@@ -78,17 +78,17 @@ pub struct Truncation {
 
 /// One replica that follows, in one leader epoch. Owned by the partition, under its lock.
 #[derive(Clone, Debug)]
-pub struct Follower {
+pub struct FollowerState {
     leader_epoch: LeaderEpoch,
     leader: Option<NodeId>,
     high_watermark: Offset,
     session: Option<SessionId>,
-    phase: Phase,
+    phase: SessionPhase,
     /// The most that was acknowledged on this session.
     acknowledged: Option<Offset>,
 }
 
-impl Follower {
+impl FollowerState {
     /// Begins an epoch. The log stays as it is until that epoch's leader says where it parts from its
     /// own: a high watermark that was heard of proves too little (KIP-101).
     #[must_use]
@@ -102,7 +102,7 @@ impl Follower {
             leader,
             high_watermark,
             session: None,
-            phase: Phase::Disconnected,
+            phase: SessionPhase::Disconnected,
             acknowledged: None,
         }
     }
@@ -111,21 +111,21 @@ impl Follower {
     /// was. The answer is the replica's position.
     ///
     /// # Errors
-    /// See [`OpenRefusal`]; the session that was there goes on.
+    /// See [`OpenPartitionError`]; the session that was there goes on.
     pub fn on_open(
         &mut self,
         session: SessionId,
         leader_epoch: LeaderEpoch,
-    ) -> Result<(), OpenRefusal> {
+    ) -> Result<(), OpenPartitionError> {
         let current = self.leader_epoch;
         if leader_epoch > current {
-            return Err(OpenRefusal::Behind { current });
+            return Err(OpenPartitionError::Behind { current });
         }
         if leader_epoch < current {
-            return Err(OpenRefusal::Stale { current });
+            return Err(OpenPartitionError::Stale { current });
         }
         self.session = Some(session);
-        self.phase = Phase::Reconciling;
+        self.phase = SessionPhase::Reconciling;
         self.acknowledged = None;
         Ok(())
     }
@@ -134,19 +134,19 @@ impl Follower {
     /// that is done, is the replica's position.
     ///
     /// # Errors
-    /// See [`Refusal`]; nothing is to be cut.
+    /// See [`FollowerError`]; nothing is to be cut.
     pub fn on_truncate(
         &mut self,
         session: SessionId,
         leader_epoch: LeaderEpoch,
         end_offset: Offset,
-        position: &Position,
+        position: &LogExtent,
         history: &dyn EpochHistory,
-    ) -> Result<Truncation, Refusal> {
-        self.expect(session, Phase::Reconciling)?;
+    ) -> Result<TruncationPoint, FollowerError> {
+        self.expect(session, SessionPhase::Reconciling)?;
         let (own_epoch, own_end) = history.end_offset_for_epoch(leader_epoch);
         if !own_epoch.is_known() {
-            return Err(Refusal::UnknownEpoch(leader_epoch));
+            return Err(FollowerError::UnknownEpoch(leader_epoch));
         }
         let offset = own_end.min(end_offset).min(position.log_end_offset).max(0);
         Ok(self.cut(offset))
@@ -155,13 +155,13 @@ impl Follower {
     /// The leader's log begins beyond this one: everything goes, and the log begins at `offset`.
     ///
     /// # Errors
-    /// See [`Refusal`]; nothing is to be cut.
+    /// See [`FollowerError`]; nothing is to be cut.
     pub fn on_start_at(
         &mut self,
         session: SessionId,
         offset: Offset,
-    ) -> Result<Truncation, Refusal> {
-        self.expect(session, Phase::Reconciling)?;
+    ) -> Result<TruncationPoint, FollowerError> {
+        self.expect(session, SessionPhase::Reconciling)?;
         let truncation = self.cut(offset);
         self.high_watermark = offset;
         Ok(truncation)
@@ -176,34 +176,34 @@ impl Follower {
     /// The log is a prefix of the leader's: its records follow from `offset` on.
     ///
     /// # Errors
-    /// See [`Refusal`].
+    /// See [`FollowerError`].
     pub fn on_follow(
         &mut self,
         session: SessionId,
         offset: Offset,
         log_end_offset: Offset,
-    ) -> Result<(), Refusal> {
-        self.expect(session, Phase::Reconciling)?;
+    ) -> Result<(), FollowerError> {
+        self.expect(session, SessionPhase::Reconciling)?;
         if offset != log_end_offset {
-            return Err(Refusal::NotAtLogEnd { log_end_offset });
+            return Err(FollowerError::NotAtLogEnd { log_end_offset });
         }
-        self.phase = Phase::Following;
+        self.phase = SessionPhase::Following;
         Ok(())
     }
 
     /// Records arrive that begin at `base_offset`; they may be written if this returns `Ok`.
     ///
     /// # Errors
-    /// See [`Refusal`]; nothing is to be written.
+    /// See [`FollowerError`]; nothing is to be written.
     pub fn on_append(
         &self,
         session: SessionId,
         base_offset: Offset,
         log_end_offset: Offset,
-    ) -> Result<(), Refusal> {
-        self.expect(session, Phase::Following)?;
+    ) -> Result<(), FollowerError> {
+        self.expect(session, SessionPhase::Following)?;
         if base_offset != log_end_offset {
-            return Err(Refusal::NotAtLogEnd { log_end_offset });
+            return Err(FollowerError::NotAtLogEnd { log_end_offset });
         }
         Ok(())
     }
@@ -217,7 +217,9 @@ impl Follower {
         log_end_offset: Offset,
         durable_offset: Option<Offset>,
     ) -> Option<(SessionId, Offset)> {
-        let session = self.session.filter(|_| self.phase == Phase::Following)?;
+        let session = self
+            .session
+            .filter(|_| self.phase == SessionPhase::Following)?;
         let offset = match durable_offset {
             Some(durable_offset) => durable_offset.min(log_end_offset),
             None => log_end_offset,
@@ -232,21 +234,23 @@ impl Follower {
     /// What was acknowledged last, and on which session: to be said again with something that is news.
     #[must_use]
     pub fn last_acknowledged(&self) -> Option<(SessionId, Offset)> {
-        let session = self.session.filter(|_| self.phase == Phase::Following)?;
+        let session = self
+            .session
+            .filter(|_| self.phase == SessionPhase::Following)?;
         Some((session, self.acknowledged?))
     }
 
     /// The leader's high watermark, as far as this log reaches. Returns this replica's own if it moved.
     ///
     /// # Errors
-    /// See [`Refusal`].
+    /// See [`FollowerError`].
     pub fn on_high_watermark(
         &mut self,
         session: SessionId,
         high_watermark: Offset,
         log_end_offset: Offset,
-    ) -> Result<Option<Offset>, Refusal> {
-        self.expect(session, Phase::Following)?;
+    ) -> Result<Option<Offset>, FollowerError> {
+        self.expect(session, SessionPhase::Following)?;
         let known = high_watermark.min(log_end_offset);
         if known <= self.high_watermark {
             return Ok(None);
@@ -259,7 +263,7 @@ impl Follower {
     pub fn on_close(&mut self, session: SessionId) {
         if self.session == Some(session) {
             self.session = None;
-            self.phase = Phase::Disconnected;
+            self.phase = SessionPhase::Disconnected;
         }
     }
 
@@ -289,7 +293,7 @@ impl Follower {
 
     /// How far the conversation with the leader is.
     #[must_use]
-    pub const fn phase(&self) -> Phase {
+    pub const fn phase(&self) -> SessionPhase {
         self.phase
     }
 
@@ -298,21 +302,21 @@ impl Follower {
         self.leader = leader;
     }
 
-    fn cut(&mut self, offset: Offset) -> Truncation {
+    fn cut(&mut self, offset: Offset) -> TruncationPoint {
         let is_below_high_watermark = offset < self.high_watermark;
         self.high_watermark = self.high_watermark.min(offset);
-        Truncation {
+        TruncationPoint {
             offset,
             is_below_high_watermark,
         }
     }
 
-    fn expect(&self, session: SessionId, phase: Phase) -> Result<(), Refusal> {
+    fn expect(&self, session: SessionId, phase: SessionPhase) -> Result<(), FollowerError> {
         if self.session != Some(session) {
-            return Err(Refusal::OtherSession);
+            return Err(FollowerError::OtherSession);
         }
         if self.phase != phase {
-            return Err(Refusal::OutOfTurn);
+            return Err(FollowerError::OutOfTurn);
         }
         Ok(())
     }

@@ -11,20 +11,20 @@ use std::time::Duration;
 
 use types::{LeaderEpoch, NodeId, Offset, PartitionEpoch};
 
-pub use isr::{Answer, Limits, Proposal};
+pub use isr::{IsrLimits, IsrProposal, IsrProposalFailure};
 pub use session::AckError;
 
-use crate::{Progress, Registration};
+use crate::{CommittedPartition, FollowerProgress};
 
 /// What a replica needs to begin leading.
 #[derive(Clone, Debug)]
-pub struct Start {
+pub struct LeaderStart {
     /// This node.
     pub local: NodeId,
     /// The epoch it was elected with.
     pub leader_epoch: LeaderEpoch,
     /// The registration that elected it.
-    pub registration: Registration,
+    pub registration: CommittedPartition,
     /// Exclusive end of the local log when the epoch begins: the epoch's start offset.
     pub log_end_offset: Offset,
     /// The high watermark this node last knew. May be stale: it is capped by the log's end and holds
@@ -37,27 +37,27 @@ pub struct Start {
 
 /// One partition's leader in one leader epoch. Owned by the partition, under its lock.
 #[derive(Clone, Debug)]
-pub struct Leader {
+pub struct LeaderState {
     local: NodeId,
     leader_epoch: LeaderEpoch,
     epoch_start: Offset,
-    registration: Registration,
+    registration: CommittedPartition,
     log_end_offset: Offset,
-    followers: BTreeMap<NodeId, Progress>,
+    followers: BTreeMap<NodeId, FollowerProgress>,
     high_watermark: Offset,
     /// For a durable topic: how far the local log is synced.
     durable_offset: Option<Offset>,
     /// The change of the ISR that the controller was asked for and has not answered.
-    in_flight: Option<Proposal>,
+    in_flight: Option<IsrProposal>,
     /// The look since which others may be left out; `None` while they may not.
     rests_since: Option<Duration>,
 }
 
-impl Leader {
+impl LeaderState {
     /// Begins the epoch. Nothing is known of the followers until they speak in this epoch; a partition
     /// whose only in-sync replica is this node is committed to its end at once.
     #[must_use]
-    pub fn new(start: Start) -> Self {
+    pub fn new(start: LeaderStart) -> Self {
         let mut leader = Self {
             local: start.local,
             leader_epoch: start.leader_epoch,
@@ -65,7 +65,7 @@ impl Leader {
             high_watermark: start.high_watermark.min(start.log_end_offset),
             log_end_offset: start.log_end_offset,
             followers: BTreeMap::new(),
-            registration: Registration {
+            registration: CommittedPartition {
                 partition_epoch: PartitionEpoch::NONE,
                 ..start.registration.clone()
             },
@@ -93,7 +93,7 @@ impl Leader {
     /// watermark if it moved; a registration that is not newer changes nothing.
     ///
     /// A newer one ends a proposal in flight: it either was that proposal, or made it void.
-    pub fn on_registration(&mut self, registration: Registration) -> Option<Offset> {
+    pub fn on_registration(&mut self, registration: CommittedPartition) -> Option<Offset> {
         self.assert_awake();
         if registration.partition_epoch <= self.registration.partition_epoch {
             return None;
@@ -105,7 +105,10 @@ impl Leader {
             .iter()
             .filter(|node| **node != local)
             .map(|node| {
-                let mut progress = known.get(node).copied().unwrap_or_else(Progress::unknown);
+                let mut progress = known
+                    .get(node)
+                    .copied()
+                    .unwrap_or_else(FollowerProgress::unknown);
                 progress.has_caught_up &= !registration.isr.contains(node);
                 (*node, progress)
             })
@@ -150,7 +153,7 @@ impl Leader {
 
     /// The registration in force.
     #[must_use]
-    pub const fn registration(&self) -> &Registration {
+    pub const fn registration(&self) -> &CommittedPartition {
         &self.registration
     }
 
@@ -168,7 +171,7 @@ impl Leader {
     }
 
     /// What is known of each follower.
-    pub fn followers(&self) -> impl Iterator<Item = (NodeId, Progress)> {
+    pub fn followers(&self) -> impl Iterator<Item = (NodeId, FollowerProgress)> {
         self.followers
             .iter()
             .map(|(node, progress)| (*node, *progress))
@@ -176,7 +179,7 @@ impl Leader {
 
     /// What is known of one follower; `None` if it is not a replica.
     #[must_use]
-    pub fn follower(&self, node: NodeId) -> Option<Progress> {
+    pub fn follower(&self, node: NodeId) -> Option<FollowerProgress> {
         self.followers.get(&node).copied()
     }
 

@@ -9,12 +9,13 @@ use smallvec::SmallVec;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 
 use crate::{
-    AckError, EpochHistory, Lane, Offsets, Position, Reconcile, Session, SessionId, WatchedLeader,
+    AckError, EpochHistory, LeaderOffsets, LogExtent, ReconcileAction, ReplicationLane,
+    ReplicationSession, SessionId, WatchedLeader,
 };
 
 /// How soon a mark wants to be looked at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Urgency {
+pub enum MarkUrgency {
     /// The high watermark or the log start moved: within milliseconds, together with others.
     Idle,
     /// Records wait.
@@ -22,7 +23,7 @@ pub enum Urgency {
 }
 
 /// A connection to a follower, as the partitions see it that it carries.
-pub trait Link {
+pub trait FollowerLink {
     /// Collects the connections whose tasks are to be told once no lock is held.
     type Wakes;
 
@@ -33,15 +34,15 @@ pub trait Link {
     fn broker_epoch(&self) -> BrokerEpoch;
 
     /// The purpose of the connection.
-    fn lane(&self) -> Lane;
+    fn lane(&self) -> ReplicationLane;
 
     /// The partition of that handle has something to send.
-    fn mark(&self, handle: u32, urgency: Urgency, wakes: &mut Self::Wakes);
+    fn mark(&self, handle: u32, urgency: MarkUrgency, wakes: &mut Self::Wakes);
 }
 
 /// Whether a connection should carry a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Opening {
+pub enum OpenDecision {
     /// Yes, in this epoch: the session is open, and the follower is to be told.
     Open(LeaderEpoch),
     /// Another connection does.
@@ -52,23 +53,23 @@ pub enum Opening {
 
 /// What a stream should send now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Next {
-    /// Records from there on: [`Leadership::on_sent`] follows.
+pub enum NextSend {
+    /// Records from there on: [`PartitionLeadership::on_sent`] follows.
     Records {
         /// Where they begin.
         from: Offset,
     },
     /// The high watermark or the log start moved.
-    Offsets(Offsets),
+    Offsets(LeaderOffsets),
     /// Nothing.
     Nothing,
 }
 
 /// Records for a stream are about to be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Sent {
+pub struct SendInfo {
     /// What goes with them.
-    pub offsets: Offsets,
+    pub offsets: LeaderOffsets,
     /// More waits behind them.
     pub has_more: bool,
 }
@@ -81,14 +82,14 @@ struct Stream<L> {
     handle: u32,
     /// Where the next records begin; `None` until the logs are reconciled.
     next_offset: Option<Offset>,
-    marked: Option<Urgency>,
+    marked: Option<MarkUrgency>,
     /// What the follower has heard.
-    told: Offsets,
+    sent_offsets: LeaderOffsets,
 }
 
 /// What a replica keeps while it leads. Owned by the partition, under its lock.
 #[derive(Debug)]
-pub struct Leadership<L> {
+pub struct PartitionLeadership<L> {
     /// Who is in sync, and how far the partition is committed.
     pub leader: WatchedLeader,
     since: LeaderEpoch,
@@ -96,8 +97,8 @@ pub struct Leadership<L> {
     streams: SmallVec<[Stream<L>; 2]>,
 }
 
-impl<L: Link> Leadership<L> {
-    /// Without streams yet. `since` as in [`Leadership::since`].
+impl<L: FollowerLink> PartitionLeadership<L> {
+    /// Without streams yet. `since` as in [`PartitionLeadership::since`].
     pub(crate) fn new(leader: WatchedLeader, since: LeaderEpoch) -> Self {
         Self {
             leader,
@@ -114,17 +115,17 @@ impl<L: Link> Leadership<L> {
     }
 
     /// A connection offers to carry the partition under `handle`.
-    pub fn open(&mut self, link: L, session: SessionId, handle: u32) -> Opening {
+    pub fn open(&mut self, link: L, session: SessionId, handle: u32) -> OpenDecision {
         let follower = link.follower();
         if self.streams.iter().any(|it| it.link.follower() == follower) {
-            return Opening::Elsewhere;
+            return OpenDecision::Elsewhere;
         }
-        let opened = Session {
+        let opened = ReplicationSession {
             id: session,
             broker_epoch: link.broker_epoch(),
         };
         if self.leader.wake().on_open(follower, opened).is_err() {
-            return Opening::NotLed;
+            return OpenDecision::NotLed;
         }
         self.streams.push(Stream {
             link,
@@ -132,12 +133,12 @@ impl<L: Link> Leadership<L> {
             handle,
             next_offset: None,
             marked: None,
-            told: Offsets {
+            sent_offsets: LeaderOffsets {
                 high_watermark: -1,
                 log_start_offset: -1,
             },
         });
-        Opening::Open(self.leader.leader_epoch())
+        OpenDecision::Open(self.leader.leader_epoch())
     }
 
     /// Whether the session still carries the partition.
@@ -164,15 +165,15 @@ impl<L: Link> Leadership<L> {
     }
 
     /// The follower said where its log stands. Returns what makes it a prefix of this one, and the new high watermark if
-    /// it moved. [`Leadership::on_follow`] must follow if the answer is [`Reconcile::Follow`].
+    /// it moved. [`PartitionLeadership::on_follow`] must follow if the answer is [`ReconcileAction::Follow`].
     pub(crate) fn on_position(
         &mut self,
         follower: NodeId,
         session: SessionId,
-        position: &Position,
+        position: &LogExtent,
         log_start_offset: Offset,
         history: &dyn EpochHistory,
-    ) -> Result<(Reconcile, Option<Offset>), AckError> {
+    ) -> Result<(ReconcileAction, Option<Offset>), AckError> {
         let leader = self.leader.wake();
         leader.on_position(follower, session, position, log_start_offset, history)
     }
@@ -182,7 +183,7 @@ impl<L: Link> Leadership<L> {
         &mut self,
         session: SessionId,
         offset: Offset,
-        offsets: Offsets,
+        offsets: LeaderOffsets,
         wakes: &mut L::Wakes,
     ) {
         let log_end_offset = self.leader.log_end_offset();
@@ -190,9 +191,9 @@ impl<L: Link> Leadership<L> {
             return;
         };
         stream.next_offset = Some(offset);
-        stream.tell(offsets);
+        stream.update_sent_offsets(offsets);
         if offset < log_end_offset {
-            stream.mark(Urgency::Data, wakes);
+            stream.mark(MarkUrgency::Data, wakes);
         }
     }
 
@@ -210,7 +211,7 @@ impl<L: Link> Leadership<L> {
     }
 
     /// Something changed: new records, or the offsets that go with them.
-    pub fn mark(&mut self, urgency: Urgency, wakes: &mut L::Wakes) {
+    pub fn mark(&mut self, urgency: MarkUrgency, wakes: &mut L::Wakes) {
         for stream in self.streams.iter_mut().filter(|it| it.is_live()) {
             stream.mark(urgency, wakes);
         }
@@ -222,20 +223,20 @@ impl<L: Link> Leadership<L> {
         session: SessionId,
         has_room: bool,
         log_start_offset: Offset,
-    ) -> Option<Next> {
+    ) -> Option<NextSend> {
         let log_end_offset = self.leader.log_end_offset();
         let offsets = self.offsets(log_start_offset);
         let stream = self.stream(session)?;
         stream.marked = None;
         let Some(from) = stream.next_offset else {
-            return Some(Next::Nothing);
+            return Some(NextSend::Nothing);
         };
         if from < log_end_offset && has_room {
-            return Some(Next::Records { from });
+            return Some(NextSend::Records { from });
         }
-        Some(match stream.tell(offsets) {
-            true => Next::Offsets(offsets),
-            false => Next::Nothing,
+        Some(match stream.update_sent_offsets(offsets) {
+            true => NextSend::Offsets(offsets),
+            false => NextSend::Nothing,
         })
     }
 
@@ -246,7 +247,7 @@ impl<L: Link> Leadership<L> {
         from: Offset,
         end_offset: Offset,
         log_start_offset: Offset,
-    ) -> Option<Sent> {
+    ) -> Option<SendInfo> {
         let offsets = self.offsets(log_start_offset);
         let has_more = end_offset < self.leader.log_end_offset();
         let stream = self.stream(session)?;
@@ -254,8 +255,8 @@ impl<L: Link> Leadership<L> {
             return None;
         }
         stream.next_offset = Some(end_offset);
-        stream.tell(offsets);
-        Some(Sent { offsets, has_more })
+        stream.update_sent_offsets(offsets);
+        Some(SendInfo { offsets, has_more })
     }
 
     /// The offsets to tell on the session, if they are news to its follower.
@@ -263,20 +264,20 @@ impl<L: Link> Leadership<L> {
         &mut self,
         session: SessionId,
         log_start_offset: Offset,
-    ) -> Option<Offsets> {
+    ) -> Option<LeaderOffsets> {
         let offsets = self.offsets(log_start_offset);
         let stream = self.stream(session)?;
-        if stream.marked == Some(Urgency::Idle) {
+        if stream.marked == Some(MarkUrgency::Idle) {
             stream.marked = None;
         }
-        let is_news = stream.next_offset.is_some() && stream.tell(offsets);
+        let is_news = stream.next_offset.is_some() && stream.update_sent_offsets(offsets);
         is_news.then_some(offsets)
     }
 
     /// What goes with everything that is sent now.
     #[must_use]
-    pub fn offsets(&self, log_start_offset: Offset) -> Offsets {
-        Offsets {
+    pub fn offsets(&self, log_start_offset: Offset) -> LeaderOffsets {
+        LeaderOffsets {
             high_watermark: self.leader.high_watermark(),
             log_start_offset,
         }
@@ -287,13 +288,13 @@ impl<L: Link> Leadership<L> {
     }
 }
 
-impl<L: Link> Stream<L> {
+impl<L: FollowerLink> Stream<L> {
     /// Whether new records go over it as they come. The catch-up lane looks for itself.
     fn is_live(&self) -> bool {
-        self.link.lane() == Lane::Live && self.next_offset.is_some()
+        self.link.lane() == ReplicationLane::Live && self.next_offset.is_some()
     }
 
-    fn mark(&mut self, urgency: Urgency, wakes: &mut L::Wakes) {
+    fn mark(&mut self, urgency: MarkUrgency, wakes: &mut L::Wakes) {
         if self.marked < Some(urgency) {
             self.marked = Some(urgency);
             self.link.mark(self.handle, urgency, wakes);
@@ -301,10 +302,10 @@ impl<L: Link> Stream<L> {
     }
 
     /// The follower will hear these offsets. Returns whether they are news to it.
-    fn tell(&mut self, offsets: Offsets) -> bool {
-        let is_news = offsets.high_watermark > self.told.high_watermark
-            || offsets.log_start_offset > self.told.log_start_offset;
-        self.told = offsets;
+    fn update_sent_offsets(&mut self, offsets: LeaderOffsets) -> bool {
+        let is_news = offsets.high_watermark > self.sent_offsets.high_watermark
+            || offsets.log_start_offset > self.sent_offsets.log_start_offset;
+        self.sent_offsets = offsets;
         is_news
     }
 }

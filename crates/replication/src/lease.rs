@@ -26,7 +26,7 @@ use types::Offset;
 /// Until when the controllers keep a broker's session at least. All times go on while the machine is suspended, because
 /// the controllers' clocks do.
 #[derive(Clone, Debug)]
-pub struct Lease {
+pub struct BrokerLease {
     until: Duration,
     promise: Option<Promise>,
 }
@@ -40,7 +40,7 @@ struct Promise {
 
 /// A controller's answer to a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Heard {
+pub struct LeaseRenewal {
     /// When the heartbeat was sent.
     pub sent: Duration,
     /// How long a session lasts.
@@ -51,7 +51,7 @@ pub struct Heard {
     pub proven_offset: Option<Offset>,
 }
 
-impl Default for Lease {
+impl Default for BrokerLease {
     /// Without a first heartbeat there is no session that could be over.
     fn default() -> Self {
         Self {
@@ -61,9 +61,9 @@ impl Default for Lease {
     }
 }
 
-impl Lease {
+impl BrokerLease {
     /// A heartbeat was answered. `image_offset`: how far this broker knows the metadata.
-    pub fn on_answer(&mut self, heard: Heard, image_offset: Offset) {
+    pub fn on_answer(&mut self, heard: LeaseRenewal, image_offset: Offset) {
         match heard.proven_offset {
             _ if heard.is_fenced => self.end(),
             Some(offset) => self.on_heard(heard.sent, heard.session, offset, image_offset),
@@ -107,7 +107,7 @@ impl Lease {
         now < self.until
     }
 
-    /// Until when it holds whatever happens, short of [`Lease::end`].
+    /// Until when it holds whatever happens, short of [`BrokerLease::end`].
     #[must_use]
     pub const fn until(&self) -> Duration {
         self.until
@@ -135,7 +135,7 @@ mod tests {
 
     #[test]
     fn it_holds_for_a_session_from_when_the_heartbeat_was_sent() {
-        let mut lease = Lease::default();
+        let mut lease = BrokerLease::default();
         assert!(lease.holds(Duration::from_hours(1), 0));
         lease.on_heard(at(10_000), SESSION, 5, 5);
         assert!(lease.holds(at(12_999), 5));
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn an_answer_counts_once_the_image_has_what_the_controller_knew() {
-        let mut lease = Lease::default();
+        let mut lease = BrokerLease::default();
         lease.on_heard(at(0), SESSION, 5, 5);
         // Paused, fenced, let in again at offset 9: that others lead is somewhere below.
         lease.on_heard(at(60_000), SESSION, 9, 5);
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_newer_answer_does_not_undo_an_older_one() {
-        let mut lease = Lease::default();
+        let mut lease = BrokerLease::default();
         lease.on_heard(at(0), SESSION, 5, 4);
         lease.on_heard(at(2_000), SESSION, 8, 7);
         assert!(lease.holds(at(2_999), 7));
@@ -164,7 +164,7 @@ mod tests {
 
     #[test]
     fn an_image_that_stands_still_keeps_nothing_alive() {
-        let mut lease = Lease::default();
+        let mut lease = BrokerLease::default();
         lease.on_heard(at(0), SESSION, 5, 5);
         for beat in 1..10 {
             lease.on_heard(at(1_000 * beat), SESSION, 6, 5);
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn what_is_over_stays_over_until_the_next_answer() {
-        let mut lease = Lease::default();
+        let mut lease = BrokerLease::default();
         lease.on_heard(at(0), SESSION, 5, 5);
         lease.on_heard(at(100), SESSION, 6, 5);
         lease.end();
@@ -185,8 +185,8 @@ mod tests {
 
     #[test]
     fn a_broker_that_hears_that_it_is_fenced_stops_at_once() {
-        let mut lease = Lease::default();
-        let heard = |sent, is_fenced, proven_offset| Heard {
+        let mut lease = BrokerLease::default();
+        let heard = |sent, is_fenced, proven_offset| LeaseRenewal {
             sent: at(sent),
             session: SESSION,
             is_fenced,

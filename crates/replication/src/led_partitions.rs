@@ -1,11 +1,12 @@
-//! What a [`Sender`](crate::Sender) needs of the partitions that it carries.
+//! What a [`ReplicationSender`](crate::ReplicationSender) needs of the partitions that it carries.
 
 use std::time::Duration;
 
 use types::{LeaderEpoch, Offset};
 
 use crate::{
-    AckError, Acked, Offsets, PartitionKey, Position, Reconcile, RefusalReason, SessionId, Stock,
+    AckError, FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, PartitionKey,
+    ReconcileAction, SessionId,
 };
 
 /// The partitions that a broker leads, as its connections to followers need them.
@@ -20,7 +21,7 @@ pub trait LedPartitions {
 
     /// Offers to carry it under that handle. `None` if another connection does, or if it is not led here for that
     /// follower.
-    fn open(&mut self, partition: &Self::Partition, handle: u32) -> Option<Opened>;
+    fn open(&mut self, partition: &Self::Partition, handle: u32) -> Option<OpenedPartition>;
 
     /// Whether the session still carries it.
     fn has(&mut self, partition: &Self::Partition, session: SessionId) -> bool;
@@ -36,8 +37,8 @@ pub trait LedPartitions {
         &mut self,
         partition: &Self::Partition,
         session: SessionId,
-        position: &Position,
-    ) -> Result<Reconcile, AckError>;
+        position: &LogExtent,
+    ) -> Result<ReconcileAction, AckError>;
 
     /// The follower acknowledged something.
     ///
@@ -47,7 +48,7 @@ pub trait LedPartitions {
         &mut self,
         partition: &Self::Partition,
         session: SessionId,
-        acked: Acked,
+        acked: FollowerAck,
     ) -> Result<(), AckError>;
 
     /// The follower refuses the partition, which will be closed on this connection.
@@ -55,7 +56,7 @@ pub trait LedPartitions {
         &mut self,
         partition: &Self::Partition,
         session: SessionId,
-        reason: RefusalReason,
+        reason: FollowerRejection,
     );
 
     /// What there is to send on the session: at most about `bytes_max` of records.
@@ -64,7 +65,7 @@ pub trait LedPartitions {
         partition: &Self::Partition,
         session: SessionId,
         bytes_max: usize,
-    ) -> Take<Self::Records>;
+    ) -> OutboundData<Self::Records>;
 
     /// Whether [`take`](Self::take) has kept the thread for long enough. The frame then ends, and the other partitions
     /// stay in their order for the next one.
@@ -73,13 +74,17 @@ pub trait LedPartitions {
     }
 
     /// The offsets to tell on the session, if they are news.
-    fn take_offsets(&mut self, partition: &Self::Partition, session: SessionId) -> Option<Offsets>;
+    fn take_offsets(
+        &mut self,
+        partition: &Self::Partition,
+        session: SessionId,
+    ) -> Option<LeaderOffsets>;
 
     /// The connection for the other lane has to look at it.
     fn hand_over(&mut self, partition: Self::Partition);
 
     /// The lower of the leader's and the follower's replication quota, in bytes per second. `None` if neither is set for
-    /// the partition, or if the follower [is in sync](crate::Leader::is_catching_up).
+    /// the partition, or if the follower [is in sync](crate::LeaderState::is_catching_up).
     fn throttled_rate(&mut self, _partition: &Self::Partition) -> Option<u64> {
         None
     }
@@ -90,18 +95,18 @@ pub trait LedPartitions {
 
 /// A partition is open on a connection.
 #[derive(Clone, Debug)]
-pub struct Opened {
+pub struct OpenedPartition {
     /// Names the opening. Never the same twice.
     pub session: SessionId,
     /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
     /// The records that the leader has.
-    pub stock: Option<Stock>,
+    pub leader_ranges: Option<LeaderRanges>,
 }
 
 /// Records to send.
 #[derive(Debug)]
-pub struct Records<R> {
+pub struct OutboundRecords<R> {
     /// Where they begin.
     pub base_offset: Offset,
     /// Where the follower's log will end (exclusive).
@@ -111,24 +116,24 @@ pub struct Records<R> {
     /// Their size.
     pub bytes: usize,
     /// What goes with them.
-    pub offsets: Offsets,
+    pub offsets: LeaderOffsets,
     /// More waits behind them for this connection.
     pub has_more: bool,
 }
 
 /// What to send for one partition.
 #[derive(Debug)]
-pub enum Take<R> {
+pub enum OutboundData<R> {
     /// These records.
-    Records(Records<R>),
-    /// They are being read: [`Sender::on_read`](crate::Sender::on_read) follows. On the catch-up lane alone.
+    Records(OutboundRecords<R>),
+    /// They are being read: [`ReplicationSender::on_read`](crate::ReplicationSender::on_read) follows. On the catch-up lane alone.
     Reading,
     /// They are older than what the live lane is for.
     TooOld,
     /// They cannot be read now.
-    Unreadable(Pause),
+    Unreadable(ReadBackoff),
     /// The high watermark or the log start moved.
-    Offsets(Offsets),
+    Offsets(LeaderOffsets),
     /// There is nothing.
     Nothing,
     /// The session is over: the partition goes another way, or is not led here any more.
@@ -137,9 +142,9 @@ pub enum Take<R> {
 
 /// How soon records that cannot be read are worth another try.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pause {
+pub enum ReadBackoff {
     /// The log has changed: the handshake finds out where to begin.
-    Misfit,
+    LogChanged,
     /// The disk fails.
     Storage,
 }

@@ -37,7 +37,7 @@
 //!  on_ack       ◀────────────────────── ack ──                 counts for the high watermark
 //! ```
 //!
-//! [`Sender`] and [`Receiver`] carry this conversation for all partitions of a connection.
+//! [`ReplicationSender`] and [`ReplicationReceiver`] carry this conversation for all partitions of a connection.
 //!
 //! # Invariants
 //!
@@ -65,18 +65,28 @@ mod replica;
 mod sender;
 mod watch;
 
-pub use epochs::{EpochHistory, Offsets, Position, Reconcile};
-pub use follower::{Follower, OpenRefusal, Refusal, Truncation};
-pub use leader::{AckError, Answer, Leader, Limits, Proposal, Start};
-pub use leadership::{Leadership, Link, Next, Opening, Sent, Urgency};
-pub use lease::{Heard, Lease};
-pub use led_partitions::{LedPartitions, Opened, Pause, Records, Take};
-pub use messages::{Acked, Lane, PartitionKey, RefusalReason, Stock, ToFollower, ToLeader};
-pub use progress::{Phase, Progress, Session, SessionId};
-pub use receiver::{
-    Cut, FollowedPartitions, Found, KnownPartition, OnDisk, OpenFailure, Receiver, Standing,
+pub use epochs::{EpochHistory, LeaderOffsets, LogExtent, ReconcileAction};
+pub use follower::{FollowerError, FollowerState, OpenPartitionError, TruncationPoint};
+pub use leader::{AckError, IsrLimits, IsrProposal, IsrProposalFailure, LeaderStart, LeaderState};
+pub use leadership::{
+    FollowerLink, MarkUrgency, NextSend, OpenDecision, PartitionLeadership, SendInfo,
 };
-pub use registration::Registration;
-pub use replica::{AckEffect, Moved, Replica, Role, Step, Stop};
-pub use sender::{Sender, SenderLimits};
+pub use lease::{BrokerLease, LeaseRenewal};
+pub use led_partitions::{
+    LedPartitions, OpenedPartition, OutboundData, OutboundRecords, ReadBackoff,
+};
+pub use messages::{
+    FollowerAck, FollowerRejection, LeaderRanges, MessageToFollower, MessageToLeader, PartitionKey,
+    ReplicationLane,
+};
+pub use progress::{FollowerProgress, ReplicationSession, SessionId, SessionPhase};
+pub use receiver::{
+    FollowedPartitions, KnownPartition, LeaderStatus, LogCut, OpenFailure, PartitionLookup,
+    PendingLogCut, ReplicationReceiver,
+};
+pub use registration::CommittedPartition;
+pub use replica::{
+    AckEffect, HighWatermarkAdvance, LocalReplica, ReplicaRole, ReplicaStopReason, RoleTransition,
+};
+pub use sender::{ReplicationSender, SenderLimits};
 pub use watch::{IsrWatch, WatchedLeader};

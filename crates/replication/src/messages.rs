@@ -7,21 +7,21 @@ use std::ops::Range;
 
 use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 
-use crate::{Offsets, Position, Reconcile, Refusal};
+use crate::{FollowerError, LeaderOffsets, LogExtent, ReconcileAction};
 
 /// Names a partition of one creation of a topic.
 pub type PartitionKey = (TopicId, PartitionIndex);
 
 /// The purpose of a stream. Each lane has a connection of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Lane {
+pub enum ReplicationLane {
     /// New records, just after they were appended.
     Live,
     /// Older records that a replica lacks, read from disk.
     CatchUp,
 }
 
-impl Lane {
+impl ReplicationLane {
     /// The lane that takes a partition over from this one.
     #[must_use]
     pub const fn other(self) -> Self {
@@ -34,7 +34,7 @@ impl Lane {
 
 /// What a follower acknowledges. This includes all earlier acknowledgements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Acked {
+pub struct FollowerAck {
     /// Everything below is written.
     pub log_end_offset: Offset,
     /// Everything below is deleted, and stays so after a restart. `None` from older versions.
@@ -43,7 +43,7 @@ pub struct Acked {
 
 /// The records that a leader has: all from its log start offset on, except for the missing ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Stock {
+pub struct LeaderRanges {
     /// The log start offset.
     pub log_start_offset: Offset,
     /// Offsets whose records the leader has lost: ascending, and few, as the follower refuses a frame with more than 64
@@ -51,14 +51,14 @@ pub struct Stock {
     pub missing: Vec<Range<Offset>>,
     /// Whether the follower may remove records of its own that the leader has: the leader has just found all its files,
     /// and the follower is neither in sync nor about to be. `None` until the follower requests the check with
-    /// [`RefusalReason::Incomplete`].
+    /// [`FollowerRejection::Incomplete`].
     pub is_certain: Option<bool>,
 }
 
 /// A message from the leader about one partition. `R` are whole batches, as they are in the leader's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ToFollower<R> {
-    /// Opens the partition on the stream. The follower answers with [`ToLeader::Position`].
+pub enum MessageToFollower<R> {
+    /// Opens the partition on the stream. The follower answers with [`MessageToLeader::LogExtent`].
     Open {
         /// A handle that was not used on this stream before.
         handle: u32,
@@ -69,15 +69,15 @@ pub enum ToFollower<R> {
         /// The leader's epoch.
         leader_epoch: LeaderEpoch,
         /// The records that the leader has. `None` from versions that do not detect lost records.
-        stock: Option<Stock>,
+        leader_ranges: Option<LeaderRanges>,
     },
     /// Makes the follower's log a prefix of the leader's. Unless it is one already, the follower answers with
-    /// [`ToLeader::Position`] once its log is cut.
+    /// [`MessageToLeader::LogExtent`] once its log is cut.
     Reconcile {
         /// The partition.
         handle: u32,
         /// What to do.
-        reconcile: Reconcile,
+        reconcile: ReconcileAction,
     },
     /// Complete batches that continue the follower's log.
     Append {
@@ -86,7 +86,7 @@ pub enum ToFollower<R> {
         /// Offset of the first record: the follower's log end offset.
         base_offset: Offset,
         /// The leader's offsets.
-        offsets: Offsets,
+        offsets: LeaderOffsets,
         /// The batches.
         batches: R,
     },
@@ -95,7 +95,7 @@ pub enum ToFollower<R> {
         /// The partition.
         handle: u32,
         /// The leader's offsets.
-        offsets: Offsets,
+        offsets: LeaderOffsets,
     },
     /// The leader closes the partition on this stream.
     Close {
@@ -104,7 +104,7 @@ pub enum ToFollower<R> {
     },
 }
 
-impl<R> ToFollower<R> {
+impl<R> MessageToFollower<R> {
     /// The handle of the partition.
     #[must_use]
     pub const fn handle(&self) -> u32 {
@@ -120,31 +120,31 @@ impl<R> ToFollower<R> {
 
 /// A message from the follower about one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ToLeader {
+pub enum MessageToLeader {
     /// Where the follower's log stands, whether or not it was truncated yet.
     Position {
         /// The partition.
         handle: u32,
         /// The offsets of its log.
-        position: Position,
+        position: LogExtent,
     },
     /// The follower has written records, or deleted them for good.
     Ack {
         /// The partition.
         handle: u32,
         /// What it has.
-        acked: Acked,
+        acked: FollowerAck,
     },
     /// The follower closes the partition on this stream.
     Refused {
         /// The partition.
         handle: u32,
         /// The reason.
-        reason: RefusalReason,
+        reason: FollowerRejection,
     },
 }
 
-impl ToLeader {
+impl MessageToLeader {
     /// The handle of the partition.
     #[must_use]
     pub const fn handle(&self) -> u32 {
@@ -158,7 +158,7 @@ impl ToLeader {
 
 /// Why a follower refuses a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RefusalReason {
+pub enum FollowerRejection {
     /// The leader's epoch has been replaced.
     #[error("the leader epoch has been replaced by {current}")]
     StaleEpoch {
@@ -182,8 +182,8 @@ pub enum RefusalReason {
     Incomplete,
 }
 
-impl From<Refusal> for RefusalReason {
-    fn from(_refusal: Refusal) -> Self {
+impl From<FollowerError> for FollowerRejection {
+    fn from(_refusal: FollowerError) -> Self {
         Self::Diverged
     }
 }

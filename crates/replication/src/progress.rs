@@ -10,7 +10,7 @@ pub struct SessionId(pub u64);
 
 /// One opening of a partition on a stream to a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Session {
+pub struct ReplicationSession {
     /// Which.
     pub id: SessionId,
     /// The process at the other end. It vouches for what is acknowledged on the session (KIP-903).
@@ -19,7 +19,7 @@ pub struct Session {
 
 /// How far the conversation with a follower is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Phase {
+pub enum SessionPhase {
     /// No stream carries the partition.
     #[default]
     Disconnected,
@@ -31,12 +31,12 @@ pub enum Phase {
 
 /// What a replica has said of its log start offset, on the present session or, while there is none, on the last one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum LogStart {
+pub(crate) enum ReportedLogStart {
     /// Nothing yet.
     #[default]
     Unknown,
     /// It acknowledges without telling, as the former version does.
-    NotTold,
+    NotReported,
     /// Everything below is deleted there, for good.
     At(Offset),
 }
@@ -44,43 +44,43 @@ pub(crate) enum LogStart {
 /// How far a replica's log is known to reach in the current leader epoch. Unknown again after each
 /// break: only what was said on the present session counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
-    pub(crate) session: Option<Session>,
-    pub(crate) phase: Phase,
+pub struct FollowerProgress {
+    pub(crate) session: Option<ReplicationSession>,
+    pub(crate) phase: SessionPhase,
     log_end_offset: Option<Offset>,
-    log_start: LogStart,
+    log_start: ReportedLogStart,
     /// It came with less than is committed, as one that lost records or a new one, and has not caught up since.
     pub(crate) is_incomplete: bool,
     /// It said that it cannot write.
     pub(crate) cannot_write: bool,
     /// It is not in the ISR yet, but has reached the log's end on the catch-up lane.
     pub(crate) has_caught_up: bool,
-    pub(crate) freshness: Freshness,
+    pub(crate) freshness: CaughtUpTracker,
 }
 
 /// When the replica last had all that the leader had. Worked out at each look, so that the path of a
 /// record reads no clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Freshness {
+pub(crate) struct CaughtUpTracker {
     caught_up_at: Option<Duration>,
     /// The last look, and the leader's log end offset then: who has that by now was caught up then.
     looked_at: Option<(Duration, Offset)>,
     disconnected_since: Option<Duration>,
 }
 
-impl Progress {
+impl FollowerProgress {
     /// Nothing is known yet: the replica has said nothing in this leader epoch.
     #[must_use]
     pub const fn unknown() -> Self {
         Self {
             session: None,
-            phase: Phase::Disconnected,
+            phase: SessionPhase::Disconnected,
             log_end_offset: None,
-            log_start: LogStart::Unknown,
+            log_start: ReportedLogStart::Unknown,
             is_incomplete: false,
             cannot_write: false,
             has_caught_up: false,
-            freshness: Freshness {
+            freshness: CaughtUpTracker {
                 caught_up_at: None,
                 looked_at: None,
                 disconnected_since: None,
@@ -104,7 +104,7 @@ impl Progress {
 
     /// How far the conversation is.
     #[must_use]
-    pub const fn phase(self) -> Phase {
+    pub const fn phase(self) -> SessionPhase {
         self.phase
     }
 
@@ -116,21 +116,21 @@ impl Progress {
 
     /// The present session, if there is one.
     #[must_use]
-    pub const fn session(self) -> Option<Session> {
+    pub const fn session(self) -> Option<ReplicationSession> {
         self.session
     }
 
-    pub(crate) fn open(&mut self, session: Session) {
+    pub(crate) fn open(&mut self, session: ReplicationSession) {
         self.session = Some(session);
-        self.phase = Phase::Reconciling;
+        self.phase = SessionPhase::Reconciling;
         self.log_end_offset = None;
-        self.log_start = LogStart::Unknown;
+        self.log_start = ReportedLogStart::Unknown;
         self.is_incomplete = false;
     }
 
     pub(crate) fn disconnect(&mut self) {
         self.session = None;
-        self.phase = Phase::Disconnected;
+        self.phase = SessionPhase::Disconnected;
         self.log_end_offset = None;
         self.has_caught_up = false;
         // What is deleted there stays so: only a leader can make the replica begin anew, on another session.
@@ -142,17 +142,17 @@ impl Progress {
         self.log_end_offset = self.log_end_offset.max(Some(log_end_offset));
     }
 
-    pub(crate) const fn log_start(self) -> LogStart {
+    pub(crate) const fn log_start(self) -> ReportedLogStart {
         self.log_start
     }
 
     /// The replica acknowledged something, with its log start offset if its version tells it. Returns whether that
     /// is news.
-    pub(crate) fn tell_log_start(&mut self, log_start_offset: Option<Offset>) -> bool {
+    pub(crate) fn report_log_start(&mut self, log_start_offset: Option<Offset>) -> bool {
         let told = match (self.log_start, log_start_offset) {
-            (LogStart::At(known), Some(offset)) => LogStart::At(known.max(offset)),
-            (_, Some(offset)) => LogStart::At(offset),
-            (LogStart::Unknown, None) => LogStart::NotTold,
+            (ReportedLogStart::At(known), Some(offset)) => ReportedLogStart::At(known.max(offset)),
+            (_, Some(offset)) => ReportedLogStart::At(offset),
+            (ReportedLogStart::Unknown, None) => ReportedLogStart::NotReported,
             (known, None) => known,
         };
         std::mem::replace(&mut self.log_start, told) != told
@@ -160,7 +160,7 @@ impl Progress {
 
     /// Looks at the replica at a moment when the leader's log ends at `leader_end`. Returns for how long
     /// it has been behind, and for how long no stream has carried the partition.
-    pub(crate) fn look(&mut self, now: Duration, leader_end: Offset) -> Look {
+    pub(crate) fn look(&mut self, now: Duration, leader_end: Offset) -> ReplicaLagCheck {
         let is_at_end = self.log_end_offset == Some(leader_end);
         let fresh = &mut self.freshness;
         if is_at_end || fresh.caught_up_at.is_none() {
@@ -177,7 +177,7 @@ impl Progress {
             fresh.disconnected_since.get_or_insert(now);
         }
         let since = |then: Option<Duration>| now.saturating_sub(then.unwrap_or(now));
-        Look {
+        ReplicaLagCheck {
             is_at_end,
             behind_for: since(fresh.caught_up_at),
             disconnected_for: since(fresh.disconnected_since),
@@ -187,7 +187,7 @@ impl Progress {
 
 /// What a look at a replica found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Look {
+pub(crate) struct ReplicaLagCheck {
     pub(crate) is_at_end: bool,
     pub(crate) behind_for: Duration,
     pub(crate) disconnected_for: Duration,

@@ -19,8 +19,8 @@ use std::time::Duration;
 use types::{BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::{
-    Acked, Offsets, OpenRefusal, Position, Reconcile, RefusalReason, SessionId, Stock, ToFollower,
-    ToLeader,
+    FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToFollower,
+    MessageToLeader, OpenPartitionError, ReconcileAction, SessionId,
 };
 
 /// How long an opening waits for this broker's metadata to reach its leader epoch.
@@ -32,7 +32,7 @@ const FRAME_ITEMS: usize = 4096;
 
 /// What a broker's metadata say of a process that leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum LeaderStatus {
     /// It is the registered one.
     Registered,
     /// The metadata have not got as far as its registration.
@@ -41,7 +41,7 @@ pub enum Standing {
     Replaced,
 }
 
-impl Standing {
+impl LeaderStatus {
     /// Of the process that was registered with that epoch. The metadata have reached `metadata_offset`, and know
     /// `registered` under its id.
     #[must_use]
@@ -64,9 +64,9 @@ impl Standing {
 /// What a broker knows of a partition that a leader opens. One image tells all of it, and is looked at first: a replica is
 /// there before an image shows it.
 #[derive(Clone, Debug)]
-pub struct Found<P> {
+pub struct PartitionLookup<P> {
     /// The leader's process.
-    pub leader: Standing,
+    pub leader: LeaderStatus,
     /// What the image says of the partition.
     pub registration: Option<KnownPartition>,
     /// The replica.
@@ -90,15 +90,17 @@ pub enum OpenFailure {
     /// This broker has not heard of that leader epoch yet.
     NotYet,
     /// The leader is told why.
-    Refused(RefusalReason),
+    Refused(FollowerRejection),
 }
 
-impl From<OpenRefusal> for OpenFailure {
-    fn from(refusal: OpenRefusal) -> Self {
-        match refusal {
-            OpenRefusal::Behind { .. } => Self::NotYet,
-            OpenRefusal::Stale { current } => Self::Refused(RefusalReason::StaleEpoch { current }),
-            OpenRefusal::Stopped => Self::Refused(RefusalReason::Storage),
+impl From<OpenPartitionError> for OpenFailure {
+    fn from(error: OpenPartitionError) -> Self {
+        match error {
+            OpenPartitionError::Behind { .. } => Self::NotYet,
+            OpenPartitionError::Stale { current } => {
+                Self::Refused(FollowerRejection::StaleEpoch { current })
+            }
+            OpenPartitionError::Stopped => Self::Refused(FollowerRejection::Storage),
         }
     }
 }
@@ -114,7 +116,11 @@ pub trait FollowedPartitions {
     fn size(&self, records: &Self::Records) -> usize;
 
     /// What is known of a partition.
-    fn find(&mut self, topic_id: TopicId, index: PartitionIndex) -> Found<Self::Partition>;
+    fn find(
+        &mut self,
+        topic_id: TopicId,
+        index: PartitionIndex,
+    ) -> PartitionLookup<Self::Partition>;
 
     /// The leader of that epoch opens it under that handle.
     ///
@@ -125,10 +131,10 @@ pub trait FollowedPartitions {
         partition: &Self::Partition,
         handle: u32,
         leader_epoch: LeaderEpoch,
-    ) -> Result<(SessionId, Position), OpenFailure>;
+    ) -> Result<(SessionId, LogExtent), OpenFailure>;
 
     /// From where on the log lacks records that the leader has.
-    fn lacks_from(&mut self, partition: &Self::Partition, leader: &Stock) -> Option<Offset>;
+    fn lacks_from(&mut self, partition: &Self::Partition, leader: &LeaderRanges) -> Option<Offset>;
 
     /// The log is a prefix of the leader's up to that offset. The leader has those offsets and that stock. Returns what to
     /// acknowledge now.
@@ -139,9 +145,9 @@ pub trait FollowedPartitions {
         &mut self,
         partition: &Self::Partition,
         session: SessionId,
-        at: (Offset, Offsets),
-        leader: Option<&Stock>,
-    ) -> Result<Option<Acked>, RefusalReason>;
+        at: (Offset, LeaderOffsets),
+        leader: Option<&LeaderRanges>,
+    ) -> Result<Option<FollowerAck>, FollowerRejection>;
 
     /// Writes records that begin at that offset. Returns what to acknowledge now.
     ///
@@ -151,9 +157,9 @@ pub trait FollowedPartitions {
         &mut self,
         partition: &Self::Partition,
         session: SessionId,
-        at: (Offset, Offsets),
+        at: (Offset, LeaderOffsets),
         records: Self::Records,
-    ) -> Result<Option<Acked>, RefusalReason>;
+    ) -> Result<Option<FollowerAck>, FollowerRejection>;
 
     /// The leader's high watermark or log start moved.
     ///
@@ -163,8 +169,8 @@ pub trait FollowedPartitions {
         &mut self,
         partition: &Self::Partition,
         session: SessionId,
-        offsets: Offsets,
-    ) -> Result<(), RefusalReason>;
+        offsets: LeaderOffsets,
+    ) -> Result<(), FollowerRejection>;
 
     /// The session is over.
     fn close(&mut self, partition: &Self::Partition, session: SessionId);
@@ -176,7 +182,7 @@ struct Open<P> {
     partition: P,
     session: SessionId,
     /// What the leader has; `None` if it does not know.
-    stock: Option<Stock>,
+    leader_ranges: Option<LeaderRanges>,
 }
 
 /// An opening that this broker's metadata are not ready for.
@@ -192,12 +198,12 @@ struct Request {
     topic_id: TopicId,
     index: PartitionIndex,
     leader_epoch: LeaderEpoch,
-    stock: Option<Stock>,
+    leader_ranges: Option<LeaderRanges>,
 }
 
-/// Work on a log that waits for the disk. Messages behind it build on it, so [`Receiver::on_done`] comes before the next one.
+/// Work on a log that waits for the disk. Messages behind it build on it, so [`ReplicationReceiver::on_done`] comes before the next one.
 #[derive(Debug)]
-pub struct OnDisk<P> {
+pub struct PendingLogCut<P> {
     /// The partition's handle.
     pub handle: u32,
     /// The partition.
@@ -205,12 +211,12 @@ pub struct OnDisk<P> {
     /// The session that asks for it.
     pub session: SessionId,
     /// What to do.
-    pub cut: Cut,
+    pub cut: LogCut,
 }
 
 /// How a log is cut.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cut {
+pub enum LogCut {
     /// To what the leader has.
     Truncate {
         /// The largest epoch that the leader knows up to the follower's last.
@@ -232,36 +238,36 @@ pub enum Cut {
 
 /// The follower's end of one stream. Times are monotonic.
 #[derive(Debug)]
-pub struct Receiver<P> {
+pub struct ReplicationReceiver<P> {
     open: BTreeMap<u32, Open<P>>,
     parked: VecDeque<Parked>,
     /// To go into the next frame.
-    answers: Vec<ToLeader>,
+    answers: Vec<MessageToLeader>,
     consumed_bytes: u64,
     /// The leader knows of `consumed_bytes`.
-    is_told: bool,
+    is_reported: bool,
 }
 
-impl<P> Default for Receiver<P> {
+impl<P> Default for ReplicationReceiver<P> {
     fn default() -> Self {
         Self {
             open: BTreeMap::new(),
             parked: VecDeque::new(),
             answers: Vec::new(),
             consumed_bytes: 0,
-            is_told: true,
+            is_reported: true,
         }
     }
 }
 
-impl<P: Clone> Receiver<P> {
+impl<P: Clone> ReplicationReceiver<P> {
     /// The partition of that handle, if it is open.
     #[must_use]
     pub fn partition(&self, handle: u32) -> Option<&P> {
         self.open.get(&handle).map(|open| &open.partition)
     }
 
-    /// When [`Receiver::give_up_parked`] has something to do; `None` if nothing waits for newer metadata.
+    /// When [`ReplicationReceiver::give_up_parked`] has something to do; `None` if nothing waits for newer metadata.
     #[must_use]
     pub fn parked_until(&self) -> Option<Duration> {
         self.parked.iter().map(|parked| parked.until).min()
@@ -271,37 +277,37 @@ impl<P: Clone> Receiver<P> {
     pub fn on_message<R>(
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
-        message: ToFollower<R>,
+        message: MessageToFollower<R>,
         now: impl FnOnce() -> Duration,
-    ) -> Option<OnDisk<P>> {
+    ) -> Option<PendingLogCut<P>> {
         match message {
-            ToFollower::Open {
+            MessageToFollower::Open {
                 handle,
                 topic_id,
                 partition,
                 leader_epoch,
-                stock,
+                leader_ranges,
             } => {
                 let request = Request {
                     handle,
                     topic_id,
                     index: partition,
                     leader_epoch,
-                    stock,
+                    leader_ranges,
                 };
                 return self.try_open(followed, request, now() + PARKED_MAX);
             }
-            ToFollower::Reconcile { handle, reconcile } => {
+            MessageToFollower::Reconcile { handle, reconcile } => {
                 return self.on_reconcile(followed, handle, reconcile);
             }
-            ToFollower::Append {
+            MessageToFollower::Append {
                 handle,
                 base_offset,
                 offsets,
                 batches,
             } => {
                 self.consumed_bytes += followed.size(&batches) as u64;
-                self.is_told = false;
+                self.is_reported = false;
                 // Messages for partitions that are not open were on their way when the leader was told.
                 if let Some(open) = self.open.get(&handle) {
                     let at = (base_offset, offsets);
@@ -309,13 +315,13 @@ impl<P: Clone> Receiver<P> {
                     self.acknowledge_or_refuse(followed, handle, appended);
                 }
             }
-            ToFollower::Offsets { handle, offsets } => {
+            MessageToFollower::Offsets { handle, offsets } => {
                 if let Some(open) = self.open.get(&handle) {
                     let taken = followed.on_offsets(&open.partition, open.session, offsets);
                     self.acknowledge_or_refuse(followed, handle, taken.map(|()| None));
                 }
             }
-            ToFollower::Close { handle } => {
+            MessageToFollower::Close { handle } => {
                 self.parked.retain(|parked| parked.request.handle != handle);
                 self.close(followed, handle);
             }
@@ -327,27 +333,27 @@ impl<P: Clone> Receiver<P> {
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         handle: u32,
-        reconcile: Reconcile,
-    ) -> Option<OnDisk<P>> {
+        reconcile: ReconcileAction,
+    ) -> Option<PendingLogCut<P>> {
         let open = self.open.get(&handle)?;
         let cut = match reconcile {
-            Reconcile::Follow { offset, offsets } => {
+            ReconcileAction::Follow { offset, offsets } => {
                 let at = (offset, offsets);
-                let stock = open.stock.as_ref();
+                let stock = open.leader_ranges.as_ref();
                 let result = followed.follow(&open.partition, open.session, at, stock);
                 self.acknowledge_or_refuse(followed, handle, result);
                 return None;
             }
-            Reconcile::Truncate {
+            ReconcileAction::Truncate {
                 leader_epoch,
                 end_offset,
-            } => Cut::Truncate {
+            } => LogCut::Truncate {
                 leader_epoch,
                 end_offset,
             },
-            Reconcile::StartAt { offset } => Cut::StartAt { offset },
+            ReconcileAction::StartAt { offset } => LogCut::StartAt { offset },
         };
-        Some(OnDisk {
+        Some(PendingLogCut {
             handle,
             partition: open.partition.clone(),
             session: open.session,
@@ -360,10 +366,12 @@ impl<P: Clone> Receiver<P> {
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         handle: u32,
-        done: Result<Position, RefusalReason>,
+        done: Result<LogExtent, FollowerRejection>,
     ) {
         match done {
-            Ok(position) => self.answers.push(ToLeader::Position { handle, position }),
+            Ok(position) => self
+                .answers
+                .push(MessageToLeader::Position { handle, position }),
             Err(reason) => self.refuse(followed, handle, reason),
         }
     }
@@ -374,23 +382,23 @@ impl<P: Clone> Receiver<P> {
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         request: Request,
         until: Duration,
-    ) -> Option<OnDisk<P>> {
+    ) -> Option<PendingLogCut<P>> {
         let handle = request.handle;
         if self.open.len() + self.parked.len() >= OPEN_MAX {
-            self.refuse(followed, handle, RefusalReason::NotReplica);
+            self.refuse(followed, handle, FollowerRejection::NotReplica);
             return None;
         }
         let found = followed.find(request.topic_id, request.index);
         let known = found.registration;
         match found.leader {
-            Standing::Registered => {}
-            Standing::Unknown => {
+            LeaderStatus::Registered => {}
+            LeaderStatus::Unknown => {
                 self.park(request, until);
                 return None;
             }
-            Standing::Replaced => {
+            LeaderStatus::Replaced => {
                 let current = known.map_or(request.leader_epoch, |known| known.leader_epoch);
-                self.refuse(followed, handle, RefusalReason::StaleEpoch { current });
+                self.refuse(followed, handle, FollowerRejection::StaleEpoch { current });
                 return None;
             }
         }
@@ -409,31 +417,32 @@ impl<P: Clone> Receiver<P> {
                 return None;
             }
         };
-        let stock = request.stock.as_ref();
+        let stock = request.leader_ranges.as_ref();
         let is_certain = stock.and_then(|stock| stock.is_certain);
         let lacks_from = stock.and_then(|stock| followed.lacks_from(&partition, stock));
         let counts = known.is_none_or(|known| known.counts);
         let copy_from = lacks_from.filter(|_| !counts && is_certain != Some(false));
         if copy_from.is_some() && is_certain.is_none() {
             followed.close(&partition, session);
-            self.refuse(followed, handle, RefusalReason::Incomplete);
+            self.refuse(followed, handle, FollowerRejection::Incomplete);
             return None;
         }
         let open = Open {
             partition: partition.clone(),
             session,
-            stock: request.stock,
+            leader_ranges: request.leader_ranges,
         };
         self.open.insert(handle, open);
         let Some(offset) = copy_from else {
-            self.answers.push(ToLeader::Position { handle, position });
+            self.answers
+                .push(MessageToLeader::Position { handle, position });
             return None;
         };
-        Some(OnDisk {
+        Some(PendingLogCut {
             handle,
             partition,
             session,
-            cut: Cut::CopyFrom { offset },
+            cut: LogCut::CopyFrom { offset },
         })
     }
 
@@ -448,8 +457,8 @@ impl<P: Clone> Receiver<P> {
         let known = known.filter(|known| known.leader_epoch >= request.leader_epoch);
         match known.map(|known| known.is_replica) {
             None => self.park(request, until),
-            Some(true) => self.refuse(followed, request.handle, RefusalReason::Storage),
-            Some(false) => self.refuse(followed, request.handle, RefusalReason::NotReplica),
+            Some(true) => self.refuse(followed, request.handle, FollowerRejection::Storage),
+            Some(false) => self.refuse(followed, request.handle, FollowerRejection::NotReplica),
         }
     }
 
@@ -457,7 +466,7 @@ impl<P: Clone> Receiver<P> {
         self.parked.push_back(Parked { request, until });
     }
 
-    /// How many openings wait for newer metadata. [`Receiver::try_parked`] tries the first of them.
+    /// How many openings wait for newer metadata. [`ReplicationReceiver::try_parked`] tries the first of them.
     #[must_use]
     pub fn parked_count(&self) -> usize {
         self.parked.len()
@@ -467,7 +476,7 @@ impl<P: Clone> Receiver<P> {
     pub fn try_parked<R>(
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
-    ) -> Option<OnDisk<P>> {
+    ) -> Option<PendingLogCut<P>> {
         let parked = self.parked.pop_front()?;
         self.try_open(followed, parked.request, parked.until)
     }
@@ -479,8 +488,8 @@ impl<P: Clone> Receiver<P> {
             let is_over = parked.until <= now;
             if is_over {
                 let handle = parked.request.handle;
-                let reason = RefusalReason::Behind;
-                answers.push(ToLeader::Refused { handle, reason });
+                let reason = FollowerRejection::Behind;
+                answers.push(MessageToLeader::Refused { handle, reason });
             }
             !is_over
         });
@@ -492,14 +501,14 @@ impl<P: Clone> Receiver<P> {
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         (handle, session): (u32, SessionId),
-        acked: Option<Acked>,
+        acked: Option<FollowerAck>,
     ) {
         if self
             .open
             .get(&handle)
             .is_some_and(|open| open.session == session)
         {
-            let acked = acked.ok_or(RefusalReason::Storage);
+            let acked = acked.ok_or(FollowerRejection::Storage);
             self.acknowledge_or_refuse(followed, handle, acked.map(Some));
         }
     }
@@ -508,14 +517,16 @@ impl<P: Clone> Receiver<P> {
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         handle: u32,
-        result: Result<Option<Acked>, RefusalReason>,
+        result: Result<Option<FollowerAck>, FollowerRejection>,
     ) {
         match result {
             Ok(Some(acked)) => {
-                let ack = ToLeader::Ack { handle, acked };
+                let ack = MessageToLeader::Ack { handle, acked };
                 // Only the last of several acknowledgements in a row is worth sending.
                 match self.answers.last_mut() {
-                    Some(last @ ToLeader::Ack { .. }) if last.handle() == handle => *last = ack,
+                    Some(last @ MessageToLeader::Ack { .. }) if last.handle() == handle => {
+                        *last = ack;
+                    }
                     _ => self.answers.push(ack),
                 }
             }
@@ -528,10 +539,11 @@ impl<P: Clone> Receiver<P> {
         &mut self,
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         handle: u32,
-        reason: RefusalReason,
+        reason: FollowerRejection,
     ) {
         self.close(followed, handle);
-        self.answers.push(ToLeader::Refused { handle, reason });
+        self.answers
+            .push(MessageToLeader::Refused { handle, reason });
     }
 
     fn close<R>(
@@ -546,11 +558,11 @@ impl<P: Clone> Receiver<P> {
 
     /// The next frame to the leader: messages, and how many record bytes were taken off the stream since it began. `None`
     /// if there is nothing to say.
-    pub fn take_answer(&mut self) -> Option<(Vec<ToLeader>, u64)> {
-        if self.answers.is_empty() && self.is_told {
+    pub fn take_answer(&mut self) -> Option<(Vec<MessageToLeader>, u64)> {
+        if self.answers.is_empty() && self.is_reported {
             return None;
         }
-        self.is_told = true;
+        self.is_reported = true;
         let count = self.answers.len().min(FRAME_ITEMS);
         let items = self.answers.drain(..count).collect();
         Some((items, self.consumed_bytes))

@@ -4,7 +4,7 @@ use types::{NodeId, PartitionEpoch};
 
 /// What the controller committed about the partition, as far as replication asks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Registration {
+pub struct CommittedPartition {
     /// Counts the changes; an older registration than the one known is ignored.
     pub partition_epoch: PartitionEpoch,
     /// Everyone who should hold the partition, preferred leader first.
@@ -15,7 +15,7 @@ pub struct Registration {
     pub min_isr: usize,
 }
 
-impl Registration {
+impl CommittedPartition {
     /// Whether fewer replicas are in sync than the minimum.
     #[must_use]
     pub fn is_below_min_isr(&self) -> bool {

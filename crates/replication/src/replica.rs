@@ -11,25 +11,26 @@ use std::sync::Arc;
 use types::{LeaderEpoch, NodeId, Offset};
 
 use crate::{
-    AckError, Acked, Answer, EpochHistory, Follower, IsrWatch, Leader, Leadership, Link, Offsets,
-    OpenRefusal, Opening, PartitionKey, Position, Proposal, Reconcile, Refusal, Registration,
-    SessionId, Start, Truncation, Urgency, WatchedLeader,
+    AckError, CommittedPartition, EpochHistory, FollowerAck, FollowerError, FollowerLink,
+    FollowerState, IsrProposal, IsrProposalFailure, IsrWatch, LeaderOffsets, LeaderStart,
+    LeaderState, LogExtent, MarkUrgency, OpenDecision, OpenPartitionError, PartitionKey,
+    PartitionLeadership, ReconcileAction, SessionId, TruncationPoint, WatchedLeader,
 };
 
 /// What a replica is.
 #[derive(Debug)]
-pub enum Role<L> {
+pub enum ReplicaRole<L> {
     /// It leads.
-    Leader(Box<Leadership<L>>),
+    Leader(Box<PartitionLeadership<L>>),
     /// It follows a leader, or waits for one.
-    Follower(Follower),
+    Follower(FollowerState),
     /// It serves nothing.
-    Stopped(Stop),
+    Stopped(ReplicaStopReason),
 }
 
 /// Why a replica serves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub enum ReplicaStopReason {
     /// Its log directory failed: for good.
     Final,
     /// It could not begin to lead in that epoch: the next decision is another chance.
@@ -38,20 +39,20 @@ pub enum Stop {
 
 /// What the controller's decision means for a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum RoleTransition {
     /// The decision is older than the one in force, or the disk has failed.
     Ignore,
-    /// It leads on in the same epoch, perhaps with another ISR: [`Replica::on_registration`].
+    /// It leads on in the same epoch, perhaps with another ISR: [`LocalReplica::on_registration`].
     LeadOn,
-    /// It begins to lead, or leads on in another epoch: [`Replica::lead`], or [`Replica::cannot_lead`].
+    /// It begins to lead, or leads on in another epoch: [`LocalReplica::lead`], or [`LocalReplica::cannot_lead`].
     Lead,
-    /// [`Replica::follow`].
+    /// [`LocalReplica::follow`].
     Follow,
 }
 
 /// The high watermark moved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Moved {
+pub struct HighWatermarkAdvance {
     /// Exclusive end of what is committed.
     pub high_watermark: Offset,
     /// Whether the whole log is committed.
@@ -62,7 +63,7 @@ pub struct Moved {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AckEffect {
     /// The high watermark moved.
-    pub moved: Option<Moved>,
+    pub moved: Option<HighWatermarkAdvance>,
     /// The follower has deleted records since it spoke last.
     pub has_deleted: bool,
     /// The ISR should be looked at now.
@@ -71,28 +72,32 @@ pub struct AckEffect {
 
 /// One replica of a partition. Owned by the partition, under its lock.
 #[derive(Debug)]
-pub struct Replica<L> {
+pub struct LocalReplica<L> {
     key: PartitionKey,
     watch: Arc<IsrWatch>,
-    role: Role<L>,
+    role: ReplicaRole<L>,
     high_watermark: Offset,
 }
 
-impl<L: Link> Replica<L> {
+impl<L: FollowerLink> LocalReplica<L> {
     /// A replica whose role is not known yet. `high_watermark` is what was known of it before.
     #[must_use]
     pub const fn new(key: PartitionKey, watch: Arc<IsrWatch>, high_watermark: Offset) -> Self {
         Self {
             key,
             watch,
-            role: Role::Follower(Follower::new(LeaderEpoch::NONE, None, high_watermark)),
+            role: ReplicaRole::Follower(FollowerState::new(
+                LeaderEpoch::NONE,
+                None,
+                high_watermark,
+            )),
             high_watermark,
         }
     }
 
     /// What it is.
     #[must_use]
-    pub const fn role(&self) -> &Role<L> {
+    pub const fn role(&self) -> &ReplicaRole<L> {
         &self.role
     }
 
@@ -106,116 +111,126 @@ impl<L: Link> Replica<L> {
     #[must_use]
     pub fn leader_epoch(&self) -> LeaderEpoch {
         match &self.role {
-            Role::Leader(leading) => leading.leader.leader_epoch(),
-            Role::Follower(follower) => follower.leader_epoch(),
+            ReplicaRole::Leader(leading) => leading.leader.leader_epoch(),
+            ReplicaRole::Follower(follower) => follower.leader_epoch(),
             // What could not be led may be tried again with the same decision.
-            Role::Stopped(Stop::CannotLead(leader_epoch)) => *leader_epoch,
-            Role::Stopped(Stop::Final) => LeaderEpoch::NONE,
+            ReplicaRole::Stopped(ReplicaStopReason::CannotLead(leader_epoch)) => *leader_epoch,
+            ReplicaRole::Stopped(ReplicaStopReason::Final) => LeaderEpoch::NONE,
         }
     }
 
     /// What it keeps while it leads.
     #[must_use]
-    pub fn leading(&self) -> Option<&Leadership<L>> {
+    pub fn leading(&self) -> Option<&PartitionLeadership<L>> {
         match &self.role {
-            Role::Leader(leading) => Some(leading),
-            Role::Follower(_) | Role::Stopped(_) => None,
+            ReplicaRole::Leader(leading) => Some(leading),
+            ReplicaRole::Follower(_) | ReplicaRole::Stopped(_) => None,
         }
     }
 
     /// What it keeps while it leads.
-    pub fn leading_mut(&mut self) -> Option<&mut Leadership<L>> {
+    pub fn leading_mut(&mut self) -> Option<&mut PartitionLeadership<L>> {
         match &mut self.role {
-            Role::Leader(leading) => Some(leading),
-            Role::Follower(_) | Role::Stopped(_) => None,
+            ReplicaRole::Leader(leading) => Some(leading),
+            ReplicaRole::Follower(_) | ReplicaRole::Stopped(_) => None,
         }
     }
 
     /// What it keeps while it follows.
-    pub const fn following_mut(&mut self) -> Option<&mut Follower> {
+    pub const fn following_mut(&mut self) -> Option<&mut FollowerState> {
         match &mut self.role {
-            Role::Follower(follower) => Some(follower),
-            Role::Leader(_) | Role::Stopped(_) => None,
+            ReplicaRole::Follower(follower) => Some(follower),
+            ReplicaRole::Leader(_) | ReplicaRole::Stopped(_) => None,
         }
     }
 }
 
 /// Taking up what the controller decided.
-impl<L: Link> Replica<L> {
+impl<L: FollowerLink> LocalReplica<L> {
     /// What a decision means. `leads` says whether it names this broker as the leader.
     #[must_use]
-    pub fn step(&self, leader_epoch: LeaderEpoch, leads: bool) -> Step {
+    pub fn step(&self, leader_epoch: LeaderEpoch, leads: bool) -> RoleTransition {
         let current = self.leader_epoch();
-        if leader_epoch < current || matches!(self.role, Role::Stopped(Stop::Final)) {
-            return Step::Ignore;
+        if leader_epoch < current
+            || matches!(self.role, ReplicaRole::Stopped(ReplicaStopReason::Final))
+        {
+            return RoleTransition::Ignore;
         }
         match (leads, &self.role) {
-            (false, _) => Step::Follow,
-            (true, Role::Leader(_)) if leader_epoch == current => Step::LeadOn,
-            (true, _) => Step::Lead,
+            (false, _) => RoleTransition::Follow,
+            (true, ReplicaRole::Leader(_)) if leader_epoch == current => RoleTransition::LeadOn,
+            (true, _) => RoleTransition::Lead,
         }
     }
 
     /// Begins to lead, or leads on in another epoch. The epoch's start is written down already. Returns what it was, and how
     /// far the partition is committed at least.
-    pub fn lead(&mut self, start: Start) -> (Role<L>, Moved) {
+    pub fn lead(&mut self, start: LeaderStart) -> (ReplicaRole<L>, HighWatermarkAdvance) {
         let leader_epoch = start.leader_epoch;
         let since = match &self.role {
-            Role::Leader(former) => former.since(),
-            Role::Follower(_) | Role::Stopped(_) => leader_epoch,
+            ReplicaRole::Leader(former) => former.since(),
+            ReplicaRole::Follower(_) | ReplicaRole::Stopped(_) => leader_epoch,
         };
-        let leader = Leader::new(start);
+        let leader = LeaderState::new(start);
         self.high_watermark = leader.high_watermark();
-        let moved = Moved {
+        let moved = HighWatermarkAdvance {
             high_watermark: self.high_watermark,
             is_everything: self.high_watermark == leader.log_end_offset(),
         };
         let leader = WatchedLeader::new(leader, self.key, Arc::clone(&self.watch));
-        let leading = Leadership::new(leader, since);
-        let former = std::mem::replace(&mut self.role, Role::Leader(Box::new(leading)));
+        let leading = PartitionLeadership::new(leader, since);
+        let former = std::mem::replace(&mut self.role, ReplicaRole::Leader(Box::new(leading)));
         (former, moved)
     }
 
     /// The epoch's start cannot be written down. Returns what it was.
-    pub fn cannot_lead(&mut self, leader_epoch: LeaderEpoch) -> Role<L> {
-        self.stop(Stop::CannotLead(leader_epoch))
+    pub fn cannot_lead(&mut self, leader_epoch: LeaderEpoch) -> ReplicaRole<L> {
+        self.stop(ReplicaStopReason::CannotLead(leader_epoch))
     }
 
     /// Serves nothing any more. Returns what it was.
-    pub fn stop(&mut self, stop: Stop) -> Role<L> {
-        std::mem::replace(&mut self.role, Role::Stopped(stop))
+    pub fn stop(&mut self, stop: ReplicaStopReason) -> ReplicaRole<L> {
+        std::mem::replace(&mut self.role, ReplicaRole::Stopped(stop))
     }
 
     /// Follows that leader, or waits for one. Returns what it was, if that or the epoch is another one.
-    pub fn follow(&mut self, leader_epoch: LeaderEpoch, leader: Option<NodeId>) -> Option<Role<L>> {
-        if let Role::Follower(follower) = &mut self.role
+    pub fn follow(
+        &mut self,
+        leader_epoch: LeaderEpoch,
+        leader: Option<NodeId>,
+    ) -> Option<ReplicaRole<L>> {
+        if let ReplicaRole::Follower(follower) = &mut self.role
             && follower.leader_epoch() == leader_epoch
         {
             follower.on_leader(leader);
             return None;
         }
-        Some(self.follow_anew(leader_epoch, leader))
+        Some(self.restart_following(leader_epoch, leader))
     }
 
     /// There is no leader that it would follow from now on. Returns what it was.
-    pub fn retire(&mut self) -> Role<L> {
-        self.follow_anew(self.leader_epoch(), None)
+    pub fn retire(&mut self) -> ReplicaRole<L> {
+        self.restart_following(self.leader_epoch(), None)
     }
 
-    fn follow_anew(&mut self, leader_epoch: LeaderEpoch, leader: Option<NodeId>) -> Role<L> {
-        let follower = Follower::new(leader_epoch, leader, self.high_watermark);
-        std::mem::replace(&mut self.role, Role::Follower(follower))
+    fn restart_following(
+        &mut self,
+        leader_epoch: LeaderEpoch,
+        leader: Option<NodeId>,
+    ) -> ReplicaRole<L> {
+        let follower = FollowerState::new(leader_epoch, leader, self.high_watermark);
+        std::mem::replace(&mut self.role, ReplicaRole::Follower(follower))
     }
 }
 
 /// Leading. What has nothing to do with a leader changes nothing elsewhere.
-impl<L: Link> Replica<L> {
+impl<L: FollowerLink> LocalReplica<L> {
     /// The controller committed another registration in the same leader epoch.
     pub fn on_registration(
         &mut self,
-        registration: Registration,
+        registration: CommittedPartition,
         wakes: &mut L::Wakes,
-    ) -> Option<Moved> {
+    ) -> Option<HighWatermarkAdvance> {
         let leading = self.leading_mut()?;
         let advanced = leading.leader.wake().on_registration(registration);
         leading.drop_strangers();
@@ -223,7 +238,11 @@ impl<L: Link> Replica<L> {
     }
 
     /// `min.insync.replicas` changed.
-    pub fn on_min_isr(&mut self, min_isr: usize, wakes: &mut L::Wakes) -> Option<Moved> {
+    pub fn on_min_isr(
+        &mut self,
+        min_isr: usize,
+        wakes: &mut L::Wakes,
+    ) -> Option<HighWatermarkAdvance> {
         let advanced = self.leading_mut()?.leader.wake().on_min_isr(min_isr);
         self.on_advance(advanced, wakes)
     }
@@ -231,10 +250,10 @@ impl<L: Link> Replica<L> {
     /// The controller answered a proposal, or did not.
     pub fn on_answer(
         &mut self,
-        proposal: &Proposal,
-        answer: Answer,
+        proposal: &IsrProposal,
+        answer: IsrProposalFailure,
         wakes: &mut L::Wakes,
-    ) -> Option<Moved> {
+    ) -> Option<HighWatermarkAdvance> {
         let leading = self.leading_mut()?;
         if leading.leader.leader_epoch() != proposal.leader_epoch {
             return None;
@@ -244,10 +263,10 @@ impl<L: Link> Replica<L> {
     }
 
     /// A connection to a follower offers to carry the partition under `handle`.
-    pub fn open_stream(&mut self, link: L, session: SessionId, handle: u32) -> Opening {
+    pub fn open_stream(&mut self, link: L, session: SessionId, handle: u32) -> OpenDecision {
         match self.leading_mut() {
             Some(leading) => leading.open(link, session, handle),
-            None => Opening::NotLed,
+            None => OpenDecision::NotLed,
         }
     }
 
@@ -259,16 +278,16 @@ impl<L: Link> Replica<L> {
     pub fn on_position(
         &mut self,
         (follower, session): (NodeId, SessionId),
-        position: &Position,
+        position: &LogExtent,
         log_start_offset: Offset,
         history: &dyn EpochHistory,
         wakes: &mut L::Wakes,
-    ) -> Result<(Reconcile, Option<Moved>), AckError> {
+    ) -> Result<(ReconcileAction, Option<HighWatermarkAdvance>), AckError> {
         let leading = self.leading_mut().ok_or(AckError::OtherSession)?;
         let (reconcile, advanced) =
             leading.on_position(follower, session, position, log_start_offset, history)?;
         let moved = self.on_advance(advanced, wakes);
-        if let Reconcile::Follow { offset, offsets } = reconcile
+        if let ReconcileAction::Follow { offset, offsets } = reconcile
             && let Some(leading) = self.leading_mut()
         {
             leading.on_follow(session, offset, offsets, wakes);
@@ -282,11 +301,11 @@ impl<L: Link> Replica<L> {
         log_end_offset: Offset,
         is_new: bool,
         wakes: &mut L::Wakes,
-    ) -> Option<Moved> {
+    ) -> Option<HighWatermarkAdvance> {
         let leading = self.leading_mut()?;
         let advanced = leading.leader.wake().on_append(log_end_offset);
         if is_new {
-            leading.mark(Urgency::Data, wakes);
+            leading.mark(MarkUrgency::Data, wakes);
         }
         self.on_advance(advanced, wakes)
     }
@@ -298,7 +317,7 @@ impl<L: Link> Replica<L> {
     pub fn on_ack(
         &mut self,
         (follower, session): (NodeId, SessionId),
-        acked: Acked,
+        acked: FollowerAck,
         wakes: &mut L::Wakes,
     ) -> Result<AckEffect, AckError> {
         let leading = self.leading_mut().ok_or(AckError::OtherSession)?;
@@ -328,7 +347,7 @@ impl<L: Link> Replica<L> {
         synced: Offset,
         is_durable: bool,
         wakes: &mut L::Wakes,
-    ) -> Option<Moved> {
+    ) -> Option<HighWatermarkAdvance> {
         let leader = self.leading_mut()?.leader.wake();
         let advanced = match leader.durable_offset().is_some() == is_durable {
             true => leader.on_durable(synced),
@@ -338,12 +357,16 @@ impl<L: Link> Replica<L> {
     }
 
     /// What a change of the leader's state did to the high watermark. Its followers will hear of it.
-    fn on_advance(&mut self, advanced: Option<Offset>, wakes: &mut L::Wakes) -> Option<Moved> {
+    fn on_advance(
+        &mut self,
+        advanced: Option<Offset>,
+        wakes: &mut L::Wakes,
+    ) -> Option<HighWatermarkAdvance> {
         let high_watermark = advanced?;
         self.high_watermark = high_watermark;
         let leading = self.leading_mut()?;
-        leading.mark(Urgency::Idle, wakes);
-        Some(Moved {
+        leading.mark(MarkUrgency::Idle, wakes);
+        Some(HighWatermarkAdvance {
             high_watermark,
             is_everything: high_watermark == leading.leader.log_end_offset(),
         })
@@ -351,46 +374,50 @@ impl<L: Link> Replica<L> {
 }
 
 /// Following.
-impl<L: Link> Replica<L> {
-    /// The follower, if that leader may open the partition here in that epoch; [`Follower::on_open`] comes next.
+impl<L: FollowerLink> LocalReplica<L> {
+    /// The follower, if that leader may open the partition here in that epoch; [`FollowerState::on_open`] comes next.
     ///
     /// # Errors
-    /// See [`OpenRefusal`].
+    /// See [`OpenPartitionError`].
     pub fn follower_of(
         &mut self,
         leader: NodeId,
         leader_epoch: LeaderEpoch,
-    ) -> Result<&mut Follower, OpenRefusal> {
+    ) -> Result<&mut FollowerState, OpenPartitionError> {
         let current = self.leader_epoch();
         match &mut self.role {
-            Role::Leader(_) if leader_epoch > current => Err(OpenRefusal::Behind { current }),
-            Role::Follower(follower)
+            ReplicaRole::Leader(_) if leader_epoch > current => {
+                Err(OpenPartitionError::Behind { current })
+            }
+            ReplicaRole::Follower(follower)
                 if leader_epoch != current || follower.leader() == Some(leader) =>
             {
                 Ok(follower)
             }
-            Role::Leader(_) | Role::Follower(_) => Err(OpenRefusal::Stale { current }),
-            Role::Stopped(_) => Err(OpenRefusal::Stopped),
+            ReplicaRole::Leader(_) | ReplicaRole::Follower(_) => {
+                Err(OpenPartitionError::Stale { current })
+            }
+            ReplicaRole::Stopped(_) => Err(OpenPartitionError::Stopped),
         }
     }
 
     /// Takes over the leader's offsets as far as this log reaches, which ends at `log_end_offset`. Returns where the log is
-    /// to begin: [`Replica::on_log_start`] follows.
+    /// to begin: [`LocalReplica::on_log_start`] follows.
     ///
     /// # Errors
-    /// See [`Refusal`].
+    /// See [`FollowerError`].
     pub fn on_offsets(
         &mut self,
         session: SessionId,
-        offsets: Offsets,
+        offsets: LeaderOffsets,
         log_end_offset: Offset,
-    ) -> Result<(Offset, Option<Moved>), Refusal> {
-        let follower = self.following_mut().ok_or(Refusal::OtherSession)?;
+    ) -> Result<(Offset, Option<HighWatermarkAdvance>), FollowerError> {
+        let follower = self.following_mut().ok_or(FollowerError::OtherSession)?;
         let advanced =
             follower.on_high_watermark(session, offsets.high_watermark, log_end_offset)?;
         let moved = advanced.map(|high_watermark| {
             self.high_watermark = high_watermark;
-            Moved {
+            HighWatermarkAdvance {
                 high_watermark,
                 is_everything: high_watermark == log_end_offset,
             }
@@ -404,18 +431,18 @@ impl<L: Link> Replica<L> {
     }
 
     /// The leader's log parts from this one. Returns where to cut, before which no client may read beyond that;
-    /// [`Replica::on_cut`] follows.
+    /// [`LocalReplica::on_cut`] follows.
     ///
     /// # Errors
-    /// See [`Refusal`]; nothing is to be cut.
+    /// See [`FollowerError`]; nothing is to be cut.
     pub fn on_truncate(
         &mut self,
         session: SessionId,
         (leader_epoch, end_offset): (LeaderEpoch, Offset),
-        position: &Position,
+        position: &LogExtent,
         history: &dyn EpochHistory,
-    ) -> Result<Truncation, Refusal> {
-        let follower = self.following_mut().ok_or(Refusal::OtherSession)?;
+    ) -> Result<TruncationPoint, FollowerError> {
+        let follower = self.following_mut().ok_or(FollowerError::OtherSession)?;
         let cut = follower.on_truncate(session, leader_epoch, end_offset, position, history)?;
         self.high_watermark = self.high_watermark.min(cut.offset);
         Ok(cut)

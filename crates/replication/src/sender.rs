@@ -17,8 +17,8 @@ use std::time::Duration;
 use types::Offset;
 
 use crate::{
-    Lane, LedPartitions, PartitionKey, Pause, Reconcile, Records, RefusalReason, SessionId, Take,
-    ToFollower, ToLeader,
+    FollowerRejection, LedPartitions, MessageToFollower, MessageToLeader, OutboundData,
+    OutboundRecords, PartitionKey, ReadBackoff, ReconcileAction, ReplicationLane, SessionId,
 };
 
 /// How long offsets wait for records to travel with. A consumer that reads from a follower waits as long for the last
@@ -28,7 +28,7 @@ const IDLE_DELAY: Duration = Duration::from_millis(20);
 const FRAME_ITEMS: usize = 4096;
 
 /// Before a partition is opened again that was closed because something did not fit.
-const AFTER_MISFIT: Duration = Duration::from_millis(100);
+const AFTER_MISMATCH: Duration = Duration::from_millis(100);
 /// The same if the follower's metadata are behind: it has waited already.
 const AFTER_BEHIND: Duration = Duration::from_millis(50);
 /// The same if a disk fails.
@@ -37,10 +37,10 @@ const AFTER_STORAGE: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_secs(4);
 const DOUBLINGS_MAX: u32 = 6;
 
-impl Pause {
+impl ReadBackoff {
     const fn duration(self) -> Duration {
         match self {
-            Self::Misfit => AFTER_MISFIT,
+            Self::LogChanged => AFTER_MISMATCH,
             Self::Storage => AFTER_STORAGE,
         }
     }
@@ -60,7 +60,7 @@ pub struct SenderLimits {
 struct Carried<P> {
     partition: P,
     session: SessionId,
-    /// It is in [`Sender::data`].
+    /// It is in [`ReplicationSender::data`].
     is_queued: bool,
     /// Where the follower began to follow. What it acknowledges beyond is progress.
     follows_from: Option<Offset>,
@@ -70,14 +70,14 @@ struct Carried<P> {
 
 /// The leader's end of one stream. Times are monotonic.
 #[derive(Debug)]
-pub struct Sender<P, R> {
-    lane: Lane,
+pub struct ReplicationSender<P, R> {
+    lane: ReplicationLane,
     limits: SenderLimits,
     carried: BTreeMap<u32, Carried<P>>,
     handles: BTreeMap<PartitionKey, u32>,
     next_handle: u32,
     /// Goes out before everything else.
-    control: VecDeque<ToFollower<R>>,
+    control: VecDeque<MessageToFollower<R>>,
     /// Partitions with records to send, in turn.
     data: VecDeque<u32>,
     /// Partitions whose offsets moved, and until when they wait.
@@ -98,10 +98,10 @@ pub struct Sender<P, R> {
     held_back_until: Option<Duration>,
 }
 
-impl<P: Clone, R> Sender<P, R> {
+impl<P: Clone, R> ReplicationSender<P, R> {
     /// A connection that carries nothing yet.
     #[must_use]
-    pub const fn new(lane: Lane, limits: SenderLimits) -> Self {
+    pub const fn new(lane: ReplicationLane, limits: SenderLimits) -> Self {
         Self {
             lane,
             limits,
@@ -125,7 +125,9 @@ impl<P: Clone, R> Sender<P, R> {
     /// Whether a connection for replicas that are behind has nothing left to do.
     #[must_use]
     pub fn is_done(&self) -> bool {
-        self.lane == Lane::CatchUp && self.carried.is_empty() && self.to_reopen.is_empty()
+        self.lane == ReplicationLane::CatchUp
+            && self.carried.is_empty()
+            && self.to_reopen.is_empty()
     }
 
     /// Whether offsets that move now will be told soon, without anyone asking for it.
@@ -178,7 +180,7 @@ impl<P: Clone, R> Sender<P, R> {
 }
 
 /// Which partitions it carries.
-impl<P: Clone, R> Sender<P, R> {
+impl<P: Clone, R> ReplicationSender<P, R> {
     /// The partition has to be carried, or not any more, or in another epoch.
     pub fn on_touched(
         &mut self,
@@ -212,12 +214,12 @@ impl<P: Clone, R> Sender<P, R> {
         // Four billion openings on one connection would take years.
         self.next_handle = self.next_handle.wrapping_add(1);
         let key = led.key(&partition);
-        self.control.push_back(ToFollower::Open {
+        self.control.push_back(MessageToFollower::Open {
             handle,
             topic_id: key.0,
             partition: key.1,
             leader_epoch: opened.leader_epoch,
-            stock: opened.stock,
+            leader_ranges: opened.leader_ranges,
         });
         self.handles.insert(key, handle);
         let carried = Carried {
@@ -242,7 +244,7 @@ impl<P: Clone, R> Sender<P, R> {
             self.handles.remove(&key);
         }
         led.close(&carried.partition, carried.session);
-        self.control.push_back(ToFollower::Close { handle });
+        self.control.push_back(MessageToFollower::Close { handle });
         Some(carried.partition)
     }
 
@@ -286,12 +288,12 @@ impl<P: Clone, R> Sender<P, R> {
 }
 
 /// What the follower says.
-impl<P: Clone, R> Sender<P, R> {
+impl<P: Clone, R> ReplicationSender<P, R> {
     /// The follower says something about a partition.
     pub fn on_message(
         &mut self,
         led: &mut impl LedPartitions<Partition = P, Records = R>,
-        message: ToLeader,
+        message: MessageToLeader,
         now: Duration,
     ) {
         let handle = message.handle();
@@ -301,23 +303,23 @@ impl<P: Clone, R> Sender<P, R> {
         };
         let (partition, session) = (&carried.partition, carried.session);
         match message {
-            ToLeader::Position { position, .. } => {
+            MessageToLeader::Position { position, .. } => {
                 let Ok(reconcile) = led.on_position(partition, session, &position) else {
-                    return self.close_and_open_again(led, handle, AFTER_MISFIT, now);
+                    return self.close_and_open_again(led, handle, AFTER_MISMATCH, now);
                 };
                 self.control
-                    .push_back(ToFollower::Reconcile { handle, reconcile });
-                if let Reconcile::Follow { offset, .. } = reconcile {
+                    .push_back(MessageToFollower::Reconcile { handle, reconcile });
+                if let ReconcileAction::Follow { offset, .. } = reconcile {
                     carried.follows_from = Some(offset);
                     // The live lane is woken by marks; the catch-up lane looks for itself.
-                    if self.lane == Lane::CatchUp {
+                    if self.lane == ReplicationLane::CatchUp {
                         self.queue(handle);
                     }
                 }
             }
-            ToLeader::Ack { acked, .. } => {
+            MessageToLeader::Ack { acked, .. } => {
                 if led.on_ack(partition, session, acked).is_err() {
-                    return self.close_and_open_again(led, handle, AFTER_MISFIT, now);
+                    return self.close_and_open_again(led, handle, AFTER_MISMATCH, now);
                 }
                 let end = acked.log_end_offset;
                 // More than it came with: all is well.
@@ -328,15 +330,15 @@ impl<P: Clone, R> Sender<P, R> {
                     self.hand_over(led, handle);
                 }
             }
-            ToLeader::Refused { reason, .. } => {
+            MessageToLeader::Refused { reason, .. } => {
                 led.on_refused(partition, session, reason);
                 let pause = match reason {
                     // The image that says so will close the partition; until then there is nothing to do.
-                    RefusalReason::StaleEpoch { .. }
-                    | RefusalReason::NotReplica
-                    | RefusalReason::Diverged => AFTER_MISFIT,
-                    RefusalReason::Behind | RefusalReason::Incomplete => AFTER_BEHIND,
-                    RefusalReason::Storage => AFTER_STORAGE,
+                    FollowerRejection::StaleEpoch { .. }
+                    | FollowerRejection::NotReplica
+                    | FollowerRejection::Diverged => AFTER_MISMATCH,
+                    FollowerRejection::Behind | FollowerRejection::Incomplete => AFTER_BEHIND,
+                    FollowerRejection::Storage => AFTER_STORAGE,
                 };
                 self.close_and_open_again(led, handle, pause, now);
             }
@@ -345,7 +347,7 @@ impl<P: Clone, R> Sender<P, R> {
 }
 
 /// What it says.
-impl<P: Clone, R> Sender<P, R> {
+impl<P: Clone, R> ReplicationSender<P, R> {
     /// Opens partitions whose pause is over and, on the catch-up lane, begins to read for the partition whose turn it is.
     pub fn look(
         &mut self,
@@ -359,7 +361,7 @@ impl<P: Clone, R> Sender<P, R> {
                 self.on_touched(led, partition);
             }
         }
-        if self.lane == Lane::CatchUp {
+        if self.lane == ReplicationLane::CatchUp {
             self.catch_up(led, now);
         }
     }
@@ -367,7 +369,7 @@ impl<P: Clone, R> Sender<P, R> {
     /// Whether there is something to send now.
     #[must_use]
     pub fn has_frame(&self, now: Duration) -> bool {
-        let sends_data = self.lane == Lane::Live && self.has_window();
+        let sends_data = self.lane == ReplicationLane::Live && self.has_window();
         !self.control.is_empty()
             || (sends_data && !self.data.is_empty())
             || self.idle_due.is_some_and(|due| due <= now)
@@ -378,14 +380,14 @@ impl<P: Clone, R> Sender<P, R> {
         &mut self,
         led: &mut impl LedPartitions<Partition = P, Records = R>,
         now: Duration,
-    ) -> Vec<ToFollower<R>> {
+    ) -> Vec<MessageToFollower<R>> {
         let control = self.control.len().min(FRAME_ITEMS);
         let mut frame: Vec<_> = self.control.drain(..control).collect();
         if !self.control.is_empty() {
             // Records must not overtake what announces them.
             return frame;
         }
-        if self.lane == Lane::Live {
+        if self.lane == ReplicationLane::Live {
             self.pack_records(led, &mut frame, now);
         }
         let has_records = !frame.is_empty();
@@ -401,7 +403,7 @@ impl<P: Clone, R> Sender<P, R> {
     fn pack_records(
         &mut self,
         led: &mut impl LedPartitions<Partition = P, Records = R>,
-        frame: &mut Vec<ToFollower<R>>,
+        frame: &mut Vec<MessageToFollower<R>>,
         now: Duration,
     ) {
         let mut bytes = 0;
@@ -423,7 +425,7 @@ impl<P: Clone, R> Sender<P, R> {
             }
             let bytes_max = self.limits.frame_bytes - bytes;
             match led.take(&carried.partition, carried.session, bytes_max) {
-                Take::Records(records) => {
+                OutboundData::Records(records) => {
                     bytes += records.bytes;
                     if records.has_more {
                         self.queue(handle);
@@ -431,13 +433,15 @@ impl<P: Clone, R> Sender<P, R> {
                     let item = self.append(handle, records);
                     frame.push(item);
                 }
-                Take::Offsets(offsets) => frame.push(ToFollower::Offsets { handle, offsets }),
-                Take::TooOld => self.hand_over(led, handle),
-                Take::Unreadable(pause) => {
+                OutboundData::Offsets(offsets) => {
+                    frame.push(MessageToFollower::Offsets { handle, offsets });
+                }
+                OutboundData::TooOld => self.hand_over(led, handle),
+                OutboundData::Unreadable(pause) => {
                     self.close_and_open_again(led, handle, pause.duration(), now);
                 }
-                Take::Nothing | Take::Reading => {}
-                Take::Gone => drop(self.close(led, handle)),
+                OutboundData::Nothing | OutboundData::Reading => {}
+                OutboundData::Gone => drop(self.close(led, handle)),
             }
         }
     }
@@ -446,7 +450,7 @@ impl<P: Clone, R> Sender<P, R> {
     fn pack_offsets(
         &mut self,
         led: &mut impl LedPartitions<Partition = P, Records = R>,
-        frame: &mut Vec<ToFollower<R>>,
+        frame: &mut Vec<MessageToFollower<R>>,
     ) {
         let count = self.idle.len().min(FRAME_ITEMS);
         for handle in self.idle.drain(..count) {
@@ -454,7 +458,7 @@ impl<P: Clone, R> Sender<P, R> {
                 continue;
             };
             if let Some(offsets) = led.take_offsets(&carried.partition, carried.session) {
-                frame.push(ToFollower::Offsets { handle, offsets });
+                frame.push(MessageToFollower::Offsets { handle, offsets });
             }
         }
         // Partitions that did not fit are due at once.
@@ -500,7 +504,7 @@ impl<P: Clone, R> Sender<P, R> {
     pub fn on_read(
         &mut self,
         led: &mut impl LedPartitions<Partition = P, Records = R>,
-        taken: Take<R>,
+        taken: OutboundData<R>,
         now: Duration,
     ) {
         if let Some(handle) = self.reading.take() {
@@ -513,11 +517,11 @@ impl<P: Clone, R> Sender<P, R> {
         &mut self,
         led: &mut impl LedPartitions<Partition = P, Records = R>,
         handle: u32,
-        taken: Take<R>,
+        taken: OutboundData<R>,
         now: Duration,
     ) {
         match taken {
-            Take::Records(records) => {
+            OutboundData::Records(records) => {
                 let (end, has_more) = (records.end_offset, records.has_more);
                 let item = self.append(handle, records);
                 self.control.push_back(item);
@@ -528,19 +532,21 @@ impl<P: Clone, R> Sender<P, R> {
                     carried.leaves_at = Some(end);
                 }
             }
-            Take::Reading => self.reading = Some(handle),
-            Take::Unreadable(pause) => {
+            OutboundData::Reading => self.reading = Some(handle),
+            OutboundData::Unreadable(pause) => {
                 self.close_and_open_again(led, handle, pause.duration(), now);
             }
             // The follower has everything: the live lane goes on.
-            Take::Offsets(_) | Take::Nothing | Take::TooOld => self.hand_over(led, handle),
-            Take::Gone => drop(self.close(led, handle)),
+            OutboundData::Offsets(_) | OutboundData::Nothing | OutboundData::TooOld => {
+                self.hand_over(led, handle);
+            }
+            OutboundData::Gone => drop(self.close(led, handle)),
         }
     }
 
-    fn append(&mut self, handle: u32, records: Records<R>) -> ToFollower<R> {
+    fn append(&mut self, handle: u32, records: OutboundRecords<R>) -> MessageToFollower<R> {
         self.sent_bytes += records.bytes as u64;
-        ToFollower::Append {
+        MessageToFollower::Append {
             handle,
             base_offset: records.base_offset,
             offsets: records.offsets,

@@ -15,7 +15,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use types::{BrokerEpoch, NodeId};
 
-use crate::{Leader, Limits, PartitionKey, Proposal};
+use crate::{IsrLimits, IsrProposal, LeaderState, PartitionKey};
 
 /// The partitions to look at at the next turn. Shared by all partitions of a broker; the lock comes after theirs, and is
 /// held for an insertion or an exchange.
@@ -41,7 +41,7 @@ impl IsrWatch {
 
     /// A turn begins. Returns which are to be looked at; those that do not rest then are to be added again.
     /// Some may not be led here any more.
-    pub fn begin_look(&self, now: Duration) -> BTreeSet<PartitionKey> {
+    pub fn begin_check(&self, now: Duration) -> BTreeSet<PartitionKey> {
         let mut inner = self.inner.lock();
         inner.last_look = inner.last_look.max(now);
         std::mem::take(&mut inner.watched)
@@ -52,7 +52,7 @@ impl IsrWatch {
 /// tell it wakes it.
 #[derive(Debug)]
 pub struct WatchedLeader {
-    leader: Leader,
+    leader: LeaderState,
     key: PartitionKey,
     watch: Arc<IsrWatch>,
 }
@@ -60,13 +60,13 @@ pub struct WatchedLeader {
 impl WatchedLeader {
     /// A leader that is looked at at the next turn.
     #[must_use]
-    pub fn new(leader: Leader, key: PartitionKey, watch: Arc<IsrWatch>) -> Self {
+    pub fn new(leader: LeaderState, key: PartitionKey, watch: Arc<IsrWatch>) -> Self {
         watch.add(key);
         Self { leader, key, watch }
     }
 
     /// The leader, to be told something.
-    pub fn wake(&mut self) -> &mut Leader {
+    pub fn wake(&mut self) -> &mut LeaderState {
         if self.leader.rests() {
             let last_look = self.watch.add(self.key);
             self.leader.wake(last_look);
@@ -75,12 +75,12 @@ impl WatchedLeader {
     }
 
     /// The change of the ISR that it wants, if there is one.
-    pub fn look(
+    pub fn check_isr(
         &mut self,
         now: Duration,
-        limits: Limits,
+        limits: IsrLimits,
         is_eligible: &dyn Fn(NodeId, BrokerEpoch) -> bool,
-    ) -> Option<Proposal> {
+    ) -> Option<IsrProposal> {
         let proposal = self.leader.propose(now, limits, is_eligible);
         self.rest(now);
         proposal
@@ -95,9 +95,9 @@ impl WatchedLeader {
 }
 
 impl Deref for WatchedLeader {
-    type Target = Leader;
+    type Target = LeaderState;
 
-    fn deref(&self) -> &Leader {
+    fn deref(&self) -> &LeaderState {
         &self.leader
     }
 }
@@ -107,19 +107,19 @@ mod tests {
     use types::{LeaderEpoch, PartitionEpoch, TopicId, Uuid};
 
     use super::*;
-    use crate::{Registration, Start};
+    use crate::{CommittedPartition, LeaderStart};
 
-    const LIMITS: Limits = Limits {
+    const LIMITS: IsrLimits = IsrLimits {
         lag_max: Duration::from_secs(30),
         disconnected_max: Duration::from_secs(2),
     };
 
     fn watched(watch: &Arc<IsrWatch>) -> WatchedLeader {
         let nodes = vec![NodeId(1), NodeId(2)];
-        let leader = Leader::new(Start {
+        let leader = LeaderState::new(LeaderStart {
             local: NodeId(1),
             leader_epoch: LeaderEpoch(0),
-            registration: Registration {
+            registration: CommittedPartition {
                 partition_epoch: PartitionEpoch(0),
                 replicas: nodes,
                 isr: vec![NodeId(1)],
@@ -137,13 +137,13 @@ mod tests {
         let watch = IsrWatch::default();
         let partition = (TopicId(Uuid::ONE), 0);
         let turns = [1, 2, 3].map(Duration::from_secs);
-        assert!(watch.begin_look(turns[0]).is_empty());
+        assert!(watch.begin_check(turns[0]).is_empty());
         assert_eq!(watch.add(partition), turns[0]);
         assert_eq!(watch.add(partition), turns[0]);
-        assert_eq!(watch.begin_look(turns[1]).len(), 1);
+        assert_eq!(watch.begin_check(turns[1]).len(), 1);
         assert_eq!(watch.add(partition), turns[1]);
-        assert_eq!(watch.begin_look(turns[2]).len(), 1);
-        assert!(watch.begin_look(turns[2]).is_empty());
+        assert_eq!(watch.begin_check(turns[2]).len(), 1);
+        assert!(watch.begin_check(turns[2]).is_empty());
     }
 
     #[test]
@@ -151,9 +151,9 @@ mod tests {
         let watch = Arc::new(IsrWatch::default());
         let mut leader = watched(&watch);
         let turns = [1, 2, 3].map(Duration::from_secs);
-        let is_watched = |now| !watch.begin_look(now).is_empty();
+        let is_watched = |now| !watch.begin_check(now).is_empty();
         assert!(is_watched(turns[0]));
-        assert_eq!(leader.look(turns[0], LIMITS, &|_, _| true), None);
+        assert_eq!(leader.check_isr(turns[0], LIMITS, &|_, _| true), None);
         assert!(leader.rests() && !is_watched(turns[1]));
         leader.wake().on_append(1);
         assert!(is_watched(turns[2]));
@@ -163,7 +163,7 @@ mod tests {
     fn a_leader_that_does_not_rest_is_looked_at_at_each_turn() {
         let watch = Arc::new(IsrWatch::default());
         let mut leader = watched(&watch);
-        let session = crate::Session {
+        let session = crate::ReplicationSession {
             id: crate::SessionId(1),
             broker_epoch: BrokerEpoch(1),
         };
@@ -171,7 +171,7 @@ mod tests {
             .wake()
             .on_open(NodeId(2), session)
             .expect("a replica");
-        let position = crate::Position {
+        let position = crate::LogExtent {
             log_start_offset: 0,
             log_end_offset: 0,
             last_epoch: LeaderEpoch::NONE,
@@ -181,8 +181,12 @@ mod tests {
             .on_position(NodeId(2), session.id, &position, 0, &NoEpochs)
             .expect("counts");
         for now in [1, 2, 3].map(Duration::from_secs) {
-            assert_eq!(watch.begin_look(now).len(), 1);
-            assert_eq!(leader.look(now, LIMITS, &|_, _| false), None, "2 is fenced");
+            assert_eq!(watch.begin_check(now).len(), 1);
+            assert_eq!(
+                leader.check_isr(now, LIMITS, &|_, _| false),
+                None,
+                "2 is fenced"
+            );
         }
     }
 

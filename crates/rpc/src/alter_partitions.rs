@@ -4,7 +4,7 @@
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId, Uuid};
 
 use crate::Error;
-use crate::invalid::{InvalidRequest, invalid};
+use crate::invalid_request::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
 use wire::partition_answer::Answer;
@@ -62,7 +62,7 @@ pub struct PartitionState {
 
 /// Why the controller refuses a proposal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PartitionRefusal {
+pub enum AlterPartitionError {
     /// There is no topic with that id.
     #[error("unknown topic id")]
     UnknownTopicId,
@@ -89,7 +89,7 @@ pub enum PartitionRefusal {
     Ineligible(NodeId),
 }
 
-impl PartitionRefusal {
+impl AlterPartitionError {
     /// Whether the proposal will certainly never be applied, so that the leader may forget it. After any other refusal
     /// the leader has to count the replicas of both the old and the proposed ISR, until newer metadata shows the
     /// result.
@@ -100,7 +100,7 @@ impl PartitionRefusal {
 }
 
 /// The answer for one partition.
-pub type PartitionAnswer = Result<PartitionState, PartitionRefusal>;
+pub type AlterPartitionOutcome = Result<PartitionState, AlterPartitionError>;
 
 pub(crate) fn request_to_wire(
     broker: NodeId,
@@ -129,7 +129,7 @@ pub(crate) fn request_to_wire(
 
 /// The proposals of one leader in one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proposals {
+pub struct IsrProposals {
     /// The leader.
     pub broker: NodeId,
     /// Its broker epoch.
@@ -142,12 +142,12 @@ pub struct Proposals {
 
 pub(crate) fn request_from_wire(
     request: wire::AlterPartitionsRequest,
-) -> Result<Proposals, InvalidRequest> {
+) -> Result<IsrProposals, InvalidRequest> {
     if request.updates.len() > UPDATES_MAX {
         return Err(invalid("the number of updates"));
     }
     let updates = request.updates.into_iter().map(update_from_wire);
-    Ok(Proposals {
+    Ok(IsrProposals {
         broker: NodeId(request.broker_id),
         broker_epoch: BrokerEpoch(request.broker_epoch),
         number: request.number,
@@ -175,11 +175,13 @@ fn update_from_wire(update: wire::PartitionUpdate) -> Result<PartitionUpdate, In
     })
 }
 
-pub(crate) fn response_to_wire(answers: Vec<PartitionAnswer>) -> wire::AlterPartitionsResponse {
-    let answer = |answer: PartitionAnswer| wire::PartitionAnswer {
+pub(crate) fn response_to_wire(
+    answers: Vec<AlterPartitionOutcome>,
+) -> wire::AlterPartitionsResponse {
+    let answer = |answer: AlterPartitionOutcome| wire::PartitionAnswer {
         answer: Some(match answer {
             Ok(state) => Answer::State(state_to_wire(state)),
-            Err(refusal) => Answer::Refusal(refusal_to_wire(refusal)),
+            Err(error) => Answer::Refusal(refusal_to_wire(error)),
         }),
     };
     wire::AlterPartitionsResponse {
@@ -199,16 +201,16 @@ fn state_to_wire(state: PartitionState) -> wire::PartitionState {
     }
 }
 
-fn refusal_to_wire(refusal: PartitionRefusal) -> wire::PartitionRefusal {
-    let (reason, node) = match refusal {
-        PartitionRefusal::UnknownTopicId => (Reason::UnknownTopicId, NodeId::NONE),
-        PartitionRefusal::UnknownPartition => (Reason::UnknownPartition, NodeId::NONE),
-        PartitionRefusal::NotLeader => (Reason::NotLeader, NodeId::NONE),
-        PartitionRefusal::FencedLeaderEpoch => (Reason::FencedLeaderEpoch, NodeId::NONE),
-        PartitionRefusal::Ahead => (Reason::Ahead, NodeId::NONE),
-        PartitionRefusal::StalePartitionEpoch => (Reason::StalePartitionEpoch, NodeId::NONE),
-        PartitionRefusal::Invalid => (Reason::Invalid, NodeId::NONE),
-        PartitionRefusal::Ineligible(node) => (Reason::Ineligible, node),
+fn refusal_to_wire(error: AlterPartitionError) -> wire::PartitionRefusal {
+    let (reason, node) = match error {
+        AlterPartitionError::UnknownTopicId => (Reason::UnknownTopicId, NodeId::NONE),
+        AlterPartitionError::UnknownPartition => (Reason::UnknownPartition, NodeId::NONE),
+        AlterPartitionError::NotLeader => (Reason::NotLeader, NodeId::NONE),
+        AlterPartitionError::FencedLeaderEpoch => (Reason::FencedLeaderEpoch, NodeId::NONE),
+        AlterPartitionError::Ahead => (Reason::Ahead, NodeId::NONE),
+        AlterPartitionError::StalePartitionEpoch => (Reason::StalePartitionEpoch, NodeId::NONE),
+        AlterPartitionError::Invalid => (Reason::Invalid, NodeId::NONE),
+        AlterPartitionError::Ineligible(node) => (Reason::Ineligible, node),
     };
     wire::PartitionRefusal {
         reason: reason.into(),
@@ -220,7 +222,7 @@ fn refusal_to_wire(refusal: PartitionRefusal) -> wire::PartitionRefusal {
 pub(crate) fn response_from_wire(
     response: wire::AlterPartitionsResponse,
     count: usize,
-) -> Result<Vec<PartitionAnswer>, Error> {
+) -> Result<Vec<AlterPartitionOutcome>, Error> {
     if response.answers.len() != count {
         let given = response.answers.len();
         return Err(Error::Malformed(format!(
@@ -230,10 +232,10 @@ pub(crate) fn response_from_wire(
     response.answers.into_iter().map(answer_from_wire).collect()
 }
 
-fn answer_from_wire(answer: wire::PartitionAnswer) -> Result<PartitionAnswer, Error> {
+fn answer_from_wire(answer: wire::PartitionAnswer) -> Result<AlterPartitionOutcome, Error> {
     match answer.answer {
         Some(Answer::State(state)) => Ok(Ok(state_from_wire(state)?)),
-        Some(Answer::Refusal(refusal)) => Ok(Err(refusal_from_wire(refusal)?)),
+        Some(Answer::Refusal(error)) => Ok(Err(refusal_from_wire(error)?)),
         None => Err(Error::Malformed("an empty result for an update".to_owned())),
     }
 }
@@ -254,16 +256,16 @@ fn state_from_wire(state: wire::PartitionState) -> Result<PartitionState, Error>
     })
 }
 
-fn refusal_from_wire(refusal: wire::PartitionRefusal) -> Result<PartitionRefusal, Error> {
-    Ok(match refusal.reason() {
-        Reason::UnknownTopicId => PartitionRefusal::UnknownTopicId,
-        Reason::UnknownPartition => PartitionRefusal::UnknownPartition,
-        Reason::NotLeader => PartitionRefusal::NotLeader,
-        Reason::FencedLeaderEpoch => PartitionRefusal::FencedLeaderEpoch,
-        Reason::Ahead => PartitionRefusal::Ahead,
-        Reason::StalePartitionEpoch => PartitionRefusal::StalePartitionEpoch,
-        Reason::Invalid => PartitionRefusal::Invalid,
-        Reason::Ineligible => PartitionRefusal::Ineligible(NodeId(refusal.node_id)),
+fn refusal_from_wire(error: wire::PartitionRefusal) -> Result<AlterPartitionError, Error> {
+    Ok(match error.reason() {
+        Reason::UnknownTopicId => AlterPartitionError::UnknownTopicId,
+        Reason::UnknownPartition => AlterPartitionError::UnknownPartition,
+        Reason::NotLeader => AlterPartitionError::NotLeader,
+        Reason::FencedLeaderEpoch => AlterPartitionError::FencedLeaderEpoch,
+        Reason::Ahead => AlterPartitionError::Ahead,
+        Reason::StalePartitionEpoch => AlterPartitionError::StalePartitionEpoch,
+        Reason::Invalid => AlterPartitionError::Invalid,
+        Reason::Ineligible => AlterPartitionError::Ineligible(NodeId(error.node_id)),
         Reason::Unspecified => {
             return Err(Error::Malformed("an error without a reason".to_owned()));
         }
@@ -299,7 +301,7 @@ mod tests {
         let updates = vec![update(), update()];
         let wire = request_to_wire(NodeId(1), BrokerEpoch(17), &updates);
         let read = request_from_wire(wire);
-        let proposals = Proposals {
+        let proposals = IsrProposals {
             broker: NodeId(1),
             broker_epoch: BrokerEpoch(17),
             number: 0,
@@ -310,7 +312,7 @@ mod tests {
 
     #[test]
     fn every_answer_survives_the_wire() {
-        use PartitionRefusal as Refusal;
+        use AlterPartitionError;
         let state = PartitionState {
             leader: None,
             leader_epoch: LeaderEpoch(6),
@@ -320,14 +322,14 @@ mod tests {
             elr: vec![NodeId(1)],
         };
         let refusals = [
-            Refusal::UnknownTopicId,
-            Refusal::UnknownPartition,
-            Refusal::NotLeader,
-            Refusal::FencedLeaderEpoch,
-            Refusal::Ahead,
-            Refusal::StalePartitionEpoch,
-            Refusal::Invalid,
-            Refusal::Ineligible(NodeId(3)),
+            AlterPartitionError::UnknownTopicId,
+            AlterPartitionError::UnknownPartition,
+            AlterPartitionError::NotLeader,
+            AlterPartitionError::FencedLeaderEpoch,
+            AlterPartitionError::Ahead,
+            AlterPartitionError::StalePartitionEpoch,
+            AlterPartitionError::Invalid,
+            AlterPartitionError::Ineligible(NodeId(3)),
         ];
         let refusals = refusals.map(Err);
         let answers: Vec<_> = refusals.into_iter().chain([Ok(state)]).collect();

@@ -3,7 +3,7 @@
 use types::{BrokerEpoch, DirectoryId, NodeId, PartitionIndex, TopicId, Uuid};
 
 use crate::Error;
-use crate::invalid::{InvalidRequest, invalid};
+use crate::invalid_request::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
 use wire::assign_directories_response::Result as Outcome;
@@ -24,7 +24,7 @@ pub struct DirectoryAssignment {
 
 /// Why the controller does not record an assignment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum DirectoryRefusal {
+pub enum AssignDirectoryError {
     /// There is no topic with that id.
     #[error("unknown topic id")]
     UnknownTopicId,
@@ -40,7 +40,7 @@ pub enum DirectoryRefusal {
 }
 
 /// The answer to one assignment; `Ok` once it is committed.
-pub type DirectoryAnswer = Result<(), DirectoryRefusal>;
+pub type AssignDirectoryOutcome = Result<(), AssignDirectoryError>;
 
 pub(crate) fn request_to_wire(
     broker: NodeId,
@@ -84,13 +84,15 @@ fn uuid(bytes: &[u8], field: &'static str) -> Result<Uuid, InvalidRequest> {
     Ok(Uuid::from_bytes(bytes))
 }
 
-pub(crate) fn response_to_wire(answers: &[DirectoryAnswer]) -> wire::AssignDirectoriesResponse {
-    let outcome = |answer: &DirectoryAnswer| match answer {
+pub(crate) fn response_to_wire(
+    answers: &[AssignDirectoryOutcome],
+) -> wire::AssignDirectoriesResponse {
+    let outcome = |answer: &AssignDirectoryOutcome| match answer {
         Ok(()) => Outcome::Committed,
-        Err(DirectoryRefusal::UnknownTopicId) => Outcome::UnknownTopicId,
-        Err(DirectoryRefusal::UnknownPartition) => Outcome::UnknownPartition,
-        Err(DirectoryRefusal::NotReplica) => Outcome::NotReplica,
-        Err(DirectoryRefusal::UnknownDirectory) => Outcome::UnknownDirectory,
+        Err(AssignDirectoryError::UnknownTopicId) => Outcome::UnknownTopicId,
+        Err(AssignDirectoryError::UnknownPartition) => Outcome::UnknownPartition,
+        Err(AssignDirectoryError::NotReplica) => Outcome::NotReplica,
+        Err(AssignDirectoryError::UnknownDirectory) => Outcome::UnknownDirectory,
     };
     wire::AssignDirectoriesResponse {
         results: answers.iter().map(|a| outcome(a).into()).collect(),
@@ -101,7 +103,7 @@ pub(crate) fn response_to_wire(answers: &[DirectoryAnswer]) -> wire::AssignDirec
 pub(crate) fn response_from_wire(
     response: &wire::AssignDirectoriesResponse,
     count: usize,
-) -> Result<Vec<DirectoryAnswer>, Error> {
+) -> Result<Vec<AssignDirectoryOutcome>, Error> {
     let given = response.results.len();
     if given != count {
         let message = format!("{given} results for {count} assignments");
@@ -110,13 +112,13 @@ pub(crate) fn response_from_wire(
     response.results().map(answer_from_wire).collect()
 }
 
-fn answer_from_wire(outcome: Outcome) -> Result<DirectoryAnswer, Error> {
+fn answer_from_wire(outcome: Outcome) -> Result<AssignDirectoryOutcome, Error> {
     Ok(match outcome {
         Outcome::Committed => Ok(()),
-        Outcome::UnknownTopicId => Err(DirectoryRefusal::UnknownTopicId),
-        Outcome::UnknownPartition => Err(DirectoryRefusal::UnknownPartition),
-        Outcome::NotReplica => Err(DirectoryRefusal::NotReplica),
-        Outcome::UnknownDirectory => Err(DirectoryRefusal::UnknownDirectory),
+        Outcome::UnknownTopicId => Err(AssignDirectoryError::UnknownTopicId),
+        Outcome::UnknownPartition => Err(AssignDirectoryError::UnknownPartition),
+        Outcome::NotReplica => Err(AssignDirectoryError::NotReplica),
+        Outcome::UnknownDirectory => Err(AssignDirectoryError::UnknownDirectory),
         Outcome::Unspecified => {
             let message = "an empty result for an assignment".to_owned();
             return Err(Error::Malformed(message));
@@ -141,10 +143,10 @@ mod tests {
 
         let answers = vec![
             Ok(()),
-            Err(DirectoryRefusal::UnknownTopicId),
-            Err(DirectoryRefusal::UnknownPartition),
-            Err(DirectoryRefusal::NotReplica),
-            Err(DirectoryRefusal::UnknownDirectory),
+            Err(AssignDirectoryError::UnknownTopicId),
+            Err(AssignDirectoryError::UnknownPartition),
+            Err(AssignDirectoryError::NotReplica),
+            Err(AssignDirectoryError::UnknownDirectory),
         ];
         let read = response_from_wire(&response_to_wire(&answers), 5);
         assert_eq!(read.expect("five answers"), answers);

@@ -50,9 +50,9 @@ impl TargetCluster {
 
 /// Adds the cluster's header to each call, if the client knows its cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct NameCluster(pub(crate) Option<TargetCluster>);
+pub(crate) struct ClusterIdInterceptor(pub(crate) Option<TargetCluster>);
 
-impl Interceptor for NameCluster {
+impl Interceptor for ClusterIdInterceptor {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
         let header = self.0.as_ref().and_then(|cluster| cluster.header.clone());
         if let Some(header) = header {
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     fn answer(wanted: Option<&str>, own: Option<&str>) -> Result<(), Status> {
-        let mut name = NameCluster(wanted.map(TargetCluster::new));
+        let mut name = ClusterIdInterceptor(wanted.map(TargetCluster::new));
         let own = own.map(str::to_owned);
         let mut refuse = refuse_other_clusters(move || own.clone());
         refuse(name.call(Request::new(()))?).map(|_| ())

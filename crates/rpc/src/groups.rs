@@ -14,8 +14,8 @@ use types::{PartitionIndex, TopicId, Uuid};
 use crate::proto::groups::v1 as wire;
 use crate::proto::groups::v1::groups_client::GroupsClient;
 use crate::proto::groups::v1::groups_server::{Groups, GroupsServer};
-use crate::replication::Token;
-use crate::transport::{Connector, TransportConfig};
+use crate::replication::IncarnationToken;
+use crate::transport::{PeerConnector, TransportConfig};
 use crate::wire_uuid::uuid_to_wire;
 
 /// A message is sent when its records have at least this many bytes (1 MiB). Its last record may exceed that.
@@ -24,11 +24,11 @@ const MESSAGE_BYTES: usize = 1 << 20;
 const REQUEST_BYTES_MAX: usize = 1 << 10;
 
 /// Key and value of a record; `None` for a tombstone.
-pub type KeyAndValue = (Bytes, Option<Bytes>);
+pub type MovedGroupRecord = (Bytes, Option<Bytes>);
 
 /// The groups that a request is for: those that have moved between these two partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Move {
+pub struct GroupMove {
     /// The id of `__consumer_offsets`.
     pub topic_id: TopicId,
     /// The partition that had these groups before.
@@ -39,7 +39,7 @@ pub struct Move {
 
 /// Why a broker refuses to send the groups.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum GroupMoveError {
     /// The request does not have this broker's token.
     #[error("the caller is not a broker of this cluster")]
     NotAllowed,
@@ -49,34 +49,35 @@ pub enum Refusal {
 }
 
 /// The future result of reading the records.
-pub type Records = Pin<Box<dyn Future<Output = Result<Vec<KeyAndValue>, Refusal>> + Send>>;
+pub type MovedRecordsFuture =
+    Pin<Box<dyn Future<Output = Result<Vec<MovedGroupRecord>, GroupMoveError>> + Send>>;
 
 /// The leader of the partition that had the groups before.
-pub trait Giver: Send + Sync + 'static {
+pub trait MovedGroupsSource: Send + Sync + 'static {
     /// Returns the newest record of each key of these groups, in the order of the log. Must not block.
-    fn moved(&self, token: Token, asked: Move) -> Records;
+    fn moved(&self, token: IncarnationToken, asked: GroupMove) -> MovedRecordsFuture;
 }
 
 /// The service to add to a server's routes.
 #[must_use]
-pub fn service(giver: Arc<dyn Giver>) -> GroupsServer<Service> {
-    GroupsServer::new(Service { giver }).max_decoding_message_size(REQUEST_BYTES_MAX)
+pub fn service(giver: Arc<dyn MovedGroupsSource>) -> GroupsServer<GroupMoveService> {
+    GroupsServer::new(GroupMoveService { giver }).max_decoding_message_size(REQUEST_BYTES_MAX)
 }
 
 /// The gRPC service that [`service`] returns.
 #[derive(Clone)]
-pub struct Service {
-    giver: Arc<dyn Giver>,
+pub struct GroupMoveService {
+    giver: Arc<dyn MovedGroupsSource>,
 }
 
-impl fmt::Debug for Service {
+impl fmt::Debug for GroupMoveService {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Service").finish_non_exhaustive()
+        f.debug_struct("GroupMoveService").finish_non_exhaustive()
     }
 }
 
 #[tonic::async_trait]
-impl Groups for Service {
+impl Groups for GroupMoveService {
     type MovedStream = Pin<Box<dyn Stream<Item = Result<wire::MovedResponse, Status>> + Send>>;
 
     async fn moved(
@@ -87,22 +88,25 @@ impl Groups for Service {
         let malformed = |_length| Status::invalid_argument("an id is not sixteen bytes long");
         let token = <[u8; 16]>::try_from(&request.token[..]).map_err(malformed)?;
         let topic_id = <[u8; 16]>::try_from(&request.topic_id[..]).map_err(malformed)?;
-        let asked = Move {
+        let asked = GroupMove {
             topic_id: TopicId(Uuid::from_bytes(topic_id)),
             former: request.former,
             partition: request.partition,
         };
-        let records = self.giver.moved(Token::from_bytes(token), asked).await;
-        let records = records.map_err(|refusal| match refusal {
-            Refusal::NotAllowed => Status::permission_denied(refusal.to_string()),
-            Refusal::NotNow(reason) => Status::unavailable(reason),
+        let records = self
+            .giver
+            .moved(IncarnationToken::from_bytes(token), asked)
+            .await;
+        let records = records.map_err(|error| match error {
+            GroupMoveError::NotAllowed => Status::permission_denied(error.to_string()),
+            GroupMoveError::NotNow(reason) => Status::unavailable(reason),
         })?;
         Ok(Response::new(Box::pin(iter(messages(records).map(Ok)))))
     }
 }
 
 /// Splits the records into messages, each one when it is to be sent.
-fn messages(records: Vec<KeyAndValue>) -> impl Iterator<Item = wire::MovedResponse> {
+fn messages(records: Vec<MovedGroupRecord>) -> impl Iterator<Item = wire::MovedResponse> {
     let total = u64::try_from(records.len()).unwrap_or(u64::MAX);
     let mut records = records.into_iter().peekable();
     let mut is_over = false;
@@ -145,10 +149,10 @@ pub enum Error {
 /// # Cancel safety
 /// Cancel-safe.
 pub async fn ask(
-    connector: &Connector,
-    token: Token,
-    asked: Move,
-) -> Result<Vec<KeyAndValue>, Error> {
+    connector: &PeerConnector,
+    token: IncarnationToken,
+    asked: GroupMove,
+) -> Result<Vec<MovedGroupRecord>, Error> {
     let config = TransportConfig::default();
     let mut client = GroupsClient::new(connector.channel(&config))
         .max_decoding_message_size(config.message_bytes_max);

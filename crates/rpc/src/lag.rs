@@ -12,8 +12,8 @@ use crate::proto::lag::v1 as wire;
 pub use crate::proto::lag::v1::End;
 use crate::proto::lag::v1::lag_client::LagClient;
 use crate::proto::lag::v1::lag_server::{Lag, LagServer};
-use crate::replication::Token;
-use crate::transport::{Connector, TransportConfig};
+use crate::replication::IncarnationToken;
+use crate::transport::{PeerConnector, TransportConfig};
 use crate::wire_uuid::uuid_to_wire;
 
 /// Positions in one request. More are asked for in several.
@@ -23,7 +23,7 @@ const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
 /// Where a group stands in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct LagPosition {
     /// The topic.
     pub topic_id: TopicId,
     /// The partition.
@@ -35,34 +35,38 @@ pub struct Position {
 }
 
 /// The future answer: one [`End`] for each position.
-pub type Ends = Pin<Box<dyn Future<Output = Vec<End>> + Send>>;
+pub type PartitionEndsFuture = Pin<Box<dyn Future<Output = Vec<End>> + Send>>;
 
 /// A broker that leads partitions.
-pub trait Leader: Send + Sync + 'static {
+pub trait PartitionEndSource: Send + Sync + 'static {
     /// Where the partitions end; `None` if the token is not this broker's. Must not block.
-    fn ends(&self, token: Token, positions: Vec<Position>) -> Option<Ends>;
+    fn ends(
+        &self,
+        token: IncarnationToken,
+        positions: Vec<LagPosition>,
+    ) -> Option<PartitionEndsFuture>;
 }
 
 /// The service to add to a server's routes.
 #[must_use]
-pub fn service(leader: Arc<dyn Leader>) -> LagServer<Service> {
-    LagServer::new(Service { leader }).max_decoding_message_size(MESSAGE_BYTES_MAX)
+pub fn service(leader: Arc<dyn PartitionEndSource>) -> LagServer<LagGrpcService> {
+    LagServer::new(LagGrpcService { leader }).max_decoding_message_size(MESSAGE_BYTES_MAX)
 }
 
 /// The gRPC service that [`service`] returns.
 #[derive(Clone)]
-pub struct Service {
-    leader: Arc<dyn Leader>,
+pub struct LagGrpcService {
+    leader: Arc<dyn PartitionEndSource>,
 }
 
-impl fmt::Debug for Service {
+impl fmt::Debug for LagGrpcService {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Service").finish_non_exhaustive()
+        f.debug_struct("LagGrpcService").finish_non_exhaustive()
     }
 }
 
 #[tonic::async_trait]
-impl Lag for Service {
+impl Lag for LagGrpcService {
     async fn ends(
         &self,
         request: Request<wire::EndsRequest>,
@@ -71,14 +75,14 @@ impl Lag for Service {
         let malformed = || Status::invalid_argument("an id is not sixteen bytes long");
         let id = |bytes: &[u8]| <[u8; 16]>::try_from(bytes).ok();
         let position = |it: &wire::Position| {
-            Some(Position {
+            Some(LagPosition {
                 topic_id: TopicId(Uuid::from_bytes(id(&it.topic_id)?)),
                 partition: it.partition,
                 offset: it.offset,
                 wants_timestamp: it.wants_timestamp,
             })
         };
-        let token = Token::from_bytes(id(&request.token).ok_or_else(malformed)?);
+        let token = IncarnationToken::from_bytes(id(&request.token).ok_or_else(malformed)?);
         let positions: Option<_> = request.positions.iter().map(position).collect();
         let Some(ends) = self.leader.ends(token, positions.ok_or_else(malformed)?) else {
             let reason = "the caller is not a broker of this cluster";
@@ -96,13 +100,13 @@ impl Lag for Service {
 /// # Cancel safety
 /// Cancel-safe.
 pub async fn ask(
-    connector: &Connector,
-    token: Token,
-    positions: &[Position],
+    connector: &PeerConnector,
+    token: IncarnationToken,
+    positions: &[LagPosition],
 ) -> Result<Vec<End>, String> {
     let mut client = LagClient::new(connector.channel(&TransportConfig::default()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX);
-    let to_wire = |it: &Position| wire::Position {
+    let to_wire = |it: &LagPosition| wire::Position {
         topic_id: uuid_to_wire(it.topic_id.0),
         partition: it.partition,
         offset: it.offset,

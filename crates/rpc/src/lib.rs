@@ -25,26 +25,26 @@ mod controller_view;
 mod error;
 pub mod groups;
 mod http2;
-mod invalid;
+mod invalid_request;
 pub mod lag;
+pub mod log_reports;
 pub mod proto;
 pub mod replication;
 pub mod requests;
 pub mod server;
 pub mod status;
-pub mod tell_logs;
 mod token;
 pub mod transport;
 mod wire_uuid;
 
 pub use alter_partitions::{
-    IsrMember, PartitionAnswer, PartitionRefusal, PartitionState, PartitionUpdate,
+    AlterPartitionError, AlterPartitionOutcome, IsrMember, PartitionState, PartitionUpdate,
 };
-pub use assign_directories::{DirectoryAnswer, DirectoryAssignment, DirectoryRefusal};
+pub use assign_directories::{AssignDirectoryError, AssignDirectoryOutcome, DirectoryAssignment};
 pub use client::{
-    BrokerSession, ClientConfig, ControllerClient, ControllerEndpoint, ForwardRequest, Forwarded,
-    HeartbeatAnswer, HeartbeatState, ImageHash, MetadataTail, ProducerIdBlock, QuorumDescription,
-    Registered, Registration, ReplicaProgress, TailEvent,
+    BrokerSession, ClientConfig, ControllerClient, ControllerEndpoint, ForwardRequest,
+    ForwardResult, HeartbeatResult, HeartbeatState, ImageHash, MetadataTail, ProducerIdBlock,
+    QuorumStatus, RegistrationParams, RegistrationResult, ReplicaProgress, TailEvent,
 };
 pub use cluster::refuse_other_clusters;
 pub use controller_view::ControllerView;

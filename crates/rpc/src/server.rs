@@ -4,30 +4,30 @@
 use std::sync::Arc;
 
 use metadata::v1::{self as records, Restart};
-use metadata::{Listener, SecurityProtocol, SupportedLevels};
+use metadata::{RegisteredListener, SecurityProtocol, SupportedLevels};
 use types::{BrokerEpoch, DirectoryId, NodeId, Uuid};
 
-use crate::alter_partitions::{self, PartitionAnswer, Proposals};
-use crate::assign_directories::{self, DirectoryAnswer, DirectoryAssignment};
+use crate::alter_partitions::{self, AlterPartitionOutcome, IsrProposals};
+use crate::assign_directories::{self, AssignDirectoryOutcome, DirectoryAssignment};
 use crate::client::{
-    ForwardRequest, HeartbeatAnswer, HeartbeatState, ImageHash, QuorumDescription, Registration,
+    ForwardRequest, HeartbeatResult, HeartbeatState, ImageHash, QuorumStatus, RegistrationParams,
     ReplicaProgress,
 };
-use crate::invalid::invalid;
+use crate::invalid_request::invalid;
+use crate::log_reports::{self, BrokerLogReport};
 use crate::proto::control::v1 as wire;
-use crate::tell_logs::{self, BrokerLogReport};
 use crate::wire_uuid::uuid_to_wire;
 
-pub use crate::invalid::InvalidRequest;
+pub use crate::invalid_request::InvalidRequest;
 
 /// Converts a registration.
 ///
 /// # Errors
 /// A number or an id is out of range.
-pub fn registration(request: wire::RegisterRequest) -> Result<Registration, InvalidRequest> {
+pub fn registration(request: wire::RegisterRequest) -> Result<RegistrationParams, InvalidRequest> {
     let restart = Restart::try_from(request.restart).map_err(|_unknown| invalid("restart"))?;
     let features = request.features.into_iter().map(feature);
-    Ok(Registration {
+    Ok(RegistrationParams {
         broker_id: NodeId(request.broker_id),
         incarnation_id: uuid(&request.incarnation_id, "incarnation id")?,
         cluster_id: Some(request.cluster_id).filter(|id| !id.is_empty()),
@@ -40,9 +40,9 @@ pub fn registration(request: wire::RegisterRequest) -> Result<Registration, Inva
     })
 }
 
-fn listener(listener: records::Listener) -> Result<Listener, InvalidRequest> {
+fn listener(listener: records::Listener) -> Result<RegisteredListener, InvalidRequest> {
     let protocol = SecurityProtocol::from_wire(listener.security_protocol);
-    Ok(Listener {
+    Ok(RegisteredListener {
         name: listener.name.into(),
         host: listener.host.into(),
         port: u16::try_from(listener.port).map_err(|_range| invalid("port"))?,
@@ -84,7 +84,7 @@ pub fn heartbeat(
 
 /// Converts the answer to the heartbeat with this sequence number.
 #[must_use]
-pub fn heartbeat_reply(sequence: u64, answer: HeartbeatAnswer) -> wire::HeartbeatReply {
+pub fn heartbeat_reply(sequence: u64, answer: HeartbeatResult) -> wire::HeartbeatReply {
     wire::HeartbeatReply {
         sequence,
         fenced: answer.fenced,
@@ -120,13 +120,13 @@ pub fn forward(request: wire::ForwardRequest) -> Result<ForwardRequest, InvalidR
 /// An id or a count is out of range.
 pub fn alter_partitions(
     request: wire::AlterPartitionsRequest,
-) -> Result<Proposals, InvalidRequest> {
+) -> Result<IsrProposals, InvalidRequest> {
     alter_partitions::request_from_wire(request)
 }
 
 /// Converts the answers to proposals, in the same order.
 #[must_use]
-pub fn partition_results(answers: Vec<PartitionAnswer>) -> wire::AlterPartitionsResponse {
+pub fn partition_results(answers: Vec<AlterPartitionOutcome>) -> wire::AlterPartitionsResponse {
     alter_partitions::response_to_wire(answers)
 }
 
@@ -142,7 +142,7 @@ pub fn assign_directories(
 
 /// Converts the answers to assignments, in the same order.
 #[must_use]
-pub fn directory_results(answers: &[DirectoryAnswer]) -> wire::AssignDirectoriesResponse {
+pub fn directory_results(answers: &[AssignDirectoryOutcome]) -> wire::AssignDirectoriesResponse {
     assign_directories::response_to_wire(answers)
 }
 
@@ -150,15 +150,15 @@ pub fn directory_results(answers: &[DirectoryAnswer]) -> wire::AssignDirectories
 ///
 /// # Errors
 /// An id, an offset or the number of logs is out of range.
-pub fn told_logs(
+pub fn replica_log_report(
     request: &wire::TellLogsRequest,
 ) -> Result<(NodeId, BrokerEpoch, BrokerLogReport), InvalidRequest> {
-    tell_logs::request_from_wire(request)
+    log_reports::request_from_wire(request)
 }
 
 /// Converts the description of the quorum.
 #[must_use]
-pub fn quorum(description: QuorumDescription) -> wire::DescribeQuorumResponse {
+pub fn quorum(description: QuorumStatus) -> wire::DescribeQuorumResponse {
     let replicas = |all: Vec<ReplicaProgress>| all.into_iter().map(replica).collect();
     wire::DescribeQuorumResponse {
         leader_id: description.leader_id.0,
@@ -205,12 +205,12 @@ mod tests {
     use super::*;
     use crate::client::registration_to_wire;
 
-    fn sample() -> Registration {
-        Registration {
+    fn sample() -> RegistrationParams {
+        RegistrationParams {
             broker_id: NodeId(4),
             incarnation_id: Uuid::ONE,
             cluster_id: None,
-            listeners: vec![Listener {
+            listeners: vec![RegisteredListener {
                 name: "SASL_SSL".into(),
                 host: "b4".into(),
                 port: 9092,

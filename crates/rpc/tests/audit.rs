@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rpc::audit::{
-    AuditClient, Auditor, BatchSummary, DataLossFuture, DataLossReport, Error, MissingRecords,
-    PartitionId, Piece, PieceFuture, Range, Refusal, Replica, ReplicaState, SCANS_MAX, service,
+    AuditClient, AuditError, AuditPortion, AuditPortionFuture, AuditRange, AuditSource,
+    AuditedReplica, BatchSummary, DataLossFuture, DataLossReport, Error, MissingRecords,
+    PartitionId, ReplicaState, SCANS_MAX, service,
 };
-use rpc::transport::{Connection, Connector, Incoming, TransportConfig, serve};
+use rpc::transport::{IncomingConnections, PeerConnector, RpcConnection, TransportConfig, serve};
 use tokio::net::TcpListener;
 use tonic::service::Routes;
 use types::{LeaderEpoch, TopicId, Uuid};
@@ -39,14 +40,14 @@ fn data_loss() -> DataLossReport {
     }
 }
 
-impl Auditor for NumberedBatches {
+impl AuditSource for NumberedBatches {
     fn data_loss(&self) -> DataLossFuture {
         Box::pin(async { Ok(data_loss()) })
     }
 
-    fn position(&self, partition: PartitionId) -> Replica {
+    fn position(&self, partition: PartitionId) -> AuditedReplica {
         let is_here = partition == HERE;
-        Replica {
+        AuditedReplica {
             state: if is_here {
                 ReplicaState::Leader
             } else {
@@ -59,17 +60,17 @@ impl Auditor for NumberedBatches {
         }
     }
 
-    fn read(&self, range: Range) -> PieceFuture {
+    fn read(&self, range: AuditRange) -> AuditPortionFuture {
         let own = *self;
         Box::pin(async move {
             if own.hangs {
                 std::future::pending::<()>().await;
             }
             if range.partition != HERE {
-                return Err(Refusal::Absent);
+                return Err(AuditError::Absent);
             }
             if range.end_offset > own.high_watermark {
-                return Err(Refusal::OutOfRange {
+                return Err(AuditError::OutOfRange {
                     log_start_offset: 0,
                     high_watermark: own.high_watermark,
                 });
@@ -78,7 +79,7 @@ impl Auditor for NumberedBatches {
             let bases = (first..range.end_offset).step_by(10).take(7);
             let batches: Vec<_> = bases.map(|base| own.batch(base)).collect();
             let next_offset = batches.last().map_or(first, |b| b.last_offset + 1);
-            Ok(Piece {
+            Ok(AuditPortion {
                 batches,
                 next_offset,
             })
@@ -107,23 +108,23 @@ impl NumberedBatches {
 #[derive(Debug)]
 struct Damaged;
 
-impl Auditor for Damaged {
+impl AuditSource for Damaged {
     fn data_loss(&self) -> DataLossFuture {
         SOUND.data_loss()
     }
 
-    fn position(&self, partition: PartitionId) -> Replica {
+    fn position(&self, partition: PartitionId) -> AuditedReplica {
         SOUND.position(partition)
     }
 
-    fn read(&self, range: Range) -> PieceFuture {
+    fn read(&self, range: AuditRange) -> AuditPortionFuture {
         let batch = BatchSummary {
             last_offset: range.from_offset - 1,
             is_damaged: true,
             ..SOUND.batch(range.from_offset)
         };
         Box::pin(async move {
-            Ok(Piece {
+            Ok(AuditPortion {
                 batches: vec![batch],
                 next_offset: range.from_offset,
             })
@@ -131,15 +132,15 @@ impl Auditor for Damaged {
     }
 }
 
-async fn client(auditor: impl Auditor) -> AuditClient {
+async fn client(auditor: impl AuditSource) -> AuditClient {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound").to_string();
     let config = TransportConfig::default();
-    let client = AuditClient::new(&Connector::tcp(address), &config);
+    let client = AuditClient::new(&PeerConnector::tcp(address), &config);
     tokio::spawn(async move {
         let mut routes = Routes::builder();
         routes.add_service(service(Arc::new(auditor)));
-        let incoming = Incoming::tcp(listener);
+        let incoming = IncomingConnections::tcp(listener);
         let served = serve(routes.routes(), incoming, &config, std::future::pending()).await;
         served.expect("connections");
     });
@@ -152,8 +153,8 @@ const SOUND: NumberedBatches = NumberedBatches {
     hangs: false,
 };
 
-const fn range(from_offset: i64, end_offset: i64) -> Range {
-    Range {
+const fn range(from_offset: i64, end_offset: i64) -> AuditRange {
+    AuditRange {
         partition: HERE,
         from_offset,
         end_offset,
@@ -161,7 +162,7 @@ const fn range(from_offset: i64, end_offset: i64) -> Range {
     }
 }
 
-async fn digests(client: &AuditClient, range: Range) -> Vec<rpc::audit::ChunkDigest> {
+async fn digests(client: &AuditClient, range: AuditRange) -> Vec<rpc::audit::ChunkDigest> {
     let mut stream = client.digests(&range, 100).await.expect("asked");
     let mut all = Vec::new();
     while let Some(digest) = stream.next().await.expect("readable") {
@@ -215,8 +216,8 @@ async fn positions_are_returned_in_the_order_of_the_request() {
         partition: 9,
         ..HERE
     };
-    let patience = Duration::from_secs(10);
-    let positions = client.positions(&[elsewhere, HERE], patience).await;
+    let timeout = Duration::from_secs(10);
+    let positions = client.positions(&[elsewhere, HERE], timeout).await;
     let states: Vec<_> = positions
         .expect("answered")
         .iter()
@@ -230,7 +231,7 @@ async fn a_range_beyond_the_high_watermark_is_refused_with_the_readable_range() 
     let client = client(SOUND).await;
     let mut stream = client.batches(&range(0, 10_001)).await.expect("asked");
     let refused = stream.next().await;
-    let expected = Refusal::OutOfRange {
+    let expected = AuditError::OutOfRange {
         log_start_offset: 0,
         high_watermark: 10_000,
     };
@@ -249,12 +250,15 @@ async fn too_many_audits_at_once_are_refused_until_one_ends() {
         open.push(client.batches(&range(0, 10)).await.expect("room"));
     }
     let refused = client.batches(&range(0, 10)).await;
-    assert_eq!(refused.err(), Some(Error::Refused(Refusal::Busy)));
+    assert_eq!(refused.err(), Some(Error::Refused(AuditError::Busy)));
 }
 
 #[tokio::test]
 async fn an_unreachable_broker_has_its_own_error() {
-    let client = AuditClient::new(&Connector::tcp("127.0.0.1:1"), &TransportConfig::default());
+    let client = AuditClient::new(
+        &PeerConnector::tcp("127.0.0.1:1"),
+        &TransportConfig::default(),
+    );
     let asked = client.positions(&[HERE], Duration::from_secs(10)).await;
     assert!(matches!(asked, Err(Error::Unreachable(_))), "{asked:?}");
 }
@@ -265,7 +269,7 @@ async fn batches_with_damaged_offsets_end_with_an_error() {
     let mut batches = client.batches(&range(0, 100)).await.expect("begun");
     let error = batches.next().await.expect_err("damaged");
     assert!(
-        matches!(error, Error::Refused(Refusal::Unreadable(_))),
+        matches!(error, Error::Refused(AuditError::Unreadable(_))),
         "{error}"
     );
 }
@@ -282,11 +286,11 @@ async fn a_caller_that_may_not_see_all_topics_is_refused_whatever_it_asks() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound").to_string();
     let config = TransportConfig::default();
-    let client = AuditClient::new(&Connector::tcp(address), &config);
-    let (sender, incoming) = Incoming::queue(1);
+    let client = AuditClient::new(&PeerConnector::tcp(address), &config);
+    let (sender, incoming) = IncomingConnections::queue(1);
     tokio::spawn(async move {
         while let Ok((socket, _peer)) = listener.accept().await {
-            let connection = Connection::from(socket).without_audits();
+            let connection = RpcConnection::from(socket).without_audits();
             sender.send(connection).await.expect("it serves");
         }
     });
@@ -294,10 +298,10 @@ async fn a_caller_that_may_not_see_all_topics_is_refused_whatever_it_asks() {
         let routes = Routes::new(service(Arc::new(SOUND)));
         serve(routes, incoming, &config, std::future::pending()).await
     });
-    let patience = Duration::from_secs(20);
+    let timeout = Duration::from_secs(20);
     let refusals = [
-        client.positions(&[HERE], patience).await.err(),
-        client.data_loss(patience).await.err(),
+        client.positions(&[HERE], timeout).await.err(),
+        client.data_loss(timeout).await.err(),
         client.digests(&range(0, 10), 10).await.err(),
         client.batches(&range(0, 10)).await.err(),
     ];

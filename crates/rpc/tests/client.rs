@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use rpc::proto::control::v1::control_server::{Control, ControlServer};
 use rpc::proto::control::v1::tail_response::Event;
 use rpc::proto::control::v1::{self as wire, Entries, Position, SnapshotChunk, TailResponse};
-use rpc::transport::{Connector, TransportConfig, in_process, serve};
+use rpc::transport::{PeerConnector, TransportConfig, in_process, serve};
 use rpc::{
     ClientConfig, ControllerClient, ControllerEndpoint, Error, ForwardRequest, HeartbeatState,
     LeaderHint, MetadataTail, TailEvent, batch, status,
@@ -22,7 +22,7 @@ use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 use types::{BrokerEpoch, ErrorCode, NodeId};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 type BoxStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
@@ -107,7 +107,7 @@ impl Control for Script {
     ) -> Result<Response<wire::ForwardResponse>, Status> {
         *self.forward_count.lock() += 1;
         match self.forwards.lock().pop_front() {
-            Some(refusal) => Err(refusal),
+            Some(error) => Err(error),
             None => Ok(Response::new(wire::ForwardResponse {
                 body: request.into_inner().body,
                 metadata_offset: 7,
@@ -152,7 +152,7 @@ impl Control for Script {
 }
 
 /// Serves a script until the test ends.
-fn play(script: &Script) -> Connector {
+fn play(script: &Script) -> PeerConnector {
     let (connector, incoming) = in_process();
     let mut routes = Routes::builder();
     routes.add_service(ControlServer::new(script.clone()));
@@ -165,7 +165,7 @@ fn play(script: &Script) -> Connector {
     connector
 }
 
-fn client(controllers: &[(i32, Connector)]) -> ControllerClient {
+fn client(controllers: &[(i32, PeerConnector)]) -> ControllerClient {
     let endpoints = controllers
         .iter()
         .map(|(id, connector)| ControllerEndpoint {
@@ -176,7 +176,7 @@ fn client(controllers: &[(i32, Connector)]) -> ControllerClient {
 }
 
 /// An address without a server.
-fn dead() -> Connector {
+fn dead() -> PeerConnector {
     let (connector, _) = in_process();
     connector
 }
@@ -223,7 +223,7 @@ fn chunk(offset: i64, data: Bytes, last: bool) -> Event {
 async fn read(tail: &mut MetadataTail, count: usize) -> Vec<i64> {
     let mut offsets = Vec::new();
     while offsets.len() < count {
-        let event = tokio::time::timeout(PATIENCE, tail.next()).await;
+        let event = tokio::time::timeout(TIMEOUT, tail.next()).await;
         match event.expect("in time").expect("sound records") {
             TailEvent::Entry { offset, records } => {
                 assert_eq!(records, [record(offset)]);
@@ -339,13 +339,13 @@ async fn a_tail_leaves_a_controller_that_lags_behind_the_active_one() {
     *hung.moved_to.lock() = Some(hint(2));
     active.tails.lock().push_back(vec![entries(4, 4, 7)]);
     let mut session = client.session(NodeId(1), BrokerEpoch(3));
-    let answer = session.heartbeat(&alive(), PATIENCE).await;
+    let answer = session.heartbeat(&alive(), TIMEOUT).await;
     assert_eq!(answer.expect("answered").proven_offset, Some(7));
     let since = Instant::now();
     assert_eq!(read(&mut tail, 4).await, [4, 5, 6, 7]);
     assert!(since.elapsed() < Duration::from_secs(5));
     // The client still believes that the controller that answers heartbeats is the active one.
-    client.forward(request(), PATIENCE).await.expect("answered");
+    client.forward(request(), TIMEOUT).await.expect("answered");
     assert_eq!(*hung.forward_count.lock(), 0);
 }
 
@@ -357,7 +357,7 @@ async fn a_request_follows_the_hint_to_the_active_controller() {
         .push_back(status::not_leader(Some(&hint(3))));
     let client = client(&[(1, play(&one)), (2, dead()), (3, play(&three))]);
     let before = Instant::now();
-    let forwarded = client.forward(request(), PATIENCE).await.expect("answered");
+    let forwarded = client.forward(request(), TIMEOUT).await.expect("answered");
     assert_eq!(
         (&forwarded.body[..], forwarded.metadata_offset),
         (&b"body"[..], 7)
@@ -367,7 +367,7 @@ async fn a_request_follows_the_hint_to_the_active_controller() {
         "a hint costs no pause"
     );
     // From now on the active controller is asked first.
-    client.forward(request(), PATIENCE).await.expect("answered");
+    client.forward(request(), TIMEOUT).await.expect("answered");
     assert_eq!(
         (*one.forward_count.lock(), *three.forward_count.lock()),
         (1, 2)
@@ -379,7 +379,7 @@ async fn without_a_hint_every_controller_is_asked_in_turn() {
     let (one, three) = (Script::default(), Script::default());
     one.forwards.lock().push_back(status::not_leader(None));
     let client = client(&[(1, play(&one)), (2, dead()), (3, play(&three))]);
-    client.forward(request(), PATIENCE).await.expect("answered");
+    client.forward(request(), TIMEOUT).await.expect("answered");
     assert_eq!(
         (*one.forward_count.lock(), *three.forward_count.lock()),
         (1, 1)
@@ -389,10 +389,10 @@ async fn without_a_hint_every_controller_is_asked_in_turn() {
 #[tokio::test(start_paused = true)]
 async fn refused_requests_are_not_repeated_and_failed_ones_only_until_the_deadline() {
     let script = Script::default();
-    let refusal = status::refused(ErrorCode::StaleBrokerEpoch, "an old process");
-    script.forwards.lock().push_back(refusal);
+    let error = status::refused(ErrorCode::StaleBrokerEpoch, "an old process");
+    script.forwards.lock().push_back(error);
     let asked = client(&[(1, play(&script))])
-        .forward(request(), PATIENCE)
+        .forward(request(), TIMEOUT)
         .await;
     assert_eq!(
         asked.expect_err("refused").code(),
@@ -402,14 +402,14 @@ async fn refused_requests_are_not_repeated_and_failed_ones_only_until_the_deadli
 
     let before = Instant::now();
     let asked = client(&[(1, dead()), (2, dead())])
-        .forward(request(), PATIENCE)
+        .forward(request(), TIMEOUT)
         .await;
     assert!(
         matches!(asked, Err(Error::NoController { .. })),
         "{asked:?}"
     );
     let waited = before.elapsed();
-    assert!(waited <= PATIENCE && waited > PATIENCE / 2, "{waited:?}");
+    assert!(waited <= TIMEOUT && waited > TIMEOUT / 2, "{waited:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -422,7 +422,7 @@ async fn controllers_of_another_cluster_are_reported_although_one_does_not_answe
         script.forwards.lock().extend(refusals);
     }
     let controllers = [(1, play(&one)), (2, play(&two)), (3, dead())];
-    let asked = client(&controllers).forward(request(), PATIENCE).await;
+    let asked = client(&controllers).forward(request(), TIMEOUT).await;
     let error = asked.expect_err("no controller of this cluster");
     // The controller that is down may be the right one, so the client waits for it.
     assert!(matches!(error, Error::NoController { .. }), "{error:?}");
@@ -433,7 +433,7 @@ async fn controllers_of_another_cluster_are_reported_although_one_does_not_answe
     late.forwards.lock().push_front(starting);
     let controllers = [(1, play(&one)), (2, play(&two)), (3, play(&late))];
     let before = *one.forward_count.lock();
-    let asked = client(&controllers).forward(request(), PATIENCE).await;
+    let asked = client(&controllers).forward(request(), TIMEOUT).await;
     let code = asked.expect_err("another cluster").code();
     assert_eq!(code, Some(ErrorCode::InconsistentClusterId));
     assert_eq!(*one.forward_count.lock() - before, 2);
@@ -456,7 +456,7 @@ async fn a_heartbeat_does_not_wait_long_for_a_hanging_controller() {
     let client = client(&[(1, hanging), (2, second)]);
     let mut session = client.session(NodeId(4), BrokerEpoch(9));
     let started = Instant::now();
-    let answer = session.heartbeat(&alive(), PATIENCE).await;
+    let answer = session.heartbeat(&alive(), TIMEOUT).await;
     assert!(answer.expect("the second answers").caught_up);
     assert!(started.elapsed() < Duration::from_secs(3));
 }
@@ -469,11 +469,11 @@ async fn on_end_is_called_if_the_stream_ends_during_a_heartbeat() {
     let told = Arc::clone(&ends);
     let session = client.session(NodeId(7), BrokerEpoch(3));
     let mut session = session.on_end(move || *told.lock() += 1);
-    let answered = session.heartbeat(&alive(), PATIENCE).await;
+    let answered = session.heartbeat(&alive(), TIMEOUT).await;
     answered.expect("answered");
     assert_eq!(*ends.lock(), 0);
     *one.moved_to.lock() = Some(hint(2));
-    let answered = session.heartbeat(&alive(), PATIENCE).await;
+    let answered = session.heartbeat(&alive(), TIMEOUT).await;
     answered.expect("answered on another stream");
     assert_eq!(*ends.lock(), 1);
 }
@@ -484,17 +484,17 @@ async fn a_session_moves_with_the_active_controller() {
     let client = client(&[(1, play(&one)), (2, play(&two))]);
     let mut session = client.session(NodeId(7), BrokerEpoch(3));
     let state = alive();
-    session.heartbeat(&state, PATIENCE).await.expect("answered");
+    session.heartbeat(&state, TIMEOUT).await.expect("answered");
     *one.moved_to.lock() = Some(hint(2));
     session
-        .heartbeat(&state, PATIENCE)
+        .heartbeat(&state, TIMEOUT)
         .await
         .expect("answered elsewhere");
     // The session stays there.
     *one.moved_to.lock() = None;
     *two.moved_to.lock() = Some(hint(1));
     session
-        .heartbeat(&state, PATIENCE)
+        .heartbeat(&state, TIMEOUT)
         .await
         .expect("answered elsewhere");
 }

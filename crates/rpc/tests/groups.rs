@@ -3,21 +3,24 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rpc::groups::{Error, Giver, KeyAndValue, Move, Records, Refusal, ask, service};
-use rpc::replication::Token;
-use rpc::transport::{Connector, Incoming, TransportConfig, serve};
+use rpc::groups::{
+    Error, GroupMove, GroupMoveError, MovedGroupRecord, MovedGroupsSource, MovedRecordsFuture, ask,
+    service,
+};
+use rpc::replication::IncarnationToken;
+use rpc::transport::{IncomingConnections, PeerConnector, TransportConfig, serve};
 use tokio::net::TcpListener;
 use tonic::service::Routes;
 use types::{TopicId, Uuid};
 
-const ASKED: Move = Move {
+const ASKED: GroupMove = GroupMove {
     topic_id: TopicId(Uuid::ONE),
     former: 3,
     partition: 7,
 };
 
-fn token(byte: u8) -> Token {
-    Token::of(Uuid::from_bytes([byte; 16]))
+fn token(byte: u8) -> IncarnationToken {
+    IncarnationToken::of(Uuid::from_bytes([byte; 16]))
 }
 
 /// Returns `count` records with values of `value_bytes`.
@@ -27,7 +30,7 @@ struct Fixed {
 }
 
 impl Fixed {
-    fn records(&self) -> Vec<KeyAndValue> {
+    fn records(&self) -> Vec<MovedGroupRecord> {
         let record = |n: usize| {
             let value = vec![u8::try_from(n % 251).expect("small"); self.value_bytes];
             // Every third record is a tombstone, which must not become an empty value.
@@ -38,29 +41,29 @@ impl Fixed {
     }
 }
 
-impl Giver for Fixed {
-    fn moved(&self, shown: Token, asked: Move) -> Records {
+impl MovedGroupsSource for Fixed {
+    fn moved(&self, shown: IncarnationToken, asked: GroupMove) -> MovedRecordsFuture {
         let records = self.records();
         Box::pin(async move {
             if shown != token(1) {
-                return Err(Refusal::NotAllowed);
+                return Err(GroupMoveError::NotAllowed);
             }
             match asked == ASKED {
                 true => Ok(records),
-                false => Err(Refusal::NotNow("another broker leads".to_owned())),
+                false => Err(GroupMoveError::NotNow("another broker leads".to_owned())),
             }
         })
     }
 }
 
-async fn start(giver: Fixed) -> Connector {
+async fn start(giver: Fixed) -> PeerConnector {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
     let address = listener.local_addr().expect("bound").to_string();
     let routes = Routes::new(service(Arc::new(giver)));
     let config = TransportConfig::for_clients();
-    let incoming = Incoming::tcp(listener);
+    let incoming = IncomingConnections::tcp(listener);
     tokio::spawn(async move { serve(routes, incoming, &config, std::future::pending()).await });
-    Connector::tcp(address)
+    PeerConnector::tcp(address)
 }
 
 #[tokio::test]
@@ -90,7 +93,7 @@ async fn only_a_broker_is_answered_and_only_by_the_leader() {
         stranger,
         refused("the caller is not a broker of this cluster")
     );
-    let elsewhere = Move { former: 4, ..ASKED };
+    let elsewhere = GroupMove { former: 4, ..ASKED };
     assert_eq!(
         ask(&connector, token(1), elsewhere).await,
         refused("another broker leads")

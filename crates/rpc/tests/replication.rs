@@ -9,11 +9,11 @@ use rpc::proto::replication::v1 as wire;
 use rpc::proto::replication::v1::leader_message::Message;
 use rpc::proto::replication::v1::replication_client::ReplicationClient;
 use rpc::replication::{
-    AckReceiver, AckSender, Acked, Broken, DialError, FollowerFrame, FrameReceiver, FrameSender,
-    Hello, Incoming, Lane, LeaderFrame, Offsets, ToFollower, ToLeader, Token, Welcome, dial,
-    listen,
+    AckReceiver, AckSender, DialError, FollowerAck, FollowerFrame, FrameReceiver, FrameSender,
+    IncarnationToken, IncomingStream, LeaderFrame, LeaderOffsets, MessageToLeader, ReplicationLane,
+    ReplicationStreamError, StreamHello, StreamWelcome, WireMessageToFollower, dial, listen,
 };
-use rpc::transport::{self, Connector, TransportConfig, in_process, serve};
+use rpc::transport::{self, PeerConnector, TransportConfig, in_process, serve};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::mpsc;
@@ -30,25 +30,25 @@ mod requests;
 #[path = "replication/unaccepted.rs"]
 mod unaccepted;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-fn hello() -> Hello {
-    Hello {
+fn hello() -> StreamHello {
+    StreamHello {
         cluster_id: "a-cluster".to_owned(),
         leader: NodeId(1),
         leader_broker_epoch: BrokerEpoch(10),
         follower: NodeId(2),
         follower_broker_epoch: BrokerEpoch(11),
-        lane: Lane::Live,
+        lane: ReplicationLane::Live,
         token: None,
     }
 }
 
-fn append(handle: u32, base_offset: i64, bytes: usize) -> ToFollower {
-    ToFollower::Append {
+fn append(handle: u32, base_offset: i64, bytes: usize) -> WireMessageToFollower {
+    WireMessageToFollower::Append {
         handle,
         base_offset,
-        offsets: Offsets {
+        offsets: LeaderOffsets {
             high_watermark: base_offset,
             log_start_offset: 0,
         },
@@ -57,7 +57,7 @@ fn append(handle: u32, base_offset: i64, bytes: usize) -> ToFollower {
 }
 
 /// A follower's server for these connections.
-fn follow(incoming: transport::Incoming) -> mpsc::Receiver<Incoming> {
+fn follow(incoming: transport::IncomingConnections) -> mpsc::Receiver<IncomingStream> {
     let config = TransportConfig::bulk();
     let (listener, sessions, others) = listen(&config, incoming);
     tokio::spawn(async move { listener.run(&CancellationToken::new()).await });
@@ -68,17 +68,17 @@ fn follow(incoming: transport::Incoming) -> mpsc::Receiver<Incoming> {
     sessions
 }
 
-async fn tcp() -> (Connector, mpsc::Receiver<Incoming>) {
+async fn tcp() -> (PeerConnector, mpsc::Receiver<IncomingStream>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound").to_string();
-    let sessions = follow(transport::Incoming::tcp(listener));
-    (Connector::tcp(address), sessions)
+    let sessions = follow(transport::IncomingConnections::tcp(listener));
+    (PeerConnector::tcp(address), sessions)
 }
 
 #[tokio::test]
 async fn a_listener_that_is_not_the_brokers_own_takes_only_leaders_with_a_token() {
     let (connector, mut connections) = in_process();
-    let (sender, incoming) = transport::Incoming::queue(1);
+    let (sender, incoming) = transport::IncomingConnections::queue(1);
     tokio::spawn(async move {
         while let Some(Ok(connection)) = connections.next().await {
             let passed_on = sender.send(connection.only_for_replication()).await;
@@ -89,13 +89,19 @@ async fn a_listener_that_is_not_the_brokers_own_takes_only_leaders_with_a_token(
     let config = TransportConfig::bulk();
     let refused = dial(&connector, &config, hello()).await;
     assert!(matches!(refused, Err(DialError::Refused(_))), "{refused:?}");
-    let with_token = Hello {
-        token: Some(Token::of(Uuid::ONE)),
+    let with_token = StreamHello {
+        token: Some(IncarnationToken::of(Uuid::ONE)),
         ..hello()
     };
-    let accepting = async { sessions.recv().await.expect("a leader").accept(Welcome {}) };
+    let accepting = async {
+        sessions
+            .recv()
+            .await
+            .expect("a leader")
+            .accept(StreamWelcome {})
+    };
     let both = async { tokio::join!(dial(&connector, &config, with_token), accepting) };
-    let (dialled, _accepted) = timeout(PATIENCE, both).await.expect("in time");
+    let (dialled, _accepted) = timeout(TIMEOUT, both).await.expect("in time");
     dialled.expect("accepted");
 }
 
@@ -104,15 +110,15 @@ struct Pair {
     follower: (AckSender, FrameReceiver),
 }
 
-async fn pair(connector: &Connector, sessions: &mut mpsc::Receiver<Incoming>) -> Pair {
+async fn pair(connector: &PeerConnector, sessions: &mut mpsc::Receiver<IncomingStream>) -> Pair {
     let config = TransportConfig::bulk();
     let accepting = async {
         let incoming = sessions.recv().await.expect("a session");
         assert_eq!(*incoming.hello(), hello());
-        incoming.accept(Welcome {})
+        incoming.accept(StreamWelcome {})
     };
     let both = async { tokio::join!(dial(connector, &config, hello()), accepting) };
-    let (leader, follower) = timeout(PATIENCE, both).await.expect("in time");
+    let (leader, follower) = timeout(TIMEOUT, both).await.expect("in time");
     Pair {
         leader: leader.expect("welcome"),
         follower,
@@ -120,10 +126,10 @@ async fn pair(connector: &Connector, sessions: &mut mpsc::Receiver<Incoming>) ->
 }
 
 /// The items with the records of each in one piece.
-fn joined(frame: &LeaderFrame) -> Vec<ToFollower> {
+fn joined(frame: &LeaderFrame) -> Vec<WireMessageToFollower> {
     let mut items = frame.items.clone();
     for item in &mut items {
-        if let ToFollower::Append { batches, .. } = item {
+        if let WireMessageToFollower::Append { batches, .. } = item {
             *batches = vec![batches.concat().into()];
         }
     }
@@ -146,9 +152,9 @@ async fn exchange(pair: &mut Pair, frame_count: i64, bytes: usize) {
             let frame = received.next().await.expect("a frame");
             assert_eq!(joined(&frame), vec![append(3, offset, bytes)]);
             consumed_bytes += frame.record_bytes() as u64;
-            let items = vec![ToLeader::Ack {
+            let items = vec![MessageToLeader::Ack {
                 handle: 3,
-                acked: Acked {
+                acked: FollowerAck {
                     log_end_offset: offset + 1,
                     log_start_offset: Some(0),
                 },
@@ -163,7 +169,7 @@ async fn exchange(pair: &mut Pair, frame_count: i64, bytes: usize) {
     let counting = async {
         let mut last = FollowerFrame::default();
         while last.items.iter().all(|item| {
-            !matches!(item, ToLeader::Ack { acked, .. } if acked.log_end_offset == frame_count)
+            !matches!(item, MessageToLeader::Ack { acked, .. } if acked.log_end_offset == frame_count)
         }) {
             last = acks.next().await.expect("an acknowledgement");
         }
@@ -173,7 +179,7 @@ async fn exchange(pair: &mut Pair, frame_count: i64, bytes: usize) {
         );
     };
     let all = async { tokio::join!(sending, following, counting) };
-    timeout(PATIENCE, all).await.expect("in time");
+    timeout(TIMEOUT, all).await.expect("in time");
 }
 
 #[tokio::test]
@@ -221,7 +227,12 @@ async fn a_port_without_a_listener_has_its_own_error() {
         .bind(([127, 0, 0, 1], 0).into())
         .expect("a free port");
     let address = socket.local_addr().expect("bound").to_string();
-    let dialled = dial(&Connector::tcp(address), &TransportConfig::bulk(), hello()).await;
+    let dialled = dial(
+        &PeerConnector::tcp(address),
+        &TransportConfig::bulk(),
+        hello(),
+    )
+    .await;
     let Err(DialError::Unreachable(error)) = dialled else {
         panic!("{dialled:?}");
     };
@@ -244,7 +255,11 @@ async fn connecting_to_a_silent_listener_times_out() {
         connect_timeout: Duration::from_millis(200),
         ..TransportConfig::bulk()
     };
-    let dialled = timeout(PATIENCE, dial(&Connector::tcp(address), &config, hello())).await;
+    let dialled = timeout(
+        TIMEOUT,
+        dial(&PeerConnector::tcp(address), &config, hello()),
+    )
+    .await;
     let dialled = dialled.expect("given up");
     assert!(matches!(dialled, Err(DialError::Failed(_))), "{dialled:?}");
 }
@@ -255,17 +270,17 @@ async fn each_side_notices_when_the_other_one_has_closed() {
     let Pair { leader, follower } = pair(&connector, &mut sessions).await;
     drop(leader);
     let (replies, mut received) = follower;
-    let ended = timeout(PATIENCE, received.next()).await.expect("in time");
+    let ended = timeout(TIMEOUT, received.next()).await.expect("in time");
     assert!(ended.is_err(), "{ended:?}");
     drop((replies, received));
 
     let Pair { leader, follower } = pair(&connector, &mut sessions).await;
     drop(follower);
     let (frames, mut acks) = leader;
-    let ended = timeout(PATIENCE, acks.next()).await.expect("in time");
+    let ended = timeout(TIMEOUT, acks.next()).await.expect("in time");
     assert!(ended.is_err(), "{ended:?}");
     let noticed = async { while frames.send(LeaderFrame::default()).await.is_ok() {} };
-    timeout(PATIENCE, noticed).await.expect("in time");
+    timeout(TIMEOUT, noticed).await.expect("in time");
 }
 
 #[tokio::test]
@@ -288,7 +303,7 @@ async fn a_leader_stops_sending_to_a_follower_that_does_not_read() {
 }
 
 /// Forwards in both directions until `silence`. Then it stops, but keeps its connections open.
-async fn proxy(to: String, silence: CancellationToken) -> Connector {
+async fn proxy(to: String, silence: CancellationToken) -> PeerConnector {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound").to_string();
     tokio::spawn(async move {
@@ -303,7 +318,7 @@ async fn proxy(to: String, silence: CancellationToken) -> Connector {
             });
         }
     });
-    Connector::tcp(address)
+    PeerConnector::tcp(address)
 }
 
 #[tokio::test]
@@ -343,7 +358,7 @@ type Raw = ReplicationClient<tonic::transport::Channel>;
 
 /// A peer that speaks gRPC, but not the replication protocol.
 async fn raw(
-    connector: &Connector,
+    connector: &PeerConnector,
     messages: Vec<Option<Message>>,
 ) -> Result<wire::FollowerMessage, Code> {
     let mut client: Raw = ReplicationClient::new(connector.channel(&TransportConfig::bulk()))
@@ -391,7 +406,9 @@ async fn a_session_without_a_valid_hello_is_refused() {
 }
 
 /// What the follower receives from a leader that it has accepted.
-async fn received_after_hello(message: Option<Message>) -> Result<LeaderFrame, Broken> {
+async fn received_after_hello(
+    message: Option<Message>,
+) -> Result<LeaderFrame, ReplicationStreamError> {
     let (connector, mut sessions) = tcp().await;
     let mut client: Raw = ReplicationClient::new(connector.channel(&TransportConfig::bulk()))
         .max_encoding_message_size(usize::MAX);
@@ -409,11 +426,11 @@ async fn received_after_hello(message: Option<Message>) -> Result<LeaderFrame, B
     };
     let following = async {
         let incoming = sessions.recv().await.expect("a session");
-        let (_acks, mut frames) = incoming.accept(Welcome {});
+        let (_acks, mut frames) = incoming.accept(StreamWelcome {});
         frames.next().await
     };
     let both = async { tokio::join!(hostile, following) };
-    timeout(PATIENCE, both).await.expect("in time").1
+    timeout(TIMEOUT, both).await.expect("in time").1
 }
 
 #[tokio::test]
@@ -425,7 +442,7 @@ async fn frames_that_make_no_sense_end_the_stream() {
     for message in [None, second_hello, no_item] {
         let received = received_after_hello(message).await;
         assert!(
-            matches!(received, Err(Broken::Malformed(_))),
+            matches!(received, Err(ReplicationStreamError::Malformed(_))),
             "{received:?}"
         );
     }
@@ -442,7 +459,10 @@ async fn a_frame_beyond_the_largest_message_ends_the_stream() {
     };
     let frame = wire::LeaderFrame { items: vec![item] };
     let received = received_after_hello(Some(Message::Frame(frame))).await;
-    assert!(matches!(received, Err(Broken::Failed(_))), "{received:?}");
+    assert!(
+        matches!(received, Err(ReplicationStreamError::Failed(_))),
+        "{received:?}"
+    );
 }
 
 #[tokio::test]
@@ -457,7 +477,7 @@ async fn garbage_closes_only_its_own_connection() {
         socket.write_all(&bytes).await.expect("sent");
         socket.shutdown().await.expect("open");
         let mut answer = Vec::new();
-        let reading = timeout(PATIENCE, socket.read_to_end(&mut answer)).await;
+        let reading = timeout(TIMEOUT, socket.read_to_end(&mut answer)).await;
         // The connection may be closed or reset, but it must not stay open.
         let _closed = reading.expect("in time");
     }

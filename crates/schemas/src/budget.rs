@@ -53,11 +53,11 @@ pub(crate) fn shown(text: &str) -> &str {
 /// How much work may still be done. A step is one visit of a part of a schema, or 16 bytes of text: some tens of
 /// nanoseconds.
 #[derive(Debug)]
-pub struct Budget {
+pub struct WorkBudget {
     steps: usize,
 }
 
-impl Budget {
+impl WorkBudget {
     /// So many steps.
     #[must_use]
     pub const fn new(steps: usize) -> Self {
@@ -100,7 +100,7 @@ impl Budget {
     /// Pays for one pass over so many bytes.
     ///
     /// # Errors
-    /// As [`Budget::spend`].
+    /// As [`WorkBudget::spend`].
     pub const fn spend_bytes(&mut self, bytes: usize) -> Result<()> {
         self.spend(bytes / 16 + 1)
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 /// A schema that another one refers to.
 #[derive(Clone, Debug)]
-pub struct Dependency {
+pub struct SchemaDependency {
     /// What the other one calls it: a type's full name, a `$ref`, an import's file or a `schemaLocation`.
     pub name: String,
     /// In the same format.

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use std::fmt::Display;
 
 use crate::budget::{DEPTH_MAX, shown};
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 /// More of them help no reader.
 const KEPT_MAX: usize = 20;
@@ -27,8 +27,8 @@ pub struct Incompatibility {
 type Pair = (usize, usize);
 
 #[derive(Debug)]
-pub(crate) struct Findings<'b> {
-    pub(crate) budget: &'b mut Budget,
+pub(crate) struct CompatibilityFindings<'b> {
+    pub(crate) budget: &'b mut WorkBudget,
     found: Vec<Incompatibility>,
     /// Also those that were not kept.
     count: usize,
@@ -41,13 +41,13 @@ pub(crate) struct Findings<'b> {
 
 /// The beginning of a trial.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Mark {
+pub(crate) struct TrialMark {
     count: usize,
     trail: usize,
 }
 
-impl<'b> Findings<'b> {
-    pub(crate) fn new(budget: &'b mut Budget) -> Self {
+impl<'b> CompatibilityFindings<'b> {
+    pub(crate) fn new(budget: &'b mut WorkBudget) -> Self {
         Self {
             budget,
             found: Vec::new(),
@@ -59,7 +59,7 @@ impl<'b> Findings<'b> {
         }
     }
 
-    /// Whether the pair is new. If so, compare it and call [`Findings::end`].
+    /// Whether the pair is new. If so, compare it and call [`CompatibilityFindings::end`].
     pub(crate) fn begin(&mut self, pair: Pair) -> Result<bool> {
         self.budget.spend(2)?;
         if self.depth >= DEPTH_MAX {
@@ -77,7 +77,7 @@ impl<'b> Findings<'b> {
         self.depth -= 1;
     }
 
-    /// Findings are about this field or element until [`Findings::leave`].
+    /// Findings are about this field or element until [`CompatibilityFindings::leave`].
     pub(crate) fn enter(&mut self, name: &str) {
         self.path.push(shown(name).to_owned());
     }
@@ -106,15 +106,15 @@ impl<'b> Findings<'b> {
         self.leave();
     }
 
-    pub(crate) fn mark(&self) -> Mark {
-        Mark {
+    pub(crate) fn mark(&self) -> TrialMark {
+        TrialMark {
             count: self.count,
             trail: self.trail.len(),
         }
     }
 
     /// Ends a trial, and returns whether it has found nothing.
-    pub(crate) fn has_passed(&mut self, since: Mark) -> bool {
+    pub(crate) fn has_passed(&mut self, since: TrialMark) -> bool {
         if self.count == since.count {
             return true;
         }

@@ -5,7 +5,7 @@ use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 
 pub use crate::lexer::without_comments;
-use crate::lexer::{Token, TokenKind, tokens};
+use crate::lexer::{LexerToken, LexerTokenKind, tokens};
 use crate::{Error, Result};
 
 /// A JSON tree that keeps the spelling of its numbers: each number in `tree` is an index into `literals`.
@@ -19,7 +19,7 @@ impl<'t> LiteralTree<'t> {
         // Checked first, so that errors have the positions of the original text.
         serde_json::from_str::<&RawValue>(text).map_err(Error::not_json)?;
         let mut literals = Vec::new();
-        let indexed = replace(text, Token::is_number, |literal| {
+        let indexed = replace(text, LexerToken::is_number, |literal| {
             literals.push(literal);
             (literals.len() - 1).to_string()
         });
@@ -29,7 +29,7 @@ impl<'t> LiteralTree<'t> {
 
     /// Writes a value that is made of parts of `tree`, without white space.
     pub(crate) fn write(&self, value: &Value) -> String {
-        replace(&value.to_string(), Token::is_number, |index| {
+        replace(&value.to_string(), LexerToken::is_number, |index| {
             let literal = index
                 .parse()
                 .ok()
@@ -43,14 +43,15 @@ impl<'t> LiteralTree<'t> {
 /// counts as having one.
 #[must_use]
 pub fn value_count(text: &str) -> usize {
-    let begins_value = |token: &Token<'_>| matches!(token.text, "," | "[" | "{");
+    let begins_value = |token: &LexerToken<'_>| matches!(token.text, "," | "[" | "{");
     tokens(text).filter(begins_value).count()
 }
 
 /// Turns the numbers and booleans of valid JSON into strings.
 #[must_use]
 pub fn with_quoted_scalars(text: &str) -> String {
-    let is_scalar = |token: &Token<'_>| token.kind == TokenKind::Word && token.text != "null";
+    let is_scalar =
+        |token: &LexerToken<'_>| token.kind == LexerTokenKind::Word && token.text != "null";
     replace(text, is_scalar, |scalar| format!("\"{scalar}\""))
 }
 
@@ -62,7 +63,8 @@ pub fn has_inexact_number(text: &str) -> bool {
 
 /// Writes each number with a fraction or an exponent as the nearest double. Integers of any size stay.
 pub(crate) fn rounded(text: &str) -> String {
-    let is_float = |token: &Token<'_>| token.is_number() && token.text.contains(['.', 'e', 'E']);
+    let is_float =
+        |token: &LexerToken<'_>| token.is_number() && token.text.contains(['.', 'e', 'E']);
     replace(text, is_float, |literal| {
         write_double(literal.parse().ok(), literal)
     })
@@ -76,7 +78,7 @@ pub fn rounded_as_by_0_2(text: &str) -> String {
     })
 }
 
-fn is_inexact(token: &Token<'_>) -> bool {
+fn is_inexact(token: &LexerToken<'_>) -> bool {
     let is_integer = token.text.parse::<u64>().is_ok() || token.text.parse::<i64>().is_ok();
     token.is_number() && (!is_integer || token.text == "-0")
 }
@@ -123,7 +125,7 @@ fn double_of_0_2(literal: &str) -> Option<f64> {
 
 fn replace<'t>(
     text: &'t str,
-    is_meant: impl Fn(&Token<'t>) -> bool,
+    is_meant: impl Fn(&LexerToken<'t>) -> bool,
     mut with: impl FnMut(&'t str) -> String,
 ) -> String {
     let mut out = String::with_capacity(text.len());

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Users write the schemas, and brokers run them. So no schema makes this crate open a file or a connection, recursion
-//! has a limit, and all work is paid from a [`Budget`] (docs/adr/0020-schemas-live-in-the-broker.md). Checking or
+//! has a limit, and all work is paid from a [`WorkBudget`] (docs/adr/0020-schemas-live-in-the-broker.md). Checking or
 //! converting a record takes at most 16 times its size plus 1 MiB of memory; decoding a small one may take 33 MiB.
 
 mod avro;
@@ -28,12 +28,12 @@ mod schema;
 pub mod wire;
 mod xml;
 
-pub use budget::{Budget, Error, Result};
-pub use dependency::Dependency;
+pub use budget::{Error, Result, WorkBudget};
+pub use dependency::SchemaDependency;
 pub use findings::Incompatibility;
 pub use pattern::PatternReport;
 pub use protobuf::protobuf_element_count;
-pub use schema::{Format, Schema};
+pub use schema::{ParsedSchema, SchemaFormat};
 
 #[cfg(test)]
 mod parse_tests;

@@ -2,22 +2,22 @@
 
 use serde_json::value::RawValue;
 
-use crate::Format::{Avro, Json, Protobuf};
+use crate::SchemaFormat::{Avro, Json, Protobuf};
 use crate::json_text::rounded_as_by_0_2;
-use crate::testing::{check, dependency, evolutions, parse, refusal};
-use crate::{Budget, Schema, protobuf_element_count};
+use crate::testing::{check, dependency, error, evolutions, parse};
+use crate::{ParsedSchema, WorkBudget, protobuf_element_count};
 
 /// The canonical text, which has to be its own canonical text.
-fn stored(format: crate::Format, text: &str, is_normalised: bool) -> String {
+fn stored(format: crate::SchemaFormat, text: &str, is_normalised: bool) -> String {
     let stored = parse(format, text).canonical(is_normalised);
     assert_eq!(parse(format, &stored).canonical(is_normalised), stored);
     stored
 }
 
-fn encoded(schema: &Schema, json: &str) -> Vec<u8> {
+fn encoded(schema: &ParsedSchema, json: &str) -> Vec<u8> {
     let (value, mut bytes) = (RawValue::from_string(json.to_owned()).unwrap(), Vec::new());
     schema
-        .encode(&value, &mut bytes, &mut Budget::for_records(0))
+        .encode(&value, &mut bytes, &mut WorkBudget::for_records(0))
         .unwrap();
     bytes
 }
@@ -29,9 +29,9 @@ fn avro_may_have_comments_and_json_schema_may_not() {
         stored(Avro, text, false),
         r#"{"type":"fixed","name":"F","doc":"a//b/*c*/","size":4}"#
     );
-    assert!(refusal(Avro, "/*\n*/ [1 2]").contains("line 2 column 7"));
-    assert!(refusal(Avro, "\"int\" /* open").contains("trailing"));
-    assert!(refusal(Json, "// A comment.\n{}").contains("$comment"));
+    assert!(error(Avro, "/*\n*/ [1 2]").contains("line 2 column 7"));
+    assert!(error(Avro, "\"int\" /* open").contains("trailing"));
+    assert!(error(Json, "// A comment.\n{}").contains("$comment"));
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn an_avro_definition_moves_to_the_first_use_of_its_name() {
     let fixed = r#"{"type":"fixed","name":"F","size":1}"#;
     let twice =
         format!(r#"[{{"type":"array","items":"F"}},{fixed},{{"type":"map","values":{fixed}}}]"#);
-    assert!(refusal(Avro, &twice).contains("defined twice"));
+    assert!(error(Avro, &twice).contains("defined twice"));
     let chain = |length: usize| {
         let link = |at| {
             format!(
@@ -55,7 +55,7 @@ fn an_avro_definition_moves_to_the_first_use_of_its_name() {
     };
     stored(Avro, &chain(42), false);
     for length in [43, 2000] {
-        assert!(refusal(Avro, &chain(length)).contains("nested too deeply"));
+        assert!(error(Avro, &chain(length)).contains("nested too deeply"));
     }
 }
 
@@ -207,7 +207,7 @@ fn malformed_options_are_refused_in_plain_words() {
         ),
         (&"message M {".repeat(40), "it is nested too deeply: "),
     ] {
-        let refusal = refusal(Protobuf, text);
+        let refusal = error(Protobuf, text);
         assert!(
             refusal.contains(reason) && !refusal.contains("Invalid("),
             "{text}: {refusal}"
@@ -287,7 +287,8 @@ fn features_decide_presence_and_the_wire_format() {
     let required =
         "edition = '2023'; message R { int32 n = 1 [features.field_presence = LEGACY_REQUIRED]; }";
     let importer = "syntax = 'proto3'; import 'r.proto'; message M { R r = 1; }";
-    let schema = Schema::parse(Protobuf, importer, &[dependency("r.proto", required)]).unwrap();
+    let schema =
+        ParsedSchema::parse(Protobuf, importer, &[dependency("r.proto", required)]).unwrap();
     assert_eq!(check(&schema, b"\0\x0a\x02\x08\0"), Ok(()));
     assert!(check(&schema, b"\0\x0a\0").is_err());
     let table = "

@@ -10,7 +10,7 @@ pub(crate) use patterns::PatternSyntax as Dialect;
 use patterns::{CompiledPattern, PatternBudget};
 
 use crate::budget::shown;
-use crate::{Budget, Result};
+use crate::{Result, WorkBudget};
 
 /// For compiling one pattern, and all patterns of a schema.
 const PATTERN_STEPS_MAX: usize = 1_000_000;
@@ -21,16 +21,16 @@ const SCHEMA_BYTES_MAX: usize = 16 << 20;
 const UNCHECKED_MAX: usize = 100;
 
 #[derive(Debug)]
-pub(crate) struct Pattern {
+pub(crate) struct SchemaPattern {
     /// As the schema has it.
     pub(crate) text: String,
     /// `None` if the [`PatternReport`] has a warning or an error about it.
     compiled: Option<CompiledPattern>,
 }
 
-impl Pattern {
+impl SchemaPattern {
     /// `None` for a pattern that cannot be checked.
-    pub(crate) fn matches(&self, text: &str, budget: &mut Budget) -> Result<Option<bool>> {
+    pub(crate) fn matches(&self, text: &str, budget: &mut WorkBudget) -> Result<Option<bool>> {
         let Some(compiled) = &self.compiled else {
             return Ok(None);
         };
@@ -57,17 +57,17 @@ pub struct PatternReport {
 
 /// Compiles the patterns of one schema.
 #[derive(Debug, Default)]
-pub(crate) struct Patterns {
-    known: HashMap<String, Arc<Pattern>>,
+pub(crate) struct PatternCompiler {
+    known: HashMap<String, Arc<SchemaPattern>>,
     pub(crate) report: PatternReport,
 }
 
-impl Patterns {
-    pub(crate) fn compile(&mut self, text: &str, dialect: Dialect) -> Arc<Pattern> {
+impl PatternCompiler {
+    pub(crate) fn compile(&mut self, text: &str, dialect: Dialect) -> Arc<SchemaPattern> {
         if let Some(known) = self.known.get(text) {
             return Arc::clone(known);
         }
-        let pattern = Arc::new(Pattern {
+        let pattern = Arc::new(SchemaPattern {
             text: text.to_owned(),
             compiled: self.report.compile(text, dialect),
         });
@@ -125,7 +125,7 @@ mod tests {
     use crate::Error;
 
     fn report(texts: impl IntoIterator<Item = String>) -> PatternReport {
-        let mut patterns = Patterns::default();
+        let mut patterns = PatternCompiler::default();
         for text in texts {
             patterns.compile(&text, Ecma);
         }
@@ -141,8 +141,8 @@ mod tests {
             (Xml, r"\w{1,50}", "año", "!!!"),
             (Xml, r"\p{IsBasicLatin}{2}", "ab", "añ"),
         ] {
-            let pattern = Patterns::default().compile(text, dialect);
-            let matches = |value| pattern.matches(value, &mut Budget::new(1000));
+            let pattern = PatternCompiler::default().compile(text, dialect);
+            let matches = |value| pattern.matches(value, &mut WorkBudget::new(1000));
             assert_eq!(matches(matching), Ok(Some(true)), "{text}");
             assert_eq!(matches(other), Ok(Some(false)), "{text}");
         }
@@ -150,8 +150,8 @@ mod tests {
 
     #[test]
     fn a_pattern_is_charged_by_the_bytes_of_the_text() {
-        let pattern = Patterns::default().compile(r"^\S.{1,1000}$", Ecma);
-        let (text, mut budget) = ("a".repeat(200), Budget::new(50_000));
+        let pattern = PatternCompiler::default().compile(r"^\S.{1,1000}$", Ecma);
+        let (text, mut budget) = ("a".repeat(200), WorkBudget::new(50_000));
         assert!((0..1000).all(|_| pattern.matches(&text, &mut budget) == Ok(Some(true))));
         let long = "a".repeat(1 << 20);
         assert_eq!(pattern.matches(&long, &mut budget), Err(Error::TooCostly));

@@ -10,10 +10,10 @@ use std::cell::Cell;
 use proptest::prelude::*;
 use serde_json::json;
 
-use crate::Format::{Avro, Json, Protobuf, Xml};
+use crate::SchemaFormat::{Avro, Json, Protobuf, Xml};
 use crate::memory::DECODED_RECORD_BYTES_MIN;
 use crate::testing::{check, decode, encode, parse};
-use crate::{Budget, Error, Format, Schema};
+use crate::{Error, ParsedSchema, SchemaFormat, WorkBudget};
 
 thread_local! {
     /// The bytes that this thread has allocated and not freed, and their maximum.
@@ -65,7 +65,7 @@ fn within_memory_limit<T>(size_bytes: usize, work: impl FnOnce() -> T) -> T {
     result
 }
 
-fn proto3(fields: &str) -> Schema {
+fn proto3(fields: &str) -> ParsedSchema {
     let imports = ["any", "struct", "timestamp", "wrappers"];
     let imports = imports.map(|name| format!("import 'google/protobuf/{name}.proto';"));
     let text = format!(
@@ -75,7 +75,7 @@ fn proto3(fields: &str) -> Schema {
     parse(Protobuf, &text)
 }
 
-fn xml_content(content: &str) -> Schema {
+fn xml_content(content: &str) -> ParsedSchema {
     let root = format!("<element name='r'><complexType>{content}</complexType></element>");
     parse(
         Xml,
@@ -83,7 +83,7 @@ fn xml_content(content: &str) -> Schema {
     )
 }
 
-fn round_trip(schema: &Schema, json: &str) -> Result<String, Error> {
+fn round_trip(schema: &ParsedSchema, json: &str) -> Result<String, Error> {
     decode(schema, encode(schema, json)?)
 }
 
@@ -185,7 +185,7 @@ fn items_without_bytes_take_no_work() {
         let schema = parse(Avro, &format!(r#"{{"type":"array","items":{items}}}"#));
         let thirty_million = &b"\x80\x8e\xce\x1c\0"[..];
         assert_eq!(
-            schema.check(thirty_million.into(), &mut Budget::new(10)),
+            schema.check(thirty_million.into(), &mut WorkBudget::new(10)),
             Ok(())
         );
     }
@@ -212,7 +212,7 @@ fn the_work_on_a_wide_content_model_grows_with_the_document() {
     ] {
         let end = group.split(' ').next().unwrap();
         let schema = xml_content(&format!("<{group}>{parts}</{end}>"));
-        let checked = schema.check(document.as_bytes().into(), &mut Budget::new(30_000));
+        let checked = schema.check(document.as_bytes().into(), &mut WorkBudget::new(30_000));
         assert_eq!(checked, Ok(()), "{group}");
     }
 }
@@ -449,13 +449,13 @@ proptest! {
     }
 
     #[test]
-    fn damaged_schemas_cause_no_panic(format in prop::sample::select(&Format::ALL[..]), edit in small_edit()) {
+    fn damaged_schemas_cause_no_panic(format in prop::sample::select(&SchemaFormat::ALL[..]), edit in small_edit()) {
         fuzz::run_schema(format, &edit);
     }
 
     #[test]
     fn damaged_records_cause_no_panic(edit in small_edit()) {
-        Format::ALL.into_iter().for_each(|format| fuzz::run_record(format, &edit));
+        SchemaFormat::ALL.into_iter().for_each(|format| fuzz::run_record(format, &edit));
     }
 }
 

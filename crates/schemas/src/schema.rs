@@ -2,18 +2,18 @@
 
 use serde_json::value::RawValue;
 
-use crate::dependency::Dependency;
-use crate::findings::Findings;
+use crate::dependency::SchemaDependency;
+use crate::findings::CompatibilityFindings;
 use crate::pattern::PatternReport;
-use crate::wire::Payload;
-use crate::{Budget, Error, Incompatibility, Result, avro, json, json_text, protobuf, xml};
+use crate::wire::SchemaPayload;
+use crate::{Error, Incompatibility, Result, WorkBudget, avro, json, json_text, protobuf, xml};
 
 /// The largest JSON or XML record that is checked, and the largest record of any format that is decoded.
 const RECORD_BYTES_MAX: usize = 8 << 20;
 
 /// The language of a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
+pub enum SchemaFormat {
     /// Apache Avro.
     Avro,
     /// JSON Schema, drafts 4 to 2020-12.
@@ -24,7 +24,7 @@ pub enum Format {
     Xml,
 }
 
-impl Format {
+impl SchemaFormat {
     /// All of them.
     pub const ALL: [Self; 4] = [Self::Avro, Self::Json, Self::Protobuf, Self::Xml];
 
@@ -49,33 +49,39 @@ impl Format {
 
 /// A valid schema with all that it refers to.
 #[derive(Debug)]
-pub struct Schema {
+pub struct ParsedSchema {
     parsed: Parsed,
     text_bytes: usize,
 }
 
 #[derive(Debug)]
 enum Parsed {
-    Avro(avro::Schema),
-    Json(json::Schema),
-    Protobuf(protobuf::Schema),
-    Xml(xml::Schema),
+    Avro(avro::AvroSchema),
+    Json(json::JsonSchema),
+    Protobuf(protobuf::ProtobufSchema),
+    Xml(xml::XmlSchema),
 }
 
-impl Schema {
+impl ParsedSchema {
     /// Parses a text. Each dependency comes after those that it refers to. Protobuf may also be a file descriptor in
     /// Base64, as clients other than Java's send it.
     ///
     /// # Errors
     /// The text or a dependency is no schema, or refers to something that is not given.
-    pub fn parse(format: Format, text: &str, dependencies: &[Dependency]) -> Result<Self> {
+    pub fn parse(
+        format: SchemaFormat,
+        text: &str,
+        dependencies: &[SchemaDependency],
+    ) -> Result<Self> {
         // Editors on Windows begin a file with a byte order mark.
         let text = text.trim_start_matches('\u{feff}').trim();
         let parsed = match format {
-            Format::Avro => Parsed::Avro(avro::parse(text, dependencies)?),
-            Format::Json => Parsed::Json(json::parse(text, dependencies)?),
-            Format::Protobuf => Parsed::Protobuf(protobuf::Schema::parse(text, dependencies)?),
-            Format::Xml => Parsed::Xml(xml::parse(text, dependencies)?),
+            SchemaFormat::Avro => Parsed::Avro(avro::parse(text, dependencies)?),
+            SchemaFormat::Json => Parsed::Json(json::parse(text, dependencies)?),
+            SchemaFormat::Protobuf => {
+                Parsed::Protobuf(protobuf::ProtobufSchema::parse(text, dependencies)?)
+            }
+            SchemaFormat::Xml => Parsed::Xml(xml::parse(text, dependencies)?),
         };
         let text_bytes = text.len() + dependencies.iter().map(|it| it.text.len()).sum::<usize>();
         Ok(Self { parsed, text_bytes })
@@ -83,12 +89,12 @@ impl Schema {
 
     /// The language.
     #[must_use]
-    pub const fn format(&self) -> Format {
+    pub const fn format(&self) -> SchemaFormat {
         match self.parsed {
-            Parsed::Avro(_) => Format::Avro,
-            Parsed::Json(_) => Format::Json,
-            Parsed::Protobuf(_) => Format::Protobuf,
-            Parsed::Xml(_) => Format::Xml,
+            Parsed::Avro(_) => SchemaFormat::Avro,
+            Parsed::Json(_) => SchemaFormat::Json,
+            Parsed::Protobuf(_) => SchemaFormat::Protobuf,
+            Parsed::Xml(_) => SchemaFormat::Xml,
         }
     }
 
@@ -151,8 +157,12 @@ impl Schema {
     ///
     /// # Errors
     /// [`Error::TooCostly`].
-    pub fn cannot_read(&self, writer: &Self, budget: &mut Budget) -> Result<Vec<Incompatibility>> {
-        let mut findings = Findings::new(budget);
+    pub fn cannot_read(
+        &self,
+        writer: &Self,
+        budget: &mut WorkBudget,
+    ) -> Result<Vec<Incompatibility>> {
+        let mut findings = CompatibilityFindings::new(budget);
         match (&self.parsed, &writer.parsed) {
             (Parsed::Avro(reader), Parsed::Avro(writer)) => {
                 avro::compare(reader, writer, &mut findings)?;
@@ -179,7 +189,7 @@ impl Schema {
     ///
     /// # Errors
     /// Where it differs, or [`Error::TooCostly`].
-    pub fn check(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<()> {
+    pub fn check(&self, payload: SchemaPayload<'_>, budget: &mut WorkBudget) -> Result<()> {
         match &self.parsed {
             Parsed::Avro(schema) => avro::check(schema, payload.bytes, budget),
             Parsed::Json(schema) => json::check(schema, utf8(payload, "JSON", budget)?, budget),
@@ -193,7 +203,11 @@ impl Schema {
     ///
     /// # Errors
     /// The payload is malformed or exceeds a limit.
-    pub fn decode(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<Box<RawValue>> {
+    pub fn decode(
+        &self,
+        payload: SchemaPayload<'_>,
+        budget: &mut WorkBudget,
+    ) -> Result<Box<RawValue>> {
         let (bytes, mut json) = (within_limit(payload)?, Vec::new());
         match &self.parsed {
             Parsed::Avro(schema) => avro::decode(schema, bytes, &mut json, budget)?,
@@ -213,12 +227,17 @@ impl Schema {
     ///
     /// # Errors
     /// The value does not match or exceeds a limit.
-    pub fn encode(&self, value: &RawValue, out: &mut Vec<u8>, budget: &mut Budget) -> Result<()> {
+    pub fn encode(
+        &self,
+        value: &RawValue,
+        out: &mut Vec<u8>,
+        budget: &mut WorkBudget,
+    ) -> Result<()> {
         let json = value.get();
         match &self.parsed {
             Parsed::Avro(schema) => avro::encode(schema, json, out, budget),
             Parsed::Json(_) => {
-                self.check(Payload::from(json.as_bytes()), budget)?;
+                self.check(SchemaPayload::from(json.as_bytes()), budget)?;
                 out.extend(json.as_bytes());
                 Ok(())
             }
@@ -226,7 +245,7 @@ impl Schema {
             Parsed::Xml(_) => {
                 let text: String = serde_json::from_str(json)
                     .map_err(|_other| Error::invalid("XML must be given as a string"))?;
-                self.check(Payload::from(text.as_bytes()), budget)?;
+                self.check(SchemaPayload::from(text.as_bytes()), budget)?;
                 out.extend(text.as_bytes());
                 Ok(())
             }
@@ -236,7 +255,7 @@ impl Schema {
     /// The name by which `RecordNameStrategy` finds the subject: the record's or message's full name, JSON Schema's
     /// title, or the first element of an XML schema.
     #[must_use]
-    pub fn record_name(&self, payload: Payload<'_>) -> Option<String> {
+    pub fn record_name(&self, payload: SchemaPayload<'_>) -> Option<String> {
         match &self.parsed {
             Parsed::Avro(schema) => Some(schema.name_of(schema.root).to_owned()),
             Parsed::Json(schema) => schema.title().map(str::to_owned),
@@ -246,7 +265,7 @@ impl Schema {
     }
 }
 
-fn within_limit(payload: Payload<'_>) -> Result<&[u8]> {
+fn within_limit(payload: SchemaPayload<'_>) -> Result<&[u8]> {
     if payload.bytes.len() > RECORD_BYTES_MAX {
         let megabytes = RECORD_BYTES_MAX >> 20;
         return Err(Error::invalid(format_args!(
@@ -257,7 +276,11 @@ fn within_limit(payload: Payload<'_>) -> Result<&[u8]> {
 }
 
 /// Returns the text of a JSON or XML payload, and pays for parsing it.
-fn utf8<'p>(payload: Payload<'p>, language: &str, budget: &mut Budget) -> Result<&'p str> {
+fn utf8<'p>(
+    payload: SchemaPayload<'p>,
+    language: &str,
+    budget: &mut WorkBudget,
+) -> Result<&'p str> {
     let bytes = within_limit(payload)?;
     budget.spend(bytes.len() / 4 + 1)?;
     str::from_utf8(bytes)

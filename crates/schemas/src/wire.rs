@@ -44,13 +44,13 @@ impl fmt::Display for SchemaId {
 
 /// A key or value without its schema's id.
 #[derive(Clone, Copy, Debug)]
-pub struct Payload<'a> {
+pub struct SchemaPayload<'a> {
     pub(crate) bytes: &'a [u8],
     /// What follows the id, if that is in a header.
     pub(crate) indexes: Option<&'a [u8]>,
 }
 
-impl Payload<'_> {
+impl SchemaPayload<'_> {
     /// The size of the record's bytes, without the schema's id.
     #[must_use]
     pub const fn size_bytes(&self) -> usize {
@@ -58,7 +58,7 @@ impl Payload<'_> {
     }
 }
 
-impl<'a> From<&'a [u8]> for Payload<'a> {
+impl<'a> From<&'a [u8]> for SchemaPayload<'a> {
     fn from(bytes: &'a [u8]) -> Self {
         let indexes = None;
         Self { bytes, indexes }
@@ -68,7 +68,10 @@ impl<'a> From<&'a [u8]> for Payload<'a> {
 /// Takes a key or value apart. `header` is the value of its last [`KEY_HEADER`] or [`VALUE_HEADER`]. `None` if it names
 /// no schema.
 #[must_use]
-pub fn split<'a>(bytes: &'a [u8], header: Option<&'a [u8]>) -> Option<(SchemaId, Payload<'a>)> {
+pub fn split<'a>(
+    bytes: &'a [u8],
+    header: Option<&'a [u8]>,
+) -> Option<(SchemaId, SchemaPayload<'a>)> {
     let (id, rest) = match header.unwrap_or(bytes).split_first()? {
         (0, rest) => rest
             .split_first_chunk()
@@ -80,7 +83,7 @@ pub fn split<'a>(bytes: &'a [u8], header: Option<&'a [u8]>) -> Option<(SchemaId,
     };
     let indexes = header.map(|_| rest);
     let bytes = if header.is_some() { bytes } else { rest };
-    Some((id, Payload { bytes, indexes }))
+    Some((id, SchemaPayload { bytes, indexes }))
 }
 
 /// Reads a zigzag varint, as Avro's numbers and Protobuf's message indexes are.

@@ -13,7 +13,7 @@ use std::fmt::Write as _;
 
 /// A login module's name and its options. The flag between them (`required`) has no effect.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Jaas {
+pub struct JaasEntry {
     module: String,
     options: Vec<(String, String)>,
 }
@@ -54,7 +54,7 @@ pub enum JaasError {
 
 /// The sections of a JAAS file, each with its login modules.
 #[derive(Clone, Debug)]
-pub struct JaasFile(BTreeMap<String, Vec<Jaas>>);
+pub struct JaasFile(BTreeMap<String, Vec<JaasEntry>>);
 
 impl JaasFile {
     /// Reads a file.
@@ -75,12 +75,12 @@ impl JaasFile {
 
     /// The login modules of a section, in their order.
     #[must_use]
-    pub fn section(&self, name: &str) -> Option<&[Jaas]> {
+    pub fn section(&self, name: &str) -> Option<&[JaasEntry]> {
         self.0.get(name).map(Vec::as_slice)
     }
 }
 
-impl Jaas {
+impl JaasEntry {
     /// Reads a line.
     ///
     /// # Errors
@@ -148,7 +148,7 @@ impl Jaas {
 }
 
 /// Prints no values, because most are passwords.
-impl fmt::Debug for Jaas {
+impl fmt::Debug for JaasEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = self.options.iter().map(|(name, _)| name);
         f.debug_struct(&self.module)
@@ -171,7 +171,7 @@ enum Word {
 }
 
 impl Words<'_> {
-    fn sections(&mut self) -> Result<BTreeMap<String, Vec<Jaas>>, JaasError> {
+    fn sections(&mut self) -> Result<BTreeMap<String, Vec<JaasEntry>>, JaasError> {
         let mut sections = BTreeMap::new();
         while let Some(word) = self.next()? {
             let (Word::Text(name), true) = (word, self.skip('{')?) else {
@@ -193,12 +193,12 @@ impl Words<'_> {
     }
 
     /// Reads the flag and the options of a module, and the semicolon after them.
-    fn module(&mut self, module: String) -> Result<Jaas, JaasError> {
+    fn module(&mut self, module: String) -> Result<JaasEntry, JaasError> {
         let (mut options, mut is_flag_due) = (Vec::new(), true);
         loop {
             let name = match self.next()? {
                 Some(Word::Text(name)) => name,
-                Some(Word::Punctuation(';')) | None => return Ok(Jaas { module, options }),
+                Some(Word::Punctuation(';')) | None => return Ok(JaasEntry { module, options }),
                 Some(Word::Punctuation('=')) => return Err(JaasError::NoValue),
                 Some(Word::Punctuation(_)) => return Err(JaasError::NoSection),
             };
@@ -319,19 +319,19 @@ mod tests {
     fn a_line_is_read_as_people_write_it() {
         let text = r#" org.apache.kafka.common.security.plain.PlainLoginModule required
             username="admin" password = "a;b=\"c\" \\" user_admin=x user_bob='y z' ; "#;
-        let jaas = Jaas::parse(text).expect("a line");
+        let jaas = JaasEntry::parse(text).expect("a line");
         assert_eq!(jaas.module(), "PlainLoginModule");
         assert_eq!(jaas.option("username"), Some("admin"));
         assert_eq!(jaas.option("password"), Some(r#"a;b="c" \"#));
         let users: Vec<_> = jaas.options_after("user_").collect();
         assert_eq!(users, [("admin", "x"), ("bob", "y z")]);
         assert!(!format!("{jaas:?}").contains("y z"));
-        let short = Jaas::parse("ScramLoginModule required").expect("a line");
+        let short = JaasEntry::parse("ScramLoginModule required").expect("a line");
         assert_eq!(
             (short.module(), short.option("username")),
             ("ScramLoginModule", None)
         );
-        let flagless = Jaas::parse("M username=a;").expect("a line");
+        let flagless = JaasEntry::parse("M username=a;").expect("a line");
         assert_eq!(flagless.option("username"), Some("a"));
     }
 
@@ -372,14 +372,14 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn any_option_survives_its_line(name in ".*", value in "(?s).*") {
-            let jaas = Jaas::new("M".to_owned(), vec![(name, value)]);
-            proptest::prop_assert_eq!(Jaas::parse(&jaas.to_line()), Ok(jaas));
+            let jaas = JaasEntry::new("M".to_owned(), vec![(name, value)]);
+            proptest::prop_assert_eq!(JaasEntry::parse(&jaas.to_line()), Ok(jaas));
         }
     }
 
     #[test]
     fn what_is_wrong_is_named_without_values() {
-        let error = |text| Jaas::parse(text).expect_err("wrong");
+        let error = |text| JaasEntry::parse(text).expect_err("wrong");
         assert_eq!(error("  "), JaasError::Empty);
         assert_eq!(error("M required username;"), JaasError::NoValue);
         assert_eq!(error("M required username=;"), JaasError::NoValue);
@@ -394,7 +394,7 @@ mod tests {
             JaasFile::parse(file).unwrap_err(),
             (2, JaasError::WrongComment)
         );
-        let line = Jaas::parse("M required user_a=ab//cd user_b=x;").unwrap();
+        let line = JaasEntry::parse("M required user_a=ab//cd user_b=x;").unwrap();
         assert_eq!(
             [line.option("user_a"), line.option("user_b")],
             [Some("ab//cd"), Some("x")]

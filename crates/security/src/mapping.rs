@@ -11,7 +11,7 @@ use regex::Regex;
 
 /// A list of rules.
 #[derive(Clone, Debug)]
-pub struct Mapping(Vec<Rule>);
+pub struct PrincipalMapper(Vec<Rule>);
 
 #[derive(Clone, Debug)]
 enum Rule {
@@ -46,7 +46,7 @@ pub enum MappingError {
     Pattern(String),
 }
 
-impl Mapping {
+impl PrincipalMapper {
     /// Reads the rules, with commas between them.
     ///
     /// # Errors
@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     fn map(rules: &str, name: &str) -> String {
-        let mapped = Mapping::parse(rules).expect(rules).apply(name);
+        let mapped = PrincipalMapper::parse(rules).expect(rules).apply(name);
         mapped.unwrap_or_else(|| "rejected".to_owned())
     }
 
@@ -182,11 +182,11 @@ mod tests {
             "RULE:a/b/X",
             ",DEFAULT",
         ] {
-            let error = Mapping::parse(wrong).expect_err(wrong);
+            let error = PrincipalMapper::parse(wrong).expect_err(wrong);
             assert!(matches!(error, MappingError::NoRule(_)), "{wrong}: {error}");
         }
         assert!(matches!(
-            Mapping::parse("RULE:(/b/"),
+            PrincipalMapper::parse("RULE:(/b/"),
             Err(MappingError::Pattern(_))
         ));
     }

@@ -8,6 +8,7 @@ const USER: &str = "User";
 
 /// A type and a name, written as `User:alice`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(alias = "KafkaPrincipal")]
 pub struct Principal {
     text: Arc<str>,
 }

@@ -12,11 +12,11 @@ use sha2::{Digest as _, Sha256};
 
 use crate::Principal;
 use crate::sasl::Hash;
-use crate::sasl::scram::Credential;
+use crate::sasl::scram::StoredScramCredential;
 
 /// What is known of a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Token {
+pub struct TokenInformation {
     /// Its name, which is no secret.
     pub id: Arc<str>,
     /// Who a client with this token is.
@@ -32,14 +32,14 @@ pub struct Token {
     /// Until when it can be renewed.
     pub expires_at_the_latest_ms: i64,
     /// By which it is found when a client shows its password.
-    pub fingerprint: Fingerprint,
+    pub fingerprint: TokenFingerprint,
 }
 
 /// The SHA-256 of a token's password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Fingerprint(pub [u8; 32]);
+pub struct TokenFingerprint(pub [u8; 32]);
 
-impl Fingerprint {
+impl TokenFingerprint {
     /// That of this password.
     #[must_use]
     pub fn of(password: &[u8]) -> Self {
@@ -47,7 +47,7 @@ impl Fingerprint {
     }
 }
 
-impl Token {
+impl TokenInformation {
     /// Whether it can be used no more.
     #[must_use]
     pub const fn has_expired(&self, now_ms: i64) -> bool {
@@ -63,9 +63,9 @@ impl Token {
 
 /// `delegation.token.secret.key`.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Secret(Arc<str>);
+pub struct TokenSecretKey(Arc<str>);
 
-impl Secret {
+impl TokenSecretKey {
     /// `None` if it is empty.
     #[must_use]
     pub fn new(text: &str) -> Option<Self> {
@@ -80,9 +80,9 @@ impl Secret {
 
     /// The password of a token; `None` if it was made with another secret, and is of no use.
     #[must_use]
-    pub fn password_of_token(&self, token: &Token) -> Option<Vec<u8>> {
+    pub fn password_of_token(&self, token: &TokenInformation) -> Option<Vec<u8>> {
         let password = self.password_of(&token.id);
-        (Fingerprint::of(&password) == token.fingerprint).then_some(password)
+        (TokenFingerprint::of(&password) == token.fingerprint).then_some(password)
     }
 
     /// What a server needs to let in clients with that token, unless it is of no use. Takes milliseconds.
@@ -90,17 +90,19 @@ impl Secret {
     pub fn credential_of(
         &self,
         hash: Hash,
-        token: &Token,
+        token: &TokenInformation,
         salt: Vec<u8>,
         iterations: u32,
-    ) -> Option<Credential> {
+    ) -> Option<StoredScramCredential> {
         let password = BASE64_STANDARD.encode(self.password_of_token(token)?);
-        Some(Credential::new(hash, &password, salt, iterations))
+        Some(StoredScramCredential::new(
+            hash, &password, salt, iterations,
+        ))
     }
 }
 
 /// Prints no secret.
-impl fmt::Debug for Secret {
+impl fmt::Debug for TokenSecretKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Secret")
     }
@@ -113,27 +115,27 @@ mod tests {
     /// Compared with `openssl dgst -sha512 -hmac secret`.
     #[test]
     fn a_password_is_that_of_kafka() {
-        let secret = Secret::new("secret").expect("not empty");
+        let secret = TokenSecretKey::new("secret").expect("not empty");
         let password = BASE64_STANDARD.encode(secret.password_of("id"));
         assert_eq!(password, EXPECTED);
         let mut token = token();
-        token.fingerprint = Fingerprint::of(&secret.password_of("id"));
+        token.fingerprint = TokenFingerprint::of(&secret.password_of("id"));
         for hash in [Hash::Sha256, Hash::Sha512] {
             let credential = secret.credential_of(hash, &token, b"salt".to_vec(), 1);
             assert!(credential.expect("of use").is_of(hash, EXPECTED));
         }
-        let other = Secret::new("another one").expect("not empty");
+        let other = TokenSecretKey::new("another one").expect("not empty");
         assert_eq!(other.password_of_token(&token), None);
-        assert_eq!(Secret::new(""), None);
+        assert_eq!(TokenSecretKey::new(""), None);
         assert_eq!(format!("{secret:?}"), "Secret");
     }
 
     const EXPECTED: &str =
         "Kqsj84D2HvmnERp8qX9vArB3GxbAuhDMEIr1tUmF+G2LDc2MvQOsR0wzsnmFNi7dP/oFGK58nkU+HO7dU1F2tQ==";
 
-    fn token() -> Token {
+    fn token() -> TokenInformation {
         let user = |name| Principal::user(name);
-        Token {
+        TokenInformation {
             id: "id".into(),
             owner: user("ana"),
             requester: user("eva"),
@@ -141,7 +143,7 @@ mod tests {
             issued_ms: 0,
             expires_ms: 10,
             expires_at_the_latest_ms: 20,
-            fingerprint: Fingerprint::of(b""),
+            fingerprint: TokenFingerprint::of(b""),
         }
     }
 

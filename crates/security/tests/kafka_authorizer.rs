@@ -13,7 +13,8 @@ use std::process::{Command, Stdio};
 
 use security::Principal;
 use security::acl::{
-    Acl, Acls, Host, Operation, PatternKind, Permission, Policy, Question, ResourceKind,
+    Acl, AclSet, AuthorizationAction, AuthorizerConfig, Host, Operation, PatternKind, Permission,
+    ResourceKind,
 };
 
 /// How many sets of rules there are. Each is asked a few questions.
@@ -140,12 +141,12 @@ struct Asked {
 fn ask_ours(random: &mut Random, text: &mut String) -> Vec<Asked> {
     let mut asked = Vec::with_capacity(SETS * QUESTIONS);
     for set in 0..SETS {
-        let policy = Policy {
+        let policy = AuthorizerConfig {
             super_users: BTreeSet::from([Principal::user("root")]),
             allows_without_acl: random.below(4) == 0,
         };
         writeln!(text, "policy\tUser:root\t{}", policy.allows_without_acl).expect("a String");
-        let (words, mut acls) = (Words::choose(random), Acls::default());
+        let (words, mut acls) = (Words::choose(random), AclSet::default());
         for _ in 0..random.below(9) {
             let acl = words.acl(random);
             if acls.insert(acl.clone()) {
@@ -175,7 +176,13 @@ fn line(acl: &Acl) -> String {
     format!("acl\t{resource}\t{pattern}\t{name}\t{principal}\t{host}\t{operation}\t{permission}")
 }
 
-fn question(random: &mut Random, words: &Words, acls: &Acls, policy: &Policy, set: usize) -> Asked {
+fn question(
+    random: &mut Random,
+    words: &Words,
+    acls: &AclSet,
+    policy: &AuthorizerConfig,
+    set: usize,
+) -> Asked {
     let principal = Principal::parse(random.of(&words.principals)).expect("a principal");
     let address = random.of(&words.addresses);
     let host: IpAddr = address.parse().expect("an address");
@@ -189,7 +196,7 @@ fn question(random: &mut Random, words: &Words, acls: &Acls, policy: &Policy, se
         };
     }
     let name = random.of(&words.names);
-    let question = Question {
+    let question = AuthorizationAction {
         principal: &principal,
         host,
         operation,

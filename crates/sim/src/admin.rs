@@ -1,6 +1,6 @@
 //! What administrators want, as the requests that their tools send.
 
-use controller::decide::Election;
+use controller::decide::LeaderElectionType;
 use metadata::feature::TRANSACTION_VERSION;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -24,7 +24,7 @@ use crate::transaction::{OUTPUT, TRANSACTIONS};
 
 /// What an administrator wants.
 #[derive(Clone, Debug)]
-pub enum Admin {
+pub enum AdminAction {
     /// Topic, replication factor, minimum.
     Create(u8, u8, u8),
     /// Topic.
@@ -47,13 +47,13 @@ const MIN_ISR: &str = "min.insync.replicas";
 
 /// The request, as a broker forwards it.
 #[must_use]
-pub fn request(admin: &Admin) -> ForwardRequest {
+pub fn request(admin: &AdminAction) -> ForwardRequest {
     let name = |topic: &u8| Str::from(topic_name(*topic));
     match admin {
-        Admin::Create(topic, factor, min_isr) => {
+        AdminAction::Create(topic, factor, min_isr) => {
             forward(&create(name(topic), *topic, *factor, *min_isr))
         }
-        Admin::Delete(topic) => forward(&DeleteTopicsRequest {
+        AdminAction::Delete(topic) => forward(&DeleteTopicsRequest {
             topics: vec![DeleteTopicState {
                 name: Some(name(topic)),
                 ..DeleteTopicState::default()
@@ -61,17 +61,19 @@ pub fn request(admin: &Admin) -> ForwardRequest {
             timeout_ms: TIMEOUT_MS,
             ..DeleteTopicsRequest::default()
         }),
-        Admin::Reassign(topic, index, targets) => forward(&AlterPartitionReassignmentsRequest {
-            topics: vec![ReassignableTopic {
-                name: name(topic),
-                partitions: vec![ReassignablePartition {
-                    partition_index: *index,
-                    replicas: targets.clone(),
+        AdminAction::Reassign(topic, index, targets) => {
+            forward(&AlterPartitionReassignmentsRequest {
+                topics: vec![ReassignableTopic {
+                    name: name(topic),
+                    partitions: vec![ReassignablePartition {
+                        partition_index: *index,
+                        replicas: targets.clone(),
+                    }],
                 }],
-            }],
-            ..AlterPartitionReassignmentsRequest::default()
-        }),
-        Admin::SetMinIsr(topic, min_isr) => forward(&IncrementalAlterConfigsRequest {
+                ..AlterPartitionReassignmentsRequest::default()
+            })
+        }
+        AdminAction::SetMinIsr(topic, min_isr) => forward(&IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
                 resource_type: 2,
                 resource_name: name(topic),
@@ -83,7 +85,7 @@ pub fn request(admin: &Admin) -> ForwardRequest {
             }],
             validate_only: false,
         }),
-        Admin::SetTransactionVersion(level) => forward(&UpdateFeaturesRequest {
+        AdminAction::SetTransactionVersion(level) => forward(&UpdateFeaturesRequest {
             feature_updates: vec![FeatureUpdateKey {
                 feature: Str::from(TRANSACTION_VERSION),
                 max_version_level: *level,
@@ -93,16 +95,16 @@ pub fn request(admin: &Admin) -> ForwardRequest {
             }],
             ..UpdateFeaturesRequest::default()
         }),
-        Admin::Elect => elect(Election::Preferred),
-        Admin::ElectUncleanly => elect(Election::Unclean),
+        AdminAction::Elect => elect(LeaderElectionType::Preferred),
+        AdminAction::ElectUncleanly => elect(LeaderElectionType::Unclean),
     }
 }
 
-fn elect(election: Election) -> ForwardRequest {
+fn elect(election: LeaderElectionType) -> ForwardRequest {
     forward(&ElectLeadersRequest {
         election_type: match election {
-            Election::Preferred => 0,
-            Election::Unclean => 1,
+            LeaderElectionType::Preferred => 0,
+            LeaderElectionType::Unclean => 1,
         },
         topic_partitions: None,
         ..ElectLeadersRequest::default()

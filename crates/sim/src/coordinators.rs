@@ -9,23 +9,23 @@ use std::time::Duration;
 
 use coordinator::GroupShard;
 use coordinator::runtime::{
-    AppendFailed, CoordinatorShard, CoordinatorTime, EncodedRecords, KeyAndValue, PartitionWriter,
-    ReplayEntry, ShardContext, ShardRuntime,
+    AppendFailed, CoordinatorShard, CoordinatorTime, EncodedKeyValue, EncodedRecords,
+    PartitionWriter, ReplayEntry, ShardContext, ShardRuntime,
 };
 use coordinator::transaction::TransactionShard;
-use metadata::Delta;
-use storage::{Admission, Origin};
+use metadata::MetadataDelta;
+use storage::{AppendOrigin, TxnVerification};
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch, TimestampMs};
 
-use crate::broker::Broker;
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::log::{Batch, Part, Record};
-use crate::message::Key;
-use crate::mutant::{self, Glue};
+use crate::broker::SimBroker;
+use crate::event::SimTimer;
+use crate::log::{SimBatch, SimRecord, TransactionRole};
+use crate::message::SimPartitionKey;
+use crate::mutant::{self, ModelMutant};
 use crate::plan::FAULTS_END;
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// A tenth of the product's, like the other times of coordinators here.
 const RELOAD_BACKOFF: Duration = ms(500);
@@ -39,38 +39,45 @@ pub(crate) trait SimulatedShard: CoordinatorShard {
     /// The number of the coordinator's topic.
     const TOPIC_NUMBER: u8;
 
-    fn shards(broker: &mut Broker) -> &mut ShardSlots<Self>;
+    fn shards(broker: &mut SimBroker) -> &mut ShardSlots<Self>;
 
     /// `None` in a run without this coordinator.
-    fn settings(world: &World) -> Option<Self::Settings>;
+    fn settings(world: &SimWorld) -> Option<Self::Settings>;
 
     /// The longest time that a load takes.
-    fn load_max(world: &World) -> Duration;
+    fn load_max(world: &SimWorld) -> Duration;
 
     /// Records that the partition had before the run began.
-    fn initial_records(_world: &World, _key: Key) -> Vec<KeyAndValue> {
+    fn initial_records(_world: &SimWorld, _key: SimPartitionKey) -> Vec<EncodedKeyValue> {
         Vec::new()
     }
 
     /// Describes a batch for the trace.
-    fn show(batch: &Batch) -> String;
+    fn show(batch: &SimBatch) -> String;
 
     /// Tells the invariants about the batch that the record with this offset and value stands for.
-    fn on_appended(_world: &mut World, _key: Key, _offset: Offset, _value: u64, _batch: &Batch) {}
+    fn on_appended(
+        _world: &mut SimWorld,
+        _key: SimPartitionKey,
+        _offset: Offset,
+        _value: u64,
+        _batch: &SimBatch,
+    ) {
+    }
 
-    fn perform(world: &mut World, id: NodeId, key: Key, action: Self::Action<'_>);
+    fn perform(world: &mut SimWorld, id: NodeId, key: SimPartitionKey, action: Self::Action<'_>);
 
     /// Sends the response. `None` stands for `NOT_COORDINATOR`.
     fn respond(
-        world: &mut World,
+        world: &mut SimWorld,
         id: NodeId,
-        key: Key,
+        key: SimPartitionKey,
         client: Self::Client,
         response: Option<Self::Response>,
     );
 }
 
-pub(crate) type ShardSlots<S> = BTreeMap<Key, ShardSlot<S>>;
+pub(crate) type ShardSlots<S> = BTreeMap<SimPartitionKey, ShardSlot<S>>;
 
 /// The runtime of a partition, for as long as the broker leads it.
 #[derive(Debug)]
@@ -83,12 +90,12 @@ pub(crate) struct ShardSlot<S: SimulatedShard> {
 
 /// A simulated broker, as the shard of one partition uses it.
 pub(crate) struct SimulatedWriter<'w> {
-    pub(crate) world: &'w mut World,
+    pub(crate) world: &'w mut SimWorld,
     id: NodeId,
-    key: Key,
+    key: SimPartitionKey,
     elected_epoch: LeaderEpoch,
     /// Why the offsets that are being committed may join a transaction, and its number in the ledger.
-    pub(crate) admitted: Option<(Admission, usize)>,
+    pub(crate) admitted: Option<(TxnVerification, usize)>,
 }
 
 impl<S: SimulatedShard> PartitionWriter<S> for SimulatedWriter<'_> {
@@ -108,7 +115,7 @@ impl<S: SimulatedShard> PartitionWriter<S> for SimulatedWriter<'_> {
     fn has_leader_lease(&mut self) -> bool {
         let now = self.world.now;
         let broker = self.world.broker(self.id);
-        broker.groups.lease.holds(now, broker.image.offset()) || mutant::is(Glue::NoLease)
+        broker.groups.lease.holds(now, broker.image.offset()) || mutant::is(ModelMutant::NoLease)
     }
 
     fn leader_epoch(&mut self) -> Option<LeaderEpoch> {
@@ -121,7 +128,7 @@ impl<S: SimulatedShard> PartitionWriter<S> for SimulatedWriter<'_> {
         records: EncodedRecords<'_>,
         _now_ms: TimestampMs,
     ) -> Result<Offset, AppendFailed> {
-        let record = Record::plain(self.world.clients.fresh_value(), self.world.true_ms());
+        let record = SimRecord::plain(self.world.clients.fresh_value(), self.world.true_ms());
         let (offset, batch) = self
             .append_batch::<S>(record, records)
             .ok_or(AppendFailed)?;
@@ -136,11 +143,11 @@ impl<S: SimulatedShard> PartitionWriter<S> for SimulatedWriter<'_> {
         _now_ms: TimestampMs,
     ) -> Result<Offset, ErrorCode> {
         let (admission, transaction) = self.admitted.ok_or(ErrorCode::InvalidTxnState)?;
-        let record = Record {
-            part: Part::Of(producer),
-            ..Record::plain(self.world.clients.fresh_value(), self.world.true_ms())
+        let record = SimRecord {
+            part: TransactionRole::Of(producer),
+            ..SimRecord::plain(self.world.clients.fresh_value(), self.world.true_ms())
         };
-        (self.world).judge(self.id, self.key, &record, Origin::Groups(admission))?;
+        (self.world).judge(self.id, self.key, &record, AppendOrigin::Groups(admission))?;
         self.world
             .truth
             .ledger
@@ -154,13 +161,13 @@ impl<S: SimulatedShard> PartitionWriter<S> for SimulatedWriter<'_> {
         let Some((replica, log)) = self.world.replica(self.id, self.key) else {
             return;
         };
-        let end = if mutant::is(Glue::LoadToHighWatermark) {
+        let end = if mutant::is(ModelMutant::LoadToHighWatermark) {
             replica.state.high_watermark()
         } else {
             log.end()
         };
         // Few loads are so slow that the broker is elected again meanwhile.
-        let load_max = if mutant::is(Glue::LateLoadKept) {
+        let load_max = if mutant::is(ModelMutant::LateLoadKept) {
             ms(6000)
         } else {
             S::load_max(self.world)
@@ -169,7 +176,7 @@ impl<S: SimulatedShard> PartitionWriter<S> for SimulatedWriter<'_> {
         (self.world).set_timer(
             self.id,
             delay,
-            Timer::ShardLoaded(self.key, self.elected_epoch, end),
+            SimTimer::ShardLoaded(self.key, self.elected_epoch, end),
         );
     }
 
@@ -182,9 +189,9 @@ impl SimulatedWriter<'_> {
     /// Appends the simulated record that stands for a batch. Returns its offset and the batch.
     fn append_batch<S: SimulatedShard>(
         &mut self,
-        record: Record,
+        record: SimRecord,
         records: EncodedRecords<'_>,
-    ) -> Option<(Offset, Batch)> {
+    ) -> Option<(Offset, SimBatch)> {
         let (world, id, key) = (&mut *self.world, self.id, self.key);
         // Transactions write so much that their coordinator would never stop loading.
         let has_healed = world.plan.transactions.is_some() && world.now > FAULTS_END;
@@ -192,13 +199,13 @@ impl SimulatedWriter<'_> {
             say!(world, id, "cannot write to {}", world.name(key));
             return None;
         }
-        let batch: Batch = records
+        let batch: SimBatch = records
             .map(|encoded| encoded.expect("names here are short"))
             .collect();
         world
             .groups
             .batches
-            .insert(record.value, Batch::clone(&batch));
+            .insert(record.value, SimBatch::clone(&batch));
         if world.replica(id, key)?.0.elected_epoch() != Some(self.elected_epoch) {
             return None;
         }
@@ -223,14 +230,19 @@ macro_rules! for_each_coordinator {
     };
 }
 
-impl World {
+impl SimWorld {
     /// The broker has become the partition's leader.
-    pub fn load_coordinator(&mut self, id: NodeId, key: Key, elected_epoch: LeaderEpoch) {
+    pub fn load_coordinator(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        elected_epoch: LeaderEpoch,
+    ) {
         for_each_coordinator!(self.load_shard(id, key, elected_epoch));
     }
 
     /// The broker does not lead the partition any more.
-    pub fn unload_coordinator(&mut self, id: NodeId, key: Key) {
+    pub fn unload_coordinator(&mut self, id: NodeId, key: SimPartitionKey) {
         for_each_coordinator!(self.unload_shard(id, key));
         self.settle_writes(id, key, None);
     }
@@ -244,7 +256,7 @@ impl World {
     pub fn on_shard_loaded(
         &mut self,
         id: NodeId,
-        key: Key,
+        key: SimPartitionKey,
         elected_epoch: LeaderEpoch,
         end: Offset,
     ) {
@@ -252,19 +264,24 @@ impl World {
     }
 
     /// A shard's deadline has come, unless it was put off.
-    pub fn on_shard_timer(&mut self, id: NodeId, key: Key) {
+    pub fn on_shard_timer(&mut self, id: NodeId, key: SimPartitionKey) {
         for_each_coordinator!(self.run_timer(id, key));
     }
 
     /// The broker has a new image.
-    pub fn show_metadata_to_coordinators(&mut self, id: NodeId, delta: &Delta) {
+    pub fn show_metadata_to_coordinators(&mut self, id: NodeId, delta: &MetadataDelta) {
         if !delta.topics.is_empty() || delta.features {
             for_each_coordinator!(self.show_metadata(id, delta));
         }
     }
 
     /// The high watermark of a partition that the broker leads has moved.
-    pub fn settle_coordinators(&mut self, id: NodeId, key: Key, high_watermark: Offset) {
+    pub fn settle_coordinators(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        high_watermark: Offset,
+    ) {
         self.with_shard::<GroupShard>(id, key, |_, _, _| ());
         self.settle_writes(id, key, Some(high_watermark));
         self.with_shard::<TransactionShard>(id, key, |_, _, _| ());
@@ -274,7 +291,7 @@ impl World {
     pub(crate) fn with_shard<S: SimulatedShard>(
         &mut self,
         id: NodeId,
-        key: Key,
+        key: SimPartitionKey,
         event: impl FnOnce(
             &mut ShardRuntime<S, S::Client>,
             &mut SimulatedWriter<'_>,
@@ -314,13 +331,18 @@ impl World {
         }
         let due = slot.runtime.next_deadline();
         if let Some(due) = due.filter(|_| due != slot.due) {
-            self.set_timer(id, due.saturating_sub(self.now), Timer::Shard(key));
+            self.set_timer(id, due.saturating_sub(self.now), SimTimer::Shard(key));
         }
         slot.due = due;
         S::shards(self.broker(id)).insert(key, slot);
     }
 
-    fn load_shard<S: SimulatedShard>(&mut self, id: NodeId, key: Key, elected_epoch: LeaderEpoch) {
+    fn load_shard<S: SimulatedShard>(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        elected_epoch: LeaderEpoch,
+    ) {
         let broker = self.broker(id);
         let topic = broker.replicas.get(&key).map(|replica| replica.place.0);
         if topic != Some(S::TOPIC_NUMBER)
@@ -329,7 +351,7 @@ impl World {
         {
             return;
         }
-        if mutant::is(Glue::ShardSurvivesResignation)
+        if mutant::is(ModelMutant::ShardSurvivesResignation)
             && let Some(known) = S::shards(self.broker(id)).get_mut(&key)
         {
             known.elected_epoch = elected_epoch;
@@ -349,7 +371,7 @@ impl World {
     fn finish_load<S: SimulatedShard>(
         &mut self,
         id: NodeId,
-        key: Key,
+        key: SimPartitionKey,
         elected_epoch: LeaderEpoch,
         end: Offset,
     ) {
@@ -357,7 +379,7 @@ impl World {
             return;
         };
         if slot.elected_epoch != elected_epoch {
-            if !mutant::is(Glue::LateLoadKept) {
+            if !mutant::is(ModelMutant::LateLoadKept) {
                 return;
             }
             slot.runtime.discard();
@@ -371,11 +393,15 @@ impl World {
         for record in self.records_below(id, key, end) {
             for (_, (key, value)) in record.entries(&self.groups.batches) {
                 replay(match record.part {
-                    Part::Of(producer) => ReplayEntry::Pending(producer.id, key, value.as_ref()),
-                    Part::Plain | Part::Marker(..) => ReplayEntry::Record(key, value.as_ref()),
+                    TransactionRole::Of(producer) => {
+                        ReplayEntry::Pending(producer.id, key, value.as_ref())
+                    }
+                    TransactionRole::Plain | TransactionRole::Marker(..) => {
+                        ReplayEntry::Record(key, value.as_ref())
+                    }
                 });
             }
-            if let Part::Marker(producer, marker) = record.part
+            if let TransactionRole::Marker(producer, marker) = record.part
                 && !record.cleaned.is_gone
             {
                 replay(ReplayEntry::Marker(producer.id, marker.outcome));
@@ -388,8 +414,9 @@ impl World {
         });
     }
 
-    fn unload_shard<S: SimulatedShard>(&mut self, id: NodeId, key: Key) {
-        if mutant::is(Glue::ShardSurvivesResignation) && self.broker(id).replicas.contains_key(&key)
+    fn unload_shard<S: SimulatedShard>(&mut self, id: NodeId, key: SimPartitionKey) {
+        if mutant::is(ModelMutant::ShardSurvivesResignation)
+            && self.broker(id).replicas.contains_key(&key)
         {
             return;
         }
@@ -409,7 +436,7 @@ impl World {
         }
     }
 
-    fn run_timer<S: SimulatedShard>(&mut self, id: NodeId, key: Key) {
+    fn run_timer<S: SimulatedShard>(&mut self, id: NodeId, key: SimPartitionKey) {
         let now = self.now;
         let slot = S::shards(self.broker(id)).get_mut(&key);
         if slot.is_some_and(|slot| slot.due.take_if(|due| *due <= now).is_some()) {
@@ -417,10 +444,10 @@ impl World {
         }
     }
 
-    fn show_metadata<S: SimulatedShard>(&mut self, id: NodeId, delta: &Delta) {
+    fn show_metadata<S: SimulatedShard>(&mut self, id: NodeId, delta: &MetadataDelta) {
         for key in Vec::from_iter(S::shards(self.broker(id)).keys().copied()) {
             self.with_shard::<S>(id, key, |runtime, writer, cx| {
-                let forgets = mutant::is(Glue::TopicNewsForgotten);
+                let forgets = mutant::is(ModelMutant::TopicNewsForgotten);
                 if !forgets || PartitionWriter::<S>::check_writable(writer).is_ok() {
                     runtime.on_metadata(writer, cx, delta);
                 }

@@ -6,22 +6,22 @@ use std::time::Duration;
 
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 
-use crate::message::{Key, Message};
+use crate::message::{SimMessage, SimPartitionKey};
 use crate::net::ConnId;
 
 /// Something that happens at a moment.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum SimEvent {
     /// The plan's fault of that index.
     Fault(usize),
     /// Something that lasted is over.
-    Heal(Heal),
+    Heal(FaultEnd),
     /// A stopped node starts.
     Start(NodeId),
     /// A node's own timer; dies with the process that set it.
-    Timer(NodeId, u32, Timer),
+    Timer(NodeId, u32, SimTimer),
     /// A message arrives.
-    Message(Envelope),
+    Message(SimEnvelope),
     /// The first of the messages that wait at that end of a stream arrives.
     Stream(ConnId, NodeId),
     /// That end of a stream learns that it broke.
@@ -36,7 +36,7 @@ pub enum Event {
 
 /// What ends.
 #[derive(Clone, Copy, Debug)]
-pub enum Heal {
+pub enum FaultEnd {
     /// Messages pass again, unless another fault forbids it.
     Link(NodeId, NodeId),
     /// A paused process goes on.
@@ -49,7 +49,7 @@ pub enum Heal {
 
 /// A message outside streams.
 #[derive(Clone, Debug)]
-pub struct Envelope {
+pub struct SimEnvelope {
     /// Who sent it.
     pub from: NodeId,
     /// Which process of its.
@@ -59,12 +59,12 @@ pub struct Envelope {
     /// Which process of its; `None` for whichever is there.
     pub to_process: Option<u32>,
     /// What it says.
-    pub message: Message,
+    pub message: SimMessage,
 }
 
 /// A node's timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Timer {
+pub enum SimTimer {
     /// A broker registers, or tries again.
     Register,
     /// A broker beats.
@@ -76,7 +76,7 @@ pub enum Timer {
     /// A broker looks at who is in sync.
     Isr,
     /// A broker looks at who is in sync in one partition.
-    IsrOf(Key),
+    IsrOf(SimPartitionKey),
     /// A broker dials followers for which something waits.
     Connect,
     /// A leader's end of a stream looks what there is to do.
@@ -86,15 +86,15 @@ pub enum Timer {
     /// A mutant's buffers are written.
     Write,
     /// A sync of a durable partition returns.
-    Sync(Key),
+    Sync(SimPartitionKey),
     /// A broker that was told to may exit.
     Exit,
     /// A machine that was given up can be reached again.
     Back,
     /// A broker that was elected in that epoch has read a coordinator's log up to that offset.
-    ShardLoaded(Key, LeaderEpoch, Offset),
+    ShardLoaded(SimPartitionKey, LeaderEpoch, Offset),
     /// A deadline of a coordinator's shard may have come.
-    Shard(Key),
+    Shard(SimPartitionKey),
     /// A broker stops waiting for the answer to its call of that number.
     Unanswered(u64),
     /// A broker compacts its logs.
@@ -109,7 +109,7 @@ pub enum Timer {
 
 /// All that is to happen.
 #[derive(Debug, Default)]
-pub struct Queue {
+pub struct SimEventQueue {
     heap: BinaryHeap<Reverse<Item>>,
     count: u64,
 }
@@ -118,19 +118,19 @@ pub struct Queue {
 struct Item {
     at: Duration,
     number: u64,
-    event: Event,
+    event: SimEvent,
 }
 
-impl Queue {
+impl SimEventQueue {
     /// Adds an event. Those of one moment happen in the order in which they were added.
-    pub fn push(&mut self, at: Duration, event: Event) {
+    pub fn push(&mut self, at: Duration, event: SimEvent) {
         let number = self.count;
         self.count += 1;
         self.heap.push(Reverse(Item { at, number, event }));
     }
 
     /// Takes the next event out.
-    pub fn pop(&mut self) -> Option<(Duration, Event)> {
+    pub fn pop(&mut self) -> Option<(Duration, SimEvent)> {
         self.heap.pop().map(|Reverse(item)| (item.at, item.event))
     }
 }

@@ -4,28 +4,28 @@ use std::time::Duration;
 
 use types::NodeId;
 
-use crate::admin::{self, Admin};
-use crate::broker::machine::Machine;
-use crate::draw::ms;
-use crate::event::Event;
-use crate::message::{Ask, Message};
+use crate::admin::{self, AdminAction};
+use crate::broker::machine::SimMachine;
+use crate::event::SimEvent;
+use crate::message::{SimControllerRequest, SimMessage};
 use crate::net::is_controller;
-use crate::plan::{Fault, topic_name};
-use crate::quorum::Role;
-use crate::quorum::store::Store;
+use crate::plan::{SimFault, topic_name};
+use crate::quorum::SimRaftRole;
+use crate::quorum::store::SimQuorumStore;
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// Who asks on behalf of people.
 const ADMIN: NodeId = NodeId(3000);
 
-impl World {
+impl SimWorld {
     /// A fault of the plan happens, if it can.
-    pub fn on_fault(&mut self, fault: Fault) {
+    pub fn on_fault(&mut self, fault: SimFault) {
         say!(self, NodeId(0), "* {fault:?}");
         match fault {
-            Fault::Kill { node, down } => self.kill(node, down),
-            Fault::KillAll { controllers, down } => {
+            SimFault::Kill { node, down } => self.kill(node, down),
+            SimFault::KillAll { controllers, down } => {
                 for node in self.plan.brokers() {
                     let more = self.draw.duration(Duration::ZERO, ms(400));
                     self.kill(node, down + more);
@@ -34,7 +34,7 @@ impl World {
                     self.kill(node, down);
                 }
             }
-            Fault::PowerCut {
+            SimFault::PowerCut {
                 node,
                 down,
                 survives,
@@ -42,23 +42,23 @@ impl World {
             } => {
                 self.cut_power(node, down, survives, is_torn);
             }
-            Fault::Wipe { node, down } => self.wipe(node, down),
-            Fault::LoseFirstController { down } => self.lose_first_controller(down),
-            Fault::FillDisk { node, lasts } => self.fill_disk(node, lasts),
-            Fault::WrongClock {
+            SimFault::Wipe { node, down } => self.wipe(node, down),
+            SimFault::LoseFirstController { down } => self.lose_first_controller(down),
+            SimFault::FillDisk { node, lasts } => self.fill_disk(node, lasts),
+            SimFault::WrongClock {
                 node,
                 off_ms,
                 lasts,
             } => self.set_clock_wrong(node, off_ms, lasts),
-            Fault::Rollback { node, down } => self.roll_back(node, down),
-            Fault::Blackout { down, survives } => self.black_out(down, survives),
-            Fault::FailSync {
+            SimFault::Rollback { node, down } => self.roll_back(node, down),
+            SimFault::Blackout { down, survives } => self.black_out(down, survives),
+            SimFault::FailSync {
                 node,
                 down,
                 survives,
             } => self.fail_sync(node, down, survives),
-            Fault::Replace { node, lasts } => self.replace(node, lasts),
-            Fault::Reboot { down } => {
+            SimFault::Replace { node, lasts } => self.replace(node, lasts),
+            SimFault::Reboot { down } => {
                 for node in self
                     .plan
                     .brokers()
@@ -70,14 +70,14 @@ impl World {
                     self.ask_to_stop(node);
                 }
             }
-            Fault::Shutdown { node, down } => {
+            SimFault::Shutdown { node, down } => {
                 if self.is_up(node) {
                     self.down_after_stop.insert(node, down);
                     self.ask_to_stop(node);
                 }
             }
-            Fault::Pause { node, pause } => self.pause(node, pause),
-            Fault::Cut {
+            SimFault::Pause { node, pause } => self.pause(node, pause),
+            SimFault::Cut {
                 from,
                 to,
                 both_ways,
@@ -88,7 +88,7 @@ impl World {
                     self.cut(to, from, lasts);
                 }
             }
-            Fault::Isolate { node, lasts } => {
+            SimFault::Isolate { node, lasts } => {
                 let nodes: Vec<NodeId> =
                     self.plan.brokers().chain(self.plan.controllers()).collect();
                 for other in nodes {
@@ -96,26 +96,26 @@ impl World {
                     self.cut(other, node, lasts);
                 }
             }
-            Fault::BreakStreams { a, b } => {
+            SimFault::BreakStreams { a, b } => {
                 for conn in self.conns_between(a, b) {
                     self.break_conn(conn);
                 }
             }
-            Fault::BreakSession { node } => {
+            SimFault::BreakSession { node } => {
                 self.break_session(node);
                 if let Some(broker) = self.brokers.get_mut(&node) {
                     broker.groups.on_session_broken();
                 }
             }
-            Fault::Create {
+            SimFault::Create {
                 topic,
                 factor,
                 min_isr,
             } => {
-                self.ask_admin(Admin::Create(topic, factor, min_isr));
+                self.ask_admin(AdminAction::Create(topic, factor, min_isr));
             }
-            Fault::Delete { topic } => self.ask_admin(Admin::Delete(topic)),
-            Fault::Reassign {
+            SimFault::Delete { topic } => self.ask_admin(AdminAction::Delete(topic)),
+            SimFault::Reassign {
                 topic,
                 index,
                 from,
@@ -124,17 +124,17 @@ impl World {
                 let count = i32::from(count).min(self.plan.broker_count);
                 let targets =
                     (0..count).map(|i| (i32::from(from) + i) % self.plan.broker_count + 1);
-                self.ask_admin(Admin::Reassign(topic, index, Some(targets.collect())));
+                self.ask_admin(AdminAction::Reassign(topic, index, Some(targets.collect())));
             }
-            Fault::Cancel { topic } => self.ask_admin(Admin::Reassign(topic, 0, None)),
-            Fault::SetMinIsr { topic, min_isr } => {
-                self.ask_admin(Admin::SetMinIsr(topic, min_isr));
+            SimFault::Cancel { topic } => self.ask_admin(AdminAction::Reassign(topic, 0, None)),
+            SimFault::SetMinIsr { topic, min_isr } => {
+                self.ask_admin(AdminAction::SetMinIsr(topic, min_isr));
             }
-            Fault::SetTransactionVersion { level } => {
-                self.ask_admin(Admin::SetTransactionVersion(level));
+            SimFault::SetTransactionVersion { level } => {
+                self.ask_admin(AdminAction::SetTransactionVersion(level));
             }
-            Fault::Elect => self.ask_admin(Admin::Elect),
-            Fault::DeleteRecords {
+            SimFault::Elect => self.ask_admin(AdminAction::Elect),
+            SimFault::DeleteRecords {
                 topic,
                 index,
                 share,
@@ -151,7 +151,7 @@ impl World {
         } else {
             self.kill_broker(node);
         }
-        self.queue.push(self.now + down, Event::Start(node));
+        self.queue.push(self.now + down, SimEvent::Start(node));
     }
 
     fn cut_power(&mut self, node: NodeId, down: Duration, survives: u8, is_torn: bool) {
@@ -212,11 +212,11 @@ impl World {
             return;
         };
         self.kill(first, down);
-        self.controller(first).store = Store::to_join();
+        self.controller(first).store = SimQuorumStore::to_join();
     }
 
     fn roll_back(&mut self, node: NodeId, down: Duration) {
-        let has_backup = self.machines.get(&node).is_some_and(Machine::has_backup);
+        let has_backup = self.machines.get(&node).is_some_and(SimMachine::has_backup);
         if !has_backup || self.plan.is_durable || !self.truth.may_lose(node) {
             return say!(self, node, "is not rolled back");
         }
@@ -258,10 +258,10 @@ impl World {
         if brokers_live && any_lost {
             // It may be the only one that is left, and has to write down that it leads.
             for broker in self.plan.brokers() {
-                self.make_room(broker);
+                self.free_disk_space(broker);
             }
             self.truth.may_elect_uncleanly = true;
-            self.ask_admin(Admin::ElectUncleanly);
+            self.ask_admin(AdminAction::ElectUncleanly);
         }
     }
 
@@ -292,14 +292,14 @@ impl World {
         self.on_log_start(leader, key);
     }
 
-    fn ask_admin(&mut self, admin: Admin) {
+    fn ask_admin(&mut self, admin: AdminAction) {
         let leading = self.controllers.iter().filter(|(id, controller)| {
-            self.is_up(**id) && matches!(controller.role, Role::Leader(_))
+            self.is_up(**id) && matches!(controller.role, SimRaftRole::Leader(_))
         });
         let newest = leading.max_by_key(|(_, controller)| controller.store.vote.0);
         if let Some(id) = newest.map(|(id, _)| *id) {
-            let ask = Ask::Admin(Box::new(admin::request(&admin)));
-            self.send(ADMIN, id, None, Message::Ask(0, ask));
+            let ask = SimControllerRequest::Admin(Box::new(admin::request(&admin)));
+            self.send(ADMIN, id, None, SimMessage::Ask(0, ask));
         }
     }
 }

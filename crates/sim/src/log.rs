@@ -17,14 +17,14 @@ mod transactions;
 
 use std::collections::BTreeMap;
 
-use replication::{EpochHistory, Position};
+use replication::{EpochHistory, LogExtent};
 use storage::SegmentTimes;
-use storage::producers::Producers;
+use storage::producers::ProducerStateManager;
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
 
-use crate::mutant::{self, Glue};
-pub use record::{Batch, Cleaned, Part, Record};
-pub use transactions::Transactions;
+use crate::mutant::{self, ModelMutant};
+pub use record::{CompactionEffect, SimBatch, SimRecord, TransactionRole};
+pub use transactions::LogTransactions;
 
 /// Records of one segment. Segments begin at multiples of it.
 const SEGMENT: Offset = 8;
@@ -34,17 +34,17 @@ type Last = (i32, Offset);
 
 /// One replica's log.
 #[derive(Clone, Debug)]
-pub struct Log {
+pub struct SimLog {
     topic_id: TopicId,
     start: Offset,
-    records: Vec<Record>,
+    records: Vec<SimRecord>,
     epochs: Vec<(LeaderEpoch, Offset)>,
     producers: BTreeMap<u32, Last>,
     /// The producers as they were at the log's start: what a producer snapshot keeps.
     producers_at_start: BTreeMap<u32, Last>,
     /// Its transactions.
-    pub transactions: Transactions,
-    transactions_at_start: Transactions,
+    pub transactions: LogTransactions,
+    transactions_at_start: LogTransactions,
     /// When each segment was last written, as the clock said then.
     modified: BTreeMap<Offset, TimestampMs>,
     written_end: Offset,
@@ -55,7 +55,7 @@ pub struct Log {
 
 /// Whether a producer's record is new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum SequenceVerdict {
     /// It is.
     Append,
     /// It stands at that offset already.
@@ -64,7 +64,7 @@ pub enum Verdict {
     OutOfOrder,
 }
 
-impl Log {
+impl SimLog {
     /// An empty log.
     #[must_use]
     pub fn new(topic_id: TopicId) -> Self {
@@ -75,8 +75,8 @@ impl Log {
             epochs: Vec::new(),
             producers: BTreeMap::new(),
             producers_at_start: BTreeMap::new(),
-            transactions: Transactions::default(),
-            transactions_at_start: Transactions::default(),
+            transactions: LogTransactions::default(),
+            transactions_at_start: LogTransactions::default(),
             modified: BTreeMap::new(),
             written_end: 0,
             durable_end: 0,
@@ -116,7 +116,7 @@ impl Log {
 
     /// The record at an offset, if the log has it.
     #[must_use]
-    pub fn get(&self, offset: Offset) -> Option<&Record> {
+    pub fn get(&self, offset: Offset) -> Option<&SimRecord> {
         usize::try_from(offset - self.start)
             .ok()
             .and_then(|index| self.records.get(index))
@@ -124,7 +124,7 @@ impl Log {
 
     /// Up to `count` records from `offset` on.
     #[must_use]
-    pub fn read(&self, offset: Offset, count: usize) -> Vec<Record> {
+    pub fn read(&self, offset: Offset, count: usize) -> Vec<SimRecord> {
         let from = usize::try_from(offset - self.start).unwrap_or(usize::MAX);
         self.records
             .iter()
@@ -136,8 +136,8 @@ impl Log {
 
     /// What the replica reports to a leader.
     #[must_use]
-    pub fn position(&self) -> Position {
-        Position {
+    pub fn position(&self) -> LogExtent {
+        LogExtent {
             log_start_offset: self.start,
             log_end_offset: self.end(),
             last_epoch: self.latest_epoch(),
@@ -170,20 +170,20 @@ impl Log {
 
     /// Judges a producer's record.
     #[must_use]
-    pub fn check(&self, record: &Record) -> Verdict {
+    pub fn check(&self, record: &SimRecord) -> SequenceVerdict {
         if record.producer == 0 {
-            return Verdict::Append;
+            return SequenceVerdict::Append;
         }
         match self.producers.get(&record.producer) {
-            Some(&(last, offset)) if record.sequence == last => Verdict::Duplicate(offset),
-            Some(&(last, _)) if record.sequence != last + 1 => Verdict::OutOfOrder,
-            Some(_) | None => Verdict::Append,
+            Some(&(last, offset)) if record.sequence == last => SequenceVerdict::Duplicate(offset),
+            Some(&(last, _)) if record.sequence != last + 1 => SequenceVerdict::OutOfOrder,
+            Some(_) | None => SequenceVerdict::Append,
         }
     }
 
     /// Appends as leader or follower, at that time by the broker's clock; the bytes are in the page cache on
     /// return.
-    pub fn append(&mut self, record: Record, now: TimestampMs) -> Offset {
+    pub fn append(&mut self, record: SimRecord, now: TimestampMs) -> Offset {
         let offset = self.end();
         self.modified.insert(offset / SEGMENT, now);
         if record.epoch > self.latest_epoch() {
@@ -192,13 +192,13 @@ impl Log {
         note(&mut self.producers, &record, offset);
         self.transactions.note(&record, offset, now);
         self.records.push(record);
-        if !mutant::is(Glue::AckBeforeWrite) {
+        if !mutant::is(ModelMutant::AckBeforeWrite) {
             self.written_end = self.end();
         }
         offset
     }
 
-    /// `write(2)`, which is part of [`Log::append`] unless a mutant is at work.
+    /// `write(2)`, which is part of [`SimLog::append`] unless a mutant is at work.
     pub fn write(&mut self) {
         self.written_end = self.end();
     }
@@ -212,7 +212,7 @@ impl Log {
     /// Exclusive end of what a power cut would leave, as far as the replica knows.
     #[must_use]
     pub fn durable_end(&self) -> Offset {
-        if mutant::is(Glue::DurableCountsUnsynced) {
+        if mutant::is(ModelMutant::DurableCountsUnsynced) {
             return self.end();
         }
         self.durable_end
@@ -223,11 +223,11 @@ impl Log {
         let kept = usize::try_from((offset - self.start).max(0)).unwrap_or(0);
         self.records.truncate(kept);
         let end = self.end();
-        if !mutant::is(Glue::EpochsNotTruncated) {
+        if !mutant::is(ModelMutant::EpochsNotTruncated) {
             self.epochs
                 .retain(|&(_, start)| start < offset.max(self.start));
         }
-        if !mutant::is(Glue::ProducersNotRolledBack) {
+        if !mutant::is(ModelMutant::ProducersNotRolledBack) {
             self.load_producers();
         }
         self.written_end = end;
@@ -309,7 +309,7 @@ impl Log {
         let lost = self.records.get(length).copied();
         self.records.truncate(length);
         if let Some(lost) = lost.filter(|_| is_torn) {
-            self.records.push(Record {
+            self.records.push(SimRecord {
                 is_torn: true,
                 ..lost
             });
@@ -355,8 +355,8 @@ impl Log {
         self.transactions = self.transactions_at_start.clone();
         let last_segment = self.end() / SEGMENT * SEGMENT;
         for (offset, record) in (self.start..).zip(&self.records) {
-            if offset == last_segment && mutant::is(Glue::SnapshotForgetsTransactions) {
-                self.transactions.producers = Producers::default();
+            if offset == last_segment && mutant::is(ModelMutant::SnapshotForgetsTransactions) {
+                self.transactions.producers = ProducerStateManager::default();
             }
             self.transactions.note(record, offset, record.timestamp);
         }
@@ -371,7 +371,7 @@ impl Log {
     }
 }
 
-fn note(producers: &mut BTreeMap<u32, Last>, record: &Record, offset: Offset) {
+fn note(producers: &mut BTreeMap<u32, Last>, record: &SimRecord, offset: Offset) {
     if record.producer != 0 {
         producers.insert(record.producer, (record.sequence, offset));
     }
@@ -381,7 +381,7 @@ fn offset_of(count: usize) -> Offset {
     Offset::try_from(count).expect("a log of a simulation is short")
 }
 
-impl EpochHistory for Log {
+impl EpochHistory for SimLog {
     fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> (LeaderEpoch, Offset) {
         if !epoch.is_known() || epoch > self.latest_epoch() {
             return (LeaderEpoch::NONE, -1);

@@ -16,15 +16,15 @@ use std::io::Write;
 use std::process::ExitCode;
 
 use sim::mutant::Mutant;
-use sim::run::{Options, Outcome, run, shrink};
-use sim::scene::Scene;
+use sim::run::{RunOptions, RunOutcome, run, shrink};
+use sim::scene::SimScene;
 
 const DEFAULT_RUNS: u64 = 2_000;
 
 /// What was asked for.
 #[derive(Debug, Default)]
 struct Arguments {
-    options: Options,
+    options: RunOptions,
     seed: Option<u64>,
     runs: Option<u64>,
     all_mutants: bool,
@@ -48,10 +48,10 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
         let mut value = || words.next().ok_or_else(|| format!("{word} needs a value"));
         match word.as_str() {
             "--trace" => arguments.options.is_traced = true,
-            "--groups" => arguments.options.scene = Scene::Groups,
-            "--transactions" => arguments.options.scene = Scene::Transactions,
-            "--voters" => arguments.options.scene = Scene::Voters,
-            "--recovery" => arguments.options.scene = Scene::Recovery,
+            "--groups" => arguments.options.scene = SimScene::Groups,
+            "--transactions" => arguments.options.scene = SimScene::Transactions,
+            "--voters" => arguments.options.scene = SimScene::Voters,
+            "--recovery" => arguments.options.scene = SimScene::Recovery,
             "--mutants" => arguments.all_mutants = true,
             "--seed" => arguments.seed = Some(number(&value()?)?),
             "--runs" => arguments.runs = Some(number(&value()?)?),
@@ -92,7 +92,7 @@ fn run_seeds(arguments: &Arguments) -> ExitCode {
     let (mut steps, mut acked, mut committed) = (0, 0, 0);
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in first..first.saturating_add(runs) {
-        let options = Options {
+        let options = RunOptions {
             seed,
             ..arguments.options.clone()
         };
@@ -127,7 +127,7 @@ fn run_seeds(arguments: &Arguments) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn show(options: &Options, outcome: &Outcome) {
+fn show(options: &RunOptions, outcome: &RunOutcome) {
     let (world, faults) = options.describe();
     print(&format!("seed {}: {world}", options.seed));
     for (index, fault) in faults.iter().enumerate() {
@@ -152,13 +152,13 @@ fn hunt_all(arguments: &Arguments) -> ExitCode {
     let runs = arguments.runs.unwrap_or(DEFAULT_RUNS);
     let mut survivors = 0;
     let scene = arguments.options.scene;
-    let is_wanted = |mutant: &Mutant| scene == Scene::default() || mutant.scene() == scene;
+    let is_wanted = |mutant: &Mutant| scene == SimScene::default() || mutant.scene() == scene;
     for mutant in Mutant::all().into_iter().filter(is_wanted) {
-        let options = |seed| Options {
+        let options = |seed| RunOptions {
             seed,
             mutant: Some(mutant),
             scene: mutant.scene(),
-            ..Options::default()
+            ..RunOptions::default()
         };
         let killer = (first..first.saturating_add(runs))
             .find_map(|seed| Some((seed, run(&options(seed)).violation?)));

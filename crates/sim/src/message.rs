@@ -2,22 +2,23 @@
 
 use std::sync::Arc;
 
-use coordinator::Request;
+use coordinator::GroupRequest;
 use metadata::MetadataRecord;
 use rpc::{
-    ForwardRequest, HeartbeatAnswer, HeartbeatState, PartitionAnswer, PartitionUpdate, Registration,
+    AlterPartitionOutcome, ForwardRequest, HeartbeatResult, HeartbeatState, PartitionUpdate,
+    RegistrationParams,
 };
 use types::{BrokerEpoch, NodeId, Offset};
 
-use crate::log::Record;
-use crate::transaction::call::{Call, Reply};
+use crate::log::SimRecord;
+use crate::transaction::call::{SimTxnRequest, SimTxnResponse};
 
 /// Names a partition of one creation of a topic.
-pub type Key = replication::PartitionKey;
+pub type SimPartitionKey = replication::PartitionKey;
 
 /// One entry of the metadata log.
 #[derive(Clone, Debug)]
-pub struct Entry {
+pub struct SimMetadataEntry {
     /// The term of the controller that proposed it.
     pub term: u64,
     /// What it says.
@@ -26,27 +27,27 @@ pub struct Entry {
 
 /// A message outside streams.
 #[derive(Clone, Debug)]
-pub enum Message {
+pub enum SimMessage {
     /// Broker to controller.
-    Ask(u64, Ask),
+    Ask(u64, SimControllerRequest),
     /// The answer; `None` if this controller is not the active one, or cannot tell.
-    Answer(u64, Option<Answer>),
+    Answer(u64, Option<SimControllerResponse>),
     /// Broker to any controller: what follows that offset?
     Tail(Offset),
     /// The entries from that offset on.
-    Entries(Offset, Vec<Entry>),
+    Entries(Offset, Vec<SimMetadataEntry>),
     /// The image at that offset, as records.
     Snapshot(Offset, Arc<[MetadataRecord]>),
     /// Controller to controller.
-    Raft(Raft),
+    Raft(SimRaftMessage),
     /// Client to broker.
     Produce {
         /// The client's number of this attempt.
         attempt: u64,
         /// The partition.
-        key: Key,
+        key: SimPartitionKey,
         /// What to append; its epoch is the leader's to fill in.
-        record: Record,
+        record: SimRecord,
         /// Whether all of the ISR must have it.
         needs_all: bool,
     },
@@ -55,25 +56,25 @@ pub enum Message {
         /// The attempt.
         attempt: u64,
         /// The partition.
-        key: Key,
+        key: SimPartitionKey,
         /// What became of it.
-        result: Result<Offset, ProduceError>,
+        result: Result<Offset, SimProduceError>,
     },
     /// Client to broker.
     Fetch {
         /// The partition.
-        key: Key,
+        key: SimPartitionKey,
         /// Where to read.
         offset: Offset,
         /// Whether a follower may answer.
         from_follower: bool,
     },
     /// Client or broker to broker, about transactions, with the caller's number of the call.
-    Call(u64, Box<Call>),
+    Call(u64, Box<SimTxnRequest>),
     /// The answer.
-    Reply(u64, Box<Reply>),
+    Reply(u64, Box<SimTxnResponse>),
     /// Client to broker.
-    AskGroup(Question),
+    AskGroup(SimGroupRequest),
     /// Broker to client.
     GroupAnswer {
         /// The asker's number of the question.
@@ -84,17 +85,17 @@ pub enum Message {
     /// Broker to client.
     Fetched {
         /// The partition.
-        key: Key,
+        key: SimPartitionKey,
         /// Where the records begin.
         offset: Offset,
         /// The records, and the log start; `None` if this broker cannot answer.
-        result: Option<(Vec<Record>, Offset)>,
+        result: Option<(Vec<SimRecord>, Offset)>,
     },
 }
 
 /// Why a record is not acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProduceError {
+pub enum SimProduceError {
     /// This broker does not lead, or no longer does: the outcome of an earlier append is unknown.
     NotLeader,
     /// Too few replicas are in sync; nothing was appended.
@@ -107,9 +108,9 @@ pub enum ProduceError {
 
 /// What a broker asks the active controller.
 #[derive(Clone, Debug)]
-pub enum Ask {
+pub enum SimControllerRequest {
     /// To be registered.
-    Register(Box<Registration>),
+    Register(Box<RegistrationParams>),
     /// To be known alive.
     Heartbeat(NodeId, BrokerEpoch, HeartbeatState),
     /// To change ISRs.
@@ -120,24 +121,24 @@ pub enum Ask {
 
 /// What the active controller answers.
 #[derive(Clone, Debug)]
-pub enum Answer {
+pub enum SimControllerResponse {
     /// With that epoch.
     Registered(BrokerEpoch),
     /// Another process has that broker id.
     RegistrationRefused,
     /// The broker is known.
-    Beat(HeartbeatAnswer),
+    Beat(HeartbeatResult),
     /// The registration is not that of the process that asks.
     Unknown,
     /// One answer for each partition, with the partition as it is then.
-    Altered(Vec<PartitionAnswer>),
+    Altered(Vec<AlterPartitionOutcome>),
     /// It is done, or was refused.
     Done,
 }
 
 /// The quorum's own messages.
 #[derive(Clone, Debug)]
-pub enum Raft {
+pub enum SimRaftMessage {
     /// A candidate asks.
     Vote {
         /// Its term.
@@ -163,7 +164,7 @@ pub enum Raft {
         /// Term of the entry before.
         previous_term: u64,
         /// The entries.
-        entries: Vec<Entry>,
+        entries: Vec<SimMetadataEntry>,
         /// Exclusive end of what is committed.
         committed: Offset,
     },
@@ -191,44 +192,44 @@ pub enum Raft {
 
 /// Leader to follower, on a stream.
 #[derive(Clone, Debug)]
-pub enum ToFollower {
+pub enum SimMessageToFollower {
     /// The first message: which registration of the follower is meant, and which the leader has.
     Hello(BrokerEpoch, BrokerEpoch),
     /// What the leader says about partitions.
-    Frame(Vec<replication::ToFollower<Vec<Record>>>),
+    Frame(Vec<replication::MessageToFollower<Vec<SimRecord>>>),
 }
 
 /// Follower to leader, on a stream.
 #[derive(Clone, Debug)]
-pub enum ToLeader {
+pub enum SimMessageToLeader {
     /// The stream may be used.
     Welcome,
     /// It may not: not the registration that is meant, or not the leader's.
     NotMe,
     /// What the follower says about partitions, and how many records it has taken off the stream.
-    Frame(Vec<replication::ToLeader>, u64),
+    Frame(Vec<replication::MessageToLeader>, u64),
 }
 
 /// Either direction.
 #[derive(Clone, Debug)]
 pub enum StreamMessage {
     /// Leader to follower.
-    ToFollower(ToFollower),
+    ToFollower(SimMessageToFollower),
     /// Follower to leader.
-    ToLeader(ToLeader),
+    ToLeader(SimMessageToLeader),
 }
 
 /// A question to a group.
 #[derive(Clone, Debug)]
-pub struct Question {
+pub struct SimGroupRequest {
     /// The asker's number of it.
     pub number: u64,
     /// Where the group belongs.
-    pub key: Key,
+    pub key: SimPartitionKey,
     /// What the client calls itself.
     pub client_id: String,
     /// The version of the request.
     pub version: i16,
     /// What is asked.
-    pub request: Box<Request>,
+    pub request: Box<GroupRequest>,
 }

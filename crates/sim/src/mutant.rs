@@ -4,11 +4,11 @@
 use std::cell::Cell;
 use std::fmt;
 
-use crate::scene::Scene;
+use crate::scene::SimScene;
 
 /// A mistake in what the simulator models: the broker's glue, its disk, the quorum's store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Glue {
+pub enum ModelMutant {
     /// A follower acknowledges what is in its own buffers, before `write(2)`.
     AckBeforeWrite,
     /// Truncation leaves the epochs that it cut (KAFKA-10706).
@@ -75,7 +75,7 @@ pub enum Glue {
     TopicNameTakenOver,
 }
 
-impl Glue {
+impl ModelMutant {
     /// All of them.
     pub const ALL: [Self; 32] = [
         Self::AckBeforeWrite,
@@ -139,21 +139,23 @@ pub enum Mutant {
     /// In the product, by name: see `crates/sim/mutants.txt`.
     Product(&'static str),
     /// In what the simulator models.
-    Glue(Glue),
+    Glue(ModelMutant),
 }
 
 impl Mutant {
     /// What a run has to be about to show it.
     #[must_use]
-    pub fn scene(self) -> Scene {
+    pub fn scene(self) -> SimScene {
         match self {
-            Self::Product(name) if name.starts_with("coordinator::") => Scene::Groups,
-            Self::Product(name) if name.starts_with("recovery::") => Scene::Recovery,
-            Self::Product(name) if name.starts_with("quorum::") => Scene::Voters,
-            Self::Product(name) if name.starts_with("transactions::") => Scene::Transactions,
-            Self::Glue(mutant) if Glue::OF_TRANSACTIONS.contains(&mutant) => Scene::Transactions,
-            Self::Glue(mutant) if Glue::OF_GROUPS.contains(&mutant) => Scene::Groups,
-            Self::Product(_) | Self::Glue(_) => Scene::Topics,
+            Self::Product(name) if name.starts_with("coordinator::") => SimScene::Groups,
+            Self::Product(name) if name.starts_with("recovery::") => SimScene::Recovery,
+            Self::Product(name) if name.starts_with("quorum::") => SimScene::Voters,
+            Self::Product(name) if name.starts_with("transactions::") => SimScene::Transactions,
+            Self::Glue(mutant) if ModelMutant::OF_TRANSACTIONS.contains(&mutant) => {
+                SimScene::Transactions
+            }
+            Self::Glue(mutant) if ModelMutant::OF_GROUPS.contains(&mutant) => SimScene::Groups,
+            Self::Product(_) | Self::Glue(_) => SimScene::Topics,
         }
     }
 
@@ -161,7 +163,7 @@ impl Mutant {
     #[must_use]
     pub fn all() -> Vec<Self> {
         let product = product::ALL.iter().copied().map(Self::Product);
-        product.chain(Glue::ALL.map(Self::Glue)).collect()
+        product.chain(ModelMutant::ALL.map(Self::Glue)).collect()
     }
 
     /// The one of that name, as [`fmt::Display`] writes it.
@@ -194,7 +196,7 @@ mod product {
 use types::mutant as product;
 
 thread_local! {
-    static ACTIVE: Cell<Option<Glue>> = const { Cell::new(None) };
+    static ACTIVE: Cell<Option<ModelMutant>> = const { Cell::new(None) };
 }
 
 /// Makes this thread commit the mistake from now on; `None` ends it.
@@ -210,6 +212,6 @@ pub fn set(mutant: Option<Mutant>) {
 
 /// Whether this thread commits that mistake.
 #[must_use]
-pub fn is(mutant: Glue) -> bool {
+pub fn is(mutant: ModelMutant) -> bool {
     ACTIVE.get() == Some(mutant)
 }

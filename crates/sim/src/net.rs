@@ -19,15 +19,15 @@ pub type ConnId = u64;
 
 /// One stream between two brokers' processes.
 #[derive(Debug)]
-pub struct Conn {
+pub struct SimConnection {
     /// Who dialled: the leader. Then the follower.
-    pub ends: [End; 2],
+    pub ends: [StreamEnd; 2],
     is_broken: bool,
 }
 
 /// One end of a stream.
 #[derive(Debug)]
-pub struct End {
+pub struct StreamEnd {
     /// Whose.
     pub node: NodeId,
     /// Which process of its.
@@ -39,13 +39,13 @@ pub struct End {
 
 /// Links and streams.
 #[derive(Debug, Default)]
-pub struct Net {
+pub struct SimNetwork {
     cuts: BTreeMap<(NodeId, NodeId), u32>,
-    conns: BTreeMap<ConnId, Conn>,
+    conns: BTreeMap<ConnId, SimConnection>,
     next: ConnId,
 }
 
-impl Net {
+impl SimNetwork {
     /// Whether nothing passes from one to the other.
     #[must_use]
     pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
@@ -54,13 +54,13 @@ impl Net {
 
     /// The stream of that name.
     #[must_use]
-    pub fn conn(&self, conn: ConnId) -> Option<&Conn> {
+    pub fn conn(&self, conn: ConnId) -> Option<&SimConnection> {
         self.conns.get(&conn)
     }
 }
 
-impl Conn {
-    fn end(&mut self, node: NodeId) -> Option<&mut End> {
+impl SimConnection {
+    fn end(&mut self, node: NodeId) -> Option<&mut StreamEnd> {
         self.ends.iter_mut().find(|end| end.node == node)
     }
 

@@ -3,13 +3,13 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 
-use crate::invariants::Violation;
+use crate::invariants::InvariantViolation;
 
 /// What came of it.
 #[derive(Debug)]
-pub struct Outcome {
+pub struct RunOutcome {
     /// The promise that was broken.
-    pub violation: Option<Violation>,
+    pub violation: Option<InvariantViolation>,
     /// How many events happened.
     pub step_count: u64,
     /// How many commits of groups and of transactions were acknowledged.

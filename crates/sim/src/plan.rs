@@ -12,13 +12,13 @@ mod traps;
 use std::fmt;
 use std::time::Duration;
 
-use coordinator::Settings;
+use coordinator::GroupCoordinatorConfig;
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 use types::NodeId;
 
-use crate::draw::{Draw, ms};
-pub use fault::Fault;
+use crate::random::{SimRandom, ms};
+pub use fault::SimFault;
 pub use transactions::{IdPlan, TransactionPlan};
 use traps::TRAPS;
 
@@ -29,7 +29,7 @@ pub const HEALED_BY: Duration = ms(40_000);
 
 /// How one run behaves.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct RunPlan {
     /// Draws whatever the run itself decides.
     pub seed: u64,
     /// Brokers are 1 to this.
@@ -65,7 +65,7 @@ pub struct Plan {
     /// The transactions, in a run with transactions.
     pub transactions: Option<TransactionPlan>,
     /// What happens when, in order.
-    pub faults: Vec<(Duration, Fault)>,
+    pub faults: Vec<(Duration, SimFault)>,
 }
 
 /// The groups of a run.
@@ -74,7 +74,7 @@ pub struct GroupPlan {
     /// The members, in the order of their numbers.
     pub members: Vec<MemberPlan>,
     /// The coordinators' settings.
-    pub settings: Settings,
+    pub settings: GroupCoordinatorConfig,
     /// Members of classic groups that are silent for so long are given up.
     pub session_timeout_ms: i32,
     /// How long they may take to join again.
@@ -96,11 +96,11 @@ pub struct MemberPlan {
     pub is_static: bool,
 }
 
-impl Plan {
+impl RunPlan {
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
-        let mut draw = Draw::new(Xoshiro256PlusPlus::seed_from_u64(seed));
+        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed));
         let broker_count = *draw.of(&[2, 3, 3, 3, 4, 5]);
         let controller_count = *draw.of(&[1, 3, 3, 3]);
         let mut plan = Self {
@@ -138,7 +138,7 @@ impl Plan {
         (101..101 + self.controller_count).map(NodeId)
     }
 
-    fn draw_faults(&mut self, draw: &mut Draw) {
+    fn draw_faults(&mut self, draw: &mut SimRandom) {
         for topic in 0..draw.between(1, 2) {
             let create = self.create(draw, u8::try_from(topic).unwrap_or(0));
             self.faults.push((ms(1500), create));
@@ -157,7 +157,7 @@ impl Plan {
         self.faults.sort_by_key(|(at, _)| *at);
     }
 
-    fn draw_at(&mut self, draw: &mut Draw, at: Duration, kind: usize) {
+    fn draw_at(&mut self, draw: &mut SimRandom, at: Duration, kind: usize) {
         let Some(trap) = kind.checked_sub(KINDS) else {
             let fault = self.draw_fault(draw, kind);
             return self.faults.push((at, fault));
@@ -166,108 +166,108 @@ impl Plan {
         self.faults.extend(faults);
     }
 
-    fn node(&self, draw: &mut Draw) -> NodeId {
+    fn node(&self, draw: &mut SimRandom) -> NodeId {
         if draw.one_in(4) {
             return NodeId(101 + draw.below(self.controller_count));
         }
         self.broker(draw)
     }
 
-    fn broker(&self, draw: &mut Draw) -> NodeId {
+    fn broker(&self, draw: &mut SimRandom) -> NodeId {
         NodeId(1 + draw.below(self.broker_count))
     }
 
-    fn create(&self, draw: &mut Draw, topic: u8) -> Fault {
+    fn create(&self, draw: &mut SimRandom, topic: u8) -> SimFault {
         let factor = *draw.of(&[1, 2, 3, 3, 3, 3]);
         let factor = factor.min(u8::try_from(self.broker_count).unwrap_or(u8::MAX));
         let min_isr = *draw.of(&[1, 2, 2, 2, 2]);
-        Fault::Create {
+        SimFault::Create {
             topic,
             factor,
             min_isr: min_isr.min(factor),
         }
     }
 
-    fn draw_fault(&self, draw: &mut Draw, kind: usize) -> Fault {
+    fn draw_fault(&self, draw: &mut SimRandom, kind: usize) -> SimFault {
         let down = *draw.of(&[ms(20), ms(300), ms(2500)]);
         let lasts = *draw.of(&[ms(100), ms(900), ms(3000)]);
         let topic = u8::try_from(draw.below(3)).unwrap_or(0);
         let index = draw.below(2);
         let survives = *draw.of(&[0, 0, 128, 255]);
         match kind {
-            0 | 1 => Fault::Kill {
+            0 | 1 => SimFault::Kill {
                 node: self.node(draw),
                 down,
             },
-            2 => Fault::KillAll {
+            2 => SimFault::KillAll {
                 controllers: draw.one_in(2),
                 down,
             },
-            3 | 4 => Fault::PowerCut {
+            3 | 4 => SimFault::PowerCut {
                 node: self.node(draw),
                 down,
                 survives,
                 is_torn: draw.one_in(2),
             },
-            5 => Fault::Wipe {
+            5 => SimFault::Wipe {
                 node: self.broker(draw),
                 down,
             },
-            6 => Fault::Blackout { down, survives },
-            7 => Fault::Shutdown {
+            6 => SimFault::Blackout { down, survives },
+            7 => SimFault::Shutdown {
                 node: self.broker(draw),
                 down,
             },
-            8 | 9 => Fault::Pause {
+            8 | 9 => SimFault::Pause {
                 node: self.node(draw),
                 pause: lasts,
             },
-            10 | 11 => Fault::Cut {
+            10 | 11 => SimFault::Cut {
                 from: self.node(draw),
                 to: self.node(draw),
                 both_ways: draw.one_in(2),
                 lasts,
             },
-            12 => Fault::Isolate {
+            12 => SimFault::Isolate {
                 node: self.node(draw),
                 lasts,
             },
-            13 => Fault::BreakStreams {
+            13 => SimFault::BreakStreams {
                 a: self.broker(draw),
                 b: self.broker(draw),
             },
-            14 => Fault::BreakSession {
+            14 => SimFault::BreakSession {
                 node: self.broker(draw),
             },
             15 => self.create(draw, topic),
-            16 => Fault::Delete { topic },
-            17 => Fault::Reassign {
+            16 => SimFault::Delete { topic },
+            17 => SimFault::Reassign {
                 topic,
                 index,
                 from: u8::try_from(draw.below(self.broker_count)).unwrap_or(0),
                 count: *draw.of(&[1, 2, 3, 3]),
             },
-            18 => Fault::Cancel { topic },
-            19 => Fault::SetMinIsr {
+            18 => SimFault::Cancel { topic },
+            19 => SimFault::SetMinIsr {
                 topic,
                 min_isr: *draw.of(&[1, 2, 2, 3]),
             },
-            20 => Fault::Elect,
-            21 => Fault::Rollback {
+            20 => SimFault::Elect,
+            21 => SimFault::Rollback {
                 node: self.broker(draw),
                 down,
             },
-            22 => Fault::FailSync {
+            22 => SimFault::FailSync {
                 node: self.broker(draw),
                 down,
                 survives,
             },
-            23 => Fault::Replace {
+            23 => SimFault::Replace {
                 node: self.broker(draw),
                 lasts,
             },
-            24 => Fault::Reboot { down },
-            _ => Fault::DeleteRecords {
+            24 => SimFault::Reboot { down },
+            _ => SimFault::DeleteRecords {
                 topic,
                 index,
                 share: *draw.of(&[64, 200, 255]),
@@ -279,11 +279,11 @@ impl Plan {
 const KINDS: usize = 26;
 
 /// Most kinds are rare or absent in a run, a few are frequent.
-fn swarm_weight(draw: &mut Draw) -> u32 {
+fn swarm_weight(draw: &mut SimRandom) -> u32 {
     *draw.of(&[0, 0, 0, 1, 2, 8])
 }
 
-impl fmt::Display for Plan {
+impl fmt::Display for RunPlan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,

@@ -5,23 +5,23 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::mutant::{self, Mutant};
-pub use crate::outcome::Outcome;
+pub use crate::outcome::RunOutcome;
 use crate::outcome::panic_text;
-use crate::plan::Plan;
+use crate::plan::RunPlan;
 use crate::recovery::{self, plan::RecoveryPlan};
-use crate::scene::Scene;
+use crate::scene::SimScene;
 use crate::voters;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// What to run.
 #[derive(Clone, Debug, Default)]
-pub struct Options {
+pub struct RunOptions {
     /// The seed.
     pub seed: u64,
     /// Faults of the plan, by index, that do not happen.
     pub without: Vec<usize>,
     /// What it is about.
-    pub scene: Scene,
+    pub scene: SimScene,
     /// A mistake to commit.
     pub mutant: Option<Mutant>,
     /// Whether the trace is kept.
@@ -30,13 +30,13 @@ pub struct Options {
 
 /// Runs a seed.
 #[must_use]
-pub fn run(options: &Options) -> Outcome {
-    if options.scene == Scene::Voters {
-        let mut plan = voters::plan::Plan::of(options.seed);
+pub fn run(options: &RunOptions) -> RunOutcome {
+    if options.scene == SimScene::Voters {
+        let mut plan = voters::plan::VoterPlan::of(options.seed);
         plan.steps = options.left_of(plan.steps);
         return voters::run(&plan, options.mutant, options.is_traced);
     }
-    if options.scene == Scene::Recovery {
+    if options.scene == SimScene::Recovery {
         let mut plan = RecoveryPlan::of(options.seed);
         plan.steps = options.left_of(plan.steps);
         return recovery::run(&plan, options.mutant, options.is_traced);
@@ -44,13 +44,13 @@ pub fn run(options: &Options) -> Outcome {
     let mut plan = options.plan();
     plan.faults = options.left_of(plan.faults);
     mutant::set(options.mutant);
-    let mut world = World::new(plan, options.is_traced);
+    let mut world = SimWorld::new(plan, options.is_traced);
     let result = catch_unwind(AssertUnwindSafe(|| world.run()));
     mutant::set(None);
     if let Err(panic) = result {
         world.violated("no panic", panic_text(&*panic));
     }
-    Outcome {
+    RunOutcome {
         violation: world.truth.violation.take(),
         step_count: world.trace.step_count,
         committed_count: world.truth.register.acked_count() + world.truth.ledger.committed_count(),
@@ -64,7 +64,7 @@ pub fn run(options: &Options) -> Outcome {
 /// Leaves out faults one by one, as long as the same promise is broken. Bounded by the square of the
 /// number of faults.
 #[must_use]
-pub fn shrink(options: &Options) -> Options {
+pub fn shrink(options: &RunOptions) -> RunOptions {
     let count = options.describe().1.len();
     let mut smallest = options.clone();
     let invariant = run(options).violation.map(|violation| violation.invariant);
@@ -88,13 +88,13 @@ pub fn shrink(options: &Options) -> Options {
     }
 }
 
-impl Options {
+impl RunOptions {
     /// What the seed stands for, unless it is about voters or recovery.
-    fn plan(&self) -> Plan {
+    fn plan(&self) -> RunPlan {
         match self.scene {
-            Scene::Groups => Plan::with_groups(self.seed),
-            Scene::Transactions => Plan::with_transactions(self.seed),
-            Scene::Topics | Scene::Voters | Scene::Recovery => Plan::of(self.seed),
+            SimScene::Groups => RunPlan::with_groups(self.seed),
+            SimScene::Transactions => RunPlan::with_transactions(self.seed),
+            SimScene::Topics | SimScene::Voters | SimScene::Recovery => RunPlan::of(self.seed),
         }
     }
 
@@ -107,12 +107,12 @@ impl Options {
     /// The world that the seed stands for, and each of its faults.
     #[must_use]
     pub fn describe(&self) -> (String, Vec<String>) {
-        if self.scene == Scene::Voters {
-            let plan = voters::plan::Plan::of(self.seed);
+        if self.scene == SimScene::Voters {
+            let plan = voters::plan::VoterPlan::of(self.seed);
             let steps = plan.steps.iter().map(ToString::to_string);
             return (plan.to_string(), steps.collect());
         }
-        if self.scene == Scene::Recovery {
+        if self.scene == SimScene::Recovery {
             let plan = RecoveryPlan::of(self.seed);
             let steps = plan.steps.iter().map(|step| format!("{:?}", step.action));
             return (plan.to_string(), steps.collect());
@@ -125,7 +125,7 @@ impl Options {
 }
 
 /// The command line that runs it again.
-impl fmt::Display for Options {
+impl fmt::Display for RunOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let program = match self.mutant {
             Some(Mutant::Product(_)) => "cargo xtask mutants --",
@@ -136,11 +136,11 @@ impl fmt::Display for Options {
         };
         write!(f, "{program} --seed {} --trace", self.seed)?;
         match self.scene {
-            Scene::Topics => {}
-            Scene::Groups => write!(f, " --groups")?,
-            Scene::Transactions => write!(f, " --transactions")?,
-            Scene::Voters => write!(f, " --voters")?,
-            Scene::Recovery => write!(f, " --recovery")?,
+            SimScene::Topics => {}
+            SimScene::Groups => write!(f, " --groups")?,
+            SimScene::Transactions => write!(f, " --transactions")?,
+            SimScene::Voters => write!(f, " --voters")?,
+            SimScene::Recovery => write!(f, " --recovery")?,
         }
         if !self.without.is_empty() {
             let list: Vec<String> = self.without.iter().map(usize::to_string).collect();

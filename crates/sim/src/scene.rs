@@ -2,7 +2,7 @@
 
 /// What a run is about. A seed means another world in each.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Scene {
+pub enum SimScene {
     /// Topics and their replicas.
     #[default]
     Topics,

@@ -7,13 +7,13 @@ use types::NodeId;
 
 /// The lines of a run, if they are kept.
 #[derive(Debug, Default)]
-pub struct Trace {
+pub struct RunTrace {
     lines: Option<Vec<String>>,
     /// How many events happened.
     pub step_count: u64,
 }
 
-impl Trace {
+impl RunTrace {
     /// Keeps lines, or none.
     #[must_use]
     pub fn new(is_kept: bool) -> Self {

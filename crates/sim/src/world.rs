@@ -3,26 +3,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use controller::decide::Settings;
+use controller::decide::ControllerSettings;
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 use types::NodeId;
 
-use crate::broker::Broker;
-use crate::broker::machine::Machine;
-use crate::client::Clients;
-use crate::draw::{Draw, ms};
-use crate::event::{Event, Heal, Queue, Timer};
-use crate::group::Groups;
-use crate::invariants::{Truth, liveness};
-use crate::message::Key;
-use crate::net::{Net, is_client, is_controller};
-use crate::plan::{FAULTS_END, HEALED_BY, Plan};
-use crate::quorum::Controller;
-use crate::quorum::seat::Seat;
-use crate::quorum::store::Store;
-use crate::trace::Trace;
-use crate::transaction::Transactions;
+use crate::broker::SimBroker;
+use crate::broker::machine::SimMachine;
+use crate::client::SimClients;
+use crate::event::{FaultEnd, SimEvent, SimEventQueue, SimTimer};
+use crate::group::SimGroups;
+use crate::invariants::{GroundTruth, liveness};
+use crate::message::SimPartitionKey;
+use crate::net::{SimNetwork, is_client, is_controller};
+use crate::plan::{FAULTS_END, HEALED_BY, RunPlan};
+use crate::quorum::SimController;
+use crate::quorum::store::SimQuorumStore;
+use crate::quorum::voting_role::VotingRole;
+use crate::random::{SimRandom, ms};
+use crate::trace::RunTrace;
+use crate::transaction::SimTransactions;
 
 /// Writes a line of the trace, if it is kept; the arguments are not looked at otherwise.
 #[macro_export]
@@ -46,40 +46,40 @@ struct Process {
     is_up: bool,
     is_paused: bool,
     /// What happened to it while it was paused.
-    deferred: Vec<Event>,
+    deferred: Vec<SimEvent>,
 }
 
 /// Everything there is.
 #[derive(Debug)]
-pub struct World {
+pub struct SimWorld {
     /// What was drawn in advance.
-    pub plan: Plan,
+    pub plan: RunPlan,
     /// Virtual time.
     pub now: Duration,
     /// What is to happen.
-    pub queue: Queue,
+    pub queue: SimEventQueue,
     /// Chance.
-    pub draw: Draw,
+    pub draw: SimRandom,
     /// What happened.
-    pub trace: Trace,
+    pub trace: RunTrace,
     /// Links and streams.
-    pub net: Net,
+    pub net: SimNetwork,
     /// Brokers' disks.
-    pub machines: BTreeMap<NodeId, Machine>,
+    pub machines: BTreeMap<NodeId, SimMachine>,
     /// Brokers' processes.
-    pub brokers: BTreeMap<NodeId, Broker>,
+    pub brokers: BTreeMap<NodeId, SimBroker>,
     /// Controllers.
-    pub controllers: BTreeMap<NodeId, Controller>,
+    pub controllers: BTreeMap<NodeId, SimController>,
     /// Producers and consumers.
-    pub clients: Clients,
+    pub clients: SimClients,
     /// Consumer groups.
-    pub groups: Groups,
+    pub groups: SimGroups,
     /// Transactions.
-    pub transactions: Transactions,
+    pub transactions: SimTransactions,
     /// What happened in truth.
-    pub truth: Truth,
+    pub truth: GroundTruth,
     /// The controllers' settings.
-    pub settings: Settings,
+    pub settings: ControllerSettings,
     /// Brokers whose machines start anew after the orderly stop that is under way.
     pub reboots: BTreeSet<NodeId>,
     /// Brokers whose next start fails once their disks are open.
@@ -92,23 +92,23 @@ pub struct World {
     is_over: bool,
 }
 
-impl World {
+impl SimWorld {
     /// A world before its first event.
     #[must_use]
-    pub fn new(plan: Plan, is_traced: bool) -> Self {
+    pub fn new(plan: RunPlan, is_traced: bool) -> Self {
         let mut world = Self {
             now: Duration::ZERO,
-            queue: Queue::default(),
-            draw: Draw::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed)),
-            trace: Trace::new(is_traced),
-            net: Net::default(),
+            queue: SimEventQueue::default(),
+            draw: SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed)),
+            trace: RunTrace::new(is_traced),
+            net: SimNetwork::default(),
             machines: BTreeMap::new(),
             brokers: BTreeMap::new(),
             controllers: BTreeMap::new(),
-            clients: Clients::default(),
-            groups: Groups::default(),
-            transactions: Transactions::default(),
-            truth: Truth::default(),
+            clients: SimClients::default(),
+            groups: SimGroups::default(),
+            transactions: SimTransactions::default(),
+            truth: GroundTruth::default(),
             settings: settings(),
             reboots: BTreeSet::new(),
             failing_starts: BTreeSet::new(),
@@ -125,20 +125,20 @@ impl World {
     fn populate(&mut self) {
         for id in self.plan.controllers() {
             let engine = self.engine(id);
-            let (store, at) = (Store::default(), Duration::ZERO);
-            let controller = Controller::start(store, Seat::Voter, at, engine);
+            let (store, at) = (SimQuorumStore::default(), Duration::ZERO);
+            let controller = SimController::start(store, VotingRole::Voter, at, engine);
             self.controllers.insert(id, controller);
-            self.queue.push(Duration::ZERO, Event::Start(id));
+            self.queue.push(Duration::ZERO, SimEvent::Start(id));
         }
         for id in self.plan.brokers() {
             let directory = self.uuid();
-            self.machines.insert(id, Machine::new(directory));
-            self.queue.push(ms(10), Event::Start(id));
+            self.machines.insert(id, SimMachine::new(directory));
+            self.queue.push(ms(10), SimEvent::Start(id));
         }
         for (index, (at, _)) in self.plan.faults.iter().enumerate() {
-            self.queue.push(*at, Event::Fault(index));
+            self.queue.push(*at, SimEvent::Fault(index));
         }
-        self.queue.push(ms(1000), Event::Check);
+        self.queue.push(ms(1000), SimEvent::Check);
         self.start_clients();
         self.start_members();
         self.start_transactions();
@@ -156,7 +156,7 @@ impl World {
         }
     }
 
-    fn step(&mut self, event: Event) {
+    fn step(&mut self, event: SimEvent) {
         if let Some(node) = target(&event)
             && let Some(process) = self.processes.get_mut(&node)
             && process.is_paused
@@ -164,56 +164,56 @@ impl World {
             return process.deferred.push(event);
         }
         match event {
-            Event::Fault(index) => self.on_fault(self.plan.faults[index].1),
-            Event::Heal(Heal::Link(from, to)) => self.heal_link(from, to),
-            Event::Heal(Heal::Pause(node)) => self.resume(node),
-            Event::Heal(Heal::Room(node)) => self.make_room(node),
-            Event::Heal(Heal::Clock(node)) => self.set_clock_right(node),
-            Event::Start(node) => self.start(node),
-            Event::Timer(node, process, timer) => {
+            SimEvent::Fault(index) => self.on_fault(self.plan.faults[index].1),
+            SimEvent::Heal(FaultEnd::Link(from, to)) => self.heal_link(from, to),
+            SimEvent::Heal(FaultEnd::Pause(node)) => self.resume(node),
+            SimEvent::Heal(FaultEnd::Room(node)) => self.free_disk_space(node),
+            SimEvent::Heal(FaultEnd::Clock(node)) => self.set_clock_right(node),
+            SimEvent::Start(node) => self.start(node),
+            SimEvent::Timer(node, process, timer) => {
                 if self.is_up(node) && self.process_number(node) == process {
                     self.on_timer(node, timer);
                 }
             }
-            Event::Message(envelope) => self.on_message(envelope),
-            Event::Stream(conn, node) => self.on_stream(conn, node),
-            Event::Broken(conn, node) => self.on_broken(conn, node),
-            Event::KeepAlive(conn) => self.on_keep_alive(conn),
-            Event::Client(number) => self.on_client(number),
-            Event::Check => self.on_check(),
+            SimEvent::Message(envelope) => self.on_message(envelope),
+            SimEvent::Stream(conn, node) => self.on_stream(conn, node),
+            SimEvent::Broken(conn, node) => self.on_broken(conn, node),
+            SimEvent::KeepAlive(conn) => self.on_keep_alive(conn),
+            SimEvent::Client(number) => self.on_client(number),
+            SimEvent::Check => self.on_check(),
         }
     }
 
-    fn on_timer(&mut self, node: NodeId, timer: Timer) {
+    fn on_timer(&mut self, node: NodeId, timer: SimTimer) {
         match timer {
-            Timer::Register => self.on_register_timer(node),
-            Timer::Heartbeat => self.on_heartbeat_timer(node),
-            Timer::Tail => self.on_tail_timer(node),
-            Timer::Apply => self.on_apply(node),
-            Timer::Isr => self.on_isr_timer(node),
-            Timer::IsrOf(key) => self.look_at_isrs(node, [key]),
-            Timer::Connect => self.connect(node),
-            Timer::Stream(conn) => self.on_stream_turn(node, conn),
-            Timer::Housekeeping => self.on_housekeeping(node),
-            Timer::Write => self.on_write(node),
-            Timer::Sync(key) => self.on_sync(node, key),
-            Timer::Exit => self.stop_cleanly(node),
-            Timer::Back => self.on_back(node),
-            Timer::ShardLoaded(key, epoch, end) => self.on_shard_loaded(node, key, epoch, end),
-            Timer::Shard(key) => self.on_shard_timer(node, key),
-            Timer::Unanswered(number) => self.on_broker_reply(node, number, None),
-            Timer::Clean => self.on_clean(node),
-            Timer::Tick => self.on_tick(node),
-            Timer::SessionBroken(broker, epoch) => self.on_session_broken(node, broker, epoch),
-            Timer::Dial(broker, epoch, until) => self.on_dial_timer(node, broker, epoch, until),
+            SimTimer::Register => self.on_register_timer(node),
+            SimTimer::Heartbeat => self.on_heartbeat_timer(node),
+            SimTimer::Tail => self.on_tail_timer(node),
+            SimTimer::Apply => self.on_apply(node),
+            SimTimer::Isr => self.on_isr_timer(node),
+            SimTimer::IsrOf(key) => self.check_isrs(node, [key]),
+            SimTimer::Connect => self.connect(node),
+            SimTimer::Stream(conn) => self.on_stream_turn(node, conn),
+            SimTimer::Housekeeping => self.on_housekeeping(node),
+            SimTimer::Write => self.on_write(node),
+            SimTimer::Sync(key) => self.on_sync(node, key),
+            SimTimer::Exit => self.stop_cleanly(node),
+            SimTimer::Back => self.on_back(node),
+            SimTimer::ShardLoaded(key, epoch, end) => self.on_shard_loaded(node, key, epoch, end),
+            SimTimer::Shard(key) => self.on_shard_timer(node, key),
+            SimTimer::Unanswered(number) => self.on_broker_reply(node, number, None),
+            SimTimer::Clean => self.on_clean(node),
+            SimTimer::Tick => self.on_tick(node),
+            SimTimer::SessionBroken(broker, epoch) => self.on_session_broken(node, broker, epoch),
+            SimTimer::Dial(broker, epoch, until) => self.on_dial_timer(node, broker, epoch, until),
         }
     }
 
     /// A node's process will do something after a delay.
-    pub fn set_timer(&mut self, node: NodeId, delay: Duration, timer: Timer) {
+    pub fn set_timer(&mut self, node: NodeId, delay: Duration, timer: SimTimer) {
         let process = self.process_number(node);
         self.queue
-            .push(self.now + delay, Event::Timer(node, process, timer));
+            .push(self.now + delay, SimEvent::Timer(node, process, timer));
     }
 
     fn start(&mut self, node: NodeId) {
@@ -252,7 +252,7 @@ impl World {
         if process.is_up && !process.is_paused {
             process.is_paused = true;
             self.queue
-                .push(self.now + pause, Event::Heal(Heal::Pause(node)));
+                .push(self.now + pause, SimEvent::Heal(FaultEnd::Pause(node)));
         }
     }
 
@@ -305,13 +305,13 @@ impl World {
 
     /// A partition's name in the trace.
     #[must_use]
-    pub fn name(&self, key: Key) -> String {
+    pub fn name(&self, key: SimPartitionKey) -> String {
         self.truth.name(key)
     }
 
     fn on_check(&mut self) {
         self.check_matching();
-        self.queue.push(self.now + CHECK_EVERY, Event::Check);
+        self.queue.push(self.now + CHECK_EVERY, SimEvent::Check);
         if self.now < FAULTS_END + ms(6000) {
             return;
         }
@@ -328,20 +328,22 @@ impl World {
 }
 
 /// Whose event it is: it waits while that node is paused.
-const fn target(event: &Event) -> Option<NodeId> {
+const fn target(event: &SimEvent) -> Option<NodeId> {
     match event {
-        Event::Timer(node, _, _) | Event::Stream(_, node) | Event::Broken(_, node) => Some(*node),
-        Event::Message(envelope) => Some(envelope.to),
+        SimEvent::Timer(node, _, _) | SimEvent::Stream(_, node) | SimEvent::Broken(_, node) => {
+            Some(*node)
+        }
+        SimEvent::Message(envelope) => Some(envelope.to),
         _ => None,
     }
 }
 
-pub(crate) fn settings() -> Settings {
-    Settings {
+pub(crate) fn settings() -> ControllerSettings {
+    ControllerSettings {
         num_partitions: 1,
         default_replication_factor: 1,
         delete_topic_enable: true,
-        partitions_per_request_max: Settings::PARTITIONS_PER_REQUEST_MAX,
+        partitions_per_request_max: ControllerSettings::PARTITIONS_PER_REQUEST_MAX,
         elections: config::server::Elections {
             auto_recovery_enable: false,
             auto_leader_rebalance_enable: false,

@@ -3,7 +3,7 @@
 mod common;
 
 use common::{assert_repeats, on_two_threads, outcome};
-use sim::scene::Scene;
+use sim::scene::SimScene;
 
 /// Seeds of the sound code.
 const SEEDS: u64 = 100;
@@ -12,21 +12,21 @@ const TRANSACTIONS_SEEDS: u64 = 40;
 
 #[test]
 fn one_seed_twice_gives_identical_bytes() {
-    assert_repeats(3, Scene::Groups);
-    assert_repeats(3, Scene::Transactions);
+    assert_repeats(3, SimScene::Groups);
+    assert_repeats(3, SimScene::Transactions);
 }
 
 #[test]
 fn sound_coordinators_break_no_promise() {
-    assert_sound(Scene::Groups, SEEDS);
+    assert_sound(SimScene::Groups, SEEDS);
 }
 
 #[test]
 fn sound_transactions_break_no_promise() {
-    assert_sound(Scene::Transactions, TRANSACTIONS_SEEDS);
+    assert_sound(SimScene::Transactions, TRANSACTIONS_SEEDS);
 }
 
-fn assert_sound(scene: Scene, seeds: u64) {
+fn assert_sound(scene: SimScene, seeds: u64) {
     let (one, other) = on_two_threads(|half| {
         let mut committed = 0;
         for seed in (1..=seeds).filter(|seed| seed % 2 == half) {

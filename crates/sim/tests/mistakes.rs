@@ -6,7 +6,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use sim::mutant::Mutant;
-use sim::run::{Options, run};
+use sim::run::{RunOptions, run};
 
 /// Seeds that are tried for a mistake that its known seed no longer shows: another version of the code is
 /// another world.
@@ -148,11 +148,11 @@ fn hunt(name: &str, known: u64) -> Option<(u64, &'static str)> {
     let mutant = Mutant::named(name).expect("a mutant of that name");
     let mut seeds = std::iter::once(known).chain(1..=MUTANT_SEEDS);
     seeds.find_map(|seed| {
-        let options = Options {
+        let options = RunOptions {
             seed,
             mutant: Some(mutant),
             scene: mutant.scene(),
-            ..Options::default()
+            ..RunOptions::default()
         };
         Some((seed, run(&options).violation?.invariant))
     })

@@ -3,7 +3,7 @@
 mod common;
 
 use common::{assert_repeats, on_two_threads, outcome};
-use sim::scene::Scene;
+use sim::scene::SimScene;
 
 /// Seeds of the sound code.
 const SEEDS: u64 = 60;
@@ -14,9 +14,9 @@ const RECOVERY_SEEDS: u64 = 100;
 
 #[test]
 fn one_seed_twice_gives_identical_bytes() {
-    assert_repeats(3, Scene::Topics);
-    assert_repeats(8, Scene::Topics);
-    assert_repeats(3, Scene::Recovery);
+    assert_repeats(3, SimScene::Topics);
+    assert_repeats(8, SimScene::Topics);
+    assert_repeats(3, SimScene::Recovery);
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn the_sound_code_breaks_no_promise() {
     let (one, other) = on_two_threads(|half| {
         let (mut acked, mut steps) = (0, 0);
         for seed in (1..=SEEDS).filter(|seed| seed % 2 == half) {
-            let (options, outcome) = outcome(seed, Scene::Topics);
+            let (options, outcome) = outcome(seed, SimScene::Topics);
             assert_eq!(outcome.violation, None, "{options}");
             acked += outcome.acked_count;
             steps += outcome.step_count;
@@ -41,7 +41,7 @@ fn sound_voters_break_no_promise() {
     let (one, other) = on_two_threads(|half| {
         let mut acked = 0;
         for seed in (1..=VOTERS_SEEDS).filter(|seed| seed % 2 == half) {
-            let (options, outcome) = outcome(seed, Scene::Voters);
+            let (options, outcome) = outcome(seed, SimScene::Voters);
             assert_eq!(outcome.violation, None, "{options}");
             acked += outcome.acked_count;
         }
@@ -57,7 +57,7 @@ fn restores_and_power_cuts_break_no_promise() {
     let (one, other) = on_two_threads(|half| {
         let mut lossless = 0;
         for seed in (1..=RECOVERY_SEEDS).filter(|seed| seed % 2 == half) {
-            let (options, outcome) = outcome(seed, Scene::Recovery);
+            let (options, outcome) = outcome(seed, SimScene::Recovery);
             assert_eq!(outcome.violation, None, "{options}");
             lossless += outcome.counts.get("elected: without loss").unwrap_or(&0);
         }

@@ -12,7 +12,7 @@ use types::TopicPartition;
 use crate::Error;
 use crate::disk::Disk;
 use crate::files::boot_id;
-use crate::room::Room;
+use crate::free_space::FreeSpaceTracker;
 
 /// How long a failure waits until the file `boot-id` says that writes were lost. The disk that failed may hang by now.
 const LOSS_NOTED_WITHIN: Duration = Duration::from_secs(3);
@@ -43,7 +43,7 @@ struct Inner {
     noted: Mutex<Vec<TopicPartition>>,
     /// Bytes synced since the recovery points were last written to their checkpoint. A recovery would read them again.
     synced_bytes: AtomicU64,
-    room: Room,
+    free_space: FreeSpaceTracker,
     /// Held while a log is scanned for aborted transactions. Never waited for.
     scanning: Mutex<()>,
 }
@@ -80,7 +80,7 @@ impl DirState {
                 folders: Folders::default(),
                 noted: Mutex::default(),
                 synced_bytes: AtomicU64::new(0),
-                room: Room::default(),
+                free_space: FreeSpaceTracker::default(),
                 scanning: Mutex::default(),
             }),
         }
@@ -261,8 +261,10 @@ impl DirState {
     ///
     /// # Errors
     /// The error of a full disk, if too little would be left for other files.
-    pub(crate) fn take_room(&self, disk: &dyn Disk, size_bytes: u64) -> Result<(), Error> {
-        self.inner.room.take(disk, &self.inner.path, size_bytes)
+    pub(crate) fn reserve_space(&self, disk: &dyn Disk, size_bytes: u64) -> Result<(), Error> {
+        self.inner
+            .free_space
+            .take(disk, &self.inner.path, size_bytes)
     }
 
     /// The turn to scan a whole log; `None` while another thread has it.

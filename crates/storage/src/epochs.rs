@@ -17,11 +17,11 @@ pub(crate) const NO_OFFSET: Offset = -1;
 
 /// The leader epochs of a log, with the start offset of each.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Epochs {
+pub(crate) struct LeaderEpochCache {
     entries: Vec<(LeaderEpoch, Offset)>,
 }
 
-impl Epochs {
+impl LeaderEpochCache {
     /// Checks entries that were read from a file. `None` if they do not strictly increase.
     pub(crate) fn from_entries(entries: Vec<(LeaderEpoch, Offset)>) -> Option<Self> {
         let grows = entries.windows(2).all(|pair| match pair {
@@ -118,12 +118,12 @@ mod tests {
 
     use super::*;
 
-    fn epochs(entries: &[(i32, i64)]) -> Epochs {
+    fn epochs(entries: &[(i32, i64)]) -> LeaderEpochCache {
         let entries = entries.iter().map(|&(e, s)| (LeaderEpoch(e), s));
-        Epochs::from_entries(entries.collect()).expect("entries grow")
+        LeaderEpochCache::from_entries(entries.collect()).expect("entries grow")
     }
 
-    fn end(epochs: &Epochs, epoch: i32) -> (i32, i64) {
+    fn end(epochs: &LeaderEpochCache, epoch: i32) -> (i32, i64) {
         let (found, end) = epochs.end_offset_for(LeaderEpoch(epoch), 40);
         (found.0, end)
     }
@@ -137,7 +137,7 @@ mod tests {
         assert_eq!(end(&epochs, 0), (0, 5));
         assert_eq!(end(&epochs, 6), (-1, -1));
         assert_eq!(end(&epochs, -1), (-1, -1));
-        assert_eq!(end(&Epochs::default(), 0), (-1, -1));
+        assert_eq!(end(&LeaderEpochCache::default(), 0), (-1, -1));
     }
 
     #[test]
@@ -172,7 +172,7 @@ mod tests {
     fn entries_that_do_not_grow_are_refused() {
         for pair in [[(1, 5), (1, 6)], [(1, 5), (2, 5)], [(2, 5), (1, 6)]] {
             let entries = pair.map(|(e, s)| (LeaderEpoch(e), s)).to_vec();
-            assert_eq!(Epochs::from_entries(entries), None);
+            assert_eq!(LeaderEpochCache::from_entries(entries), None);
         }
     }
 
@@ -188,7 +188,7 @@ mod tests {
         fn agrees_with_a_list_of_every_offsets_epoch(
             steps in prop::collection::vec((0..3i32, 0..4usize, 0..6usize), 1..20)
         ) {
-            let mut cache = Epochs::default();
+            let mut cache = LeaderEpochCache::default();
             let mut model: Vec<i32> = Vec::new();
             let mut epoch = 0;
             for (bump, records, cut) in steps {
@@ -208,7 +208,7 @@ mod tests {
                         prop_assert_eq!(end, expected);
                     }
                 }
-                prop_assert!(Epochs::from_entries(cache.entries().to_vec()).is_some());
+                prop_assert!(LeaderEpochCache::from_entries(cache.entries().to_vec()).is_some());
             }
         }
     }

@@ -33,29 +33,31 @@ pub mod compact;
 pub mod config;
 mod dir_state;
 pub mod dirs;
-mod discarded;
+mod discarded_records;
 pub mod disk;
 mod epochs;
 mod error;
 mod files;
+mod free_space;
 pub mod log;
 pub mod producers;
 mod removals;
-mod room;
 mod segment;
 
 pub use config::LogConfig;
 pub use dirs::{
-    DirStatus, DirectorySize, Dirty, HousekeepingReport, Intervals, LoadDecision, LoadReport,
-    LogDirs, LogDirsOptions, PartitionSize, Restart, SharedLog,
+    DirStatus, DirectorySize, HousekeepingIntervals, HousekeepingReport, LoadDecision, LoadReport,
+    LogDirs, LogDirsOptions, LogToClean, PartitionSize, RestartKind, SharedLog,
 };
-pub use discarded::DiscardedRecords;
+pub use discarded_records::DiscardedRecords;
 pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;
 pub use log::{
-    AppendInfo, Dirtiness, FlushJob, Log, LogDeps, LogReader, OpenOptions, ReadResult,
-    RecoveryReport, RetiredSegment, SegmentTimes, Shutdown, TimestampOffset, ValidatedBatch,
-    take_stock,
+    AppendInfo, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps, LogOpenOptions, LogReader,
+    ReadResult, RecoveryReport, RetiredSegment, SegmentTimes, TimestampOffset, ValidatedBatch,
+    verify_segment_files,
 };
-pub use producers::{AbortedTransaction, Admission, Origin, ProducerDescription, Standing};
+pub use producers::{
+    AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,
+};
 pub use segment::abort_index::decode_aborts;

@@ -6,9 +6,9 @@ use types::TimestampMs;
 
 /// Paths, and when each is to be removed.
 #[derive(Debug, Default)]
-pub(crate) struct Removals(Vec<(TimestampMs, PathBuf)>);
+pub(crate) struct DelayedRemovals(Vec<(TimestampMs, PathBuf)>);
 
-impl Removals {
+impl DelayedRemovals {
     pub(crate) fn add(&mut self, due_ms: TimestampMs, paths: impl IntoIterator<Item = PathBuf>) {
         self.0.extend(paths.into_iter().map(|path| (due_ms, path)));
     }

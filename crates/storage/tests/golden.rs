@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use protocol::records::split_batches;
 use storage::disk::RealDisk;
 use storage::{
-    AppendError, Log, LogConfig, LogDeps, OpenOptions, ReadError, RecoveryReport, Shutdown,
+    AppendError, LastShutdown, Log, LogConfig, LogDeps, LogOpenOptions, ReadError, RecoveryReport,
     ValidatedBatch,
 };
 use types::{LeaderEpoch, ManualClock, Offset, ProducerId, TopicPartition};
@@ -40,8 +40,8 @@ fn copy(dir: &Path, wanted: impl Fn(&str) -> bool) {
     }
 }
 
-fn open(dir: &Path, recovery_point: Offset, shutdown: Shutdown) -> (Log, RecoveryReport) {
-    let options = OpenOptions {
+fn open(dir: &Path, recovery_point: Offset, shutdown: LastShutdown) -> (Log, RecoveryReport) {
+    let options = LogOpenOptions {
         dir: dir.to_owned(),
         topic_partition: TopicPartition::new("golden", 0),
         topic_id: None,
@@ -64,7 +64,7 @@ fn a_folder_that_kafka_closed_opens_without_a_scan() {
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("golden-0");
     copy(&dir, |_| true);
-    let (mut log, report) = open(&dir, 34, Shutdown::Clean);
+    let (mut log, report) = open(&dir, 34, LastShutdown::Clean);
     assert_eq!(report, RecoveryReport::default());
     assert_eq!((log.log_start_offset(), log.log_end_offset()), (0, 34));
     assert_eq!(
@@ -108,7 +108,7 @@ fn indexes_snapshots_and_epochs_made_from_the_log_files_are_those_that_kafka_mad
     copy(&dir, |name| {
         name.ends_with(".log") || name == "partition.metadata"
     });
-    let (mut log, report) = open(&dir, 0, Shutdown::Unclean);
+    let (mut log, report) = open(&dir, 0, LastShutdown::Unclean);
     assert_eq!(report.scanned_bytes, 635 + 567);
     assert_eq!(report.rebuilt_indexes, 2);
     log.close().unwrap();
@@ -127,7 +127,7 @@ fn the_aborted_transaction_is_found_with_kafkas_index_and_without_it() {
         let root = tempfile::tempdir().unwrap();
         let dir = root.path().join("golden-0");
         copy(&dir, |name| has_index || !name.ends_with(".txnindex"));
-        let log = Mutex::new(open(&dir, 34, Shutdown::Clean).0);
+        let log = Mutex::new(open(&dir, 34, LastShutdown::Clean).0);
         let fetch = || {
             let reader = log.lock().reader();
             reader.aborted_in(&reader.read(25, 1000, 34, true)?, &log)

@@ -13,9 +13,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use protocol::records::{BatchBuilder, Compression, EndTxnMarker, Outcome};
-use storage::compact::{CleanOptions, Pace, clean};
+use storage::compact::{CleanOptions, CleanerThrottler, clean};
 use storage::disk::RealDisk;
-use storage::{Admission, Log, LogConfig, LogDeps, OpenOptions, Origin, Shutdown, ValidatedBatch};
+use storage::{
+    AppendOrigin, LastShutdown, Log, LogConfig, LogDeps, LogOpenOptions, TxnVerification,
+    ValidatedBatch,
+};
 use types::{LeaderEpoch, ManualClock, ProducerEpoch, ProducerId, TopicPartition};
 
 const NOW_MS: i64 = 1_700_000_000_000;
@@ -27,8 +30,8 @@ const CODECS: [Compression; 5] = [
     Compression::Zstd,
 ];
 
-fn open(dir: &Path, recovery_point: i64, shutdown: Shutdown) -> Log {
-    let options = OpenOptions {
+fn open(dir: &Path, recovery_point: i64, shutdown: LastShutdown) -> Log {
+    let options = LogOpenOptions {
         dir: dir.to_owned(),
         topic_partition: TopicPartition::new("t", 0),
         topic_id: Some(
@@ -131,19 +134,19 @@ fn kafka_reads_what_we_leave_after_a_clean_close_and_after_recovery() {
     };
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("t-0");
-    let mut log = open(&dir, 0, Shutdown::Clean);
+    let mut log = open(&dir, 0, LastShutdown::Clean);
     fill(&mut log, 40);
     assert!(log.segment_count() > 3);
     log.close().unwrap();
     check_everything(&libs, &dir, 2000);
 
     // A kill in the middle of a write, with half of the log not flushed.
-    let mut log = open(&dir, log.recovery_point(), Shutdown::Clean);
+    let mut log = open(&dir, log.recovery_point(), LastShutdown::Clean);
     let recovery_point = log.recovery_point();
     fill_more(&mut log);
     drop(log);
     tear(&dir);
-    let log = open(&dir, recovery_point, Shutdown::Unclean);
+    let log = open(&dir, recovery_point, LastShutdown::Unclean);
     assert_eq!(log.log_end_offset(), 2990);
     drop(log);
     check_everything(&libs, &dir, 2990);
@@ -187,7 +190,7 @@ fn kafka_reads_what_compaction_leaves() {
     };
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("t-0");
-    let log = Mutex::new(open(&dir, 0, Shutdown::Clean));
+    let log = Mutex::new(open(&dir, 0, LastShutdown::Clean));
     {
         let mut log = log.lock();
         let config = LogConfig {
@@ -214,7 +217,13 @@ fn kafka_reads_what_compaction_leaves() {
     }
     let mut spend = |_| ControlFlow::Continue(());
     let options = CleanOptions::default();
-    let report = clean(&log, 2000, NOW_MS, &options, &mut Pace::new(&mut spend));
+    let report = clean(
+        &log,
+        2000,
+        NOW_MS,
+        &options,
+        &mut CleanerThrottler::new(&mut spend),
+    );
     let report = report.unwrap().expect("there is something to do");
     log.lock().close().unwrap();
     let left = 2000 - usize::try_from(report.dropped_count).unwrap();
@@ -230,7 +239,7 @@ fn kafka_reads_the_index_of_aborted_transactions() {
     };
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("t-0");
-    let mut log = open(&dir, 0, Shutdown::Clean);
+    let mut log = open(&dir, 0, LastShutdown::Clean);
     for id in (0..100).map(ProducerId) {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.append(NOW_MS, None, Some(b"v"), &[]).unwrap();
@@ -246,7 +255,7 @@ fn kafka_reads_the_index_of_aborted_transactions() {
             marker.to_batch(id, ProducerEpoch(0), NOW_MS),
         ] {
             let batch = ValidatedBatch::new(&batch.unwrap().bytes).unwrap();
-            let batch = batch.with_origin(Origin::Producer(Admission::Unchecked));
+            let batch = batch.with_origin(AppendOrigin::Producer(TxnVerification::Unchecked));
             log.append_as_leader(&[batch], LeaderEpoch(0)).unwrap();
         }
     }

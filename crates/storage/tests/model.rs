@@ -6,7 +6,7 @@ mod support;
 
 use proptest::prelude::*;
 use protocol::records::split_batches;
-use storage::{AppendError, Log, LogConfig, ReadError, Shutdown};
+use storage::{AppendError, LastShutdown, Log, LogConfig, ReadError};
 use support::{Bench, NOW_MS, after_failure, batch, producer_batch};
 use types::{LeaderEpoch, Offset};
 
@@ -96,7 +96,7 @@ impl Pair {
             file_delete_delay_ms: 0,
             ..LogConfig::default()
         });
-        let log = bench.open(0, 0, Shutdown::Clean).unwrap().0;
+        let log = bench.open(0, 0, LastShutdown::Clean).unwrap().0;
         Self {
             bench,
             log,
@@ -126,15 +126,15 @@ impl Pair {
             Step::Flush => drop(self.log.flush()),
             Step::Reopen => {
                 let shutdown = match self.log.close() {
-                    Ok(()) => Shutdown::Clean,
-                    Err(_) => Shutdown::Unclean,
+                    Ok(()) => LastShutdown::Clean,
+                    Err(_) => LastShutdown::Unclean,
                 };
                 self.open_again(shutdown);
             }
-            Step::Kill => self.open_again(Shutdown::Unclean),
+            Step::Kill => self.open_again(LastShutdown::Unclean),
             Step::PowerLoss { seed } => {
                 self.bench.disk.crash((seed % 4 > 0).then_some(seed));
-                self.open_again(Shutdown::PowerLoss);
+                self.open_again(LastShutdown::PowerLoss);
             }
             Step::SetClock { hours } => {
                 let clock = &self.bench.clock;
@@ -144,7 +144,7 @@ impl Pair {
             Step::Fault { after } => self.bench.fail_one_call(after),
         }
         if self.log.is_offline() {
-            self.open_again(Shutdown::Unclean);
+            self.open_again(LastShutdown::Unclean);
         }
     }
 
@@ -161,7 +161,7 @@ impl Pair {
             }
             Err(AppendError::Storage(error)) => {
                 if error.is_offline() {
-                    self.open_again(Shutdown::Unclean);
+                    self.open_again(LastShutdown::Unclean);
                 }
             }
             Err(error) => panic!("{error}"),
@@ -188,13 +188,13 @@ impl Pair {
         }
         // The truncation stopped half-way: the log may have any length in between, and opening it again decides.
         self.bench.disk.heal();
-        let shutdown = after_failure(&mut self.log, Shutdown::Unclean);
+        let shutdown = after_failure(&mut self.log, LastShutdown::Unclean);
         self.log = self
             .bench
             .open(self.log.recovery_point(), self.log_start, shutdown)
             .unwrap()
             .0;
-        let is_lossy = shutdown == Shutdown::FailedSync;
+        let is_lossy = shutdown == LastShutdown::FailedSync;
         assert!(self.log.log_end_offset() >= end || is_lossy);
         assert!(self.log.log_end_offset() <= self.log_end);
         self.forget_beyond_end();
@@ -230,7 +230,7 @@ impl Pair {
         self.log.set_config(self.bench.config.clone());
     }
 
-    fn open_again(&mut self, shutdown: Shutdown) {
+    fn open_again(&mut self, shutdown: LastShutdown) {
         self.bench.disk.heal();
         let shutdown = after_failure(&mut self.log, shutdown);
         let recovery_point = self.log.recovery_point();
@@ -243,7 +243,7 @@ impl Pair {
         let end = self.log.log_end_offset();
         let lost = self.log_end - end;
         assert!(
-            lost == 0 || matches!(shutdown, Shutdown::PowerLoss | Shutdown::FailedSync),
+            lost == 0 || matches!(shutdown, LastShutdown::PowerLoss | LastShutdown::FailedSync),
             "{shutdown:?} lost {lost}"
         );
         assert!(
@@ -430,7 +430,7 @@ proptest! {
         sends in prop::collection::vec(send(), 1..60)
     ) {
         let bench = Bench::new(LogConfig { segment_bytes: 700, ..LogConfig::default() });
-        let mut log = bench.open(0, 0, Shutdown::Clean).unwrap().0;
+        let mut log = bench.open(0, 0, LastShutdown::Clean).unwrap().0;
         let mut sent: Vec<SentBatch> = Vec::new();
         let mut epochs = [0i16; 3];
         for (producer, send) in sends {
@@ -481,14 +481,14 @@ proptest! {
                 }
                 Send::Reopen => {
                     log.close().unwrap();
-                    log = bench.open(log.recovery_point(), 0, Shutdown::Clean).unwrap().0;
+                    log = bench.open(log.recovery_point(), 0, LastShutdown::Clean).unwrap().0;
                 }
                 Send::Kill => {
-                    log = bench.open(log.recovery_point(), 0, Shutdown::Unclean).unwrap().0;
+                    log = bench.open(log.recovery_point(), 0, LastShutdown::Unclean).unwrap().0;
                 }
                 Send::LoseSnapshots => {
                     bench.remove(".snapshot");
-                    log = bench.open(log.recovery_point(), 0, Shutdown::Unclean).unwrap().0;
+                    log = bench.open(log.recovery_point(), 0, LastShutdown::Unclean).unwrap().0;
                 }
             }
         }

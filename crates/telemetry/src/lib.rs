@@ -10,5 +10,8 @@
 mod clients;
 mod otlp;
 
-pub use clients::{Admitted, Caller, Clients, Limits, Push, Refusal, Terms, Topics};
-pub use otlp::{Origin, export_requests};
+pub use clients::{
+    AdmittedPush, ClientMetricsManager, MergedSubscription, TelemetryCaller, TelemetryError,
+    TelemetryLimits, TelemetryPush, TelemetryTopics,
+};
+pub use otlp::{ExportOrigin, export_requests};

@@ -6,14 +6,14 @@ use config::server::ServerConfig;
 use types::{Clock, NodeId};
 
 use crate::credentials::LoginMethod;
-use crate::door::Door;
-use crate::peer::Peer;
-use crate::way::Way;
-use crate::{ApiError, Node, Readiness};
+use crate::login_route::LoginRoute;
+use crate::peer::HttpPeer;
+use crate::session_store::SessionStore;
+use crate::{ApiError, NodeProcess, NodeReadiness};
 
-/// The state that all routes share: axum's `State<App>`. Cheap to clone.
+/// The state that all routes share: axum's `State<AppState>`. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct App {
+pub struct AppState {
     inner: Arc<Inner>,
 }
 
@@ -21,21 +21,25 @@ pub struct App {
 struct Inner {
     config: Arc<ServerConfig>,
     clock: Arc<dyn Clock>,
-    node: Arc<dyn Node>,
-    door: Door,
+    node: Arc<dyn NodeProcess>,
+    sessions: SessionStore,
 }
 
-impl App {
+impl AppState {
     /// The state of a node with this configuration.
     #[must_use]
-    pub fn new(config: Arc<ServerConfig>, clock: Arc<dyn Clock>, node: Arc<dyn Node>) -> Self {
-        let door = Door::default();
+    pub fn new(
+        config: Arc<ServerConfig>,
+        clock: Arc<dyn Clock>,
+        node: Arc<dyn NodeProcess>,
+    ) -> Self {
+        let sessions = SessionStore::default();
         Self {
             inner: Arc::new(Inner {
                 config,
                 clock,
                 node,
-                door,
+                sessions,
             }),
         }
     }
@@ -66,31 +70,38 @@ impl App {
 
     /// What only the process knows.
     #[must_use]
-    pub fn node(&self) -> &dyn Node {
+    pub fn node(&self) -> &dyn NodeProcess {
         &*self.inner.node
     }
 
     /// How users come into the cluster from here, with such credentials or without any.
-    pub(crate) fn way(&self, method: Option<LoginMethod>) -> Way {
-        Way::of(self.config(), self.node().entrances(), method, || {
-            self.node().properties()
-        })
+    pub(crate) fn login_route(&self, method: Option<LoginMethod>) -> LoginRoute {
+        LoginRoute::of(
+            self.config(),
+            self.node().broker_listeners(),
+            method,
+            || self.node().properties(),
+        )
     }
 
     /// The same for a user at this address.
-    pub(crate) fn way_from(&self, peer: &Peer, method: Option<LoginMethod>) -> Way {
-        self.way(method).narrowed(peer, self.config())
+    pub(crate) fn login_route_from(
+        &self,
+        peer: &HttpPeer,
+        method: Option<LoginMethod>,
+    ) -> LoginRoute {
+        self.login_route(method).narrowed(peer, self.config())
     }
 
     /// Says why brokers could not be asked: most often because this one does not serve.
     pub(crate) fn explain(&self, error: client::Error) -> ApiError {
         match self.node().readiness() {
-            not @ Readiness::Not { .. } if error.refusal().is_none() => ApiError::starting(not),
+            not @ NodeReadiness::Not { .. } if error.refusal().is_none() => ApiError::starting(not),
             _ => error.into(),
         }
     }
 
-    pub(crate) fn door(&self) -> &Door {
-        &self.inner.door
+    pub(crate) fn sessions(&self) -> &SessionStore {
+        &self.inner.sessions
     }
 }

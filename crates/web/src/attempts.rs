@@ -5,7 +5,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
 
-use crate::credentials::Credentials;
+use crate::credentials::HttpCredentials;
 
 /// Different wrong passwords for one user from one address within [`WINDOW`].
 const USER_FAILURES_MAX: usize = 10;
@@ -39,7 +39,7 @@ impl FailedLogins {
     pub(crate) fn may_try(
         &mut self,
         address: IpAddr,
-        credentials: &Credentials,
+        credentials: &HttpCredentials,
         now: Duration,
     ) -> bool {
         self.by_address
@@ -67,7 +67,7 @@ impl FailedLogins {
         })
     }
 
-    pub(crate) fn add(&mut self, address: IpAddr, credentials: &Credentials, now: Duration) {
+    pub(crate) fn add(&mut self, address: IpAddr, credentials: &HttpCredentials, now: Duration) {
         let guess = (
             self.hasher.hash_one(&credentials.user),
             self.hasher.hash_one(&credentials.secret),
@@ -102,7 +102,7 @@ mod tests {
     fn different_guesses_block_one_user_at_one_address_and_many_block_the_address() {
         let mut failures = FailedLogins::default();
         let [one, other]: [IpAddr; 2] = [[10, 0, 0, 1].into(), [10, 0, 0, 2].into()];
-        let guess = |user: &str, n: usize| Credentials::of_password(user, &n.to_string());
+        let guess = |user: &str, n: usize| HttpCredentials::of_password(user, &n.to_string());
         for n in 0..10 {
             assert!(failures.may_try(one, &guess("ana", n), Duration::ZERO));
             for _ in 0..20 {

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-use crate::{ApiError, Result, Viewer};
+use crate::{ApiError, RequestUser, Result};
 
 const TOTAL_BYTES_MAX: usize = 32 << 20;
 /// The share of one authenticated user. No route accepts a larger body.
@@ -61,7 +61,7 @@ impl BodyBudget {
         }
     }
 
-    /// Reads a whole body, and charges it to the [`Viewer`] in the request's extensions.
+    /// Reads a whole body, and charges it to the [`RequestUser`] in the request's extensions.
     ///
     /// # Errors
     /// The body has more than `bytes_max` bytes (413), stalls (408) or breaks off (400).
@@ -70,7 +70,7 @@ impl BodyBudget {
         request: Request,
         bytes_max: usize,
     ) -> Result<(Bytes, BodyReservation)> {
-        let user = request.extensions().get().and_then(Viewer::user);
+        let user = request.extensions().get().and_then(RequestUser::user);
         let mut reservation = self.reservation(user);
         let body = reservation.read(request, bytes_max).await?;
         Ok((body, reservation))

@@ -7,14 +7,14 @@ use client::{Admin, Config, Error};
 use inspect::survey::{ANSWER_WITHIN, within};
 use tokio::sync::Semaphore;
 
-use crate::{ApiError, Result, Viewer};
+use crate::{ApiError, RequestUser, Result};
 
 /// Longer than a page waits for a look: a change waits for disks and replicas, and its result is unknown if it is
 /// given up.
 pub(crate) const CHANGE_WITHIN: Duration = Duration::from_secs(10);
 
 /// Changes at once; others wait. Their connections count against the limits of the node's own address.
-static SEATS: Semaphore = Semaphore::const_new(8);
+static CHANGE_PERMITS: Semaphore = Semaphore::const_new(8);
 
 /// Makes a change as the viewer, over connections of its own: a broker answers the requests of one connection in
 /// order, so pages would wait behind a change that waits for a replica.
@@ -22,11 +22,11 @@ static SEATS: Semaphore = Semaphore::const_new(8);
 /// # Errors
 /// The change is refused, or has no result in time.
 pub(crate) async fn carry_out<T, F: Future<Output = client::Result<T>>>(
-    viewer: &Viewer,
+    user: &RequestUser,
     change: impl FnOnce(Admin) -> F,
 ) -> Result<T> {
-    let _seat = SEATS.acquire().await;
-    let client = viewer.admin().client();
+    let _permit = CHANGE_PERMITS.acquire().await;
+    let client = user.admin().client();
     let cluster = client.cluster();
     let others = cluster.brokers.values().map(|it| it.address.clone());
     let config = Config {

@@ -12,18 +12,19 @@ use sha2::{Digest as _, Sha256};
 use types::NodeId;
 use utoipa::ToSchema;
 
-use crate::peer::Peer;
+use crate::peer::HttpPeer;
 
 /// A user's name and password.
 #[derive(Clone, Deserialize, ToSchema)]
-pub(crate) struct Login {
+#[schema(as = Login)]
+pub(crate) struct LoginRequest {
     pub(crate) user: String,
     pub(crate) password: String,
 }
 
-impl fmt::Debug for Login {
+impl fmt::Debug for LoginRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Login")
+        f.debug_struct("LoginRequest")
             .field("user", &self.user)
             .finish_non_exhaustive()
     }
@@ -42,7 +43,7 @@ pub(crate) enum LoginMethod {
 
 /// What a request presents to prove its user.
 #[derive(Clone)]
-pub(crate) struct Credentials {
+pub(crate) struct HttpCredentials {
     pub(crate) method: LoginMethod,
     /// Empty for a token, which names its user itself.
     pub(crate) user: String,
@@ -50,9 +51,9 @@ pub(crate) struct Credentials {
     pub(crate) secret: String,
 }
 
-impl Credentials {
+impl HttpCredentials {
     /// The `Authorization` header goes before the client certificate, which may be that of a proxy.
-    pub(crate) fn of(headers: &HeaderMap, peer: &Peer) -> Option<Self> {
+    pub(crate) fn of(headers: &HeaderMap, peer: &HttpPeer) -> Option<Self> {
         if headers.contains_key(AUTHORIZATION) {
             return Self::of_header(headers);
         }
@@ -135,7 +136,7 @@ mod tests {
     fn a_password_may_have_colons_and_any_letters() {
         let value = format!("basic {}", STANDARD.encode("iñaki:a:€"));
         let headers = HeaderMap::from_iter([(AUTHORIZATION, value.parse().expect("a header"))]);
-        let login = Credentials::of_header(&headers).expect("a login");
+        let login = HttpCredentials::of_header(&headers).expect("a login");
         assert_eq!((&*login.user, &*login.secret), ("iñaki", "a:€"));
     }
 

@@ -10,7 +10,7 @@ use tokio::task::JoinError;
 use types::ErrorCode;
 use utoipa::ToSchema;
 
-use crate::Readiness;
+use crate::NodeReadiness;
 
 /// The result type of routes.
 pub type Result<T, E = ApiError> = std::result::Result<T, E>;
@@ -82,10 +82,10 @@ impl ApiError {
     }
 
     /// 503: the node starts or stops.
-    pub(crate) fn starting(readiness: Readiness) -> Self {
+    pub(crate) fn starting(readiness: NodeReadiness) -> Self {
         let message = match readiness {
-            Readiness::Ready => "this node is still starting".to_owned(),
-            Readiness::Not { reason, .. } => format!("this node is not ready: {reason}"),
+            NodeReadiness::Ready => "this node is still starting".to_owned(),
+            NodeReadiness::Not { reason, .. } => format!("this node is not ready: {reason}"),
         };
         Self::new(StatusCode::SERVICE_UNAVAILABLE, message)
     }

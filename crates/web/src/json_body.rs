@@ -13,7 +13,7 @@ use tokio::task::spawn_blocking;
 
 use crate::body_budget::{BodyBudget, BodyReservation};
 use crate::service::excerpt;
-use crate::{ApiError, Result, Viewer, guard};
+use crate::{ApiError, RequestUser, Result, browser_security};
 
 /// The limit of every body that carries no record.
 pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
@@ -22,15 +22,15 @@ pub(crate) const CONFIG_COUNT_MAX: usize = 1000;
 
 /// Reads a body and parses it on a blocking thread. A route calls this after it has checked the user's rights.
 pub(crate) async fn read_json<T: DeserializeOwned + Send + 'static>(
-    viewer: &Viewer,
+    user: &RequestUser,
     mut request: Request,
     bytes_max: usize,
 ) -> Result<(T, BodyReservation)> {
-    if !guard::has_json(request.headers()) {
-        return Err(guard::not_json());
+    if !browser_security::has_json(request.headers()) {
+        return Err(browser_security::not_json());
     }
     let extensions = request.extensions_mut();
-    extensions.insert(viewer.clone());
+    extensions.insert(user.clone());
     let budget: BodyBudget = extensions.remove().unwrap_or_default();
     let (bytes, reservation) = budget.read(request, bytes_max).await?;
     let parse = move || match Json::from_bytes(&bytes) {

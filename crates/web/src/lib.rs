@@ -8,7 +8,7 @@
 //! ```
 //!
 //! It acts through the ordinary Kafka protocol as the user who has logged in, so that there is one set of rules:
-//! no user sees or changes more here than with `kcli`. What only the node's own process knows comes in through [`Node`].
+//! no user sees or changes more here than with `kcli`. What only the node's own process knows comes in through [`NodeProcess`].
 //!
 //! Each of the three runs on one thread of its own, so that no page delays a record.
 
@@ -16,31 +16,31 @@ pub mod api;
 mod app;
 mod assets;
 mod attempts;
+mod authorization;
 mod body_budget;
+mod browser_security;
 mod changes;
 mod credentials;
-mod door;
 mod error;
-mod guard;
 mod json_body;
+mod login_route;
 mod node;
 mod peer;
 mod probes;
 mod records;
 mod reference;
 mod registry_site;
+mod request_user;
 mod rest;
-mod rights;
 mod scrape;
 mod server;
 mod service;
+mod session_store;
 mod site;
-mod viewer;
-mod visit;
-mod way;
+mod user_session;
 
-pub use app::App;
+pub use app::AppState;
 pub use error::{ApiError, ErrorBody, ErrorDetail, Result};
-pub use node::{Entrance, Node, Readiness};
-pub use server::{Listener, Server, Site};
-pub use viewer::Viewer;
+pub use node::{BrokerListener, NodeProcess, NodeReadiness};
+pub use request_user::RequestUser;
+pub use server::{HttpListener, HttpServer, HttpSite};

@@ -5,29 +5,29 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use config::server::{Endpoint, SecurityProtocol};
+use config::server::{HostAndPort, ListenerProtocol};
 use futures_util::future::BoxFuture;
-use metrics::Registry;
-use registry::Call;
+use metrics::MetricsRegistry;
+use registry::RegistryRequest;
 use security::Principal;
-use security::acl::Acls;
+use security::acl::AclSet;
 
 /// The node's own process, as far as it cannot be asked by Kafka's protocol.
-pub trait Node: Debug + Send + Sync + 'static {
+pub trait NodeProcess: Debug + Send + Sync + 'static {
     /// Resolves once the threads that serve clients have run a task.
     fn sign_of_life(&self) -> BoxFuture<'static, ()>;
 
     /// Whether the node serves.
-    fn readiness(&self) -> Readiness;
+    fn readiness(&self) -> NodeReadiness;
 
     /// Where this node accepts clients. Empty if it is no broker.
-    fn entrances(&self) -> Vec<Entrance>;
+    fn broker_listeners(&self) -> Vec<BrokerListener>;
 
     /// The node's file, with the security configs that were changed at run time.
     fn properties(&self) -> config::Properties;
 
     /// The cluster's rules; `None` until the broker serves.
-    fn acls(&self) -> Option<Acls>;
+    fn acls(&self) -> Option<AclSet>;
 
     /// A number that changes whenever the cluster's metadata do.
     fn metadata_offset(&self) -> Option<i64>;
@@ -40,27 +40,27 @@ pub trait Node: Debug + Send + Sync + 'static {
         &self,
         user: Principal,
         host: IpAddr,
-        call: Call,
+        call: RegistryRequest,
     ) -> BoxFuture<'static, Option<Bytes>>;
 
     /// What this process measures.
-    fn metrics(&self) -> Arc<Registry>;
+    fn metrics(&self) -> Arc<MetricsRegistry>;
 }
 
 /// A listener of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entrance {
+pub struct BrokerListener {
     /// The listener's name in upper case.
     pub name: String,
     /// How clients speak there.
-    pub protocol: SecurityProtocol,
+    pub protocol: ListenerProtocol,
     /// Where clients connect, with the port that was bound.
-    pub address: Endpoint,
+    pub address: HostAndPort,
 }
 
 /// Whether the node serves.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Readiness {
+pub enum NodeReadiness {
     /// It does.
     Ready,
     /// Not now.

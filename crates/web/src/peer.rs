@@ -12,7 +12,7 @@ use crate::{ApiError, Result};
 
 /// From where a request comes. The server adds it to each.
 #[derive(Clone, Debug)]
-pub(crate) struct Peer {
+pub(crate) struct HttpPeer {
     pub(crate) address: IpAddr,
     /// Whether the connection has TLS.
     pub(crate) is_encrypted: bool,
@@ -22,14 +22,14 @@ pub(crate) struct Peer {
     pub(crate) accepted_credentials: Arc<Mutex<Option<[u8; 32]>>>,
 }
 
-impl Peer {
+impl HttpPeer {
     /// Whether a password is safe on its way here.
     pub(crate) fn is_private(&self) -> bool {
         self.is_encrypted || self.address.is_loopback()
     }
 }
 
-impl<S: Sync> FromRequestParts<S> for Peer {
+impl<S: Sync> FromRequestParts<S> for HttpPeer {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self> {

@@ -6,12 +6,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
-use inspect::Health;
+use inspect::ClusterHealth;
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::visit::Age;
-use crate::{App, Readiness, Result, Viewer};
+use crate::user_session::SnapshotFreshness;
+use crate::{AppState, NodeReadiness, RequestUser, Result};
 
 /// A thread that serves clients may wait for a disk, but not for so long.
 const SIGN_WITHIN: Duration = Duration::from_secs(10);
@@ -24,7 +24,7 @@ fn status(is_well: bool) -> StatusCode {
 }
 
 /// Whether the process runs tasks. Also while it recovers logs or waits for others: a restart would not help.
-pub(crate) async fn live(State(app): State<App>) -> Response {
+pub(crate) async fn live(State(app): State<AppState>) -> Response {
     let is_alive = timeout(SIGN_WITHIN, app.node().sign_of_life())
         .await
         .is_ok();
@@ -32,24 +32,23 @@ pub(crate) async fn live(State(app): State<App>) -> Response {
 }
 
 /// Whether the node serves, and if not, why.
-pub(crate) async fn ready(State(app): State<App>) -> Response {
+pub(crate) async fn ready(State(app): State<AppState>) -> Response {
     let readiness = app.node().readiness();
     let body = match &readiness {
-        Readiness::Ready => json!({ "isReady": true }),
-        Readiness::Not { stage, reason } => {
+        NodeReadiness::Ready => json!({ "isReady": true }),
+        NodeReadiness::Not { stage, reason } => {
             json!({ "isReady": false, "stage": stage, "reason": reason })
         }
     };
-    (status(readiness == Readiness::Ready), Json(body)).into_response()
+    (status(readiness == NodeReadiness::Ready), Json(body)).into_response()
 }
 
 /// What `kcli cluster health -o json` prints for this user.
-pub(crate) async fn cluster(State(app): State<App>, viewer: Viewer) -> Result<Response> {
+pub(crate) async fn cluster(State(app): State<AppState>, user: RequestUser) -> Result<Response> {
     // Without this permission, brokers withhold the quorum and the disks, which would look like an outage.
-    viewer
-        .rights()?
+    user.rights()?
         .check_describe_cluster("the cluster's health is")?;
-    let look = viewer.look(Age::New).await?;
-    let health = Health::of(&look, app.clock().wall_ms());
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::New).await?;
+    let health = ClusterHealth::of(&snapshot, app.clock().wall_ms());
     Ok((status(health.is_healthy), Json(health)).into_response())
 }

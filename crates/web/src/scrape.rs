@@ -8,18 +8,18 @@ use axum::http::HeaderMap;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use config::server::SecurityProtocol;
+use config::server::ListenerProtocol;
 use futures_util::future::join_all;
-use metrics::Subject;
-use security::acl::{Guard, Operation, ResourceKind};
+use metrics::SampleSubject;
+use security::acl::{Authorizer, Operation, ResourceKind};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::peer::Peer;
-use crate::rights::Rights;
-use crate::viewer::logged_in;
-use crate::{App, Result};
+use crate::authorization::UserAuthorization;
+use crate::peer::HttpPeer;
+use crate::request_user::logged_in;
+use crate::{AppState, Result};
 
 const TEXT_FORMAT: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// How long other brokers may take to tell what this one lacks, such as the ends of partitions.
@@ -45,20 +45,26 @@ impl AsRef<[u8]> for Page {
 }
 
 pub(crate) async fn get(
-    State(app): State<App>,
-    peer: Peer,
+    State(app): State<AppState>,
+    peer: HttpPeer,
     headers: HeaderMap,
 ) -> Result<Response> {
     let rights = rights(&app, &peer, &headers).await;
-    let rights = rights.map_err(|refusal| refusal.hint(PUBLIC_HINT))?;
+    let rights = rights.map_err(|error| error.hint(PUBLIC_HINT))?;
     let place = PAGES.acquire().await.ok();
     let registry = app.node().metrics();
     let _in_time = timeout(PREPARE_MAX, join_all(registry.prepare())).await;
     let writing = spawn_blocking(move || {
-        let guard = rights.as_ref().map_or(Guard::OPEN, Rights::guard);
-        let may_see = |subject: Subject<'_>| match subject {
-            Subject::Topic(name) => guard.may(Operation::Describe, ResourceKind::Topic, name),
-            Subject::Group(name) => guard.may(Operation::Describe, ResourceKind::Group, name),
+        let guard = rights
+            .as_ref()
+            .map_or(Authorizer::OPEN, UserAuthorization::authorizer);
+        let may_see = |subject: SampleSubject<'_>| match subject {
+            SampleSubject::Topic(name) => {
+                guard.authorize(Operation::Describe, ResourceKind::Topic, name)
+            }
+            SampleSubject::Group(name) => {
+                guard.authorize(Operation::Describe, ResourceKind::Group, name)
+            }
         };
         let mut text = String::with_capacity(LAST_BYTES.load(Ordering::Relaxed) + 4096);
         registry.write(&mut text, &may_see);
@@ -73,18 +79,22 @@ pub(crate) async fn get(
 }
 
 /// What the user may see; `None`: everything.
-async fn rights(app: &App, peer: &Peer, headers: &HeaderMap) -> Result<Option<Rights>> {
+async fn rights(
+    app: &AppState,
+    peer: &HttpPeer,
+    headers: &HeaderMap,
+) -> Result<Option<UserAuthorization>> {
     let config = app.config();
     // The open port of a controller tells more than its metrics do.
     let is_open_controller = !config.roles.broker
         && config.access.is_none()
-        && config.listeners.called_controller == SecurityProtocol::Plaintext;
+        && config.listeners.called_controller == ListenerProtocol::Plaintext;
     if config.http.are_metrics_public || is_open_controller {
         return Ok(None);
     }
-    let visit = logged_in(app, peer, headers).await?;
-    let user = visit.as_ref().and_then(|visit| visit.user.as_deref());
-    let rights = Rights::of(app, user, peer.address)?;
+    let session = logged_in(app, peer, headers).await?;
+    let user = session.as_ref().and_then(|session| session.user.as_deref());
+    let rights = UserAuthorization::of(app, user, peer.address)?;
     rights.check_describe_cluster("metrics are")?;
     Ok(Some(rights))
 }

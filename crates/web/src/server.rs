@@ -18,7 +18,7 @@ use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use net::tls::Acceptor;
+use net::tls::ReloadingTlsAcceptor;
 use parking_lot::Mutex;
 use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -29,8 +29,8 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
-use crate::peer::Peer;
-use crate::{App, registry_site, rest, site};
+use crate::peer::HttpPeer;
+use crate::{AppState, registry_site, rest, site};
 
 /// Of a server's listeners together; further ones wait to be accepted. A browser opens six.
 const CONNECTIONS_MAX: usize = 512;
@@ -49,16 +49,16 @@ const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
 
 /// A socket that listens.
 #[derive(Debug)]
-pub struct Listener {
+pub struct HttpListener {
     /// In non-blocking mode.
     pub socket: std::net::TcpListener,
     /// For HTTPS.
-    pub tls: Option<Arc<Acceptor>>,
+    pub tls: Option<Arc<ReloadingTlsAcceptor>>,
 }
 
 /// What a server answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Site {
+pub enum HttpSite {
     /// The console and its API, health and metrics.
     Console,
     /// The schema registry.
@@ -69,7 +69,7 @@ pub enum Site {
 
 /// The thread that answers. Dropping this closes all connections.
 #[derive(Debug)]
-pub struct Server {
+pub struct HttpServer {
     _stop: oneshot::Sender<()>,
 }
 
@@ -77,7 +77,7 @@ pub struct Server {
 struct Shared {
     /// Made for the first request: most nodes start faster without it, and many are never asked.
     router: LazyLock<Router, Box<dyn FnOnce() -> Router + Send>>,
-    places: Arc<Semaphore>,
+    connection_permits: Arc<Semaphore>,
     /// Each connection holds the count of its address.
     counts: Mutex<HashMap<IpAddr, Weak<()>>>,
 }
@@ -96,20 +96,20 @@ impl Shared {
     }
 }
 
-impl Server {
+impl HttpServer {
     /// Answers on these listeners from now on.
     ///
     /// # Errors
     /// The thread cannot be started.
-    pub fn start(app: App, site: Site, listeners: Vec<Listener>) -> io::Result<Self> {
+    pub fn start(app: AppState, site: HttpSite, listeners: Vec<HttpListener>) -> io::Result<Self> {
         let (stop, stopped) = oneshot::channel::<()>();
         let shared = Arc::new(Shared {
             router: LazyLock::new(Box::new(move || match site {
-                Site::Console => site::router(app),
-                Site::Registry => registry_site::router(app),
-                Site::RestProxy => rest::router(app),
+                HttpSite::Console => site::router(app),
+                HttpSite::Registry => registry_site::router(app),
+                HttpSite::RestProxy => rest::router(app),
             })),
-            places: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
+            connection_permits: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
             counts: Mutex::default(),
         });
         let serving = async move {
@@ -137,12 +137,12 @@ impl Server {
     }
 }
 
-async fn accept(listener: Listener, shared: Arc<Shared>) {
+async fn accept(listener: HttpListener, shared: Arc<Shared>) {
     let socket = match TcpListener::from_std(listener.socket) {
         Ok(socket) => socket,
         Err(error) => return warn!(%error, "cannot start the HTTP server"),
     };
-    while let Ok(place) = Arc::clone(&shared.places).acquire_owned().await {
+    while let Ok(place) = Arc::clone(&shared.connection_permits).acquire_owned().await {
         let (socket, from) = match socket.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
@@ -151,7 +151,7 @@ async fn accept(listener: Listener, shared: Arc<Shared>) {
                 continue;
             }
         };
-        let peer = Peer {
+        let peer = HttpPeer {
             address: from.ip().to_canonical(),
             is_encrypted: listener.tls.is_some(),
             certified_user: None,
@@ -173,8 +173,8 @@ async fn accept(listener: Listener, shared: Arc<Shared>) {
 
 async fn connection(
     socket: TcpStream,
-    tls: Option<Arc<Acceptor>>,
-    peer: Peer,
+    tls: Option<Arc<ReloadingTlsAcceptor>>,
+    peer: HttpPeer,
     router: Router,
 ) -> io::Result<()> {
     socket.set_nodelay(true)?;
@@ -188,7 +188,7 @@ async fn connection(
                 .map(|principal| principal.name().into());
             answer(
                 stream,
-                Peer {
+                HttpPeer {
                     certified_user,
                     ..peer
                 },
@@ -201,7 +201,7 @@ async fn connection(
 
 async fn answer(
     io: impl AsyncRead + AsyncWrite + Unpin,
-    peer: Peer,
+    peer: HttpPeer,
     router: Router,
 ) -> io::Result<()> {
     let router = TowerToHyperService::new(router);

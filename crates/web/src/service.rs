@@ -8,13 +8,13 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, ORIGIN, WWW_AUTHENTICATE};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use registry::Reply;
+use registry::RegistryResponse;
 use tokio::time::{Instant, sleep};
 use types::ErrorCode;
 
-use crate::guard::{self, CHALLENGE};
-use crate::peer::Peer;
-use crate::{ApiError, App, Readiness, Viewer};
+use crate::browser_security::{self, CHALLENGE};
+use crate::peer::HttpPeer;
+use crate::{ApiError, AppState, NodeReadiness, RequestUser};
 
 /// An error message may quote the request, and escapes make a quotation several times as long as the original.
 const MESSAGE_BYTES_MAX: usize = 8 << 10;
@@ -22,17 +22,17 @@ const MESSAGE_BYTES_MAX: usize = 8 << 10;
 const START_WITHIN: Duration = Duration::from_secs(15);
 
 /// The result type of the services' routes.
-pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
+pub(crate) type Result<T, E = RestError> = std::result::Result<T, E>;
 
 /// `{"error_code": 40401, "message": "…"}`.
 #[derive(Clone, Debug)]
-pub(crate) struct Refusal {
+pub(crate) struct RestError {
     /// Its first three digits are the status.
     pub(crate) code: u16,
     pub(crate) message: String,
 }
 
-impl Refusal {
+impl RestError {
     pub(crate) fn new(code: u16, message: impl Display) -> Self {
         let message = excerpt(message);
         Self { code, message }
@@ -58,7 +58,7 @@ pub(crate) fn excerpt(message: impl Display) -> String {
     text.0
 }
 
-impl From<ApiError> for Refusal {
+impl From<ApiError> for RestError {
     fn from(error: ApiError) -> Self {
         let code = match error.status.as_u16() {
             status @ (401 | 403) => status * 100 + 1,
@@ -69,7 +69,7 @@ impl From<ApiError> for Refusal {
     }
 }
 
-impl From<client::Error> for Refusal {
+impl From<client::Error> for RestError {
     fn from(error: client::Error) -> Self {
         let code = match (&error, error.code()) {
             (client::Error::NoSuchPartition { .. }, _) => 40402,
@@ -87,9 +87,12 @@ impl From<client::Error> for Refusal {
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for RestError {
     fn into_response(self) -> Response {
-        let mut response = respond(Reply::error(self.code, self.message), "application/json");
+        let mut response = respond(
+            RegistryResponse::error(self.code, self.message),
+            "application/json",
+        );
         if response.status() == StatusCode::UNAUTHORIZED {
             response.headers_mut().insert(WWW_AUTHENTICATE, CHALLENGE);
         }
@@ -97,7 +100,7 @@ impl IntoResponse for Refusal {
     }
 }
 
-pub(crate) fn respond(reply: Reply, media_type: &'static str) -> Response {
+pub(crate) fn respond(reply: RegistryResponse, media_type: &'static str) -> Response {
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let body = match reply.body {
         serde_json::Value::Null => return status.into_response(),
@@ -107,39 +110,40 @@ pub(crate) fn respond(reply: Reply, media_type: &'static str) -> Response {
     (status, [(CONTENT_TYPE, media_type)], body).into_response()
 }
 
-/// Stands before all routes: they get the [`Viewer`] as an extension. The login is that of the console.
+/// Stands before all routes: they get the [`RequestUser`] as an extension. The login is that of the console.
 pub(crate) async fn admit(
-    State(app): State<App>,
-    peer: Peer,
+    State(app): State<AppState>,
+    peer: HttpPeer,
     mut request: Request,
     next: Next,
 ) -> Result<Response> {
     let headers = request.headers();
-    guard::check_host(&app, headers)?;
-    guard::check_same_origin(headers)?;
+    browser_security::check_host(&app, headers)?;
+    browser_security::check_same_origin(headers)?;
     // A page of another site can send a form or plain text without asking first, and has to name its origin then.
-    let is_binary = guard::media_type(headers).is_none_or(|it| it == "application/octet-stream");
+    let is_binary =
+        browser_security::media_type(headers).is_none_or(|it| it == "application/octet-stream");
     if !request.method().is_safe()
-        && !guard::has_json(headers)
+        && !browser_security::has_json(headers)
         && (!is_binary || headers.contains_key(ORIGIN))
     {
-        return Err(Refusal::new(
+        return Err(RestError::new(
             415,
             "The body must be JSON: send Content-Type: application/json",
         ));
     }
     wait_for_start(&app).await;
-    let viewer = Box::pin(Viewer::admit(&app, &peer, headers)).await?;
-    request.extensions_mut().insert(viewer);
-    Ok(guard::in_time(next.run(request)).await?)
+    let user = Box::pin(RequestUser::admit(&app, &peer, headers)).await?;
+    request.extensions_mut().insert(user);
+    Ok(browser_security::in_time(next.run(request)).await?)
 }
 
 /// The ports are open before the broker serves, and scripts take an open port for a service that is ready.
-async fn wait_for_start(app: &App) {
+async fn wait_for_start(app: &AppState) {
     let deadline = Instant::now() + START_WITHIN;
     while matches!(
         app.node().readiness(),
-        Readiness::Not {
+        NodeReadiness::Not {
             stage: "starting",
             ..
         }
@@ -155,8 +159,8 @@ mod tests {
 
     #[test]
     fn a_long_message_is_cut_between_characters() {
-        let message = Refusal::new(422, format_args!("x{}", "é".repeat(1 << 20))).message;
+        let message = RestError::new(422, format_args!("x{}", "é".repeat(1 << 20))).message;
         assert!(message.len() < MESSAGE_BYTES_MAX + 4 && message.ends_with("é…"));
-        assert_eq!(Refusal::new(422, "short").message, "short");
+        assert_eq!(RestError::new(422, "short").message, "short");
     }
 }

@@ -23,7 +23,7 @@ use crate::window::{Crew, Window};
 /// The pause between two attempts.
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long a writer waits for a silent broker.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval between the records of one writer.
 const INTERVAL: Duration = Duration::from_millis(5);
 
@@ -119,14 +119,14 @@ impl Writer {
     fn connect(&self) -> Result<Link> {
         let mut failure = None;
         for address in &self.bootstrap {
-            let found = Link::connect_within(address, PATIENCE)
+            let found = Link::connect_within(address, TIMEOUT)
                 .and_then(|mut link| TopicLeaders::of(&ask(&mut link, &self.topic)?));
             match found {
                 Ok(topic_leaders) => {
                     let mut leaders = topic_leaders.leaders.iter();
                     let leader = leaders.find(|(_, led)| led.contains(&self.partition));
                     let (address, _) = leader.context("no leader")?;
-                    return Link::connect_within(address, PATIENCE);
+                    return Link::connect_within(address, TIMEOUT);
                 }
                 Err(error) => failure = Some(error),
             }

@@ -18,7 +18,7 @@ const CORRELATION_ID: std::ops::Range<usize> = 8..12;
 const FRAME_BYTES_MAX: u32 = 256 << 20;
 const READ_AHEAD_BYTES: usize = 64 * 1024;
 /// How long a broker may be silent before that counts as an error.
-const PATIENCE: Duration = Duration::from_secs(40);
+const TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The socket, with or without TLS.
 #[derive(Debug)]
@@ -109,19 +109,19 @@ pub(crate) struct Link {
 
 impl Link {
     pub(crate) fn connect(address: &str) -> Result<Self> {
-        Self::connect_within(address, PATIENCE)
+        Self::connect_within(address, TIMEOUT)
     }
 
     /// `patience` limits the time for connecting and for every read.
-    pub(crate) fn connect_within(address: &str, patience: Duration) -> Result<Self> {
+    pub(crate) fn connect_within(address: &str, timeout: Duration) -> Result<Self> {
         let at = address.to_socket_addrs()?.next();
         let at = at.with_context(|| format!("{address}: no address"))?;
-        let stream = TcpStream::connect_timeout(&at, patience)
+        let stream = TcpStream::connect_timeout(&at, timeout)
             .with_context(|| format!("cannot connect to {address}"))?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(patience))?;
+        stream.set_read_timeout(Some(timeout))?;
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-        let [writer, reader] = match Half::of(&stream, host, patience)? {
+        let [writer, reader] = match Half::of(&stream, host, timeout)? {
             Some(half) => [half.clone(), half].map(Stream::Encrypted),
             None => [stream.try_clone()?, stream].map(Stream::Plain),
         };

@@ -159,7 +159,7 @@ fn await_everywhere(args: &Args, clock: &SystemClock) -> Result<()> {
     let topic = args.text("topic")?;
     let partition_count: usize = args.number("partitions", 12)?;
     let replica_count: usize = args.number("replicas", 3)?;
-    let deadline = clock.monotonic() + patience(args)?;
+    let deadline = clock.monotonic() + timeout(args)?;
     for address in args.text("bootstrap")?.split(',') {
         let mut link = Link::connect(address)?;
         while !is_in_sync(
@@ -177,13 +177,13 @@ fn await_everywhere(args: &Args, clock: &SystemClock) -> Result<()> {
     Ok(())
 }
 
-fn patience(args: &Args) -> Result<Duration> {
+fn timeout(args: &Args) -> Result<Duration> {
     args.seconds("patience", 180.0)
 }
 
 /// Waits until the leaders serve their partitions. A broker may be named as leader before that.
 fn await_leaders(args: &Args, clock: &SystemClock) -> Result<()> {
-    let deadline = clock.monotonic() + patience(args)?;
+    let deadline = clock.monotonic() + timeout(args)?;
     let (bootstrap, topic) = (args.text("bootstrap")?, args.text("topic")?);
     for (address, partitions) in TopicLeaders::fetch(bootstrap, topic)?.leaders {
         let mut reader = Reader::new(&address, topic, &partitions, 1, 0)?;

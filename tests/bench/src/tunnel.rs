@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use net::tls::{Connector, Settings};
+use net::tls::{ReloadingTlsConnector, TlsSettings};
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::runtime::{Builder, Runtime};
@@ -14,17 +14,17 @@ use tokio::runtime::{Builder, Runtime};
 /// What both sides are measured with: figures with different ciphers could not be compared.
 const CIPHER: &str = "TLS13_AES_256_GCM_SHA384";
 
-static CONNECTOR: OnceLock<Connector> = OnceLock::new();
+static CONNECTOR: OnceLock<ReloadingTlsConnector> = OnceLock::new();
 
 /// From now on, all connections are encrypted. This file has the certificate that servers show.
 pub(crate) fn encrypt(certificate: &str) -> Result<()> {
-    let settings = Settings::read(|key| match key {
+    let settings = TlsSettings::read(|key| match key {
         "ssl.truststore.type" => Some("PEM"),
         "ssl.truststore.location" => Some(certificate),
         "ssl.enabled.protocols" => Some("TLSv1.3"),
         _ => None,
     })?;
-    let connector = Connector::new(&settings)?;
+    let connector = ReloadingTlsConnector::new(&settings)?;
     ensure!(CONNECTOR.set(connector).is_ok(), "it was said before");
     Ok(())
 }
@@ -36,7 +36,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 struct Tunnel {
     runtime: Runtime,
     stream: Box<dyn Duplex>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// One direction of an encrypted connection. Both belong to the same thread.
@@ -45,7 +45,7 @@ pub(crate) struct Half(Arc<Mutex<Tunnel>>);
 
 impl Half {
     /// Makes the handshake, if connections are encrypted.
-    pub(crate) fn of(socket: &TcpStream, host: &str, patience: Duration) -> Result<Option<Self>> {
+    pub(crate) fn of(socket: &TcpStream, host: &str, timeout: Duration) -> Result<Option<Self>> {
         let Some(connector) = CONNECTOR.get() else {
             return Ok(None);
         };
@@ -62,7 +62,7 @@ impl Half {
         Ok(Some(Self(Arc::new(Mutex::new(Tunnel {
             runtime,
             stream: Box::new(stream),
-            patience,
+            timeout,
         })))))
     }
 }
@@ -73,9 +73,9 @@ impl io::Read for Half {
         let Tunnel {
             runtime,
             stream,
-            patience,
+            timeout,
         } = &mut *tunnel;
-        runtime.block_on(async { tokio::time::timeout(*patience, stream.read(buf)).await })?
+        runtime.block_on(async { tokio::time::timeout(*timeout, stream.read(buf)).await })?
     }
 }
 

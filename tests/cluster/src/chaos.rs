@@ -5,9 +5,9 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::check::{Anomaly, TransactionFigures};
-use lab::cluster::Target;
-use lab::history::Tp;
+use lab::check::{AnomalyKind, TransactionStatistics};
+use lab::cluster::ServerInstallation;
+use lab::history::HistoryPartition;
 use lab::load::LoadSpec;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -49,7 +49,12 @@ pub struct Outcome {
 /// Plays one run: faults for `length`, then recovery and the checks. Without `work`, odd seeds have transactions.
 ///
 /// The folders of runs with findings or errors are kept. The error or the printed outcome names them.
-pub async fn play(target: &Target, seed: u64, work: Option<Work>, length: Duration) -> Outcome {
+pub async fn play(
+    target: &ServerInstallation,
+    seed: u64,
+    work: Option<Work>,
+    length: Duration,
+) -> Outcome {
     let work = work.unwrap_or(match seed % 2 {
         0 => Work::Records,
         _ => Work::Transactions,
@@ -88,7 +93,7 @@ pub async fn play(target: &Target, seed: u64, work: Option<Work>, length: Durati
 
 async fn inject_faults(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
     dice: &mut Dice,
     plan: &Plan,
     work: Work,
@@ -131,7 +136,7 @@ async fn inject_faults(
 
 async fn start_records<'a>(
     run: &'a mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
     plan: &Plan,
 ) -> Result<&'a mut Run> {
     let run = run.insert(Run::start(target, plan.layout.clone()).await?);
@@ -156,7 +161,7 @@ async fn start_records<'a>(
 
 async fn start_transactions<'a>(
     run: &'a mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
     plan: &Plan,
     dice: &mut Dice,
 ) -> Result<&'a mut Run> {
@@ -191,10 +196,10 @@ async fn marks(run: &Run) -> Marks {
 pub struct Sum {
     runs: usize,
     stuck: usize,
-    faults: BTreeMap<Tp, usize>,
+    faults: BTreeMap<HistoryPartition, usize>,
     acked: usize,
     unknown: usize,
-    transactions: TransactionFigures,
+    transactions: TransactionStatistics,
     lost: usize,
     duplicates: usize,
     out_of_order: usize,
@@ -211,13 +216,16 @@ impl Sum {
             return;
         };
         for (name, count) in &verdict.figures.faults {
-            *self.faults.entry(Tp::clone(name)).or_default() += count;
+            *self
+                .faults
+                .entry(HistoryPartition::clone(name))
+                .or_default() += count;
         }
         self.acked += verdict.figures.acked;
         self.unknown += verdict.figures.unknown;
         self.transactions += verdict.figures.transactions;
         self.gap_ns = self.gap_ns.max(verdict.figures.gap_ns);
-        let (lost, duplicates) = (lost(verdict), verdict.count(&[Anomaly::Duplicated]));
+        let (lost, duplicates) = (lost(verdict), verdict.count(&[AnomalyKind::Duplicated]));
         let out_of_order = verdict.count(&OUT_OF_ORDER);
         self.lost += lost;
         self.duplicates += duplicates;
@@ -238,7 +246,11 @@ impl Sum {
     }
 }
 
-const OUT_OF_ORDER: [Anomaly; 3] = [Anomaly::Skipped, Anomaly::OutOfOrder, Anomaly::Overtaken];
+const OUT_OF_ORDER: [AnomalyKind; 3] = [
+    AnomalyKind::Skipped,
+    AnomalyKind::OutOfOrder,
+    AnomalyKind::Overtaken,
+];
 
 fn lost(verdict: &Verdict) -> usize {
     verdict.count(&LOST)

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use client::Admin;
-use lab::check::figures::{Figures, figures};
-use lab::check::files::{self, Replica};
-use lab::check::{self, Anomaly, Finding};
-use lab::cluster::{Cluster, Layout, Target};
-use lab::history::{Recorder, TopicAct, Tp, What};
+use lab::check::files::{self, ReplicaFolder};
+use lab::check::statistics::{RunStatistics, figures};
+use lab::check::{self, AnomalyFinding, AnomalyKind};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, TopicAction};
 use lab::load::scan::{end_offset, scan};
-use lab::load::{Load, LoadSpec};
+use lab::load::{LoadSpec, RunningLoad};
 use tokio::time::{Instant, sleep};
 use types::TopicPartition;
 
@@ -35,21 +35,21 @@ const WARM_UP: Duration = Duration::from_millis(500);
 const SHOWN_MAX: usize = 20;
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// The anomalies that are the loss of an acknowledged record.
-pub(crate) const LOST: [Anomaly; 4] = [
-    Anomaly::PassedOver,
-    Anomaly::Lost,
-    Anomaly::Vanished,
-    Anomaly::TransactionLost,
+pub(crate) const LOST: [AnomalyKind; 4] = [
+    AnomalyKind::PassedOver,
+    AnomalyKind::Lost,
+    AnomalyKind::Vanished,
+    AnomalyKind::TransactionLost,
 ];
 
 /// A running cluster with its load.
 #[derive(Debug)]
 pub struct Run {
     /// The cluster, for faults.
-    pub cluster: Cluster,
+    pub cluster: LabCluster,
     /// The history of the run.
-    pub recorder: Recorder,
-    loads: Vec<Load>,
+    pub recorder: HistoryRecorder,
+    loads: Vec<RunningLoad>,
     groups: Vec<Group>,
     transactions: Option<Transactions>,
 }
@@ -58,9 +58,9 @@ pub struct Run {
 #[derive(Debug, Clone)]
 pub struct Verdict {
     /// The anomalies.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<AnomalyFinding>,
     /// The statistics.
-    pub figures: Figures,
+    pub figures: RunStatistics,
 }
 
 impl Run {
@@ -68,12 +68,12 @@ impl Run {
     ///
     /// # Errors
     /// The cluster does not become ready, or its servers do not have the requested number of threads.
-    pub async fn start(target: &Target, layout: Layout) -> Result<Self> {
-        let cluster = Cluster::start(target, layout).await?;
+    pub async fn start(target: &ServerInstallation, layout: ClusterLayout) -> Result<Self> {
+        let cluster = LabCluster::start(target, layout).await?;
         threads::check(&cluster)?;
         Ok(Self {
             cluster,
-            recorder: Recorder::new(),
+            recorder: HistoryRecorder::new(),
             loads: Vec::new(),
             groups: Vec::new(),
             transactions: None,
@@ -85,7 +85,11 @@ impl Run {
     ///
     /// # Errors
     /// The cluster does not become ready, or does not take records.
-    pub async fn with_load(target: &Target, layout: Layout, partition_count: i32) -> Result<Self> {
+    pub async fn with_load(
+        target: &ServerInstallation,
+        layout: ClusterLayout,
+        partition_count: i32,
+    ) -> Result<Self> {
         let mut run = Self::start(target, layout).await?;
         run.add_load(LoadSpec::new("t", partition_count)).await?;
         Ok(run)
@@ -107,7 +111,7 @@ impl Run {
     pub async fn load_on(&mut self, spec: LoadSpec) -> Result<()> {
         let bootstrap = self.cluster.bootstrap();
         self.loads
-            .push(Load::start(spec, &bootstrap, &self.recorder));
+            .push(RunningLoad::start(spec, &bootstrap, &self.recorder));
         self.until_acked(WRITTEN_WITHIN).await?;
         sleep(WARM_UP).await;
         Ok(())
@@ -156,7 +160,7 @@ impl Run {
         for spec in transactions::loads(self.cluster.layout().has_racks) {
             self.create(&spec).await?;
             self.loads
-                .push(Load::start(spec, &bootstrap, &self.recorder));
+                .push(RunningLoad::start(spec, &bootstrap, &self.recorder));
         }
         let started = Transactions::start(protocol, &bootstrap, &self.recorder, self.cluster.dir());
         let transactions = self.transactions.insert(started.await?);
@@ -183,14 +187,15 @@ impl Run {
         let admin = self.cluster.admin().await?;
         let id = create_topic(&admin, &spec.topic, spec.partition_count).await?;
         let id = id.to_string();
-        self.topic(TopicAct::Created, &spec.topic, &id);
+        self.topic(TopicAction::Created, &spec.topic, &id);
         Ok(id)
     }
 
     /// Records what happened to a topic.
-    pub fn topic(&self, act: TopicAct, name: &str, id: &str) {
+    pub fn topic(&self, act: TopicAction, name: &str, id: &str) {
         let (name, id) = (name.into(), id.into());
-        self.recorder.record(0, What::Topic { act, name, id });
+        self.recorder
+            .record(0, HistoryEventKind::Topic { act, name, id });
     }
 
     /// An admin client of the cluster.
@@ -213,7 +218,8 @@ impl Run {
 
     fn fault(&self, name: &str, is_over: bool) {
         let name = name.into();
-        self.recorder.record(0, What::Fault { name, is_over });
+        self.recorder
+            .record(0, HistoryEventKind::Fault { name, is_over });
     }
 
     /// Waits until every partition has acknowledged a new record.
@@ -221,9 +227,9 @@ impl Run {
     /// # Errors
     /// A partition has not in time.
     pub async fn until_acked(&self, at_most: Duration) -> Result<()> {
-        let specs = self.loads.iter().map(Load::spec);
+        let specs = self.loads.iter().map(RunningLoad::spec);
         let written = specs.filter(|spec| spec.producer_count > 0);
-        let all: Vec<Tp> = written.flat_map(LoadSpec::tps).collect();
+        let all: Vec<HistoryPartition> = written.flat_map(LoadSpec::tps).collect();
         self.until_acked_in(&all, at_most).await
     }
 
@@ -231,7 +237,7 @@ impl Run {
     ///
     /// # Errors
     /// A partition has not in time.
-    pub async fn until_acked_in(&self, tps: &[Tp], at_most: Duration) -> Result<()> {
+    pub async fn until_acked_in(&self, tps: &[HistoryPartition], at_most: Duration) -> Result<()> {
         let since = self.recorder.now_ns();
         let deadline = Instant::now() + at_most;
         for tp in tps {
@@ -292,7 +298,7 @@ impl Run {
             findings.extend(self.compare_files(&admin, spec).await?);
         }
         let steady = specs.iter().filter(|spec| spec.producer_count > 0);
-        let steady: Vec<Tp> = steady.flat_map(LoadSpec::tps).collect();
+        let steady: Vec<HistoryPartition> = steady.flat_map(LoadSpec::tps).collect();
         let history = self.recorder.events();
         findings.extend(check::check(&history));
         Ok(Verdict {
@@ -301,7 +307,7 @@ impl Run {
         })
     }
 
-    async fn compare_files(&self, admin: &Admin, spec: &LoadSpec) -> Result<Vec<Finding>> {
+    async fn compare_files(&self, admin: &Admin, spec: &LoadSpec) -> Result<Vec<AnomalyFinding>> {
         let cluster = admin.client().all_topics().await?;
         let topic = cluster
             .topics
@@ -311,11 +317,11 @@ impl Run {
         for partition in &topic.partitions {
             let key = TopicPartition::new(spec.topic.as_str(), partition.index);
             let below = end_offset(admin, &key).await?;
-            let replica = |node: &i32| Replica {
+            let replica = |node: &i32| ReplicaFolder {
                 node: *node,
                 dir: self.cluster.data_dir(*node).join(key.to_string()),
             };
-            let replicas: Vec<Replica> = partition.replicas.iter().map(replica).collect();
+            let replicas: Vec<ReplicaFolder> = partition.replicas.iter().map(replica).collect();
             findings.extend(files::compare(&spec.tp(partition.index), &replicas, below)?);
         }
         Ok(findings)
@@ -338,7 +344,7 @@ impl Verdict {
 
     /// The number of anomalies of these kinds.
     #[must_use]
-    pub fn count(&self, checks: &[Anomaly]) -> usize {
+    pub fn count(&self, checks: &[AnomalyKind]) -> usize {
         let mine = self.findings.iter().filter(|f| checks.contains(&f.anomaly));
         mine.count()
     }

@@ -1,7 +1,7 @@
 //! Checks that the servers of a cluster run on the number of request threads that the environment asks for.
 
 use anyhow::{Context as _, Result, ensure};
-use lab::cluster::{Cluster, Kind, REQUEST_THREADS, Target};
+use lab::cluster::{LabCluster, REQUEST_THREADS, ServerInstallation, ServerSoftware};
 
 /// The name of the main thread, and of all threads of the runtime that serves requests.
 const THREAD_NAME: &str = "raudal";
@@ -11,14 +11,15 @@ const THREAD_NAME: &str = "raudal";
 ///
 /// # Errors
 /// A node has too few threads, so that a test would pass without showing what it claims.
-pub(crate) fn check(cluster: &Cluster) -> Result<()> {
+pub(crate) fn check(cluster: &LabCluster) -> Result<()> {
     let target = cluster.target();
     // Versions before 0.3.0 do not have the key.
-    let is_former = Target::former().is_ok_and(|former| former.program() == target.program());
+    let is_former =
+        ServerInstallation::former().is_ok_and(|former| former.program() == target.program());
     let Ok(wanted) = std::env::var(REQUEST_THREADS) else {
         return Ok(());
     };
-    if target.kind != Kind::Raudal || is_former {
+    if target.kind != ServerSoftware::Raudal || is_former {
         return Ok(());
     }
     let wanted: usize = wanted.parse().context(REQUEST_THREADS)?;

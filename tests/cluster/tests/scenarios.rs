@@ -8,15 +8,15 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use cluster_tests::scenario::{Scenario, all};
-use lab::cluster::{Kind, Target};
+use lab::cluster::{ServerInstallation, ServerSoftware};
 use libtest_mimic::{Arguments, Failed, Trial};
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
     arguments.test_threads.get_or_insert(1);
     let mut trials = Vec::new();
-    for kind in [Kind::Raudal, Kind::ApacheKafka] {
-        let target = Target::find(kind);
+    for kind in [ServerSoftware::Raudal, ServerSoftware::ApacheKafka] {
+        let target = ServerInstallation::find(kind);
         for scenario in all() {
             trials.push(trial(kind, target.clone(), scenario));
         }
@@ -24,7 +24,11 @@ fn main() -> ExitCode {
     libtest_mimic::run(&arguments, trials).exit_code()
 }
 
-fn trial(kind: Kind, target: Result<Target, &'static str>, scenario: Scenario) -> Trial {
+fn trial(
+    kind: ServerSoftware,
+    target: Result<ServerInstallation, &'static str>,
+    scenario: Scenario,
+) -> Trial {
     let reason = reason_to_leave_out(kind, &target, &scenario);
     let run = move || match target {
         Ok(target) => play(&target, scenario).map_err(|error| Failed::from(format!("{error:#}"))),
@@ -38,21 +42,21 @@ fn trial(kind: Kind, target: Result<Target, &'static str>, scenario: Scenario) -
 }
 
 fn reason_to_leave_out(
-    kind: Kind,
-    target: &Result<Target, &'static str>,
+    kind: ServerSoftware,
+    target: &Result<ServerInstallation, &'static str>,
     scenario: &Scenario,
 ) -> Option<&'static str> {
     let is_quick = match kind {
-        Kind::Raudal => scenario.is_quick,
-        Kind::ApacheKafka => scenario.is_control,
+        ServerSoftware::Raudal => scenario.is_quick,
+        ServerSoftware::ApacheKafka => scenario.is_control,
     };
     if let Err(missing) = target {
         return Some(missing);
     }
-    if scenario.is_beyond_kafka && kind == Kind::ApacheKafka {
+    if scenario.is_beyond_kafka && kind == ServerSoftware::ApacheKafka {
         return Some("asks for more than Apache Kafka promises");
     }
-    if scenario.needs_root && !lab::cluster::may_mount() {
+    if scenario.needs_root && !lab::cluster::can_mount() {
         return Some("needs root to mount a small disk");
     }
     if scenario.needs_java && lab::cluster::java_libs().is_none() {
@@ -62,10 +66,10 @@ fn reason_to_leave_out(
         return Some("needs what tests/interop/run installs");
     }
     if scenario.needs_former {
-        match (kind, Target::former()) {
-            (Kind::ApacheKafka, _) => return Some("is about versions of Raudal"),
-            (Kind::Raudal, Err(missing)) => return Some(missing),
-            (Kind::Raudal, Ok(_)) => {}
+        match (kind, ServerInstallation::former()) {
+            (ServerSoftware::ApacheKafka, _) => return Some("is about versions of Raudal"),
+            (ServerSoftware::Raudal, Err(missing)) => return Some(missing),
+            (ServerSoftware::Raudal, Ok(_)) => {}
         }
     }
     let wants_all = std::env::var_os("CHAOS_ALL").is_some();
@@ -73,7 +77,7 @@ fn reason_to_leave_out(
 }
 
 #[expect(clippy::print_stdout, reason = "the output of the program")]
-fn play(target: &Target, scenario: Scenario) -> Result<()> {
+fn play(target: &ServerInstallation, scenario: Scenario) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

@@ -7,7 +7,7 @@ use apache_avro::schema_compatibility::{Compatibility, SchemaCompatibility};
 use apache_avro::types::Value as Datum;
 use apache_avro::writer::datum::GenericDatumWriter;
 use fastrand::Rng;
-use schemas::{Budget, Format, Schema};
+use schemas::{ParsedSchema, SchemaFormat, WorkBudget};
 use serde_json::{Value, json};
 
 use crate::{
@@ -180,8 +180,8 @@ fn change(rng: &mut Rng, schema: &mut Value) {
     }
 }
 
-fn parse_both(schema: &Value) -> (Option<Schema>, Option<apache_avro::Schema>) {
-    let ours = Schema::parse(Format::Avro, &schema.to_string(), &[]);
+fn parse_both(schema: &Value) -> (Option<ParsedSchema>, Option<apache_avro::Schema>) {
+    let ours = ParsedSchema::parse(SchemaFormat::Avro, &schema.to_string(), &[]);
     (ours.ok(), apache_avro::Schema::parse(schema.clone()).ok())
 }
 
@@ -248,7 +248,7 @@ pub(crate) fn compare_compatibility(rng: &mut Rng, agreements: &mut Agreements) 
         else {
             continue;
         };
-        let reasons = our_reader.cannot_read(&our_writer, &mut Budget::new(1_000_000));
+        let reasons = our_reader.cannot_read(&our_writer, &mut WorkBudget::new(1_000_000));
         let ours = reasons.is_ok_and(|reasons| reasons.is_empty());
         let theirs =
             SchemaCompatibility::can_read(&their_writer, &their_reader) == Ok(Compatibility::Full);

@@ -1,7 +1,7 @@
 //! JSON Schema against `jsonschema`: the same verdict on each record, in drafts 4 to 2020-12.
 
 use fastrand::Rng;
-use schemas::{Format, Schema};
+use schemas::{ParsedSchema, SchemaFormat};
 use serde_json::{Map, Value, json};
 
 use crate::{Agreements, Outcome, check, pick};
@@ -140,8 +140,8 @@ pub(crate) fn compare_records(rng: &mut Rng, agreements: &mut Agreements) -> Out
     let depth = rng.u8(1..4);
     let schema = json!({ "$schema": address, "allOf": [random_schema(rng, draft, depth, false)] });
     let refused = |error: &dyn std::fmt::Display| format!("{schema} is refused: {error}");
-    let ours =
-        Schema::parse(Format::Json, &schema.to_string(), &[]).map_err(|error| refused(&error))?;
+    let ours = ParsedSchema::parse(SchemaFormat::Json, &schema.to_string(), &[])
+        .map_err(|error| refused(&error))?;
     let theirs = jsonschema::validator_for(&schema).map_err(|error| refused(&error))?;
     for _ in 0..20 {
         let value = random_value(rng, 2);

@@ -11,7 +11,7 @@ mod xml;
 use std::process::ExitCode;
 
 use fastrand::Rng;
-use schemas::{Budget, Schema};
+use schemas::{ParsedSchema, WorkBudget};
 
 /// The differences that are printed for each comparison.
 const SHOWN_MAX: usize = 5;
@@ -110,8 +110,8 @@ fn random_long(rng: &mut Rng) -> i64 {
     pick(rng, &[0, i64::MIN, i64::MAX, any, any, any])
 }
 
-fn check(schema: &Schema, bytes: &[u8]) -> schemas::Result<()> {
-    schema.check(bytes.into(), &mut Budget::for_record(bytes.len()))
+fn check(schema: &ParsedSchema, bytes: &[u8]) -> schemas::Result<()> {
+    schema.check(bytes.into(), &mut WorkBudget::for_record(bytes.len()))
 }
 
 fn is_refused_for(checked: &schemas::Result<()>, reason: &str) -> bool {
@@ -120,15 +120,15 @@ fn is_refused_for(checked: &schemas::Result<()>, reason: &str) -> bool {
         .is_err_and(|error| error.to_string().ends_with(reason))
 }
 
-fn decode(schema: &Schema, bytes: &[u8]) -> Result<String, String> {
-    let json = schema.decode(bytes.into(), &mut Budget::for_record(bytes.len()));
+fn decode(schema: &ParsedSchema, bytes: &[u8]) -> Result<String, String> {
+    let json = schema.decode(bytes.into(), &mut WorkBudget::for_record(bytes.len()));
     json.map(|json| json.get().to_owned())
         .map_err(|error| format!("{bytes:?} is not decoded: {error}"))
 }
 
-fn encode(schema: &Schema, json: &str) -> Result<Vec<u8>, String> {
+fn encode(schema: &ParsedSchema, json: &str) -> Result<Vec<u8>, String> {
     let (value, mut bytes) = (serde_json::from_str(json).expect("JSON"), Vec::new());
-    let encoded = schema.encode(value, &mut bytes, &mut Budget::for_record(json.len()));
+    let encoded = schema.encode(value, &mut bytes, &mut WorkBudget::for_record(json.len()));
     encoded
         .map(|()| bytes)
         .map_err(|error| format!("{json} is not encoded: {error}"))

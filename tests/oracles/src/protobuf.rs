@@ -6,7 +6,7 @@ use fastrand::Rng;
 use prost_reflect::prost::encoding::{WireType, encode_key, encode_varint};
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, SerializeOptions};
 use protox::file::{ChainFileResolver, File, FileResolver, GoogleFileResolver};
-use schemas::{Format, Schema};
+use schemas::{ParsedSchema, SchemaFormat};
 use serde_json::Value;
 
 use crate::{
@@ -43,7 +43,7 @@ impl FileResolver for OwnFile {
     }
 }
 
-static SCHEMAS: LazyLock<(Schema, MessageDescriptor)> = LazyLock::new(|| {
+static SCHEMAS: LazyLock<(ParsedSchema, MessageDescriptor)> = LazyLock::new(|| {
     let mut files = ChainFileResolver::new();
     files.add(OwnFile);
     files.add(GoogleFileResolver::new());
@@ -54,7 +54,7 @@ static SCHEMAS: LazyLock<(Schema, MessageDescriptor)> = LazyLock::new(|| {
         .get_message_by_name("M")
         .expect("the message");
     (
-        Schema::parse(Format::Protobuf, TEXT, &[]).expect("a valid file"),
+        ParsedSchema::parse(SchemaFormat::Protobuf, TEXT, &[]).expect("a valid file"),
         theirs,
     )
 });

@@ -1,7 +1,7 @@
 //! XML: the syntax against roxmltree, and content models against the equivalent regular expressions.
 
 use fastrand::Rng;
-use schemas::{Format, Schema};
+use schemas::{ParsedSchema, SchemaFormat};
 
 use crate::{Agreements, Outcome, check, is_refused_for, pick};
 
@@ -71,10 +71,10 @@ fn random_content(rng: &mut Rng, depth: u8) -> String {
     (0..rng.usize(..4)).map(|_| part(rng)).collect()
 }
 
-fn schema(element: &str) -> Schema {
+fn schema(element: &str) -> ParsedSchema {
     let text =
         format!("<xs:schema xmlns:xs='http://www.w3.org/2001/XMLSchema'>{element}</xs:schema>");
-    Schema::parse(Format::Xml, &text, &[]).expect("a valid schema")
+    ParsedSchema::parse(SchemaFormat::Xml, &text, &[]).expect("a valid schema")
 }
 
 pub(crate) fn compare_syntax(rng: &mut Rng, agreements: &mut Agreements) -> Outcome {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use anyhow::{Result, ensure};
-use config::{Key, Mode, Scope, documentation, has_effect, keys};
+use config::{ConfigKey, ConfigKeyScope, UpdateMode, documentation, has_effect, keys};
 
 /// Where the page is, from the root.
 pub(super) const PATH: &str = "docs/configuration.md";
@@ -162,8 +162,8 @@ const COMPUTED: &[(&str, &str)] = &[(
 /// The text of the page.
 pub(super) fn page() -> Result<String> {
     let mut page = HEAD.to_owned();
-    let mut groups: Vec<Vec<&Key>> = vec![Vec::new(); GROUPS.len()];
-    for key in acting(Scope::Broker) {
+    let mut groups: Vec<Vec<&ConfigKey>> = vec![Vec::new(); GROUPS.len()];
+    for key in acting(ConfigKeyScope::Broker) {
         let fits = |(_, starts): &(&str, &[&str])| starts.iter().any(|s| key.name().starts_with(s));
         let place = GROUPS.iter().position(fits);
         let group = place.and_then(|place| groups.get_mut(place));
@@ -177,48 +177,48 @@ pub(super) fn page() -> Result<String> {
     for ((title, _), keys) in GROUPS.iter().zip(groups) {
         write!(page, "\n## {title}\n\n")?;
         for key in keys {
-            entry(&mut page, Scope::Broker, key, change(key))?;
+            entry(&mut page, ConfigKeyScope::Broker, key, change(key))?;
         }
     }
     page.push_str("\n## Topics\n\nAll topic configs can be changed dynamically with `kcli config set topic/NAME`.\n\n");
-    for key in acting(Scope::Topic) {
-        entry(&mut page, Scope::Topic, key, "")?;
+    for key in acting(ConfigKeyScope::Topic) {
+        entry(&mut page, ConfigKeyScope::Topic, key, "")?;
     }
     page.push_str(
         "\n## Groups\n\nAll group configs can be changed dynamically with `kcli config set group/NAME`.\n\n",
     );
-    for key in acting(Scope::Group) {
-        entry(&mut page, Scope::Group, key, "")?;
+    for key in acting(ConfigKeyScope::Group) {
+        entry(&mut page, ConfigKeyScope::Group, key, "")?;
     }
     page.push_str(
         "\n## Subscriptions to client metrics\n\nAll subscription configs can be changed dynamically. See [Client metrics](monitoring.md#client-metrics-kip-714).\n\n",
     );
-    for key in acting(Scope::ClientMetrics) {
-        entry(&mut page, Scope::ClientMetrics, key, "")?;
+    for key in acting(ConfigKeyScope::ClientMetrics) {
+        entry(&mut page, ConfigKeyScope::ClientMetrics, key, "")?;
     }
     idle(&mut page)?;
     Ok(page)
 }
 
-fn acting(scope: Scope) -> impl Iterator<Item = &'static Key> {
-    let acts = move |key: &&Key| has_effect(scope, key.name());
+fn acting(scope: ConfigKeyScope) -> impl Iterator<Item = &'static ConfigKey> {
+    let acts = move |key: &&ConfigKey| has_effect(scope, key.name());
     keys(scope).iter().filter(acts)
 }
 
 /// Whether a node's key can change without a restart.
-fn change(key: &Key) -> &'static str {
-    let sentence = documentation(Scope::Broker, key.name()).unwrap_or_default();
+fn change(key: &ConfigKey) -> &'static str {
+    let sentence = documentation(ConfigKeyScope::Broker, key.name()).unwrap_or_default();
     if sentence.ends_with("a change at run time does nothing.") {
         return ", requires a restart";
     }
     match key.mode() {
-        Mode::ReadOnly => ", requires a restart",
-        Mode::PerBroker => ", dynamic per broker",
-        Mode::ClusterWide => ", dynamic",
+        UpdateMode::ReadOnly => ", requires a restart",
+        UpdateMode::PerBroker => ", dynamic per broker",
+        UpdateMode::ClusterWide => ", dynamic",
     }
 }
 
-fn entry(page: &mut String, scope: Scope, key: &Key, change: &str) -> Result<()> {
+fn entry(page: &mut String, scope: ConfigKeyScope, key: &ConfigKey, change: &str) -> Result<()> {
     let name = key.name();
     let kind = key.kind().name().to_lowercase();
     let computed = COMPUTED.iter().find(|(known, _)| *known == name);
@@ -266,12 +266,12 @@ fn idle(page: &mut String) -> Result<()> {
         "\n## Keys without effect\n\nThese keys are accepted in `server.properties`. A node lists them in its log at startup, and `raudal check-config`\nprints the reason for each. A security key is the exception: if ignoring its value could change who is trusted,\nthe node does not start.\n\n",
     );
     let scopes = [
-        Scope::Broker,
-        Scope::Topic,
-        Scope::Group,
-        Scope::ClientMetrics,
+        ConfigKeyScope::Broker,
+        ConfigKeyScope::Topic,
+        ConfigKeyScope::Group,
+        ConfigKeyScope::ClientMetrics,
     ];
-    let mut reasons: BTreeMap<&str, BTreeMap<&str, Scope>> = BTreeMap::new();
+    let mut reasons: BTreeMap<&str, BTreeMap<&str, ConfigKeyScope>> = BTreeMap::new();
     for scope in scopes {
         for key in keys(scope) {
             if !has_effect(scope, key.name()) {
@@ -290,7 +290,7 @@ fn idle(page: &mut String) -> Result<()> {
         let names: Vec<String> = names
             .iter()
             .map(|(name, scope)| match scope {
-                Scope::Broker => format!("`{name}`"),
+                ConfigKeyScope::Broker => format!("`{name}`"),
                 scope => format!("`{name}` ({scope})"),
             })
             .collect();

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use config::Properties;
-use config::server::{Listener, ServerConfig};
-use net::tls::{Acceptor, Invalid, Settings};
+use config::server::{ListenerConfig, ServerConfig};
+use net::tls::{ReloadingTlsAcceptor, TlsConfigError, TlsSettings};
 use tokio_util::sync::CancellationToken;
 
 use super::logins;
@@ -22,13 +22,13 @@ pub fn check(config: &ServerConfig) -> Result<(), BrokerError> {
 /// Reads the listener's certificates, if it has TLS, and checks those for its identity provider. Blocks.
 pub(crate) fn read(
     config: &ServerConfig,
-    listener: &Listener,
-) -> Result<Option<Arc<Acceptor>>, BrokerError> {
+    listener: &ListenerConfig,
+) -> Result<Option<Arc<ReloadingTlsAcceptor>>, BrokerError> {
     logins::check(config, listener)?;
     if !listener.protocol.has_tls() {
         return Ok(None);
     }
-    let acceptor = settings(&config.properties, listener).and_then(Acceptor::new);
+    let acceptor = settings(&config.properties, listener).and_then(ReloadingTlsAcceptor::new);
     let acceptor = acceptor.map_err(|source| BrokerError::Certificate {
         listener: listener.name.clone(),
         source,
@@ -36,8 +36,11 @@ pub(crate) fn read(
     Ok(Some(Arc::new(acceptor)))
 }
 
-pub(crate) fn settings(properties: &Properties, listener: &Listener) -> Result<Settings, Invalid> {
-    let settings = Settings::read(|key| config::tls::text(properties, &listener.name, key))?;
+pub(crate) fn settings(
+    properties: &Properties,
+    listener: &ListenerConfig,
+) -> Result<TlsSettings, TlsConfigError> {
+    let settings = TlsSettings::read(|key| config::tls::text(properties, &listener.name, key))?;
     Ok(settings.with_sasl(listener.protocol.has_sasl()))
 }
 
@@ -45,6 +48,10 @@ pub(crate) fn settings(properties: &Properties, listener: &Listener) -> Result<S
 ///
 /// # Cancel safety
 /// Dropping the future ends it.
-pub(crate) async fn follow(tls: Arc<Acceptor>, listener: String, stop: CancellationToken) {
+pub(crate) async fn follow(
+    tls: Arc<ReloadingTlsAcceptor>,
+    listener: String,
+    stop: CancellationToken,
+) {
     stop.run_until_cancelled(tls.follow(&listener)).await;
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::server::{Listener, Quorum, ServerConfig};
+use config::server::{ListenerConfig, QuorumVoters, ServerConfig};
 use config::{Properties, dynamic_security, security_keys};
-use metadata::{MetadataImage, ResourceKind};
-use net::tls::{Acceptor, Connector};
+use metadata::{ConfigResourceType, MetadataImage};
+use net::tls::{ReloadingTlsAcceptor, ReloadingTlsConnector};
 use parking_lot::Mutex;
-use security::sasl::Mechanism;
+use security::sasl::SaslMechanism;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -27,8 +27,8 @@ pub(crate) type SecurityConfigs = BTreeMap<String, String>;
 
 /// The security configs that are set for this broker at run time.
 pub(crate) fn configs(config: &ServerConfig, image: &MetadataImage) -> SecurityConfigs {
-    let all = image.configs_of(ResourceKind::Broker, &config.node_id.to_string());
-    let all = all.into_iter().flat_map(metadata::Configs::iter);
+    let all = image.configs_of(ConfigResourceType::Broker, &config.node_id.to_string());
+    let all = all.into_iter().flat_map(metadata::ResourceConfigs::iter);
     let own = all.filter(|(name, _)| security_keys::dynamic_listener_of(name).is_some());
     own.map(|(name, value)| (name.to_string(), value.to_string()))
         .collect()
@@ -42,7 +42,7 @@ pub(crate) fn properties(config: &ServerConfig, configs: &SecurityConfigs) -> Pr
     )
 }
 
-fn is_of(listener: &Listener, name: &str) -> bool {
+fn is_of(listener: &ListenerConfig, name: &str) -> bool {
     security_keys::dynamic_listener_of(name)
         .is_some_and(|named| listener.name.eq_ignore_ascii_case(named))
 }
@@ -61,14 +61,14 @@ pub(crate) fn validate(
     for name in named.iter().filter(|name| next.contains_key(*name)) {
         dynamic_security::check(config, &after, name).map_err(|why| format!("{name}: {why}"))?;
     }
-    let is_affected = |listener: &&Listener| {
+    let is_affected = |listener: &&ListenerConfig| {
         listener.protocol.has_tls() && named.iter().any(|name| is_of(listener, name))
     };
     for listener in config.listeners.broker.iter().filter(is_affected) {
         let checked = certificates::settings(&after, listener).and_then(|settings| {
-            Acceptor::new(settings.clone())?;
+            ReloadingTlsAcceptor::new(settings.clone())?;
             if listener.name == config.listeners.inter_broker_name
-                && !matches!(config.quorum, Quorum::Embedded)
+                && !matches!(config.quorum, QuorumVoters::Embedded)
             {
                 // Other brokers have the former truststore, or will get the new one.
                 settings.check_trusted_by(&certificates::settings(&before, listener)?)?;
@@ -84,8 +84,8 @@ pub(crate) fn validate(
 /// The parts of one listener that dynamic configs replace.
 #[derive(Clone)]
 pub(crate) struct ListenerSecurity {
-    listener: Listener,
-    pub(crate) acceptor: Option<Arc<Acceptor>>,
+    listener: ListenerConfig,
+    pub(crate) acceptor: Option<Arc<ReloadingTlsAcceptor>>,
     pub(crate) plain_users: PlainUsers,
     applied: SecurityConfigs,
 }
@@ -93,8 +93,8 @@ pub(crate) struct ListenerSecurity {
 impl ListenerSecurity {
     pub(crate) fn new(
         config: &ServerConfig,
-        listener: &Listener,
-        acceptor: Option<Arc<Acceptor>>,
+        listener: &ListenerConfig,
+        acceptor: Option<Arc<ReloadingTlsAcceptor>>,
     ) -> Self {
         let users = config
             .logins
@@ -143,7 +143,7 @@ impl ListenerSecurity {
         &self,
         config: &ServerConfig,
         configs: &SecurityConfigs,
-        connector: Option<&Connector>,
+        connector: Option<&ReloadingTlsConnector>,
     ) -> Result<(), String> {
         let properties = properties(config, configs);
         let users = self.replace_users(config, &properties);
@@ -163,7 +163,7 @@ impl ListenerSecurity {
         if config
             .logins
             .get(name)
-            .is_some_and(|logins| logins.mechanisms.contains(&Mechanism::Plain))
+            .is_some_and(|logins| logins.mechanisms.contains(&SaslMechanism::Plain))
         {
             // Earlier versions stored this key unchecked.
             dynamic_security::check(config, properties, &dynamic_security::plain_users_key(name))?;

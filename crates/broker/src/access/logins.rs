@@ -7,17 +7,19 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::oauthbearer::Tokens;
-use config::sasl::Logins;
-use config::server::{Listener, ServerConfig};
-use net::login::{Provider, Remote, Schedule};
-use net::server::Gate;
-use net::tls::Invalid;
+use config::oauthbearer::OAuthBearerConfig;
+use config::sasl::SaslServerConfig;
+use config::server::{ListenerConfig, ServerConfig};
+use net::login::{IdentityProvider, JwksRefreshSchedule, RemoteDocument};
+use net::server::SaslAuthenticator;
+use net::tls::TlsConfigError;
 use parking_lot::Mutex;
-use security::sasl::bearer::Identity;
-use security::sasl::scram::Credential;
-use security::sasl::{Accounts, Hash, Mechanism, Refused, Visitor, is_same_secret};
-use security::token::Token;
+use security::sasl::bearer::BearerIdentity;
+use security::sasl::scram::StoredScramCredential;
+use security::sasl::{
+    AuthenticatedUser, CredentialProvider, Hash, SaslError, SaslMechanism, is_same_secret,
+};
+use security::token::TokenInformation;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::error::BrokerError;
@@ -30,7 +32,7 @@ pub(crate) type PlainUsers = Arc<Mutex<BTreeMap<String, String>>>;
 ///
 /// # Errors
 /// [`BrokerError::Certificate`].
-pub(crate) fn check(config: &ServerConfig, listener: &Listener) -> Result<(), BrokerError> {
+pub(crate) fn check(config: &ServerConfig, listener: &ListenerConfig) -> Result<(), BrokerError> {
     let logins = config.logins.get(&listener.name);
     let Some(tokens) = logins.and_then(|logins| logins.tokens.as_ref()) else {
         return Ok(());
@@ -49,14 +51,14 @@ pub(crate) fn check(config: &ServerConfig, listener: &Listener) -> Result<(), Br
 pub(crate) fn gate(
     state: &Arc<BrokerState>,
     listener: &str,
-    logins: &Logins,
+    logins: &SaslServerConfig,
     passwords: PlainUsers,
-) -> Gate {
-    let has_scram = |it: &Mechanism| matches!(it, Mechanism::Scram(_));
+) -> SaslAuthenticator {
+    let has_scram = |it: &SaslMechanism| matches!(it, SaslMechanism::Scram(_));
     let has_delegations = state.config.tokens.delegation_token_secret_key.is_some()
         && logins.mechanisms.iter().any(has_scram);
     let has_tokens = logins.tokens.is_some() || has_delegations;
-    Gate {
+    SaslAuthenticator {
         mechanisms: logins.mechanisms.clone(),
         accounts: Arc::new(Users {
             state: Arc::clone(state),
@@ -74,25 +76,25 @@ pub(crate) fn gate(
     }
 }
 
-fn keys(tokens: &Tokens) -> Result<Remote, Invalid> {
-    Remote::new(tokens.keys.clone(), &tokens.trust)
+fn keys(tokens: &OAuthBearerConfig) -> Result<RemoteDocument, TlsConfigError> {
+    RemoteDocument::new(tokens.keys.clone(), &tokens.trust)
 }
 
 /// An identity provider whose keys are fetched as long as the listener is served.
 struct Issuer {
-    provider: Arc<Provider>,
+    provider: Arc<IdentityProvider>,
     _following: AbortOnDropHandle<Infallible>,
 }
 
 impl Issuer {
     /// Returns `None` if the settings are invalid, which [`check`] has reported at startup.
-    fn new(listener: &str, tokens: &Tokens) -> Option<Self> {
-        let schedule = Schedule {
+    fn new(listener: &str, tokens: &OAuthBearerConfig) -> Option<Self> {
+        let schedule = JwksRefreshSchedule {
             refresh: tokens.refresh,
             backoff: tokens.backoff,
             backoff_max: tokens.backoff_max,
         };
-        let provider = Provider::new(keys(tokens).ok()?, schedule, tokens.expected.clone());
+        let provider = IdentityProvider::new(keys(tokens).ok()?, schedule, tokens.expected.clone());
         let provider = Arc::new(provider);
         let (following, listener) = (Arc::clone(&provider), listener.to_owned());
         let following = tokio::spawn(async move { following.follow(&listener).await });
@@ -114,12 +116,12 @@ struct Users {
 }
 
 /// A cache of the SCRAM credentials of delegation tokens, because deriving them takes milliseconds.
-type TokenKeys = HashMap<(Hash, Arc<str>), Credential>;
+type TokenKeys = HashMap<(Hash, Arc<str>), StoredScramCredential>;
 
 impl Users {
     /// The SCRAM credential of a token. It has the salt of an unknown user, which hides whether the token exists.
     /// Returns `None` if the node has no `delegation.token.secret.key`, or a different one.
-    fn keys_of(&self, hash: Hash, token: &Token) -> Option<Credential> {
+    fn keys_of(&self, hash: Hash, token: &TokenInformation) -> Option<StoredScramCredential> {
         let key = (hash, Arc::clone(&token.id));
         if let Some(known) = self.token_keys.lock().get(&key) {
             return Some(known.clone());
@@ -130,7 +132,7 @@ impl Users {
             .tokens
             .delegation_token_secret_key
             .as_ref()?;
-        let Credential {
+        let StoredScramCredential {
             salt, iterations, ..
         } = self.unknown(hash, &token.id);
         let credential = secret.credential_of(hash, token, salt, iterations)?;
@@ -145,21 +147,21 @@ impl Users {
     }
 
     /// A fake SCRAM credential for a user or token that does not exist.
-    fn unknown(&self, hash: Hash, name: &str) -> Credential {
+    fn unknown(&self, hash: Hash, name: &str) -> StoredScramCredential {
         let image = self.state.image();
         // All brokers have the same users, so they make up the same salt, and ask for the iterations of a real user.
         let mut users = image.scram_credentials();
         let Some((_, _, first)) = users.next() else {
-            return Credential::made_up(hash, name, &self.secret);
+            return StoredScramCredential::decoy(hash, name, &self.secret);
         };
-        Credential {
+        StoredScramCredential {
             iterations: first.iterations,
-            ..Credential::made_up(hash, name, &first.server_key)
+            ..StoredScramCredential::decoy(hash, name, &first.server_key)
         }
     }
 }
 
-impl Accounts for Users {
+impl CredentialProvider for Users {
     fn has_password(&self, user: &str, password: &str) -> bool {
         let passwords = self.passwords.lock();
         let known = passwords.get(user);
@@ -168,14 +170,18 @@ impl Accounts for Users {
         known.is_some() && is_same
     }
 
-    fn credential(&self, hash: Hash, user: &str) -> Credential {
+    fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential {
         match self.state.image().scram_credential(hash, user) {
             Some(credential) => (**credential).clone(),
             None => self.unknown(hash, user),
         }
     }
 
-    fn delegation(&self, hash: Hash, id: &str) -> (Credential, Option<Visitor>) {
+    fn delegation(
+        &self,
+        hash: Hash,
+        id: &str,
+    ) -> (StoredScramCredential, Option<AuthenticatedUser>) {
         let image = self.state.image();
         let now_ms = self.state.clock.wall_ms();
         let token = image.token(id).filter(|token| !token.has_expired(now_ms));
@@ -183,7 +189,7 @@ impl Accounts for Users {
         let Some((credential, token)) = known else {
             return (self.unknown(hash, id), None);
         };
-        let visitor = Visitor {
+        let visitor = AuthenticatedUser {
             principal: token.owner.clone(),
             expires_ms: Some(token.expires_ms.min(token.expires_at_the_latest_ms)),
             has_delegation_token: true,
@@ -191,10 +197,10 @@ impl Accounts for Users {
         (credential, Some(visitor))
     }
 
-    fn bearer(&self, token: &str) -> Result<Identity, Refused> {
+    fn bearer(&self, token: &str) -> Result<BearerIdentity, SaslError> {
         match &self.issuer {
             Some(issuer) => issuer.provider.check(token, self.state.clock.wall_ms()),
-            None => Err(Refused::Token(
+            None => Err(SaslError::Token(
                 "no OIDC identity provider is configured".to_owned(),
             )),
         }

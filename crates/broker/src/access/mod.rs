@@ -9,11 +9,11 @@ use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
 use config::server::ServerConfig;
-use coordinator::TopicFilter;
+use coordinator::DescribableTopics;
 use metadata::MetadataImage;
 use net::server::ConnectionContext;
 use security::Principal;
-use security::acl::{Caller, Guard, Operation, ResourceKind};
+use security::acl::{AuthorizationContext, Authorizer, Operation, ResourceKind};
 
 use crate::state::BrokerState;
 
@@ -49,7 +49,7 @@ impl ClientIdentity {
         &'a self,
         state: &'a BrokerState,
         image: &'a MetadataImage,
-    ) -> Guard<'a> {
+    ) -> Authorizer<'a> {
         guard(&state.config, image, self.principal.as_deref(), self.host)
     }
 }
@@ -69,7 +69,7 @@ pub(crate) fn guard_of<'a>(
     state: &'a BrokerState,
     image: &'a MetadataImage,
     connection: &'a ConnectionContext,
-) -> Guard<'a> {
+) -> Authorizer<'a> {
     let principal = connection.principal.as_deref();
     guard(&state.config, image, principal, connection.peer.ip())
 }
@@ -79,10 +79,10 @@ fn guard<'a>(
     image: &'a MetadataImage,
     principal: Option<&'a Principal>,
     host: IpAddr,
-) -> Guard<'a> {
+) -> Authorizer<'a> {
     match &config.access {
-        None => Guard::OPEN,
-        Some(policy) => Guard::of(Caller {
+        None => Authorizer::OPEN,
+        Some(policy) => Authorizer::of(AuthorizationContext {
             acls: image.acls(),
             policy,
             principal: principal.unwrap_or(&ANONYMOUS),
@@ -95,7 +95,7 @@ fn guard<'a>(
 pub(crate) fn topic_filter(
     state: &BrokerState,
     connection: &ConnectionContext,
-) -> Option<Arc<dyn TopicFilter>> {
+) -> Option<Arc<dyn DescribableTopics>> {
     state.config.access.as_ref()?;
     Some(Arc::new(AclTopicFilter {
         config: Arc::clone(&state.config),
@@ -109,10 +109,10 @@ struct AclTopicFilter {
     identity: ClientIdentity,
 }
 
-impl TopicFilter for AclTopicFilter {
+impl DescribableTopics for AclTopicFilter {
     fn may_describe(&self, image: &MetadataImage, topic: &str) -> bool {
         let ClientIdentity { principal, host } = &self.identity;
-        guard(&self.config, image, principal.as_deref(), *host).may(
+        guard(&self.config, image, principal.as_deref(), *host).authorize(
             Operation::Describe,
             ResourceKind::Topic,
             topic,

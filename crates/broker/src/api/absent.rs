@@ -3,7 +3,7 @@
 //! Dashboards and exporters ask for all of them, and take a broker that lacks the API for one that is too old or
 //! broken. What would change something is not served.
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::share_group_describe::{
     self, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
 };
@@ -13,17 +13,20 @@ use protocol::messages::streams_group_describe::{
 use security::acl::{Operation, ResourceKind};
 use types::ErrorCode;
 
-use super::Ctx;
+use super::RequestContext;
 
 /// Why the group is not described: those who may not see it are not told that it does not exist.
-fn code_of(ctx: &Ctx<'_>, group_id: &str) -> ErrorCode {
-    match ctx.may(Operation::Describe, ResourceKind::Group, group_id) {
+fn code_of(ctx: &RequestContext<'_>, group_id: &str) -> ErrorCode {
+    match ctx.authorize(Operation::Describe, ResourceKind::Group, group_id) {
         true => ErrorCode::GroupIdNotFound,
         false => ErrorCode::GroupAuthorizationFailed,
     }
 }
 
-pub(crate) fn share_group_describe(ctx: &Ctx<'_>, request: ShareGroupDescribeRequest) -> Reply {
+pub(crate) fn share_group_describe(
+    ctx: &RequestContext<'_>,
+    request: ShareGroupDescribeRequest,
+) -> ServiceReply {
     let ids = request.group_ids.into_iter();
     let groups = ids.map(|group_id| share_group_describe::DescribedGroup {
         error_code: code_of(ctx, &group_id).to_wire(),
@@ -37,7 +40,10 @@ pub(crate) fn share_group_describe(ctx: &Ctx<'_>, request: ShareGroupDescribeReq
     })
 }
 
-pub(crate) fn streams_group_describe(ctx: &Ctx<'_>, request: StreamsGroupDescribeRequest) -> Reply {
+pub(crate) fn streams_group_describe(
+    ctx: &RequestContext<'_>,
+    request: StreamsGroupDescribeRequest,
+) -> ServiceReply {
     let ids = request.group_ids.into_iter();
     let groups = ids.map(|group_id| streams_group_describe::DescribedGroup {
         error_code: code_of(ctx, &group_id).to_wire(),

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use metadata::MetadataImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::decode_body;
 use protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
@@ -12,21 +12,21 @@ use protocol::messages::delete_acls::{
 use protocol::messages::describe_acls::{
     AclDescription, DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse,
 };
-use security::acl::{Acl, Filter, Operation, UnknownWord};
+use security::acl::{Acl, AclBindingFilter, AclFilterError, Operation};
 use types::ErrorCode;
 
 use super::cluster_wide::{WHY, access_refusal};
-use super::{Ctx, forward};
+use super::{RequestContext, forward};
 
 pub(super) const NO_AUTHORIZER: (ErrorCode, Str) = (
     ErrorCode::SecurityDisabled,
     Str::from_static("No Authorizer is configured."),
 );
 
-pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeAclsRequest) -> Reply {
+pub(crate) fn describe(ctx: &RequestContext<'_>, request: DescribeAclsRequest) -> ServiceReply {
     ctx.respond(&match &ctx.state.config.access {
         None => refused_description(NO_AUTHORIZER),
-        Some(_) if !ctx.may_with_cluster(Operation::Describe) => {
+        Some(_) if !ctx.authorize_cluster(Operation::Describe) => {
             refused_description((ErrorCode::ClusterAuthorizationFailed, WHY))
         }
         Some(_) => description(&ctx.image(), &request),
@@ -54,13 +54,13 @@ pub(super) fn description(
 fn described(
     image: &MetadataImage,
     request: &DescribeAclsRequest,
-) -> Result<DescribeAclsResponse, UnknownWord> {
+) -> Result<DescribeAclsResponse, AclFilterError> {
     let (resource, pattern) = (request.resource_type_filter, request.pattern_type_filter);
-    let filter = Filter {
+    let filter = AclBindingFilter {
         name: request.resource_name_filter.as_deref(),
         principal: request.principal_filter.as_deref(),
         host: request.host_filter.as_deref(),
-        ..Filter::of_wire(
+        ..AclBindingFilter::of_wire(
             resource,
             pattern,
             request.operation,
@@ -98,14 +98,14 @@ fn described(
     })
 }
 
-pub(crate) fn create(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    let Some(refusal) = refusal(ctx) else {
+pub(crate) fn create(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
+    let Some(error) = error(ctx) else {
         return forward::handle(ctx, body);
     };
     let Ok(request) = decode_body(body, ctx.version()) else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
-    ctx.respond(&refused_creation(&request, refusal))
+    ctx.respond(&refused_creation(&request, error))
 }
 
 pub(super) fn refused_creation(
@@ -122,14 +122,14 @@ pub(super) fn refused_creation(
     }
 }
 
-pub(crate) fn delete(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    let Some(refusal) = refusal(ctx) else {
+pub(crate) fn delete(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
+    let Some(error) = error(ctx) else {
         return forward::handle(ctx, body);
     };
     let Ok(request) = decode_body(body, ctx.version()) else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
-    ctx.respond(&refused_deletion(&request, refusal))
+    ctx.respond(&refused_deletion(&request, error))
 }
 
 pub(super) fn refused_deletion(
@@ -148,7 +148,7 @@ pub(super) fn refused_deletion(
 }
 
 /// Why the client cannot change the lists.
-fn refusal(ctx: &Ctx<'_>) -> Option<(ErrorCode, Str)> {
+fn error(ctx: &RequestContext<'_>) -> Option<(ErrorCode, Str)> {
     match ctx.state.config.access {
         None => Some(NO_AUTHORIZER),
         Some(_) => access_refusal(ctx),

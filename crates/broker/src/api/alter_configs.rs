@@ -7,18 +7,18 @@
 use std::sync::Arc;
 
 use config::security_keys::dynamic_listener_of;
-use metadata::ResourceKind;
-use net::server::Reply;
+use metadata::ConfigResourceType;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::encode_body;
 use protocol::messages::{alter_configs as legacy, incremental_alter_configs as incremental};
 use security::acl::Operation;
 use types::{ErrorCode, NodeId};
 
-use super::Ctx;
+use super::RequestContext;
 use super::describe_configs::{self, BROKER_LOGGER, check_broker_id};
 use super::forward::on_behalf;
-use super::partly::{Partly, hand_on, hand_on_later};
+use super::partial_forward::{PartialForward, forward_rest, forward_rest_later};
 use crate::access::dynamic_security::{self, SecurityConfigs};
 use crate::executor::workers::run_blocking;
 
@@ -29,19 +29,22 @@ pub(super) const LOG_LEVELS_ARE_FIXED: &str =
 
 /// Hands an `IncrementalAlterConfigs` on.
 pub(crate) fn handle_incremental(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     request: incremental::IncrementalAlterConfigsRequest,
-) -> Reply {
+) -> ServiceReply {
     handle(ctx, request)
 }
 
 /// Hands an `AlterConfigs` on.
-pub(crate) fn handle_legacy(ctx: &Ctx<'_>, request: legacy::AlterConfigsRequest) -> Reply {
+pub(crate) fn handle_legacy(
+    ctx: &RequestContext<'_>,
+    request: legacy::AlterConfigsRequest,
+) -> ServiceReply {
     handle(ctx, request)
 }
 
 /// What the two APIs have in common.
-trait Alter: Partly + Send + 'static {
+trait Alter: PartialForward + Send + 'static {
     type Resource;
     /// Whether a resource loses the configs that the request does not name.
     const REPLACES_ALL: bool;
@@ -87,7 +90,7 @@ macro_rules! alter {
             }
         }
 
-        impl Partly for $module::$request {
+        impl PartialForward for $module::$request {
             type Result = $module::$result;
 
             fn is_empty(&self) -> bool {
@@ -118,7 +121,7 @@ alter!(
     |_| true
 );
 
-fn handle<R: Alter>(ctx: &Ctx<'_>, mut request: R) -> Reply
+fn handle<R: Alter>(ctx: &RequestContext<'_>, mut request: R) -> ServiceReply
 where
     R::Response: Send,
 {
@@ -133,14 +136,14 @@ where
     let current = dynamic_security::configs(&config, &ctx.image());
     let (next, named) = security_changes(&mut request, &current);
     if named.is_empty() {
-        return hand_on(ctx, &request, refused);
+        return forward_rest(ctx, &request, refused);
     }
     let version = ctx.version();
     let Ok(body) = encode_body(&request, version) else {
-        return Reply::Close("request cannot be re-encoded");
+        return ServiceReply::Close("request cannot be re-encoded");
     };
     let mut forward = on_behalf(ctx, R::KEY, version, body);
-    hand_on_later::<R>(ctx, async move {
+    forward_rest_later::<R>(ctx, async move {
         let validated =
             run_blocking(move || dynamic_security::validate(&config, &current, &next, &named));
         if let Err(message) = validated.await.ok()? {
@@ -158,7 +161,7 @@ where
 }
 
 pub(super) const fn is_one_broker(kind: i8, name: &str) -> bool {
-    kind == ResourceKind::Broker.to_wire() && !name.is_empty()
+    kind == ConfigResourceType::Broker.to_wire() && !name.is_empty()
 }
 
 /// This broker's security configs after the request, and the keys that the request sets or deletes.
@@ -208,7 +211,7 @@ fn take_refused<R: Alter>(
 }
 
 /// Refuses changes that the client may not make.
-fn check_access(ctx: &Ctx<'_>, kind: i8, name: &str) -> Result<(), (ErrorCode, String)> {
+fn check_access(ctx: &RequestContext<'_>, kind: i8, name: &str) -> Result<(), (ErrorCode, String)> {
     describe_configs::check_access(ctx, Operation::AlterConfigs, kind, name)
         .map_err(|code| (code, "Authorization failed.".to_owned()))
 }

@@ -2,26 +2,26 @@
 
 use metadata::MetadataImage;
 use metadata::feature::FEATURES;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
 use protocol::{ApiKey, Str, frame};
 use types::{ErrorCode, NodeId};
 
-use super::{Ctx, SERVED};
-use crate::broker_metrics::subscriptions::Subscriptions;
+use super::{RequestContext, SERVED};
+use crate::broker_metrics::subscriptions::ClientTelemetryState;
 
 /// Advertised only while the cluster has a subscription, so that clients send nothing in vain.
 const TELEMETRY: [ApiKey; 2] = [ApiKey::GetTelemetrySubscriptions, ApiKey::PushTelemetry];
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: ApiVersionsRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: ApiVersionsRequest) -> ServiceReply {
     let own = (ctx.state.cluster_id(), ctx.state.node_id());
     if let Err(code) = check(&request, ctx.version(), own) {
-        return ctx.respond(&refusal(code));
+        return ctx.respond(&error(code));
     }
     let image = ctx.image();
-    if ctx.version() >= 3 && Subscriptions::exist(&image) {
+    if ctx.version() >= 3 && ClientTelemetryState::exist(&image) {
         let (name, version) = (
             &request.client_software_name,
             &request.client_software_version,
@@ -29,7 +29,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ApiVersionsRequest) -> Reply {
         let clients = &ctx.state.subscriptions.clients;
         clients.on_software(ctx.connection.id, name, version);
     }
-    let is_shown = |key: &&ApiKey| !TELEMETRY.contains(key) || Subscriptions::exist(&image);
+    let is_shown = |key: &&ApiKey| !TELEMETRY.contains(key) || ClientTelemetryState::exist(&image);
     let served = SERVED.iter().filter(is_shown);
     ctx.respond(&response(served, &image, ctx.version()))
 }
@@ -59,18 +59,18 @@ fn check_meant(request: &ApiVersionsRequest, own: (&str, NodeId)) -> Result<(), 
 
 /// The answer to a version that we do not have: in version 0, which every client understands, and with
 /// nothing in it but the versions of this API.
-pub(super) fn unsupported(correlation_id: i32) -> Reply {
+pub(super) fn unsupported(correlation_id: i32) -> ServiceReply {
     let response = ApiVersionsResponse {
         api_keys: vec![advertised(ApiKey::ApiVersions)],
-        ..refusal(ErrorCode::UnsupportedVersion)
+        ..error(ErrorCode::UnsupportedVersion)
     };
     match frame::encode_response(correlation_id, ApiKey::ApiVersions, 0, &response) {
-        Ok(segments) => Reply::Now(segments.into()),
-        Err(_) => Reply::Close("response cannot be encoded"),
+        Ok(segments) => ServiceReply::Now(segments.into()),
+        Err(_) => ServiceReply::Close("response cannot be encoded"),
     }
 }
 
-pub(super) fn refusal(code: ErrorCode) -> ApiVersionsResponse {
+pub(super) fn error(code: ErrorCode) -> ApiVersionsResponse {
     ApiVersionsResponse {
         error_code: code.to_wire(),
         ..ApiVersionsResponse::default()

@@ -1,4 +1,4 @@
-//! Raudal's own request ([`protocol::ask`]): a client asks this broker about itself.
+//! Raudal's own request ([`protocol::broker_query`]): a client asks this broker about itself.
 //!
 //! To add a subject, write `api/ask/<subject>.rs` with
 //! `pub(super) async fn answer(asking: Asking, question: …) -> Result<…, Refused>` and add its line to [`route`].
@@ -17,9 +17,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use net::server::{Answer, ConnectionContext, Reply};
-use protocol::ask::{self, ANSWER_BYTES_MAX, QUESTION_BYTES_MAX, Question};
-use security::acl::{Guard, Operation, ResourceKind};
+use net::server::{ConnectionContext, ResponseFrame, ServiceReply};
+use protocol::broker_query::{self, ANSWER_BYTES_MAX, BrokerQuery, QUESTION_BYTES_MAX};
+use security::acl::{Authorizer, Operation, ResourceKind};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use types::ErrorCode;
@@ -31,7 +31,7 @@ use crate::state::BrokerState;
 type Answering = BoxFuture<'static, Result<Bytes, Refused>>;
 
 /// The subjects, by the names that clients send.
-fn route(asking: Asking, question: &Question) -> Result<Answering, Refused> {
+fn route(asking: Asking, question: &BrokerQuery) -> Result<Answering, Refused> {
     let body = &question.body;
     match &*question.subject {
         "charts" => call(asking, body, |asking, question| {
@@ -49,14 +49,14 @@ fn route(asking: Asking, question: &Question) -> Result<Answering, Refused> {
     }
 }
 
-/// Answers a frame for which [`Question::is_in`] holds.
+/// Answers a frame for which [`BrokerQuery::is_in`] holds.
 pub(super) fn handle(
     state: &Arc<BrokerState>,
     connection: &ConnectionContext,
     frame: Bytes,
-) -> Reply {
-    let Ok(question) = Question::decode(frame) else {
-        return Reply::Close("malformed request");
+) -> ServiceReply {
+    let Ok(question) = BrokerQuery::decode(frame) else {
+        return ServiceReply::Close("malformed request");
     };
     let quota = RequestQuota::of_client(state, connection, question.client_id.as_ref());
     let asking = Asking {
@@ -68,17 +68,17 @@ pub(super) fn handle(
         quota.on_dispatched();
     }
     let correlation_id = question.correlation_id;
-    Reply::Later(Box::pin(async move {
+    ServiceReply::Later(Box::pin(async move {
         let (code, body) = match async { answering?.await }.await {
             Ok(body) => (ErrorCode::None, body),
             Err(refused) => (refused.code, refused.message.into()),
         };
-        let answer = ask::Answer {
+        let answer = broker_query::BrokerQueryResponse {
             correlation_id,
             error_code: code.to_wire(),
             body,
         };
-        Some(Answer {
+        Some(ResponseFrame {
             frame: answer.encode().ok()?,
             pause: quota.map_or(Duration::ZERO, |quota| quota.finish()),
         })
@@ -124,7 +124,7 @@ struct Asking {
 
 impl Asking {
     /// Calls `look` with the client's authorizer, to filter a response by the current ACLs.
-    fn with_guard<T>(&self, look: impl FnOnce(Guard<'_>) -> T) -> T {
+    fn with_guard<T>(&self, look: impl FnOnce(Authorizer<'_>) -> T) -> T {
         let image = Arc::clone(&self.state.image());
         look(self.identity.guard(&self.state, &image))
     }
@@ -139,7 +139,7 @@ impl Asking {
         resource: ResourceKind,
         name: &str,
     ) -> Result<(), Refused> {
-        if self.with_guard(|guard| guard.may(operation, resource, name)) {
+        if self.with_guard(|guard| guard.authorize(operation, resource, name)) {
             return Ok(());
         }
         let code = match resource {

@@ -4,12 +4,12 @@ use config::server::ServerConfig;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use protocol::{ApiKey, Str};
 
-use super::Ctx;
+use super::RequestContext;
 use crate::auto_create::{self, VERSION};
 use crate::coordinators::runtime::CoordinatorTopic;
 
 /// Sets the creation of these topics going, on behalf of the client that asked for them.
-pub(super) fn start(ctx: &Ctx<'_>, names: Vec<Str>) {
+pub(super) fn start(ctx: &RequestContext<'_>, names: Vec<Str>) {
     let (num_partitions, replication_factor) = counts(&ctx.state.config);
     let creatable = |name: &Str| CreatableTopic {
         name: name.clone(),
@@ -46,7 +46,7 @@ fn counts(config: &ServerConfig) -> (i32, i16) {
 }
 
 /// Starts to create a coordinator's topic. It has few replicas in a small cluster, and the controller adds more as brokers join.
-pub(super) fn start_internal(ctx: &Ctx<'_>, topic: &CoordinatorTopic) {
+pub(super) fn start_internal(ctx: &RequestContext<'_>, topic: &CoordinatorTopic) {
     let config = |name, value: &str| CreatableTopicConfig {
         name: Str::from_static(name),
         value: Some(value.into()),
@@ -66,7 +66,12 @@ pub(super) fn start_internal(ctx: &Ctx<'_>, topic: &CoordinatorTopic) {
     begin(ctx, names, By::Broker, creatable);
 }
 
-fn begin(ctx: &Ctx<'_>, names: Vec<Str>, by: By, creatable: impl Fn(&Str) -> CreatableTopic) {
+fn begin(
+    ctx: &RequestContext<'_>,
+    names: Vec<Str>,
+    by: By,
+    creatable: impl Fn(&Str) -> CreatableTopic,
+) {
     auto_create::begin(ctx.state, names, creatable, |body| {
         let mut request = super::forward::on_behalf(ctx, ApiKey::CreateTopics, VERSION, body);
         if by == By::Broker {

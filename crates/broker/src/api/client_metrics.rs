@@ -3,17 +3,17 @@
 
 use std::sync::Arc;
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::get_telemetry_subscriptions::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
 };
 use protocol::messages::push_telemetry::{PushTelemetryRequest, PushTelemetryResponse};
 use protocol::records::Compression;
-use telemetry::{Caller, Push, Refusal};
+use telemetry::{TelemetryCaller, TelemetryError, TelemetryPush};
 use tracing::debug;
 use types::{ErrorCode, Uuid};
 
-use super::Ctx;
+use super::RequestContext;
 use crate::random_id::random_uuid;
 
 /// In Kafka's order. Clients take the first one that they have.
@@ -24,7 +24,10 @@ const CODECS: [Compression; 4] = [
     Compression::Snappy,
 ];
 
-pub(crate) fn subscribe(ctx: &Ctx<'_>, request: GetTelemetrySubscriptionsRequest) -> Reply {
+pub(crate) fn subscribe(
+    ctx: &RequestContext<'_>,
+    request: GetTelemetrySubscriptionsRequest,
+) -> ServiceReply {
     let id = match request.client_instance_id {
         Uuid::ZERO => random_uuid(),
         known => known,
@@ -41,16 +44,16 @@ pub(crate) fn subscribe(ctx: &Ctx<'_>, request: GetTelemetrySubscriptionsRequest
             requested_metrics: terms.metrics().into_iter().map(Into::into).collect(),
             ..GetTelemetrySubscriptionsResponse::default()
         },
-        Err(refusal) => GetTelemetrySubscriptionsResponse {
-            error_code: code(refusal),
+        Err(error) => GetTelemetrySubscriptionsResponse {
+            error_code: code(error),
             ..GetTelemetrySubscriptionsResponse::default()
         },
     };
     ctx.respond(&response)
 }
 
-pub(crate) fn push(ctx: &Ctx<'_>, request: PushTelemetryRequest) -> Reply {
-    let push = Push {
+pub(crate) fn push(ctx: &RequestContext<'_>, request: PushTelemetryRequest) -> ServiceReply {
+    let push = TelemetryPush {
         subscription_id: request.subscription_id,
         is_last: request.terminating,
         compression: Compression::from_id(request.compression_type.cast_unsigned()),
@@ -63,15 +66,14 @@ pub(crate) fn push(ctx: &Ctx<'_>, request: PushTelemetryRequest) -> Reply {
     };
     let reader = &ctx.state.subscriptions.reader;
     match reader.run(move || clients.keep(&admitted)) {
-        Ok(kept) => {
-            ctx.respond_later(async { answer(kept.await.unwrap_or(Err(Refusal::Malformed))) })
-        }
-        Err(_busy) => ctx.respond(&answer(Err(Refusal::Crowded))),
+        Ok(kept) => ctx
+            .respond_later(async { answer(kept.await.unwrap_or(Err(TelemetryError::Malformed))) }),
+        Err(_busy) => ctx.respond(&answer(Err(TelemetryError::Crowded))),
     }
 }
 
-fn caller<'a>(ctx: &'a Ctx<'_>, id: Uuid) -> Caller<'a> {
-    Caller {
+fn caller<'a>(ctx: &'a RequestContext<'_>, id: Uuid) -> TelemetryCaller<'a> {
+    TelemetryCaller {
         connection: ctx.connection.id,
         peer: ctx.connection.peer,
         user: ctx.principal().as_str(),
@@ -80,23 +82,23 @@ fn caller<'a>(ctx: &'a Ctx<'_>, id: Uuid) -> Caller<'a> {
     }
 }
 
-fn answer(outcome: Result<(), Refusal>) -> PushTelemetryResponse {
+fn answer(outcome: Result<(), TelemetryError>) -> PushTelemetryResponse {
     PushTelemetryResponse {
         error_code: outcome.map_or_else(code, |()| ErrorCode::None.to_wire()),
         ..PushTelemetryResponse::default()
     }
 }
 
-fn code(refusal: Refusal) -> i16 {
+fn code(refusal: TelemetryError) -> i16 {
     debug!(%refusal, "rejected client metrics");
     let code = match refusal {
         // Clients come again after an interval.
-        Refusal::TooEarly | Refusal::Crowded => ErrorCode::ThrottlingQuotaExceeded,
-        Refusal::ReservedId | Refusal::Terminated => ErrorCode::InvalidRequest,
-        Refusal::UnknownSubscription => ErrorCode::UnknownSubscriptionId,
-        Refusal::UnknownCompression => ErrorCode::UnsupportedCompressionType,
-        Refusal::TooLarge => ErrorCode::TelemetryTooLarge,
-        Refusal::Malformed => ErrorCode::InvalidRecord,
+        TelemetryError::TooEarly | TelemetryError::Crowded => ErrorCode::ThrottlingQuotaExceeded,
+        TelemetryError::ReservedId | TelemetryError::Terminated => ErrorCode::InvalidRequest,
+        TelemetryError::UnknownSubscription => ErrorCode::UnknownSubscriptionId,
+        TelemetryError::UnknownCompression => ErrorCode::UnsupportedCompressionType,
+        TelemetryError::TooLarge => ErrorCode::TelemetryTooLarge,
+        TelemetryError::Malformed => ErrorCode::InvalidRecord,
     };
     code.to_wire()
 }

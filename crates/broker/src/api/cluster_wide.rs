@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use metadata::MetadataImage;
 use metadata::feature::{ACCESS_NEEDS, RaudalVersion};
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::decode_body;
 use protocol::messages::add_raft_voter::AddRaftVoterResponse;
@@ -22,15 +22,15 @@ use protocol::messages::update_features::UpdateFeaturesResponse;
 use security::acl::Operation;
 use types::ErrorCode;
 
-use super::{Ctx, forward, unregister_controller};
+use super::{RequestContext, forward, unregister_controller};
 
 const CODE: i16 = ErrorCode::ClusterAuthorizationFailed.to_wire();
 pub(super) const WHY: Str = Str::from_static("Cluster authorization failed.");
 
 macro_rules! guarded {
     ($($name:ident: $operation:ident, $response:ident, $go_on:path;)*) => {
-        $(pub(crate) fn $name(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-            if ctx.may_with_cluster(Operation::$operation) {
+        $(pub(crate) fn $name(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
+            if ctx.authorize_cluster(Operation::$operation) {
                 return $go_on(ctx, body);
             }
             ctx.respond(&$response {
@@ -53,8 +53,8 @@ guarded! {
 
 /// Why the client cannot change ACLs or users. Below the level that has them, the active controller may be of a version
 /// that does not know what is asked, and would not answer.
-pub(super) fn access_refusal(ctx: &Ctx<'_>) -> Option<(ErrorCode, Str)> {
-    if !ctx.may_with_cluster(Operation::Alter) {
+pub(super) fn access_refusal(ctx: &RequestContext<'_>) -> Option<(ErrorCode, Str)> {
+    if !ctx.authorize_cluster(Operation::Alter) {
         return Some((ErrorCode::ClusterAuthorizationFailed, WHY));
     }
     level_refusal(&ctx.image())
@@ -62,18 +62,18 @@ pub(super) fn access_refusal(ctx: &Ctx<'_>) -> Option<(ErrorCode, Str)> {
 
 /// Why no client can change ACLs or users at the cluster's feature level.
 pub(super) fn level_refusal(image: &MetadataImage) -> Option<(ErrorCode, Str)> {
-    let is_too_old = !RaudalVersion::of(image).keeps_access();
+    let is_too_old = !RaudalVersion::of(image).has_acls_and_scram();
     let needs = Str::from_static(ACCESS_NEEDS);
     is_too_old.then_some((ErrorCode::UnsupportedVersion, needs))
 }
 
 /// As Kafka does it, each partition is told, too.
-pub(crate) fn alter_partition_reassignments(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    if ctx.may_with_cluster(Operation::Alter) {
+pub(crate) fn alter_partition_reassignments(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
+    if ctx.authorize_cluster(Operation::Alter) {
         return forward::handle(ctx, body);
     }
     let Ok(request) = decode_body::<AlterPartitionReassignmentsRequest>(body, ctx.version()) else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
     let partition = |asked: &ReassignablePartition| ReassignablePartitionResponse {
         partition_index: asked.partition_index,
@@ -94,13 +94,13 @@ pub(crate) fn alter_partition_reassignments(ctx: &Ctx<'_>, body: Bytes) -> Reply
 }
 
 /// The oldest version has codes for partitions only.
-pub(crate) fn elect_leaders(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    if ctx.may_with_cluster(Operation::Alter) {
+pub(crate) fn elect_leaders(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
+    if ctx.authorize_cluster(Operation::Alter) {
         return forward::handle(ctx, body);
     }
     let version = ctx.version();
     let Ok(request) = decode_body::<ElectLeadersRequest>(body, version) else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
     let topics = request.topic_partitions.into_iter().flatten();
     let results = topics.map(|topic| ReplicaElectionResult {

@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use config::security_keys::dynamic_listener_of;
-use config::server::{Endpoint, ServerConfig};
+use config::server::{HostAndPort, ServerConfig};
 use metadata::MetadataImage;
-use net::server::{Answer, ConnectionContext, Limits, Reply, Service};
+use net::server::{ConnectionContext, ListenerLimits, RequestService, ResponseFrame, ServiceReply};
 use protocol::frame::{self, HeaderError, RequestHeader};
 use protocol::messages::describe_cluster::{
     DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
@@ -26,14 +26,14 @@ use protocol::messages::incremental_alter_configs::{
 use protocol::wire::{Reader, Segments};
 use protocol::{ApiKey, Message};
 use rpc::client::ForwardRequest;
-use rpc::transport::is_news;
+use rpc::transport::should_log;
 use rpc::{ControllerClient, ControllerView};
-use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use security::acl::{Authorizer, CLUSTER, Operation, ResourceKind};
 use tracing::{error, warn};
 use types::{Clock, ErrorCode, NodeId};
 
 use super::describe_cluster::{self, BROKERS, CONTROLLERS};
-use super::describe_configs::{BROKER_LOGGER, Describer};
+use super::describe_configs::{BROKER_LOGGER, ConfigDescriber};
 use super::view::operations;
 use super::{
     acls, alter_configs, api_versions, cluster_wide, describe_quorum, resource_names, sasl,
@@ -101,15 +101,15 @@ impl ControllerApis {
 
     /// The limits for the connections of all controller listeners together.
     #[must_use]
-    pub fn limits(&self) -> Limits {
+    pub fn limits(&self) -> ListenerLimits {
         let sockets = &self.config.sockets;
         let configured = usize::try_from(sockets.socket_request_max_bytes);
-        let mut limits = Limits {
+        let mut limits = ListenerLimits {
             max_frame_bytes: REQUEST_BYTES_MAX.min(configured.unwrap_or(usize::MAX)),
             max_in_flight_bytes: REQUEST_BYTES_MAX,
             max_listener_bytes: 16 * REQUEST_BYTES_MAX,
             idle: sockets.connections_max_idle,
-            ..Limits::default()
+            ..ListenerLimits::default()
         };
         limits.connections.max = CONNECTIONS_MAX;
         limits
@@ -125,7 +125,7 @@ impl ControllerApis {
             respond(header, &response)
         });
         match reply {
-            Reply::Now(answer) => Some(answer.frame),
+            ServiceReply::Now(answer) => Some(answer.frame),
             _ => None,
         }
     }
@@ -136,7 +136,7 @@ impl ControllerApis {
         connection: &ConnectionContext,
         header: &RequestHeader,
         body: Bytes,
-    ) -> Option<Reply> {
+    ) -> Option<ServiceReply> {
         let version = header.api_version;
         macro_rules! request {
             () => {
@@ -145,13 +145,13 @@ impl ControllerApis {
         }
         if !SERVED.contains(&header.api_key) {
             let reason = "controllers do not serve this API; use the port of a broker";
-            return Some(Reply::Close(reason));
+            return Some(ServiceReply::Close(reason));
         }
         let view = (self.viewer)();
         let image = &*view.image;
         let Some(cluster_id) = image.cluster_id() else {
             let reason = "this controller has no metadata until a majority of the voters is up";
-            return Some(Reply::Close(reason));
+            return Some(ServiceReply::Close(reason));
         };
         let acl_refusal = || match self.config.access {
             None => Some(acls::NO_AUTHORIZER),
@@ -162,7 +162,7 @@ impl ControllerApis {
                 let own = (cluster_id, self.config.node_id);
                 let response = match api_versions::check(&request!(), version, own) {
                     Ok(()) => api_versions::response(SERVED.iter(), image, version),
-                    Err(code) => api_versions::refusal(code),
+                    Err(code) => api_versions::error(code),
                 };
                 Some(respond(header, &response))
             }
@@ -179,7 +179,7 @@ impl ControllerApis {
             ApiKey::DescribeQuorum => {
                 let (request, header) = (request!(), header.clone());
                 let (controllers, config) = (self.controllers.clone(), Arc::clone(&self.config));
-                Some(Reply::Later(Box::pin(async move {
+                Some(ServiceReply::Later(Box::pin(async move {
                     let response =
                         describe_quorum::describe(&controllers, &config, request, version);
                     encode(&header, &response.await)
@@ -204,7 +204,7 @@ impl ControllerApis {
                 None => None,
             },
             ApiKey::UnregisterController => {
-                unregister_controller::refusal(image).map(|response| respond(header, &response))
+                unregister_controller::error(image).map(|response| respond(header, &response))
             }
             ApiKey::IncrementalAlterConfigs => {
                 Some(self.alter_configs(connection, header, &view, request!())?)
@@ -214,9 +214,9 @@ impl ControllerApis {
         Some(reply.unwrap_or_else(|| {
             let forwarded = self.forward(connection, header, image, body);
             let (id, key) = (header.correlation_id, header.api_key);
-            Reply::Later(Box::pin(async move {
+            ServiceReply::Later(Box::pin(async move {
                 let frame = frame::encode_response_with_body(id, key, version, &forwarded.await?);
-                frame.ok().map(Answer::from)
+                frame.ok().map(ResponseFrame::from)
             }))
         }))
     }
@@ -244,14 +244,11 @@ impl ControllerApis {
             BROKERS => {
                 let message = "The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of \
                                type BROKER";
-                return describe_cluster::refusal(
-                    ErrorCode::MismatchedEndpointType,
-                    message.into(),
-                );
+                return describe_cluster::error(ErrorCode::MismatchedEndpointType, message.into());
             }
             other => {
                 let message = format!("Unsupported endpoint type {other}").into();
-                return describe_cluster::refusal(ErrorCode::UnsupportedEndpointType, message);
+                return describe_cluster::error(ErrorCode::UnsupportedEndpointType, message);
             }
         }
         // The quorum knows the address of each controller's first listener only. On another listener this node
@@ -265,7 +262,7 @@ impl ControllerApis {
             None => {
                 let controllers = view.controllers.iter();
                 let nodes = controllers
-                    .filter_map(|(id, address)| Some(node(*id, &Endpoint::parse(address)?)));
+                    .filter_map(|(id, address)| Some(node(*id, &HostAndPort::parse(address)?)));
                 (view.active, nodes.collect())
             }
         };
@@ -275,7 +272,7 @@ impl ControllerApis {
             cluster_id: view.image.cluster_id().unwrap_or_default().into(),
             controller_id: active.unwrap_or(NodeId::NONE).0,
             brokers: nodes,
-            cluster_authorized_operations: operations::with_cluster(is_asked, Guard::OPEN),
+            cluster_authorized_operations: operations::with_cluster(is_asked, Authorizer::OPEN),
             ..DescribeClusterResponse::default()
         }
     }
@@ -285,7 +282,7 @@ impl ControllerApis {
         image: &MetadataImage,
         request: &DescribeConfigsRequest,
     ) -> DescribeConfigsResponse {
-        let describer = Describer {
+        let describer = ConfigDescriber {
             image,
             node_id: self.config.node_id,
             file: &self.config.properties,
@@ -317,7 +314,7 @@ impl ControllerApis {
         header: &RequestHeader,
         view: &ControllerView,
         mut request: IncrementalAlterConfigsRequest,
-    ) -> Option<Reply> {
+    ) -> Option<ServiceReply> {
         let mut own_results = Vec::new();
         request.resources.retain(|resource| {
             let (code, message) = match config_refusal(resource) {
@@ -336,7 +333,7 @@ impl ControllerApis {
         let body = frame::encode_body(&request, header.api_version).ok()?;
         let forwarded = self.forward(connection, header, &view.image, body);
         let header = header.clone();
-        Some(Reply::Later(Box::pin(async move {
+        Some(ServiceReply::Later(Box::pin(async move {
             let mut response: IncrementalAlterConfigsResponse =
                 frame::decode_body(forwarded.await?, header.api_version).ok()?;
             response.responses.extend(own_results);
@@ -383,17 +380,20 @@ impl ControllerApis {
     }
 }
 
-impl Service for ControllerApis {
-    fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> Reply {
+impl RequestService for ControllerApis {
+    fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> ServiceReply {
         with_header(frame, |header, body| {
             let reply = self.route(connection, header, body);
-            reply.unwrap_or(Reply::Close("malformed request"))
+            reply.unwrap_or(ServiceReply::Close("malformed request"))
         })
     }
 }
 
 /// Calls `handle` with the header and the body of a request.
-fn with_header(frame: Bytes, handle: impl FnOnce(&RequestHeader, Bytes) -> Reply) -> Reply {
+fn with_header(
+    frame: Bytes,
+    handle: impl FnOnce(&RequestHeader, Bytes) -> ServiceReply,
+) -> ServiceReply {
     let mut reader = Reader::new(frame);
     match frame::decode_request_header(&mut reader) {
         Ok(header) => handle(&header, reader.rest()),
@@ -402,18 +402,18 @@ fn with_header(frame: Bytes, handle: impl FnOnce(&RequestHeader, Bytes) -> Reply
             correlation_id,
             ..
         }) => api_versions::unsupported(correlation_id),
-        Err(_) => Reply::Close("bad request header"),
+        Err(_) => ServiceReply::Close("bad request header"),
     }
 }
 
 /// Admin clients begin with `DescribeCluster` and give up after its error, so no other request needs a response.
-fn deny(header: &RequestHeader) -> Reply {
+fn deny(header: &RequestHeader) -> ServiceReply {
     const REASON: &str = "Only super.users may send requests to a controller.";
     if header.api_key != ApiKey::DescribeCluster {
-        return Reply::Close(REASON);
+        return ServiceReply::Close(REASON);
     }
     let code = ErrorCode::ClusterAuthorizationFailed;
-    respond(header, &describe_cluster::refusal(code, REASON.into()))
+    respond(header, &describe_cluster::error(code, REASON.into()))
 }
 
 /// The caller may be a node with a wrong configuration, which this node's operator should see as well.
@@ -422,7 +422,7 @@ fn warn_of_login(connection: &ConnectionContext) {
          controller.listener.names must be the listener with this port; a client needs \
          another security.protocol";
     let peer = connection.peer.ip();
-    if is_news(&peer.to_string(), REASON) {
+    if should_log(&peer.to_string(), REASON) {
         warn!(listener = %connection.listener, %peer, reason = REASON, "rejected a caller");
     }
 }
@@ -457,7 +457,7 @@ fn only_deletes_controller_configs(view: &ControllerView, resource: &AlterConfig
         && (resource.configs.iter()).all(|config| config.config_operation == alter_configs::DELETE)
 }
 
-fn node(id: NodeId, endpoint: &Endpoint) -> DescribeClusterBroker {
+fn node(id: NodeId, endpoint: &HostAndPort) -> DescribeClusterBroker {
     DescribeClusterBroker {
         broker_id: id.0,
         host: endpoint.host.as_str().into(),
@@ -466,15 +466,18 @@ fn node(id: NodeId, endpoint: &Endpoint) -> DescribeClusterBroker {
     }
 }
 
-fn encode(header: &RequestHeader, response: &impl Message) -> Option<Answer> {
+fn encode(header: &RequestHeader, response: &impl Message) -> Option<ResponseFrame> {
     let (key, version) = (header.api_key, header.api_version);
     let frame = frame::encode_response(header.correlation_id, key, version, response);
     let log = |error: &_| error!(api = %key, version, %error, "response cannot be encoded");
-    frame.inspect_err(log).ok().map(Answer::from)
+    frame.inspect_err(log).ok().map(ResponseFrame::from)
 }
 
-fn respond(header: &RequestHeader, response: &impl Message) -> Reply {
-    encode(header, response).map_or(Reply::Close("response cannot be encoded"), Reply::Now)
+fn respond(header: &RequestHeader, response: &impl Message) -> ServiceReply {
+    encode(header, response).map_or(
+        ServiceReply::Close("response cannot be encoded"),
+        ServiceReply::Now,
+    )
 }
 
 #[cfg(test)]

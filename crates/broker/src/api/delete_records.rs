@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::MetadataImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
     DeleteRecordsTopicResult,
@@ -23,10 +23,10 @@ use tokio::time::timeout;
 use tracing::warn;
 use types::{ErrorCode, NodeId, Offset, is_internal_topic};
 
-use super::Ctx;
+use super::RequestContext;
 use super::lookup::{self, TopicRef};
-use crate::executor::timers::{Deadline, Expire};
-use crate::partition::{DeleteFailure, DeletionWait, Partition, WaitsThere};
+use crate::executor::purgatory::{DelayedOperation, PurgatoryGuard};
+use crate::partition::{DeleteRecordsError, DeletionWait, DeletionWaitGuard, Partition};
 use crate::state::BrokerState;
 
 /// "Everything that is committed", on the wire.
@@ -36,7 +36,7 @@ const NO_OFFSET: Offset = -1;
 /// This broker's own disk has at least so long: in Kafka its part is not subject to the request's timeout.
 const OWN_DISK_MIN: Duration = Duration::from_secs(5);
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteRecordsRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DeleteRecordsRequest) -> ServiceReply {
     let image = ctx.image();
     let mut deletion = Deletion {
         ctx,
@@ -74,7 +74,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteRecordsRequest) -> Reply {
         .workers
         .run(move || state.log_dirs.checkpoint_log_starts(&deleted));
     let time = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
-    let deadline = Deadline::new(&ctx.state.timers, time, Arc::clone(&wait) as _);
+    let deadline = PurgatoryGuard::new(&ctx.state.timers, time, Arc::clone(&wait) as _);
     let state = Arc::clone(ctx.state);
     ctx.respond_later(async move {
         let persisted = match persisting {
@@ -102,7 +102,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteRecordsRequest) -> Reply {
     })
 }
 
-impl Expire for DeletionWait {
+impl DelayedOperation for DeletionWait {
     fn expire(&self) {
         self.end();
     }
@@ -141,10 +141,10 @@ async fn wait_for_replicas(
 /// A partition whose records are deleted here, and perhaps not on its other replicas.
 struct Unfinished {
     /// Its topic's place in the response, and its own within that.
-    place: (usize, usize),
+    position: (usize, usize),
     /// The offset below which everything is to be gone.
     before: Offset,
-    there: WaitsThere,
+    there: DeletionWaitGuard,
 }
 
 impl Unfinished {
@@ -189,8 +189,8 @@ impl Unfinished {
     }
 
     fn finish(&self, answer: &mut DeleteRecordsResponse, code: ErrorCode, low_watermark: Offset) {
-        let topic = answer.topics.get_mut(self.place.0);
-        if let Some(partition) = topic.and_then(|topic| topic.partitions.get_mut(self.place.1)) {
+        let topic = answer.topics.get_mut(self.position.0);
+        if let Some(partition) = topic.and_then(|topic| topic.partitions.get_mut(self.position.1)) {
             partition.error_code = code.to_wire();
             partition.low_watermark = low_watermark;
         }
@@ -199,7 +199,7 @@ impl Unfinished {
 
 /// One request on its way through its partitions.
 struct Deletion<'a> {
-    ctx: &'a Ctx<'a>,
+    ctx: &'a RequestContext<'a>,
     image: &'a MetadataImage,
     wait: Arc<DeletionWait>,
     unfinished: Vec<Unfinished>,
@@ -213,9 +213,9 @@ impl Deletion<'_> {
             let error = match self.delete(&topic.name, asked.partition_index, before) {
                 Ok((partition, before)) => {
                     self.unfinished.push(Unfinished {
-                        place: (place, partition_place),
+                        position: (place, partition_place),
                         before,
-                        there: WaitsThere::new(partition, &self.wait),
+                        there: DeletionWaitGuard::new(partition, &self.wait),
                     });
                     ErrorCode::None
                 }
@@ -240,7 +240,7 @@ impl Deletion<'_> {
         index: i32,
         before: Option<Offset>,
     ) -> Result<(Arc<Partition>, Offset), ErrorCode> {
-        if !self.ctx.may_with_topic(Operation::Delete, topic) {
+        if !self.ctx.authorize_topic(Operation::Delete, topic) {
             return Err(ErrorCode::TopicAuthorizationFailed);
         }
         if is_internal_topic(topic) {
@@ -254,12 +254,12 @@ impl Deletion<'_> {
     }
 }
 
-fn code_of(partition: &Partition, failure: DeleteFailure) -> ErrorCode {
+fn code_of(partition: &Partition, failure: DeleteRecordsError) -> ErrorCode {
     match failure {
-        DeleteFailure::Denied(denied) => lookup::code_of(denied),
-        DeleteFailure::OnlyCompacted => ErrorCode::PolicyViolation,
-        DeleteFailure::OutOfRange => ErrorCode::OffsetOutOfRange,
-        DeleteFailure::Log(error) => {
+        DeleteRecordsError::Denied(denied) => lookup::code_of(denied),
+        DeleteRecordsError::OnlyCompacted => ErrorCode::PolicyViolation,
+        DeleteRecordsError::OutOfRange => ErrorCode::OffsetOutOfRange,
+        DeleteRecordsError::Log(error) => {
             warn!(partition = %partition.topic_partition(), %error, "records cannot be deleted");
             ErrorCode::KafkaStorageError
         }

@@ -1,34 +1,34 @@
 //! `DescribeCluster` (60): the brokers, for administration.
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::describe_cluster::{
     DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
 };
 use types::{ErrorCode, NodeId};
 
-use super::Ctx;
-use super::view::{View, operations};
+use super::RequestContext;
+use super::view::{ListenerMetadataView, operations};
 
 /// Who is meant: the brokers or (KIP-919, asked of a controller) the controllers.
 pub(super) const BROKERS: i8 = 1;
 pub(super) const CONTROLLERS: i8 = 2;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeClusterRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeClusterRequest) -> ServiceReply {
     match request.endpoint_type {
         BROKERS => {}
         CONTROLLERS => {
             let message = "The request was sent to an endpoint of type BROKER, but we wanted an \
                            endpoint of type CONTROLLER";
-            return ctx.respond(&refusal(ErrorCode::MismatchedEndpointType, message.into()));
+            return ctx.respond(&error(ErrorCode::MismatchedEndpointType, message.into()));
         }
         other => {
             let message = format!("Unsupported endpoint type {other}");
-            return ctx.respond(&refusal(ErrorCode::UnsupportedEndpointType, message.into()));
+            return ctx.respond(&error(ErrorCode::UnsupportedEndpointType, message.into()));
         }
     }
     let image = ctx.image();
-    let view = View {
+    let view = ListenerMetadataView {
         image: &image,
         listener: &ctx.connection.listener,
         guard: ctx.guard(&image),
@@ -37,7 +37,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeClusterRequest) -> Reply {
     ctx.respond(&response(view, &request, turn))
 }
 
-pub(super) fn refusal(code: ErrorCode, message: Str) -> DescribeClusterResponse {
+pub(super) fn error(code: ErrorCode, message: Str) -> DescribeClusterResponse {
     DescribeClusterResponse {
         error_code: code.to_wire(),
         error_message: Some(message),
@@ -48,7 +48,7 @@ pub(super) fn refusal(code: ErrorCode, message: Str) -> DescribeClusterResponse 
 }
 
 fn response(
-    view: View<'_>,
+    view: ListenerMetadataView<'_>,
     request: &DescribeClusterRequest,
     turn: usize,
 ) -> DescribeClusterResponse {
@@ -86,10 +86,10 @@ mod tests {
 
     fn ask(include_fenced_brokers: bool) -> DescribeClusterResponse {
         let image = testing::image();
-        let view = View {
+        let view = ListenerMetadataView {
             image: &image,
             listener: "PLAINTEXT",
-            guard: security::acl::Guard::OPEN,
+            guard: security::acl::Authorizer::OPEN,
         };
         let request = DescribeClusterRequest {
             include_fenced_brokers,
@@ -121,7 +121,7 @@ mod tests {
     fn every_version_can_say_it() {
         for response in [
             ask(false),
-            refusal(ErrorCode::MismatchedEndpointType, Str::default()),
+            error(ErrorCode::MismatchedEndpointType, Str::default()),
         ] {
             for version in 0..=2 {
                 testing::encode(&response, version);

@@ -1,9 +1,9 @@
 //! `DescribeConfigs` (32): every key of a resource, its value, and where the value comes from.
 
-use config::describe::{self, Entry, Synonym};
-use config::{Layers, Properties, Scope, Source};
-use metadata::{MetadataImage, ResourceKind};
-use net::server::Reply;
+use config::describe::{self, DescribedConfig, DescribedSynonym};
+use config::{ConfigKeyScope, ConfigLayers, Properties, ValueSource};
+use metadata::{ConfigResourceType, MetadataImage};
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -13,15 +13,15 @@ use security::acl;
 use tracing::level_filters::LevelFilter;
 use types::{ErrorCode, NodeId};
 
-use super::Ctx;
+use super::RequestContext;
 use super::view::name_problem;
 
 /// Kafka's number of the one kind of resource that is not in the metadata: a broker's log levels.
 pub(super) const BROKER_LOGGER: i8 = 8;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeConfigsRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeConfigsRequest) -> ServiceReply {
     let image = ctx.image();
-    let describer = Describer {
+    let describer = ConfigDescriber {
         image: &image,
         node_id: ctx.state.node_id(),
         file: &ctx.state.config.properties,
@@ -53,7 +53,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeConfigsRequest) -> Reply {
 
 /// Whether the client may do this with the configs of a resource.
 pub(super) fn check_access(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     operation: acl::Operation,
     resource_type: i8,
     name: &str,
@@ -63,7 +63,7 @@ pub(super) fn check_access(
         acl::ResourceKind::Cluster => acl::CLUSTER,
         _ => name,
     };
-    match ctx.may(operation, kind, name) {
+    match ctx.authorize(operation, kind, name) {
         true => Ok(()),
         false => Err(code),
     }
@@ -71,16 +71,16 @@ pub(super) fn check_access(
 
 /// What rules have to be about that allow access to configs of this type, and the code for those who have none.
 fn guarded(resource_type: i8) -> (acl::ResourceKind, ErrorCode) {
-    match ResourceKind::from_wire(resource_type) {
-        Some(ResourceKind::Topic) => (
+    match ConfigResourceType::from_wire(resource_type) {
+        Some(ConfigResourceType::Topic) => (
             acl::ResourceKind::Topic,
             ErrorCode::TopicAuthorizationFailed,
         ),
-        Some(ResourceKind::Group) => (
+        Some(ConfigResourceType::Group) => (
             acl::ResourceKind::Group,
             ErrorCode::GroupAuthorizationFailed,
         ),
-        Some(ResourceKind::Broker | ResourceKind::ClientMetrics) | None => (
+        Some(ConfigResourceType::Broker | ConfigResourceType::ClientMetrics) | None => (
             acl::ResourceKind::Cluster,
             ErrorCode::ClusterAuthorizationFailed,
         ),
@@ -95,7 +95,7 @@ fn is_wanted(resource: &DescribeConfigsResource, key: &str) -> bool {
 type Refusal = (ErrorCode, String);
 
 /// Describes resources for one request.
-pub(super) struct Describer<'a> {
+pub(super) struct ConfigDescriber<'a> {
     pub(super) image: &'a MetadataImage,
     pub(super) node_id: NodeId,
     pub(super) file: &'a Properties,
@@ -103,7 +103,7 @@ pub(super) struct Describer<'a> {
     pub(super) with_documentation: bool,
 }
 
-impl Describer<'_> {
+impl ConfigDescriber<'_> {
     pub(super) fn result(&self, resource: &DescribeConfigsResource) -> DescribeConfigsResult {
         let (code, message, entries) = match self.entries(resource) {
             Ok(entries) => (ErrorCode::None, String::new(), entries),
@@ -121,22 +121,22 @@ impl Describer<'_> {
         }
     }
 
-    fn entries(&self, resource: &DescribeConfigsResource) -> Result<Vec<Entry>, Refusal> {
+    fn entries(&self, resource: &DescribeConfigsResource) -> Result<Vec<DescribedConfig>, Refusal> {
         let name = &*resource.resource_name;
-        match ResourceKind::from_wire(resource.resource_type) {
-            Some(ResourceKind::Topic) => self.topic(resource),
-            Some(ResourceKind::Broker) if name.is_empty() => Ok(self.all_brokers()),
-            Some(ResourceKind::Broker) => {
+        match ConfigResourceType::from_wire(resource.resource_type) {
+            Some(ConfigResourceType::Topic) => self.topic(resource),
+            Some(ConfigResourceType::Broker) if name.is_empty() => Ok(self.all_brokers()),
+            Some(ConfigResourceType::Broker) => {
                 check_broker_id(self.node_id, name, " or empty string,")?;
                 Ok(self.this_broker())
             }
-            Some(ResourceKind::ClientMetrics) if name.is_empty() => Err(invalid(
+            Some(ConfigResourceType::ClientMetrics) if name.is_empty() => Err(invalid(
                 "Client metrics subscription name must not be empty",
             )),
-            Some(ResourceKind::Group) if name.is_empty() => {
+            Some(ConfigResourceType::Group) if name.is_empty() => {
                 Err(invalid("Group name must not be empty"))
             }
-            Some(kind @ (ResourceKind::ClientMetrics | ResourceKind::Group)) => {
+            Some(kind @ (ConfigResourceType::ClientMetrics | ConfigResourceType::Group)) => {
                 Ok(self.resource(kind, name))
             }
             None if resource.resource_type == BROKER_LOGGER => {
@@ -150,7 +150,7 @@ impl Describer<'_> {
         }
     }
 
-    fn topic(&self, resource: &DescribeConfigsResource) -> Result<Vec<Entry>, Refusal> {
+    fn topic(&self, resource: &DescribeConfigsResource) -> Result<Vec<DescribedConfig>, Refusal> {
         let name = &*resource.resource_name;
         if let Some(problem) = name_problem(name) {
             return Err((ErrorCode::InvalidTopicException, problem));
@@ -160,41 +160,41 @@ impl Describer<'_> {
         };
         let factor = i32::try_from(topic.replication_factor()).unwrap_or(i32::MAX);
         // Picked before they are worked out: `kcli cluster health` asks for one key of every topic.
-        Ok(self.with_layers(ResourceKind::Topic, name, |layers| {
+        Ok(self.with_layers(ConfigResourceType::Topic, name, |layers| {
             describe::some_of_topic(layers, factor, |key| is_wanted(resource, key))
         }))
     }
 
-    fn resource(&self, kind: ResourceKind, name: &str) -> Vec<Entry> {
+    fn resource(&self, kind: ConfigResourceType, name: &str) -> Vec<DescribedConfig> {
         let scope = match kind {
-            ResourceKind::Group => Scope::Group,
-            ResourceKind::ClientMetrics => Scope::ClientMetrics,
-            ResourceKind::Topic => Scope::Topic,
-            ResourceKind::Broker => Scope::Broker,
+            ConfigResourceType::Group => ConfigKeyScope::Group,
+            ConfigResourceType::ClientMetrics => ConfigKeyScope::ClientMetrics,
+            ConfigResourceType::Topic => ConfigKeyScope::Topic,
+            ConfigResourceType::Broker => ConfigKeyScope::Broker,
         };
         self.with_layers(kind, name, |layers| describe::resource(scope, layers))
     }
 
-    fn this_broker(&self) -> Vec<Entry> {
+    fn this_broker(&self) -> Vec<DescribedConfig> {
         let id = self.node_id.to_string();
         let names = |name| {
-            let set = self.image.configs_of(ResourceKind::Broker, name);
+            let set = self.image.configs_of(ConfigResourceType::Broker, name);
             set.into_iter()
                 .flat_map(|set| set.iter().map(|(key, _)| &**key))
         };
         let names_set: Vec<&str> = names(&id).chain(names("")).collect();
-        self.with_layers(ResourceKind::Broker, "", |layers| {
+        self.with_layers(ConfigResourceType::Broker, "", |layers| {
             describe::broker(layers, names_set.iter().copied())
         })
     }
 
-    fn all_brokers(&self) -> Vec<Entry> {
-        let set = self.image.configs_of(ResourceKind::Broker, "");
+    fn all_brokers(&self) -> Vec<DescribedConfig> {
+        let set = self.image.configs_of(ConfigResourceType::Broker, "");
         let names_set = set
             .into_iter()
             .flat_map(|set| set.iter().map(|(key, _)| &**key));
         let names_set: Vec<&str> = names_set.collect();
-        self.with_layers(ResourceKind::Broker, "", |layers| {
+        self.with_layers(ConfigResourceType::Broker, "", |layers| {
             describe::cluster(layers, names_set.iter().copied())
         })
     }
@@ -202,18 +202,18 @@ impl Describer<'_> {
     /// All places a value may stand in. A broker has no place of its own beyond the shared ones.
     fn with_layers<T>(
         &self,
-        kind: ResourceKind,
+        kind: ConfigResourceType,
         name: &str,
-        describe: impl FnOnce(&Layers<'_>) -> T,
+        describe: impl FnOnce(&ConfigLayers<'_>) -> T,
     ) -> T {
         let id = self.node_id.to_string();
         let own = match kind {
-            ResourceKind::Broker => None,
+            ConfigResourceType::Broker => None,
             other => self.image.configs_of(other, name),
         };
-        let broker = self.image.configs_of(ResourceKind::Broker, &id);
-        let cluster = self.image.configs_of(ResourceKind::Broker, "");
-        describe(&Layers {
+        let broker = self.image.configs_of(ConfigResourceType::Broker, &id);
+        let cluster = self.image.configs_of(ConfigResourceType::Broker, "");
+        describe(&ConfigLayers {
             resource: Some(&|key| own.and_then(|set| set.get(key))),
             broker: Some(&|key| broker.and_then(|set| set.get(key))),
             cluster: Some(&|key| cluster.and_then(|set| set.get(key))),
@@ -221,7 +221,7 @@ impl Describer<'_> {
         })
     }
 
-    fn listed(&self, entry: Entry) -> DescribeConfigsResourceResult {
+    fn listed(&self, entry: DescribedConfig) -> DescribeConfigsResourceResult {
         let synonyms = if self.with_synonyms {
             entry.synonyms
         } else {
@@ -236,13 +236,13 @@ impl Describer<'_> {
             is_sensitive: entry.is_sensitive,
             synonyms: synonyms.into_iter().map(listed_synonym).collect(),
             // 0 is Kafka's "unknown".
-            config_type: entry.kind.map_or(0, config::Kind::to_wire),
+            config_type: entry.kind.map_or(0, config::ConfigType::to_wire),
             documentation: documentation.map(Str::from_static),
         }
     }
 }
 
-fn listed_synonym(synonym: Synonym) -> DescribeConfigsSynonym {
+fn listed_synonym(synonym: DescribedSynonym) -> DescribeConfigsSynonym {
     DescribeConfigsSynonym {
         name: Str::from_static(synonym.name),
         value: synonym.value.map(Str::from),
@@ -269,7 +269,7 @@ pub(super) fn check_broker_id(node_id: NodeId, name: &str, or: &str) -> Result<(
 }
 
 /// The level of everything that is logged, in Kafka's words. It is chosen at start.
-fn root_logger() -> Entry {
+fn root_logger() -> DescribedConfig {
     let level = match LevelFilter::current() {
         LevelFilter::OFF => "OFF",
         LevelFilter::ERROR => "ERROR",
@@ -278,10 +278,10 @@ fn root_logger() -> Entry {
         LevelFilter::DEBUG => "DEBUG",
         _ => "TRACE",
     };
-    Entry {
+    DescribedConfig {
         name: "root".to_owned(),
         value: Some(level.to_owned()),
-        source: Source::BrokerLogger,
+        source: ValueSource::BrokerLogger,
         kind: None,
         is_read_only: true,
         is_sensitive: false,

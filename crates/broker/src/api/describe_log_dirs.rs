@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,
@@ -14,12 +14,12 @@ use security::acl::Operation;
 use storage::{DirectorySize, PartitionSize};
 use types::{ErrorCode, Offset, TopicPartition};
 
-use super::Ctx;
+use super::RequestContext;
 
 /// Sizes are asked of the file system, so a worker does it.
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeLogDirsRequest) -> Reply {
-    if !ctx.may_with_cluster(Operation::Describe) {
-        return ctx.respond(&refusal(ErrorCode::ClusterAuthorizationFailed));
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeLogDirsRequest) -> ServiceReply {
+    if !ctx.authorize_cluster(Operation::Describe) {
+        return ctx.respond(&error(ErrorCode::ClusterAuthorizationFailed));
     }
     let state = Arc::clone(ctx.state);
     let described = ctx.state.client_workers.run_if_wanted(move |_| {
@@ -34,17 +34,17 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeLogDirsRequest) -> Reply {
         )
     });
     let Ok(described) = described else {
-        return ctx.respond(&refusal(ErrorCode::RequestTimedOut));
+        return ctx.respond(&error(ErrorCode::RequestTimedOut));
     };
     ctx.respond_later(async move {
         described
             .await
-            .unwrap_or_else(|_| refusal(ErrorCode::UnknownServerError))
+            .unwrap_or_else(|_| error(ErrorCode::UnknownServerError))
     })
 }
 
 /// The code can be said from version 3 on only.
-fn refusal(code: ErrorCode) -> DescribeLogDirsResponse {
+fn error(code: ErrorCode) -> DescribeLogDirsResponse {
     DescribeLogDirsResponse {
         error_code: code.to_wire(),
         ..DescribeLogDirsResponse::default()

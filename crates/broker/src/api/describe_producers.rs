@@ -1,7 +1,7 @@
 //! `DescribeProducers`: which producers a partition remembers, and where their open transactions begin (KIP-664).
 
 use metadata::MetadataImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState,
@@ -11,10 +11,10 @@ use security::acl::Operation;
 use storage::ProducerDescription;
 use types::{ErrorCode, PartitionIndex};
 
-use super::Ctx;
+use super::RequestContext;
 use super::lookup::{self, TopicRef};
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeProducersRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeProducersRequest) -> ServiceReply {
     let image = ctx.image();
     let topics = request.topics.into_iter().map(|topic| TopicResponse {
         partitions: topic
@@ -32,7 +32,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeProducersRequest) -> Reply 
 
 /// Followers respond too: `find-hanging --broker-id` asks one broker about all of its replicas.
 fn describe(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     image: &MetadataImage,
     topic: &str,
     index: PartitionIndex,

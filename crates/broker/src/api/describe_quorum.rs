@@ -3,24 +3,24 @@
 use std::sync::Arc;
 
 use config::server::ServerConfig;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, DescribeQuorumResponse, Listener, Node, ReplicaState, RequestTopicData,
     ResponsePartitionData, ResponseTopicData,
 };
 use rpc::ControllerClient;
-use rpc::client::{QuorumDescription, ReplicaProgress};
+use rpc::client::{QuorumStatus, ReplicaProgress};
 use security::acl::Operation;
 use types::{ErrorCode, Uuid};
 
-use super::Ctx;
+use super::RequestContext;
 
 /// The one partition that has a quorum.
 const TOPIC: &str = "__cluster_metadata";
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeQuorumRequest) -> Reply {
-    if !ctx.may_with_cluster(Operation::Describe) {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeQuorumRequest) -> ServiceReply {
+    if !ctx.authorize_cluster(Operation::Describe) {
         return ctx.respond(&DescribeQuorumResponse {
             error_code: ErrorCode::ClusterAuthorizationFailed.to_wire(),
             ..DescribeQuorumResponse::default()
@@ -91,7 +91,7 @@ fn unknown(topics: Vec<RequestTopicData>) -> DescribeQuorumResponse {
 }
 
 /// `listener` is what the controllers' listener is called; every node calls it alike.
-fn response(quorum: QuorumDescription, version: i16, listener: &str) -> DescribeQuorumResponse {
+fn response(quorum: QuorumStatus, version: i16, listener: &str) -> DescribeQuorumResponse {
     let nodes = quorum
         .voters
         .iter()
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn voters_are_told_with_progress_and_address() {
-        let quorum = QuorumDescription {
+        let quorum = QuorumStatus {
             leader_id: NodeId(1),
             leader_epoch: 3,
             high_watermark: 10,

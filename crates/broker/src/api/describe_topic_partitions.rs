@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use metadata::TopicImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::describe_topic_partitions::{
     Cursor, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
@@ -11,12 +11,15 @@ use protocol::messages::describe_topic_partitions::{
 };
 use types::{ErrorCode, PartitionIndex, is_internal_topic};
 
-use super::Ctx;
-use super::view::{View, missing, numbers, operations};
+use super::RequestContext;
+use super::view::{ListenerMetadataView, missing, numbers, operations};
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeTopicPartitionsRequest) -> Reply {
+pub(crate) fn handle(
+    ctx: &RequestContext<'_>,
+    request: DescribeTopicPartitionsRequest,
+) -> ServiceReply {
     let image = ctx.image();
-    let view = View {
+    let view = ListenerMetadataView {
         image: &image,
         listener: &ctx.connection.listener,
         guard: ctx.guard(&image),
@@ -26,17 +29,17 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeTopicPartitionsRequest) -> 
 }
 
 fn response(
-    view: View<'_>,
+    view: ListenerMetadataView<'_>,
     request: &DescribeTopicPartitionsRequest,
     limit_max: i32,
 ) -> DescribeTopicPartitionsResponse {
     if asks_wrongly(request) {
-        return refusal(request);
+        return error(request);
     }
     let limit = request.response_partition_limit.min(limit_max).max(1);
     let mut page = Page {
         view,
-        room: usize::try_from(limit).unwrap_or(1),
+        remaining_partitions: usize::try_from(limit).unwrap_or(1),
         response: DescribeTopicPartitionsResponse::default(),
     };
     let from = request
@@ -49,7 +52,7 @@ fn response(
     };
     if request.topics.is_empty() {
         let topics = view.image.topics_from(from);
-        for topic in topics.filter(|topic| view.may_see(topic.name())) {
+        for topic in topics.filter(|topic| view.can_describe(topic.name())) {
             let name = topic.name();
             if page.is_over(name) || page.add(topic, first_index(name)) {
                 break;
@@ -61,7 +64,7 @@ fn response(
     for name in names.range(from..) {
         let is_last = match view.image.topic(name) {
             _ if page.is_over(name) => true,
-            _ if !view.may_see(name) => page.add_denied(name),
+            _ if !view.can_describe(name) => page.add_denied(name),
             Some(topic) => page.add(topic, first_index(name)),
             None => page.add_missing(name),
         };
@@ -81,7 +84,7 @@ fn asks_wrongly(request: &DescribeTopicPartitionsRequest) -> bool {
     cursor.partition_index < 0 || !(request.topics.is_empty() || is_listed)
 }
 
-fn refusal(request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
+fn error(request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
     let refused = |name: &Str| DescribeTopicPartitionsResponseTopic {
         error_code: ErrorCode::InvalidRequest.to_wire(),
         name: Some(name.clone()),
@@ -96,24 +99,24 @@ fn refusal(request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsR
 
 /// One page being filled.
 struct Page<'a> {
-    view: View<'a>,
+    view: ListenerMetadataView<'a>,
     /// Partitions that still fit.
-    room: usize,
+    remaining_partitions: usize,
     response: DescribeTopicPartitionsResponse,
 }
 
 impl Page<'_> {
     /// Whether the page was full before this topic; the cursor then points to its beginning.
     fn is_over(&mut self, name: &str) -> bool {
-        if self.room == 0 {
+        if self.remaining_partitions == 0 {
             self.point_to(name, 0);
         }
-        self.room == 0
+        self.remaining_partitions == 0
     }
 
     /// Adds a topic from a partition on. Says whether the page ended in the middle of it.
     fn add(&mut self, topic: &TopicImage, first: PartitionIndex) -> bool {
-        let room = self.room;
+        let room = self.remaining_partitions;
         let fitting = topic
             .partitions()
             .filter(|(index, _)| *index >= first)
@@ -137,7 +140,7 @@ impl Page<'_> {
         let next = partitions
             .last()
             .map_or(first, |last| last.partition_index + 1);
-        self.room -= partitions.len();
+        self.remaining_partitions -= partitions.len();
         self.response
             .topics
             .push(DescribeTopicPartitionsResponseTopic {
@@ -221,10 +224,10 @@ mod tests {
 
     fn ask(request: &DescribeTopicPartitionsRequest) -> (Vec<Listed>, Option<(String, i32)>) {
         let image = testing::image();
-        let view = View {
+        let view = ListenerMetadataView {
             image: &image,
             listener: "PLAINTEXT",
-            guard: security::acl::Guard::OPEN,
+            guard: security::acl::Authorizer::OPEN,
         };
         let response = response(view, request, 2_000);
         let listed = |topic: &DescribeTopicPartitionsResponseTopic| {

@@ -1,4 +1,4 @@
-//! `Fetch` (1): records up to the high watermark, or up to the last stable offset for `read_committed`; or a wait for
+//! `DelayedFetch` (1): records up to the high watermark, or up to the last stable offset for `read_committed`; or a wait for
 //! them.
 //!
 //! ```text
@@ -8,27 +8,27 @@
 //!                                       └── woken or overdue ◄── watch every partition
 //! ```
 
-mod answer;
 mod nearest;
+mod pass;
 mod poll;
 mod read;
-mod round;
+mod response;
 
 use std::time::Duration;
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use tokio::time::Instant;
 use types::ErrorCode;
 
-use super::Ctx;
+use super::RequestContext;
 use crate::access::ClientIdentity;
-use poll::Fetch;
-use round::Terms;
+use pass::FetchParams;
+use poll::DelayedFetch;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: FetchRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: FetchRequest) -> ServiceReply {
     if is_of_replica(&request) {
-        return ctx.respond(&answer::not_for_replicas(&request));
+        return ctx.respond(&response::not_for_replicas(&request));
     }
     let state = ctx.state;
     let plan = match state
@@ -46,7 +46,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FetchRequest) -> Reply {
     }
     // More than may be returned is never there.
     let min_bytes = request.min_bytes.min(max_bytes(ctx, &request));
-    let fetch = Fetch {
+    let fetch = DelayedFetch {
         state: state.clone(),
         plan,
         terms: terms(ctx, &request),
@@ -59,7 +59,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FetchRequest) -> Reply {
     fetch.start()
 }
 
-fn refuse(ctx: &Ctx<'_>, code: ErrorCode) -> Reply {
+fn refuse(ctx: &RequestContext<'_>, code: ErrorCode) -> ServiceReply {
     ctx.respond(&FetchResponse {
         error_code: code.to_wire(),
         ..FetchResponse::default()
@@ -69,11 +69,11 @@ fn refuse(ctx: &Ctx<'_>, code: ErrorCode) -> Reply {
 /// Since which version a consumer may read from followers, and says where it stands (KIP-392).
 const FIRST_VERSION_WITH_RACK: i16 = 11;
 
-fn terms(ctx: &Ctx<'_>, request: &FetchRequest) -> Terms {
+fn terms(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
     let fetching = &ctx.state.config.fetching;
     let max_bytes = usize::try_from(max_bytes(ctx, request)).unwrap_or(0);
     let is_by_rack = nearest::is_by_rack(fetching.replica_selector_class.as_deref());
-    Terms {
+    FetchParams {
         version: ctx.version(),
         is_committed_only: request.isolation_level == 1,
         max_bytes: max_bytes.min(
@@ -92,7 +92,7 @@ fn terms(ctx: &Ctx<'_>, request: &FetchRequest) -> Terms {
     }
 }
 
-fn max_bytes(ctx: &Ctx<'_>, request: &FetchRequest) -> i32 {
+fn max_bytes(ctx: &RequestContext<'_>, request: &FetchRequest) -> i32 {
     request
         .max_bytes
         .min(ctx.state.config.fetching.fetch_max_bytes)

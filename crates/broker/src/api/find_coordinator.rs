@@ -10,7 +10,7 @@
 use std::sync::Arc;
 
 use metadata::MetadataImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::find_coordinator::{
     Coordinator, FindCoordinatorRequest, FindCoordinatorResponse,
@@ -19,8 +19,8 @@ use security::acl::{Operation, ResourceKind};
 use tokio::time::Instant;
 use types::{ErrorCode, NodeId};
 
-use super::view::{Address, View};
-use super::{Ctx, auto_create};
+use super::view::{AdvertisedAddress, ListenerMetadataView};
+use super::{RequestContext, auto_create};
 use crate::access::ClientIdentity;
 use crate::coordinators::runtime::CoordinatorTopic;
 use crate::state::BrokerState;
@@ -28,7 +28,7 @@ use crate::state::BrokerState;
 /// Since which version an answer names many coordinators.
 const FIRST_VERSION_WITH_BATCHES: i16 = 4;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) -> ServiceReply {
     let mut topics = ctx
         .state
         .coordinators
@@ -59,11 +59,12 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: FindCoordinatorRequest) -> Reply {
     })
 }
 
-fn create_topic_if_needed(ctx: &Ctx<'_>, lookup: &CoordinatorLookup) {
+fn create_topic_if_needed(ctx: &RequestContext<'_>, lookup: &CoordinatorLookup) {
     if let Some(topic) = &lookup.topic
         && ctx.image().topic(topic.name).is_none()
         && (topic.is_enabled)(&ctx.image())
-        && (lookup.keys().iter()).any(|key| ctx.may(Operation::Describe, topic.resource_kind, key))
+        && (lookup.keys().iter())
+            .any(|key| ctx.authorize(Operation::Describe, topic.resource_kind, key))
     {
         auto_create::start_internal(ctx, topic);
     }
@@ -81,7 +82,7 @@ struct CoordinatorLookup {
 }
 
 /// The result for one key.
-type FoundCoordinator = Result<(NodeId, Address), ErrorCode>;
+type FoundCoordinator = Result<(NodeId, AdvertisedAddress), ErrorCode>;
 
 impl CoordinatorLookup {
     fn keys(&self) -> &[Str] {
@@ -108,7 +109,7 @@ impl CoordinatorLookup {
 
     fn respond(&self, state: &BrokerState) -> FindCoordinatorResponse {
         let image = state.image();
-        let view = View {
+        let view = ListenerMetadataView {
             image: &image,
             listener: &self.listener,
             guard: self.identity.guard(state, &image),
@@ -124,13 +125,13 @@ impl CoordinatorLookup {
 }
 
 fn response(
-    view: View<'_>,
+    view: ListenerMetadataView<'_>,
     topic: Option<CoordinatorTopic>,
     request: &FindCoordinatorRequest,
     version: i16,
     local: NodeId,
 ) -> FindCoordinatorResponse {
-    let may_see = |kind, key: &str| view.guard.may(Operation::Describe, kind, key);
+    let may_see = |kind, key: &str| view.guard.authorize(Operation::Describe, kind, key);
     let found = |key: &str| {
         // Clients do not retry this code.
         let topic = topic.ok_or(ErrorCode::InvalidRequest)?;
@@ -157,7 +158,7 @@ fn response(
 }
 
 /// The broker, if it is in service and the client can reach it.
-fn reachable(view: View<'_>, node: NodeId) -> FoundCoordinator {
+fn reachable(view: ListenerMetadataView<'_>, node: NodeId) -> FoundCoordinator {
     let broker = view.image.broker(node).filter(|broker| !broker.fenced);
     let address = broker.and_then(|broker| view.address(broker));
     Ok((node, address.ok_or(ErrorCode::CoordinatorNotAvailable)?))
@@ -250,10 +251,10 @@ mod tests {
             key_type,
             coordinator_keys: keys.to_vec(),
         };
-        let view = View {
+        let view = ListenerMetadataView {
             image,
             listener: "PLAINTEXT",
-            guard: security::acl::Guard::OPEN,
+            guard: security::acl::Authorizer::OPEN,
         };
         let config = crate::tests::server_config(&[]);
         let mut topics = [group::topic(&config), transaction::topic(&config)].into_iter();

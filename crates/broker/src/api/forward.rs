@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::ApiKey;
 use rpc::client::ForwardRequest;
 use tracing::{debug, warn};
 
-use super::{Ctx, resource_names};
+use super::{RequestContext, resource_names};
 use crate::state::BrokerState;
 
 /// How long an answer is held back for the image.
@@ -20,11 +20,11 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(2);
 
 /// Forwards a request. If no controller answers in time the connection ends, and the client tries
 /// again as it would after a broker's failure.
-pub(crate) fn handle(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     let request = on_behalf(ctx, ctx.header.api_key, ctx.version(), body);
     let state = Arc::clone(ctx.state);
     let responder = ctx.responder();
-    Reply::Later(Box::pin(async move {
+    ServiceReply::Later(Box::pin(async move {
         let body = ask(&state, request).await?;
         responder.encode_body(body)
     }))
@@ -52,7 +52,7 @@ pub(super) async fn ask(state: &BrokerState, request: ForwardRequest) -> Option<
 
 /// A request in the name of the client of `ctx`.
 pub(super) fn on_behalf(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     api_key: ApiKey,
     api_version: i16,
     body: Bytes,

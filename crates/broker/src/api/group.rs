@@ -15,43 +15,47 @@ pub(super) mod txn_offset_commit;
 
 use std::collections::HashSet;
 
-use coordinator::{Caller, GroupResponse, Request};
+use coordinator::{GroupCaller, GroupRequest, GroupResponse};
 use metadata::MetadataImage;
 use metadata::feature::GROUP_VERSION;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::{Message, Str};
 use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, Uuid};
 
-use super::Ctx;
+use super::RequestContext;
 use crate::access;
 use crate::coordinators::group::GroupReply;
 use crate::partition::VerificationGuard;
 
 /// Passes a request to its group.
-fn handle_one(ctx: &Ctx<'_>, request: &Request) -> GroupReply {
+fn handle_one(ctx: &RequestContext<'_>, request: &GroupRequest) -> GroupReply {
     handle_verified(ctx, request, VerificationGuard::UNASKED)
 }
 
 /// Authorizes the request and passes it to its group. The guard is needed for offsets in a transaction.
-fn handle_verified(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -> GroupReply {
+fn handle_verified(
+    ctx: &RequestContext<'_>,
+    request: &GroupRequest,
+    guard: VerificationGuard,
+) -> GroupReply {
     let operation = match request {
-        Request::OffsetFetch { .. } | Request::Describe(_) | Request::ConsumerDescribe(_) => {
-            Operation::Describe
-        }
-        Request::Delete(_) | Request::OffsetDelete(_) => Operation::Delete,
+        GroupRequest::OffsetFetch { .. }
+        | GroupRequest::Describe(_)
+        | GroupRequest::ConsumerDescribe(_) => Operation::Describe,
+        GroupRequest::Delete(_) | GroupRequest::OffsetDelete(_) => Operation::Delete,
         _ => Operation::Read,
     };
-    if !ctx.may(operation, ResourceKind::Group, request.group_id()) {
+    if !ctx.authorize(operation, ResourceKind::Group, request.group_id()) {
         return GroupReply::Now(request.refused(ErrorCode::GroupAuthorizationFailed));
     }
-    let caller = Caller {
+    let caller = GroupCaller {
         client_id: ctx.client_id().into(),
         client_host: format!("/{}", ctx.connection.peer.ip()).into(),
         version: ctx.version(),
         fresh_id: Uuid::from_bytes(rand::random()),
         topic_filter: match request {
-            Request::ConsumerHeartbeat(_) => access::topic_filter(ctx.state, ctx.connection),
+            GroupRequest::ConsumerHeartbeat(_) => access::topic_filter(ctx.state, ctx.connection),
             _ => None,
         },
     };
@@ -61,26 +65,28 @@ fn handle_verified(ctx: &Ctx<'_>, request: &Request, guard: VerificationGuard) -
 /// Passes a request to its group. `finish` turns the group's response into the message. It returns `None` for a
 /// response of another kind, which is a bug and closes the connection.
 fn respond<M: Message>(
-    ctx: &Ctx<'_>,
-    request: &Request,
+    ctx: &RequestContext<'_>,
+    request: &GroupRequest,
     finish: impl FnOnce(GroupResponse) -> Option<M> + Send + 'static,
-) -> Reply {
+) -> ServiceReply {
     respond_to(ctx, handle_one(ctx, request), finish)
 }
 
 fn respond_to<M: Message>(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     reply: GroupReply,
     finish: impl FnOnce(GroupResponse) -> Option<M> + Send + 'static,
-) -> Reply {
+) -> ServiceReply {
     match reply {
         GroupReply::Now(response) => match finish(response) {
             Some(response) => ctx.respond(&response),
-            None => Reply::Close("the group coordinator returned a response of the wrong type"),
+            None => {
+                ServiceReply::Close("the group coordinator returned a response of the wrong type")
+            }
         },
         reply @ GroupReply::Later { .. } => {
             let responder = ctx.responder();
-            Reply::Later(Box::pin(async move {
+            ServiceReply::Later(Box::pin(async move {
                 let response = finish(reply.response().await)?;
                 responder.encode(&response)
             }))
@@ -90,14 +96,14 @@ fn respond_to<M: Message>(
 
 /// As [`respond`], for a request that waits for the group's other members. The group copies what it keeps of it.
 fn respond_after_others<M: Message>(
-    ctx: &Ctx<'_>,
-    request: &Request,
+    ctx: &RequestContext<'_>,
+    request: &GroupRequest,
     finish: impl FnOnce(GroupResponse) -> Option<M> + Send + 'static,
-) -> Reply {
+) -> ServiceReply {
     /// The refusal that is kept ready, and the channel for the response.
     const HELD_BYTES: usize = 1024;
     match respond(ctx, request, finish) {
-        Reply::Later(answer) => Reply::Waiting {
+        ServiceReply::Later(answer) => ServiceReply::Waiting {
             held_bytes: HELD_BYTES,
             answer,
         },
@@ -111,12 +117,12 @@ const GROUPS_MAX: usize = 100_000;
 /// Passes requests to many groups, and collects their responses in order. A repeated group is
 /// rejected: its response may be a million times as large as its name.
 fn respond_all<M: Message>(
-    ctx: &Ctx<'_>,
-    requests: impl ExactSizeIterator<Item = Request>,
+    ctx: &RequestContext<'_>,
+    requests: impl ExactSizeIterator<Item = GroupRequest>,
     finish: impl FnOnce(Vec<GroupResponse>) -> M + Send + 'static,
-) -> Reply {
+) -> ServiceReply {
     if requests.len() > GROUPS_MAX {
-        return Reply::Close("too many groups in one request");
+        return ServiceReply::Close("too many groups in one request");
     }
     let mut named: HashSet<Str> = HashSet::new();
     let replies: Vec<GroupReply> = requests
@@ -157,7 +163,7 @@ fn audit_offsets<'t>(
 }
 
 /// Whether groups whose members are assigned by the coordinator are served (KIP-848).
-fn serves_consumer_groups(ctx: &Ctx<'_>, image: &MetadataImage) -> bool {
+fn serves_consumer_groups(ctx: &RequestContext<'_>, image: &MetadataImage) -> bool {
     let protocols = &ctx
         .state
         .config

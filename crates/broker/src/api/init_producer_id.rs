@@ -4,23 +4,23 @@
 
 use std::sync::Arc;
 
-use coordinator::transaction::{Request, TransactionResponse};
+use coordinator::transaction::{TransactionRequest, TransactionResponse};
 use metadata::feature::TRANSACTIONS_NEED;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
-use rpc::transport::is_news;
+use rpc::transport::should_log;
 use security::acl::{Operation, ResourceKind};
 use tracing::warn;
 use types::{ErrorCode, ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
-use super::Ctx;
-use super::transaction::{are_served, may_produce, to_wire};
+use super::RequestContext;
+use super::transaction::{are_served, authorize_transactional_id, to_wire};
 
 /// Since which version a producer knows `PRODUCER_FENCED`.
 const FIRST_VERSION_WITH_FENCED: i16 = 4;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: InitProducerIdRequest) -> Reply {
-    if let Some(error) = refusal(&request) {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: InitProducerIdRequest) -> ServiceReply {
+    if let Some(error) = error(&request) {
         return ctx.respond(&failed(error));
     }
     match &request.transactional_id {
@@ -29,9 +29,13 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: InitProducerIdRequest) -> Reply {
     }
 }
 
-fn transactional(ctx: &Ctx<'_>, id: &str, request: &InitProducerIdRequest) -> Reply {
-    if let Err(code) = may_produce(ctx, id) {
-        if !are_served(ctx) && is_news("transactions", TRANSACTIONS_NEED) {
+fn transactional(
+    ctx: &RequestContext<'_>,
+    id: &str,
+    request: &InitProducerIdRequest,
+) -> ServiceReply {
+    if let Err(code) = authorize_transactional_id(ctx, id) {
+        if !are_served(ctx) && should_log("transactions", TRANSACTIONS_NEED) {
             warn!(
                 reason = TRANSACTIONS_NEED,
                 "rejected a transactional producer"
@@ -40,7 +44,7 @@ fn transactional(ctx: &Ctx<'_>, id: &str, request: &InitProducerIdRequest) -> Re
         return ctx.respond(&failed(code));
     }
     let current = ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch);
-    let init = Request::Init {
+    let init = TransactionRequest::Init {
         timeout_ms: request.transaction_timeout_ms,
         current: (current != ProducerIdAndEpoch::NONE).then_some(current),
     };
@@ -58,12 +62,12 @@ fn transactional(ctx: &Ctx<'_>, id: &str, request: &InitProducerIdRequest) -> Re
     })
 }
 
-fn idempotent(ctx: &Ctx<'_>) -> Reply {
+fn idempotent(ctx: &RequestContext<'_>) -> ServiceReply {
     let image = ctx.image();
     let may_write = ctx
         .guard(&image)
-        .may_with_any(Operation::Write, ResourceKind::Topic);
-    if !may_write && !ctx.may_with_cluster(Operation::IdempotentWrite) {
+        .authorize_by_resource_type(Operation::Write, ResourceKind::Topic);
+    if !may_write && !ctx.authorize_cluster(Operation::IdempotentWrite) {
         return ctx.respond(&failed(ErrorCode::ClusterAuthorizationFailed));
     }
     let state = Arc::clone(ctx.state);
@@ -89,7 +93,7 @@ fn granted(producer: ProducerIdAndEpoch) -> InitProducerIdResponse {
 }
 
 /// Why the request gets no id, if so.
-fn refusal(request: &InitProducerIdRequest) -> Option<ErrorCode> {
+fn error(request: &InitProducerIdRequest) -> Option<ErrorCode> {
     let has_id = request.producer_id != ProducerId::NONE.0;
     let has_epoch = request.producer_epoch != ProducerEpoch::NONE.0;
     let is_invalid = has_id != has_epoch || request.transactional_id.as_deref() == Some("");
@@ -130,22 +134,22 @@ mod tests {
             transaction_timeout_ms: i32::MAX,
             ..request(None, -1, -1)
         };
-        assert_eq!(refusal(&endless), None);
-        assert_eq!(refusal(&request(None, 7, 0)), None);
+        assert_eq!(error(&endless), None);
+        assert_eq!(error(&request(None, 7, 0)), None);
     }
 
     #[test]
     fn half_an_identity_and_an_empty_transactional_id_are_invalid() {
         assert_eq!(
-            refusal(&request(None, 7, -1)),
+            error(&request(None, 7, -1)),
             Some(ErrorCode::InvalidRequest)
         );
         assert_eq!(
-            refusal(&request(None, -1, 3)),
+            error(&request(None, -1, 3)),
             Some(ErrorCode::InvalidRequest)
         );
         assert_eq!(
-            refusal(&request(Some(""), -1, -1)),
+            error(&request(Some(""), -1, -1)),
             Some(ErrorCode::InvalidRequest)
         );
     }

@@ -1,26 +1,29 @@
 //! `ListConfigResources` (74): what can have configs (KIP-1142).
 
-use metadata::{MetadataImage, ResourceKind};
-use net::server::Reply;
+use metadata::{ConfigResourceType, MetadataImage};
+use net::server::ServiceReply;
 use protocol::messages::list_config_resources::{
     ConfigResource, ListConfigResourcesRequest, ListConfigResourcesResponse,
 };
 use security::acl::Operation;
 use types::ErrorCode;
 
-use super::Ctx;
+use super::RequestContext;
 use super::describe_configs::BROKER_LOGGER;
 
-const TOPIC: i8 = ResourceKind::Topic.to_wire();
-const BROKER: i8 = ResourceKind::Broker.to_wire();
-const CLIENT_METRICS: i8 = ResourceKind::ClientMetrics.to_wire();
-const GROUP: i8 = ResourceKind::Group.to_wire();
+const TOPIC: i8 = ConfigResourceType::Topic.to_wire();
+const BROKER: i8 = ConfigResourceType::Broker.to_wire();
+const CLIENT_METRICS: i8 = ConfigResourceType::ClientMetrics.to_wire();
+const GROUP: i8 = ConfigResourceType::Group.to_wire();
 
 /// In the order in which they are listed.
 const ALL: [i8; 5] = [CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC, GROUP];
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: ListConfigResourcesRequest) -> Reply {
-    if !ctx.may_with_cluster(Operation::DescribeConfigs) {
+pub(crate) fn handle(
+    ctx: &RequestContext<'_>,
+    request: ListConfigResourcesRequest,
+) -> ServiceReply {
+    if !ctx.authorize_cluster(Operation::DescribeConfigs) {
         return ctx.respond(&ListConfigResourcesResponse {
             error_code: ErrorCode::ClusterAuthorizationFailed.to_wire(),
             ..ListConfigResourcesResponse::default()
@@ -75,8 +78,8 @@ fn names(image: &MetadataImage, kind: i8) -> Vec<String> {
             .brokers()
             .map(|broker| broker.id.to_string())
             .collect(),
-        CLIENT_METRICS => configured(ResourceKind::ClientMetrics),
-        _ => configured(ResourceKind::Group),
+        CLIENT_METRICS => configured(ConfigResourceType::ClientMetrics),
+        _ => configured(ConfigResourceType::Group),
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic, ListOffsetsTopicResponse,
@@ -15,9 +15,9 @@ use storage::{LogReader, ReadError, TimestampOffset};
 use tracing::warn;
 use types::{ErrorCode, LeaderEpoch, Offset, TimestampMs};
 
-use super::Ctx;
+use super::RequestContext;
 use super::lookup::{self, TopicRef};
-use crate::partition::{Partition, Readable};
+use crate::partition::{Partition, PartitionReadView};
 
 /// What the timestamp field asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +63,7 @@ const FIRST_VERSION_WITH_NOT_AVAILABLE: i16 = 5;
 /// A log that changes under a reader is looked at again, so many times in all.
 const LOOKS_MAX: usize = 3;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: ListOffsetsRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: ListOffsetsRequest) -> ServiceReply {
     let identity = ClientIdentity {
         ctx,
         is_committed_only: request.isolation_level == 1,
@@ -87,7 +87,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ListOffsetsRequest) -> Reply {
 /// A search that reads files.
 struct Search {
     /// Its topic's place in the response, and its own within that.
-    place: (usize, usize),
+    position: (usize, usize),
     reader: LogReader,
     sought: Sought,
     /// End (exclusive) of what the client may see.
@@ -104,17 +104,21 @@ enum Sought {
     At(TimestampMs),
 }
 
-fn search(ctx: &Ctx<'_>, mut response: ListOffsetsResponse, searches: Vec<Search>) -> Reply {
+fn search(
+    ctx: &RequestContext<'_>,
+    mut response: ListOffsetsResponse,
+    searches: Vec<Search>,
+) -> ServiceReply {
     let found = ctx.state.client_workers.run_if_wanted(move |is_wanted| {
         let wanted = searches.iter().take_while(|_| is_wanted());
-        let answers = wanted.map(|search| (search.place, search.run()));
+        let answers = wanted.map(|search| (search.position, search.run()));
         answers.collect::<Vec<_>>()
     });
     let Ok(found) = found else {
-        return Reply::Close("too many disk reads are queued");
+        return ServiceReply::Close("too many disk reads are queued");
     };
     let responder = ctx.responder();
-    Reply::Later(Box::pin(async move {
+    ServiceReply::Later(Box::pin(async move {
         for ((topic, partition), result) in found.await.ok()? {
             let topic = response.topics.get_mut(topic)?;
             let answer = topic.partitions.get_mut(partition)?;
@@ -168,7 +172,7 @@ impl Search {
 
 /// What is the same for all partitions of a request.
 struct ClientIdentity<'a> {
-    ctx: &'a Ctx<'a>,
+    ctx: &'a RequestContext<'a>,
     is_committed_only: bool,
     /// From any replica, not from the leader alone.
     may_follow: bool,
@@ -181,7 +185,7 @@ impl ClientIdentity<'_> {
         topic: ListOffsetsTopic,
         searches: &mut Vec<Search>,
     ) -> ListOffsetsTopicResponse {
-        let may_see = self.ctx.may_with_topic(Operation::Describe, &topic.name);
+        let may_see = self.ctx.authorize_topic(Operation::Describe, &topic.name);
         let partitions = topic.partitions.iter().enumerate();
         let partitions = partitions
             .map(|(partition_place, wanted)| {
@@ -204,7 +208,7 @@ impl ClientIdentity<'_> {
         &self,
         topic: &str,
         wanted: &ListOffsetsPartition,
-        place: (usize, usize),
+        position: (usize, usize),
         searches: &mut Vec<Search>,
     ) -> Result<Option<TimestampOffset>, ErrorCode> {
         let asked = Place::read(wanted.timestamp, self.ctx.version())
@@ -237,7 +241,7 @@ impl ClientIdentity<'_> {
             Place::At(timestamp) => Sought::At(timestamp),
         };
         searches.push(Search {
-            place,
+            position,
             up_to: self.end_of(&readable),
             high_watermark: readable.high_watermark,
             reader: readable.reader,
@@ -249,7 +253,7 @@ impl ClientIdentity<'_> {
     }
 
     /// End (exclusive) of what the client may see.
-    fn end_of(&self, readable: &Readable) -> Offset {
+    fn end_of(&self, readable: &PartitionReadView) -> Offset {
         if self.is_committed_only {
             readable.last_stable_offset
         } else {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use metadata::{MetadataImage, PartitionRegistration, TopicImage};
 use types::{ErrorCode, NodeId, PartitionIndex, TopicId};
 
-use crate::partition::{Denied, Partition};
+use crate::partition::{Partition, PartitionAccessError};
 use crate::state::BrokerState;
 
 /// A topic as requests name it: by name in older versions, by id in newer ones.
@@ -85,11 +85,11 @@ fn why_missing(
 }
 
 /// The code for a partition that this broker does not answer for.
-pub(crate) fn code_of(denied: Denied) -> ErrorCode {
+pub(crate) fn code_of(denied: PartitionAccessError) -> ErrorCode {
     match denied {
-        Denied::NotLeader => ErrorCode::NotLeaderOrFollower,
-        Denied::Stopped => ErrorCode::KafkaStorageError,
-        Denied::OlderEpoch => ErrorCode::FencedLeaderEpoch,
-        Denied::NewerEpoch => ErrorCode::UnknownLeaderEpoch,
+        PartitionAccessError::NotLeader => ErrorCode::NotLeaderOrFollower,
+        PartitionAccessError::Stopped => ErrorCode::KafkaStorageError,
+        PartitionAccessError::OlderEpoch => ErrorCode::FencedLeaderEpoch,
+        PartitionAccessError::NewerEpoch => ErrorCode::UnknownLeaderEpoch,
     }
 }

@@ -10,28 +10,28 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metadata::{MetadataImage, TopicImage};
-use net::server::{Answer, Reply};
+use net::server::{ResponseFrame, ServiceReply};
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
 };
 use protocol::{EncodeError, Str};
-use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use security::acl::{Authorizer, CLUSTER, Operation, ResourceKind};
 use tokio::time::Instant;
 use tracing::error;
 use types::{ErrorCode, NodeId, TopicId, Uuid, is_internal_topic};
 
-use super::view::{View, missing, name_problem, numbers, operations};
-use super::{Ctx, Responder, auto_create};
+use super::view::{ListenerMetadataView, missing, name_problem, numbers, operations};
+use super::{RequestContext, ResponseEncoder, auto_create};
 use crate::access::ClientIdentity;
-use crate::metadata_cache::topic_listings::{Form, OfImage};
+use crate::metadata_cache::topic_listings::{ImageTopicListings, TopicListingFormat};
 use crate::state::BrokerState;
-use encoded::{Entry, Response};
+use encoded::{EncodedMetadataResponse, MetadataTopicEntry};
 
 /// A response with more partitions is made on another thread: each takes up to a microsecond.
 const FEW_PARTITIONS_MAX: usize = 2000;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: MetadataRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: MetadataRequest) -> ServiceReply {
     let version = ctx.version();
     if asks_wrongly(&request, version) {
         return ctx.respond(&refusal(request.topics.unwrap_or_default()));
@@ -52,10 +52,13 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: MetadataRequest) -> Reply {
     let is_small = asked.is_small(&state.image());
     if is_small && !waits {
         let answer = asked.answer(state, &responder);
-        return answer.map_or(Reply::Close("response cannot be encoded"), Reply::Now);
+        return answer.map_or(
+            ServiceReply::Close("response cannot be encoded"),
+            ServiceReply::Now,
+        );
     }
     let (state, asked_at) = (Arc::clone(state), Instant::now());
-    Reply::Later(Box::pin(async move {
+    ServiceReply::Later(Box::pin(async move {
         if waits {
             let leaders = |image: &MetadataImage| asked.leaders(image);
             let lost = &state.recently_lost;
@@ -84,7 +87,7 @@ struct Asked {
 }
 
 impl Asked {
-    fn answer(&self, state: &BrokerState, responder: &Responder) -> Option<Answer> {
+    fn answer(&self, state: &BrokerState, responder: &ResponseEncoder) -> Option<ResponseFrame> {
         let image = Arc::clone(&state.image());
         let view = self.view(state, &image);
         let now = state.clock.monotonic();
@@ -100,14 +103,18 @@ impl Asked {
         let mut response = response
             .inspect_err(|error| error!(%error, "a topic cannot be encoded"))
             .ok()?;
-        if self.creates_topics(state) && !view.guard.is_open() {
+        if self.creates_topics(state) && !view.guard.is_disabled() {
             refuse_creation(view.guard, &mut response);
         }
         responder.encode(&response)
     }
 
-    fn view<'a>(&'a self, state: &'a BrokerState, image: &'a MetadataImage) -> View<'a> {
-        View {
+    fn view<'a>(
+        &'a self,
+        state: &'a BrokerState,
+        image: &'a MetadataImage,
+    ) -> ListenerMetadataView<'a> {
+        ListenerMetadataView {
             image,
             listener: &self.listener,
             guard: self.identity.guard(state, image),
@@ -169,7 +176,7 @@ impl Asked {
 }
 
 /// Another broker is named as the controller from connection to connection.
-fn turn(ctx: &Ctx<'_>) -> usize {
+fn turn(ctx: &RequestContext<'_>) -> usize {
     usize::try_from(ctx.connection.id).unwrap_or_default()
 }
 
@@ -195,14 +202,14 @@ fn refusal(topics: Vec<MetadataRequestTopic>) -> MetadataResponse {
 
 /// Lists topics for one version of the API.
 struct Listing<'a> {
-    view: View<'a>,
-    kept: OfImage<'a>,
+    view: ListenerMetadataView<'a>,
+    kept: ImageTopicListings<'a>,
     listener: &'a Arc<str>,
     version: i16,
     includes_operations: bool,
 }
 
-type Entries = Result<Vec<Entry>, EncodeError>;
+type Entries = Result<Vec<MetadataTopicEntry>, EncodeError>;
 
 impl Listing<'_> {
     fn response(
@@ -210,7 +217,7 @@ impl Listing<'_> {
         request: &MetadataRequest,
         turn: usize,
         lingers: &dyn Fn(NodeId) -> bool,
-    ) -> Result<Response, EncodeError> {
+    ) -> Result<EncodedMetadataResponse, EncodeError> {
         let view = self.view;
         let brokers = view
             .brokers_and(lingers)
@@ -230,7 +237,7 @@ impl Listing<'_> {
             ..MetadataResponse::default()
         };
         let topics = self.topics(request.topics.as_deref())?;
-        Ok(Response { cluster, topics })
+        Ok(EncodedMetadataResponse { cluster, topics })
     }
 
     /// An empty list asks for nothing, except in version 0, which could not say "all" otherwise.
@@ -245,7 +252,7 @@ impl Listing<'_> {
 
     fn all(&self) -> Entries {
         let topics = self.view.image.topics();
-        let visible = topics.filter(|topic| self.view.may_see(topic.name()));
+        let visible = topics.filter(|topic| self.view.can_describe(topic.name()));
         visible.map(|topic| self.listed(topic)).collect()
     }
 
@@ -253,8 +260,8 @@ impl Listing<'_> {
     fn by_ids(&self, wanted: &[MetadataRequestTopic]) -> Entries {
         let ids: BTreeSet<Uuid> = wanted.iter().map(|topic| topic.topic_id).collect();
         let known = |id: Uuid| match self.view.image.topic_by_id(TopicId(id)) {
-            Some(topic) if self.view.may_see(topic.name()) => self.listed(topic),
-            found => Ok(Entry::Refused(MetadataResponseTopic {
+            Some(topic) if self.view.can_describe(topic.name()) => self.listed(topic),
+            found => Ok(MetadataTopicEntry::Refused(MetadataResponseTopic {
                 error_code: match found {
                     Some(_) => ErrorCode::TopicAuthorizationFailed,
                     None => ErrorCode::UnknownTopicId,
@@ -278,14 +285,14 @@ impl Listing<'_> {
             .filter_map(|topic| topic.name.as_deref())
             .collect();
         let known = |name: &str| {
-            let may_see = self.view.may_see(name);
+            let may_see = self.view.can_describe(name);
             if let Some(topic) = self.view.image.topic(name)
                 && may_see
             {
                 return self.listed(topic);
             }
             let asked = self.includes_operations && may_see;
-            Ok(Entry::Refused(MetadataResponseTopic {
+            Ok(MetadataTopicEntry::Refused(MetadataResponseTopic {
                 // Whether a topic exists is not told to those who may not see it.
                 error_code: match may_see {
                     true => missing(name),
@@ -301,16 +308,18 @@ impl Listing<'_> {
         names.into_iter().map(known).collect()
     }
 
-    fn listed(&self, topic: &TopicImage) -> Result<Entry, EncodeError> {
+    fn listed(&self, topic: &TopicImage) -> Result<MetadataTopicEntry, EncodeError> {
         let operations =
             operations::with_topic(self.includes_operations, self.view.guard, topic.name());
-        let form = Form {
+        let form = TopicListingFormat {
             listener: Arc::clone(self.listener),
             version: self.version,
             operations,
         };
         let make = || encoded::encode(&self.topic(topic, operations), self.version);
-        self.kept.get(topic, form, make).map(Entry::Listed)
+        self.kept
+            .get(topic, form, make)
+            .map(MetadataTopicEntry::Listed)
     }
 
     fn topic(&self, topic: &TopicImage, operations: i32) -> MetadataResponseTopic {
@@ -358,17 +367,17 @@ fn has_ids(wanted: &[MetadataRequestTopic]) -> bool {
     wanted.iter().any(|topic| !topic.topic_id.is_zero())
 }
 
-fn may_create(guard: Guard<'_>, name: &str) -> bool {
-    guard.may(Operation::Create, ResourceKind::Cluster, CLUSTER)
-        || guard.may(Operation::Create, ResourceKind::Topic, name)
+fn authorize_create(guard: Authorizer<'_>, name: &str) -> bool {
+    guard.authorize(Operation::Create, ResourceKind::Cluster, CLUSTER)
+        || guard.authorize(Operation::Create, ResourceKind::Topic, name)
 }
 
 /// Says of topics that do not exist that the client may not create them, where that is so.
-fn refuse_creation(guard: Guard<'_>, response: &mut Response) {
+fn refuse_creation(guard: Authorizer<'_>, response: &mut EncodedMetadataResponse) {
     for entry in &mut response.topics {
-        if let Entry::Refused(topic) = entry
+        if let MetadataTopicEntry::Refused(topic) = entry
             && topic.error_code == ErrorCode::UnknownTopicOrPartition.to_wire()
-            && !may_create(guard, topic.name.as_deref().unwrap_or_default())
+            && !authorize_create(guard, topic.name.as_deref().unwrap_or_default())
         {
             topic.error_code = ErrorCode::TopicAuthorizationFailed.to_wire();
         }
@@ -376,7 +385,7 @@ fn refuse_creation(guard: Guard<'_>, response: &mut Response) {
 }
 
 /// The topics that were asked for, do not exist, and could.
-fn creatable(view: View<'_>, request: &MetadataRequest) -> Vec<Str> {
+fn creatable(view: ListenerMetadataView<'_>, request: &MetadataRequest) -> Vec<Str> {
     let wanted = request.topics.as_deref().filter(|it| !has_ids(it));
     let names = wanted
         .into_iter()
@@ -386,8 +395,8 @@ fn creatable(view: View<'_>, request: &MetadataRequest) -> Vec<Str> {
         view.image.topic(name).is_none()
             && !is_internal_topic(name)
             && name_problem(name).is_none()
-            && view.may_see(name)
-            && may_create(view.guard, name)
+            && view.can_describe(name)
+            && authorize_create(view.guard, name)
     };
     let names: BTreeSet<&Str> = names.filter(is_creatable).collect();
     names.into_iter().cloned().collect()

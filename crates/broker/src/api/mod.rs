@@ -1,8 +1,8 @@
-//! One file per Kafka API: request in, [`Reply`] out.
+//! One file per Kafka API: request in, [`ServiceReply`] out.
 //!
 //! A handler runs on the task of its connection and must not block. What takes longer is set going in
-//! the handler and awaited in [`Ctx::respond_later`]. To add an API, write `api/<api>.rs` with
-//! `pub(crate) fn handle(ctx: &Ctx<'_>, request: …Request) -> Reply` and add its line to the table
+//! the handler and awaited in [`RequestContext::respond_later`]. To add an API, write `api/<api>.rs` with
+//! `pub(crate) fn handle(ctx: &RequestContext<'_>, request: …Request) -> ServiceReply` and add its line to the table
 //! below: that also advertises it.
 
 mod absent;
@@ -14,7 +14,6 @@ mod auto_create;
 mod client_metrics;
 mod cluster_wide;
 mod controller_listener;
-mod ctx;
 mod delete_records;
 mod describe_cluster;
 mod describe_configs;
@@ -26,16 +25,17 @@ mod fetch;
 mod find_coordinator;
 mod forward;
 mod group;
-mod hints;
 mod init_producer_id;
+mod leader_hints;
 mod list_config_resources;
 mod list_offsets;
 mod lookup;
 mod metadata;
 mod offset_for_leader_epoch;
-mod partly;
+mod partial_forward;
 mod produce;
 mod quotas;
+mod request_context;
 mod resource_names;
 mod sasl;
 mod scram_users;
@@ -51,7 +51,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use net::server::{ConnectionContext, Reply, Service};
+use net::server::{ConnectionContext, RequestService, ServiceReply};
 use protocol::frame::{self, HeaderError};
 use protocol::wire::Reader;
 use protocol::{ApiKey, Request};
@@ -61,7 +61,7 @@ use tracing::debug;
 use crate::quota::RequestQuota;
 use crate::state::BrokerState;
 pub use controller_listener::ControllerApis;
-pub(crate) use ctx::{Ctx, Responder};
+pub(crate) use request_context::{RequestContext, ResponseEncoder};
 
 macro_rules! apis {
     (
@@ -75,11 +75,11 @@ macro_rules! apis {
         pub const FORWARDED: &[ApiKey] = &[$(ApiKey::$raw_key,)*];
 
         /// Calls the API's handler with its request.
-        fn route(ctx: &Ctx<'_>, body: &mut Reader) -> Reply {
+        fn route(ctx: &RequestContext<'_>, body: &mut Reader) -> ServiceReply {
             match ctx.header.api_key {
                 $(ApiKey::$key => call(ctx, body, $handle),)*
                 $(ApiKey::$raw_key => $handle_raw(ctx, body.rest()),)*
-                _ => Reply::Close("unsupported API"),
+                _ => ServiceReply::Close("unsupported API"),
             }
         }
     };
@@ -105,7 +105,7 @@ apis! {
         DescribeProducers => describe_producers::handle,
         DescribeQuorum => describe_quorum::handle,
         DescribeTopicPartitions => describe_topic_partitions::handle,
-        DescribeTransactions => transaction::look::describe,
+        DescribeTransactions => transaction::describe::describe,
         DescribeUserScramCredentials => scram_users::describe,
         EndTxn => transaction::end::handle,
         Fetch => fetch::handle,
@@ -120,7 +120,7 @@ apis! {
         DeleteRecords => delete_records::handle,
         ListGroups => group::list_groups::handle,
         ListOffsets => list_offsets::handle,
-        ListTransactions => transaction::look::list,
+        ListTransactions => transaction::describe::list,
         Metadata => metadata::handle,
         OffsetCommit => group::offset_commit::handle,
         OffsetDelete => group::offset_delete::handle,
@@ -160,15 +160,15 @@ apis! {
 }
 
 fn call<R: Request>(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     body: &mut Reader,
-    handle: impl FnOnce(&Ctx<'_>, R) -> Reply,
-) -> Reply {
+    handle: impl FnOnce(&RequestContext<'_>, R) -> ServiceReply,
+) -> ServiceReply {
     match frame::decode_request::<R>(body, ctx.header.api_version) {
         Ok(request) => handle(ctx, request),
         Err(error) => {
             debug!(connection = ctx.connection.id, api = %R::KEY, %error, "malformed request");
-            Reply::Close("malformed request")
+            ServiceReply::Close("malformed request")
         }
     }
 }
@@ -190,9 +190,9 @@ impl fmt::Debug for KafkaService {
     }
 }
 
-impl Service for KafkaService {
-    fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> Reply {
-        if protocol::ask::Question::is_in(&frame) {
+impl RequestService for KafkaService {
+    fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> ServiceReply {
+        if protocol::broker_query::BrokerQuery::is_in(&frame) {
             return ask::handle(&self.state, connection, frame);
         }
         let bytes = frame.len();
@@ -205,7 +205,7 @@ impl Service for KafkaService {
                 if let (ApiKey::Produce, Some(quota)) = (header.api_key, &quota) {
                     quota.count(Kind::Produce, bytes);
                 }
-                let ctx = Ctx {
+                let ctx = RequestContext {
                     state: &self.state,
                     connection,
                     header: &header,
@@ -225,7 +225,7 @@ impl Service for KafkaService {
             }) => api_versions::unsupported(correlation_id),
             Err(error) => {
                 debug!(connection = connection.id, peer = %connection.peer, %error, "bad header");
-                Reply::Close("bad request header")
+                ServiceReply::Close("bad request header")
             }
         }
     }

@@ -2,7 +2,7 @@
 //! records this leader does not have (KIP-101, KIP-320).
 
 use metadata::MetadataImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderPartition, OffsetForLeaderTopicResult,
@@ -10,17 +10,20 @@ use protocol::messages::offset_for_leader_epoch::{
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use types::{ErrorCode, LeaderEpoch, Offset};
 
-use super::Ctx;
+use super::RequestContext;
 use super::lookup::{self, TopicRef};
 use crate::partition::EpochEnd;
 
 /// "No such offset", on the wire.
 const NO_OFFSET: Offset = -1;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: OffsetForLeaderEpochRequest) -> Reply {
+pub(crate) fn handle(
+    ctx: &RequestContext<'_>,
+    request: OffsetForLeaderEpochRequest,
+) -> ServiceReply {
     let image = ctx.image();
     let guard = ctx.guard(&image);
-    let is_replica = guard.may(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
+    let is_replica = guard.authorize(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
     let may_see = |topic: &str| match is_replica {
         true => Ok(()),
         false => ctx.check_topic(Operation::Describe, TopicRef::Name(topic)),
@@ -45,7 +48,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: OffsetForLeaderEpochRequest) -> Rep
 }
 
 fn epoch_end(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     image: &MetadataImage,
     topic: &str,
     asked: &OffsetForLeaderPartition,

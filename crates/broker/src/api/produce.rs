@@ -19,14 +19,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::RecordSet;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use protocol::records::{Invalid, Validated};
+use protocol::records::{AcceptedBatch, BatchValidationError};
 use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, TopicId, Uuid, is_internal_topic};
 
-use super::Ctx;
+use super::RequestContext;
 use super::lookup::{self, TopicRef};
 use crate::coordinators::transaction::VerificationError;
 use crate::partition::{Partition, VerificationGuard};
@@ -43,7 +43,7 @@ struct ResolvedBatch {
     /// A slice of the request's frame.
     records: Bytes,
     validation: Option<ValidationResult>,
-    recompressed: Option<Result<Validated, Invalid>>,
+    recompressed: Option<Result<AcceptedBatch, BatchValidationError>>,
     verification: Option<Result<VerificationGuard, VerificationError>>,
 }
 
@@ -56,7 +56,7 @@ enum StageOutcome {
     Deferred(BoxFuture<'static, ResolvedBatches>),
 }
 
-type ProduceStage = fn(&Ctx<'_>, &ProduceRequest, ResolvedBatches) -> StageOutcome;
+type ProduceStage = fn(&RequestContext<'_>, &ProduceRequest, ResolvedBatches) -> StageOutcome;
 
 /// The stages before the append. A new one also needs its condition in [`handle`].
 const STAGES: &[ProduceStage] = &[
@@ -65,7 +65,7 @@ const STAGES: &[ProduceStage] = &[
     verification::verify_transaction,
 ];
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: ProduceRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: ProduceRequest) -> ServiceReply {
     let needs_stages = ctx.state.validator.is_needed()
         || recompression::is_needed(ctx.state)
         || request.transactional_id.is_some();
@@ -78,11 +78,11 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ProduceRequest) -> Reply {
 }
 
 fn run_stages(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     request: ProduceRequest,
     batches: ResolvedBatches,
     stages: &'static [ProduceStage],
-) -> Reply {
+) -> ServiceReply {
     let Some((stage, rest)) = stages.split_first() else {
         return append::append(ctx, request, Some(batches));
     };
@@ -94,13 +94,13 @@ fn run_stages(
     }
 }
 
-fn resolve(ctx: &Ctx<'_>, request: &ProduceRequest) -> ResolvedBatches {
+fn resolve(ctx: &RequestContext<'_>, request: &ProduceRequest) -> ResolvedBatches {
     let topics = &request.topic_data;
     let partitions = || topics.iter().flat_map(|topic| &topic.partition_data);
     let mut batches = Vec::with_capacity(partitions().count());
     // As in Kafka, transactional records under an unauthorized id fail the whole request, before any topic is checked.
     if let Some(id) = &request.transactional_id
-        && !ctx.may(Operation::Write, ResourceKind::TransactionalId, id)
+        && !ctx.authorize(Operation::Write, ResourceKind::TransactionalId, id)
         && partitions().any(|data| verification::transactional_header(&records_of(data)).is_some())
     {
         batches.extend(partitions().map(|_| Err(ErrorCode::TransactionalIdAuthorizationFailed)));
@@ -114,7 +114,7 @@ fn resolve(ctx: &Ctx<'_>, request: &ProduceRequest) -> ResolvedBatches {
 
 /// Authorizes the topic, and looks up each of its partitions when the iterator reaches it.
 fn resolve_topic(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     acks: i16,
     topic: &TopicProduceData,
 ) -> impl Iterator<Item = Result<ResolvedBatch, ErrorCode>> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use metadata::MetadataImage;
 use metadata::feature::{QUOTAS_NEED, RaudalVersion};
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::decode_body;
 use protocol::messages::alter_client_quotas::{
@@ -20,22 +20,22 @@ use security::quota::{Clients, Whom};
 use types::ErrorCode;
 
 use super::cluster_wide::WHY;
-use super::{Ctx, forward};
+use super::{RequestContext, forward};
 
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";
 const IP: &str = "ip";
 
-pub(crate) fn alter(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    let (code, text) = if !ctx.may_with_cluster(Operation::AlterConfigs) {
+pub(crate) fn alter(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
+    let (code, text) = if !ctx.authorize_cluster(Operation::AlterConfigs) {
         (ErrorCode::ClusterAuthorizationFailed, WHY)
-    } else if RaudalVersion::of(&ctx.image()).keeps_quotas() {
+    } else if RaudalVersion::of(&ctx.image()).has_quotas() {
         return forward::handle(ctx, body);
     } else {
         (ErrorCode::UnsupportedVersion, Str::from_static(QUOTAS_NEED))
     };
     let Ok(request) = decode_body::<AlterClientQuotasRequest>(body, ctx.version()) else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
     let entries = request.entries.into_iter().map(|entry| ResponseEntryData {
         error_code: code.to_wire(),
@@ -48,8 +48,11 @@ pub(crate) fn alter(ctx: &Ctx<'_>, body: Bytes) -> Reply {
     })
 }
 
-pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeClientQuotasRequest) -> Reply {
-    let described = match ctx.may_with_cluster(Operation::DescribeConfigs) {
+pub(crate) fn describe(
+    ctx: &RequestContext<'_>,
+    request: DescribeClientQuotasRequest,
+) -> ServiceReply {
+    let described = match ctx.authorize_cluster(Operation::DescribeConfigs) {
         false => Err((ErrorCode::ClusterAuthorizationFailed, WHY.to_string())),
         true => Filter::read(&request).map(|filter| filter.find(&ctx.image())),
     };

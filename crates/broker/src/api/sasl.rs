@@ -1,19 +1,22 @@
 //! `SaslHandshake` (17) and `SaslAuthenticate` (36) on a listener whose clients do not log in. On the others, they never
 //! get here: see `net::server::Gate`.
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use types::ErrorCode;
 
-use super::Ctx;
+use super::RequestContext;
 
-pub(crate) fn handshake(ctx: &Ctx<'_>, _request: SaslHandshakeRequest) -> Reply {
+pub(crate) fn handshake(ctx: &RequestContext<'_>, _request: SaslHandshakeRequest) -> ServiceReply {
     ctx.respond(&handshake_refusal())
 }
 
-pub(crate) fn authenticate(ctx: &Ctx<'_>, _request: SaslAuthenticateRequest) -> Reply {
+pub(crate) fn authenticate(
+    ctx: &RequestContext<'_>,
+    _request: SaslAuthenticateRequest,
+) -> ServiceReply {
     ctx.respond(&authenticate_refusal())
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use metadata::MetadataImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::decode_body;
 use protocol::messages::alter_user_scram_credentials::{
@@ -20,10 +20,13 @@ use security::acl::Operation;
 use types::ErrorCode;
 
 use super::cluster_wide::{WHY, access_refusal};
-use super::{Ctx, forward};
+use super::{RequestContext, forward};
 
-pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeUserScramCredentialsRequest) -> Reply {
-    if !ctx.may_with_cluster(Operation::Describe) {
+pub(crate) fn describe(
+    ctx: &RequestContext<'_>,
+    request: DescribeUserScramCredentialsRequest,
+) -> ServiceReply {
+    if !ctx.authorize_cluster(Operation::Describe) {
         return ctx.respond(&DescribeUserScramCredentialsResponse {
             error_code: ErrorCode::ClusterAuthorizationFailed.to_wire(),
             error_message: Some(WHY),
@@ -92,13 +95,13 @@ fn result(
     }
 }
 
-pub(crate) fn alter(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn alter(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     let Some((code, text)) = access_refusal(ctx) else {
         return forward::handle(ctx, body);
     };
     let version = ctx.version();
     let Ok(request) = decode_body::<AlterUserScramCredentialsRequest>(body, version) else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
     let deleted = request.deletions.into_iter().map(|it| it.name);
     let users = deleted.chain(request.upsertions.into_iter().map(|it| it.name));

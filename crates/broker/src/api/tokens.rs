@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use metadata::MetadataImage;
 use metadata::feature::RaudalVersion;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::frame::decode_body;
 use protocol::messages::create_delegation_token::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse,
@@ -19,44 +19,44 @@ use protocol::messages::renew_delegation_token::RenewDelegationTokenResponse;
 use protocol::{Message, Str};
 use security::Principal;
 use security::acl::{Operation, ResourceKind};
-use security::token::{Secret, Token};
+use security::token::{TokenInformation, TokenSecretKey};
 use types::ErrorCode;
 
-use super::{Ctx, forward};
+use super::{RequestContext, forward};
 
-pub(crate) fn create(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn create(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     let refused = |code: ErrorCode| {
         ctx.respond(&CreateDelegationTokenResponse {
             error_code: code.to_wire(),
             ..CreateDelegationTokenResponse::default()
         })
     };
-    if let Some(code) = refusal(ctx) {
+    if let Some(code) = error(ctx) {
         return refused(code);
     }
     let Ok(request) = decode_body::<CreateDelegationTokenRequest>(body.clone(), ctx.version())
     else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
     let kind = request.owner_principal_type.unwrap_or_default();
     if let Some(name) = request.owner_principal_name.filter(|name| !name.is_empty()) {
         let owner = format!("{kind}:{name}");
         let is_own = owner == ctx.principal().as_str();
-        if !is_own && !ctx.may(Operation::CreateTokens, ResourceKind::User, &owner) {
+        if !is_own && !ctx.authorize(Operation::CreateTokens, ResourceKind::User, &owner) {
             return refused(ErrorCode::DelegationTokenAuthorizationFailed);
         }
     }
     forward::handle(ctx, body)
 }
 
-pub(crate) fn renew(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn renew(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     change(ctx, body, |code| RenewDelegationTokenResponse {
         error_code: code.to_wire(),
         ..RenewDelegationTokenResponse::default()
     })
 }
 
-pub(crate) fn expire(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn expire(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     change(ctx, body, |code| ExpireDelegationTokenResponse {
         error_code: code.to_wire(),
         ..ExpireDelegationTokenResponse::default()
@@ -64,8 +64,12 @@ pub(crate) fn expire(ctx: &Ctx<'_>, body: Bytes) -> Reply {
 }
 
 /// The controller knows whose token it is.
-fn change<M: Message>(ctx: &Ctx<'_>, body: Bytes, refused: impl FnOnce(ErrorCode) -> M) -> Reply {
-    match refusal(ctx) {
+fn change<M: Message>(
+    ctx: &RequestContext<'_>,
+    body: Bytes,
+    refused: impl FnOnce(ErrorCode) -> M,
+) -> ServiceReply {
+    match error(ctx) {
         Some(code) => ctx.respond(&refused(code)),
         None => forward::handle(ctx, body),
     }
@@ -73,7 +77,7 @@ fn change<M: Message>(ctx: &Ctx<'_>, body: Bytes, refused: impl FnOnce(ErrorCode
 
 /// Why the client gets no token and cannot change any. Below the level that has them, the active controller may be of a
 /// version that does not know what is asked.
-fn refusal(ctx: &Ctx<'_>) -> Option<ErrorCode> {
+fn error(ctx: &RequestContext<'_>) -> Option<ErrorCode> {
     let has_tokens = secret(ctx).is_some();
     match () {
         // Only those who have shown who they are may ask for tokens, and not with one that ends sooner.
@@ -81,24 +85,25 @@ fn refusal(ctx: &Ctx<'_>) -> Option<ErrorCode> {
             Some(ErrorCode::DelegationTokenRequestNotAllowed)
         }
         () if !has_tokens => Some(ErrorCode::DelegationTokenAuthDisabled),
-        () if !RaudalVersion::of(&ctx.image()).keeps_quotas() => {
-            Some(ErrorCode::UnsupportedVersion)
-        }
+        () if !RaudalVersion::of(&ctx.image()).has_quotas() => Some(ErrorCode::UnsupportedVersion),
         () => None,
     }
 }
 
-fn secret<'a>(ctx: &'a Ctx<'_>) -> Option<&'a Secret> {
+fn secret<'a>(ctx: &'a RequestContext<'_>) -> Option<&'a TokenSecretKey> {
     ctx.state.config.tokens.delegation_token_secret_key.as_ref()
 }
 
-pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeDelegationTokenRequest) -> Reply {
-    let tokens = match (refusal(ctx), secret(ctx)) {
+pub(crate) fn describe(
+    ctx: &RequestContext<'_>,
+    request: DescribeDelegationTokenRequest,
+) -> ServiceReply {
+    let tokens = match (error(ctx), secret(ctx)) {
         // Below that level there are none.
         (None | Some(ErrorCode::UnsupportedVersion), Some(secret)) => {
             Ok(described(ctx, &ctx.image(), secret, &request))
         }
-        (refusal, _) => Err(refusal.unwrap_or(ErrorCode::DelegationTokenAuthDisabled)),
+        (error, _) => Err(error.unwrap_or(ErrorCode::DelegationTokenAuthDisabled)),
     };
     ctx.respond(&DescribeDelegationTokenResponse {
         error_code: tokens.as_ref().err().map_or(0, |code| code.to_wire()),
@@ -110,9 +115,9 @@ pub(crate) fn describe(ctx: &Ctx<'_>, request: DescribeDelegationTokenRequest) -
 /// The tokens that the client may see, of the owners and renewers that it names. Tokens that have expired are of no use
 /// any more, and wait to be deleted.
 fn described(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     image: &MetadataImage,
-    secret: &Secret,
+    secret: &TokenSecretKey,
     request: &DescribeDelegationTokenRequest,
 ) -> Vec<DescribedDelegationToken> {
     let named = request.owners.as_ref().map(|owners| {
@@ -123,20 +128,20 @@ fn described(
             .collect::<BTreeSet<_>>()
     });
     let guard = ctx.guard(image);
-    let may_see = |token: &Token| {
+    let may_see = |token: &TokenInformation| {
         holders(token).any(|holder| holder == ctx.principal())
-            || guard.may(
+            || guard.authorize(
                 Operation::Describe,
                 ResourceKind::DelegationToken,
                 &token.id,
             )
-            || guard.may(
+            || guard.authorize(
                 Operation::DescribeTokens,
                 ResourceKind::User,
                 token.owner.as_str(),
             )
     };
-    let is_wanted = |token: &Token| {
+    let is_wanted = |token: &TokenInformation| {
         let named = named.as_ref();
         named.is_none_or(|named| holders(token).any(|holder| named.contains(holder)))
     };
@@ -151,13 +156,17 @@ fn described(
 }
 
 /// Whose token it is: the owner, the renewers, and who had it made.
-fn holders(token: &Token) -> impl Iterator<Item = &Principal> {
+fn holders(token: &TokenInformation) -> impl Iterator<Item = &Principal> {
     [&token.owner, &token.requester]
         .into_iter()
         .chain(&token.renewers)
 }
 
-fn description(token: &Token, password: Vec<u8>, version: i16) -> DescribedDelegationToken {
+fn description(
+    token: &TokenInformation,
+    password: Vec<u8>,
+    version: i16,
+) -> DescribedDelegationToken {
     let split = |principal: &Principal| -> (Str, Str) {
         (principal.kind().into(), principal.name().into())
     };

@@ -2,7 +2,7 @@
 //! client may not do that.
 
 use bytes::Bytes;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::decode_body;
 use protocol::messages::create_partitions::{
@@ -15,29 +15,29 @@ use protocol::messages::create_topics::{
 use protocol::messages::delete_topics::{
     DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse,
 };
-use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use security::acl::{Authorizer, CLUSTER, Operation, ResourceKind};
 use types::{ErrorCode, TopicId};
 
 use super::lookup::TopicRef;
-use super::partly::{Partly, hand_on};
-use super::{Ctx, forward};
+use super::partial_forward::{PartialForward, forward_rest};
+use super::{RequestContext, forward};
 
 const DENIED: i16 = ErrorCode::TopicAuthorizationFailed.to_wire();
 const WHY: Str = Str::from_static("Authorization failed.");
 /// The first version of `CreateTopics` whose response describes the topic.
 const DESCRIBES_FROM: i16 = 5;
 
-pub(crate) fn create(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn create(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     judged(ctx, body, |ctx, request: &mut CreateTopicsRequest| {
         let image = ctx.image();
         if ctx
             .guard(&image)
-            .may(Operation::Create, ResourceKind::Cluster, CLUSTER)
+            .authorize(Operation::Create, ResourceKind::Cluster, CLUSTER)
         {
             return Vec::new();
         }
         let is_denied =
-            |topic: &mut CreatableTopic| !ctx.may_with_topic(Operation::Create, &topic.name);
+            |topic: &mut CreatableTopic| !ctx.authorize_topic(Operation::Create, &topic.name);
         let denied = request.topics.extract_if(.., is_denied);
         let refused = denied.map(|topic| CreatableTopicResult {
             name: topic.name,
@@ -50,10 +50,10 @@ pub(crate) fn create(ctx: &Ctx<'_>, body: Bytes) -> Reply {
     })
 }
 
-pub(crate) fn create_partitions(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn create_partitions(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     judged(ctx, body, |ctx, request: &mut CreatePartitionsRequest| {
         let is_denied =
-            |topic: &mut CreatePartitionsTopic| !ctx.may_with_topic(Operation::Alter, &topic.name);
+            |topic: &mut CreatePartitionsTopic| !ctx.authorize_topic(Operation::Alter, &topic.name);
         let denied = request.topics.extract_if(.., is_denied);
         let refused = denied.map(|topic| CreatePartitionsTopicResult {
             name: topic.name,
@@ -64,22 +64,22 @@ pub(crate) fn create_partitions(ctx: &Ctx<'_>, body: Bytes) -> Reply {
     })
 }
 
-pub(crate) fn delete(ctx: &Ctx<'_>, body: Bytes) -> Reply {
+pub(crate) fn delete(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     judged(ctx, body, |ctx, request: &mut DeleteTopicsRequest| {
         let image = ctx.image();
         let guard = ctx.guard(&image);
-        if guard.may(Operation::Delete, ResourceKind::Cluster, CLUSTER) {
+        if guard.authorize(Operation::Delete, ResourceKind::Cluster, CLUSTER) {
             return Vec::new();
         }
         let check = |topic: TopicRef<'_>| ctx.check_topic(Operation::Delete, topic);
         // Those who may not see a topic are told neither its name nor whether it exists.
-        let may_see = |name: &str| guard.may(Operation::Describe, ResourceKind::Topic, name);
+        let may_see = |name: &str| guard.authorize(Operation::Describe, ResourceKind::Topic, name);
         let name_of = |id: TopicId| {
             let name = image.topic_by_id(id)?.name();
             may_see(name).then(|| Str::from(&**name))
         };
         let check_name = |name: &str| {
-            if !ctx.may_with_topic(Operation::Describe, name) {
+            if !ctx.authorize_topic(Operation::Describe, name) {
                 return Err(ErrorCode::TopicAuthorizationFailed);
             }
             let is_missing = image.topic(name).is_none();
@@ -121,11 +121,11 @@ pub(crate) fn delete(ctx: &Ctx<'_>, body: Bytes) -> Reply {
 }
 
 /// Hands the request on, without what `judge` takes out of it. Without an authorizer it goes on as it came.
-fn judged<R: Partly>(
-    ctx: &Ctx<'_>,
+fn judged<R: PartialForward>(
+    ctx: &RequestContext<'_>,
     body: Bytes,
-    judge: impl FnOnce(&Ctx<'_>, &mut R) -> Vec<R::Result>,
-) -> Reply
+    judge: impl FnOnce(&RequestContext<'_>, &mut R) -> Vec<R::Result>,
+) -> ServiceReply
 where
     R::Response: Send,
 {
@@ -133,13 +133,13 @@ where
         return forward::handle(ctx, body);
     }
     let Ok(mut request) = decode_body::<R>(body, ctx.version()) else {
-        return Reply::Close("malformed request");
+        return ServiceReply::Close("malformed request");
     };
     let refused = judge(ctx, &mut request);
-    hand_on(ctx, &request, refused)
+    forward_rest(ctx, &request, refused)
 }
 
-impl Partly for CreateTopicsRequest {
+impl PartialForward for CreateTopicsRequest {
     type Result = CreatableTopicResult;
 
     fn is_empty(&self) -> bool {
@@ -151,8 +151,9 @@ impl Partly for CreateTopicsRequest {
     }
 
     /// How a new topic is configured is told only to those who may see that.
-    fn hide(response: &mut CreateTopicsResponse, guard: Guard<'_>) {
-        let may_see = |name: &str| guard.may(Operation::DescribeConfigs, ResourceKind::Topic, name);
+    fn hide(response: &mut CreateTopicsResponse, guard: Authorizer<'_>) {
+        let may_see =
+            |name: &str| guard.authorize(Operation::DescribeConfigs, ResourceKind::Topic, name);
         let hidden = response
             .topics
             .iter_mut()
@@ -166,7 +167,7 @@ impl Partly for CreateTopicsRequest {
     }
 }
 
-impl Partly for CreatePartitionsRequest {
+impl PartialForward for CreatePartitionsRequest {
     type Result = CreatePartitionsTopicResult;
 
     fn is_empty(&self) -> bool {
@@ -178,7 +179,7 @@ impl Partly for CreatePartitionsRequest {
     }
 }
 
-impl Partly for DeleteTopicsRequest {
+impl PartialForward for DeleteTopicsRequest {
     type Result = DeletableTopicResult;
 
     fn is_empty(&self) -> bool {

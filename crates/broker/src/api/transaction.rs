@@ -3,14 +3,14 @@
 //! What the APIs share is here. The decisions are made in [`coordinator::transaction`].
 
 pub(super) mod add;
+pub(super) mod describe;
 pub(super) mod end;
-pub(super) mod look;
 
 use metadata::feature::RaudalVersion;
 use security::acl::{Operation, ResourceKind};
 use types::ErrorCode;
 
-use super::Ctx;
+use super::RequestContext;
 
 /// Partitions in one request. Each takes four bytes there, and some fifty until it is answered.
 const PARTITIONS_MAX: usize = 1_000_000;
@@ -19,7 +19,7 @@ const PARTITIONS_MAX: usize = 1_000_000;
 const IDS_MAX: usize = 100_000;
 
 /// Whether the cluster has transactions: every broker serves them, and the operator has said so.
-pub(super) fn are_served(ctx: &Ctx<'_>) -> bool {
+pub(super) fn are_served(ctx: &RequestContext<'_>) -> bool {
     RaudalVersion::of(&ctx.image()).has_transactions()
 }
 
@@ -28,8 +28,11 @@ pub(super) fn are_served(ctx: &Ctx<'_>) -> bool {
 /// # Errors
 /// The code to answer. It is also that of a cluster without transactions, because it is the one refusal that makes every
 /// client give up at once instead of trying for a minute.
-pub(super) fn may_produce(ctx: &Ctx<'_>, id: &str) -> Result<(), ErrorCode> {
-    match ctx.may(Operation::Write, ResourceKind::TransactionalId, id) && are_served(ctx) {
+pub(super) fn authorize_transactional_id(
+    ctx: &RequestContext<'_>,
+    id: &str,
+) -> Result<(), ErrorCode> {
+    match ctx.authorize(Operation::Write, ResourceKind::TransactionalId, id) && are_served(ctx) {
         true => Ok(()),
         false => Err(ErrorCode::TransactionalIdAuthorizationFailed),
     }

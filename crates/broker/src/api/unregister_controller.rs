@@ -3,26 +3,26 @@
 use bytes::Bytes;
 use metadata::MetadataImage;
 use metadata::feature::METADATA_VERSION;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::unregister_controller::UnregisterControllerResponse;
 use types::ErrorCode;
 
-use super::{Ctx, forward};
+use super::{RequestContext, forward};
 
 /// Kafka's level that has the request.
 const FIRST_LEVEL: i16 = 33;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, body: Bytes) -> Reply {
-    match refusal(&ctx.image()) {
-        Some(refusal) => ctx.respond(&refusal),
+pub(crate) fn handle(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
+    match error(&ctx.image()) {
+        Some(error) => ctx.respond(&error),
         None => forward::handle(ctx, body),
     }
 }
 
 /// At an older level the active controller may be of a version that does not know what is asked, and would not
 /// answer.
-pub(super) fn refusal(image: &MetadataImage) -> Option<UnregisterControllerResponse> {
+pub(super) fn error(image: &MetadataImage) -> Option<UnregisterControllerResponse> {
     let text = "The current MetadataVersion is too old to support controller unregistration.";
     let is_too_old = image.feature_level(METADATA_VERSION) < FIRST_LEVEL;
     is_too_old.then(|| UnregisterControllerResponse {
@@ -48,9 +48,9 @@ mod tests {
             };
             testing::image_with(vec![record.into()])
         };
-        let refusal = refusal(&at(32)).expect("too old");
-        assert_eq!(refusal.error_code, ErrorCode::UnsupportedVersion.to_wire());
-        testing::encode(&refusal, 0);
-        assert_eq!(super::refusal(&at(33)), None);
+        let error = error(&at(32)).expect("too old");
+        assert_eq!(error.error_code, ErrorCode::UnsupportedVersion.to_wire());
+        testing::encode(&error, 0);
+        assert_eq!(super::error(&at(33)), None);
     }
 }

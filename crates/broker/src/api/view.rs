@@ -5,30 +5,32 @@ use std::sync::Arc;
 
 use metadata::{BrokerRegistration, MetadataImage, PartitionRegistration};
 use protocol::Str;
-use security::acl::{Guard, Operation, ResourceKind};
+use security::acl::{Authorizer, Operation, ResourceKind};
 use types::{ErrorCode, NodeId};
 
 /// An image as clients of one listener see it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct View<'a> {
+pub(super) struct ListenerMetadataView<'a> {
     pub(super) image: &'a MetadataImage,
     /// The listener's name.
     pub(super) listener: &'a str,
     /// What the client may see.
-    pub(super) guard: Guard<'a>,
+    pub(super) guard: Authorizer<'a>,
 }
 
 /// Where clients of the listener reach a broker.
 #[derive(Clone, Debug)]
-pub(super) struct Address {
+pub(super) struct AdvertisedAddress {
     pub(super) host: Str,
     pub(super) port: i32,
     pub(super) rack: Option<Str>,
 }
 
-impl<'a> View<'a> {
+impl<'a> ListenerMetadataView<'a> {
     /// Brokers in service that have an address on the listener.
-    pub(super) fn brokers(self) -> impl Iterator<Item = (&'a BrokerRegistration, Address)> {
+    pub(super) fn brokers(
+        self,
+    ) -> impl Iterator<Item = (&'a BrokerRegistration, AdvertisedAddress)> {
         self.brokers_and(&|_| false)
     }
 
@@ -36,16 +38,16 @@ impl<'a> View<'a> {
     pub(super) fn brokers_and(
         self,
         also: &dyn Fn(NodeId) -> bool,
-    ) -> impl Iterator<Item = (&'a BrokerRegistration, Address)> {
+    ) -> impl Iterator<Item = (&'a BrokerRegistration, AdvertisedAddress)> {
         let brokers = self.image.brokers();
         let listed = brokers.filter(move |broker| !broker.fenced || also(broker.id));
         listed.filter_map(move |broker| Some((&**broker, self.address(broker)?)))
     }
 
     /// Where clients of the listener reach that broker, in service or not.
-    pub(super) fn address(self, broker: &BrokerRegistration) -> Option<Address> {
+    pub(super) fn address(self, broker: &BrokerRegistration) -> Option<AdvertisedAddress> {
         let listener = broker.listener(self.listener)?;
-        Some(Address {
+        Some(AdvertisedAddress {
             host: listener.host.as_ref().into(),
             port: i32::from(listener.port),
             rack: broker.rack.as_deref().map(Str::from),
@@ -61,9 +63,9 @@ impl<'a> View<'a> {
     }
 
     /// Whether the client may know that the topic exists.
-    pub(super) fn may_see(self, topic: &str) -> bool {
+    pub(super) fn can_describe(self, topic: &str) -> bool {
         self.guard
-            .may(Operation::Describe, ResourceKind::Topic, topic)
+            .authorize(Operation::Describe, ResourceKind::Topic, topic)
     }
 
     /// Whether a broker is in service.
@@ -150,7 +152,7 @@ pub(super) fn name_problem(name: &str) -> Option<String> {
 
 /// What can be done, as Kafka's bit fields.
 pub(super) mod operations {
-    use security::acl::{CLUSTER as CLUSTER_NAME, Guard, ResourceKind};
+    use security::acl::{Authorizer, CLUSTER as CLUSTER_NAME, ResourceKind};
 
     /// "Not asked for."
     pub(crate) const OMITTED: i32 = i32::MIN;
@@ -162,23 +164,23 @@ pub(super) mod operations {
     const CLUSTER: i32 = 0b1_1111_1010_0000;
 
     /// What the client may do with the topic, if it asked for that.
-    pub(crate) fn with_topic(asked: bool, guard: Guard<'_>, name: &str) -> i32 {
+    pub(crate) fn with_topic(asked: bool, guard: Authorizer<'_>, name: &str) -> i32 {
         allowed(asked, guard, TOPIC, (ResourceKind::Topic, name))
     }
 
     /// What the client may do with the group, if it asked for that.
-    pub(crate) fn with_group(asked: bool, guard: Guard<'_>, name: &str) -> i32 {
+    pub(crate) fn with_group(asked: bool, guard: Authorizer<'_>, name: &str) -> i32 {
         allowed(asked, guard, GROUP, (ResourceKind::Group, name))
     }
 
     /// What the client may do with the cluster, if it asked for that.
-    pub(crate) fn with_cluster(asked: bool, guard: Guard<'_>) -> i32 {
+    pub(crate) fn with_cluster(asked: bool, guard: Authorizer<'_>) -> i32 {
         allowed(asked, guard, CLUSTER, (ResourceKind::Cluster, CLUSTER_NAME))
     }
 
-    fn allowed(asked: bool, guard: Guard<'_>, field: i32, named: (ResourceKind, &str)) -> i32 {
+    fn allowed(asked: bool, guard: Authorizer<'_>, field: i32, named: (ResourceKind, &str)) -> i32 {
         match asked {
-            true => guard.allowed(field, named.0, named.1),
+            true => guard.authorized_operations(field, named.0, named.1),
             false => OMITTED,
         }
     }

@@ -15,13 +15,13 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use config::cleaner::{self, CleanerConfig};
-use storage::Dirty;
-use storage::compact::{CleanOptions, CleanReport, Pace, Stopped};
+use storage::LogToClean;
+use storage::compact::{CleanOptions, CleanReport, CleanerThrottler, CleaningAborted};
 use tracing::{debug, info, warn};
 
 use super::housekeeping::high_watermark;
-use crate::executor::pacer::Pacer;
-use crate::executor::threads::{OnFailure, Threads};
+use crate::executor::threads::{ThreadFailureHandler, ThreadGroup};
+use crate::executor::throttler::IoThrottler;
 use crate::state::BrokerState;
 
 /// More threads than this clean no faster.
@@ -33,7 +33,7 @@ const BUFFER_BYTES_MIN: u64 = 1 << 20;
 
 /// The threads that compact.
 #[derive(Debug)]
-pub(crate) struct Cleaner {
+pub(crate) struct LogCleanerThreads {
     shared: Arc<Shared>,
 }
 
@@ -41,17 +41,20 @@ pub(crate) struct Cleaner {
 #[derive(Debug)]
 struct Shared {
     state: Arc<BrokerState>,
-    pacer: Pacer,
-    threads: Threads,
-    on_failure: OnFailure,
+    pacer: IoThrottler,
+    threads: ThreadGroup,
+    on_failure: ThreadFailureHandler,
 }
 
-impl Cleaner {
+impl LogCleanerThreads {
     /// Starts the first thread.
     ///
     /// # Errors
     /// If the system cannot start a thread.
-    pub(crate) fn start(state: &Arc<BrokerState>, on_failure: OnFailure) -> io::Result<Self> {
+    pub(crate) fn start(
+        state: &Arc<BrokerState>,
+        on_failure: ThreadFailureHandler,
+    ) -> io::Result<Self> {
         let shared = Arc::new(Shared::new(Arc::clone(state), on_failure));
         Shared::start_thread(&shared)?;
         Ok(Self { shared })
@@ -64,18 +67,18 @@ impl Cleaner {
     }
 }
 
-impl Drop for Cleaner {
+impl Drop for LogCleanerThreads {
     fn drop(&mut self) {
         self.shared.pacer.stop();
     }
 }
 
 impl Shared {
-    fn new(state: Arc<BrokerState>, on_failure: OnFailure) -> Self {
+    fn new(state: Arc<BrokerState>, on_failure: ThreadFailureHandler) -> Self {
         Self {
-            pacer: Pacer::new(Arc::clone(&state.clock)),
+            pacer: IoThrottler::new(Arc::clone(&state.clock)),
             state,
-            threads: Threads::new("cleaner", THREADS_MAX),
+            threads: ThreadGroup::new("cleaner", THREADS_MAX),
             on_failure,
         }
     }
@@ -145,16 +148,19 @@ fn clean_all(shared: &Shared, config: &CleanerConfig) -> bool {
 }
 
 /// Returns whether the log is cleaner now.
-fn clean(shared: &Shared, config: &CleanerConfig, dirty: &Dirty) -> bool {
+fn clean(shared: &Shared, config: &CleanerConfig, dirty: &LogToClean) -> bool {
     let state = &shared.state;
     let options = options(config);
     let rate = config.io_bytes_per_second_max;
     let mut spend = |bytes: usize| shared.pacer.spend(bytes, rate);
     let started = state.clock.monotonic();
     let now_ms = state.clock.wall_ms();
-    let result = state
-        .log_dirs
-        .clean(dirty, now_ms, &options, &mut Pace::new(&mut spend));
+    let result = state.log_dirs.clean(
+        dirty,
+        now_ms,
+        &options,
+        &mut CleanerThrottler::new(&mut spend),
+    );
     let partition = &dirty.topic_partition;
     match result {
         Ok(Some(report)) => {
@@ -164,11 +170,11 @@ fn clean(shared: &Shared, config: &CleanerConfig, dirty: &Dirty) -> bool {
         }
         // Another thread is compacting it, or has just done so.
         Ok(None) => false,
-        Err(Stopped::Asked | Stopped::Changed) => {
+        Err(CleaningAborted::Asked | CleaningAborted::Changed) => {
             debug!(%partition, "compaction aborted");
             false
         }
-        Err(Stopped::Storage(error)) => {
+        Err(CleaningAborted::Storage(error)) => {
             // `storage` has reported a log that cannot be compacted at all.
             if error.is_disk_full() {
                 warn!(%partition, %error, "not enough disk space for compaction; retrying later");
@@ -180,7 +186,7 @@ fn clean(shared: &Shared, config: &CleanerConfig, dirty: &Dirty) -> bool {
     }
 }
 
-fn tell(dirty: &Dirty, report: &CleanReport, took: Duration) {
+fn tell(dirty: &LogToClean, report: &CleanReport, took: Duration) {
     let CleanReport {
         first_dirty_offset,
         clean_offset,
@@ -216,7 +222,7 @@ fn options(config: &CleanerConfig) -> CleanOptions {
 /// What a thread does between two pauses. Returns whether there was something to do.
 #[cfg(test)]
 pub(crate) fn clean_once(state: &Arc<BrokerState>) -> bool {
-    let shared = Shared::new(Arc::clone(state), OnFailure::new(drop));
+    let shared = Shared::new(Arc::clone(state), ThreadFailureHandler::new(drop));
     let config = shared.config();
     config.enable && clean_all(&shared, &config)
 }

@@ -21,9 +21,9 @@ use std::thread::JoinHandle;
 use replication::PartitionKey;
 use tracing::warn;
 
-use crate::executor::threads::{OnFailure, Threads};
-use crate::partition::sync_queue::{SyncQueue, Work};
-use crate::partition::{Partition, Synced};
+use crate::executor::threads::{ThreadFailureHandler, ThreadGroup};
+use crate::partition::sync_queue::{SyncQueue, SyncQueueWork};
+use crate::partition::{Partition, SyncTurnOutcome};
 use crate::state::BrokerState;
 
 /// Syncs of one directory at once for each processor. Each sync costs CPU before it waits: with more of them at once,
@@ -38,7 +38,7 @@ fn threads_max() -> usize {
 }
 
 /// The threads of all directories.
-pub(crate) struct Flusher {
+pub(crate) struct LogFlusherThreads {
     pools: Vec<Arc<Pool>>,
 }
 
@@ -46,28 +46,31 @@ pub(crate) struct Flusher {
 struct Pool {
     state: Arc<BrokerState>,
     queue: Arc<SyncQueue>,
-    threads: Threads,
-    on_failure: OnFailure,
+    threads: ThreadGroup,
+    on_failure: ThreadFailureHandler,
 }
 
-impl std::fmt::Debug for Flusher {
+impl std::fmt::Debug for LogFlusherThreads {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Flusher").finish_non_exhaustive()
+        f.debug_struct("LogFlusherThreads").finish_non_exhaustive()
     }
 }
 
-impl Flusher {
+impl LogFlusherThreads {
     /// Starts one thread for each directory.
     ///
     /// # Errors
     /// If the system cannot start a thread.
-    pub(crate) fn start(state: &Arc<BrokerState>, on_failure: &OnFailure) -> io::Result<Self> {
+    pub(crate) fn start(
+        state: &Arc<BrokerState>,
+        on_failure: &ThreadFailureHandler,
+    ) -> io::Result<Self> {
         let mut flusher = Self { pools: Vec::new() };
         for queue in state.sync_queues.all() {
             let pool = Arc::new(Pool {
                 state: Arc::clone(state),
                 queue: Arc::clone(queue),
-                threads: Threads::new("flusher", threads_max()),
+                threads: ThreadGroup::new("flusher", threads_max()),
                 on_failure: on_failure.clone(),
             });
             flusher.pools.push(Arc::clone(&pool));
@@ -83,7 +86,7 @@ impl Flusher {
     }
 }
 
-impl Drop for Flusher {
+impl Drop for LogFlusherThreads {
     fn drop(&mut self) {
         self.pools.iter().for_each(|pool| pool.queue.stop());
     }
@@ -106,8 +109,8 @@ impl Pool {
                 warn!(%error, "cannot start another log flusher thread");
             }
             match work {
-                Work::Sync(key) => self.sync(key),
-                Work::WriteLogStarts(keys) => self.write_log_starts(&keys),
+                SyncQueueWork::Sync(key) => self.sync(key),
+                SyncQueueWork::WriteLogStarts(keys) => self.write_log_starts(&keys),
             }
         }
     }
@@ -146,7 +149,7 @@ impl Pool {
         let (topic, index) = key;
         // A partition that was removed meanwhile needs no sync.
         let partition = self.state.partitions.get(topic, index);
-        if partition.is_some_and(|partition| partition.sync() == Synced::TryAgain) {
+        if partition.is_some_and(|partition| partition.sync() == SyncTurnOutcome::TryAgain) {
             self.queue.push_failed(key);
         }
     }

@@ -8,14 +8,14 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use config::server::ServerConfig;
-use storage::{DirStatus, Intervals};
+use storage::{DirStatus, HousekeepingIntervals};
 use tracing::error;
 use types::{DirectoryId, Offset, TopicPartition};
 
-use crate::broker_metrics::Sampler;
+use crate::broker_metrics::ChartSampler;
 use crate::error::BrokerError;
-use crate::executor::threads::{OnFailure, StopSignal, Threads};
-use crate::lifecycle::heartbeat::Pulse;
+use crate::executor::threads::{StopSignal, ThreadFailureHandler, ThreadGroup};
+use crate::lifecycle::heartbeat::BrokerLifecycleState;
 use crate::state::BrokerState;
 
 /// How often the logs are looked after.
@@ -23,28 +23,28 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The threads: in the order of the directories, and then the one that has none.
 #[derive(Debug)]
-pub(crate) struct Housekeeping {
+pub(crate) struct HousekeepingThreads {
     state: Arc<BrokerState>,
     signal: Arc<StopSignal>,
-    threads: Threads,
+    threads: ThreadGroup,
 }
 
-impl Housekeeping {
+impl HousekeepingThreads {
     /// Starts the threads.
     ///
     /// # Errors
     /// If the system cannot start a thread.
     pub(crate) fn start(
         state: &Arc<BrokerState>,
-        pulse: &Arc<Pulse>,
-        on_failure: &OnFailure,
+        pulse: &Arc<BrokerLifecycleState>,
+        on_failure: &ThreadFailureHandler,
     ) -> io::Result<Self> {
         state.log_dirs.set_intervals(intervals(&state.config));
         let directory_count = state.log_dirs.directory_count();
         let housekeeping = Self {
             state: Arc::clone(state),
             signal: Arc::default(),
-            threads: Threads::new("housekeeping", directory_count + 1),
+            threads: ThreadGroup::new("housekeeping", directory_count + 1),
         };
         for directory in (0..directory_count).map(Some).chain([None]) {
             let (state, pulse) = (Arc::clone(state), Arc::clone(pulse));
@@ -68,15 +68,15 @@ impl Housekeeping {
     }
 }
 
-impl Drop for Housekeeping {
+impl Drop for HousekeepingThreads {
     fn drop(&mut self) {
         self.signal.stop();
     }
 }
 
-fn intervals(config: &ServerConfig) -> Intervals {
+fn intervals(config: &ServerConfig) -> HousekeepingIntervals {
     let ms = |interval: Duration| i64::try_from(interval.as_millis()).unwrap_or(i64::MAX);
-    Intervals {
+    HousekeepingIntervals {
         retention_check_ms: ms(config.logs.log_retention_check_interval),
         checkpoint_ms: ms(config.logs.log_flush_offset_checkpoint_interval),
         high_watermark_checkpoint_ms: ms(config
@@ -89,11 +89,11 @@ fn intervals(config: &ServerConfig) -> Intervals {
 /// Works for one directory, or on what concerns none in particular, until stopped.
 fn keep_house(
     state: &Arc<BrokerState>,
-    pulse: &Pulse,
+    pulse: &BrokerLifecycleState,
     signal: &StopSignal,
     directory: Option<usize>,
 ) -> Result<(), BrokerError> {
-    let mut sampler = Sampler::default();
+    let mut sampler = ChartSampler::default();
     if directory.is_none() {
         // Before clients are served, so that the first sample has all their requests.
         sampler.on_second(state);
@@ -116,7 +116,7 @@ fn keep_house(
 /// One round for one directory.
 pub(crate) fn keep_directory(
     state: &Arc<BrokerState>,
-    pulse: &Pulse,
+    pulse: &BrokerLifecycleState,
     directory: usize,
 ) -> Result<(), BrokerError> {
     let high_watermark = |partition: &TopicPartition| high_watermark(state, partition);
@@ -132,7 +132,7 @@ pub(crate) fn keep_directory(
     for name in &report.damaged_logs {
         let partition = state.partitions.get_by_name(&name.topic, name.partition);
         if let Some(partition) = partition {
-            state.take_stock(&partition);
+            state.verify_segment_files(&partition);
         }
     }
     if report.newly_offline.is_empty() {
@@ -159,7 +159,7 @@ pub(crate) fn high_watermark(state: &BrokerState, partition: &TopicPartition) ->
 }
 
 /// The replicas in a failed directory serve nothing until the next start.
-fn on_offline(state: &Arc<BrokerState>, pulse: &Pulse, failed: &[DirStatus]) {
+fn on_offline(state: &Arc<BrokerState>, pulse: &BrokerLifecycleState, failed: &[DirStatus]) {
     for dir in failed {
         error!(path = %dir.path.display(), reason = ?dir.offline, "log directory is offline");
     }

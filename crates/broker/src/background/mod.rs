@@ -9,38 +9,38 @@ use std::io;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
-use self::cleaner::Cleaner;
-use self::flusher::Flusher;
-use self::housekeeping::Housekeeping;
+use self::cleaner::LogCleanerThreads;
+use self::flusher::LogFlusherThreads;
+use self::housekeeping::HousekeepingThreads;
 use crate::error::BrokerError;
-use crate::executor::threads::OnFailure;
-use crate::lifecycle::heartbeat::Pulse;
+use crate::executor::threads::ThreadFailureHandler;
+use crate::lifecycle::heartbeat::BrokerLifecycleState;
 use crate::state::BrokerState;
 
-/// The threads that work as long as the broker runs. If it is dropped without [`Background::stop`], they end on their
+/// The threads that work as long as the broker runs. If it is dropped without [`BackgroundThreads::stop`], they end on their
 /// own, some time later.
 #[derive(Debug)]
-pub(crate) struct Background {
-    housekeeping: Housekeeping,
-    cleaner: Cleaner,
-    flusher: Flusher,
+pub(crate) struct BackgroundThreads {
+    housekeeping: HousekeepingThreads,
+    cleaner: LogCleanerThreads,
+    flusher: LogFlusherThreads,
 }
 
-impl Background {
+impl BackgroundThreads {
     /// Starts the threads. `on_failure` is called once, when one of them cannot go on.
     ///
     /// # Errors
     /// If the system cannot start a thread.
     pub(crate) fn start(
         state: &Arc<BrokerState>,
-        pulse: &Arc<Pulse>,
+        pulse: &Arc<BrokerLifecycleState>,
         on_failure: impl FnOnce(BrokerError) + Send + 'static,
     ) -> io::Result<Self> {
-        let on_failure = OnFailure::new(on_failure);
+        let on_failure = ThreadFailureHandler::new(on_failure);
         Ok(Self {
-            housekeeping: Housekeeping::start(state, pulse, &on_failure)?,
-            cleaner: Cleaner::start(state, on_failure.clone())?,
-            flusher: Flusher::start(state, &on_failure)?,
+            housekeeping: HousekeepingThreads::start(state, pulse, &on_failure)?,
+            cleaner: LogCleanerThreads::start(state, on_failure.clone())?,
+            flusher: LogFlusherThreads::start(state, &on_failure)?,
         })
     }
 

@@ -28,17 +28,17 @@ pub(crate) const FIGURES: [(&str, &str); 13] = [
 ];
 
 /// One value for each of [`FIGURES`]; NaN where there is none, as for the time of requests without any.
-pub(crate) type Values = [f64; FIGURES.len()];
+pub(crate) type ChartSampleValues = [f64; FIGURES.len()];
 
 /// The samples. Shared; the housekeeping thread writes.
 #[derive(Debug, Default)]
-pub(crate) struct Charts {
-    samples: Mutex<VecDeque<(TimestampMs, Values)>>,
+pub(crate) struct ChartHistory {
+    samples: Mutex<VecDeque<(TimestampMs, ChartSampleValues)>>,
 }
 
-impl Charts {
+impl ChartHistory {
     /// `at_ms` is a multiple of [`EVERY_MS`].
-    pub(crate) fn add(&self, at_ms: TimestampMs, values: Values) {
+    pub(crate) fn add(&self, at_ms: TimestampMs, values: ChartSampleValues) {
         let mut samples = self.samples.lock();
         // The wall clock may have been set back.
         while samples.pop_back_if(|(then, _)| *then >= at_ms).is_some() {}
@@ -50,8 +50,8 @@ impl Charts {
     }
 
     /// The samples from `since_ms` on, oldest first. Where the broker has missed one, it has no values.
-    pub(crate) fn since(&self, since_ms: TimestampMs) -> Vec<(TimestampMs, Values)> {
-        let mut found: Vec<(TimestampMs, Values)> = Vec::new();
+    pub(crate) fn since(&self, since_ms: TimestampMs) -> Vec<(TimestampMs, ChartSampleValues)> {
+        let mut found: Vec<(TimestampMs, ChartSampleValues)> = Vec::new();
         let samples = self.samples.lock();
         for (at_ms, values) in samples.iter().filter(|(at_ms, _)| *at_ms >= since_ms) {
             while let Some(missed) = found

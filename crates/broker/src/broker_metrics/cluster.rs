@@ -2,19 +2,19 @@
 
 use metadata::MetadataImage;
 use metrics::names::cluster as names;
-use metrics::{Page, Subject};
+use metrics::{MetricsPage, SampleSubject};
 
 use crate::state::BrokerState;
 
 /// Whether this is the unfenced broker with the lowest id. Once its lease has expired, another broker may be.
-pub(super) fn is_told_here(state: &BrokerState, image: &MetadataImage) -> bool {
+pub(super) fn is_exported_here(state: &BrokerState, image: &MetadataImage) -> bool {
     let in_service = image.brokers().filter(|broker| !broker.fenced);
     in_service.map(|broker| broker.id).min() == Some(state.node_id())
         && state.lease.is_valid(&*state.clock, &state.metadata_cache)
 }
 
 /// Writes the brokers, and the first `topics_max` topics.
-pub(super) fn write(page: &mut Page<'_>, image: &MetadataImage, topics_max: usize) {
+pub(super) fn write(page: &mut MetricsPage<'_>, image: &MetadataImage, topics_max: usize) {
     let in_service = || image.brokers().filter(|broker| !broker.fenced);
     page.one(&names::BROKERS, in_service().count());
     let mut samples = page.family(&names::BROKER_INFO);
@@ -24,7 +24,7 @@ pub(super) fn write(page: &mut Page<'_>, image: &MetadataImage, topics_max: usiz
         samples.add(&[broker.id.0.into(), address.as_str().into()], true);
     }
     let mut topics: Vec<_> = image.topics().take(topics_max).collect();
-    topics.retain(|topic| page.may_see(Subject::Topic(topic.name())));
+    topics.retain(|topic| page.may_see(SampleSubject::Topic(topic.name())));
     let mut samples = page.family(&names::PARTITIONS);
     for topic in topics {
         samples.add(&[(&**topic.name()).into()], topic.partition_count());

@@ -1,13 +1,13 @@
 //! Metrics of log directories and of log recovery.
 
-use metrics::Page;
+use metrics::MetricsPage;
 use metrics::names::disks as names;
-use storage::disk::Space;
+use storage::disk::FileSystemSpace;
 
 use crate::state::BrokerState;
 
 /// Queries the file systems of the online directories.
-pub(super) fn write(state: &BrokerState, page: &mut Page<'_>, log_bytes: u64) {
+pub(super) fn write(state: &BrokerState, page: &mut MetricsPage<'_>, log_bytes: u64) {
     let dirs = state.log_dirs.spaces();
     let offline = dirs.iter().filter(|(dir, _)| dir.offline.is_some());
     page.one(&names::OFFLINE_COUNT, offline.count());
@@ -18,8 +18,8 @@ pub(super) fn write(state: &BrokerState, page: &mut Page<'_>, log_bytes: u64) {
             dir.offline.is_some(),
         );
     }
-    let total: fn(Space) -> u64 = |it| it.total_bytes;
-    let usable: fn(Space) -> u64 = |it| it.usable_bytes;
+    let total: fn(FileSystemSpace) -> u64 = |it| it.total_bytes;
+    let usable: fn(FileSystemSpace) -> u64 = |it| it.usable_bytes;
     for (family, bytes) in [(&names::SIZE, total), (&names::FREE, usable)] {
         let mut samples = page.family(family);
         for (dir, space) in &dirs {

@@ -1,24 +1,24 @@
 //! Counters of changes to the partitions that this broker leads.
 
-use metadata::{Delta, MetadataImage};
+use metadata::{MetadataDelta, MetadataImage};
 use metrics::Counter;
 use types::NodeId;
 
 /// A change counts on the broker that leads the partition afterwards, and so only once in the cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Leaderships {
+pub(crate) struct LeaderChangeMetrics {
     pub(crate) elected: Counter,
     pub(crate) isr_shrinks: Counter,
     pub(crate) isr_expands: Counter,
 }
 
-impl Leaderships {
+impl LeaderChangeMetrics {
     /// `after` follows `before`, and differs by `delta`.
     pub(crate) fn on_image(
         &self,
         local: NodeId,
         (before, after): (&MetadataImage, &MetadataImage),
-        delta: &Delta,
+        delta: &MetadataDelta,
     ) {
         for (topic_id, index) in delta.partitions() {
             let both = before

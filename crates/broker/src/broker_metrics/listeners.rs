@@ -4,25 +4,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use metrics::names::requests as names;
-use metrics::{Family, Label, Page};
-use net::server::Counters;
+use metrics::{LabelValue, MetricFamily, MetricsPage};
+use net::server::ListenerCounters;
 use parking_lot::Mutex;
 
 /// The counters of the listeners that are served, by name. Locked to add or read one.
 #[derive(Debug, Default)]
-pub(crate) struct Listeners(Mutex<Vec<(String, Arc<Counters>)>>);
+pub(crate) struct ListenerMetricsMap(Mutex<Vec<(String, Arc<ListenerCounters>)>>);
 
-type Field = fn(&Counters) -> &AtomicU64;
+type Field = fn(&ListenerCounters) -> &AtomicU64;
 
-const FAMILIES: [(&Family, Field); 4] = [
+const FAMILIES: [(&MetricFamily, Field); 4] = [
     (&names::CONNECTIONS, |it| &it.open),
     (&names::CONNECTIONS_OPENED, |it| &it.accepted),
     (&names::LOGINS, |it| &it.logins),
     (&names::FAILED_LOGINS, |it| &it.failed_logins),
 ];
 
-impl Listeners {
-    pub(crate) fn add(&self, name: &str, counters: Arc<Counters>) {
+impl ListenerMetricsMap {
+    pub(crate) fn add(&self, name: &str, counters: Arc<ListenerCounters>) {
         self.0.lock().push((name.to_owned(), counters));
     }
 
@@ -33,7 +33,7 @@ impl Listeners {
     }
 
     /// Writes the listeners, and the `other` budgets of memory with their used bytes and their limits.
-    pub(crate) fn write(&self, page: &mut Page<'_>, other: &[(&str, (usize, usize))]) {
+    pub(crate) fn write(&self, page: &mut MetricsPage<'_>, other: &[(&str, (usize, usize))]) {
         let listeners = self.0.lock().clone();
         for (family, field) in FAMILIES {
             let mut samples = page.family(family);
@@ -44,7 +44,7 @@ impl Listeners {
         }
         let other = other
             .iter()
-            .map(|(name, bytes)| (vec![Label::Text(name)], *bytes));
+            .map(|(name, bytes)| (vec![LabelValue::Text(name)], *bytes));
         let mut budgets: Vec<_> = other.collect();
         for (name, counters) in &listeners {
             let labels = vec!["requests".into(), name.as_str().into()];

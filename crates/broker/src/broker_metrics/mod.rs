@@ -27,34 +27,34 @@ mod transactions;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use metrics::Registry;
+use metrics::MetricsRegistry;
 
-pub use process::Process;
-pub(crate) use sampler::Sampler;
-pub(crate) use scrape::Scrape;
+pub use process::ProcessMetrics;
+pub(crate) use sampler::ChartSampler;
+pub(crate) use scrape::BrokerMetricsExporter;
 
 /// The counters and histories of one broker.
 #[derive(Debug)]
 pub(crate) struct BrokerMetrics {
-    pub(crate) registry: Arc<Registry>,
-    pub(crate) requests: requests::Requests,
-    pub(crate) leaderships: leaderships::Leaderships,
-    pub(crate) listeners: listeners::Listeners,
-    pub(crate) charts: charts::Charts,
-    pub(crate) lags: lag::Lags,
+    pub(crate) registry: Arc<MetricsRegistry>,
+    pub(crate) requests: requests::RequestMetrics,
+    pub(crate) leaderships: leaderships::LeaderChangeMetrics,
+    pub(crate) listeners: listeners::ListenerMetricsMap,
+    pub(crate) charts: charts::ChartHistory,
+    pub(crate) lags: lag::ConsumerLagMetrics,
     /// How long opening the logs took.
     pub(crate) recovery: OnceLock<Duration>,
 }
 
 impl BrokerMetrics {
-    pub(crate) fn new(registry: Arc<Registry>) -> Self {
+    pub(crate) fn new(registry: Arc<MetricsRegistry>) -> Self {
         Self {
             registry,
-            requests: requests::Requests::default(),
-            leaderships: leaderships::Leaderships::default(),
-            listeners: listeners::Listeners::default(),
-            charts: charts::Charts::default(),
-            lags: lag::Lags::default(),
+            requests: requests::RequestMetrics::default(),
+            leaderships: leaderships::LeaderChangeMetrics::default(),
+            listeners: listeners::ListenerMetricsMap::default(),
+            charts: charts::ChartHistory::default(),
+            lags: lag::ConsumerLagMetrics::default(),
             recovery: OnceLock::new(),
         }
     }

@@ -1,15 +1,15 @@
 //! Per-partition metrics.
 
 use metrics::names::partitions as names;
-use metrics::{Family, Labels, Page, Subject, Value};
+use metrics::{LabelSet, MetricFamily, MetricsPage, SampleSubject, SampleValue};
 use types::NodeId;
 
-use super::replicas::{Seen, is_under_replicated};
+use super::replicas::{ScannedReplica, is_under_replicated};
 
-type Figure = fn(&Seen<'_>) -> Option<Value>;
+type Figure = fn(&ScannedReplica<'_>) -> Option<SampleValue>;
 
 /// The metrics that every replica exports.
-const OF_LOG: [(&Family, Figure); 3] = [
+const OF_LOG: [(&MetricFamily, Figure); 3] = [
     (&names::LOG_SIZE, |it| Some(it.log?.size_bytes.into())),
     (&names::LOG_START, |it| Some(it.log?.start_offset.into())),
     (&names::LOG_END, |it| Some(it.log?.end_offset.into())),
@@ -17,7 +17,7 @@ const OF_LOG: [(&Family, Figure); 3] = [
 
 /// The metrics that only one broker exports for each partition.
 #[rustfmt::skip] // One family, one line.
-const OF_WHOLE: [(&Family, Figure); 13] = [
+const OF_WHOLE: [(&MetricFamily, Figure); 13] = [
     (&names::AT_MIN_ISR, |it| Some(it.is_at_min_isr().into())),
     (&names::UNDER_MIN_ISR, |it| Some(it.is_under_min_isr().into())),
     (&names::UNDER_REPLICATED, |it| Some(is_under_replicated(it.registration).into())),
@@ -34,24 +34,24 @@ const OF_WHOLE: [(&Family, Figure); 13] = [
 ];
 
 /// Writes the partitions whose topics the reader may see. The partitions of a topic must be adjacent.
-pub(super) fn write(page: &mut Page<'_>, partitions: &[Seen<'_>]) {
+pub(super) fn write(page: &mut MetricsPage<'_>, partitions: &[ScannedReplica<'_>]) {
     let mut shown = Vec::with_capacity(partitions.len());
     for of_topic in partitions.chunk_by(|a, b| a.topic.id() == b.topic.id()) {
         let name: &str = of_topic[0].topic.name();
-        if page.may_see(Subject::Topic(name)) {
-            let labels = |index: i32| Labels::of(&names::LOG_SIZE, &[name.into(), index.into()]);
+        if page.may_see(SampleSubject::Topic(name)) {
+            let labels = |index: i32| LabelSet::of(&names::LOG_SIZE, &[name.into(), index.into()]);
             shown.extend(of_topic.iter().map(|seen| (labels(seen.index), seen)));
         }
     }
     write_families(page, &OF_LOG, &shown);
-    shown.retain(|(_, seen)| seen.is_told_whole);
+    shown.retain(|(_, seen)| seen.is_fully_exported);
     write_families(page, &OF_WHOLE, &shown);
 }
 
 fn write_families(
-    page: &mut Page<'_>,
-    families: &[(&'static Family, Figure)],
-    shown: &[(Labels, &Seen<'_>)],
+    page: &mut MetricsPage<'_>,
+    families: &[(&'static MetricFamily, Figure)],
+    shown: &[(LabelSet, &ScannedReplica<'_>)],
 ) {
     for (family, figure) in families {
         let mut samples = page.family(family);

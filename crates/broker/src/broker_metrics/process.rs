@@ -3,7 +3,7 @@
 use std::fs;
 
 use metrics::names::{disks, process as names};
-use metrics::{Page, Source, real};
+use metrics::{MetricsPage, MetricsSource, real};
 use rustix::param::{clock_ticks_per_second, page_size};
 use rustix::process::{Resource, getrlimit};
 use storage::disk::SYNCS;
@@ -11,12 +11,12 @@ use types::{Clock, SystemClock};
 
 /// The metrics of this process. Controller-only nodes export them too.
 #[derive(Debug)]
-pub struct Process {
+pub struct ProcessMetrics {
     version: &'static str,
     started_s: f64,
 }
 
-impl Process {
+impl ProcessMetrics {
     /// Call it when the process starts.
     #[must_use]
     pub fn new(version: &'static str, clock: &SystemClock) -> Self {
@@ -29,8 +29,8 @@ fn seconds_since_1970(clock: &SystemClock) -> f64 {
     real(clock.wall_ms().unsigned_abs()) / 1000.0
 }
 
-impl Source for Process {
-    fn write(&self, page: &mut Page<'_>) {
+impl MetricsSource for ProcessMetrics {
+    fn write(&self, page: &mut MetricsPage<'_>) {
         page.family(&names::BUILD).add(&[self.version.into()], true);
         page.one(&names::STARTED, self.started_s);
         page.one(&names::TIME, seconds_since_1970(&SystemClock::new()));
@@ -53,7 +53,7 @@ impl Source for Process {
             // One descriptor is that of the directory being listed.
             page.one(&names::OPEN_FILES, files.count().saturating_sub(1));
         }
-        if let Some(usage) = Usage::read() {
+        if let Some(usage) = ProcessUsage::read() {
             page.one(&names::CPU, usage.cpu_s);
             page.one(&names::THREADS, usage.threads);
             page.one(&names::VIRTUAL_MEMORY, usage.virtual_bytes);
@@ -64,14 +64,14 @@ impl Source for Process {
 
 /// The CPU time, threads and memory of this process.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Usage {
+pub(crate) struct ProcessUsage {
     pub(crate) cpu_s: f64,
     threads: u64,
     virtual_bytes: u64,
     pub(crate) resident_bytes: u64,
 }
 
-impl Usage {
+impl ProcessUsage {
     pub(crate) fn read() -> Option<Self> {
         let stat = fs::read_to_string("/proc/self/stat").ok()?;
         let page_bytes = u64::try_from(page_size()).ok()?;
@@ -101,8 +101,8 @@ mod tests {
     #[test]
     fn a_process_may_have_any_name() {
         let stat = "7 (a) b (c) S 1 2 3 4 5 6 7 8 9 10 150 50 13 14 15 16 4 18 19 8192 3 22\n";
-        let usage = Usage::parse(stat, 100, 4096).expect("well formed");
-        let expected = Usage {
+        let usage = ProcessUsage::parse(stat, 100, 4096).expect("well formed");
+        let expected = ProcessUsage {
             cpu_s: 2.0,
             threads: 4,
             virtual_bytes: 8192,
@@ -113,6 +113,6 @@ mod tests {
 
     #[test]
     fn this_process_uses_memory() {
-        assert!(Usage::read().expect("Linux").resident_bytes > 100_000);
+        assert!(ProcessUsage::read().expect("Linux").resident_bytes > 100_000);
     }
 }

@@ -5,29 +5,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::{MetadataImage, PartitionRegistration, TopicImage};
-use metrics::Page;
+use metrics::MetricsPage;
 use metrics::names::replicas as names;
 use types::{NodeId, Offset, PartitionIndex};
 
-use crate::partition::LogFigures;
-use crate::partition::traffic::Traffic;
+use crate::partition::PartitionLogStats;
+use crate::partition::traffic::BrokerTopicMetrics;
 use crate::state::BrokerState;
 
 /// A partition for which this broker exports metrics.
 #[derive(Debug)]
-pub(super) struct Seen<'a> {
+pub(super) struct ScannedReplica<'a> {
     pub(super) topic: &'a TopicImage,
     pub(super) index: PartitionIndex,
     pub(super) registration: &'a PartitionRegistration,
     pub(super) min_isr: usize,
     /// Whether this broker exports the metrics of the whole partition, and not only those of its own log.
-    pub(super) is_told_whole: bool,
-    pub(super) log: Option<LogFigures>,
+    pub(super) is_fully_exported: bool,
+    pub(super) log: Option<PartitionLogStats>,
     /// Known only where this broker leads.
     pub(super) high_watermark: Option<Offset>,
 }
 
-impl Seen<'_> {
+impl ScannedReplica<'_> {
     pub(super) fn is_under_min_isr(&self) -> bool {
         self.registration.isr.len() < self.min_isr
     }
@@ -44,17 +44,17 @@ pub(super) fn is_under_replicated(registration: &PartitionRegistration) -> bool 
 
 /// The result of a scan, ordered by topic name.
 #[derive(Debug, Default)]
-pub(super) struct Census<'a> {
-    pub(super) partitions: Vec<Seen<'a>>,
+pub(super) struct ReplicaMetricsScan<'a> {
+    pub(super) partitions: Vec<ScannedReplica<'a>>,
     /// The topics with a replica here.
-    pub(super) topics: Vec<(&'a TopicImage, Arc<Traffic>)>,
+    pub(super) topics: Vec<(&'a TopicImage, Arc<BrokerTopicMetrics>)>,
     replica_count: usize,
     offline_count: usize,
     /// For each follower, its lag in records and its longest lag in time.
     lags: BTreeMap<NodeId, (i64, Duration)>,
 }
 
-impl<'a> Census<'a> {
+impl<'a> ReplicaMetricsScan<'a> {
     /// Takes each replica's locks briefly. With `tells_of_cluster`, offline partitions are included.
     pub(super) fn take(
         state: &BrokerState,
@@ -74,10 +74,10 @@ impl<'a> Census<'a> {
             let mut min_isr = (usize::MAX, 0);
             for (index, registration) in topic.partitions() {
                 let is_here = registration.replicas.contains(&local);
-                let is_told_whole = registration
+                let is_fully_exported = registration
                     .leader
                     .map_or(tells_of_cluster, |it| it == local);
-                if !is_here && !is_told_whole {
+                if !is_here && !is_fully_exported {
                     continue;
                 }
                 let replica_count = registration.replication_factor();
@@ -87,12 +87,12 @@ impl<'a> Census<'a> {
                         image.min_insync_replicas(topic.name(), replica_count),
                     );
                 }
-                let mut seen = Seen {
+                let mut seen = ScannedReplica {
                     topic,
                     index,
                     registration,
                     min_isr: min_isr.1,
-                    is_told_whole,
+                    is_fully_exported,
                     log: None,
                     high_watermark: None,
                 };
@@ -108,7 +108,7 @@ impl<'a> Census<'a> {
     fn look_at_replica(
         &mut self,
         state: &BrokerState,
-        seen: &mut Seen<'a>,
+        seen: &mut ScannedReplica<'a>,
         has_failed_disk: bool,
         now: Duration,
     ) {
@@ -128,7 +128,7 @@ impl<'a> Census<'a> {
             self.topics
                 .push((seen.topic, Arc::clone(partition.traffic())));
         }
-        let replica = partition.replica_figures(|follower, progress, leader_end| {
+        let replica = partition.replica_stats(|follower, progress, leader_end| {
             let (records, time) = self.lags.entry(follower).or_default();
             *records += progress
                 .log_end_offset()
@@ -143,7 +143,7 @@ impl<'a> Census<'a> {
         self.offline_count += usize::from(replica.is_stopped);
         let leads = seen.registration.leader == Some(state.node_id());
         seen.high_watermark = leads.then_some(replica.high_watermark);
-        seen.log = partition.log_figures();
+        seen.log = partition.log_stats();
     }
 
     /// Bytes in all logs.
@@ -153,15 +153,15 @@ impl<'a> Census<'a> {
     }
 
     /// Counts the partitions that this broker leads and that satisfy the predicate.
-    fn count_led(&self, local: NodeId, is_so: impl Fn(&Seen<'_>) -> bool) -> usize {
+    fn count_led(&self, local: NodeId, is_so: impl Fn(&ScannedReplica<'_>) -> bool) -> usize {
         let all = self.partitions.iter();
         all.filter(|it| it.registration.leader == Some(local) && is_so(it))
             .count()
     }
 
-    pub(super) fn write(&self, state: &BrokerState, page: &mut Page<'_>) {
+    pub(super) fn write(&self, state: &BrokerState, page: &mut MetricsPage<'_>) {
         let local = state.node_id();
-        let led = |is_so: fn(&Seen<'_>) -> bool| self.count_led(local, is_so);
+        let led = |is_so: fn(&ScannedReplica<'_>) -> bool| self.count_led(local, is_so);
         page.one(&names::PARTITIONS, self.replica_count);
         page.one(&names::OFFLINE, self.offline_count);
         page.one(&names::LEADERS, led(|_| true));

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use metrics::names::requests as names;
-use metrics::{Counter, Distribution, Durations, Lately, Page, real};
+use metrics::{Counter, DurationHistogram, HistogramSnapshot, MetricsPage, SampleWindow, real};
 use protocol::ApiKey;
 use tokio::time::Instant;
 use types::ErrorCode;
@@ -36,7 +36,7 @@ const FAILOVER_ERRORS: [(ApiKey, ErrorCode); 9] = [
 
 /// The metrics of all APIs, indexed by API key. An API's 3 KB of counters are allocated on its first request.
 #[derive(Debug)]
-pub(crate) struct Requests(Box<[OnceLock<Arc<Api>>]>);
+pub(crate) struct RequestMetrics(Box<[OnceLock<Arc<Api>>]>);
 
 #[derive(Debug)]
 struct Api {
@@ -44,17 +44,17 @@ struct Api {
     by_version: Box<[Counter]>,
     /// Indexed by the error code plus one, since the lowest code is -1.
     by_error: Box<[Counter]>,
-    total: Durations,
+    total: DurationHistogram,
     /// The latencies of fetches without their wait for records, whose length the consumer chooses.
-    without_wait: Durations,
-    lately: Lately<Distribution>,
+    without_wait: DurationHistogram,
+    lately: SampleWindow<HistogramSnapshot>,
     throttled: Counter,
     throttled_ms: Counter,
 }
 
 /// Times one request from its arrival to its response.
 #[derive(Clone, Debug)]
-pub(crate) struct Timed {
+pub(crate) struct RequestTimer {
     api: Arc<Api>,
     arrived: Instant,
     woken: Instant,
@@ -68,22 +68,22 @@ fn slot<T>(slots: &[T], number: i16) -> Option<&T> {
     slots.get(usize::try_from(number).ok()?)
 }
 
-impl Default for Requests {
+impl Default for RequestMetrics {
     fn default() -> Self {
         Self(slots(ApiKey::ALL.iter().map(|key| key.to_wire()).max()))
     }
 }
 
-impl Requests {
+impl RequestMetrics {
     /// Counts a request that has just arrived.
-    pub(crate) fn begin(&self, key: ApiKey, version: i16) -> Timed {
+    pub(crate) fn begin(&self, key: ApiKey, version: i16) -> RequestTimer {
         let api = slot(&self.0, key.to_wire()).expect("every API has a slot");
         let api = api.get_or_init(|| Arc::new(Api::new(key)));
         if let Some(count) = slot(&api.by_version, version) {
             count.increment();
         }
         let arrived = Instant::now();
-        Timed {
+        RequestTimer {
             api: Arc::clone(api),
             arrived,
             woken: arrived,
@@ -97,7 +97,7 @@ impl Requests {
     }
 
     /// How long requests took, without a fetch's wait for records.
-    pub(crate) fn durations(&self, key: ApiKey) -> Distribution {
+    pub(crate) fn durations(&self, key: ApiKey) -> HistogramSnapshot {
         let api = slot(&self.0, key.to_wire()).and_then(OnceLock::get);
         api.map(|api| api.durations()).unwrap_or_default()
     }
@@ -107,7 +107,7 @@ impl Requests {
     }
 
     /// `now` is monotonic.
-    pub(crate) fn write(&self, page: &mut Page<'_>, now: Duration) {
+    pub(crate) fn write(&self, page: &mut MetricsPage<'_>, now: Duration) {
         self.write_counts(page);
         self.write_errors(page);
         let mut samples = page.family(&names::TOTAL_TIME);
@@ -136,7 +136,7 @@ impl Requests {
         }
     }
 
-    fn write_counts(&self, page: &mut Page<'_>) {
+    fn write_counts(&self, page: &mut MetricsPage<'_>) {
         let named = || {
             self.used()
                 .flat_map(|api| api.names().map(move |name| (name, api)))
@@ -154,7 +154,7 @@ impl Requests {
         }
     }
 
-    fn write_errors(&self, page: &mut Page<'_>) {
+    fn write_errors(&self, page: &mut MetricsPage<'_>) {
         let zeros = FAILOVER_ERRORS.map(|(key, error)| ((key.name(), error.name()), 0));
         let mut errors = BTreeMap::from(zeros);
         for api in self.used() {
@@ -178,9 +178,9 @@ impl Api {
             key,
             by_version: slots(Some(*key.versions().end())),
             by_error: slots(ErrorCode::ALL.last().map(|code| code.to_wire() + 1)),
-            total: Durations::new(),
-            without_wait: Durations::new(),
-            lately: Lately::new(Duration::ZERO, Distribution::default()),
+            total: DurationHistogram::new(),
+            without_wait: DurationHistogram::new(),
+            lately: SampleWindow::new(Duration::ZERO, HistogramSnapshot::default()),
             throttled: Counter::default(),
             throttled_ms: Counter::default(),
         }
@@ -192,7 +192,7 @@ impl Api {
         [self.key.name()].into_iter().chain(second)
     }
 
-    fn durations(&self) -> Distribution {
+    fn durations(&self) -> HistogramSnapshot {
         match self.key {
             ApiKey::Fetch => self.without_wait.get(),
             _ => self.total.get(),
@@ -200,7 +200,7 @@ impl Api {
     }
 }
 
-impl Timed {
+impl RequestTimer {
     /// A fetch has waited for records until now.
     pub(crate) fn on_woken(&mut self) {
         self.woken = Instant::now();

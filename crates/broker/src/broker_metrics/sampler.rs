@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::MetadataOffset;
-use metrics::{Distribution, real};
+use metrics::{HistogramSnapshot, real};
 use protocol::ApiKey;
 use types::TimestampMs;
 
-use super::charts::{EVERY_MS, Values};
-use super::process::Usage;
+use super::charts::{ChartSampleValues, EVERY_MS};
+use super::process::ProcessUsage;
 use super::replicas::is_under_replicated;
 use crate::state::BrokerState;
 
@@ -20,7 +20,7 @@ const SIZES_AGE_MAX: Duration = Duration::from_mins(5);
 
 /// Takes the samples. The housekeeping thread owns it.
 #[derive(Debug, Default)]
-pub(crate) struct Sampler {
+pub(crate) struct ChartSampler {
     last: Option<Reading>,
 }
 
@@ -31,9 +31,9 @@ struct Reading {
     monotonic: Duration,
     /// The counters behind the first six figures.
     counts: [u64; 6],
-    produces: Distribution,
-    fetches: Distribution,
-    usage: Option<Usage>,
+    produces: HistogramSnapshot,
+    fetches: HistogramSnapshot,
+    usage: Option<ProcessUsage>,
     replicas: Replicas,
 }
 
@@ -54,7 +54,7 @@ struct Sizes {
     log_bytes: u64,
 }
 
-impl Sampler {
+impl ChartSampler {
     /// To be called about once a second. Takes a sample and has lag measured, if they are due. May wait for the locks of
     /// partitions, 200 ms for each.
     pub(crate) fn on_second(&mut self, state: &BrokerState) {
@@ -93,15 +93,16 @@ impl Reading {
             ],
             produces: measured.requests.durations(ApiKey::Produce),
             fetches: measured.requests.durations(ApiKey::Fetch),
-            usage: Usage::read(),
+            usage: ProcessUsage::read(),
             replicas: Replicas::renew(replicas, state, monotonic),
         }
     }
 
-    fn since(&self, last: &Self, connection_count: u64) -> Values {
+    fn since(&self, last: &Self, connection_count: u64) -> ChartSampleValues {
         let span_s = self.monotonic.saturating_sub(last.monotonic).as_secs_f64();
         let rate = |i: usize| real(self.counts[i].saturating_sub(last.counts[i])) / span_s;
-        let p99 = |now: &Distribution, then| now.since(then).quantile_ms(0.99).unwrap_or(f64::NAN);
+        let p99 =
+            |now: &HistogramSnapshot, then| now.since(then).quantile_ms(0.99).unwrap_or(f64::NAN);
         let cpu_s = self
             .usage
             .zip(last.usage)
@@ -160,6 +161,6 @@ impl Replicas {
 fn log_bytes(state: &BrokerState) -> u64 {
     let all = state.partitions.all().into_iter();
     let online = all.filter(|partition| !state.is_on_failed_disk(partition));
-    let logs = online.filter_map(|partition| partition.log_figures());
+    let logs = online.filter_map(|partition| partition.log_stats());
     logs.map(|log| log.size_bytes).sum()
 }

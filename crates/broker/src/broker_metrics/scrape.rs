@@ -4,32 +4,37 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::names::{limits, replicas as replica_names, requests, traffic};
-use metrics::{Labels, Lately, Page, Preparation, Source, Subject};
+use metrics::{
+    LabelSet, MetricsPage, MetricsSource, SampleSubject, SampleWindow, ScrapePreparation,
+};
 use tokio::runtime::{Handle, RuntimeMetrics};
 use tokio::sync::watch;
 
 use super::limit;
-use super::replicas::Census;
+use super::replicas::ReplicaMetricsScan;
 use super::{cluster, disks, lag, partitions, transactions};
-use crate::stage::Stage;
+use crate::stage::BrokerStage;
 use crate::state::BrokerState;
 
 /// Exports the metrics of one broker until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Scrape {
+pub(crate) struct BrokerMetricsExporter {
     state: Arc<BrokerState>,
-    stage: watch::Receiver<Stage>,
+    stage: watch::Receiver<BrokerStage>,
     /// The metrics of the runtime that serves clients.
     runtime: RuntimeMetrics,
-    busy: Lately<Duration>,
+    busy: SampleWindow<Duration>,
 }
 
-impl Scrape {
+impl BrokerMetricsExporter {
     /// Adds the broker to its registry. To be called on the runtime that serves clients.
-    pub(crate) fn register(state: Arc<BrokerState>, stage: watch::Receiver<Stage>) -> Arc<Self> {
+    pub(crate) fn register(
+        state: Arc<BrokerState>,
+        stage: watch::Receiver<BrokerStage>,
+    ) -> Arc<Self> {
         let runtime = Handle::current().metrics();
         let scrape = Arc::new(Self {
-            busy: Lately::new(state.clock.monotonic(), busy_time(&runtime)),
+            busy: SampleWindow::new(state.clock.monotonic(), busy_time(&runtime)),
             state,
             stage,
             runtime,
@@ -39,15 +44,15 @@ impl Scrape {
         scrape
     }
 
-    fn write_service(&self, page: &mut Page<'_>) {
+    fn write_service(&self, page: &mut MetricsPage<'_>) {
         let (state, now) = (&*self.state, self.state.clock.monotonic());
         // The numbers of Kafka's `BrokerState`.
         let stage = match *self.stage.borrow() {
-            Stage::Registering | Stage::ReadingMetadata => 1,
-            Stage::OpeningLogs { .. } | Stage::Fenced => 2,
-            Stage::Serving | Stage::NoRoom => 3,
-            Stage::HandingOver => 6,
-            Stage::ClosingLogs => 7,
+            BrokerStage::Registering | BrokerStage::ReadingMetadata => 1,
+            BrokerStage::OpeningLogs { .. } | BrokerStage::Fenced => 2,
+            BrokerStage::Serving | BrokerStage::NoRoom => 3,
+            BrokerStage::HandingOver => 6,
+            BrokerStage::ClosingLogs => 7,
         };
         page.one(&replica_names::STATE, stage);
         page.one(&replica_names::FENCED, !state.is_in_service());
@@ -80,13 +85,13 @@ fn busy_time(runtime: &RuntimeMetrics) -> Duration {
     times.sum::<Duration>() / u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-impl Source for Scrape {
-    fn prepare(&self) -> Option<Preparation> {
+impl MetricsSource for BrokerMetricsExporter {
+    fn prepare(&self) -> Option<ScrapePreparation> {
         let state = Arc::clone(&self.state);
         Some(Box::pin(async move { drop(lag::measure(&state).await) }))
     }
 
-    fn write(&self, page: &mut Page<'_>) {
+    fn write(&self, page: &mut MetricsPage<'_>) {
         let state = &*self.state;
         let image = Arc::clone(&state.image());
         let topics_max = limit(state.config.metrics.topics_max);
@@ -94,8 +99,8 @@ impl Source for Scrape {
         self.write_service(page);
         page.one(&replica_names::METADATA_OFFSET, image.offset());
 
-        let tells_of_cluster = cluster::is_told_here(state, &image);
-        let census = Census::take(state, &image, tells_of_cluster);
+        let tells_of_cluster = cluster::is_exported_here(state, &image);
+        let census = ReplicaMetricsScan::take(state, &image, tells_of_cluster);
         census.write(state, page);
         transactions::write(state, page, &census.partitions);
         disks::write(state, page, census.log_bytes());
@@ -107,8 +112,8 @@ impl Source for Scrape {
         let mut topics = Vec::new();
         for (topic, traffic) in census.topics.iter().take(topics_max) {
             let name: &str = topic.name();
-            if page.may_see(Subject::Topic(name)) {
-                topics.push((Labels::of(&traffic::BYTES_IN, &[name.into()]), &**traffic));
+            if page.may_see(SampleSubject::Topic(name)) {
+                topics.push((LabelSet::of(&traffic::BYTES_IN, &[name.into()]), &**traffic));
             }
         }
         state.partitions.traffic().write(page, &topics);

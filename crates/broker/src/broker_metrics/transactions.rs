@@ -2,18 +2,22 @@
 
 use std::time::Duration;
 
-use coordinator::transaction::Phase;
-use metrics::Page;
+use coordinator::transaction::TransactionPhase;
+use metrics::MetricsPage;
 use metrics::names::transactions as names;
 
-use super::replicas::Seen;
+use super::replicas::ScannedReplica;
 use crate::state::BrokerState;
 
 /// How long after the maximum timeout an open transaction counts as late, as in Kafka.
 const LATE_AFTER: Duration = Duration::from_mins(5);
 
-pub(super) fn write(state: &BrokerState, page: &mut Page<'_>, partitions: &[Seen<'_>]) {
-    let mut counts = Phase::ALL.map(|phase| (phase, 0_usize));
+pub(super) fn write(
+    state: &BrokerState,
+    page: &mut MetricsPage<'_>,
+    partitions: &[ScannedReplica<'_>],
+) {
+    let mut counts = TransactionPhase::ALL.map(|phase| (phase, 0_usize));
     // Ids that are still being loaded are left out.
     let _is_whole = state.transactions.for_each(|_id, transaction| {
         if let Some((_, count)) = counts

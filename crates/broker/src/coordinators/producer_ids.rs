@@ -13,13 +13,13 @@ use types::{BrokerEpoch, NodeId, ProducerId};
 
 /// The broker's current block. Shared by all connections; the lock is held for an increment.
 #[derive(Debug)]
-pub(crate) struct ProducerIds {
+pub(crate) struct ProducerIdManager {
     block: Mutex<Range<i64>>,
     /// One reservation at a time: the others wait for it and share its block.
     reserving: Semaphore,
 }
 
-impl ProducerIds {
+impl ProducerIdManager {
     pub(crate) fn new() -> Self {
         Self {
             block: Mutex::new(0..0),

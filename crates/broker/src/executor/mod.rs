@@ -18,7 +18,7 @@
 //! Each kind of work has threads of its own. A disk that hangs keeps its threads, perhaps for good, and compaction
 //! takes minutes; neither may hold up the rest.
 
-pub(crate) mod pacer;
+pub(crate) mod purgatory;
 pub(crate) mod threads;
-pub(crate) mod timers;
+pub(crate) mod throttler;
 pub(crate) mod workers;

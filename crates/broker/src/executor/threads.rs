@@ -22,13 +22,13 @@ const PAUSE_MAX: Duration = Duration::from_hours(1);
 
 /// A group of threads that do the same kind of work.
 #[derive(Debug)]
-pub(crate) struct Threads {
+pub(crate) struct ThreadGroup {
     kind: &'static str,
     threads_max: usize,
     running: Mutex<Vec<JoinHandle<()>>>,
 }
 
-impl Threads {
+impl ThreadGroup {
     pub(crate) fn new(kind: &'static str, threads_max: usize) -> Self {
         Self {
             kind,
@@ -51,13 +51,13 @@ impl Threads {
         Ok(())
     }
 
-    /// As [`Threads::start`], for work that the broker cannot do without: an error or a panic is reported.
+    /// As [`ThreadGroup::start`], for work that the broker cannot do without: an error or a panic is reported.
     ///
     /// # Errors
     /// If the system cannot start a thread.
     pub(crate) fn start_essential(
         &self,
-        on_failure: &OnFailure,
+        on_failure: &ThreadFailureHandler,
         work: impl FnOnce(usize) -> Result<(), BrokerError> + Send + 'static,
     ) -> io::Result<()> {
         let (kind, on_failure) = (self.kind, on_failure.clone());
@@ -87,9 +87,9 @@ type Report = Box<dyn FnOnce(BrokerError) + Send>;
 
 /// Called with the first failure of the threads that share it.
 #[derive(Clone)]
-pub(crate) struct OnFailure(Arc<Mutex<Option<Report>>>);
+pub(crate) struct ThreadFailureHandler(Arc<Mutex<Option<Report>>>);
 
-impl OnFailure {
+impl ThreadFailureHandler {
     pub(crate) fn new(report: impl FnOnce(BrokerError) + Send + 'static) -> Self {
         let report: Report = Box::new(report);
         Self(Arc::new(Mutex::new(Some(report))))
@@ -103,7 +103,7 @@ impl OnFailure {
     }
 }
 
-impl fmt::Debug for OnFailure {
+impl fmt::Debug for ThreadFailureHandler {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("OnFailure")
     }

@@ -13,7 +13,7 @@ use parking_lot::{Condvar, Mutex};
 use tokio::sync::oneshot;
 use tracing::error;
 
-use super::threads::Threads;
+use super::threads::ThreadGroup;
 use crate::error::BrokerError;
 
 /// A queued closure and the channel for its result.
@@ -44,12 +44,12 @@ impl<F: FnOnce(&dyn Fn() -> bool) -> T + Send, T: Send> Job for Asked<F, T> {
 
 /// The queue is full, or the broker is stopping.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Busy;
+pub(crate) struct WorkerPoolBusy;
 
-/// The threads and their queue. Shared; [`Workers::stop`] ends it.
-pub(crate) struct Workers {
+/// The threads and their queue. Shared; [`WorkerPool::stop`] ends it.
+pub(crate) struct WorkerPool {
     queue: Arc<Queue>,
-    threads: Threads,
+    threads: ThreadGroup,
 }
 
 struct Queue {
@@ -65,15 +65,15 @@ struct State {
     is_stopped: bool,
 }
 
-impl fmt::Debug for Workers {
+impl fmt::Debug for WorkerPool {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Workers")
+        f.debug_struct("WorkerPool")
             .field("queued_count", &self.queue.state.lock().jobs.len())
             .finish_non_exhaustive()
     }
 }
 
-impl Workers {
+impl WorkerPool {
     pub(crate) fn new(kind: &'static str, threads_max: usize, jobs_max: usize) -> Self {
         Self {
             queue: Arc::new(Queue {
@@ -81,7 +81,7 @@ impl Workers {
                 ready: Condvar::new(),
                 jobs_max,
             }),
-            threads: Threads::new(kind, threads_max),
+            threads: ThreadGroup::new(kind, threads_max),
         }
     }
 
@@ -89,23 +89,23 @@ impl Workers {
     /// the job. A job that panics ends its receiver.
     ///
     /// # Errors
-    /// [`Busy`] if the queue is full or stopped.
+    /// [`WorkerPoolBusy`] if the queue is full or stopped.
     pub(crate) fn run<T: Send + 'static>(
         &self,
         job: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<oneshot::Receiver<T>, Busy> {
+    ) -> Result<oneshot::Receiver<T>, WorkerPoolBusy> {
         self.queue(|_is_wanted| job(), true)
     }
 
-    /// As [`Workers::run`], for a job without side effects: it is skipped if the receiver is dropped before it starts.
+    /// As [`WorkerPool::run`], for a job without side effects: it is skipped if the receiver is dropped before it starts.
     /// A long job can poll its argument to learn whether the result is still awaited.
     ///
     /// # Errors
-    /// [`Busy`] if the queue is full or stopped.
+    /// [`WorkerPoolBusy`] if the queue is full or stopped.
     pub(crate) fn run_if_wanted<T: Send + 'static>(
         &self,
         job: impl FnOnce(&dyn Fn() -> bool) -> T + Send + 'static,
-    ) -> Result<oneshot::Receiver<T>, Busy> {
+    ) -> Result<oneshot::Receiver<T>, WorkerPoolBusy> {
         self.queue(job, false)
     }
 
@@ -113,7 +113,7 @@ impl Workers {
         &self,
         work: impl FnOnce(&dyn Fn() -> bool) -> T + Send + 'static,
         must_run: bool,
-    ) -> Result<oneshot::Receiver<T>, Busy> {
+    ) -> Result<oneshot::Receiver<T>, WorkerPoolBusy> {
         let (result, receiver) = oneshot::channel();
         let job = Asked {
             work,
@@ -140,8 +140,8 @@ impl Workers {
     }
 }
 
-impl Drop for Workers {
-    /// Without [`Workers::stop`] the threads end on their own once the queue is empty.
+impl Drop for WorkerPool {
+    /// Without [`WorkerPool::stop`] the threads end on their own once the queue is empty.
     fn drop(&mut self) {
         self.queue.stop();
     }
@@ -154,12 +154,12 @@ impl Queue {
     }
 
     /// Returns whether another thread would help.
-    fn push(&self, job: Box<dyn Job>) -> Result<bool, Busy> {
+    fn push(&self, job: Box<dyn Job>) -> Result<bool, WorkerPoolBusy> {
         let mut state = self.state.lock();
         // While a disk hangs, clients time out and retry. Their abandoned jobs make room for the new ones.
         let given_up = state.jobs.pop_front_if(|oldest| !oldest.is_wanted());
         if state.is_stopped || state.jobs.len() >= self.jobs_max {
-            return Err(Busy);
+            return Err(WorkerPoolBusy);
         }
         state.jobs.push_back(job);
         let needs_thread = state.idle_count < state.jobs.len();
@@ -210,7 +210,7 @@ mod tests {
 
     #[tokio::test]
     async fn jobs_run_beside_each_other_and_a_panic_costs_one_of_them() {
-        let workers = Workers::new("worker", 2, 10);
+        let workers = WorkerPool::new("worker", 2, 10);
         let (sender, receiver) = std::sync::mpsc::sync_channel::<u8>(0);
         let waits = workers
             .run(move || receiver.recv().expect("sent"))
@@ -226,19 +226,19 @@ mod tests {
         for thread in workers.stop() {
             thread.join().expect("no panic");
         }
-        assert_eq!(workers.run(|| 1).expect_err("stopped"), Busy);
+        assert_eq!(workers.run(|| 1).expect_err("stopped"), WorkerPoolBusy);
     }
 
     #[test]
     fn a_full_queue_refuses() {
-        let workers = Workers::new("worker", 0, 1);
+        let workers = WorkerPool::new("worker", 0, 1);
         workers.run(|| 1).expect("room");
-        assert_eq!(workers.run(|| 1).expect_err("full"), Busy);
+        assert_eq!(workers.run(|| 1).expect_err("full"), WorkerPoolBusy);
     }
 
     #[tokio::test]
     async fn a_read_for_a_client_that_has_left_is_not_done_and_a_change_is() {
-        let workers = Workers::new("worker", 1, 10);
+        let workers = WorkerPool::new("worker", 1, 10);
         let (go, wait) = std::sync::mpsc::sync_channel::<()>(0);
         let first = workers.run(move || wait.recv()).expect("room");
         let (done, has_run) = std::sync::mpsc::channel();
@@ -253,9 +253,12 @@ mod tests {
 
     #[test]
     fn jobs_that_were_given_up_make_room() {
-        let workers = Workers::new("worker", 0, 1);
+        let workers = WorkerPool::new("worker", 0, 1);
         drop(workers.run_if_wanted(|_| 1));
         let _wanted = workers.run_if_wanted(|_| 2).expect("room");
-        assert_eq!(workers.run_if_wanted(|_| 3).expect_err("full"), Busy);
+        assert_eq!(
+            workers.run_if_wanted(|_| 3).expect_err("full"),
+            WorkerPoolBusy
+        );
     }
 }

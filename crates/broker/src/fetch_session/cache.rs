@@ -8,12 +8,12 @@ use parking_lot::Mutex;
 use protocol::messages::fetch::{FetchRequest, PartitionData};
 use types::ErrorCode;
 
-use super::interest::{self, Interest};
-use super::session::{Session, epoch_after};
+use super::partition_params::{self, FetchPartitionParams};
+use super::session::{CachedFetchSession, epoch_after};
 
 /// Bounds of the cache.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
+pub(crate) struct FetchSessionLimits {
     /// `max.incremental.fetch.session.cache.slots`. Zero turns sessions off.
     pub(crate) slots: usize,
     /// A session idle or alive for this long may be pushed out. Kafka: two minutes.
@@ -22,13 +22,13 @@ pub(crate) struct Limits {
 
 /// What one fetch request asks for, with its session resolved.
 #[derive(Debug)]
-pub(crate) struct Plan {
+pub(crate) struct FetchContext {
     /// What to fetch, in this order.
-    pub(crate) interests: Vec<Interest>,
+    pub(crate) interests: Vec<FetchPartitionParams>,
     kind: Kind,
 }
 
-impl Plan {
+impl FetchContext {
     /// The session that goes on although nothing is answered.
     pub(crate) const fn session_id(&self) -> i32 {
         match self.kind {
@@ -52,11 +52,11 @@ const NO_SESSION: i32 = 0;
 
 /// The sessions. Shared by all connections; its lock is held for map work only.
 #[derive(Debug)]
-pub(crate) struct SessionCache {
-    limits: Limits,
-    sessions: Mutex<HashMap<i32, Session>>,
+pub(crate) struct FetchSessionCache {
+    limits: FetchSessionLimits,
+    sessions: Mutex<HashMap<i32, CachedFetchSession>>,
     /// The last search for a session to push out that was in vain. No other lock is taken while this one is held.
-    no_room: Mutex<Option<NoRoom>>,
+    last_full: Mutex<Option<NoRoom>>,
 }
 
 /// A follower goes before a consumer, and then a session with more partitions.
@@ -72,12 +72,12 @@ struct NoRoom {
 /// A consumer without a session tries again with each fetch, and each search looks at all sessions.
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
 
-impl SessionCache {
-    pub(crate) fn new(limits: Limits) -> Self {
+impl FetchSessionCache {
+    pub(crate) fn new(limits: FetchSessionLimits) -> Self {
         Self {
             limits,
             sessions: Mutex::new(HashMap::new()),
-            no_room: Mutex::default(),
+            last_full: Mutex::default(),
         }
     }
 
@@ -97,7 +97,7 @@ impl SessionCache {
         request: &FetchRequest,
         version: i16,
         now: Duration,
-    ) -> Result<Plan, ErrorCode> {
+    ) -> Result<FetchContext, ErrorCode> {
         let (id, epoch) = (request.session_id, request.session_epoch);
         if epoch == EPOCH_NEW || epoch == EPOCH_FINAL {
             if id != NO_SESSION {
@@ -107,12 +107,12 @@ impl SessionCache {
                 Kind::Sessionless
             } else {
                 Kind::Full {
-                    by_id: interest::by_id(version),
+                    by_id: partition_params::by_id(version),
                     privileged: is_follower(request),
                 }
             };
-            return Ok(Plan {
-                interests: interest::of_request(request, version),
+            return Ok(FetchContext {
+                interests: partition_params::of_request(request, version),
                 kind,
             });
         }
@@ -124,7 +124,7 @@ impl SessionCache {
         request: &FetchRequest,
         version: i16,
         now: Duration,
-    ) -> Result<Plan, ErrorCode> {
+    ) -> Result<FetchContext, ErrorCode> {
         let mut sessions = self.sessions.lock();
         let session = sessions
             .get_mut(&request.session_id)
@@ -132,25 +132,25 @@ impl SessionCache {
         if session.next_epoch != request.session_epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
-        if session.by_id != interest::by_id(version) {
+        if session.by_id != partition_params::by_id(version) {
             return Err(ErrorCode::FetchSessionTopicIdError);
         }
         session.next_epoch = epoch_after(session.next_epoch);
         session.last_used = now;
-        for wanted in interest::of_request(request, version) {
+        for wanted in partition_params::of_request(request, version) {
             session.want(wanted);
         }
-        for key in interest::forgotten(request, version) {
+        for key in partition_params::forgotten(request, version) {
             session.forget(&key);
         }
         if session.is_empty() {
             sessions.remove(&request.session_id);
-            return Ok(Plan {
+            return Ok(FetchContext {
                 interests: Vec::new(),
                 kind: Kind::Sessionless,
             });
         }
-        Ok(Plan {
+        Ok(FetchContext {
             interests: session.interests(),
             kind: Kind::Incremental {
                 id: request.session_id,
@@ -163,11 +163,11 @@ impl SessionCache {
     /// positive and free.
     pub(crate) fn finish(
         &self,
-        plan: Plan,
+        plan: FetchContext,
         mut answers: Vec<PartitionData>,
         now: Duration,
         draw: impl FnMut() -> i32,
-    ) -> (i32, Vec<(Interest, PartitionData)>) {
+    ) -> (i32, Vec<(FetchPartitionParams, PartitionData)>) {
         debug_assert_eq!(
             plan.interests.len(),
             answers.len(),
@@ -179,7 +179,7 @@ impl SessionCache {
                 plan.interests.into_iter().zip(answers).collect(),
             ),
             Kind::Full { by_id, privileged } => {
-                let session = Session::new(NO_SESSION, by_id, privileged, now);
+                let session = CachedFetchSession::new(NO_SESSION, by_id, privileged, now);
                 let id = self.open(session, &plan.interests, &answers, draw);
                 (id, plan.interests.into_iter().zip(answers).collect())
             }
@@ -204,13 +204,13 @@ impl SessionCache {
     /// Keeps the session if there is room or room can be made. Returns its id, or [`NO_SESSION`].
     fn open(
         &self,
-        mut session: Session,
-        interests: &[Interest],
+        mut session: CachedFetchSession,
+        interests: &[FetchPartitionParams],
         answers: &[PartitionData],
         mut draw: impl FnMut() -> i32,
     ) -> i32 {
         let (rank, now) = ((session.privileged, interests.len()), session.created);
-        let no_room = *self.no_room.lock();
+        let no_room = *self.last_full.lock();
         let is_hopeless = no_room.is_some_and(|it| now < it.until && rank <= it.rank)
             && self.len() >= self.limits.slots;
         if interests.is_empty() || self.limits.slots == 0 || is_hopeless {
@@ -221,9 +221,9 @@ impl SessionCache {
             session.note(interest, answer);
         }
         let mut sessions = self.sessions.lock();
-        if sessions.len() >= self.limits.slots && !self.make_room(&mut sessions, &session) {
+        if sessions.len() >= self.limits.slots && !self.try_evict(&mut sessions, &session) {
             let until = now + SEARCH_PAUSE;
-            *self.no_room.lock() = Some(NoRoom { until, rank });
+            *self.last_full.lock() = Some(NoRoom { until, rank });
             return NO_SESSION;
         }
         loop {
@@ -238,11 +238,15 @@ impl SessionCache {
 
     /// Pushes one session out: the one idle longest if that is long enough, else one that the newcomer
     /// outranks (a follower over a consumer, a larger over a smaller) and that has had its time.
-    fn make_room(&self, sessions: &mut HashMap<i32, Session>, newcomer: &Session) -> bool {
+    fn try_evict(
+        &self,
+        sessions: &mut HashMap<i32, CachedFetchSession>,
+        newcomer: &CachedFetchSession,
+    ) -> bool {
         let is_old =
             |since: Duration| newcomer.created.saturating_sub(since) > self.limits.evict_after;
         let idle = sessions.values().min_by_key(|session| session.last_used);
-        let rank = |session: &Session| (session.privileged, session.len());
+        let rank = |session: &CachedFetchSession| (session.privileged, session.len());
         let victim = idle
             .filter(|session| is_old(session.last_used))
             .or_else(|| {

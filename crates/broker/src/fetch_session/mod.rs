@@ -6,8 +6,8 @@
 //!  epoch  n  only what changed; must be the next epoch -> Incremental
 //! ```
 //!
-//! [`SessionCache::begin`] turns a request into a [`Plan`]: what to fetch, in which order.
-//! [`SessionCache::finish`] takes the answers, drops those an incremental response leaves out, and says
+//! [`FetchSessionCache::begin`] turns a request into a [`FetchContext`]: what to fetch, in which order.
+//! [`FetchSessionCache::finish`] takes the answers, drops those an incremental response leaves out, and says
 //! which session id goes into the response. What is fetched is not known here; neither is time.
 //!
 //! # Invariants
@@ -18,9 +18,9 @@
 //! - A partition that had records goes to the end, so that late partitions do not starve.
 
 mod cache;
-mod interest;
+mod partition_params;
 pub(crate) mod response_budget;
 mod session;
 
-pub(crate) use cache::{Limits, Plan, SessionCache};
-pub(crate) use interest::{Interest, Topic};
+pub(crate) use cache::{FetchContext, FetchSessionCache, FetchSessionLimits};
+pub(crate) use partition_params::{FetchPartitionParams, FetchTopicKey};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use protocol::messages::fetch::PartitionData;
 use types::{ErrorCode, Offset, PartitionIndex};
 
-use super::interest::{Interest, Topic};
+use super::partition_params::{FetchPartitionParams, FetchTopicKey};
 
 /// What the client knows of a partition. `None` until it was told without an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,13 +18,13 @@ struct Told {
 
 #[derive(Debug)]
 struct Cached {
-    interest: Interest,
-    told: Option<Told>,
+    interest: FetchPartitionParams,
+    last_sent: Option<Told>,
 }
 
 /// One session. Owned by the cache, under its lock.
 #[derive(Debug)]
-pub(super) struct Session {
+pub(super) struct CachedFetchSession {
     pub(super) id: i32,
     /// The epoch that the next request must carry.
     pub(super) next_epoch: i32,
@@ -35,11 +35,11 @@ pub(super) struct Session {
     pub(super) last_used: Duration,
     /// Served in the order of these numbers; moving to the end is taking the next number.
     order: BTreeMap<u64, Cached>,
-    positions: HashMap<(Topic, PartitionIndex), u64>,
+    positions: HashMap<(FetchTopicKey, PartitionIndex), u64>,
     next_position: u64,
 }
 
-impl Session {
+impl CachedFetchSession {
     pub(super) fn new(id: i32, by_id: bool, privileged: bool, now: Duration) -> Self {
         Self {
             id,
@@ -63,7 +63,7 @@ impl Session {
     }
 
     /// Adds the partition, or changes what the client wants of it; its place stays.
-    pub(super) fn want(&mut self, interest: Interest) {
+    pub(super) fn want(&mut self, interest: FetchPartitionParams) {
         let position = *self.positions.entry(interest.key()).or_insert_with(|| {
             self.next_position += 1;
             self.next_position
@@ -73,17 +73,17 @@ impl Session {
             .and_modify(|cached| cached.interest = interest.clone())
             .or_insert(Cached {
                 interest,
-                told: None,
+                last_sent: None,
             });
     }
 
-    pub(super) fn forget(&mut self, key: &(Topic, PartitionIndex)) {
+    pub(super) fn forget(&mut self, key: &(FetchTopicKey, PartitionIndex)) {
         if let Some(position) = self.positions.remove(key) {
             self.order.remove(&position);
         }
     }
 
-    pub(super) fn interests(&self) -> Vec<Interest> {
+    pub(super) fn interests(&self) -> Vec<FetchPartitionParams> {
         self.order
             .values()
             .map(|cached| cached.interest.clone())
@@ -92,7 +92,7 @@ impl Session {
 
     /// Takes note of an answer. Returns whether the client must be told: it brings records, an error,
     /// a hint, or an offset that the client does not know yet.
-    pub(super) fn note(&mut self, interest: &Interest, answer: &PartitionData) -> bool {
+    pub(super) fn note(&mut self, interest: &FetchPartitionParams, answer: &PartitionData) -> bool {
         let key = interest.key();
         let Some(position) = self.positions.get_mut(&key) else {
             return true;
@@ -110,8 +110,8 @@ impl Session {
             log_start_offset: answer.log_start_offset,
             last_stable_offset: answer.last_stable_offset,
         });
-        let changed = told != cached.told;
-        cached.told = told;
+        let changed = told != cached.last_sent;
+        cached.last_sent = told;
         let hint = answer.preferred_read_replica >= 0 || answer.diverging_epoch.epoch >= 0;
         if has_records && let Some(cached) = self.order.remove(position) {
             self.next_position += 1;

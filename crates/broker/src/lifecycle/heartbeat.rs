@@ -9,15 +9,15 @@ use std::time::Duration;
 
 use metadata::MetadataOffset;
 use parking_lot::Mutex;
-use replication::Heard;
-use rpc::client::{BrokerSession, HeartbeatAnswer, HeartbeatState, ImageHash};
+use replication::LeaseRenewal;
+use rpc::client::{BrokerSession, HeartbeatResult, HeartbeatState, ImageHash};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 use types::{DirectoryId, ErrorCode};
 
-use super::signs::Sign;
+use super::liveness::LoopLivenessProbe;
 use crate::error::BrokerError;
 use crate::state::BrokerState;
 
@@ -33,14 +33,14 @@ const HASH_INTERVAL: Duration = Duration::from_mins(1);
 
 /// What the broker has to say, and what it was told. Shared.
 #[derive(Debug)]
-pub(crate) struct Pulse {
+pub(crate) struct BrokerLifecycleState {
     words: Mutex<Words>,
     news: Notify,
-    answer: watch::Sender<Option<HeartbeatAnswer>>,
+    answer: watch::Sender<Option<HeartbeatResult>>,
     /// Cancelled when the heartbeat task has ended.
     over: CancellationToken,
-    pub(super) heartbeat_sign: Sign,
-    pub(crate) observer_sign: Sign,
+    pub(super) heartbeat_probe: LoopLivenessProbe,
+    pub(crate) observer_probe: LoopLivenessProbe,
 }
 
 #[derive(Debug, Default)]
@@ -51,15 +51,15 @@ struct Words {
     image_hash: Option<ImageHash>,
 }
 
-impl Pulse {
+impl BrokerLifecycleState {
     pub(crate) fn new() -> Self {
         Self {
             words: Mutex::default(),
             news: Notify::new(),
             answer: watch::Sender::new(None),
             over: CancellationToken::new(),
-            heartbeat_sign: Sign::default(),
-            observer_sign: Sign::default(),
+            heartbeat_probe: LoopLivenessProbe::default(),
+            observer_probe: LoopLivenessProbe::default(),
         }
     }
 
@@ -93,7 +93,7 @@ impl Pulse {
     pub(crate) async fn wait_for_shutdown(&self) {
         let mut answer = self.answer.subscribe();
         let may_stop =
-            |answer: &Option<HeartbeatAnswer>| answer.is_some_and(|answer| answer.should_shutdown);
+            |answer: &Option<HeartbeatResult>| answer.is_some_and(|answer| answer.should_shutdown);
         let allowed = answer.wait_for(may_stop);
         self.over.run_until_cancelled(allowed).await;
     }
@@ -138,7 +138,7 @@ impl Pulse {
 /// [`BrokerError::Register`] if the registration is not this broker's any more.
 pub(crate) async fn run(
     state: Arc<BrokerState>,
-    pulse: Arc<Pulse>,
+    pulse: Arc<BrokerLifecycleState>,
     mut session: BrokerSession,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
@@ -182,7 +182,7 @@ pub(crate) async fn run(
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
             () = pulse.news.notified() => {}
-            () = pulse.heartbeat_sign.give() => {}
+            () = pulse.heartbeat_probe.give() => {}
             () = state.disk_space.changed() => {}
             () = session.broken() => {}
             () = newer_metadata(&mut metadata_cache, began) => {}
@@ -201,10 +201,10 @@ async fn newer_metadata(metadata_cache: &mut watch::Receiver<MetadataOffset>, la
 
 /// Tells the lease what the controller answered, which measures the session by its own setting. `sent` is a time of
 /// [`Clock::uptime`](types::Clock::uptime).
-pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &HeartbeatAnswer) {
+pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &HeartbeatResult) {
     let own = state.config.sessions.broker_session_timeout;
     let session = answer.session_timeout.map_or(own, |theirs| theirs.min(own));
-    let heard = Heard {
+    let heard = LeaseRenewal {
         sent,
         session,
         is_fenced: answer.fenced,
@@ -214,7 +214,7 @@ pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &Heartbea
 }
 
 /// Works out on another thread what the image amounts to.
-fn hash_image(state: &BrokerState, pulse: &Arc<Pulse>) {
+fn hash_image(state: &BrokerState, pulse: &Arc<BrokerLifecycleState>) {
     let (image, pulse) = (Arc::clone(&state.image()), Arc::clone(pulse));
     let hash = move || {
         pulse.on_image_hash(ImageHash {
@@ -241,7 +241,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn nobody_waits_to_be_let_go_when_no_heartbeat_is_sent_any_more() {
-        let pulse = Pulse::new();
+        let pulse = BrokerLifecycleState::new();
         let beating = pulse.over.clone().drop_guard();
         let waited = timeout(HASH_INTERVAL, pulse.wait_for_shutdown()).await;
         assert!(waited.is_err());

@@ -8,9 +8,11 @@
 
 use std::sync::Arc;
 
-use net::server::{ConnectionContext, Place, PrefaceHandler, Prefixed, Socket, refuse_node};
+use net::server::{
+    ConnectionContext, ConnectionPermit, PrefaceHandler, PrefixedStream, ServerSocket, refuse_node,
+};
 use net::tls;
-use rpc::transport::{Connection, Incoming, IncomingSender, is_news};
+use rpc::transport::{IncomingConnections, IncomingSender, RpcConnection, should_log};
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use tracing::warn;
 
@@ -22,16 +24,16 @@ const WAITING_MAX: usize = 256;
 
 /// Passes HTTP/2 connections to the gRPC server. Closes them if too many wait, or if the server has ended.
 #[derive(Clone, Debug)]
-pub(crate) struct InterBroker {
+pub(crate) struct InterBrokerAcceptor {
     state: Arc<BrokerState>,
     connections: IncomingSender,
     is_own_listener: bool,
 }
 
-impl InterBroker {
+impl InterBrokerAcceptor {
     /// The handler for the inter-broker listener, and its connections, to be served by [`rpc::transport::serve`].
-    pub(crate) fn pair(state: Arc<BrokerState>) -> (Self, Incoming) {
-        let (connections, incoming) = Incoming::queue(WAITING_MAX);
+    pub(crate) fn pair(state: Arc<BrokerState>) -> (Self, IncomingConnections) {
+        let (connections, incoming) = IncomingConnections::queue(WAITING_MAX);
         let own = Self {
             state,
             connections,
@@ -55,26 +57,26 @@ impl InterBroker {
         &self,
         connection: &ConnectionContext,
         is_encrypted: bool,
-    ) -> Option<Rights> {
+    ) -> Option<InterBrokerAccess> {
         let image = self.state.image();
         let guard = access::guard_of(&self.state, &image, connection);
-        let is_member = guard.may(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
+        let is_member = guard.authorize(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
         let may_be_known = is_encrypted || connection.principal.is_some();
         let has_authorizer = self.state.config.access.is_some();
         match self.is_own_listener {
             _ if may_be_known && !is_member => None,
             // ACLs apply to all listeners alike.
-            _ if has_authorizer && is_member => Some(Rights::All),
-            true if has_authorizer => Some(Rights::AllButAudits),
-            true => Some(Rights::All),
-            false => Some(Rights::Replication),
+            _ if has_authorizer && is_member => Some(InterBrokerAccess::All),
+            true if has_authorizer => Some(InterBrokerAccess::AllButAudits),
+            true => Some(InterBrokerAccess::All),
+            false => Some(InterBrokerAccess::Replication),
         }
     }
 }
 
 /// The inter-broker services that a caller may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Rights {
+pub(crate) enum InterBrokerAccess {
     All,
     /// Audits are excluded, because they reveal the contents of all topics.
     AllButAudits,
@@ -82,13 +84,18 @@ pub(crate) enum Rights {
     Replication,
 }
 
-impl PrefaceHandler for InterBroker {
-    fn take_over(&self, socket: Prefixed<Socket>, connection: ConnectionContext, place: Place) {
+impl PrefaceHandler for InterBrokerAcceptor {
+    fn take_over(
+        &self,
+        socket: PrefixedStream<ServerSocket>,
+        connection: ConnectionContext,
+        place: ConnectionPermit,
+    ) {
         let (preface, socket) = socket.into_parts();
-        let is_encrypted = matches!(socket, Socket::Encrypted(_));
+        let is_encrypted = matches!(socket, ServerSocket::Encrypted(_));
         let Some(rights) = self.rights(&connection, is_encrypted) else {
             let (peer, principal) = (connection.peer.ip(), access::principal(&connection));
-            if is_news(&peer.to_string(), principal.as_str()) {
+            if should_log(&peer.to_string(), principal.as_str()) {
                 warn!(
                     %peer,
                     principal = ?principal.as_str(),
@@ -104,14 +111,16 @@ impl PrefaceHandler for InterBroker {
             return;
         };
         let taken_over = match socket {
-            Socket::Plain(socket) => Connection::from(socket),
-            Socket::Encrypted(stream) => Connection::encrypted(tls::Stream::new(stream)),
+            ServerSocket::Plain(socket) => RpcConnection::from(socket),
+            ServerSocket::Encrypted(stream) => {
+                RpcConnection::encrypted(tls::FlushingTlsStream::new(stream))
+            }
         };
         let taken_over = taken_over.put_back(preface).holding(place);
         let taken_over = match rights {
-            Rights::All => taken_over,
-            Rights::AllButAudits => taken_over.without_audits(),
-            Rights::Replication => taken_over.only_for_replication(),
+            InterBrokerAccess::All => taken_over,
+            InterBrokerAccess::AllButAudits => taken_over.without_audits(),
+            InterBrokerAccess::Replication => taken_over.only_for_replication(),
         };
         let taken = self.connections.try_send(taken_over);
         if let Err(error) = taken {

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::server::{Endpoint, Listener, ServerConfig};
-use net::server::{Limits, Server, bind, bind_everywhere};
+use config::server::{HostAndPort, ListenerConfig, ServerConfig};
+use net::server::{ListenerLimits, SocketServer, bind, bind_everywhere};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::api::KafkaService;
 use crate::error::BrokerError;
-use crate::lifecycle::inter_broker::InterBroker;
+use crate::lifecycle::inter_broker::InterBrokerAcceptor;
 use crate::state::BrokerState;
 
 use super::connections;
@@ -26,7 +26,7 @@ const DRAIN: Duration = Duration::from_secs(3);
 
 /// A listener that clients can connect to, though their connections are not accepted yet.
 #[derive(Debug)]
-pub(crate) struct Bound {
+pub(crate) struct BoundClientListener {
     pub(crate) name: String,
     pub(crate) address: SocketAddr,
     listener: TcpListener,
@@ -37,7 +37,9 @@ pub(crate) struct Bound {
 ///
 /// # Errors
 /// [`BrokerError::Listen`], [`BrokerError::Certificate`].
-pub(crate) async fn bind_all(config: &Arc<ServerConfig>) -> Result<Vec<Bound>, BrokerError> {
+pub(crate) async fn bind_all(
+    config: &Arc<ServerConfig>,
+) -> Result<Vec<BoundClientListener>, BrokerError> {
     let mut bound = Vec::new();
     for listener in &config.listeners.broker {
         let (shared, one) = (Arc::clone(config), listener.clone());
@@ -48,19 +50,22 @@ pub(crate) async fn bind_all(config: &Arc<ServerConfig>) -> Result<Vec<Bound>, B
 }
 
 /// Applies the dynamic security configs of the current image, so that no connection is made with those of the file.
-pub(crate) async fn apply_dynamic_security(bound: &mut [Bound], state: &BrokerState) {
+pub(crate) async fn apply_dynamic_security(bound: &mut [BoundClientListener], state: &BrokerState) {
     for one in bound {
         one.security.catch_up(state).await;
     }
 }
 
-async fn bind_one(listener: &Listener, security: ListenerSecurity) -> Result<Bound, BrokerError> {
+async fn bind_one(
+    listener: &ListenerConfig,
+    security: ListenerSecurity,
+) -> Result<BoundClientListener, BrokerError> {
     let failed = |source: std::io::Error| BrokerError::Listen {
         address: format!("{}://{}", listener.name, listener.bind),
         source: Arc::new(source),
     };
     let socket = bind_endpoint(&listener.bind).await.map_err(failed)?;
-    Ok(Bound {
+    Ok(BoundClientListener {
         name: listener.name.clone(),
         address: socket.local_addr().map_err(failed)?,
         listener: socket,
@@ -68,7 +73,7 @@ async fn bind_one(listener: &Listener, security: ListenerSecurity) -> Result<Bou
     })
 }
 
-async fn bind_endpoint(endpoint: &Endpoint) -> std::io::Result<TcpListener> {
+async fn bind_endpoint(endpoint: &HostAndPort) -> std::io::Result<TcpListener> {
     let port = endpoint.port;
     if endpoint.host.is_empty() {
         return bind_everywhere(port);
@@ -89,10 +94,10 @@ async fn bind_endpoint(endpoint: &Endpoint) -> std::io::Result<TcpListener> {
 
 /// Accepts clients on every listener until `stop`. The tasks end once their connections have.
 pub(crate) fn serve_all(
-    bound: Vec<Bound>,
+    bound: Vec<BoundClientListener>,
     state: &Arc<BrokerState>,
     service: &Arc<KafkaService>,
-    inter_broker: &InterBroker,
+    inter_broker: &InterBrokerAcceptor,
     stop: &CancellationToken,
 ) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
@@ -109,13 +114,13 @@ pub(crate) fn serve_all(
             sender,
             stop.clone(),
         ));
-        let mut server = Server::new(one.name, limits(&state.config), Arc::clone(service))
+        let mut server = SocketServer::new(one.name, limits(&state.config), Arc::clone(service))
             .with_connection_counts(counts)
             .with_preface(Arc::new(preface));
         state.metrics.listeners.add(&name, server.counters());
         if let Some(logins) = state.config.logins.get(&name) {
             let plain_users = Arc::clone(&one.security.plain_users);
-            server = server.with_gate(logins::gate(state, &name, logins, plain_users));
+            server = server.with_authenticator(logins::gate(state, &name, logins, plain_users));
         } else if let Some(policy) = &state.config.access {
             server = server.with_impersonation(policy.super_users.clone());
         }
@@ -135,12 +140,12 @@ pub(crate) fn serve_all(
     tasks
 }
 
-fn limits(config: &ServerConfig) -> Limits {
+fn limits(config: &ServerConfig) -> ListenerLimits {
     let sockets = &config.sockets;
-    let ours = Limits::default();
+    let ours = ListenerLimits::default();
     // Negative numbers say "no limit", which here means our own; of queued bytes 0 does as well.
     let or_ours = |configured: i64, ours: usize| usize::try_from(configured).unwrap_or(ours);
-    Limits {
+    ListenerLimits {
         max_frame_bytes: or_ours(
             sockets.socket_request_max_bytes.into(),
             ours.max_frame_bytes,
@@ -165,7 +170,7 @@ mod tests {
 
     #[tokio::test]
     async fn localhost_is_reached_over_ipv4() {
-        let endpoint = Endpoint {
+        let endpoint = HostAndPort {
             host: "localhost".to_owned(),
             port: 0,
         };
@@ -175,7 +180,7 @@ mod tests {
 
     #[tokio::test]
     async fn no_host_means_every_address() {
-        let endpoint = Endpoint {
+        let endpoint = HostAndPort {
             host: String::new(),
             port: 0,
         };
@@ -194,7 +199,7 @@ mod tests {
             let config = crate::tests::server_config(&[("queued.max.request.bytes", text)]);
             limits(&config).max_listener_bytes
         };
-        let ours = Limits::default().max_listener_bytes;
+        let ours = ListenerLimits::default().max_listener_bytes;
         assert_eq!(["-1", "0", "200000000"].map(of), [ours, ours, 200_000_000]);
     }
 

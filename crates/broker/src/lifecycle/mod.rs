@@ -1,9 +1,9 @@
 //! The broker's membership in the cluster and its endpoints: registration, heartbeats, listeners and probes.
 
 pub(crate) mod connections;
-pub(crate) mod from_brokers;
 pub(crate) mod heartbeat;
 pub(crate) mod inter_broker;
 pub(crate) mod listeners;
+pub(crate) mod liveness;
 pub(crate) mod registration;
-pub(crate) mod signs;
+pub(crate) mod rpc_handler;

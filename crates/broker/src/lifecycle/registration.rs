@@ -8,14 +8,14 @@ use std::time::Duration;
 use config::server::{AdvertisedListener, ServerConfig};
 use metadata::feature::FEATURES;
 use metadata::v1;
-use metadata::{Listener, SecurityProtocol, SupportedLevels};
-use rpc::client::{ControllerClient, Registered, Registration};
-use storage::{LogDirs, Restart};
+use metadata::{RegisteredListener, SecurityProtocol, SupportedLevels};
+use rpc::client::{ControllerClient, RegistrationParams, RegistrationResult};
+use storage::{LogDirs, RestartKind};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 use types::{BrokerEpoch, ErrorCode};
 
-use super::listeners::Bound;
+use super::listeners::BoundClientListener;
 use crate::random_id::random_uuid;
 
 /// Before a controller that still has a session of this broker's is asked again.
@@ -28,18 +28,18 @@ pub(crate) fn registration(
     config: &ServerConfig,
     cluster_id: Option<String>,
     log_dirs: &LogDirs,
-    bound: &[Bound],
-) -> Registration {
+    bound: &[BoundClientListener],
+) -> RegistrationParams {
     let (restart, previous_broker_epoch) = match log_dirs.restart() {
-        Restart::Clean { broker_epoch } => (v1::Restart::Clean, BrokerEpoch(broker_epoch)),
-        Restart::ProcessCrash => (v1::Restart::ProcessCrash, BrokerEpoch::NONE),
-        Restart::MachineCrash => (v1::Restart::Lossy, BrokerEpoch::NONE),
+        RestartKind::Clean { broker_epoch } => (v1::Restart::Clean, BrokerEpoch(broker_epoch)),
+        RestartKind::ProcessCrash => (v1::Restart::ProcessCrash, BrokerEpoch::NONE),
+        RestartKind::MachineCrash => (v1::Restart::Lossy, BrokerEpoch::NONE),
     };
     let online = log_dirs
         .status()
         .into_iter()
         .filter(|dir| dir.offline.is_none());
-    Registration {
+    RegistrationParams {
         broker_id: config.node_id,
         incarnation_id: random_uuid(),
         cluster_id,
@@ -69,9 +69,9 @@ pub(crate) fn registration(
 /// Refusals and failures of the last try.
 pub(crate) async fn register(
     controllers: &ControllerClient,
-    registration: &Registration,
+    registration: &RegistrationParams,
     deadline: Duration,
-) -> Result<Registered, rpc::Error> {
+) -> Result<RegistrationResult, rpc::Error> {
     let deadline = Instant::now() + deadline;
     let mut has_told = false;
     loop {
@@ -102,21 +102,24 @@ pub(crate) async fn register(
 }
 
 /// What clients are told, with the real ports of listeners that asked for any.
-fn listeners(config: &ServerConfig, bound: &[Bound]) -> Vec<Listener> {
+fn listeners(config: &ServerConfig, bound: &[BoundClientListener]) -> Vec<RegisteredListener> {
     let advertised = config.listeners.advertised.iter();
     advertised
         .map(|listener| advertised_listener(listener, bound))
         .collect()
 }
 
-fn advertised_listener(listener: &AdvertisedListener, bound: &[Bound]) -> Listener {
+fn advertised_listener(
+    listener: &AdvertisedListener,
+    bound: &[BoundClientListener],
+) -> RegisteredListener {
     let actual = bound.iter().find(|one| one.name == listener.name);
     let port = match (listener.endpoint.port, actual) {
-        (0, Some(Bound { address, .. })) => SocketAddr::port(address),
+        (0, Some(BoundClientListener { address, .. })) => SocketAddr::port(address),
         (port, _) => port,
     };
     let protocol = u32::try_from(listener.protocol.to_wire()).ok();
-    Listener {
+    RegisteredListener {
         name: listener.name.as_str().into(),
         host: listener.endpoint.host.as_str().into(),
         port,

@@ -2,16 +2,16 @@
 
 use config::server::ServerConfig;
 use config::topic::TopicConfig;
-use config::{Layers, topic};
-use metadata::{MetadataImage, ResourceKind};
+use config::{ConfigLayers, topic};
+use metadata::{ConfigResourceType, MetadataImage};
 
 /// The effective configuration of a topic on this broker.
 pub(crate) fn of_topic(config: &ServerConfig, image: &MetadataImage, name: &str) -> TopicConfig {
-    let own = image.configs_of(ResourceKind::Topic, name);
+    let own = image.configs_of(ConfigResourceType::Topic, name);
     let id = config.node_id.to_string();
-    let broker = image.configs_of(ResourceKind::Broker, &id);
-    let cluster = image.configs_of(ResourceKind::Broker, "");
-    topic::effective(&Layers {
+    let broker = image.configs_of(ConfigResourceType::Broker, &id);
+    let cluster = image.configs_of(ConfigResourceType::Broker, "");
+    topic::effective(&ConfigLayers {
         resource: Some(&|key| own.and_then(|set| set.get(key))),
         broker: Some(&|key| broker.and_then(|set| set.get(key))),
         cluster: Some(&|key| cluster.and_then(|set| set.get(key))),
@@ -23,12 +23,12 @@ pub(crate) fn of_topic(config: &ServerConfig, image: &MetadataImage, name: &str)
 pub(crate) fn of_broker<T>(
     config: &ServerConfig,
     image: &MetadataImage,
-    read: impl FnOnce(&Layers<'_>) -> T,
+    read: impl FnOnce(&ConfigLayers<'_>) -> T,
 ) -> T {
     let id = config.node_id.to_string();
-    let broker = image.configs_of(ResourceKind::Broker, &id);
-    let cluster = image.configs_of(ResourceKind::Broker, "");
-    read(&Layers {
+    let broker = image.configs_of(ConfigResourceType::Broker, &id);
+    let cluster = image.configs_of(ConfigResourceType::Broker, "");
+    read(&ConfigLayers {
         resource: None,
         broker: Some(&|key| broker.and_then(|set| set.get(key))),
         cluster: Some(&|key| cluster.and_then(|set| set.get(key))),

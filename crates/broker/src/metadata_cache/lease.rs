@@ -4,20 +4,20 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use replication::Heard;
+use replication::LeaseRenewal;
 use types::{Clock, Offset};
 
 use crate::metadata_cache::MetadataCache;
 
 /// Bounds how long this broker trusts its metadata without a heartbeat. Checking a valid lease costs one atomic load.
 #[derive(Debug)]
-pub(crate) struct Lease {
+pub(crate) struct MetadataLease {
     /// Until when `lease` holds, in nanoseconds of [`Clock::uptime`]. Written under its lock only.
     until: AtomicU64,
-    lease: Mutex<replication::Lease>,
+    lease: Mutex<replication::BrokerLease>,
 }
 
-impl Default for Lease {
+impl Default for MetadataLease {
     fn default() -> Self {
         Self {
             until: AtomicU64::new(u64::MAX),
@@ -26,15 +26,15 @@ impl Default for Lease {
     }
 }
 
-impl Lease {
+impl MetadataLease {
     /// Called with each heartbeat response. `image_offset` is the offset of this broker's metadata image.
-    pub(crate) fn on_answer(&self, heard: Heard, image_offset: Offset) {
+    pub(crate) fn on_answer(&self, heard: LeaseRenewal, image_offset: Offset) {
         self.change(|lease| lease.on_answer(heard, image_offset));
     }
 
     /// Ends the lease, because other brokers may have taken over its leaderships.
     pub(crate) fn end(&self) {
-        self.change(replication::Lease::end);
+        self.change(replication::BrokerLease::end);
     }
 
     /// Whether no other broker can have replaced this one as a leader without its knowledge.
@@ -44,7 +44,7 @@ impl Lease {
             || self.change(|lease| lease.holds(now, metadata_cache.newest().offset()))
     }
 
-    fn change<T>(&self, act: impl FnOnce(&mut replication::Lease) -> T) -> T {
+    fn change<T>(&self, act: impl FnOnce(&mut replication::BrokerLease) -> T) -> T {
         let mut lease = self.lease.lock();
         let result = act(&mut lease);
         self.until.store(nanos(lease.until()), Ordering::Relaxed);

@@ -31,7 +31,7 @@ const LINGERS_FOR: Duration = Duration::from_secs(3);
 
 /// The suspected and the lingering brokers. Its lock is the innermost one. Times are on the monotonic clock.
 #[derive(Debug, Default)]
-pub(crate) struct RecentlyLost {
+pub(crate) struct RecentlyLostBrokers {
     inner: Mutex<Inner>,
     /// The length of `suspects`, readable without the lock.
     suspect_count: AtomicUsize,
@@ -46,7 +46,7 @@ struct Inner {
     in_service: Vec<NodeId>,
 }
 
-impl RecentlyLost {
+impl RecentlyLostBrokers {
     /// The broker's connection broke off.
     pub(crate) fn on_broken(&self, broker: NodeId, now: Duration) {
         let mut inner = self.inner.lock();
@@ -106,7 +106,7 @@ impl RecentlyLost {
     }
 }
 
-impl RecentlyLost {
+impl RecentlyLostBrokers {
     /// Whether a question for leaders can be answered at once: no broker is suspected to be gone, and the client has only just
     /// connected, so that it does not ask because it has lost one.
     pub(crate) fn may_answer_at_once(&self, connection: &ConnectionContext) -> bool {
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_broken_connection_is_suspicious_until_the_controller_decides_or_time_is_up() {
-        let recently_lost = RecentlyLost::default();
+        let recently_lost = RecentlyLostBrokers::default();
         recently_lost.on_broken(B, Duration::ZERO);
         assert!(!recently_lost.has_suspects(), "never seen in service");
         recently_lost.on_image(&image(), Duration::ZERO);
@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn a_fenced_broker_lingers_for_a_while() {
-        let recently_lost = RecentlyLost::default();
+        let recently_lost = RecentlyLostBrokers::default();
         recently_lost.on_image(&image(), Duration::ZERO);
         assert!(!recently_lost.lingers(B, Duration::ZERO));
         recently_lost.on_image(&without(B), Duration::ZERO);
@@ -198,7 +198,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn questions_that_have_come_together_wait_for_news_together() {
-        let (lost, metadata_cache) = (RecentlyLost::default(), MetadataCache::default());
+        let (lost, metadata_cache) = (RecentlyLostBrokers::default(), MetadataCache::default());
         let (clock, asked_at) = (types::ManualClock::default(), Instant::now());
         for _ in 0..50 {
             let waiting = lost.wait_for_leaders(&metadata_cache, &clock, asked_at, |_| vec![B]);

@@ -18,7 +18,7 @@ const ENTRY_BYTES: usize = 300;
 
 /// What an entry depends on, besides the topic and the brokers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Form {
+pub(crate) struct TopicListingFormat {
     pub(crate) listener: Arc<str>,
     pub(crate) version: i16,
     /// The client's authorized operations on the topic.
@@ -27,7 +27,7 @@ pub(crate) struct Form {
 
 /// The entries of one broker. Shared; the lock is not held while one is made.
 #[derive(Debug, Default)]
-pub(crate) struct TopicListings(Mutex<Kept>);
+pub(crate) struct TopicListingCache(Mutex<Kept>);
 
 #[derive(Debug, Default)]
 struct Kept {
@@ -41,19 +41,19 @@ struct Kept {
 #[derive(Debug)]
 struct Listed {
     topic: TopicImage,
-    entries: Vec<(Form, Bytes)>,
+    entries: Vec<(TopicListingFormat, Bytes)>,
 }
 
 /// The cache as seen from one image. It is bypassed once the brokers have changed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct OfImage<'a> {
-    listings: &'a TopicListings,
+pub(crate) struct ImageTopicListings<'a> {
+    listings: &'a TopicListingCache,
     generation: u64,
 }
 
-impl TopicListings {
+impl TopicListingCache {
     /// For a response that is made from this image.
-    pub(crate) fn of(&self, image: &MetadataImage) -> OfImage<'_> {
+    pub(crate) fn of(&self, image: &MetadataImage) -> ImageTopicListings<'_> {
         let mut kept = self.0.lock();
         if !kept.brokers.iter().eq(image.brokers()) {
             *kept = Kept {
@@ -62,7 +62,7 @@ impl TopicListings {
                 ..Kept::default()
             };
         }
-        OfImage {
+        ImageTopicListings {
             listings: self,
             generation: kept.generation,
         }
@@ -74,12 +74,12 @@ impl TopicListings {
     }
 }
 
-impl OfImage<'_> {
+impl ImageTopicListings<'_> {
     /// The entry of a topic of the image. `make` is called on a cache miss.
     pub(crate) fn get<E>(
         self,
         topic: &TopicImage,
-        form: Form,
+        form: TopicListingFormat,
         make: impl FnOnce() -> Result<Bytes, E>,
     ) -> Result<Bytes, E> {
         let current = || Some(self.listings.0.lock()).filter(|it| it.generation == self.generation);
@@ -95,7 +95,7 @@ impl OfImage<'_> {
 }
 
 impl Kept {
-    fn find(&mut self, topic: &TopicImage, form: &Form) -> Option<Bytes> {
+    fn find(&mut self, topic: &TopicImage, form: &TopicListingFormat) -> Option<Bytes> {
         let listed = self.topics.get_mut(&topic.id())?;
         if !listed.topic.is_clone_of(topic) {
             if listed.topic != *topic {
@@ -108,7 +108,7 @@ impl Kept {
         Some(bytes.clone())
     }
 
-    fn add(&mut self, topic: &TopicImage, form: Form, bytes: Bytes) {
+    fn add(&mut self, topic: &TopicImage, form: TopicListingFormat, bytes: Bytes) {
         // Another thread may have made the same entry meanwhile. `find` also drops the entries of an outdated topic.
         if self.find(topic, &form).is_some() {
             return;
@@ -141,9 +141,9 @@ mod tests {
 
     #[test]
     fn an_entry_that_two_threads_make_at_the_same_time_is_kept_once() {
-        let (listings, image) = (TopicListings::default(), testing::image());
+        let (listings, image) = (TopicListingCache::default(), testing::image());
         let topic = image.topic("t").expect("exists");
-        let form = || Form {
+        let form = || TopicListingFormat {
             listener: "PLAINTEXT".into(),
             version: 12,
             operations: 0,

@@ -15,12 +15,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use config::{Layers, Value};
-use metadata::{Change, Delta, MetadataImage, ResourceKind, TopicImage};
+use config::{ConfigLayers, ConfigValue};
+use metadata::{ChangeKind, ConfigResourceType, MetadataDelta, MetadataImage, TopicImage};
 use tracing::{error, info, warn};
 use types::{DirectoryId, NodeId, PartitionIndex, TopicId, TopicPartition};
 
-use crate::partition::{Assignment, EpochWrite, Nodes, OfBroker, Partition, Shared, TopicSettings};
+use crate::partition::{
+    BrokerTopicSettings, EpochWrite, LocalPartitionAssignment, Partition, PartitionDeps,
+    ReplicaNodeList, TopicSettings,
+};
 use crate::replica::ChangedPartitions;
 use crate::state::BrokerState;
 
@@ -29,14 +32,14 @@ const FEW_PARTITIONS_MAX: usize = 200;
 
 /// How replicas of one topic are taken up.
 #[derive(Clone, Copy)]
-pub(super) struct TakingUp<'a> {
+pub(super) struct ReplicaOpenContext<'a> {
     pub(super) settings: &'a dyn Fn() -> Arc<TopicSettings>,
     pub(super) epoch_write: EpochWrite,
 }
 
 impl BrokerState {
     /// Acts on a newer image. `delta` names what differs from the one in force.
-    pub(crate) fn apply(&self, image: MetadataImage, delta: &Delta) {
+    pub(crate) fn apply(&self, image: MetadataImage, delta: &MetadataDelta) {
         let _applying = self.applying.lock();
         let image = Arc::new(image);
         self.recovery
@@ -44,7 +47,7 @@ impl BrokerState {
         let removed = delta
             .topics
             .iter()
-            .filter(|(_, topic)| topic.change == Change::Removed);
+            .filter(|(_, topic)| topic.change == ChangeKind::Removed);
         let (renewed, removed): (Vec<_>, Vec<_>) =
             removed.partition(|(_, topic)| image.topic(&topic.name).is_some());
         let mut touched = ChangedPartitions::default();
@@ -83,7 +86,7 @@ impl BrokerState {
 
     /// Connections to followers look whether they still speak to the right process, and who may be in
     /// sync is looked at again.
-    pub(crate) fn on_brokers(&self, delta: &Delta) {
+    pub(crate) fn on_brokers(&self, delta: &MetadataDelta) {
         if delta.brokers.is_empty() {
             return;
         }
@@ -94,7 +97,7 @@ impl BrokerState {
     fn assign_partitions(
         &self,
         image: &MetadataImage,
-        delta: &Delta,
+        delta: &MetadataDelta,
         touched: &mut ChangedPartitions,
     ) {
         let epoch_write = match delta.partition_count() > FEW_PARTITIONS_MAX {
@@ -107,7 +110,7 @@ impl BrokerState {
             };
             // Only a new replica needs them.
             let settings = LazyCell::new(|| self.topic_settings(image, topic.name()));
-            let taking_up = TakingUp {
+            let taking_up = ReplicaOpenContext {
                 settings: &|| Arc::clone(&settings),
                 epoch_write,
             };
@@ -128,7 +131,7 @@ impl BrokerState {
         image: &MetadataImage,
         topic: &TopicImage,
         index: PartitionIndex,
-        taking_up: TakingUp<'_>,
+        taking_up: ReplicaOpenContext<'_>,
         touched: &mut ChangedPartitions,
     ) {
         let Some(registration) = topic.partition(index) else {
@@ -162,7 +165,7 @@ impl BrokerState {
             directories.add(topic.id(), index, directory);
         }
         let replica_count = registration.replication_factor();
-        let assignment = Assignment {
+        let assignment = LocalPartitionAssignment {
             local,
             registration,
             min_isr: image.min_insync_replicas(topic.name(), replica_count),
@@ -242,7 +245,7 @@ impl BrokerState {
             log,
             settings,
             high_watermark,
-            Shared {
+            PartitionDeps {
                 tail_budget: Arc::clone(&self.replication.tail_budget),
                 disk_space: Arc::clone(&self.disk_space),
                 sync_queue,
@@ -288,7 +291,7 @@ impl BrokerState {
     }
 
     /// Returns the nodes that followed this broker, unless the partition has failed with its disk.
-    fn retire(&self, partition: &Partition) -> Option<Nodes> {
+    fn retire(&self, partition: &Partition) -> Option<ReplicaNodeList> {
         if self.is_on_failed_disk(partition) {
             partition.try_stop(Duration::ZERO);
             return None;
@@ -329,9 +332,9 @@ impl BrokerState {
         Some(partition)
     }
 
-    fn apply_configs(&self, image: &MetadataImage, delta: &Delta) {
+    fn apply_configs(&self, image: &MetadataImage, delta: &MetadataDelta) {
         let concerns_all = delta.configs.keys().any(|resource| {
-            resource.kind == ResourceKind::Broker
+            resource.kind == ConfigResourceType::Broker
                 && (resource.name.is_empty() || *resource.name == *self.node_id().to_string())
         });
         if concerns_all {
@@ -343,7 +346,7 @@ impl BrokerState {
         for resource in delta
             .configs
             .keys()
-            .filter(|one| one.kind == ResourceKind::Topic)
+            .filter(|one| one.kind == ConfigResourceType::Topic)
         {
             if let Some(topic) = image.topic(&resource.name) {
                 self.apply_settings(image, topic);
@@ -367,15 +370,17 @@ impl BrokerState {
     /// The topic's configuration in the shapes that partitions need.
     pub(crate) fn topic_settings(&self, image: &MetadataImage, name: &str) -> Arc<TopicSettings> {
         let config = self.topic_config(image, name);
-        let of_broker = |layers: &Layers<'_>| OfBroker {
+        let of_broker = |layers: &ConfigLayers<'_>| BrokerTopicSettings {
             producer_id_expiration: match layers.broker_value("producer.id.expiration.ms") {
-                Some(Value::Whole(ms)) => Duration::from_millis(u64::try_from(ms).unwrap_or(0)),
+                Some(ConfigValue::Whole(ms)) => {
+                    Duration::from_millis(u64::try_from(ms).unwrap_or(0))
+                }
                 _ => self.config.producers.producer_id_expiration,
             },
             checks_compressed: layers.broker_value("raudal.check.compressed.records")
-                != Some(Value::Boolean(false)),
+                != Some(ConfigValue::Boolean(false)),
             verifies_transactions: layers.broker_value("transaction.partition.verification.enable")
-                != Some(Value::Boolean(false)),
+                != Some(ConfigValue::Boolean(false)),
         };
         let of_broker = self.with_broker_layers(image, of_broker);
         let settings = TopicSettings::new(config, &of_broker);

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use config::topic::outvoted_min_insync_replicas;
-use events::Code;
-use metadata::derive::Loss;
+use events::EventCode;
+use metadata::derive::ReplicaLoss;
 use metadata::recovery::{LogPlacement, wanted_stray};
-use metadata::{Delta, MetadataImage, ResourceKind};
+use metadata::{ConfigResourceType, MetadataDelta, MetadataImage};
 use parking_lot::Mutex;
-use storage::{LoadDecision, Restart};
+use storage::{LoadDecision, RestartKind};
 use tracing::{error, info, warn};
 use types::DirectoryId;
 
@@ -27,7 +27,7 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
             error!(%error, "logs that were set aside cannot be opened again");
             // One of them may be the only copy of its partition.
             state.recovery.update(&state.log_dirs, |recovery| {
-                recovery.loss = Some(Loss::Everything);
+                recovery.loss = Some(ReplicaLoss::Everything);
                 true
             });
         }
@@ -60,19 +60,20 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
     for (partition, recovery) in &report.opened {
         if recovery.cut_bytes > 0 {
             warn!(
-                %partition, ?recovery, event = %Code::LogRepaired,
+                %partition, ?recovery, event = %EventCode::LogRepaired,
                 "truncated incomplete records at the end of the log"
             );
         }
     }
     for (partition, error) in &report.failed {
-        error!(%partition, %error, event = %Code::LogOffline, "log cannot be opened; the partition is offline here");
+        error!(%partition, %error, event = %EventCode::LogOffline, "log cannot be opened; the partition is offline here");
     }
     let restart = state.log_dirs.restart();
     for event in local_events::of_load(state.node_id(), restart, &report) {
-        state.events.tell(event);
+        state.events.record(event);
     }
-    let recovered = (!matches!(restart, Restart::Clean { .. })).then_some(Code::LogsRecovered);
+    let recovered =
+        (!matches!(restart, RestartKind::Clean { .. })).then_some(EventCode::LogsRecovered);
     for path in &report.strays {
         warn!(
             path = %path.display(),
@@ -85,11 +86,11 @@ pub(crate) fn load(state: &BrokerState, image: MetadataImage) -> Result<(), Brok
         event = recovered.map(tracing::field::display),
         "logs are open"
     );
-    let cluster = image.config(ResourceKind::Broker, "", "min.insync.replicas");
+    let cluster = image.config(ConfigResourceType::Broker, "", "min.insync.replicas");
     if let Some(message) = outvoted_min_insync_replicas(&state.config.properties, cluster) {
         warn!(key = "min.insync.replicas", "{message}");
     }
-    let delta = Delta::between(&MetadataImage::empty(), &image);
+    let delta = MetadataDelta::between(&MetadataImage::empty(), &image);
     state.apply(image, &delta);
     if state
         .log_dirs

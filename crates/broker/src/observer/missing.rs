@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use events::Code;
+use events::EventCode;
 use tracing::error;
 use types::Offset;
 
@@ -18,21 +18,21 @@ impl BrokerState {
             error!(
                 partition = %partition.topic_partition(),
                 ?missing,
-                event = %Code::RecordsMissing,
+                event = %EventCode::RecordsMissing,
                 "files of this replica are gone, with the records at these offsets; put them back, or see whether \
                  another replica has them"
             );
             self.events
-                .tell(local_events::missing(partition.topic_partition(), missing));
+                .record(local_events::missing(partition.topic_partition(), missing));
             self.failed_partitions.add(partition.key());
         }
     }
 
     /// Looks for the files of a log that is in use. Returns whether its records are certainly there, but for those that
     /// were missing before. Waits for the disk.
-    pub(crate) fn take_stock(self: &Arc<Self>, partition: &Partition) -> bool {
+    pub(crate) fn verify_segment_files(self: &Arc<Self>, partition: &Partition) -> bool {
         let before = partition.missing();
-        let is_certain = partition.take_stock();
+        let is_certain = partition.verify_segment_files();
         let missing = partition.missing();
         if missing != before {
             self.tell_of_missing(partition, &missing);

@@ -16,14 +16,14 @@ mod retry_failed;
 
 use std::sync::Arc;
 
-use metadata::{Delta, MetadataImage, MetadataOffset, MetadataRecord, replay};
+use metadata::{MetadataDelta, MetadataImage, MetadataOffset, MetadataRecord, replay};
 use rpc::client::{MetadataTail, TailEvent};
 use tokio_util::sync::CancellationToken;
 use types::BrokerEpoch;
 
 use crate::error::BrokerError;
 use crate::executor::workers::run_blocking;
-use crate::lifecycle::heartbeat::Pulse;
+use crate::lifecycle::heartbeat::BrokerLifecycleState;
 use crate::state::BrokerState;
 
 /// Up to so many records and partitions, a replay takes a millisecond or two, and is done on a thread that serves clients.
@@ -31,17 +31,17 @@ const SMALL_REPLAY_MAX: usize = 2000;
 
 /// Reads the metadata log. Owned by the broker's start, then by its observer task.
 #[derive(Debug)]
-pub(crate) struct Observer {
+pub(crate) struct BrokerMetadataObserver {
     state: Arc<BrokerState>,
-    pulse: Arc<Pulse>,
+    pulse: Arc<BrokerLifecycleState>,
     tail: MetadataTail,
     /// The newest image, shown to requests or not.
     image: MetadataImage,
 }
 
-impl Observer {
+impl BrokerMetadataObserver {
     /// Begins at the first entry.
-    pub(crate) fn new(state: Arc<BrokerState>, pulse: Arc<Pulse>) -> Self {
+    pub(crate) fn new(state: Arc<BrokerState>, pulse: Arc<BrokerLifecycleState>) -> Self {
         let tail = state.controllers.tail(0, state.node_id());
         Self {
             state,
@@ -101,21 +101,21 @@ impl Observer {
         }
     }
 
-    /// As [`Observer::next`], and gives signs of life meanwhile.
-    async fn next_while_asked(&mut self) -> Result<Option<Delta>, BrokerError> {
+    /// As [`BrokerMetadataObserver::next`], and gives signs of life meanwhile.
+    async fn next_while_asked(&mut self) -> Result<Option<MetadataDelta>, BrokerError> {
         let pulse = Arc::clone(&self.pulse);
         let next = self.next();
         tokio::pin!(next);
         loop {
             tokio::select! {
                 delta = &mut next => return delta,
-                () = pulse.observer_sign.give() => {}
+                () = pulse.observer_probe.give() => {}
             }
         }
     }
 
     /// Replays the next event, if it brings records.
-    async fn next(&mut self) -> Result<Option<Delta>, BrokerError> {
+    async fn next(&mut self) -> Result<Option<MetadataDelta>, BrokerError> {
         let unreadable = |error: rpc::Error| BrokerError::Metadata(error.to_string());
         let (offset, records, is_snapshot) = match self.tail.next().await.map_err(unreadable)? {
             TailEvent::Entry { offset, records } => (offset, records, false),
@@ -143,7 +143,7 @@ fn replay_entry(
     before: MetadataImage,
     offset: MetadataOffset,
     records: Vec<MetadataRecord>,
-) -> Result<(MetadataImage, Delta), BrokerError> {
+) -> Result<(MetadataImage, MetadataDelta), BrokerError> {
     let (image, delta) = replay_checked(state, &before, offset, &records)?;
     state.events.on_entry(before, image.clone(), records);
     Ok((image, delta))
@@ -154,9 +154,9 @@ fn replay_snapshot(
     before: &MetadataImage,
     offset: MetadataOffset,
     records: &[MetadataRecord],
-) -> Result<(MetadataImage, Delta), BrokerError> {
+) -> Result<(MetadataImage, MetadataDelta), BrokerError> {
     let (image, _) = replay_checked(state, &MetadataImage::empty(), offset, records)?;
-    let delta = Delta::between(before, &image);
+    let delta = MetadataDelta::between(before, &image);
     state
         .events
         .on_entry(image.clone(), image.clone(), Vec::new());
@@ -168,7 +168,7 @@ fn replay_checked(
     base: &MetadataImage,
     offset: MetadataOffset,
     records: &[MetadataRecord],
-) -> Result<(MetadataImage, Delta), BrokerError> {
+) -> Result<(MetadataImage, MetadataDelta), BrokerError> {
     let misfit = |error: metadata::ReplayError| BrokerError::Metadata(error.to_string());
     let (image, delta) = replay(base, offset, records).map_err(misfit)?;
     state.check_cluster(&image)?;

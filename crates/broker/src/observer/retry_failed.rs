@@ -5,7 +5,7 @@ use std::time::Duration;
 use metadata::{MetadataImage, PartitionRegistration, TopicImage};
 use types::PartitionIndex;
 
-use super::apply::TakingUp;
+use super::apply::ReplicaOpenContext;
 use crate::partition::EpochWrite;
 use crate::partition::failed_partitions::RetryState;
 use crate::replica::ChangedPartitions;
@@ -84,7 +84,7 @@ impl BrokerState {
             Some(it) => it.is_waiting_to_lead() && !it.stands_aside(),
         };
         if tries {
-            let taking_up = TakingUp {
+            let taking_up = ReplicaOpenContext {
                 settings: &|| self.topic_settings(image, topic.name()),
                 epoch_write: EpochWrite::AtOnce,
             };

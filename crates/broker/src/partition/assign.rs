@@ -10,18 +10,20 @@
 use std::time::Duration;
 
 use metadata::PartitionRegistration;
-use replication::{Registration, Role, Start, Step, Stop};
+use replication::{
+    CommittedPartition, LeaderStart, ReplicaRole, ReplicaStopReason, RoleTransition,
+};
 use smallvec::SmallVec;
 use types::NodeId;
 
-use super::{AckOutcome, Connection, Effects, Partition, State, Wakes, complete};
+use super::{AckOutcome, Effects, FollowerConnection, Partition, PendingWakeups, State, complete};
 
 /// A few nodes.
-pub(crate) type Nodes = SmallVec<[NodeId; 4]>;
+pub(crate) type ReplicaNodeList = SmallVec<[NodeId; 4]>;
 
 /// What the controller decided about a partition, as this broker sees it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Assignment<'a> {
+pub(crate) struct LocalPartitionAssignment<'a> {
     pub(crate) local: NodeId,
     pub(crate) registration: &'a PartitionRegistration,
     /// The effective minimum, capped by the number of replicas.
@@ -38,9 +40,9 @@ pub(crate) enum EpochWrite {
     WithFirstRecords,
 }
 
-impl Assignment<'_> {
-    fn to_registration(self) -> Registration {
-        Registration {
+impl LocalPartitionAssignment<'_> {
+    fn to_registration(self) -> CommittedPartition {
+        CommittedPartition {
             partition_epoch: self.registration.partition_epoch,
             replicas: self.registration.replicas.clone(),
             isr: self.registration.isr.clone(),
@@ -56,7 +58,10 @@ impl Partition {
     ///
     /// # Errors
     /// The epoch's start cannot be written down; the partition then serves nothing.
-    pub(crate) fn assign(&self, assignment: Assignment<'_>) -> Result<Nodes, storage::Error> {
+    pub(crate) fn assign(
+        &self,
+        assignment: LocalPartitionAssignment<'_>,
+    ) -> Result<ReplicaNodeList, storage::Error> {
         let registration = assignment.registration;
         let leads = registration.leader == Some(assignment.local);
         let mut state = match leads {
@@ -66,22 +71,22 @@ impl Partition {
         };
         let mut nodes = state.followers();
         let effects = match state.replica.step(registration.leader_epoch, leads) {
-            Step::Ignore => return Ok(Nodes::new()),
-            Step::Follow => {
+            RoleTransition::Ignore => return Ok(ReplicaNodeList::new()),
+            RoleTransition::Follow => {
                 let (epoch, leader) = (registration.leader_epoch, registration.leader);
                 if let Some(former) = state.replica.follow(epoch, leader) {
                     state.on_left(&former);
                 }
                 return Ok(nodes);
             }
-            Step::LeadOn => {
-                let mut wakes = Wakes::new();
+            RoleTransition::LeadOn => {
+                let mut wakes = PendingWakeups::new();
                 let registration = assignment.to_registration();
                 let moved = state.replica.on_registration(registration, &mut wakes);
                 state.release_tail();
                 state.effects(moved, wakes)
             }
-            Step::Lead => self.lead(&mut state, assignment).inspect_err(|error| {
+            RoleTransition::Lead => self.lead(&mut state, assignment).inspect_err(|error| {
                 self.shared.disk_space.on_failed_write(error);
                 let former = state.replica.cannot_lead(registration.leader_epoch);
                 state.on_left(&former);
@@ -97,7 +102,7 @@ impl Partition {
     fn lead(
         &self,
         state: &mut State,
-        assignment: Assignment<'_>,
+        assignment: LocalPartitionAssignment<'_>,
     ) -> Result<Effects, storage::Error> {
         let leader_epoch = assignment.registration.leader_epoch;
         let (log_end_offset, recovery_point) = {
@@ -113,7 +118,7 @@ impl Partition {
             log.note_missing_at_leader(&[]);
             (log_end_offset, log.recovery_point())
         };
-        let (former, moved) = state.replica.lead(Start {
+        let (former, moved) = state.replica.lead(LeaderStart {
             local: assignment.local,
             leader_epoch,
             registration: assignment.to_registration(),
@@ -124,13 +129,13 @@ impl Partition {
         state.on_left(&former);
         state.tail.begin(log_end_offset);
         self.on_unsynced(state, log_end_offset, recovery_point);
-        Ok(state.effects(Some(moved), Wakes::new()))
+        Ok(state.effects(Some(moved), PendingWakeups::new()))
     }
 
     /// `min.insync.replicas` changed.
     pub(crate) fn set_min_isr(&self, min_isr: usize) {
         let mut state = self.state.lock();
-        let mut wakes = Wakes::new();
+        let mut wakes = PendingWakeups::new();
         let moved = state.replica.on_min_isr(min_isr, &mut wakes);
         let effects = state.effects(moved, wakes);
         drop(state);
@@ -143,14 +148,14 @@ impl Partition {
         let Some(mut state) = self.state.try_lock_for(timeout) else {
             return false;
         };
-        let former = state.replica.stop(Stop::Final);
+        let former = state.replica.stop(ReplicaStopReason::Final);
         state.on_left(&former);
         true
     }
 
     /// Serves nothing any more: the replica is being removed, or the broker stops. A client that still asks is
     /// sent to look for the partition elsewhere. Returns the nodes that followed this broker.
-    pub(crate) fn retire(&self) -> Nodes {
+    pub(crate) fn retire(&self) -> ReplicaNodeList {
         let mut state = self.state.lock();
         let nodes = state.followers();
         let former = state.replica.retire();
@@ -161,7 +166,10 @@ impl Partition {
     /// Whether this broker was elected and could not begin, for want of room, descriptors or memory.
     pub(crate) fn is_waiting_to_lead(&self) -> bool {
         let state = self.state.lock();
-        matches!(state.replica.role(), Role::Stopped(Stop::CannotLead(_)))
+        matches!(
+            state.replica.role(),
+            ReplicaRole::Stopped(ReplicaStopReason::CannotLead(_))
+        )
     }
 
     /// Whether this broker leads the partition, in an epoch that has that node among its replicas.
@@ -174,23 +182,26 @@ impl Partition {
 
 impl State {
     /// The brokers that follow this one; none if it does not lead.
-    fn followers(&self) -> Nodes {
+    fn followers(&self) -> ReplicaNodeList {
         match self.replica.leading() {
             Some(leading) => leading.leader.followers().map(|(node, _)| node).collect(),
-            None => Nodes::new(),
+            None => ReplicaNodeList::new(),
         }
     }
 
     /// The replica has another role, or another epoch in it: all clients that wait must look elsewhere, or again. But for
     /// producers and groups at a leader that leads on: its log is the same, and what they wait for may still be
     /// committed.
-    fn on_left(&mut self, former: &Role<Connection>) {
+    fn on_left(&mut self, former: &ReplicaRole<FollowerConnection>) {
         let leads_on = matches!(
             (former, self.replica.role()),
-            (Role::Leader(_), Role::Leader(_))
+            (ReplicaRole::Leader(_), ReplicaRole::Leader(_))
         );
         // It could not write its epoch, so it must show that it can write before it follows.
-        self.health.is_unfit |= matches!(former, Role::Stopped(Stop::CannotLead(_)));
+        self.health.is_unfit |= matches!(
+            former,
+            ReplicaRole::Stopped(ReplicaStopReason::CannotLead(_))
+        );
         self.health.stands_aside = false;
         self.is_isr_queued = false;
         self.watchers.wake_all();

@@ -15,17 +15,17 @@
 
 use std::sync::Arc;
 
-use replication::{Acked, Role};
+use replication::{FollowerAck, ReplicaRole};
 use storage::Log;
 use types::{NodeId, Offset};
 
 use super::waits::DeletionWait;
-use super::{Denied, Partition, State};
+use super::{Partition, PartitionAccessError, State};
 
 /// Why no records were deleted.
 #[derive(Debug)]
-pub(crate) enum DeleteFailure {
-    Denied(Denied),
+pub(crate) enum DeleteRecordsError {
+    Denied(PartitionAccessError),
     /// The topic is only compacted: its records are deleted by newer ones.
     OnlyCompacted,
     /// Beyond what is committed, or negative.
@@ -35,12 +35,12 @@ pub(crate) enum DeleteFailure {
 
 /// A request waits at a partition, until this is dropped.
 #[derive(Debug)]
-pub(crate) struct WaitsThere {
+pub(crate) struct DeletionWaitGuard {
     partition: Arc<Partition>,
     wait: Arc<DeletionWait>,
 }
 
-impl WaitsThere {
+impl DeletionWaitGuard {
     pub(crate) fn new(partition: Arc<Partition>, wait: &Arc<DeletionWait>) -> Self {
         let wait = Arc::clone(wait);
         partition.state.lock().deletions.add(Arc::clone(&wait));
@@ -52,7 +52,7 @@ impl WaitsThere {
     }
 }
 
-impl Drop for WaitsThere {
+impl Drop for DeletionWaitGuard {
     fn drop(&mut self) {
         self.partition.state.lock().deletions.remove(&self.wait);
     }
@@ -63,20 +63,23 @@ impl Partition {
     /// nothing more to show; it is durable once the log starts were checkpointed.
     ///
     /// # Errors
-    /// See [`DeleteFailure`].
-    pub(crate) fn delete_before(&self, before: Option<Offset>) -> Result<Offset, DeleteFailure> {
+    /// See [`DeleteRecordsError`].
+    pub(crate) fn delete_before(
+        &self,
+        before: Option<Offset>,
+    ) -> Result<Offset, DeleteRecordsError> {
         if !self.settings().may_delete_records() {
-            return Err(DeleteFailure::OnlyCompacted);
+            return Err(DeleteRecordsError::OnlyCompacted);
         }
         let state = self.state.lock();
-        state.leader().map_err(DeleteFailure::Denied)?;
+        state.leader().map_err(DeleteRecordsError::Denied)?;
         let before = before.unwrap_or(state.replica.high_watermark());
         if before < 0 || before > state.replica.high_watermark() {
-            return Err(DeleteFailure::OutOfRange);
+            return Err(DeleteRecordsError::OutOfRange);
         }
         let mut log = self.log.lock();
         log.increment_log_start(before)
-            .map_err(DeleteFailure::Log)?;
+            .map_err(DeleteRecordsError::Log)?;
         drop((log, state));
         self.on_log_start();
         Ok(before)
@@ -90,7 +93,7 @@ impl Partition {
     pub(crate) fn low_watermark(
         &self,
         is_alive: &dyn Fn(NodeId) -> bool,
-    ) -> Result<Option<Offset>, Denied> {
+    ) -> Result<Option<Offset>, PartitionAccessError> {
         let state = self.state.lock();
         let leader = state.leader()?;
         let log_start_offset = self.log.lock().log_start_offset();
@@ -120,7 +123,7 @@ impl Partition {
             state.tell_start();
         }
         // A log that is being cut is locked for long; it is looked at again when its leader goes on.
-        if matches!(state.replica.role(), Role::Follower(_)) && !state.is_cutting {
+        if matches!(state.replica.role(), ReplicaRole::Follower(_)) && !state.is_cutting {
             let log = self.log.lock();
             self.keep_start(&mut state, &log);
         }
@@ -131,7 +134,7 @@ impl State {
     /// Repeats the last acknowledgement, with the log start offset that is new. Before the first one there is nothing
     /// to repeat, and it will tell.
     fn tell_start(&self) {
-        if let Role::Follower(follower) = self.replica.role()
+        if let ReplicaRole::Follower(follower) = self.replica.role()
             && let Some((session, log_end_offset)) = follower.last_acknowledged()
         {
             self.syncs.acknowledge(session, self.acked(log_end_offset));
@@ -139,8 +142,8 @@ impl State {
     }
 
     /// What a follower says that has written everything below `log_end_offset`.
-    pub(super) fn acked(&self, log_end_offset: Offset) -> Acked {
-        Acked {
+    pub(super) fn acked(&self, log_end_offset: Offset) -> FollowerAck {
+        FollowerAck {
             log_end_offset,
             log_start_offset: Some(self.kept_start.offset()),
         }

@@ -13,10 +13,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use events::{Code, Recorder};
+use events::{EventCode, EventRecorder};
 use metadata::MetadataImage;
 use storage::DirStatus;
-use storage::disk::Space;
+use storage::disk::FileSystemSpace;
 use tokio::sync::Notify;
 use tracing::{info, warn};
 use types::NodeId;
@@ -24,10 +24,10 @@ use types::NodeId;
 use crate::local_events;
 
 /// The bounds of the free space at which a full disk is usable again. It is more than the reserve on any disk.
-const ROOM_BYTES_MIN: u64 = 4 << 20;
-const ROOM_BYTES_MAX: u64 = 1 << 30;
+const FREE_SPACE_BYTES_MIN: u64 = 4 << 20;
+const FREE_SPACE_BYTES_MAX: u64 = 1 << 30;
 /// Share of a disk that has to be free before it counts as usable again.
-const ROOM_SHARE: u64 = 20;
+const FREE_SPACE_SHARE: u64 = 20;
 
 /// Whether the broker's disks take writes. Shared; a flag, no lock.
 #[derive(Debug, Default)]
@@ -36,13 +36,13 @@ pub(crate) struct DiskSpace {
     is_full: AtomicBool,
     news: Notify,
     /// This broker's id, and the recorder for its events.
-    told: Option<(NodeId, Arc<Recorder>)>,
+    event_sink: Option<(NodeId, Arc<EventRecorder>)>,
 }
 
 impl DiskSpace {
-    pub(crate) fn new(broker: NodeId, events: Arc<Recorder>) -> Self {
+    pub(crate) fn new(broker: NodeId, events: Arc<EventRecorder>) -> Self {
         Self {
-            told: Some((broker, events)),
+            event_sink: Some((broker, events)),
             ..Self::default()
         }
     }
@@ -52,7 +52,7 @@ impl DiskSpace {
         if error.is_disk_full() && !self.is_full.swap(true, Ordering::Relaxed) {
             warn!(
                 %error,
-                event = %Code::DiskFull,
+                event = %EventCode::DiskFull,
                 "no room left on the disk; not accepting records until space is freed; delete \
                  topics, lower their retention, or enlarge the disk"
             );
@@ -65,19 +65,23 @@ impl DiskSpace {
     }
 
     /// Checks whether there is enough free space again. Call it while the disk is full.
-    pub(crate) fn look(&self, spaces: &[(DirStatus, Option<Space>)]) {
+    pub(crate) fn look(&self, spaces: &[(DirStatus, Option<FileSystemSpace>)]) {
         // Where it is not known, the next write will tell.
-        if spaces.iter().filter_map(|(_, space)| *space).all(has_room) {
+        if spaces
+            .iter()
+            .filter_map(|(_, space)| *space)
+            .all(has_free_space)
+        {
             self.is_full.store(false, Ordering::Relaxed);
-            info!(event = %Code::DiskUsable, "the disk has free space again");
+            info!(event = %EventCode::DiskUsable, "the disk has free space again");
             self.tell();
         }
     }
 
     fn tell(&self) {
         self.news.notify_one();
-        if let Some((broker, events)) = &self.told {
-            events.tell(local_events::disk(*broker, self.is_full()));
+        if let Some((broker, events)) = &self.event_sink {
+            events.record(local_events::disk(*broker, self.is_full()));
         }
     }
 
@@ -95,8 +99,9 @@ impl DiskSpace {
     }
 }
 
-fn has_room(space: Space) -> bool {
-    space.usable_bytes >= (space.total_bytes / ROOM_SHARE).clamp(ROOM_BYTES_MIN, ROOM_BYTES_MAX)
+fn has_free_space(space: FileSystemSpace) -> bool {
+    space.usable_bytes
+        >= (space.total_bytes / FREE_SPACE_SHARE).clamp(FREE_SPACE_BYTES_MIN, FREE_SPACE_BYTES_MAX)
 }
 
 #[cfg(test)]
@@ -115,13 +120,13 @@ mod tests {
         }
     }
 
-    fn size(usable_bytes: u64) -> (DirStatus, Option<Space>) {
+    fn size(usable_bytes: u64) -> (DirStatus, Option<FileSystemSpace>) {
         let status = DirStatus {
             path: PathBuf::from("/data"),
             directory_id: DirectoryId(Uuid::ONE),
             offline: None,
         };
-        let space = Space {
+        let space = FileSystemSpace {
             total_bytes: 1000 << 20,
             usable_bytes,
         };
@@ -144,18 +149,18 @@ mod tests {
     #[test]
     fn a_disk_on_which_records_found_no_room_is_still_full() {
         for total_bytes in [30 << 20, 96 << 20, 1 << 30, 100 << 30, 16 << 40] {
-            let kept_bytes = Space {
+            let kept_bytes = FileSystemSpace {
                 total_bytes,
                 usable_bytes: 0,
             }
             .kept_bytes();
             assert!(kept_bytes > 0);
             // Some room is needed for the next records.
-            let space = Space {
+            let space = FileSystemSpace {
                 total_bytes,
                 usable_bytes: kept_bytes * 2,
             };
-            assert!(!has_room(space), "{total_bytes}");
+            assert!(!has_free_space(space), "{total_bytes}");
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use replication::{Acked, SessionId};
+use replication::{FollowerAck, SessionId};
 use types::Offset;
 
 use super::streams::AckRoute;
@@ -39,14 +39,14 @@ impl SyncRule {
 
 /// When the partition is to be synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ask {
+pub(super) enum SyncUrgency {
     Now,
     Within(Duration),
 }
 
 /// What became of a partition's turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Synced {
+pub(crate) enum SyncTurnOutcome {
     /// It is over.
     Done,
     /// There were no descriptors or no memory, or the log is offline while its directory is not: the turn is to be
@@ -56,7 +56,7 @@ pub(crate) enum Synced {
 
 /// Where the partition stands with the threads that sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum SyncTurnState {
     Idle,
     Delayed,
     Queued,
@@ -65,20 +65,20 @@ pub(super) enum Turn {
 
 /// A partition's syncs, under its lock.
 #[derive(Debug)]
-pub(super) struct Syncs {
+pub(super) struct PartitionSyncState {
     pub(super) rule: SyncRule,
-    pub(super) turn: Turn,
+    pub(super) turn: SyncTurnState,
     /// Producers with `acks=1`, for which a durable topic's leader has to sync.
     pub(super) acks: AckQueue,
     /// Where a follower's acknowledgements go that come once the disk is done.
     route: Option<AckRoute>,
 }
 
-impl Syncs {
+impl PartitionSyncState {
     pub(super) fn new(rule: SyncRule) -> Self {
         Self {
             rule,
-            turn: Turn::Idle,
+            turn: SyncTurnState::Idle,
             acks: AckQueue::default(),
             route: None,
         }
@@ -100,7 +100,7 @@ impl Syncs {
     }
 
     /// The leader is told, on that session.
-    pub(super) fn acknowledge(&self, session: SessionId, acked: Acked) {
+    pub(super) fn acknowledge(&self, session: SessionId, acked: FollowerAck) {
         if let Some(route) = &self.route {
             route.acknowledge(session, acked);
         }
@@ -114,25 +114,25 @@ impl Syncs {
     }
 
     /// So many records are not synced.
-    pub(super) fn on_unsynced(&mut self, count: i64) -> Option<Ask> {
-        let waits = matches!(self.turn, Turn::Idle | Turn::Delayed);
+    pub(super) fn on_unsynced(&mut self, count: i64) -> Option<SyncUrgency> {
+        let waits = matches!(self.turn, SyncTurnState::Idle | SyncTurnState::Delayed);
         if waits && count >= self.rule.records_max {
-            self.turn = Turn::Queued;
-            return Some(Ask::Now);
+            self.turn = SyncTurnState::Queued;
+            return Some(SyncUrgency::Now);
         }
         let delay = self.rule.delay_max?;
-        if self.turn != Turn::Idle || count <= 0 {
+        if self.turn != SyncTurnState::Idle || count <= 0 {
             return None;
         }
-        self.turn = Turn::Delayed;
-        Some(Ask::Within(delay))
+        self.turn = SyncTurnState::Delayed;
+        Some(SyncUrgency::Within(delay))
     }
 
     /// Its turn has come. Returns whether there is something to do.
     pub(super) fn begin(&mut self) -> bool {
-        let is_due = matches!(self.turn, Turn::Delayed | Turn::Queued);
+        let is_due = matches!(self.turn, SyncTurnState::Delayed | SyncTurnState::Queued);
         if is_due {
-            self.turn = Turn::Running;
+            self.turn = SyncTurnState::Running;
         }
         is_due
     }
@@ -150,12 +150,12 @@ enum StartTurn {
 
 /// What a restart keeps of the log start offset, under the partition's lock.
 #[derive(Debug)]
-pub(super) struct KeptStart {
+pub(super) struct DurableLogStart {
     offset: Offset,
     turn: StartTurn,
 }
 
-impl KeptStart {
+impl DurableLogStart {
     /// For a log that was just opened: what the disk told is what it will tell again.
     pub(super) fn new(log_start_offset: Offset) -> Self {
         Self {
@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn what_is_written_while_the_log_is_cut_does_not_count() {
-        let mut kept = KeptStart::new(0);
+        let mut kept = DurableLogStart::new(0);
         assert!(kept.look(8));
         assert!(!kept.look(9), "queued once");
         kept.begin();
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn a_log_that_was_cut_below_its_start_keeps_less() {
-        let mut kept = KeptStart::new(8);
+        let mut kept = DurableLogStart::new(8);
         kept.on_cut(5);
         assert_eq!(kept.offset(), 5);
         assert!(kept.look(8));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use replication::{Leader, Role};
+use replication::{LeaderState, ReplicaRole};
 use storage::{LogReader, ProducerDescription};
 use types::{LeaderEpoch, NodeId, Offset};
 
@@ -11,7 +11,7 @@ use super::{Partition, State};
 
 /// Why this broker does not answer for the partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Denied {
+pub(crate) enum PartitionAccessError {
     /// Another broker leads it.
     NotLeader,
     /// The replica's log directory has failed.
@@ -24,7 +24,7 @@ pub(crate) enum Denied {
 
 /// A partition's offsets at one moment, and a reader of the log as it was then.
 #[derive(Clone, Debug)]
-pub(crate) struct Readable {
+pub(crate) struct PartitionReadView {
     pub(crate) reader: LogReader,
     pub(crate) log_start_offset: Offset,
     pub(crate) last_stable_offset: Offset,
@@ -50,8 +50,11 @@ impl Partition {
     /// in, `NONE` if it does not care.
     ///
     /// # Errors
-    /// See [`Denied`].
-    pub(crate) fn readable(&self, current: LeaderEpoch) -> Result<Readable, Denied> {
+    /// See [`PartitionAccessError`].
+    pub(crate) fn readable(
+        &self,
+        current: LeaderEpoch,
+    ) -> Result<PartitionReadView, PartitionAccessError> {
         let state = self.state.lock();
         state.leader_in(current)?;
         self.look(&state, current)
@@ -61,20 +64,23 @@ impl Partition {
     /// knows to be committed (KIP-392). Its high watermark lags behind the leader's.
     ///
     /// # Errors
-    /// See [`Denied`]; `NotLeader` while the partition has no leader, and while its log is cut to the leader's.
-    pub(crate) fn readable_anywhere(&self, current: LeaderEpoch) -> Result<Readable, Denied> {
+    /// See [`PartitionAccessError`]; `NotLeader` while the partition has no leader, and while its log is cut to the leader's.
+    pub(crate) fn readable_anywhere(
+        &self,
+        current: LeaderEpoch,
+    ) -> Result<PartitionReadView, PartitionAccessError> {
         let state = self.state.lock();
-        if let Role::Follower(follower) = state.replica.role()
+        if let ReplicaRole::Follower(follower) = state.replica.role()
             && follower.leader().is_none()
         {
-            return Err(Denied::NotLeader);
+            return Err(PartitionAccessError::NotLeader);
         }
         self.look(&state, current)
     }
 
     /// The partition as it stands here, leader or not: for comparing replicas. `None` if its log
     /// directory has failed.
-    pub(crate) fn inspect(&self) -> Option<Readable> {
+    pub(crate) fn inspect(&self) -> Option<PartitionReadView> {
         let state = self.state.lock();
         self.look(&state, LeaderEpoch::NONE).ok()
     }
@@ -82,8 +88,8 @@ impl Partition {
     /// The producers in this replica's log, on the leader and on followers (KIP-664).
     ///
     /// # Errors
-    /// See [`Denied`]; `NotLeader` while the log is truncated to the leader's.
-    pub(crate) fn producers(&self) -> Result<Vec<ProducerDescription>, Denied> {
+    /// See [`PartitionAccessError`]; `NotLeader` while the log is truncated to the leader's.
+    pub(crate) fn producers(&self) -> Result<Vec<ProducerDescription>, PartitionAccessError> {
         let state = self.state.lock();
         self.look(&state, LeaderEpoch::NONE)?;
         drop(state);
@@ -113,29 +119,33 @@ impl Partition {
             .collect()
     }
 
-    fn look(&self, state: &State, current: LeaderEpoch) -> Result<Readable, Denied> {
+    fn look(
+        &self,
+        state: &State,
+        current: LeaderEpoch,
+    ) -> Result<PartitionReadView, PartitionAccessError> {
         let leader = match state.replica.role() {
-            Role::Leader(leading) => Some(&*leading.leader),
-            Role::Follower(_) => None,
-            Role::Stopped(_) => return Err(Denied::Stopped),
+            ReplicaRole::Leader(leading) => Some(&*leading.leader),
+            ReplicaRole::Follower(_) => None,
+            ReplicaRole::Stopped(_) => return Err(PartitionAccessError::Stopped),
         };
         if state.health.stands_aside {
-            return Err(Denied::Stopped);
+            return Err(PartitionAccessError::Stopped);
         }
         let leader_epoch = state.replica.leader_epoch();
         check_epoch(current, leader_epoch)?;
         if state.is_cutting {
-            return Err(Denied::NotLeader);
+            return Err(PartitionAccessError::NotLeader);
         }
         let log = self.log.lock();
-        Ok(Readable {
+        Ok(PartitionReadView {
             reader: log.reader(),
             log_start_offset: log.log_start_offset(),
             last_stable_offset: log.last_stable_offset(state.replica.high_watermark()),
             high_watermark: state.replica.high_watermark(),
             log_end_offset: log.log_end_offset(),
             leader_epoch,
-            is_latest_known: leader.is_some_and(Leader::may_answer_latest),
+            is_latest_known: leader.is_some_and(LeaderState::may_answer_latest),
             is_leader: leader.is_some(),
         })
     }
@@ -143,12 +153,12 @@ impl Partition {
     /// Where an epoch ends in this leader's log; `NONE` and -1 for an epoch newer than all.
     ///
     /// # Errors
-    /// See [`Denied`].
+    /// See [`PartitionAccessError`].
     pub(crate) fn epoch_end(
         &self,
         current: LeaderEpoch,
         asked: LeaderEpoch,
-    ) -> Result<EpochEnd, Denied> {
+    ) -> Result<EpochEnd, PartitionAccessError> {
         let state = self.state.lock();
         state.leader_in(current)?;
         let (leader_epoch, end_offset) = self.log.lock().end_offset_for_epoch(asked);
@@ -201,38 +211,38 @@ impl Partition {
 
 impl State {
     fn serves_in(&self, leader_epoch: LeaderEpoch) -> bool {
-        !matches!(self.replica.role(), Role::Stopped(_))
+        !matches!(self.replica.role(), ReplicaRole::Stopped(_))
             && self.replica.leader_epoch() == leader_epoch
     }
 
     /// Checks that this broker leads in the epoch `current`. As in Kafka a follower reports a wrong epoch first, which
     /// tells the client whose metadata is stale.
-    fn leader_in(&self, current: LeaderEpoch) -> Result<(), Denied> {
+    fn leader_in(&self, current: LeaderEpoch) -> Result<(), PartitionAccessError> {
         let leader = self.leader().map(drop);
-        if !matches!(leader, Err(Denied::Stopped)) {
+        if !matches!(leader, Err(PartitionAccessError::Stopped)) {
             check_epoch(current, self.replica.leader_epoch())?;
         }
         leader
     }
 
     /// The leader's view, or why this broker does not answer for the partition.
-    pub(super) fn leader(&self) -> Result<&Leader, Denied> {
+    pub(super) fn leader(&self) -> Result<&LeaderState, PartitionAccessError> {
         match self.replica.role() {
-            _ if self.health.stands_aside => Err(Denied::Stopped),
-            Role::Leader(leading) => Ok(&leading.leader),
-            Role::Follower(_) => Err(Denied::NotLeader),
-            Role::Stopped(_) => Err(Denied::Stopped),
+            _ if self.health.stands_aside => Err(PartitionAccessError::Stopped),
+            ReplicaRole::Leader(leading) => Ok(&leading.leader),
+            ReplicaRole::Follower(_) => Err(PartitionAccessError::NotLeader),
+            ReplicaRole::Stopped(_) => Err(PartitionAccessError::Stopped),
         }
     }
 }
 
-fn check_epoch(asked: LeaderEpoch, ours: LeaderEpoch) -> Result<(), Denied> {
+fn check_epoch(asked: LeaderEpoch, ours: LeaderEpoch) -> Result<(), PartitionAccessError> {
     if !asked.is_known() || asked == ours {
         return Ok(());
     }
     Err(if asked < ours {
-        Denied::OlderEpoch
+        PartitionAccessError::OlderEpoch
     } else {
-        Denied::NewerEpoch
+        PartitionAccessError::NewerEpoch
     })
 }

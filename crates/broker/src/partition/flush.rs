@@ -11,13 +11,13 @@
 
 use std::sync::Arc;
 
-use replication::Acked;
+use replication::FollowerAck;
 use types::Offset;
 
-use super::disk_work::{Ask, SyncRule, Synced, Turn};
-use super::produce::{Appended, Commit};
+use super::disk_work::{SyncRule, SyncTurnOutcome, SyncTurnState, SyncUrgency};
+use super::produce::{CommitWait, PartitionAppendInfo};
 use super::waits::PendingAcks;
-use super::{Effects, Partition, State, Wakes};
+use super::{Effects, Partition, PendingWakeups, State};
 
 impl State {
     /// Whether this replica, as the leader, counts what ends there.
@@ -33,7 +33,7 @@ impl State {
         &mut self,
         log_end_offset: Offset,
         recovery_point: Offset,
-    ) -> Option<Acked> {
+    ) -> Option<FollowerAck> {
         let counted = self.syncs.counted(recovery_point);
         let follower = self.replica.following_mut()?;
         let (_session, offset) = follower.acknowledge(log_end_offset, counted)?;
@@ -43,7 +43,7 @@ impl State {
     /// The log is synced up to there, or that matters more or less than before.
     fn on_durable(&mut self, log_end_offset: Offset, recovery_point: Offset) -> Effects {
         let counted = self.syncs.counted(recovery_point);
-        let mut wakes = Wakes::new();
+        let mut wakes = PendingWakeups::new();
         let moved = self
             .replica
             .on_synced(recovery_point, counted.is_some(), &mut wakes);
@@ -74,17 +74,17 @@ impl Partition {
             return;
         };
         match ask {
-            Ask::Now => self.shared.sync_queue.push(self.key()),
-            Ask::Within(delay) => self.shared.sync_queue.push_later(self.key(), delay),
+            SyncUrgency::Now => self.shared.sync_queue.push(self.key()),
+            SyncUrgency::Within(delay) => self.shared.sync_queue.push_later(self.key(), delay),
         }
     }
 
     /// The partition's turn: makes everything appended so far durable, and tells the requests that wait for it.
     /// Waits for the disk. A disk that fails goes offline, and no request is told that it was synced.
-    pub(crate) fn sync(&self) -> Synced {
+    pub(crate) fn sync(&self) -> SyncTurnOutcome {
         // What is appended from here on asks for another sync once this one has returned.
         if !self.state.lock().syncs.begin() {
-            return Synced::Done;
+            return SyncTurnOutcome::Done;
         }
         let job = self.log.lock().begin_flush();
         let result = match job {
@@ -99,27 +99,27 @@ impl Partition {
         match result {
             Ok(()) => {
                 self.on_synced();
-                Synced::Done
+                SyncTurnOutcome::Done
             }
             Err(error) if error.is_offline() && self.log.lock().is_directory_offline() => {
                 tracing::error!(%partition, %error, "sync failed");
-                self.state.lock().syncs.turn = Turn::Idle;
-                Synced::Done
+                self.state.lock().syncs.turn = SyncTurnState::Idle;
+                SyncTurnOutcome::Done
             }
             Err(error) => {
                 // A log that is offline alone has said so, and may be opened again at any time.
                 if !error.is_offline() {
                     tracing::warn!(%partition, %error, "fsync failed; retrying");
                 }
-                self.state.lock().syncs.turn = Turn::Queued;
-                Synced::TryAgain
+                self.state.lock().syncs.turn = SyncTurnState::Queued;
+                SyncTurnOutcome::TryAgain
             }
         }
     }
 
     fn on_synced(&self) {
         let mut state = self.state.lock();
-        state.syncs.turn = Turn::Idle;
+        state.syncs.turn = SyncTurnState::Idle;
         self.count_durable(state);
     }
 
@@ -152,10 +152,10 @@ impl Partition {
     /// request's partitions.
     pub(crate) fn wait_for_sync(
         &self,
-        appended: &Appended,
+        appended: &PartitionAppendInfo,
         pending: &Arc<PendingAcks>,
         index: usize,
-    ) -> Commit {
+    ) -> CommitWait {
         self.wait(appended, (pending, index), State::is_counted, |state| {
             &mut state.syncs.acks
         })

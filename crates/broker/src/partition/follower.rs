@@ -12,7 +12,10 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use parking_lot::MutexGuard;
-use replication::{Acked, Offsets, OpenRefusal, Position, Refusal, RefusalReason, Role, SessionId};
+use replication::{
+    FollowerAck, FollowerError, FollowerRejection, LeaderOffsets, LogExtent, OpenPartitionError,
+    ReplicaRole, SessionId,
+};
 use storage::{AppendError, Log};
 use types::{LeaderEpoch, NodeId, Offset};
 
@@ -20,7 +23,7 @@ use super::{AckRoute, History, Partition, State, position};
 
 /// Why something of a leader was not acted on.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum FollowFailure {
+pub(crate) enum FollowPartitionError {
     /// The sender's leadership is over.
     #[error("the leader epoch is stale; the current one is {current}")]
     Stale { current: LeaderEpoch },
@@ -32,7 +35,7 @@ pub(crate) enum FollowFailure {
     Busy,
     /// It does not fit the conversation, or the log.
     #[error(transparent)]
-    Refused(Refusal),
+    Refused(FollowerError),
     /// The bytes are no batches that continue the log.
     #[error("the records do not continue the log: {0}")]
     Malformed(AppendError),
@@ -44,24 +47,24 @@ pub(crate) enum FollowFailure {
     OutOfService,
 }
 
-impl FollowFailure {
+impl FollowPartitionError {
     /// What the leader is told.
-    pub(crate) fn reason(&self) -> RefusalReason {
+    pub(crate) fn reason(&self) -> FollowerRejection {
         match self {
-            Self::Stale { current } => RefusalReason::StaleEpoch { current: *current },
-            Self::Behind | Self::Busy => RefusalReason::Behind,
-            Self::Refused(_) | Self::Malformed(_) => RefusalReason::Diverged,
-            Self::Storage(_) | Self::OutOfService => RefusalReason::Storage,
+            Self::Stale { current } => FollowerRejection::StaleEpoch { current: *current },
+            Self::Behind | Self::Busy => FollowerRejection::Behind,
+            Self::Refused(_) | Self::Malformed(_) => FollowerRejection::Diverged,
+            Self::Storage(_) | Self::OutOfService => FollowerRejection::Storage,
         }
     }
 }
 
-impl From<OpenRefusal> for FollowFailure {
-    fn from(refusal: OpenRefusal) -> Self {
-        match refusal {
-            OpenRefusal::Stale { current } => Self::Stale { current },
-            OpenRefusal::Behind { .. } => Self::Behind,
-            OpenRefusal::Stopped => Self::OutOfService,
+impl From<OpenPartitionError> for FollowPartitionError {
+    fn from(error: OpenPartitionError) -> Self {
+        match error {
+            OpenPartitionError::Stale { current } => Self::Stale { current },
+            OpenPartitionError::Behind { .. } => Self::Behind,
+            OpenPartitionError::Stopped => Self::OutOfService,
         }
     }
 }
@@ -71,16 +74,16 @@ impl Partition {
     /// way of `route`, as long as that session is open.
     ///
     /// # Errors
-    /// See [`FollowFailure`].
+    /// See [`FollowPartitionError`].
     pub(crate) fn open_as_follower(
         &self,
         session: SessionId,
         leader: NodeId,
         leader_epoch: LeaderEpoch,
         route: AckRoute,
-    ) -> Result<Position, FollowFailure> {
+    ) -> Result<LogExtent, FollowPartitionError> {
         if self.shared.disk_space.is_full() {
-            return Err(FollowFailure::OutOfService);
+            return Err(FollowPartitionError::OutOfService);
         }
         let mut state = self.state.lock();
         let State {
@@ -91,12 +94,12 @@ impl Partition {
         } = &mut *state;
         let follower = replica.follower_of(leader, leader_epoch)?;
         if *is_cutting {
-            return Err(FollowFailure::Busy);
+            return Err(FollowPartitionError::Busy);
         }
         let log = self.log.lock();
         if log.is_offline() || health.is_unfit {
             // In sync it would be elected, and could not lead.
-            return Err(FollowFailure::OutOfService);
+            return Err(FollowPartitionError::OutOfService);
         }
         follower.on_open(session, leader_epoch)?;
         state.syncs.set_route(route);
@@ -107,13 +110,13 @@ impl Partition {
     /// done now: see [`append_as_follower`](Self::append_as_follower).
     ///
     /// # Errors
-    /// See [`FollowFailure`].
+    /// See [`FollowPartitionError`].
     pub(crate) fn follow(
         &self,
         session: SessionId,
         offset: Offset,
-        offsets: Offsets,
-    ) -> Result<Option<Acked>, FollowFailure> {
+        offsets: LeaderOffsets,
+    ) -> Result<Option<FollowerAck>, FollowPartitionError> {
         let mut state = self.state.lock();
         state.follower()?;
         let mut log = self.log.lock();
@@ -121,7 +124,7 @@ impl Partition {
         state
             .follower()?
             .on_follow(session, offset, log_end_offset)
-            .map_err(FollowFailure::Refused)?;
+            .map_err(FollowPartitionError::Refused)?;
         state.on_offsets(session, offsets, &mut log)?;
         self.keep_start(&mut state, &log);
         Ok(self.acknowledge(&mut state, &log))
@@ -135,14 +138,14 @@ impl Partition {
     /// records are synced.
     ///
     /// # Errors
-    /// See [`FollowFailure`]. If the disk failed in the middle, some of the batches may be written.
+    /// See [`FollowPartitionError`]. If the disk failed in the middle, some of the batches may be written.
     pub(crate) fn append_as_follower(
         &self,
         session: SessionId,
         base_offset: Offset,
         batches: &[Bytes],
-        offsets: Offsets,
-    ) -> Result<Option<Acked>, FollowFailure> {
+        offsets: LeaderOffsets,
+    ) -> Result<Option<FollowerAck>, FollowPartitionError> {
         let len = batches.iter().map(Bytes::len).sum();
         let mut state = self.state.lock();
         state.follower()?;
@@ -150,7 +153,7 @@ impl Partition {
         state
             .follower()?
             .on_append(session, base_offset, log.log_end_offset())
-            .map_err(FollowFailure::Refused)?;
+            .map_err(FollowPartitionError::Refused)?;
         if let Err(error) = log.append_pieces_as_follower(batches) {
             state.health.is_unfit |= self.is_unfit_after(&error);
             return Err(append_failure(error));
@@ -163,7 +166,7 @@ impl Partition {
     }
 
     /// What is to be acknowledged now; the rest waits for a sync, which is asked for.
-    fn acknowledge(&self, state: &mut State, log: &Log) -> Option<Acked> {
+    fn acknowledge(&self, state: &mut State, log: &Log) -> Option<FollowerAck> {
         let (log_end_offset, recovery_point) = (log.log_end_offset(), log.recovery_point());
         self.on_unsynced(state, log_end_offset, recovery_point);
         state.acknowledge(log_end_offset, recovery_point)
@@ -172,12 +175,12 @@ impl Partition {
     /// The leader's high watermark or log start moved.
     ///
     /// # Errors
-    /// See [`FollowFailure`].
+    /// See [`FollowPartitionError`].
     pub(crate) fn on_leader_offsets(
         &self,
         session: SessionId,
-        offsets: Offsets,
-    ) -> Result<(), FollowFailure> {
+        offsets: LeaderOffsets,
+    ) -> Result<(), FollowPartitionError> {
         let mut state = self.state.lock();
         state.follower()?;
         let mut log = self.log.lock();
@@ -196,32 +199,34 @@ impl Partition {
 
 impl State {
     /// The follower, while its log is free.
-    pub(super) fn follower(&mut self) -> Result<&mut replication::Follower, FollowFailure> {
+    pub(super) fn follower(
+        &mut self,
+    ) -> Result<&mut replication::FollowerState, FollowPartitionError> {
         if self.is_cutting {
-            return Err(FollowFailure::Busy);
+            return Err(FollowPartitionError::Busy);
         }
         let current = self.replica.leader_epoch();
         match self.replica.role() {
-            Role::Follower(_) | Role::Leader(_) => {}
-            Role::Stopped(_) => return Err(FollowFailure::OutOfService),
+            ReplicaRole::Follower(_) | ReplicaRole::Leader(_) => {}
+            ReplicaRole::Stopped(_) => return Err(FollowPartitionError::OutOfService),
         }
         let follower = self.replica.following_mut();
-        follower.ok_or(FollowFailure::Stale { current })
+        follower.ok_or(FollowPartitionError::Stale { current })
     }
 
     /// Takes over the leader's offsets as far as this log reaches, and wakes consumers that read here.
     fn on_offsets(
         &mut self,
         session: SessionId,
-        offsets: Offsets,
+        offsets: LeaderOffsets,
         log: &mut Log,
-    ) -> Result<(), FollowFailure> {
+    ) -> Result<(), FollowPartitionError> {
         self.follower()?;
         let log_end_offset = log.log_end_offset();
         let replica = &mut self.replica;
         let (start, moved) = replica
             .on_offsets(session, offsets, log_end_offset)
-            .map_err(FollowFailure::Refused)?;
+            .map_err(FollowPartitionError::Refused)?;
         if let Some(moved) = moved {
             let bytes = self.watchers.on_readable(moved.is_everything);
             (self.stable_watchers).on_high_watermark_of(log, moved.high_watermark, bytes);
@@ -235,14 +240,14 @@ impl State {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "for map_err")]
-fn storage_failure(error: storage::Error) -> FollowFailure {
-    FollowFailure::Storage(error.to_string())
+fn storage_failure(error: storage::Error) -> FollowPartitionError {
+    FollowPartitionError::Storage(error.to_string())
 }
 
-fn append_failure(error: AppendError) -> FollowFailure {
+fn append_failure(error: AppendError) -> FollowPartitionError {
     match error {
         AppendError::Storage(error) => storage_failure(error),
-        other => FollowFailure::Malformed(other),
+        other => FollowPartitionError::Malformed(other),
     }
 }
 
@@ -267,13 +272,13 @@ impl Partition {
     /// Cuts the log back to where the leader's history leaves it. Waits for the disk.
     ///
     /// # Errors
-    /// See [`FollowFailure`].
+    /// See [`FollowPartitionError`].
     pub(crate) fn truncate(
         &self,
         session: SessionId,
         leader_epoch: LeaderEpoch,
         end_offset: Offset,
-    ) -> Result<Position, FollowFailure> {
+    ) -> Result<LogExtent, FollowPartitionError> {
         let mut state = self.state.lock();
         state.follower()?;
         let log = self.log.lock();
@@ -283,7 +288,7 @@ impl Partition {
         let cut = state
             .replica
             .on_truncate(session, to, &from, &History(&log))
-            .map_err(FollowFailure::Refused)?;
+            .map_err(FollowPartitionError::Refused)?;
         let high_watermark = state.replica.high_watermark();
         self.cut(state, log, high_watermark, |log| {
             let lost = cut.is_below_high_watermark.then_some(cut.offset..committed);
@@ -295,10 +300,10 @@ impl Partition {
     /// Reports that the records from `offset` on are about to be removed. `lost` are the committed ones among them.
     fn report_truncation(&self, log: &Log, offset: Offset, lost: Option<Range<Offset>>) {
         let (partition, end) = (&self.topic_partition, log.log_end_offset());
-        let event = events::Code::LogTruncated;
+        let event = events::EventCode::LogTruncated;
         if offset < end {
             let truncated = crate::local_events::truncated(partition, end, offset, lost.is_some());
-            self.shared.events.tell(truncated);
+            self.shared.events.record(truncated);
         }
         if let Some(lost) = lost {
             tracing::error!(
@@ -317,18 +322,18 @@ impl Partition {
     /// Drops everything and begins at `offset`. Waits for the disk.
     ///
     /// # Errors
-    /// See [`FollowFailure`].
+    /// See [`FollowPartitionError`].
     pub(crate) fn start_at(
         &self,
         session: SessionId,
         offset: Offset,
-    ) -> Result<Position, FollowFailure> {
+    ) -> Result<LogExtent, FollowPartitionError> {
         let mut state = self.state.lock();
         let follower = state.follower()?;
         let committed = follower.high_watermark();
         let cut = follower
             .on_start_at(session, offset)
-            .map_err(FollowFailure::Refused)?;
+            .map_err(FollowPartitionError::Refused)?;
         let log = self.log.lock();
         let partition = &self.topic_partition;
         tracing::info!(
@@ -352,7 +357,7 @@ impl Partition {
         log: MutexGuard<'_, Log>,
         high_watermark: Offset,
         cut: impl FnOnce(&mut Log) -> Result<(), storage::Error>,
-    ) -> Result<Position, FollowFailure> {
+    ) -> Result<LogExtent, FollowPartitionError> {
         let former = state.replica.high_watermark();
         state.is_cutting = true;
         drop(state);

@@ -20,12 +20,14 @@
 
 use std::ops::Range;
 
-use replication::{Position, Refusal, Role, SessionId, Stock, Stop};
+use replication::{
+    FollowerError, LeaderRanges, LogExtent, ReplicaRole, ReplicaStopReason, SessionId,
+};
 use rpc::replication::MISSING_MAX;
 use storage::Log;
 use types::{NodeId, Offset};
 
-use super::{FollowFailure, Partition, State};
+use super::{FollowPartitionError, Partition, State};
 
 impl Partition {
     /// Tries whether the replica can do its work now, and returns whether it can and lacks no records. A follower that
@@ -36,8 +38,8 @@ impl Partition {
             // The task that cuts the log holds the log's lock.
             return false;
         }
-        if let Role::Stopped(stop) = state.replica.role() {
-            return !matches!(stop, Stop::CannotLead(_));
+        if let ReplicaRole::Stopped(stop) = state.replica.role() {
+            return !matches!(stop, ReplicaStopReason::CannotLead(_));
         }
         let (is_out_of_service, is_complete) = {
             let mut log = self.log.lock();
@@ -63,12 +65,12 @@ impl Partition {
     pub(crate) fn stand_aside(&self) -> bool {
         let mut state = self.state.lock();
         state.health.stands_aside = match state.replica.role() {
-            Role::Leader(_) => {
+            ReplicaRole::Leader(_) => {
                 let log = self.log.lock();
                 state.health.is_unfit || log.is_offline() || !log.missing().is_empty()
             }
-            Role::Stopped(Stop::CannotLead(_)) => true,
-            Role::Stopped(Stop::Final) | Role::Follower(_) => false,
+            ReplicaRole::Stopped(ReplicaStopReason::CannotLead(_)) => true,
+            ReplicaRole::Stopped(ReplicaStopReason::Final) | ReplicaRole::Follower(_) => false,
         };
         state.health.stands_aside
     }
@@ -98,18 +100,18 @@ impl Partition {
 
     /// Looks for the files of the log. Returns whether the records that are not missing are certainly there. Waits for
     /// the disk.
-    pub(crate) fn take_stock(&self) -> bool {
+    pub(crate) fn verify_segment_files(&self) -> bool {
         let is_cutting = self.state.lock().is_cutting;
-        !is_cutting && storage::take_stock(&self.log)
+        !is_cutting && storage::verify_segment_files(&self.log)
     }
 
     /// What the follower can get here; `None` if this broker does not lead any more, and the log is being cut. A follower
     /// takes a bounded number of ranges: the last one may cover what is between others. `is_certain` is what
-    /// [`take_stock`](Self::take_stock) has returned for it just now.
-    pub(crate) fn stock(&self, follower: NodeId, is_certain: Option<bool>) -> Option<Stock> {
+    /// [`verify_segment_files`](Self::verify_segment_files) has returned for it just now.
+    pub(crate) fn stock(&self, follower: NodeId, is_certain: Option<bool>) -> Option<LeaderRanges> {
         let counts = {
             let state = self.state.lock();
-            state.replica.leading()?.leader.counts_or_may(follower)
+            state.replica.leading()?.leader.is_in_maximal_isr(follower)
         };
         let (log_start_offset, mut missing) =
             self.ask_log(|log| (log.log_start_offset(), log.missing()))?;
@@ -122,7 +124,7 @@ impl Partition {
                 .skip(MISSING_MAX - 1)
                 .for_each(|it| it.end = end);
         }
-        Some(Stock {
+        Some(LeaderRanges {
             log_start_offset,
             missing,
             is_certain: is_certain.map(|is_certain| is_certain && !counts),
@@ -141,7 +143,7 @@ impl Partition {
 
     /// From where on the log is to be copied anew, if records are missing here that the leader has, with all that
     /// follow them. What it has deleted is not missing.
-    pub(crate) fn copied_anew_from(&self, leader: &Stock) -> Option<Offset> {
+    pub(crate) fn recopy_offset(&self, leader: &LeaderRanges) -> Option<Offset> {
         let missing = self.missing();
         let first = missing.iter().find(|it| it.end > leader.log_start_offset)?;
         let from = first.start.max(leader.log_start_offset);
@@ -156,15 +158,15 @@ impl Partition {
     /// elected: it would have the others cut what only they have then.
     ///
     /// # Errors
-    /// See [`FollowFailure`].
-    pub(crate) fn copy_anew(
+    /// See [`FollowPartitionError`].
+    pub(crate) fn recopy(
         &self,
         session: SessionId,
         from: Offset,
-    ) -> Result<Position, FollowFailure> {
+    ) -> Result<LogExtent, FollowPartitionError> {
         let mut state = self.state.lock();
         if state.follower()?.session() != Some(session) {
-            return Err(FollowFailure::Refused(Refusal::OtherSession));
+            return Err(FollowPartitionError::Refused(FollowerError::OtherSession));
         }
         let log = self.log.lock();
         let (partition, to) = (&self.topic_partition, log.log_end_offset());

@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use replication::{
-    AckError, Acked, Answer, Limits, Next, Offsets, Opening, Position, Proposal, Reconcile,
-    Records, Sent, SessionId, Urgency,
+    AckError, FollowerAck, IsrLimits, IsrProposal, IsrProposalFailure, LeaderOffsets, LogExtent,
+    MarkUrgency, NextSend, OpenDecision, OutboundRecords, ReconcileAction, SendInfo, SessionId,
 };
 use storage::LogReader;
 use types::{BrokerEpoch, NodeId, Offset};
 
-use super::{Connection, Effects, History, Partition, State, Wakes};
+use super::{Effects, FollowerConnection, History, Partition, PendingWakeups, State};
 
 /// What to send for one partition.
 #[derive(Debug)]
-pub(crate) enum ToSend {
+pub(crate) enum ReplicationPayload {
     /// Records that are in memory.
-    Records(Records<Vec<Bytes>>),
+    Records(OutboundRecords<Vec<Bytes>>),
     /// Records that are not: read them, then call [`Partition::on_read`].
     Read {
         reader: LogReader,
@@ -25,7 +25,7 @@ pub(crate) enum ToSend {
         /// A follower that has read up to here is near.
         horizon: Offset,
     },
-    Offsets(Offsets),
+    Offsets(LeaderOffsets),
     Nothing,
     /// The session is over: the partition goes another way, or is not led here any more.
     Gone,
@@ -35,10 +35,10 @@ impl Partition {
     /// A connection to a follower offers to carry the partition under `handle`.
     pub(crate) fn open_stream(
         &self,
-        connection: &Connection,
+        connection: &FollowerConnection,
         session: SessionId,
         handle: u32,
-    ) -> Opening {
+    ) -> OpenDecision {
         let mut state = self.state.lock();
         let connection = connection.clone();
         state.replica.open_stream(connection, session, handle)
@@ -67,10 +67,10 @@ impl Partition {
         &self,
         follower: NodeId,
         session: SessionId,
-        position: &Position,
-    ) -> Result<Reconcile, AckError> {
+        position: &LogExtent,
+    ) -> Result<ReconcileAction, AckError> {
         let mut state = self.state.lock();
-        let mut wakes = Wakes::new();
+        let mut wakes = PendingWakeups::new();
         let (reconcile, moved) = {
             let log = self.log.lock();
             let (start, history) = (log.log_start_offset(), History(&log));
@@ -85,31 +85,31 @@ impl Partition {
     }
 
     /// What there is to send on the session: at most about `bytes_max` of records.
-    pub(crate) fn take(&self, session: SessionId, bytes_max: usize) -> ToSend {
+    pub(crate) fn take(&self, session: SessionId, bytes_max: usize) -> ReplicationPayload {
         let mut state = self.state.lock();
         let State { replica, tail, .. } = &mut *state;
         let Some(leading) = replica.leading_mut() else {
-            return ToSend::Gone;
+            return ReplicationPayload::Gone;
         };
         let log_start_offset = self.log.lock().log_start_offset();
         let from = match leading.next(session, bytes_max > 0, log_start_offset) {
-            Some(Next::Records { from }) => from,
-            Some(Next::Offsets(offsets)) => return ToSend::Offsets(offsets),
-            Some(Next::Nothing) => return ToSend::Nothing,
-            None => return ToSend::Gone,
+            Some(NextSend::Records { from }) => from,
+            Some(NextSend::Offsets(offsets)) => return ReplicationPayload::Offsets(offsets),
+            Some(NextSend::Nothing) => return ReplicationPayload::Nothing,
+            None => return ReplicationPayload::Gone,
         };
         let Some(run) = tail.run(from, bytes_max) else {
-            return ToSend::Read {
+            return ReplicationPayload::Read {
                 reader: self.log.lock().reader(),
                 from,
                 horizon: tail.horizon(),
             };
         };
         let Some(sent) = leading.on_sent(session, from, run.end_offset, log_start_offset) else {
-            return ToSend::Gone;
+            return ReplicationPayload::Gone;
         };
         state.release_tail();
-        ToSend::Records(Records {
+        ReplicationPayload::Records(OutboundRecords {
             base_offset: from,
             end_offset: run.end_offset,
             batches: run.pieces,
@@ -120,7 +120,7 @@ impl Partition {
     }
 
     /// The offsets to tell on the session, if it has not heard them.
-    pub(crate) fn take_offsets(&self, session: SessionId) -> Option<Offsets> {
+    pub(crate) fn take_offsets(&self, session: SessionId) -> Option<LeaderOffsets> {
         let mut state = self.state.lock();
         let leading = state.replica.leading_mut()?;
         leading.take_offsets(session, self.log.lock().log_start_offset())
@@ -132,7 +132,7 @@ impl Partition {
         session: SessionId,
         from: Offset,
         end_offset: Offset,
-    ) -> Option<Sent> {
+    ) -> Option<SendInfo> {
         let mut state = self.state.lock();
         let leading = state.replica.leading_mut()?;
         let log_start_offset = self.log.lock().log_start_offset();
@@ -147,10 +147,10 @@ impl Partition {
         &self,
         follower: NodeId,
         session: SessionId,
-        acked: Acked,
+        acked: FollowerAck,
     ) -> Result<bool, AckError> {
         let mut state = self.state.lock();
-        let mut wakes = Wakes::new();
+        let mut wakes = PendingWakeups::new();
         let by = (follower, session);
         let heard = state.replica.on_ack(by, acked, &mut wakes)?;
         if heard.has_deleted {
@@ -187,7 +187,7 @@ impl Partition {
     pub(crate) fn on_log_start(&self) {
         let mut effects = Effects::default();
         if let Some(leading) = self.state.lock().replica.leading_mut() {
-            leading.mark(Urgency::Idle, &mut effects.wakes);
+            leading.mark(MarkUrgency::Idle, &mut effects.wakes);
         }
         effects.carry_out();
     }
@@ -225,12 +225,12 @@ impl Partition {
     pub(crate) fn propose_isr(
         &self,
         now: Duration,
-        limits: Limits,
+        limits: IsrLimits,
         is_eligible: &dyn Fn(NodeId, BrokerEpoch) -> bool,
-    ) -> Option<Proposal> {
+    ) -> Option<IsrProposal> {
         let mut state = self.state.lock();
         let leader = &mut state.replica.leading_mut()?.leader;
-        let proposal = leader.look(now, limits, is_eligible);
+        let proposal = leader.check_isr(now, limits, is_eligible);
         // A candidate that is not eligible would be looked at with each of its acknowledgements; the next
         // look at everything will do.
         let is_in_vain = proposal.is_none() && leader.has_candidate();
@@ -246,16 +246,16 @@ impl Partition {
     }
 
     /// Whether that proposal is still in flight: in the same leader epoch, without newer metadata.
-    pub(crate) fn is_in_flight(&self, proposal: &Proposal) -> bool {
+    pub(crate) fn is_in_flight(&self, proposal: &IsrProposal) -> bool {
         let state = self.state.lock();
         let leading = state.replica.leading();
         leading.is_some_and(|it| it.leader.in_flight() == Some(proposal))
     }
 
     /// The controller answered a proposal, or did not.
-    pub(crate) fn on_isr_answer(&self, proposal: &Proposal, answer: Answer) {
+    pub(crate) fn on_isr_answer(&self, proposal: &IsrProposal, answer: IsrProposalFailure) {
         let mut state = self.state.lock();
-        let mut wakes = Wakes::new();
+        let mut wakes = PendingWakeups::new();
         let moved = state.replica.on_answer(proposal, answer, &mut wakes);
         let effects = state.effects(moved, wakes);
         drop(state);

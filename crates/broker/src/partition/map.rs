@@ -9,12 +9,12 @@ use replication::PartitionKey;
 use types::{PartitionIndex, TopicId};
 
 use super::Partition;
-use super::traffic::{BrokerTraffic, Traffic};
+use super::traffic::{BrokerTopicMetrics, BrokerTraffic};
 
 /// All replicas of this broker, by topic id and by name. Shared; read-locked for one lookup, written by
 /// the metadata observer alone.
 #[derive(Debug, Default)]
-pub(crate) struct Partitions {
+pub(crate) struct LocalPartitions {
     tables: RwLock<Tables>,
     traffic: Arc<BrokerTraffic>,
 }
@@ -32,10 +32,10 @@ struct Topic {
     replica_count: usize,
     /// Greater than the partition index of every replica.
     index_end: PartitionIndex,
-    traffic: Arc<Traffic>,
+    traffic: Arc<BrokerTopicMetrics>,
 }
 
-impl Partitions {
+impl LocalPartitions {
     pub(crate) fn get(&self, topic: TopicId, index: PartitionIndex) -> Option<Arc<Partition>> {
         self.tables.read().partitions.get(&(topic, index)).cloned()
     }
@@ -72,10 +72,10 @@ impl Partitions {
     }
 
     /// The traffic counters for a new replica: those of the topic's other replicas, if there are any.
-    pub(crate) fn traffic_of(&self, name: &str, id: TopicId) -> Arc<Traffic> {
+    pub(crate) fn traffic_of(&self, name: &str, id: TopicId) -> Arc<BrokerTopicMetrics> {
         match self.tables.read().topics.get(name) {
             Some(topic) if topic.id == id => Arc::clone(&topic.traffic),
-            _ => Arc::new(Traffic::new(Arc::clone(&self.traffic))),
+            _ => Arc::new(BrokerTopicMetrics::new(Arc::clone(&self.traffic))),
         }
     }
 

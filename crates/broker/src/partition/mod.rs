@@ -14,7 +14,7 @@
 //!  durable topic     ─► … append ─► queued for a sync ─► (thread) fdatasync ─► lock: HW ─► pop waiters
 //! ```
 //!
-//! The crate `replication` makes the decisions. Its [`Replica`] is behind that lock.
+//! The crate `replication` makes the decisions. Its [`LocalReplica`] is behind that lock.
 //!
 //! # Locks
 //!
@@ -27,7 +27,6 @@ pub(crate) mod disk_space;
 mod disk_work;
 pub(crate) mod failed_partitions;
 mod fetch;
-mod figures;
 mod flush;
 mod follower;
 mod health;
@@ -37,6 +36,7 @@ mod produce;
 mod scan;
 mod settings;
 mod stable;
+mod stats;
 mod streams;
 pub(crate) mod sync_queue;
 mod tail;
@@ -50,30 +50,32 @@ use std::sync::Arc;
 
 use arc_swap::{ArcSwap, Guard};
 use parking_lot::Mutex;
-use replication::{IsrWatch, Moved, PartitionKey, Position, Replica};
+use replication::{HighWatermarkAdvance, IsrWatch, LocalReplica, LogExtent, PartitionKey};
 use storage::{Log, SharedLog};
 use types::{LeaderEpoch, Offset, TopicId, TopicPartition};
 
 use disk_space::DiskSpace;
-use disk_work::{KeptStart, Syncs};
+use disk_work::{DurableLogStart, PartitionSyncState};
 use failed_partitions::FailedPartitions;
-use stable::StableWatchers;
-use streams::Wakes;
+use stable::LastStableOffsetWatchers;
+use streams::PendingWakeups;
 use sync_queue::SyncQueue;
-use tail::Tail;
-use traffic::Traffic;
-use waits::{AckQueue, AckWait, Deletions, Watchers};
+use tail::LogTailCache;
+use traffic::BrokerTopicMetrics;
+use waits::{AckQueue, AckWait, DeletionWaiters, FetchWatchers};
 
-pub(crate) use assign::{Assignment, EpochWrite, Nodes};
-pub(crate) use delete::{DeleteFailure, WaitsThere};
-pub(crate) use disk_work::Synced;
-pub(crate) use fetch::{Denied, EpochEnd, Readable};
-pub(crate) use figures::LogFigures;
-pub(crate) use follower::FollowFailure;
-pub(crate) use leader::ToSend;
-pub(crate) use produce::{AppendFailure, Appended, Commit, MayNot};
-pub(crate) use settings::{DECOMPRESSED_BYTES_MAX, OfBroker, TopicSettings};
-pub(crate) use streams::{AckRoute, Connection, LateAcks, Wakeup};
+pub(crate) use assign::{EpochWrite, LocalPartitionAssignment, ReplicaNodeList};
+pub(crate) use delete::{DeleteRecordsError, DeletionWaitGuard};
+pub(crate) use disk_work::SyncTurnOutcome;
+pub(crate) use fetch::{EpochEnd, PartitionAccessError, PartitionReadView};
+pub(crate) use follower::FollowPartitionError;
+pub(crate) use leader::ReplicationPayload;
+pub(crate) use produce::{
+    AppendPrecheckError, CommitWait, PartitionAppendError, PartitionAppendInfo,
+};
+pub(crate) use settings::{BrokerTopicSettings, DECOMPRESSED_BYTES_MAX, TopicSettings};
+pub(crate) use stats::PartitionLogStats;
+pub(crate) use streams::{AckRoute, FollowerConnection, LateAcks, TaskWakeup};
 pub(crate) use tail::TailBudget;
 pub(crate) use transaction::{UnverifiedPartition, VerificationGuard};
 pub(crate) use waits::{AckOutcome, DeletionWait, FetchWait, HighWatermarkListener, PendingAcks};
@@ -84,13 +86,13 @@ pub(crate) struct Partition {
     topic_id: TopicId,
     log: SharedLog,
     settings: ArcSwap<TopicSettings>,
-    shared: Shared,
+    shared: PartitionDeps,
     state: Mutex<State>,
 }
 
 /// What all partitions of a broker share.
 #[derive(Clone, Debug)]
-pub(crate) struct Shared {
+pub(crate) struct PartitionDeps {
     pub(crate) tail_budget: Arc<TailBudget>,
     pub(crate) disk_space: Arc<DiskSpace>,
     /// Where partitions of the same log directory wait to be synced.
@@ -100,23 +102,23 @@ pub(crate) struct Shared {
     /// The partitions to be retried, such as those that cannot begin to lead: see [`Partition::is_waiting_to_lead`].
     pub(crate) failed_partitions: Arc<FailedPartitions>,
     /// The counters that the partitions of the topic share.
-    pub(crate) traffic: Arc<Traffic>,
-    pub(crate) events: Arc<events::Recorder>,
+    pub(crate) traffic: Arc<BrokerTopicMetrics>,
+    pub(crate) events: Arc<events::EventRecorder>,
 }
 
 #[derive(Debug)]
 struct State {
-    replica: Replica<Connection>,
+    replica: LocalReplica<FollowerConnection>,
     /// The last batches for the followers, while this broker leads.
-    tail: Tail,
+    tail: LogTailCache,
     /// Notified when the high watermark moves. Set only for the partitions of coordinators.
     listener: Option<Arc<dyn HighWatermarkListener>>,
     acks: AckQueue,
-    syncs: Syncs,
-    watchers: Watchers,
-    stable_watchers: StableWatchers,
-    deletions: Deletions,
-    kept_start: KeptStart,
+    syncs: PartitionSyncState,
+    watchers: FetchWatchers,
+    stable_watchers: LastStableOffsetWatchers,
+    deletions: DeletionWaiters,
+    kept_start: DurableLogStart,
     /// Whether the partition is queued for an ISR check.
     is_isr_queued: bool,
     /// The log is being cut, which waits for the disk: no thread may wait for it with this lock held.
@@ -151,7 +153,7 @@ impl Partition {
         log: SharedLog,
         settings: Arc<TopicSettings>,
         high_watermark: Offset,
-        shared: Shared,
+        shared: PartitionDeps,
     ) -> Self {
         let (start, end) = {
             let mut log = log.lock();
@@ -162,15 +164,15 @@ impl Partition {
         let key = (topic_id, topic_partition.partition);
         let high_watermark = high_watermark.clamp(start, end);
         let state = State {
-            replica: Replica::new(key, Arc::clone(&shared.isr_watch), high_watermark),
-            tail: Tail::new(Arc::clone(&shared.tail_budget)),
+            replica: LocalReplica::new(key, Arc::clone(&shared.isr_watch), high_watermark),
+            tail: LogTailCache::new(Arc::clone(&shared.tail_budget)),
             listener: None,
             acks: AckQueue::default(),
-            syncs: Syncs::new(settings.sync),
-            watchers: Watchers::default(),
-            stable_watchers: StableWatchers::new(Arc::clone(&log)),
-            deletions: Deletions::default(),
-            kept_start: KeptStart::new(start),
+            syncs: PartitionSyncState::new(settings.sync),
+            watchers: FetchWatchers::default(),
+            stable_watchers: LastStableOffsetWatchers::new(Arc::clone(&log)),
+            deletions: DeletionWaiters::default(),
+            kept_start: DurableLogStart::new(start),
             is_isr_queued: false,
             is_cutting: false,
             health: Health::default(),
@@ -228,7 +230,7 @@ impl Partition {
 impl State {
     /// What follows from a change of the leader's state, which may have moved the high watermark; to be carried out without
     /// the lock.
-    fn effects(&mut self, moved: Option<Moved>, wakes: Wakes) -> Effects {
+    fn effects(&mut self, moved: Option<HighWatermarkAdvance>, wakes: PendingWakeups) -> Effects {
         let mut effects = Effects {
             wakes,
             ..Effects::default()
@@ -265,7 +267,7 @@ fn complete(waits: Waits, outcome: AckOutcome) {
 #[must_use = "clients and connections wait for it"]
 struct Effects {
     waits: Waits,
-    wakes: Wakes,
+    wakes: PendingWakeups,
     listener: Option<Arc<dyn HighWatermarkListener>>,
     /// For the listener.
     high_watermark: Offset,
@@ -284,8 +286,8 @@ impl Effects {
 }
 
 /// Where the log stands.
-fn position(log: &Log) -> Position {
-    Position {
+fn position(log: &Log) -> LogExtent {
+    LogExtent {
         log_start_offset: log.log_start_offset(),
         log_end_offset: log.log_end_offset(),
         last_epoch: log.latest_epoch(),

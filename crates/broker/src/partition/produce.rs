@@ -10,21 +10,22 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::records::{
-    Batch, CompressionLevels, Invalid, Validated, patched_prefix, validate_for_append,
+    AcceptedBatch, Batch, BatchValidationError, CompressionLevels, patched_prefix,
+    validate_for_append,
 };
-use replication::Role;
-use storage::{AppendError, Origin, ValidatedBatch};
+use replication::ReplicaRole;
+use storage::{AppendError, AppendOrigin, ValidatedBatch};
 use types::{LeaderEpoch, Offset, TimestampMs};
 
-use super::fetch::Denied;
-use super::tail::Kept;
+use super::fetch::PartitionAccessError;
+use super::tail::CachedAppend;
 use super::transaction::VerificationGuard;
 use super::waits::{AckOutcome, AckQueue, AckWait, HighWatermarkListener, PendingAcks};
-use super::{Partition, State, Wakes};
+use super::{Partition, PendingWakeups, State};
 
 /// Why nothing was appended.
 #[derive(Debug)]
-pub(crate) enum AppendFailure {
+pub(crate) enum PartitionAppendError {
     /// This broker does not lead the partition.
     NotLeader,
     /// The replica's log directory has failed.
@@ -34,7 +35,7 @@ pub(crate) enum AppendFailure {
     /// The batch is part of a transaction, and the request has no transactional id that the client may use.
     Transactional,
     /// The batch is not one that the topic takes.
-    Invalid(Invalid),
+    Invalid(BatchValidationError),
     /// The log refused.
     Log {
         error: AppendError,
@@ -44,7 +45,7 @@ pub(crate) enum AppendFailure {
 
 /// What was appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Appended {
+pub(crate) struct PartitionAppendInfo {
     pub(crate) base_offset: Offset,
     /// End (exclusive) of what was appended: the high watermark that commits it.
     pub(crate) end_offset: Offset,
@@ -61,7 +62,7 @@ pub(crate) struct Appended {
 
 /// Whether a wait for the high watermark is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Commit {
+pub(crate) enum CommitWait {
     /// The wait is queued; its outcome comes through [`PendingAcks`].
     Pending,
     /// No wait is needed.
@@ -73,11 +74,11 @@ impl Partition {
     /// need a `guard`.
     ///
     /// The bytes are in the page cache on return; whether they are on the in-sync replicas says
-    /// [`Appended::is_committed`], else [`Partition::wait_for_commit`]. What a durable topic makes of
-    /// `acks=1` says [`Appended::is_counted`].
+    /// [`PartitionAppendInfo::is_committed`], else [`Partition::wait_for_commit`]. What a durable topic makes of
+    /// `acks=1` says [`PartitionAppendInfo::is_counted`].
     ///
     /// # Errors
-    /// See [`AppendFailure`]; nothing was appended.
+    /// See [`PartitionAppendError`]; nothing was appended.
     pub(crate) fn append(
         &self,
         guard: Option<VerificationGuard>,
@@ -85,7 +86,7 @@ impl Partition {
         needs_all: bool,
         is_zstd_allowed: bool,
         now_ms: TimestampMs,
-    ) -> Result<Appended, AppendFailure> {
+    ) -> Result<PartitionAppendInfo, PartitionAppendError> {
         let mut rules = self.settings.load().rules(is_zstd_allowed, now_ms);
         // This thread serves other clients too, and a follower gets here before it rejects the batch. Custom levels are
         // for the compressor threads.
@@ -96,34 +97,35 @@ impl Partition {
     /// As [`Partition::append`], with the result of a validation that has run elsewhere.
     ///
     /// # Errors
-    /// See [`AppendFailure`]; nothing was appended.
+    /// See [`PartitionAppendError`]; nothing was appended.
     pub(crate) fn append_validated(
         &self,
         guard: Option<VerificationGuard>,
-        validated: Result<Validated, Invalid>,
+        validated: Result<AcceptedBatch, BatchValidationError>,
         needs_all: bool,
-    ) -> Result<Appended, AppendFailure> {
-        let validated =
-            validated.map_err(|invalid| self.refuse(needs_all, AppendFailure::Invalid(invalid)))?;
+    ) -> Result<PartitionAppendInfo, PartitionAppendError> {
+        let validated = validated
+            .map_err(|invalid| self.refuse(needs_all, PartitionAppendError::Invalid(invalid)))?;
         let guard = match (validated.batch.header.is_transactional(), guard) {
             (false, _) => VerificationGuard::UNASKED,
             (true, Some(guard)) => guard,
-            (true, None) => return Err(self.refuse(needs_all, AppendFailure::Transactional)),
+            (true, None) => return Err(self.refuse(needs_all, PartitionAppendError::Transactional)),
         };
-        let batch = ValidatedBatch::from(validated).with_origin(Origin::Producer(guard.admission));
+        let batch =
+            ValidatedBatch::from(validated).with_origin(AppendOrigin::Producer(guard.admission));
         self.append_batch(&batch, needs_all, guard.elected_epoch)
     }
 
     /// The error for a batch that failed validation. A broker that does not lead the partition may have judged by old
     /// settings or a wrong clock: it answers `NotLeader`, and the producer asks the leader instead of giving up.
-    fn refuse(&self, needs_all: bool, failure: AppendFailure) -> AppendFailure {
+    fn refuse(&self, needs_all: bool, failure: PartitionAppendError) -> PartitionAppendError {
         match self.state.lock().replica.role() {
-            Role::Leader(leading) if needs_all && leading.leader.is_below_min_isr() => {
-                AppendFailure::TooFewInSync
+            ReplicaRole::Leader(leading) if needs_all && leading.leader.is_below_min_isr() => {
+                PartitionAppendError::TooFewInSync
             }
-            Role::Leader(_) => failure,
-            Role::Follower(_) => AppendFailure::NotLeader,
-            Role::Stopped(_) => AppendFailure::Stopped,
+            ReplicaRole::Leader(_) => failure,
+            ReplicaRole::Follower(_) => PartitionAppendError::NotLeader,
+            ReplicaRole::Stopped(_) => PartitionAppendError::Stopped,
         }
     }
 
@@ -134,22 +136,22 @@ impl Partition {
         batch: &ValidatedBatch,
         needs_all: bool,
         elected_epoch: LeaderEpoch,
-    ) -> Result<Appended, AppendFailure> {
+    ) -> Result<PartitionAppendInfo, PartitionAppendError> {
         let mut state = self.state.lock();
         if state.health.stands_aside {
-            return Err(AppendFailure::Stopped);
+            return Err(PartitionAppendError::Stopped);
         }
         let leading = match state.replica.role() {
-            Role::Leader(leading) => leading,
-            Role::Follower(_) => return Err(AppendFailure::NotLeader),
-            Role::Stopped(_) => return Err(AppendFailure::Stopped),
+            ReplicaRole::Leader(leading) => leading,
+            ReplicaRole::Follower(_) => return Err(PartitionAppendError::NotLeader),
+            ReplicaRole::Stopped(_) => return Err(PartitionAppendError::Stopped),
         };
         let leader_epoch = leading.leader.leader_epoch();
         if elected_epoch.is_known() && elected_epoch != leading.since() {
-            return Err(AppendFailure::NotLeader);
+            return Err(PartitionAppendError::NotLeader);
         }
         if needs_all && leading.leader.is_below_min_isr() {
-            return Err(AppendFailure::TooFewInSync);
+            return Err(PartitionAppendError::TooFewInSync);
         }
         let (info, log_end_offset, recovery_point) = {
             let mut log = self.log.lock();
@@ -157,7 +159,7 @@ impl Partition {
                 Ok(info) => info,
                 Err(error) => {
                     state.health.is_unfit |= self.is_unfit_after(&error);
-                    return Err(AppendFailure::Log {
+                    return Err(PartitionAppendError::Log {
                         error,
                         log_start_offset: log.log_start_offset(),
                     });
@@ -165,7 +167,7 @@ impl Partition {
             };
             (info, log.log_end_offset(), log.recovery_point())
         };
-        let mut wakes = Wakes::new();
+        let mut wakes = PendingWakeups::new();
         // Followers are given what is written, never what may yet fail.
         let is_new = !info.duplicate;
         let moved = state.replica.on_append(log_end_offset, is_new, &mut wakes);
@@ -185,7 +187,7 @@ impl Partition {
             self.traffic()
                 .on_appended(record_count, batch.bytes().len());
         }
-        Ok(Appended {
+        Ok(PartitionAppendInfo {
             base_offset: info.base_offset,
             end_offset,
             log_append_time: info.log_append_time,
@@ -213,10 +215,10 @@ impl Partition {
     /// Waits until what was appended is on every in-sync replica, as one of the request's partitions.
     pub(crate) fn wait_for_commit(
         &self,
-        appended: &Appended,
+        appended: &PartitionAppendInfo,
         pending: &Arc<PendingAcks>,
         index: usize,
-    ) -> Commit {
+    ) -> CommitWait {
         let is_committed = |state: &State, end| end <= state.replica.high_watermark();
         self.wait(appended, (pending, index), is_committed, |state| {
             &mut state.acks
@@ -226,25 +228,25 @@ impl Partition {
     /// Waits in that queue for the end of what was appended, unless that is acknowledged already or never will be.
     pub(super) fn wait(
         &self,
-        appended: &Appended,
+        appended: &PartitionAppendInfo,
         (pending, index): (&Arc<PendingAcks>, usize),
         is_acknowledged: impl FnOnce(&State, Offset) -> bool,
         queue: impl FnOnce(&mut State) -> &mut AckQueue,
-    ) -> Commit {
+    ) -> CommitWait {
         let mut state = self.state.lock();
         let leading = state.replica.leading();
         if leading.is_none_or(|leading| appended.leader_epoch < leading.since()) {
-            return Commit::Over(AckOutcome::NotLeader);
+            return CommitWait::Over(AckOutcome::NotLeader);
         }
         if is_acknowledged(&state, appended.end_offset) {
-            return Commit::Over(AckOutcome::Committed);
+            return CommitWait::Over(AckOutcome::Committed);
         }
         queue(&mut state).push(AckWait {
             required_offset: appended.end_offset,
             pending: Arc::clone(pending),
             index,
         });
-        Commit::Pending
+        CommitWait::Pending
     }
 }
 
@@ -268,44 +270,47 @@ impl State {
         }
         let prefix = patched_prefix(batch.header(), base_offset, leader_epoch);
         self.tail
-            .keep(Kept::new(base_offset..end_offset, &prefix, bytes));
+            .keep(CachedAppend::new(base_offset..end_offset, &prefix, bytes));
     }
 }
 
 /// The log's offsets when a listener was registered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Listening {
+pub(crate) struct ListenerStartOffsets {
     pub(crate) log_end_offset: Offset,
     pub(crate) high_watermark: Offset,
 }
 
 /// Why an append would be refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum MayNot {
+pub(crate) enum AppendPrecheckError {
     /// This broker has not led the partition without a break since that epoch.
     NotLeader,
     /// Fewer replicas are in sync than an append to all of them needs.
     TooFewInSync,
     /// The disk is full.
-    NoRoom,
+    DiskFull,
 }
 
 impl Partition {
     /// Registers the listener until the leadership that began at `elected_epoch` ends. It replaces any earlier listener.
     ///
     /// # Errors
-    /// [`Denied`]: it does not lead, or began later.
+    /// [`PartitionAccessError`]: it does not lead, or began later.
     pub(crate) fn listen(
         &self,
         elected_epoch: LeaderEpoch,
         listener: Arc<dyn HighWatermarkListener>,
-    ) -> Result<Listening, Denied> {
+    ) -> Result<ListenerStartOffsets, PartitionAccessError> {
         let mut state = self.state.lock();
         let leading = state.replica.leading();
         let leading = leading.filter(|it| it.since() == elected_epoch);
-        let log_end_offset = leading.ok_or(Denied::NotLeader)?.leader.log_end_offset();
+        let log_end_offset = leading
+            .ok_or(PartitionAccessError::NotLeader)?
+            .leader
+            .log_end_offset();
         state.listener = Some(listener);
-        Ok(Listening {
+        Ok(ListenerStartOffsets {
             log_end_offset,
             high_watermark: state.replica.high_watermark(),
         })
@@ -321,19 +326,22 @@ impl Partition {
     ///
     /// # Errors
     /// Why not.
-    pub(crate) fn may_append(&self, elected_epoch: LeaderEpoch) -> Result<(), MayNot> {
+    pub(crate) fn check_append(
+        &self,
+        elected_epoch: LeaderEpoch,
+    ) -> Result<(), AppendPrecheckError> {
         if self.shared.disk_space.is_full() {
-            return Err(MayNot::NoRoom);
+            return Err(AppendPrecheckError::DiskFull);
         }
         let state = self.state.lock();
         let Some(leading) = state.replica.leading() else {
-            return Err(MayNot::NotLeader);
+            return Err(AppendPrecheckError::NotLeader);
         };
         if leading.since() != elected_epoch || state.health.stands_aside {
-            return Err(MayNot::NotLeader);
+            return Err(AppendPrecheckError::NotLeader);
         }
         if leading.leader.is_below_min_isr() {
-            return Err(MayNot::TooFewInSync);
+            return Err(AppendPrecheckError::TooFewInSync);
         }
         Ok(())
     }
@@ -345,22 +353,22 @@ impl Partition {
     /// the in-sync replicas, and may say so before this returns.
     ///
     /// # Errors
-    /// See [`AppendFailure`]; nothing was appended.
+    /// See [`PartitionAppendError`]; nothing was appended.
     pub(crate) fn append_own(
         &self,
         batch: Batch,
         elected_epoch: LeaderEpoch,
-    ) -> Result<Appended, AppendFailure> {
-        self.append_from(Origin::default(), batch, elected_epoch)
+    ) -> Result<PartitionAppendInfo, PartitionAppendError> {
+        self.append_from(AppendOrigin::default(), batch, elected_epoch)
     }
 
     pub(super) fn append_from(
         &self,
-        origin: Origin,
+        origin: AppendOrigin,
         batch: Batch,
         elected_epoch: LeaderEpoch,
-    ) -> Result<Appended, AppendFailure> {
-        let validated = Validated {
+    ) -> Result<PartitionAppendInfo, PartitionAppendError> {
+        let validated = AcceptedBatch {
             batch,
             log_append_time_ms: None,
         };

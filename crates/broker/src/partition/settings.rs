@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use config::topic::{CompressionType, TimestampType, TopicConfig};
-use protocol::records::{self, Compression, CompressionLevels, Rules, TopicCompression};
+use config::topic::{CompressionType, MessageTimestampType, TopicConfig};
+use protocol::records::{
+    self, BatchValidationRules, Compression, CompressionLevels, TopicCompression,
+};
 use storage::LogConfig;
 use types::TimestampMs;
 
@@ -19,12 +21,12 @@ pub(crate) struct TopicSettings {
     pub(crate) config: TopicConfig,
     pub(crate) log: LogConfig,
     pub(super) sync: SyncRule,
-    rules: Rules,
+    rules: BatchValidationRules,
 }
 
 /// What a broker sets for all of its topics.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct OfBroker {
+pub(crate) struct BrokerTopicSettings {
     /// `producer.id.expiration.ms`.
     pub(crate) producer_id_expiration: Duration,
     /// `raudal.check.compressed.records`.
@@ -34,7 +36,7 @@ pub(crate) struct OfBroker {
 }
 
 impl TopicSettings {
-    pub(crate) fn new(config: TopicConfig, of_broker: &OfBroker) -> Self {
+    pub(crate) fn new(config: TopicConfig, of_broker: &BrokerTopicSettings) -> Self {
         Self {
             log: log_config(&config, of_broker.producer_id_expiration),
             sync: SyncRule::new(config.flush_messages, config.flush_ms),
@@ -45,8 +47,8 @@ impl TopicSettings {
     }
 
     /// What a batch must satisfy now.
-    pub(crate) fn rules(&self, is_zstd_allowed: bool, now_ms: TimestampMs) -> Rules {
-        Rules {
+    pub(crate) fn rules(&self, is_zstd_allowed: bool, now_ms: TimestampMs) -> BatchValidationRules {
+        BatchValidationRules {
             is_zstd_allowed,
             now_ms,
             ..self.rules.clone()
@@ -98,14 +100,14 @@ fn log_config(config: &TopicConfig, producer_id_expiration: Duration) -> LogConf
     }
 }
 
-fn rules(config: &TopicConfig, checks_compressed: bool) -> Rules {
-    Rules {
+fn rules(config: &TopicConfig, checks_compressed: bool) -> BatchValidationRules {
+    BatchValidationRules {
         message_bytes_max: usize::try_from(config.max_message_bytes).unwrap_or(0),
         segment_bytes: usize::try_from(config.segment_bytes).unwrap_or(0),
         is_compacted: config.cleanup_compact,
         timestamp_type: match config.message_timestamp_type {
-            TimestampType::CreateTime => records::TimestampType::CreateTime,
-            TimestampType::LogAppendTime => records::TimestampType::LogAppendTime,
+            MessageTimestampType::CreateTime => records::TimestampType::CreateTime,
+            MessageTimestampType::LogAppendTime => records::TimestampType::LogAppendTime,
         },
         timestamp_before_max_ms: config.message_timestamp_before_max_ms,
         timestamp_after_max_ms: config.message_timestamp_after_max_ms,

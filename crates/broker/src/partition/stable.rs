@@ -14,7 +14,7 @@ const UNTOLD_OFFSETS_MAX: Offset = 1024;
 
 /// See the module's documentation. Under the partition's lock.
 #[derive(Debug)]
-pub(super) struct StableWatchers {
+pub(super) struct LastStableOffsetWatchers {
     log: SharedLog,
     waits: Vec<Arc<FetchWait>>,
     /// The offsets at the last look at the log. They are current while a fetch watches.
@@ -22,7 +22,7 @@ pub(super) struct StableWatchers {
     high_watermark: Offset,
 }
 
-impl StableWatchers {
+impl LastStableOffsetWatchers {
     pub(super) fn new(log: SharedLog) -> Self {
         Self {
             log,

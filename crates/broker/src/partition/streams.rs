@@ -9,17 +9,17 @@ use std::task::{Context, Poll};
 
 use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;
-use replication::{Acked, Lane, SessionId, Urgency};
+use replication::{FollowerAck, MarkUrgency, ReplicationLane, SessionId};
 use smallvec::SmallVec;
 use types::{BrokerEpoch, NodeId};
 
 /// Wakes one task. Nothing is remembered here: the task looks for itself, after it has begun to listen.
 #[derive(Debug, Default)]
-pub(crate) struct Wakeup {
+pub(crate) struct TaskWakeup {
     listener: AtomicWaker,
 }
 
-impl Wakeup {
+impl TaskWakeup {
     /// There is something to see. To be called once it is there.
     pub(crate) fn tell(&self) {
         self.listener.wake();
@@ -49,12 +49,12 @@ impl Wakeup {
 }
 
 /// Connections to be told once no lock is held.
-pub(super) type Wakes = SmallVec<[Connection; 2]>;
+pub(super) type PendingWakeups = SmallVec<[FollowerConnection; 2]>;
 
 /// The handles of partitions that have something to send. A partition is in each list once at most,
 /// so the lists are bounded by what the connection carries.
 #[derive(Debug, Default)]
-pub(crate) struct Ready {
+pub(crate) struct ReadyPartitions {
     pub(crate) data: Vec<u32>,
     pub(crate) idle: Vec<u32>,
     /// The connection's task comes by itself, soon enough for what is idle.
@@ -63,26 +63,26 @@ pub(crate) struct Ready {
 
 /// One connection to a follower. Cheap to clone. Its lock comes after a partition's and its log's.
 #[derive(Clone, Debug)]
-pub(crate) struct Connection(Arc<Inner>);
+pub(crate) struct FollowerConnection(Arc<FollowerConnectionInner>);
 
 #[derive(Debug)]
-pub(crate) struct Inner {
+pub(crate) struct FollowerConnectionInner {
     pub(crate) follower: NodeId,
     /// The follower's registration, which vouches for what it acknowledges here.
     pub(crate) broker_epoch: BrokerEpoch,
-    pub(crate) lane: Lane,
-    ready: Mutex<Ready>,
-    wakeup: Arc<Wakeup>,
+    pub(crate) lane: ReplicationLane,
+    ready: Mutex<ReadyPartitions>,
+    wakeup: Arc<TaskWakeup>,
 }
 
-impl Connection {
+impl FollowerConnection {
     pub(crate) fn new(
         follower: NodeId,
         broker_epoch: BrokerEpoch,
-        lane: Lane,
-        wakeup: Arc<Wakeup>,
+        lane: ReplicationLane,
+        wakeup: Arc<TaskWakeup>,
     ) -> Self {
-        Self(Arc::new(Inner {
+        Self(Arc::new(FollowerConnectionInner {
             follower,
             broker_epoch,
             lane,
@@ -92,15 +92,15 @@ impl Connection {
     }
 
     /// The partition of that handle has something to send. Returns whether the connection's task must
-    /// be told, by [`Connection::wake`], once no lock is held.
-    fn mark(&self, handle: u32, urgency: Urgency) -> bool {
+    /// be told, by [`FollowerConnection::wake`], once no lock is held.
+    fn mark(&self, handle: u32, urgency: MarkUrgency) -> bool {
         let mut ready = self.ready.lock();
         match urgency {
-            Urgency::Idle => {
+            MarkUrgency::Idle => {
                 ready.idle.push(handle);
                 ready.idle.len() == 1 && !ready.comes
             }
-            Urgency::Data => {
+            MarkUrgency::Data => {
                 ready.data.push(handle);
                 ready.data.len() == 1
             }
@@ -113,25 +113,25 @@ impl Connection {
 
     /// Everything that was marked since the last time. If the task `comes` again soon by itself, it is not
     /// told of offsets that move until then.
-    pub(crate) fn take_ready(&self, comes: bool) -> Ready {
-        let next = Ready {
+    pub(crate) fn take_ready(&self, comes: bool) -> ReadyPartitions {
+        let next = ReadyPartitions {
             comes,
-            ..Ready::default()
+            ..ReadyPartitions::default()
         };
         std::mem::replace(&mut *self.ready.lock(), next)
     }
 }
 
-impl Deref for Connection {
-    type Target = Inner;
+impl Deref for FollowerConnection {
+    type Target = FollowerConnectionInner;
 
-    fn deref(&self) -> &Inner {
+    fn deref(&self) -> &FollowerConnectionInner {
         &self.0
     }
 }
 
-impl replication::Link for Connection {
-    type Wakes = Wakes;
+impl replication::FollowerLink for FollowerConnection {
+    type Wakes = PendingWakeups;
 
     fn follower(&self) -> NodeId {
         self.follower
@@ -141,11 +141,11 @@ impl replication::Link for Connection {
         self.broker_epoch
     }
 
-    fn lane(&self) -> Lane {
+    fn lane(&self) -> ReplicationLane {
         self.lane
     }
 
-    fn mark(&self, handle: u32, urgency: Urgency, wakes: &mut Wakes) {
+    fn mark(&self, handle: u32, urgency: MarkUrgency, wakes: &mut PendingWakeups) {
         if Self::mark(self, handle, urgency) {
             wakes.push(self.clone());
         }
@@ -158,14 +158,14 @@ impl replication::Link for Connection {
 #[derive(Debug, Default)]
 pub(crate) struct LateAcks {
     acks: Mutex<HashMap<u32, LateAck>>,
-    wakeup: Wakeup,
+    wakeup: TaskWakeup,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LateAck {
     pub(crate) session: SessionId,
     /// `None` if the log is out of service, which is the last word of its session.
-    pub(crate) acked: Option<Acked>,
+    pub(crate) acked: Option<FollowerAck>,
 }
 
 /// The way of one partition's acknowledgements to its leader.
@@ -199,7 +199,7 @@ impl AckRoute {
     }
 
     /// To be called from any thread. Must not wait, and does not.
-    pub(super) fn acknowledge(&self, session: SessionId, acked: Acked) {
+    pub(super) fn acknowledge(&self, session: SessionId, acked: FollowerAck) {
         self.tell(session, Some(acked));
     }
 
@@ -208,7 +208,7 @@ impl AckRoute {
         self.tell(session, None);
     }
 
-    fn tell(&self, session: SessionId, acked: Option<Acked>) {
+    fn tell(&self, session: SessionId, acked: Option<FollowerAck>) {
         let ack = LateAck { session, acked };
         self.acks.acks.lock().insert(self.handle, ack);
         self.acks.wakeup.tell();
@@ -223,7 +223,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn nothing_is_missed_between_looking_and_waiting() {
-        let shared = Arc::new((Wakeup::default(), AtomicU32::new(0)));
+        let shared = Arc::new((TaskWakeup::default(), AtomicU32::new(0)));
         let teller = Arc::clone(&shared);
         let telling = tokio::spawn(async move {
             for _ in 0..100_000 {
@@ -242,19 +242,24 @@ mod tests {
 
     #[test]
     fn a_task_that_comes_by_itself_is_told_of_records_but_not_of_offsets() {
-        let link = Connection::new(NodeId(2), BrokerEpoch(1), Lane::Live, Arc::default());
-        assert!(link.mark(1, Urgency::Idle), "the task would not come");
-        assert!(!link.mark(2, Urgency::Idle), "the task is on its way");
-        assert!(link.mark(1, Urgency::Data));
+        let link = FollowerConnection::new(
+            NodeId(2),
+            BrokerEpoch(1),
+            ReplicationLane::Live,
+            Arc::default(),
+        );
+        assert!(link.mark(1, MarkUrgency::Idle), "the task would not come");
+        assert!(!link.mark(2, MarkUrgency::Idle), "the task is on its way");
+        assert!(link.mark(1, MarkUrgency::Data));
         let ready = link.take_ready(true);
         assert_eq!((ready.idle, ready.data), (vec![1, 2], vec![1]));
 
-        assert!(!link.mark(3, Urgency::Idle));
-        assert!(link.mark(3, Urgency::Data));
+        assert!(!link.mark(3, MarkUrgency::Idle));
+        assert!(link.mark(3, MarkUrgency::Data));
         let ready = link.take_ready(false);
         assert_eq!((ready.idle, ready.data), (vec![3], vec![3]));
         assert!(
-            link.mark(4, Urgency::Idle),
+            link.mark(4, MarkUrgency::Idle),
             "the task would not come any more"
         );
     }

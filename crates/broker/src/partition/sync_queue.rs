@@ -46,7 +46,7 @@ struct LogStarts {
 
 /// What a thread is to do.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Work {
+pub(crate) enum SyncQueueWork {
     Sync(PartitionKey),
     WriteLogStarts(Vec<PartitionKey>),
 }
@@ -101,7 +101,7 @@ impl SyncQueue {
     }
 
     /// The next one, and whether others wait and no thread is free. `None` once it is stopped.
-    pub(crate) fn next(&self) -> Option<(Work, bool)> {
+    pub(crate) fn next(&self) -> Option<(SyncQueueWork, bool)> {
         let mut waiting = self.waiting.lock();
         while !waiting.is_stopped {
             let next_due = waiting.take_due(|| self.clock.monotonic());
@@ -109,13 +109,13 @@ impl SyncQueue {
             let work = match starts_delay {
                 Some(Duration::ZERO) => {
                     let now = self.clock.monotonic();
-                    Some(Work::WriteLogStarts(waiting.log_starts.take(now)))
+                    Some(SyncQueueWork::WriteLogStarts(waiting.log_starts.take(now)))
                 }
-                _ => waiting.now.pop_front().map(Work::Sync),
+                _ => waiting.now.pop_front().map(SyncQueueWork::Sync),
             };
             if let Some(work) = work {
                 // Producers of durable topics do not wait for a write of log starts.
-                let is_other = matches!(work, Work::WriteLogStarts(_));
+                let is_other = matches!(work, SyncQueueWork::WriteLogStarts(_));
                 let needs_help = (is_other || !waiting.now.is_empty()) && waiting.idle_count == 0;
                 return Some((work, needs_help));
             }
@@ -248,8 +248,8 @@ mod tests {
         let queue = queue();
         queue.push(A);
         queue.push(B);
-        assert_eq!(queue.next(), Some((Work::Sync(A), true)));
-        assert_eq!(queue.next(), Some((Work::Sync(B), false)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(A), true)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(B), false)));
         queue.stop();
         assert_eq!(queue.next(), None);
     }
@@ -263,25 +263,29 @@ mod tests {
             queue.push(A);
             queue.next().map(|(work, _)| work)
         };
-        let write = |keys: &[PartitionKey]| Some(Work::WriteLogStarts(keys.to_vec()));
+        let write = |keys: &[PartitionKey]| Some(SyncQueueWork::WriteLogStarts(keys.to_vec()));
         queue.push_log_start(A);
         assert_eq!(next(), write(&[A]), "the first one at once");
         clock.advance(LOG_STARTS_PAUSE);
         queue.push_log_start(B);
-        assert_eq!(next(), Some(Work::Sync(A)), "one write at a time");
+        assert_eq!(next(), Some(SyncQueueWork::Sync(A)), "one write at a time");
         queue.on_log_starts_written(Vec::new());
         assert_eq!(next(), write(&[B]));
         queue.on_log_starts_written(Vec::new());
         queue.push_log_start(A);
         queue.push_log_start(B);
-        assert_eq!(next(), Some(Work::Sync(A)), "too soon after the last one");
+        assert_eq!(
+            next(),
+            Some(SyncQueueWork::Sync(A)),
+            "too soon after the last one"
+        );
         clock.advance(LOG_STARTS_PAUSE);
         assert_eq!(next(), write(&[A, B]));
         queue.on_log_starts_written(vec![B]);
         clock.advance(LOG_STARTS_PAUSE);
         assert_eq!(
             next(),
-            Some(Work::Sync(A)),
+            Some(SyncQueueWork::Sync(A)),
             "a disk that refuses is left alone"
         );
         clock.advance(LOG_STARTS_RETRY);
@@ -293,9 +297,9 @@ mod tests {
         let queue = queue();
         queue.push_later(B, Duration::from_hours(1));
         queue.push(A);
-        assert_eq!(queue.next(), Some((Work::Sync(A), false)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(A), false)));
         queue.push_later(A, Duration::ZERO);
-        assert_eq!(queue.next(), Some((Work::Sync(A), false)));
+        assert_eq!(queue.next(), Some((SyncQueueWork::Sync(A), false)));
         assert_eq!(queue.take_all(), [B]);
     }
 }

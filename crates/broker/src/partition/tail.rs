@@ -73,7 +73,7 @@ impl TailBudget {
 
 /// One append as it is on disk: its bytes in pieces.
 #[derive(Clone, Debug)]
-pub(super) struct Kept {
+pub(super) struct CachedAppend {
     /// Where the log ended before. A follower whose log ends here may be given these bytes.
     start_offset: Offset,
     /// Where it ended afterwards (exclusive).
@@ -82,7 +82,7 @@ pub(super) struct Kept {
     pieces: [Bytes; 2],
 }
 
-impl Kept {
+impl CachedAppend {
     /// The batch with these offsets, whose first bytes are `prefix` on disk.
     pub(super) fn new(offsets: Range<Offset>, prefix: &[u8], batch: &Bytes) -> Self {
         let rest = batch.slice(prefix.len().min(batch.len())..);
@@ -111,7 +111,7 @@ impl Kept {
 
 /// A run of appends, the next of which would begin at `end_offset`.
 #[derive(Debug, Default)]
-pub(super) struct Run {
+pub(super) struct CachedAppendRun {
     pub(super) pieces: Vec<Bytes>,
     pub(super) len: usize,
     pub(super) end_offset: Offset,
@@ -119,16 +119,16 @@ pub(super) struct Run {
 
 /// Under the partition's lock. Contiguous up to the log's end, or empty.
 #[derive(Debug)]
-pub(super) struct Tail {
+pub(super) struct LogTailCache {
     budget: Arc<TailBudget>,
-    kept: VecDeque<Kept>,
+    kept: VecDeque<CachedAppend>,
     kept_bytes: usize,
     /// Log ends, each [`MARK_BYTES`] after the one before: the oldest is the horizon.
     marks: SmallVec<[Offset; 2]>,
     since_mark_bytes: usize,
 }
 
-impl Tail {
+impl LogTailCache {
     pub(super) fn new(budget: Arc<TailBudget>) -> Self {
         Self {
             budget,
@@ -172,7 +172,7 @@ impl Tail {
     }
 
     /// Keeps what was appended, if there is room for it.
-    pub(super) fn keep(&mut self, kept: Kept) {
+    pub(super) fn keep(&mut self, kept: CachedAppend) {
         let len = kept.held_bytes();
         if self
             .kept
@@ -194,14 +194,14 @@ impl Tail {
 
     /// Appends from that log end on, at most `bytes_max` unless the first alone is larger; `None` if
     /// they are not here.
-    pub(super) fn run(&self, from: Offset, bytes_max: usize) -> Option<Run> {
+    pub(super) fn run(&self, from: Offset, bytes_max: usize) -> Option<CachedAppendRun> {
         let first = self.kept.partition_point(|kept| kept.start_offset < from);
         if self.kept.get(first)?.start_offset != from {
             return None;
         }
-        let mut run = Run {
+        let mut run = CachedAppendRun {
             end_offset: from,
-            ..Run::default()
+            ..CachedAppendRun::default()
         };
         for kept in self.kept.range(first..) {
             if !run.pieces.is_empty() && run.len + kept.len() > bytes_max {
@@ -241,7 +241,7 @@ impl Tail {
     }
 }
 
-impl Drop for Tail {
+impl Drop for LogTailCache {
     fn drop(&mut self) {
         self.clear();
     }
@@ -252,21 +252,21 @@ mod tests {
     use super::*;
 
     /// What a batch of 100 bytes counts for.
-    const HELD: usize = 100 + size_of::<Kept>();
+    const HELD: usize = 100 + size_of::<CachedAppend>();
 
-    fn kept(start_offset: Offset, len: usize) -> Kept {
+    fn kept(start_offset: Offset, len: usize) -> CachedAppend {
         let batch = Bytes::from(vec![2; len]);
-        Kept::new(start_offset..start_offset + 1, &[1; 16], &batch)
+        CachedAppend::new(start_offset..start_offset + 1, &[1; 16], &batch)
     }
 
     #[test]
     fn a_small_batch_frees_its_read_buffer_and_a_larger_one_counts_for_it() {
         let budget = TailBudget::new(1 << 20);
-        let mut tail = Tail::new(Arc::clone(&budget));
+        let mut tail = LogTailCache::new(Arc::clone(&budget));
         let buffer = Bytes::from(vec![2; READ_BUFFER_BYTES]);
-        tail.keep(Kept::new(0..1, &[1; 16], &buffer.slice(..100)));
+        tail.keep(CachedAppend::new(0..1, &[1; 16], &buffer.slice(..100)));
         assert!(buffer.is_unique());
-        tail.keep(Kept::new(1..2, &[1; 16], &buffer.slice(..5000)));
+        tail.keep(CachedAppend::new(1..2, &[1; 16], &buffer.slice(..5000)));
         assert_eq!(budget.used_bytes(), HELD + READ_BUFFER_BYTES);
         let expected = [&[1; 16][..], &[2; 84], &[1; 16], &[2; 4984]].concat();
         assert_eq!(tail.run(0, 9999).expect("kept").pieces.concat(), expected);
@@ -275,7 +275,7 @@ mod tests {
     #[test]
     fn a_run_ends_where_the_frame_does_but_is_never_empty() {
         let budget = TailBudget::new(1 << 20);
-        let mut tail = Tail::new(Arc::clone(&budget));
+        let mut tail = LogTailCache::new(Arc::clone(&budget));
         for offset in 10..14 {
             tail.keep(kept(offset, 100));
         }
@@ -294,8 +294,8 @@ mod tests {
     fn what_does_not_fit_the_broker_is_not_kept() {
         let budget = TailBudget::new(2 * HELD + 50);
         let mut tails = [
-            Tail::new(Arc::clone(&budget)),
-            Tail::new(Arc::clone(&budget)),
+            LogTailCache::new(Arc::clone(&budget)),
+            LogTailCache::new(Arc::clone(&budget)),
         ];
         tails[0].keep(kept(0, 100));
         tails[1].keep(kept(0, 100));
@@ -307,7 +307,7 @@ mod tests {
 
     #[test]
     fn the_horizon_follows_the_end_at_a_distance() {
-        let mut tail = Tail::new(TailBudget::new(0));
+        let mut tail = LogTailCache::new(TailBudget::new(0));
         tail.begin(5);
         assert_eq!(tail.horizon(), 5);
         for offset in 6..100 {

@@ -13,11 +13,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use config::topic::TopicConfig;
-use config::{Layers, topic};
+use config::{ConfigLayers, topic};
 use metadata::PartitionRegistration;
 use proptest::prelude::*;
 use protocol::records::{BatchBuilder, Compression};
-use replication::{AckError, Acked, Lane, Offsets, Opening, Position, Reconcile, SessionId};
+use replication::{
+    AckError, FollowerAck, LeaderOffsets, LogExtent, OpenDecision, ReconcileAction,
+    ReplicationLane, SessionId,
+};
 use storage::disk::FaultDisk;
 use storage::{LogDeps, LogDirs, LogDirsOptions};
 use tokio::sync::oneshot;
@@ -27,13 +30,14 @@ use types::{
 };
 
 use super::{
-    AckOutcome, AckRoute, Assignment, Commit, Connection, EpochWrite, FetchWait, FollowFailure,
-    OfBroker, Partition, PendingAcks, Shared, TailBudget, TopicSettings,
+    AckOutcome, AckRoute, BrokerTopicSettings, CommitWait, EpochWrite, FetchWait,
+    FollowPartitionError, FollowerConnection, LocalPartitionAssignment, Partition, PartitionDeps,
+    PendingAcks, TailBudget, TopicSettings,
 };
 use crate::partition::sync_queue::SyncQueue;
 
 /// Kafka's defaults.
-const OF_BROKER: OfBroker = OfBroker {
+const OF_BROKER: BrokerTopicSettings = BrokerTopicSettings {
     producer_id_expiration: Duration::from_hours(24),
     checks_compressed: true,
     verifies_transactions: true,
@@ -47,7 +51,7 @@ impl Partition {
         leader_epoch: LeaderEpoch,
         log_end_offset: Offset,
     ) -> Result<bool, AckError> {
-        let acked = Acked {
+        let acked = FollowerAck {
             log_end_offset,
             log_start_offset: None,
         };
@@ -59,25 +63,26 @@ impl Partition {
         &self,
         follower: NodeId,
         leader_epoch: LeaderEpoch,
-        acked: Acked,
+        acked: FollowerAck,
     ) -> Result<bool, AckError> {
         let number = u64::try_from(follower.0 * 1000 + leader_epoch.0).expect("small");
         let session = SessionId(number);
         if !self.is_carried_by(session) {
             let wakeup = Arc::default();
-            let connection = Connection::new(follower, BrokerEpoch(1), Lane::Live, wakeup);
+            let connection =
+                FollowerConnection::new(follower, BrokerEpoch(1), ReplicationLane::Live, wakeup);
             let opening = self.open_stream(&connection, session, 0);
-            assert_eq!(opening, Opening::Open(leader_epoch));
-            let empty_at = |offset| Position {
+            assert_eq!(opening, OpenDecision::Open(leader_epoch));
+            let empty_at = |offset| LogExtent {
                 log_start_offset: offset,
                 log_end_offset: offset,
                 last_epoch: LeaderEpoch::NONE,
             };
             let mut heard = self.on_position(follower, session, &empty_at(0))?;
-            if let Reconcile::StartAt { offset } = heard {
+            if let ReconcileAction::StartAt { offset } = heard {
                 heard = self.on_position(follower, session, &empty_at(offset))?;
             }
-            assert!(matches!(heard, Reconcile::Follow { .. }), "{heard:?}");
+            assert!(matches!(heard, ReconcileAction::Follow { .. }), "{heard:?}");
         }
         self.on_ack(follower, session, acked)
     }
@@ -95,7 +100,7 @@ impl Partition {
 
     /// Appends a batch of a transaction, or a marker, without a coordinator.
     pub(crate) fn append_unchecked(&self, bytes: &Bytes) {
-        let origin = storage::Origin::Producer(storage::Admission::Unchecked);
+        let origin = storage::AppendOrigin::Producer(storage::TxnVerification::Unchecked);
         let batch = storage::ValidatedBatch::new(bytes).expect("one batch");
         let appended = self.append_batch(&batch.with_origin(origin), false, LeaderEpoch::NONE);
         appended.expect("appended");
@@ -182,7 +187,11 @@ impl Oracle {
         self.batches.push((appended.end_offset, records.len()));
         let (pending, outcome) = PendingAcks::new(1);
         let commit = self.partition.wait_for_commit(&appended, &pending, 0);
-        assert_eq!(commit, Commit::Pending, "the followers have not written it");
+        assert_eq!(
+            commit,
+            CommitWait::Pending,
+            "the followers have not written it"
+        );
         self.producers.push(Producer {
             required_offset: appended.end_offset,
             outcome,
@@ -233,7 +242,7 @@ impl Oracle {
             partition_epoch: PartitionEpoch(self.epoch),
             ..PartitionRegistration::default()
         };
-        let assignment = Assignment {
+        let assignment = LocalPartitionAssignment {
             epoch_write: EpochWrite::AtOnce,
             local: NodeId(1),
             registration: &registration,
@@ -314,7 +323,7 @@ fn on_disk(node_id: NodeId, disk: &FaultDisk, config: TopicConfig) -> Partition 
     let log = dirs
         .create_log(&name, id, settings.log.clone(), None)
         .expect("created");
-    let shared = Shared {
+    let shared = PartitionDeps {
         tail_budget: TailBudget::new(1000),
         disk_space: Arc::default(),
         sync_queue: SyncQueue::new(Arc::new(ManualClock::at(NOW_MS))),
@@ -327,7 +336,7 @@ fn on_disk(node_id: NodeId, disk: &FaultDisk, config: TopicConfig) -> Partition 
 }
 
 fn topic_config() -> TopicConfig {
-    topic::effective(&Layers::default())
+    topic::effective(&ConfigLayers::default())
 }
 
 fn batch(bytes: usize) -> Bytes {
@@ -362,7 +371,7 @@ fn a_replica_whose_log_is_out_of_service_follows_nobody() {
         partition_epoch: PartitionEpoch(0),
         ..PartitionRegistration::default()
     };
-    let assignment = Assignment {
+    let assignment = LocalPartitionAssignment {
         epoch_write: EpochWrite::AtOnce,
         local: nodes[1],
         registration: &registration,
@@ -375,5 +384,5 @@ fn a_replica_whose_log_is_out_of_service_follows_nobody() {
     };
     assert!(open(1).is_ok());
     partition.log().lock().close().expect("closed");
-    assert!(matches!(open(2), Err(FollowFailure::OutOfService)));
+    assert!(matches!(open(2), Err(FollowPartitionError::OutOfService)));
 }

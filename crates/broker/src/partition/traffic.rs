@@ -3,25 +3,25 @@
 use std::sync::Arc;
 
 use metrics::names::traffic as names;
-use metrics::{Counter, Family, Labels, Page};
+use metrics::{Counter, LabelSet, MetricFamily, MetricsPage};
 
 /// The counters that the partitions of one topic share on this broker. They take no lock.
 #[derive(Debug, Default)]
-pub(crate) struct Traffic {
-    topic: Counts,
+pub(crate) struct BrokerTopicMetrics {
+    topic: TrafficCounters,
     broker: Arc<BrokerTraffic>,
 }
 
 /// The traffic of all topics, deleted ones included.
 #[derive(Debug, Default)]
 pub(crate) struct BrokerTraffic {
-    pub(crate) clients: Counts,
+    pub(crate) clients: TrafficCounters,
     replication_bytes_in: Counter,
     replication_bytes_out: Counter,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Counts {
+pub(crate) struct TrafficCounters {
     pub(crate) records_in: Counter,
     pub(crate) bytes_in: Counter,
     pub(crate) bytes_out: Counter,
@@ -32,9 +32,9 @@ pub(crate) struct Counts {
     failed_fetches: Counter,
 }
 
-type Field = fn(&Counts) -> &Counter;
+type Field = fn(&TrafficCounters) -> &Counter;
 
-const FAMILIES: [(&Family, Field); 8] = [
+const FAMILIES: [(&MetricFamily, Field); 8] = [
     (&names::RECORDS_IN, |it| &it.records_in),
     (&names::BYTES_IN, |it| &it.bytes_in),
     (&names::BYTES_OUT, |it| &it.bytes_out),
@@ -45,9 +45,9 @@ const FAMILIES: [(&Family, Field); 8] = [
     (&names::FAILED_FETCHES, |it| &it.failed_fetches),
 ];
 
-impl Traffic {
+impl BrokerTopicMetrics {
     pub(crate) fn new(broker: Arc<BrokerTraffic>) -> Self {
-        let topic = Counts::default();
+        let topic = TrafficCounters::default();
         Self { topic, broker }
     }
 
@@ -89,7 +89,7 @@ impl Traffic {
     }
 
     #[inline]
-    fn add(&self, field: impl Fn(&Counts) -> &Counter, count: usize) {
+    fn add(&self, field: impl Fn(&TrafficCounters) -> &Counter, count: usize) {
         if count > 0 {
             field(&self.topic).add_len(count);
             field(&self.broker.clients).add_len(count);
@@ -104,7 +104,11 @@ impl BrokerTraffic {
     }
 
     /// Writes the sums, and these topics.
-    pub(crate) fn write(&self, page: &mut Page<'_>, topics: &[(Labels, &Traffic)]) {
+    pub(crate) fn write(
+        &self,
+        page: &mut MetricsPage<'_>,
+        topics: &[(LabelSet, &BrokerTopicMetrics)],
+    ) {
         for (family, field) in FAMILIES {
             let mut samples = page.family(family);
             samples.add(&[], field(&self.clients).get());

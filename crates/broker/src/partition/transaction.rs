@@ -7,12 +7,12 @@
 //! The log rejects the guard if a marker has ended the transaction meanwhile. Records behind that marker would begin a
 //! hanging transaction, which no coordinator knows and which holds back the last stable offset for ever (KIP-890).
 
-use protocol::records::{Batch, Marker};
-use storage::{Admission, AppendError, Origin, Standing};
+use protocol::records::{Batch, TxnMarkerEntry};
+use storage::{AppendError, AppendOrigin, ProducerStatus, TxnVerification};
 use types::{ErrorCode, LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
 
 use super::Partition;
-use super::produce::{AppendFailure, Appended};
+use super::produce::{PartitionAppendError, PartitionAppendInfo};
 
 /// The state of a partition when its verification began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ impl UnverifiedPartition {
     pub(crate) const fn confirmed(self, bumps_epoch: bool) -> VerificationGuard {
         let asked_at = self.log_end_offset;
         VerificationGuard {
-            admission: Admission::Verified {
+            admission: TxnVerification::Verified {
                 asked_at,
                 bumps_epoch,
             },
@@ -40,7 +40,7 @@ impl UnverifiedPartition {
 /// Permits a transactional batch to be appended to a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct VerificationGuard {
-    pub(super) admission: Admission,
+    pub(super) admission: TxnVerification,
     /// The guard is valid only if this broker has led without a break since this epoch. `NONE` sets no condition.
     pub(super) elected_epoch: LeaderEpoch,
 }
@@ -48,18 +48,18 @@ pub(crate) struct VerificationGuard {
 impl VerificationGuard {
     /// Valid only for a transaction that is already open in the partition.
     pub(crate) const UNASKED: Self = Self {
-        admission: Admission::Unasked,
+        admission: TxnVerification::Unasked,
         elected_epoch: LeaderEpoch::NONE,
     };
     /// This broker did not lead the partition when verification began. If it does by now, the producer still gets a
     /// retriable error, because the log would reject the unverified batch with a fatal one.
     pub(crate) const NOT_LED: Self = Self {
-        admission: Admission::Unasked,
+        admission: TxnVerification::Unasked,
         elected_epoch: LeaderEpoch(i32::MAX),
     };
     /// `transaction.partition.verification.enable` is off.
     pub(crate) const UNCHECKED: Self = Self {
-        admission: Admission::Unchecked,
+        admission: TxnVerification::Unchecked,
         elected_epoch: LeaderEpoch::NONE,
     };
 }
@@ -81,7 +81,7 @@ impl Partition {
             .ok_or(VerificationGuard::NOT_LED)?
             .since();
         let log = self.log.lock();
-        let Standing::Outside { coordinator_epoch } = log.standing(producer) else {
+        let ProducerStatus::Outside { coordinator_epoch } = log.producer_status(producer) else {
             return Err(VerificationGuard {
                 elected_epoch,
                 ..VerificationGuard::UNASKED
@@ -115,11 +115,11 @@ impl Partition {
         batch: Batch,
         elected_epoch: LeaderEpoch,
         guard: VerificationGuard,
-    ) -> Result<Appended, AppendFailure> {
+    ) -> Result<PartitionAppendInfo, PartitionAppendError> {
         if guard.elected_epoch.is_known() && guard.elected_epoch != elected_epoch {
-            return Err(AppendFailure::NotLeader);
+            return Err(PartitionAppendError::NotLeader);
         }
-        self.append_from(Origin::Groups(guard.admission), batch, elected_epoch)
+        self.append_from(AppendOrigin::Groups(guard.admission), batch, elected_epoch)
     }
 
     /// As [`Partition::append_own`], for the marker that ends a transaction. `elected_epoch` may be `NONE`.
@@ -128,20 +128,20 @@ impl Partition {
     /// The code for the coordinator; nothing was appended.
     pub(crate) fn append_marker(
         &self,
-        marker: Marker,
+        marker: TxnMarkerEntry,
         elected_epoch: LeaderEpoch,
         now_ms: TimestampMs,
-    ) -> Result<Appended, ErrorCode> {
+    ) -> Result<PartitionAppendInfo, ErrorCode> {
         let batch = marker
             .to_batch(now_ms)
             .map_err(|_never| ErrorCode::UnknownServerError)?;
-        let origin = Origin::Marker {
+        let origin = AppendOrigin::Marker {
             bumps_epoch: marker.bumps_epoch,
         };
         self.append_from(origin, batch, elected_epoch)
             .map_err(|failure| match failure {
-                AppendFailure::TooFewInSync => ErrorCode::NotEnoughReplicas,
-                AppendFailure::Log { error, .. } => match error {
+                PartitionAppendError::TooFewInSync => ErrorCode::NotEnoughReplicas,
+                PartitionAppendError::Log { error, .. } => match error {
                     AppendError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
                     AppendError::CoordinatorFenced { .. } => {
                         ErrorCode::TransactionCoordinatorFenced

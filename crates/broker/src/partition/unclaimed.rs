@@ -18,9 +18,9 @@ use crate::state::BrokerState;
 
 /// The unclaimed logs, nearly always none. No other lock is taken while this one is held.
 #[derive(Debug, Default)]
-pub(crate) struct Unclaimed(Mutex<BTreeMap<PartitionKey, TopicPartition>>);
+pub(crate) struct UnclaimedLogs(Mutex<BTreeMap<PartitionKey, TopicPartition>>);
 
-impl Unclaimed {
+impl UnclaimedLogs {
     pub(crate) fn add(&self, partition: PartitionKey, name: TopicPartition) {
         self.0.lock().insert(partition, name);
     }
@@ -56,7 +56,7 @@ impl BrokerState {
                     "stray log set aside: this broker is not a replica of the partition"
                 );
                 if let Some(event) = local_events::set_aside(self.node_id(), &name, &offsets) {
-                    self.events.tell(event);
+                    self.events.record(event);
                 }
             }
             Err(error) => error!(partition = %name, %error, "cannot set the log aside"),

@@ -1,6 +1,6 @@
 //! The requests that wait at a partition, which Kafka keeps in its purgatory: [`PendingAcks`] for the in-sync replicas
 //! (`DelayedProduce`), [`FetchWait`] for more bytes (`DelayedFetch`), and [`DeletionWait`] for the followers' log start
-//! offsets (`DelayedDeleteRecords`). Their timeouts are in [`crate::executor::timers`].
+//! offsets (`DelayedDeleteRecords`). Their timeouts are in [`crate::executor::purgatory`].
 //!
 //! ```text
 //!  request ── PendingAcks ◄── Wait(up to 120) ── partition A: 100 … 120 … 130   front first,
@@ -24,7 +24,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use types::Offset;
 
-use crate::executor::timers::Expire;
+use crate::executor::purgatory::DelayedOperation;
 
 /// How one partition's wait ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl PendingAcks {
     }
 }
 
-impl Expire for PendingAcks {
+impl DelayedOperation for PendingAcks {
     fn expire(&self) {
         let mut inner = self.inner.lock();
         for slot in &mut inner.outcomes {
@@ -219,7 +219,7 @@ impl Wanted {
     }
 }
 
-impl Expire for FetchWait {
+impl DelayedOperation for FetchWait {
     fn expire(&self) {
         self.wake();
     }
@@ -227,13 +227,13 @@ impl Expire for FetchWait {
 
 /// The fetches that watch one partition, under its lock.
 #[derive(Debug, Default)]
-pub(super) struct Watchers {
+pub(super) struct FetchWatchers {
     waits: Vec<Arc<FetchWait>>,
     /// Bytes appended that are not readable yet.
     unread_bytes: usize,
 }
 
-impl Watchers {
+impl FetchWatchers {
     pub(super) fn add(&mut self, wait: Arc<FetchWait>) {
         self.waits.push(wait);
     }
@@ -308,11 +308,11 @@ impl DeletionWait {
 
 /// The requests that wait at one partition, under its lock. Nearly always none.
 #[derive(Debug, Default)]
-pub(super) struct Deletions {
+pub(super) struct DeletionWaiters {
     waits: Vec<Arc<DeletionWait>>,
 }
 
-impl Deletions {
+impl DeletionWaiters {
     pub(super) fn add(&mut self, wait: Arc<DeletionWait>) {
         self.waits.push(wait);
     }
@@ -417,7 +417,7 @@ mod tests {
     #[test]
     fn bytes_of_several_partitions_add_up() {
         let (wait, mut woken) = FetchWait::new(100);
-        let mut partitions = [Watchers::default(), Watchers::default()];
+        let mut partitions = [FetchWatchers::default(), FetchWatchers::default()];
         for partition in &mut partitions {
             partition.add(Arc::clone(&wait));
         }
@@ -433,7 +433,7 @@ mod tests {
     #[test]
     fn a_watcher_that_left_is_not_told() {
         let (wait, mut woken) = FetchWait::new(1);
-        let mut watchers = Watchers::default();
+        let mut watchers = FetchWatchers::default();
         watchers.add(Arc::clone(&wait));
         watchers.remove(&wait);
         watchers.wake_all();

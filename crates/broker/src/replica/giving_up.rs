@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use metadata::MetadataImage;
 use replication::PartitionKey;
-use rpc::alter_partitions::{IsrMember, PartitionAnswer, PartitionUpdate};
-use rpc::{Error, PartitionRefusal};
+use rpc::alter_partitions::{AlterPartitionOutcome, IsrMember, PartitionUpdate};
+use rpc::{AlterPartitionError, Error};
 use tracing::{info, warn};
 use types::{BrokerEpoch, NodeId};
 
@@ -50,7 +50,7 @@ fn request(
 
 /// Asks once for other leaders of these partitions; `send` takes the request to a controller. Where that changes
 /// nothing, this broker goes on as before.
-pub(crate) async fn give_up<F: Future<Output = Result<Vec<PartitionAnswer>, Error>>>(
+pub(crate) async fn give_up<F: Future<Output = Result<Vec<AlterPartitionOutcome>, Error>>>(
     state: &BrokerState,
     partitions: &[PartitionKey],
     send: impl FnOnce(Vec<PartitionUpdate>) -> F,
@@ -107,12 +107,12 @@ fn prepare(
 }
 
 /// Whether another replica leads by now, which the metadata are about to tell.
-fn is_replaced(state: &BrokerState, answer: &PartitionAnswer) -> bool {
+fn is_replaced(state: &BrokerState, answer: &AlterPartitionOutcome) -> bool {
     match answer {
         Ok(changed) => changed.leader != Some(state.node_id()),
-        Err(refusal) => matches!(
-            refusal,
-            PartitionRefusal::NotLeader | PartitionRefusal::FencedLeaderEpoch
+        Err(error) => matches!(
+            error,
+            AlterPartitionError::NotLeader | AlterPartitionError::FencedLeaderEpoch
         ),
     }
 }

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use metadata::PartitionRegistration;
 use parking_lot::Mutex;
-use replication::{Answer, IsrWatch, Limits, PartitionKey, Proposal};
+use replication::{IsrLimits, IsrProposal, IsrProposalFailure, IsrWatch, PartitionKey};
 use rpc::Error;
-use rpc::alter_partitions::{IsrMember, PartitionAnswer, PartitionUpdate, UPDATES_MAX};
+use rpc::alter_partitions::{AlterPartitionOutcome, IsrMember, PartitionUpdate, UPDATES_MAX};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
 use tokio_util::sync::CancellationToken;
@@ -21,7 +21,7 @@ use types::{BrokerEpoch, ErrorCode, NodeId, PartitionEpoch};
 
 use crate::error::BrokerError;
 use crate::partition::Partition;
-use crate::partition::map::Partitions;
+use crate::partition::map::LocalPartitions;
 use crate::replica::giving_up::give_up;
 use crate::state::BrokerState;
 
@@ -40,7 +40,7 @@ const LINES_MAX: usize = 20;
 /// A proposal and its partition.
 struct Asked {
     partition: Arc<Partition>,
-    proposal: Proposal,
+    proposal: IsrProposal,
 }
 
 /// Keeps the ISRs of all partitions led here as they should be, until `stop`.
@@ -122,7 +122,7 @@ fn proposals(
 ) -> (Vec<Asked>, Vec<PartitionUpdate>) {
     let mut unfit = Vec::new();
     let lag_max = state.config.replication.replica_lag_time_max;
-    let limits = Limits {
+    let limits = IsrLimits {
         lag_max,
         disconnected_max: lag_max.min(DISCONNECTED_MAX),
     };
@@ -207,7 +207,7 @@ impl Reported {
     }
 
     /// Adds what was not refused. Returns how many partitions were not in it in their present epoch.
-    fn count_new(&mut self, unfit: &[PartitionUpdate], answers: &[PartitionAnswer]) -> usize {
+    fn count_new(&mut self, unfit: &[PartitionUpdate], answers: &[AlterPartitionOutcome]) -> usize {
         let answered = unfit.iter().zip(answers);
         let taken = answered.filter(|(_, answer)| answer.is_ok());
         let new = taken.filter(|(update, _)| {
@@ -223,10 +223,10 @@ impl Reported {
 /// A request may be refused as a whole because of one proposal in it. That one is found by halves, so that the
 /// others get their answers, and returned: it may have been applied before, so it stays in flight and is to be asked
 /// again later.
-async fn ask<F: Future<Output = Result<Vec<PartitionAnswer>, Error>>>(
+async fn ask<F: Future<Output = Result<Vec<AlterPartitionOutcome>, Error>>>(
     asked: Vec<Asked>,
     send: impl Fn(Vec<PartitionUpdate>) -> F,
-    on_answer: impl Fn(&Asked, PartitionAnswer),
+    on_answer: impl Fn(&Asked, AlterPartitionOutcome),
 ) -> Vec<Asked> {
     let mut refused = Vec::new();
     let mut requests = vec![asked];
@@ -291,7 +291,7 @@ fn update(one: &Asked) -> PartitionUpdate {
 fn on_answer(
     state: &BrokerState,
     one: &Asked,
-    answer: PartitionAnswer,
+    answer: AlterPartitionOutcome,
     changed_count: &AtomicUsize,
 ) {
     let partition = one.partition.topic_partition();
@@ -305,15 +305,15 @@ fn on_answer(
             }
             // It counts once the image brings it: with fewer in sync the high watermark may move only
             // under the `min.insync.replicas` that the controller decided under, and that may be news.
-            Answer::Unknown
+            IsrProposalFailure::Unknown
         }
         Err(refusal) => {
             let proposed: Vec<NodeId> = one.proposal.isr.iter().map(|(node, _)| *node).collect();
             debug!(%partition, %refusal, proposed = %list(&proposed), "isr change failed");
             if refusal.proves_not_applied() {
-                Answer::NotApplied
+                IsrProposalFailure::NotApplied
             } else {
-                Answer::Unknown
+                IsrProposalFailure::Unknown
             }
         }
     };
@@ -373,7 +373,7 @@ impl IsrQueue {
         given_up.into_iter().collect()
     }
 
-    pub(super) fn take(&self, all: &Partitions, now: Duration) -> Vec<Arc<Partition>> {
+    pub(super) fn take(&self, all: &LocalPartitions, now: Duration) -> Vec<Arc<Partition>> {
         let (mut partitions, everything) = {
             let mut wanted = self.wanted.lock();
             let partitions = std::mem::take(&mut wanted.partitions);
@@ -386,15 +386,19 @@ impl IsrQueue {
     }
 
     /// The partitions whose ISR may change by time alone.
-    fn watched(&self, all: &Partitions, now: Duration) -> impl Iterator<Item = Arc<Partition>> {
-        let watched = self.watch.begin_look(now).into_iter();
+    fn watched(
+        &self,
+        all: &LocalPartitions,
+        now: Duration,
+    ) -> impl Iterator<Item = Arc<Partition>> {
+        let watched = self.watch.begin_check(now).into_iter();
         watched.filter_map(|(topic_id, index)| all.get(topic_id, index))
     }
 
     /// The partitions for the periodic check with this number.
     pub(super) fn turn(
         &self,
-        all: &Partitions,
+        all: &LocalPartitions,
         now: Duration,
         number: usize,
     ) -> Vec<Arc<Partition>> {

@@ -10,16 +10,16 @@
 //! one task for all ISRs. None per partition, and no timer per partition. What holds is decided by the
 //! `replication` crate, under the partition's lock; this module moves bytes and marks.
 
-mod conversation;
 mod directories;
 mod giving_up;
 mod isr;
 mod lazy_timer;
+mod leader_stream;
+mod log_reports;
 mod peers;
 mod receiver;
 pub(crate) mod recovery;
 mod sender;
-mod tell_logs;
 mod throttle;
 
 use std::sync::Arc;
@@ -29,8 +29,8 @@ use replication::SessionId;
 
 use self::directories::DirectoryQueue;
 use self::isr::IsrQueue;
-use self::peers::Peers;
-use self::throttle::Throttle;
+use self::peers::FollowerPeers;
+use self::throttle::ReplicationQuotaManager;
 use crate::partition::TailBudget;
 
 pub(crate) use directories::assign_directories;
@@ -39,35 +39,35 @@ pub(crate) use giving_up::give_up;
 pub(crate) use isr::keep_isrs;
 #[cfg(test)]
 pub(crate) use isr::unfit_heirs;
+pub(crate) use log_reports::tell_logs;
 pub(crate) use peers::ChangedPartitions;
 pub(crate) use receiver::receive;
 pub(crate) use sender::send_to_followers;
-pub(crate) use tell_logs::tell_logs;
 
 /// Bytes of recent appends that all partitions keep for their followers.
 const TAIL_BYTES_MAX: usize = 64 << 20;
 
 /// The state that the replication tasks of a broker share.
 #[derive(Debug)]
-pub(crate) struct Replication {
-    pub(crate) peers: Peers,
+pub(crate) struct ReplicationState {
+    pub(crate) peers: FollowerPeers,
     pub(crate) isr: IsrQueue,
     pub(crate) directories: DirectoryQueue,
     pub(crate) tail_budget: Arc<TailBudget>,
-    leader_throttle: Throttle,
-    follower_throttle: Throttle,
+    leader_throttle: ReplicationQuotaManager,
+    follower_throttle: ReplicationQuotaManager,
     next_session: AtomicU64,
 }
 
-impl Replication {
+impl ReplicationState {
     pub(crate) fn new() -> Self {
         Self {
-            peers: Peers::default(),
+            peers: FollowerPeers::default(),
             isr: IsrQueue::default(),
             directories: DirectoryQueue::default(),
             tail_budget: TailBudget::new(TAIL_BYTES_MAX),
-            leader_throttle: Throttle::of_leader(),
-            follower_throttle: Throttle::of_follower(),
+            leader_throttle: ReplicationQuotaManager::of_leader(),
+            follower_throttle: ReplicationQuotaManager::of_follower(),
             next_session: AtomicU64::new(1),
         }
     }

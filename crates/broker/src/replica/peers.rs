@@ -5,25 +5,25 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use replication::PartitionKey;
-use rpc::replication::Lane;
+use rpc::replication::ReplicationLane;
 use tokio::sync::Notify;
 use types::NodeId;
 
-use crate::partition::{Partition, Wakeup};
+use crate::partition::{Partition, TaskWakeup};
 
 /// A follower broker, as one lane to it. Lives as long as the broker.
 #[derive(Debug)]
-pub(crate) struct Peer {
+pub(crate) struct FollowerPeer {
     pub(super) follower: NodeId,
-    pub(super) lane: Lane,
+    pub(super) lane: ReplicationLane,
     /// At most each partition once.
     touched: Mutex<HashMap<PartitionKey, Arc<Partition>>>,
     /// One task listens.
-    pub(super) wakeup: Arc<Wakeup>,
+    pub(super) wakeup: Arc<TaskWakeup>,
 }
 
-impl Peer {
-    fn new(follower: NodeId, lane: Lane) -> Arc<Self> {
+impl FollowerPeer {
+    fn new(follower: NodeId, lane: ReplicationLane) -> Arc<Self> {
         Arc::new(Self {
             follower,
             lane,
@@ -54,27 +54,27 @@ impl Peer {
 
 /// All followers.
 #[derive(Debug, Default)]
-pub(crate) struct Peers {
+pub(crate) struct FollowerPeers {
     lanes: Mutex<BTreeMap<NodeId, Lanes>>,
     /// Lanes without a task.
-    new: Mutex<Vec<Arc<Peer>>>,
+    new: Mutex<Vec<Arc<FollowerPeer>>>,
     pub(super) wakeup: Notify,
 }
 
 #[derive(Clone, Debug)]
 struct Lanes {
-    live: Arc<Peer>,
-    catch_up: Arc<Peer>,
+    live: Arc<FollowerPeer>,
+    catch_up: Arc<FollowerPeer>,
 }
 
-impl Peers {
+impl FollowerPeers {
     /// The lane to a follower; its task starts if there is none.
-    pub(super) fn lane(&self, follower: NodeId, lane: Lane) -> Arc<Peer> {
+    pub(super) fn lane(&self, follower: NodeId, lane: ReplicationLane) -> Arc<FollowerPeer> {
         let mut lanes = self.lanes.lock();
         let found = lanes.entry(follower).or_insert_with(|| {
             let lanes = Lanes {
-                live: Peer::new(follower, Lane::Live),
-                catch_up: Peer::new(follower, Lane::CatchUp),
+                live: FollowerPeer::new(follower, ReplicationLane::Live),
+                catch_up: FollowerPeer::new(follower, ReplicationLane::CatchUp),
             };
             let both = [Arc::clone(&lanes.live), Arc::clone(&lanes.catch_up)];
             self.new.lock().extend(both);
@@ -82,12 +82,12 @@ impl Peers {
             lanes
         });
         match lane {
-            Lane::Live => Arc::clone(&found.live),
-            Lane::CatchUp => Arc::clone(&found.catch_up),
+            ReplicationLane::Live => Arc::clone(&found.live),
+            ReplicationLane::CatchUp => Arc::clone(&found.catch_up),
         }
     }
 
-    pub(super) fn take_new(&self) -> Vec<Arc<Peer>> {
+    pub(super) fn take_new(&self) -> Vec<Arc<FollowerPeer>> {
         std::mem::take(&mut *self.new.lock())
     }
 
@@ -119,9 +119,9 @@ impl ChangedPartitions {
     }
 
     /// Tells the connections, after the image is there to be seen.
-    pub(crate) fn tell(self, peers: &Peers) {
+    pub(crate) fn tell(self, peers: &FollowerPeers) {
         for (follower, partitions) in self.partitions {
-            let peer = peers.lane(follower, Lane::Live);
+            let peer = peers.lane(follower, ReplicationLane::Live);
             let mut touched = peer.touched.lock();
             for partition in partitions {
                 touched.insert(partition.key(), partition);

@@ -17,10 +17,10 @@ use std::task::Poll;
 
 use bytes::Bytes;
 use protocol::records::joined;
-use replication::{Cut, OnDisk, Receiver};
+use replication::{LogCut, PendingLogCut, ReplicationReceiver};
 use rpc::replication::{
-    AckSender, Broken, Closed, FollowerFrame, FrameReceiver, Incoming, Lane, LeaderFrame,
-    ToFollower, Welcome,
+    AckSender, FollowerFrame, FrameReceiver, IncomingStream, LeaderFrame, ReplicationLane,
+    ReplicationStreamError, StreamClosedError, StreamWelcome, WireMessageToFollower,
 };
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, yield_now};
@@ -30,10 +30,10 @@ use tracing::{debug, info, warn};
 
 use crate::error::BrokerError;
 use crate::executor::workers::run_blocking;
-use crate::partition::{FollowFailure, LateAcks, Partition};
+use crate::partition::{FollowPartitionError, LateAcks, Partition};
 use crate::replica::lazy_timer::LazyTimer;
 use crate::state::BrokerState;
-use followed::FollowedHere;
+use followed::StreamFollowerPartitions;
 
 /// After so many record bytes, or frames, the leader is answered, whatever else has come.
 const ANSWERED_BYTES: usize = 64 << 10;
@@ -51,7 +51,7 @@ const REFUSED: &str = "this broker does not take the stream";
 /// [`BrokerError::Panicked`].
 pub(crate) async fn receive(
     state: Arc<BrokerState>,
-    mut incoming: mpsc::Receiver<Incoming>,
+    mut incoming: mpsc::Receiver<IncomingStream>,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
     let mut tasks = JoinSet::new();
@@ -80,15 +80,19 @@ pub(crate) async fn receive(
     Ok(())
 }
 
-async fn serve(state: Arc<BrokerState>, stream: Incoming, stop: CancellationToken) {
+async fn serve(state: Arc<BrokerState>, stream: IncomingStream, stop: CancellationToken) {
     let (leader, lane) = (stream.hello().leader, stream.hello().lane);
     let leader_broker_epoch = stream.hello().leader_broker_epoch;
     debug!(%leader, ?lane, "leader replicates to this broker");
-    let (acks, frames) = stream.accept(Welcome {});
+    let (acks, frames) = stream.accept(StreamWelcome {});
     let late_acks = Arc::<LateAcks>::default();
     let mut stream = FromLeader {
-        receiver: Receiver::default(),
-        followed: FollowedHere::new(state, (leader, leader_broker_epoch), Arc::clone(&late_acks)),
+        receiver: ReplicationReceiver::default(),
+        followed: StreamFollowerPartitions::new(
+            state,
+            (leader, leader_broker_epoch),
+            Arc::clone(&late_acks),
+        ),
         lane,
         late_acks,
         began: Instant::now(),
@@ -98,7 +102,7 @@ async fn serve(state: Arc<BrokerState>, stream: Incoming, stop: CancellationToke
         () = stop.cancelled() => None,
         ended = stream.run(acks, frames) => Some(ended),
     };
-    if let Some(Ended::Broken(Broken::Failed(_))) = &ended {
+    if let Some(Ended::Broken(ReplicationStreamError::Failed(_))) = &ended {
         let state = stream.followed.state();
         state
             .recently_lost
@@ -106,7 +110,9 @@ async fn serve(state: Arc<BrokerState>, stream: Incoming, stop: CancellationToke
     }
     stream.receiver.end(&mut stream.followed);
     match ended {
-        None | Some(Ended::Broken(Broken::Ended)) => debug!(%leader, ?lane, "stream has ended"),
+        None | Some(Ended::Broken(ReplicationStreamError::Ended)) => {
+            debug!(%leader, ?lane, "stream has ended");
+        }
         Some(reason) => info!(%leader, ?lane, %reason, "leader's replication stream has ended"),
     }
 }
@@ -122,16 +128,16 @@ fn come<T>(polled: Poll<T>) -> Option<T> {
 #[derive(Debug, thiserror::Error)]
 enum Ended {
     #[error(transparent)]
-    Broken(#[from] Broken),
+    Broken(#[from] ReplicationStreamError),
     #[error(transparent)]
-    Closed(#[from] Closed),
+    Closed(#[from] StreamClosedError),
 }
 
 /// The follower's end of one stream. Owned by one task.
 struct FromLeader {
-    receiver: Receiver<Arc<Partition>>,
-    followed: FollowedHere,
-    lane: Lane,
+    receiver: ReplicationReceiver<Arc<Partition>>,
+    followed: StreamFollowerPartitions,
+    lane: ReplicationLane,
     late_acks: Arc<LateAcks>,
     began: Instant,
     /// Since other tasks were last made to run.
@@ -168,9 +174,9 @@ impl FromLeader {
     /// Acts on a frame, and on those that have come with it, so that one answer does for all.
     async fn on_frames(
         &mut self,
-        first: Result<LeaderFrame, Broken>,
+        first: Result<LeaderFrame, ReplicationStreamError>,
         frames: &mut FrameReceiver,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), ReplicationStreamError> {
         let (mut next, mut bytes, mut count) = (Some(first), 0, 0);
         while let Some(frame) = next {
             let frame = frame?;
@@ -189,8 +195,8 @@ impl FromLeader {
     }
 
     /// Acts on one message. What has to wait for the disk is awaited: the messages behind it build on it.
-    async fn on_message(&mut self, mut message: ToFollower) {
-        if let ToFollower::Append {
+    async fn on_message(&mut self, mut message: WireMessageToFollower) {
+        if let WireMessageToFollower::Append {
             handle, batches, ..
         } = &mut message
         {
@@ -207,23 +213,24 @@ impl FromLeader {
         }
     }
 
-    async fn carry_out(&mut self, work: Option<OnDisk<Arc<Partition>>>) {
+    async fn carry_out(&mut self, work: Option<PendingLogCut<Arc<Partition>>>) {
         let Some(work) = work else {
             return;
         };
         let (handle, partition) = (work.handle, Arc::clone(&work.partition));
         let worked = run_blocking(move || match work.cut {
-            Cut::Truncate {
+            LogCut::Truncate {
                 leader_epoch,
                 end_offset,
             } => work
                 .partition
                 .truncate(work.session, leader_epoch, end_offset),
-            Cut::StartAt { offset } => work.partition.start_at(work.session, offset),
-            Cut::CopyFrom { offset } => work.partition.copy_anew(work.session, offset),
+            LogCut::StartAt { offset } => work.partition.start_at(work.session, offset),
+            LogCut::CopyFrom { offset } => work.partition.recopy(work.session, offset),
         });
         let worked = worked.await;
-        let worked = worked.unwrap_or_else(|error| Err(FollowFailure::Storage(error.to_string())));
+        let worked =
+            worked.unwrap_or_else(|error| Err(FollowPartitionError::Storage(error.to_string())));
         let done = worked.map_err(|failure| self.followed.reason_of(&partition, &failure));
         self.receiver.on_done(&mut self.followed, handle, done);
     }
@@ -248,7 +255,7 @@ impl FromLeader {
     /// On the lane for replicas that are behind: waits as long as the quota says. The leader stops by
     /// itself once its window is full.
     async fn throttle(&self, handle: u32, bytes: usize) {
-        if self.lane != Lane::CatchUp {
+        if self.lane != ReplicationLane::CatchUp {
             return;
         }
         let Some(partition) = self.receiver.partition(handle) else {

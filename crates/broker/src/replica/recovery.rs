@@ -3,7 +3,7 @@
 use metadata::MetadataImage;
 use metadata::recovery::RecoveryState;
 use parking_lot::Mutex;
-use storage::{LogDirs, Restart};
+use storage::{LogDirs, RestartKind};
 use types::NodeId;
 
 /// What this broker contributes to log recovery, and what it has learned about it.
@@ -24,7 +24,7 @@ impl BrokerRecovery {
             .filter_map(|text| RecoveryState::parse(text))
             .collect();
         let directories = log_dirs.status().into_iter().map(|dir| dir.directory_id);
-        let is_lossy = log_dirs.restart() == Restart::MachineCrash;
+        let is_lossy = log_dirs.restart() == RestartKind::MachineCrash;
         let mut state = RecoveryState::at_start(&copies, directories.collect(), is_lossy);
         state.add_brokers(image);
         state.remove_outdated(image, local);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rpc::replication::{Broken, DialError, Hello, Token, dial};
+use rpc::replication::{DialError, IncarnationToken, ReplicationStreamError, StreamHello, dial};
 use rpc::transport::TransportConfig;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -11,10 +11,10 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use types::BrokerEpoch;
 
-use super::conversation::{Conversation, Ended};
-use super::peers::Peer;
+use super::leader_stream::{LeaderStream, LeaderStreamEnd};
+use super::peers::FollowerPeer;
 use crate::error::BrokerError;
-use crate::partition::Connection;
+use crate::partition::FollowerConnection;
 use crate::peers::address_of;
 use crate::state::BrokerState;
 
@@ -54,23 +54,23 @@ pub(crate) async fn send_to_followers(
 struct Target {
     address: String,
     broker_epoch: BrokerEpoch,
-    token: Token,
+    token: IncarnationToken,
 }
 
 impl Target {
     /// The follower as the image knows it.
-    fn of(state: &BrokerState, peer: &Peer) -> Option<Self> {
+    fn of(state: &BrokerState, peer: &FollowerPeer) -> Option<Self> {
         let image = state.image();
         let broker = image.broker(peer.follower)?;
         Some(Self {
             address: address_of(broker, &state.config.listeners.inter_broker_name)?,
             broker_epoch: broker.epoch,
-            token: Token::of(broker.incarnation),
+            token: IncarnationToken::of(broker.incarnation),
         })
     }
 }
 
-async fn run(state: Arc<BrokerState>, peer: Arc<Peer>, stop: CancellationToken) {
+async fn run(state: Arc<BrokerState>, peer: Arc<FollowerPeer>, stop: CancellationToken) {
     let mut pause = Pause::default();
     loop {
         let target = tokio::select! {
@@ -91,25 +91,25 @@ async fn run(state: Arc<BrokerState>, peer: Arc<Peer>, stop: CancellationToken) 
 }
 
 /// Waits until there is something to say to that follower, and a place to say it.
-async fn wait_for_work(state: &BrokerState, peer: &Peer) -> Target {
+async fn wait_for_work(state: &BrokerState, peer: &FollowerPeer) -> Target {
     let target = || peer.has_work().then(|| Target::of(state, peer)).flatten();
     peer.wakeup.until(target).await
 }
 
 /// Waits until the image knows another process under the follower's id.
-async fn wait_for_another(state: &BrokerState, peer: &Peer, target: &Target) {
+async fn wait_for_another(state: &BrokerState, peer: &FollowerPeer, target: &Target) {
     let is_another = || Target::of(state, peer).is_some_and(|now| now != *target);
     peer.wakeup.until(|| is_another().then_some(())).await;
 }
 
 async fn connect_and_talk(
     state: &Arc<BrokerState>,
-    peer: &Arc<Peer>,
+    peer: &Arc<FollowerPeer>,
     target: &Target,
     pause: &mut Pause,
 ) {
     let (follower, lane) = (peer.follower, peer.lane);
-    let hello = Hello {
+    let hello = StreamHello {
         cluster_id: state.cluster_id().to_owned(),
         leader: state.node_id(),
         leader_broker_epoch: state.broker_epoch(),
@@ -143,21 +143,21 @@ async fn connect_and_talk(
     };
     debug!(%follower, ?lane, address = target.address, "replicating to follower");
     let wakeup = Arc::clone(&peer.wakeup);
-    let connection = Connection::new(follower, target.broker_epoch, lane, wakeup);
-    let mut conversation = Conversation::new(Arc::clone(state), Arc::clone(peer), connection);
+    let connection = FollowerConnection::new(follower, target.broker_epoch, lane, wakeup);
+    let mut conversation = LeaderStream::new(Arc::clone(state), Arc::clone(peer), connection);
     let began = Instant::now();
     let ended = conversation.run(frames, acks).await;
-    if let Ended::Broken(Broken::Failed(_)) = &ended {
+    if let LeaderStreamEnd::Broken(ReplicationStreamError::Failed(_)) = &ended {
         state
             .recently_lost
             .on_broken(follower, state.clock.monotonic());
     }
     conversation.end();
-    if began.elapsed() > GOOD_AFTER || matches!(ended, Ended::Done) {
+    if began.elapsed() > GOOD_AFTER || matches!(ended, LeaderStreamEnd::Done) {
         *pause = Pause::default();
     }
     match ended {
-        Ended::Done => debug!(%follower, ?lane, "follower has caught up"),
+        LeaderStreamEnd::Done => debug!(%follower, ?lane, "follower has caught up"),
         _ => info!(%follower, ?lane, reason = %ended, "replication stream has ended"),
     }
 }

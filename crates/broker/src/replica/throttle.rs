@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use metadata::{MetadataImage, ResourceKind};
+use metadata::{ConfigResourceType, MetadataImage};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::{NodeId, TopicPartition};
@@ -18,7 +18,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// One side's quota on this broker. Shared by all streams; a leaf lock.
 #[derive(Debug)]
-pub(crate) struct Throttle {
+pub(crate) struct ReplicationQuotaManager {
     rate_key: &'static str,
     replicas_key: &'static str,
     debt: Mutex<Option<Debt>>,
@@ -31,7 +31,7 @@ struct Debt {
     since: Instant,
 }
 
-impl Throttle {
+impl ReplicationQuotaManager {
     pub(super) fn of_leader() -> Self {
         Self {
             rate_key: "leader.replication.throttled.rate",
@@ -96,7 +96,11 @@ impl Throttle {
         partition: &TopicPartition,
     ) -> Option<u64> {
         let image = metadata_cache.newest();
-        let replicas = image.config(ResourceKind::Topic, &partition.topic, self.replicas_key)?;
+        let replicas = image.config(
+            ConfigResourceType::Topic,
+            &partition.topic,
+            self.replicas_key,
+        )?;
         if !names(replicas, partition.partition, node) {
             return None;
         }
@@ -106,8 +110,8 @@ impl Throttle {
 
 fn broker_config<'a>(image: &'a MetadataImage, node: NodeId, key: &str) -> Option<&'a str> {
     image
-        .config(ResourceKind::Broker, &node.to_string(), key)
-        .or_else(|| image.config(ResourceKind::Broker, "", key))
+        .config(ConfigResourceType::Broker, &node.to_string(), key)
+        .or_else(|| image.config(ConfigResourceType::Broker, "", key))
 }
 
 /// Whether a list such as `0:1,0:2`, or `*`, names the replica.

@@ -6,17 +6,19 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use registry::{Decision, Record, Reply, TOPIC};
+use registry::{RegistryDecision, RegistryRecord, RegistryResponse, TOPIC};
 use security::Principal;
-use security::acl::Guard;
+use security::acl::Authorizer;
 use tracing::{error, info, warn};
 use types::LeaderEpoch;
 
-use super::question::{RegistryCallError, RegistryRequest, encode, refusal};
+use super::question::{ForwardedRegistryRequest, RegistryCallError, encode, refusal};
 use super::topic;
 use crate::access::ClientIdentity;
 use crate::coordinators::runtime::{ShardLoadError, batch_of};
-use crate::partition::{AckOutcome, Appended, Commit, MayNot, Partition, PendingAcks};
+use crate::partition::{
+    AckOutcome, AppendPrecheckError, CommitWait, Partition, PartitionAppendInfo, PendingAcks,
+};
 use crate::state::BrokerState;
 
 /// `is_patient`: the caller can still wait for a leader that is sure of its state.
@@ -25,7 +27,7 @@ use crate::state::BrokerState;
 /// A change may still be committed after the future is dropped.
 pub(super) async fn answer(
     state: &Arc<BrokerState>,
-    question: Arc<RegistryRequest>,
+    question: Arc<ForwardedRegistryRequest>,
     is_patient: bool,
 ) -> Result<Bytes, RegistryCallError> {
     let registry = &state.schema_registry;
@@ -57,7 +59,7 @@ pub(super) async fn answer(
         return Ok(reply);
     };
     let (pending, done) = PendingAcks::new(1);
-    if let Commit::Over(outcome) = partition.wait_for_commit(&appended, &pending, 0) {
+    if let CommitWait::Over(outcome) = partition.wait_for_commit(&appended, &pending, 0) {
         pending.complete(0, outcome);
     }
     match done.await.as_deref() {
@@ -78,9 +80,9 @@ pub(super) async fn answer(
 fn decide(
     state: &BrokerState,
     partition: &Arc<Partition>,
-    question: &RegistryRequest,
+    question: &ForwardedRegistryRequest,
     is_patient: bool,
-) -> Result<(Bytes, Option<Appended>), RegistryCallError> {
+) -> Result<(Bytes, Option<PartitionAppendInfo>), RegistryCallError> {
     let mut slot = state.schema_registry.loaded.lock();
     let loaded =
         match (state.schema_registry).catch_up(&mut slot, partition, state.clock.monotonic()) {
@@ -108,8 +110,8 @@ fn decide(
     });
     let guard = identity
         .as_ref()
-        .map_or(Guard::OPEN, |client| client.guard(state, &image));
-    let Decision {
+        .map_or(Authorizer::OPEN, |client| client.guard(state, &image));
+    let RegistryDecision {
         reply,
         records,
         warnings,
@@ -122,7 +124,7 @@ fn decide(
     }
     if let Some(reason) = topic::flaw(state, &image).or_else(|| obstacle(partition, elected_epoch))
     {
-        return Ok((encode(&Reply::error(50001, reason)), None));
+        return Ok((encode(&RegistryResponse::error(50001, reason)), None));
     }
     if !is_sure || loaded.replayed < partition.log().lock().log_end_offset() {
         return Err(RegistryCallError::NotNow);
@@ -145,10 +147,14 @@ fn decide(
 
 /// Why a write would fail for longer than a caller waits.
 fn obstacle(partition: &Partition, elected_epoch: LeaderEpoch) -> Option<String> {
-    match partition.may_append(elected_epoch) {
-        Ok(()) | Err(MayNot::NotLeader) => None,
-        Err(MayNot::TooFewInSync) => Some(format!("Too few replicas of {TOPIC} are in sync")),
-        Err(MayNot::NoRoom) => Some(format!("The disk of the leader of {TOPIC} is full")),
+    match partition.check_append(elected_epoch) {
+        Ok(()) | Err(AppendPrecheckError::NotLeader) => None,
+        Err(AppendPrecheckError::TooFewInSync) => {
+            Some(format!("Too few replicas of {TOPIC} are in sync"))
+        }
+        Err(AppendPrecheckError::DiskFull) => {
+            Some(format!("The disk of the leader of {TOPIC} is full"))
+        }
     }
 }
 
@@ -156,8 +162,8 @@ fn append(
     state: &BrokerState,
     partition: &Partition,
     elected_epoch: LeaderEpoch,
-    records: Vec<Record>,
-) -> Result<Appended, RegistryCallError> {
+    records: Vec<RegistryRecord>,
+) -> Result<PartitionAppendInfo, RegistryCallError> {
     let records = records.into_iter();
     let records = records.map(|record| Ok((record.key.into(), record.value.map(Into::into))));
     let batch = batch_of(records, None, state.clock.wall_ms())

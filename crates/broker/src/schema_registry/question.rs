@@ -4,19 +4,19 @@ use std::fmt::Display;
 use std::net::IpAddr;
 
 use bytes::Bytes;
-use protocol::ask::ANSWER_BYTES_MAX;
-use registry::{Call, Reply};
+use protocol::broker_query::ANSWER_BYTES_MAX;
+use registry::{RegistryRequest, RegistryResponse};
 use serde::{Deserialize, Serialize};
 
 /// It travels between brokers as JSON.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct RegistryRequest {
+pub(super) struct ForwardedRegistryRequest {
     /// The principal and the host; `None` for a broker that validates records.
     pub(super) user: Option<(String, IpAddr)>,
-    pub(super) call: Call,
+    pub(super) call: RegistryRequest,
 }
 
-impl RegistryRequest {
+impl ForwardedRegistryRequest {
     /// Whether a success may come from a state that lacks the latest changes: a read does, and so does a schema that is
     /// registered once more. Verdicts on schemas and records do not.
     pub(super) fn bears_old_state(&self) -> bool {
@@ -35,7 +35,7 @@ pub(super) enum RegistryCallError {
     InDoubt,
 }
 
-pub(super) fn encode(reply: &Reply) -> Bytes {
+pub(super) fn encode(reply: &RegistryResponse) -> Bytes {
     match serde_json::to_vec(reply) {
         Ok(json) if json.len() <= ANSWER_BYTES_MAX => json.into(),
         _ => refusal(422, "The response is too large: use offset and limit"),
@@ -43,5 +43,5 @@ pub(super) fn encode(reply: &Reply) -> Bytes {
 }
 
 pub(super) fn refusal(code: u16, message: impl Display) -> Bytes {
-    encode(&Reply::error(code, message))
+    encode(&RegistryResponse::error(code, message))
 }

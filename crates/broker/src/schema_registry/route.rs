@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metadata::feature::{RaudalVersion, SCHEMAS_NEED};
-use registry::{Call, TOPIC};
-use rpc::requests::{Failed, Request};
+use registry::{RegistryRequest, TOPIC};
+use rpc::requests::{InterBrokerError, InterBrokerRequest};
 use tokio::time::{Instant, sleep, timeout_at};
 use types::NodeId;
 
-use super::question::{RegistryCallError, RegistryRequest, refusal};
+use super::question::{ForwardedRegistryRequest, RegistryCallError, refusal};
 use super::{lead, topic};
 use crate::access::ClientIdentity;
 use crate::state::BrokerState;
@@ -20,21 +20,21 @@ pub(crate) const API_KEY: i16 = 32_001;
 /// Longer than it takes to replace a leader that hangs, and shorter than clients of registries wait.
 const USER_WAITS: Duration = Duration::from_secs(14);
 /// After this a leader that is not sure of its state tells what it has.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// The reply to a user, in JSON. The first call creates the topic.
 pub(crate) async fn for_user(
     state: &Arc<BrokerState>,
     identity: ClientIdentity,
-    call: Call,
+    call: RegistryRequest,
 ) -> Bytes {
     if !RaudalVersion::of(&state.image()).has_schemas() {
         return refusal(50001, SCHEMAS_NEED);
     }
     let (principal, host) = identity.named();
     let user = Some((principal.to_string(), host));
-    let reply = ask(state, RegistryRequest { user, call }, USER_WAITS).await;
+    let reply = ask(state, ForwardedRegistryRequest { user, call }, USER_WAITS).await;
     let late = format_args!("{TOPIC} has no leader that responds; a change may still take effect");
     reply.unwrap_or_else(|| refusal(50002, late))
 }
@@ -42,13 +42,13 @@ pub(crate) async fn for_user(
 /// The reply to a broker that validates records; `None` if there is none in time.
 pub(crate) async fn for_validation(
     state: &Arc<BrokerState>,
-    call: Call,
+    call: RegistryRequest,
     within: Duration,
 ) -> Option<Bytes> {
     if state.image().topic(TOPIC).is_none() {
         return Some(refusal(40403, "There is no schema registry"));
     }
-    ask(state, RegistryRequest { user: None, call }, within).await
+    ask(state, ForwardedRegistryRequest { user: None, call }, within).await
 }
 
 /// The answer to a broker that has handed a call on: a reply, nothing if it may try again, or `None`.
@@ -67,13 +67,13 @@ pub(crate) async fn for_broker(state: Arc<BrokerState>, body: Bytes) -> Option<B
 
 async fn ask(
     state: &Arc<BrokerState>,
-    question: RegistryRequest,
+    question: ForwardedRegistryRequest,
     within: Duration,
 ) -> Option<Bytes> {
     let (question, start) = (Arc::new(question), Instant::now());
     let asking = async {
         loop {
-            let is_patient = start.elapsed() < PATIENCE;
+            let is_patient = start.elapsed() < TIMEOUT;
             let answer = match leader(state) {
                 Some(node) if node == state.node_id() => {
                     lead::answer(state, Arc::clone(&question), is_patient).await
@@ -103,12 +103,12 @@ fn leader(state: &BrokerState) -> Option<NodeId> {
 async fn forward(
     state: &BrokerState,
     node: NodeId,
-    question: &RegistryRequest,
+    question: &ForwardedRegistryRequest,
     is_patient: bool,
 ) -> Result<Bytes, RegistryCallError> {
     let body =
         serde_json::to_vec(&(question, is_patient)).map_err(|_never| RegistryCallError::NotNow)?;
-    let request = Request {
+    let request = InterBrokerRequest {
         api_key: API_KEY,
         version: 0,
         body: body.into(),
@@ -123,7 +123,7 @@ async fn forward(
         biased;
         answer = call.ok_or(RegistryCallError::NotNow)? => match answer {
             Ok(reply) if !reply.is_empty() => Ok(reply),
-            Err(Failed::Broke(_) | Failed::NotServed) => Err(RegistryCallError::InDoubt),
+            Err(InterBrokerError::Broke(_) | InterBrokerError::NotServed) => Err(RegistryCallError::InDoubt),
             Ok(_) | Err(_) => Err(RegistryCallError::NotNow),
         },
         () = replaced => Err(RegistryCallError::InDoubt),

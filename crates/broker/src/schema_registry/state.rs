@@ -6,14 +6,14 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use registry::State;
+use registry::RegistryState;
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 use types::{LeaderEpoch, Offset};
 
 use crate::coordinators::runtime::ShardLoadError;
-use crate::executor::workers::Workers;
+use crate::executor::workers::WorkerPool;
 use crate::partition::{DECOMPRESSED_BYTES_MAX, HighWatermarkListener, Partition};
 use crate::state::BrokerState;
 
@@ -28,7 +28,7 @@ const BEHIND_MAX: Duration = Duration::from_mins(1);
 #[derive(Debug)]
 pub(crate) struct SchemaRegistryLeader {
     /// A single thread, so that calls are decided in turn, and no schema takes time from the threads that serve clients.
-    pub(crate) thread: Workers,
+    pub(crate) thread: WorkerPool,
     /// One change at a time, from its decision to its commit.
     pub(super) changing: Semaphore,
     /// Only that thread locks it.
@@ -39,7 +39,7 @@ pub(crate) struct SchemaRegistryLeader {
 impl Default for SchemaRegistryLeader {
     fn default() -> Self {
         Self {
-            thread: Workers::new("registry", 1, JOBS_MAX),
+            thread: WorkerPool::new("registry", 1, JOBS_MAX),
             changing: Semaphore::new(1),
             loaded: Mutex::default(),
             resignations: Arc::default(),
@@ -67,7 +67,7 @@ impl SchemaRegistryLeader {
                     first_end_offset: listening.log_end_offset,
                     replayed: 0,
                     replayed_at: now,
-                    state: State::default(),
+                    state: RegistryState::default(),
                 }
             }
         };
@@ -128,7 +128,7 @@ pub(super) struct LoadedRegistry {
     pub(super) replayed: Offset,
     /// The monotonic time of the last replay.
     replayed_at: Duration,
-    pub(super) state: State,
+    pub(super) state: RegistryState,
 }
 
 impl LoadedRegistry {
@@ -142,7 +142,7 @@ impl LoadedRegistry {
     fn replay(&mut self, partition: &Partition, now: Duration) -> Result<(), ShardLoadError> {
         let high_watermark = partition.high_watermark();
         if high_watermark > self.replayed && now > self.replayed_at + BEHIND_MAX {
-            (self.replayed, self.state) = (0, State::default());
+            (self.replayed, self.state) = (0, RegistryState::default());
         }
         partition.scan(self.replayed..high_watermark, CHUNK_BYTES, |batch, from| {
             if batch.header.is_control() {

@@ -16,7 +16,7 @@ use net::server::ConnectionContext;
 use security::Principal;
 
 use super::*;
-use crate::lifecycle::inter_broker::{InterBroker, Rights};
+use crate::lifecycle::inter_broker::{InterBrokerAcceptor, InterBrokerAccess};
 
 const AUTHORIZER: (&str, &str) = (
     "authorizer.class.name",
@@ -229,34 +229,44 @@ async fn only_those_who_may_act_for_the_cluster_may_audit_it() {
         .await;
     let open = TestBroker::start().await;
     for (broker, name, on_own, on_other) in [
-        (&locked, Some("admin"), Some(Rights::All), Some(Rights::All)),
+        (
+            &locked,
+            Some("admin"),
+            Some(InterBrokerAccess::All),
+            Some(InterBrokerAccess::All),
+        ),
         (
             &locked,
             Some("auditor"),
-            Some(Rights::All),
-            Some(Rights::All),
+            Some(InterBrokerAccess::All),
+            Some(InterBrokerAccess::All),
         ),
         (&locked, Some("alice"), None, None),
         (
             &locked,
             None,
-            Some(Rights::AllButAudits),
-            Some(Rights::Replication),
+            Some(InterBrokerAccess::AllButAudits),
+            Some(InterBrokerAccess::Replication),
         ),
-        (&open, None, Some(Rights::All), Some(Rights::Replication)),
+        (
+            &open,
+            None,
+            Some(InterBrokerAccess::All),
+            Some(InterBrokerAccess::Replication),
+        ),
         (
             &open,
             Some("alice"),
-            Some(Rights::All),
-            Some(Rights::Replication),
+            Some(InterBrokerAccess::All),
+            Some(InterBrokerAccess::Replication),
         ),
     ] {
-        let (own, _connections) = InterBroker::pair(Arc::clone(&broker.state));
+        let (own, _connections) = InterBrokerAcceptor::pair(Arc::clone(&broker.state));
         let other = own.for_other_listener();
         let rights = [own, other].map(|it| it.rights(&caller(name), false));
         assert_eq!(rights, [on_own, on_other], "{name:?}");
     }
-    let (own, _connections) = InterBroker::pair(Arc::clone(&locked.state));
+    let (own, _connections) = InterBrokerAcceptor::pair(Arc::clone(&locked.state));
     assert_eq!(
         own.rights(&caller(None), true),
         None,

@@ -1,10 +1,10 @@
 //! Which replication streams a follower accepts on the port where clients connect.
 
 use rpc::replication::{
-    AckReceiver, Acked, DialError, FrameSender, Hello, Lane, LeaderFrame, Offsets, Reconcile,
-    ToFollower, ToLeader, Token, dial,
+    AckReceiver, DialError, FollowerAck, FrameSender, IncarnationToken, LeaderFrame, LeaderOffsets,
+    MessageToLeader, ReconcileAction, ReplicationLane, StreamHello, WireMessageToFollower, dial,
 };
-use rpc::transport::{Connector, TransportConfig};
+use rpc::transport::{PeerConnector, TransportConfig};
 use types::{BrokerEpoch, LeaderEpoch};
 
 use super::pair::Pair;
@@ -13,20 +13,20 @@ use super::*;
 /// Opens a stream to the follower as its leader does.
 async fn speak(
     pair: &Pair,
-    token: Option<Token>,
-    edit: impl FnOnce(&mut Hello),
+    token: Option<IncarnationToken>,
+    edit: impl FnOnce(&mut StreamHello),
 ) -> Result<(FrameSender, AckReceiver), DialError> {
-    let mut hello = Hello {
+    let mut hello = StreamHello {
         cluster_id: "cluster".to_owned(),
         leader: NodeId(1),
         leader_broker_epoch: pair.leader.state.broker_epoch(),
         follower: NodeId(2),
         follower_broker_epoch: pair.follower.state.broker_epoch(),
-        lane: Lane::Live,
+        lane: ReplicationLane::Live,
         token,
     };
     edit(&mut hello);
-    let connector = Connector::tcp(pair.follower.address.to_string());
+    let connector = PeerConnector::tcp(pair.follower.address.to_string());
     dial(&connector, &TransportConfig::bulk(), hello).await
 }
 
@@ -39,7 +39,7 @@ fn finalize(level: i32) -> MetadataRecord {
 }
 
 /// What the caller is told.
-fn refusal<T>(spoken: Result<T, DialError>) -> String {
+fn error<T>(spoken: Result<T, DialError>) -> String {
     match spoken.map(|_| ()) {
         Err(DialError::Refused(reason)) => reason,
         other => panic!("{other:?}"),
@@ -54,12 +54,12 @@ async fn a_caller_without_the_token_is_refused_and_the_log_is_untouched() {
     pair.leader.produce(&batch(&["a"]));
     pair.agrees_at(1).await;
     let incarnation = Uuid::from_bytes([2; 16]);
-    for token in [None, Some(Token::of(Uuid::ONE))] {
-        refusal(speak(&pair, token, |_| ()).await);
+    for token in [None, Some(IncarnationToken::of(Uuid::ONE))] {
+        error(speak(&pair, token, |_| ()).await);
     }
     pair.leader.produce(&batch(&["b"]));
     pair.agrees_at(2).await;
-    let known = speak(&pair, Some(Token::of(incarnation)), |_| ()).await;
+    let known = speak(&pair, Some(IncarnationToken::of(incarnation)), |_| ()).await;
     assert!(known.is_ok(), "{known:?}");
 }
 
@@ -68,24 +68,24 @@ async fn every_refusal_reads_the_same() {
     let mut pair = Pair::new().await;
     pair.apply(&[finalize(2)]).await;
     pair.follower.receive();
-    let token = Some(Token::of(Uuid::from_bytes([2; 16])));
+    let token = Some(IncarnationToken::of(Uuid::from_bytes([2; 16])));
     let reasons = [
-        refusal(speak(&pair, None, |_| ()).await),
-        refusal(speak(&pair, None, |hello| hello.cluster_id.push('x')).await),
-        refusal(speak(&pair, None, |hello| hello.follower = NodeId(3)).await),
-        refusal(
+        error(speak(&pair, None, |_| ()).await),
+        error(speak(&pair, None, |hello| hello.cluster_id.push('x')).await),
+        error(speak(&pair, None, |hello| hello.follower = NodeId(3)).await),
+        error(
             speak(&pair, None, |hello| {
                 hello.follower_broker_epoch = BrokerEpoch(7);
             })
             .await,
         ),
-        refusal(
+        error(
             speak(&pair, token, |hello| {
                 hello.leader_broker_epoch = BrokerEpoch(1);
             })
             .await,
         ),
-        refusal(speak(&pair, token, |hello| hello.leader = NodeId(9)).await),
+        error(speak(&pair, token, |hello| hello.leader = NodeId(9)).await),
     ];
     assert!(reasons.iter().all(|reason| *reason == reasons[0]));
     assert!(!reasons[0].contains(char::is_numeric), "{}", reasons[0]);
@@ -97,29 +97,32 @@ async fn a_leader_that_knows_of_no_tokens_replicates_until_every_broker_does() {
     let mut pair = Pair::new().await;
     pair.apply(&[finalize(1)]).await;
     pair.follower.receive();
-    let wrong = speak(&pair, Some(Token::of(Uuid::ONE)), |_| ()).await;
-    refusal(wrong);
+    let wrong = speak(&pair, Some(IncarnationToken::of(Uuid::ONE)), |_| ()).await;
+    error(wrong);
     let (frames, mut answers) = speak(&pair, None, |_| ()).await.expect("welcome");
-    let open = ToFollower::Open {
+    let open = WireMessageToFollower::Open {
         handle: 1,
         topic_id: topic_id("t"),
         partition: 0,
         leader_epoch: LeaderEpoch(0),
-        stock: None,
+        leader_ranges: None,
     };
     let items = vec![open];
     frames.send(LeaderFrame { items }).await.expect("open");
     let position = answers.next().await.expect("a position");
-    assert!(matches!(position.items[..], [ToLeader::Position { .. }]));
+    assert!(matches!(
+        position.items[..],
+        [MessageToLeader::Position { .. }]
+    ));
     // The level is raised while the stream is open: it goes on.
     pair.apply(&[finalize(2)]).await;
-    let offsets = Offsets::default();
-    let reconcile = Reconcile::Follow { offset: 0, offsets };
-    let follow = ToFollower::Reconcile {
+    let offsets = LeaderOffsets::default();
+    let reconcile = ReconcileAction::Follow { offset: 0, offsets };
+    let follow = WireMessageToFollower::Reconcile {
         handle: 1,
         reconcile,
     };
-    let append = ToFollower::Append {
+    let append = WireMessageToFollower::Append {
         handle: 1,
         base_offset: 0,
         offsets,
@@ -127,13 +130,13 @@ async fn a_leader_that_knows_of_no_tokens_replicates_until_every_broker_does() {
     };
     let items = vec![follow, append];
     frames.send(LeaderFrame { items }).await.expect("open");
-    let written = ToLeader::Ack {
+    let written = MessageToLeader::Ack {
         handle: 1,
-        acked: Acked {
+        acked: FollowerAck {
             log_end_offset: 1,
             log_start_offset: Some(0),
         },
     };
     while !answers.next().await.expect("open").items.contains(&written) {}
-    refusal(speak(&pair, None, |_| ()).await);
+    error(speak(&pair, None, |_| ()).await);
 }

@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rpc::audit::{Auditor as _, PartitionId, Range, Refusal, ReplicaState};
+use rpc::audit::{AuditError, AuditRange, AuditSource as _, PartitionId, ReplicaState};
 
 use super::*;
-use crate::audit::Replicas;
+use crate::audit::ReplicaAuditService;
 
-const fn range(topic_id: TopicId, from_offset: i64, end_offset: i64) -> Range {
-    Range {
+const fn range(topic_id: TopicId, from_offset: i64, end_offset: i64) -> AuditRange {
+    AuditRange {
         partition: PartitionId {
             topic_id,
             partition: 0,
@@ -21,7 +21,10 @@ const fn range(topic_id: TopicId, from_offset: i64, end_offset: i64) -> Range {
 }
 
 /// Base offsets of the batches in a range, and which of them are damaged.
-async fn read(replicas: &Replicas, mut range: Range) -> Result<(Vec<i64>, Vec<i64>), Refusal> {
+async fn read(
+    replicas: &ReplicaAuditService,
+    mut range: AuditRange,
+) -> Result<(Vec<i64>, Vec<i64>), AuditError> {
     let (mut all, mut damaged) = (Vec::new(), Vec::new());
     loop {
         let piece = replicas.read(range).await?;
@@ -49,7 +52,7 @@ async fn broker_with_batches() -> (TestBroker, TopicId) {
 #[tokio::test]
 async fn a_range_holds_the_batches_that_reach_into_it() {
     let (broker, id) = broker_with_batches().await;
-    let replicas = Replicas::new(Arc::clone(&broker.state));
+    let replicas = ReplicaAuditService::new(Arc::clone(&broker.state));
     let read = async |from, end| {
         read(&replicas, range(id, from, end))
             .await
@@ -66,9 +69,9 @@ async fn a_range_holds_the_batches_that_reach_into_it() {
 #[tokio::test]
 async fn what_is_not_here_or_not_committed_is_refused() {
     let (broker, id) = broker_with_batches().await;
-    let replicas = Replicas::new(Arc::clone(&broker.state));
+    let replicas = ReplicaAuditService::new(Arc::clone(&broker.state));
     let refused = read(&replicas, range(id, 0, 11)).await;
-    let expected = Refusal::OutOfRange {
+    let expected = AuditError::OutOfRange {
         log_start_offset: 0,
         high_watermark: 10,
     };
@@ -76,7 +79,7 @@ async fn what_is_not_here_or_not_committed_is_refused() {
     let elsewhere = topic_id("nope");
     assert_eq!(
         read(&replicas, range(elsewhere, 0, 1)).await,
-        Err(Refusal::Absent)
+        Err(AuditError::Absent)
     );
 }
 
@@ -89,7 +92,7 @@ async fn positions_tell_leaders_followers_and_strangers_apart() {
         partition(followed, 0, &[2, 1], &[2], 2),
     ];
     broker.apply(records).await;
-    let replicas = Replicas::new(Arc::clone(&broker.state));
+    let replicas = ReplicaAuditService::new(Arc::clone(&broker.state));
     let position = |topic_id| replicas.position(range(topic_id, 0, 0).partition);
     let led = position(id);
     assert_eq!((led.state, led.high_watermark), (ReplicaState::Leader, 10));
@@ -110,7 +113,7 @@ async fn a_deep_audit_names_the_damaged_batch() {
     let at = 3 * batch_bytes - 3;
     bytes[at] ^= 1;
     broker.disk.overwrite(path, &bytes);
-    let replicas = Replicas::new(Arc::clone(&broker.state));
+    let replicas = ReplicaAuditService::new(Arc::clone(&broker.state));
     let found = read(&replicas, range(id, 0, 10)).await;
     assert_eq!(found, Ok((vec![0, 2, 4, 6, 8], vec![4])));
 }

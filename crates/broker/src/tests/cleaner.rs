@@ -11,8 +11,8 @@ use types::{Clock, TimestampMs};
 
 use super::*;
 use crate::BrokerError;
-use crate::background::cleaner::{Cleaner, clean_once};
-use crate::executor::threads::OnFailure;
+use crate::background::cleaner::{LogCleanerThreads, clean_once};
+use crate::executor::threads::ThreadFailureHandler;
 
 /// Tells everybody the time but the threads under test.
 #[derive(Debug)]
@@ -36,7 +36,10 @@ async fn a_panic_of_the_cleaner_ends_the_broker() {
     options.clock = Arc::new(Trap(clock));
     let (sender, failed) = oneshot::channel();
     let on_failure = move |error| sender.send(error).expect("awaited");
-    let cleaner = Cleaner::start(&BrokerState::new(options), OnFailure::new(on_failure));
+    let cleaner = LogCleanerThreads::start(
+        &BrokerState::new(options),
+        ThreadFailureHandler::new(on_failure),
+    );
     let cleaner = cleaner.expect("started");
     let failed = timeout(Duration::from_secs(20), failed).await;
     let error = failed.expect("noticed").expect("reported");

@@ -1,7 +1,7 @@
 //! KIP-714 on the wire. The rules are tested in crate `telemetry`, and real clients in `tests/monitoring`.
 
 use metadata::v1::ResourceType;
-use metrics::Subject;
+use metrics::SampleSubject;
 use protocol::ApiKey;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest;
@@ -116,7 +116,7 @@ async fn a_topic_stays_hidden_when_a_client_writes_its_dots_as_underscores() {
     for label in labels {
         assert_code(push_about(&client, label).await, ErrorCode::None);
     }
-    let denied = ["pay.secret", "pay.deleted"].map(Subject::Topic);
+    let denied = ["pay.secret", "pay.deleted"].map(SampleSubject::Topic);
     let page = broker.scrape_as(|it| !denied.contains(&it)).await;
     let counts = labels.map(|it| page.count(&format!("topic=\"{it}\",attributes")));
     assert_eq!(counts, [0, 0, 1, 1]);

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use coordinator::RecordError;
+use coordinator::CoordinatorRecordError;
 use coordinator::runtime::{AppendFailed, CoordinatorShard, ReplayEntry, RequestId, ShardStep};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use registry::{Call, Reply, TOPIC as SCHEMAS};
+use registry::{RegistryRequest, RegistryResponse, TOPIC as SCHEMAS};
 use security::acl::ResourceKind;
 use serde_json::json;
-use storage::disk::fault::{Fault, Op};
+use storage::disk::fault::{DiskFault, DiskOperation};
 use tokio::time::{sleep, timeout};
 use types::PartitionIndex;
 
@@ -50,7 +50,7 @@ impl CoordinatorShard for CounterShard {
         Self(HashMap::new())
     }
 
-    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), RecordError> {
+    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), CoordinatorRecordError> {
         if let ReplayEntry::Record(key, _) = entry {
             *self.0.entry(key.clone()).or_default() += 1;
         }
@@ -67,7 +67,7 @@ impl CoordinatorShard for CounterShard {
         let count = self.0.entry(bytes.clone()).or_default();
         *count += 1;
         let record = match key {
-            UNWRITABLE => Err(RecordError::NoType { length: 0 }),
+            UNWRITABLE => Err(CoordinatorRecordError::NoType { length: 0 }),
             _ => Ok((bytes, None)),
         };
         step.append([&key.into()], [record].into_iter())?;
@@ -170,12 +170,13 @@ async fn a_shard_is_reloaded_at_once_after_a_failed_append_and_with_a_backoff_af
 
 /// The status with which the leader of `_schemas` responds to a lookup of an unknown schema, if it does.
 async fn look_up_schema(broker: &TestBroker) -> Option<u16> {
-    let request = json!({"user": null, "call": Call::new("GET", &["schemas", "ids", "7"])});
+    let request =
+        json!({"user": null, "call": RegistryRequest::new("GET", &["schemas", "ids", "7"])});
     let body = serde_json::to_vec(&(request, false)).expect("JSON");
     let reply = schema_registry::for_broker(Arc::clone(&broker.state), body.into()).await;
     let reply = reply.filter(|reply| !reply.is_empty())?;
     Some(
-        serde_json::from_slice::<Reply>(&reply)
+        serde_json::from_slice::<RegistryResponse>(&reply)
             .expect("JSON")
             .status,
     )
@@ -191,7 +192,9 @@ async fn a_registry_leader_that_has_asked_to_be_replaced_does_not_report_a_schem
         .partitions
         .get_by_name(SCHEMAS, 0)
         .expect("created");
-    broker.disk.plan(Some(Op::Write), 0, 1, Fault::Errno(24));
+    broker
+        .disk
+        .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Errno(24));
     let batch = batch_of([Ok((Bytes::new(), None))].into_iter(), None, 0).expect("small");
     assert!(partition.append_own(batch, types::LeaderEpoch(0)).is_err());
     assert!(partition.stand_aside() && broker.is_valid());

@@ -8,8 +8,8 @@ use std::time::Duration;
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
 };
-use replication::Acked;
-use storage::disk::fault::Op;
+use replication::FollowerAck;
+use storage::disk::fault::DiskOperation;
 use tokio::time::{sleep, timeout};
 use types::LeaderEpoch;
 
@@ -88,7 +88,7 @@ impl Leader {
 
     /// A follower acknowledges all records, and its log start offset if it has the version for that.
     fn tell(&self, follower: i32, epoch: i32, log_start_offset: Option<i64>) {
-        let acked = Acked {
+        let acked = FollowerAck {
             log_end_offset: 3,
             log_start_offset,
         };
@@ -244,7 +244,7 @@ async fn a_client_that_leaves_is_forgotten() {
 async fn the_leaders_own_disk_may_hang() {
     let leader = Leader::new(&[1]).await;
     let (release, held) = std::sync::mpsc::channel::<()>();
-    leader.broker.disk.meanwhile(Op::Sync, move || {
+    leader.broker.disk.meanwhile(DiskOperation::Sync, move || {
         held.recv().expect_err("dropped");
     });
     let sent = leader.client.connection.send(&request(3, 0), 2);
@@ -260,7 +260,7 @@ async fn the_leaders_own_disk_may_hang() {
 const START_FILE: &str = "/data/log-start-offset-checkpoint";
 
 /// Two brokers, each with ten records.
-async fn pair() -> (Pair, Connection) {
+async fn pair() -> (Pair, ClientConnection) {
     let mut pair = Pair::new().await;
     pair.leader.receive();
     pair.follower.receive();

@@ -4,16 +4,16 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
-use storage::disk::fault::{Fault, Op};
+use storage::disk::fault::{DiskFault, DiskOperation};
 use storage::{LogConfig, ValidatedBatch};
 use tokio::time::timeout;
 use types::{LeaderEpoch, TopicPartition};
 
 use super::replicas::elect;
 use super::*;
-use crate::background::housekeeping::Housekeeping;
-use crate::executor::threads::OnFailure;
-use crate::lifecycle::heartbeat::Pulse;
+use crate::background::housekeeping::HousekeepingThreads;
+use crate::executor::threads::ThreadFailureHandler;
+use crate::lifecycle::heartbeat::BrokerLifecycleState;
 use crate::observer::load::load;
 
 const PARTITION_COUNT: i32 = 50;
@@ -22,7 +22,7 @@ const PARTITION_COUNT: i32 = 50;
 fn hang(broker: &TestBroker, id: TopicId) -> mpsc::Sender<()> {
     let (release, held) = mpsc::channel::<()>();
     let (hangs, has_begun) = mpsc::channel::<()>();
-    broker.disk.meanwhile(Op::Write, move || {
+    broker.disk.meanwhile(DiskOperation::Write, move || {
         hangs.send(()).expect("awaited");
         held.recv().expect_err("dropped");
     });
@@ -37,7 +37,9 @@ fn fail(broker: &TestBroker, id: TopicId) {
     let partition = broker.state.partitions.get(id, 1).expect("a replica");
     let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
     appended.expect("written");
-    broker.disk.plan(Some(Op::Sync), 0, 1, Fault::Errno(5));
+    broker
+        .disk
+        .plan(Some(DiskOperation::Sync), 0, 1, DiskFault::Errno(5));
     let flushed = partition.log().lock().flush();
     assert!(flushed.expect_err("a failing disk").is_offline());
 }
@@ -84,8 +86,9 @@ async fn a_partition_that_waits_for_a_failed_disk_keeps_no_other_from_being_stop
     let id = broker.create_topic("t", PARTITION_COUNT).await;
     let _release = hang(&broker, id);
     fail(&broker, id);
-    let pulse = Arc::new(Pulse::new());
-    let housekeeping = Housekeeping::start(&broker.state, &pulse, &OnFailure::new(drop));
+    let pulse = Arc::new(BrokerLifecycleState::new());
+    let housekeeping =
+        HousekeepingThreads::start(&broker.state, &pulse, &ThreadFailureHandler::new(drop));
     let others = (1..PARTITION_COUNT).map(|index| broker.state.partitions.get(id, index));
     let others: Vec<_> = others.map(|it| it.expect("a replica")).collect();
     let stopped = async {

@@ -25,7 +25,7 @@ async fn records_that_wait_for_followers_keep_nothing_of_their_request() {
         let reply = broker.dispatch(frame.clone(), None);
         assert!(matches!(
             reply,
-            Reply::Waiting {
+            ServiceReply::Waiting {
                 held_bytes: ..1000,
                 ..
             }
@@ -53,11 +53,11 @@ async fn a_member_that_waits_for_its_group_keeps_nothing_of_its_request() {
     // It is refused at once while the coordinator loads.
     let reply = loop {
         match broker.dispatch(frame.clone(), None) {
-            Reply::Now(_) => tokio::time::sleep(Duration::from_millis(2)).await,
+            ServiceReply::Now(_) => tokio::time::sleep(Duration::from_millis(2)).await,
             reply => break reply,
         }
     };
-    assert!(matches!(reply, Reply::Waiting { .. }));
+    assert!(matches!(reply, ServiceReply::Waiting { .. }));
     assert!(frame.is_unique());
 }
 
@@ -71,7 +71,7 @@ async fn a_fetch_that_has_waited_takes_only_what_is_left_when_it_reads() {
         max_wait_ms: 600_000,
         ..client.fetch_request("t", 0, 0)
     };
-    let Reply::Later(answer) = broker.dispatch(frame_of(&request, 17), None) else {
+    let ServiceReply::Later(answer) = broker.dispatch(frame_of(&request, 17), None) else {
         panic!("there are no records yet");
     };
     let _unread = unread(&broker);

@@ -2,10 +2,10 @@
 //! is old.
 
 use rpc::replication::{
-    AckReceiver, DialError, FrameSender, Hello, Lane, LeaderFrame, Offsets, Reconcile,
-    RefusalReason, ToFollower, ToLeader, dial,
+    AckReceiver, DialError, FollowerRejection, FrameSender, LeaderFrame, LeaderOffsets,
+    MessageToLeader, ReconcileAction, ReplicationLane, StreamHello, WireMessageToFollower, dial,
 };
-use rpc::transport::{Connector, TransportConfig};
+use rpc::transport::{PeerConnector, TransportConfig};
 use types::{BrokerEpoch, LeaderEpoch};
 
 use super::pair::Pair;
@@ -15,27 +15,27 @@ type Stream = (FrameSender, AckReceiver);
 
 /// Speaks to the follower as a process of broker 1.
 async fn speak_as(pair: &Pair, process: BrokerEpoch) -> Result<Stream, DialError> {
-    let hello = Hello {
+    let hello = StreamHello {
         cluster_id: "cluster".to_owned(),
         leader: NodeId(1),
         leader_broker_epoch: process,
         follower: NodeId(2),
         follower_broker_epoch: pair.follower.state.broker_epoch(),
-        lane: Lane::Live,
+        lane: ReplicationLane::Live,
         token: None,
     };
-    let connector = Connector::tcp(pair.follower.address.to_string());
+    let connector = PeerConnector::tcp(pair.follower.address.to_string());
     dial(&connector, &TransportConfig::bulk(), hello).await
 }
 
 /// Opens the partition in that leader epoch and returns the answer.
-async fn open((frames, answers): &mut Stream, leader_epoch: i32) -> ToLeader {
-    let open = ToFollower::Open {
+async fn open((frames, answers): &mut Stream, leader_epoch: i32) -> MessageToLeader {
+    let open = WireMessageToFollower::Open {
         handle: 1,
         topic_id: topic_id("t"),
         partition: 0,
         leader_epoch: LeaderEpoch(leader_epoch),
-        stock: None,
+        leader_ranges: None,
     };
     let frame = LeaderFrame { items: vec![open] };
     frames.send(frame).await.expect("sent");
@@ -67,10 +67,10 @@ async fn a_follower_turns_away_a_process_that_is_not_registered_any_more() {
         pair.follower.apply(&records).await;
     }
     let answer = open(&mut stream, 2).await;
-    let reason = RefusalReason::StaleEpoch {
+    let reason = FollowerRejection::StaleEpoch {
         current: LeaderEpoch(2),
     };
-    assert_eq!(answer, ToLeader::Refused { handle: 1, reason });
+    assert_eq!(answer, MessageToLeader::Refused { handle: 1, reason });
     let refused = speak_as(&pair, former).await.map(|_| ());
     assert!(matches!(refused, Err(DialError::Refused(_))), "{refused:?}");
     assert_eq!(pair.follower.position(), (1, 1));
@@ -92,12 +92,15 @@ async fn a_leader_that_does_not_tell_what_it_lacks_is_taken_to_have_everything()
     let process = process.broker(NodeId(1)).expect("registered").epoch;
     let mut stream = speak_as(&pair, process).await.expect("registered");
     let answer = open(&mut stream, 2).await;
-    assert!(matches!(answer, ToLeader::Position { .. }), "{answer:?}");
-    let follow = ToFollower::Reconcile {
+    assert!(
+        matches!(answer, MessageToLeader::Position { .. }),
+        "{answer:?}"
+    );
+    let follow = WireMessageToFollower::Reconcile {
         handle: 1,
-        reconcile: Reconcile::Follow {
+        reconcile: ReconcileAction::Follow {
             offset: 1,
-            offsets: Offsets {
+            offsets: LeaderOffsets {
                 high_watermark: 1,
                 log_start_offset: 0,
             },
@@ -106,7 +109,7 @@ async fn a_leader_that_does_not_tell_what_it_lacks_is_taken_to_have_everything()
     let items = vec![follow];
     stream.0.send(LeaderFrame { items }).await.expect("sent");
     let answer = stream.1.next().await.expect("answered").items[0];
-    assert!(matches!(answer, ToLeader::Ack { .. }), "{answer:?}");
+    assert!(matches!(answer, MessageToLeader::Ack { .. }), "{answer:?}");
     pair.leader.produce(&batch(&["a"; 10]));
     let reader = pair.leader.partition().log().lock().reader();
     let read = reader.read(1, 1, 11, true).expect("readable");
@@ -130,5 +133,8 @@ async fn a_follower_lets_a_process_wait_whose_registration_it_has_not_heard_of()
             pair.follower.apply(records).await;
         }
     });
-    assert!(matches!(answer, ToLeader::Position { .. }), "{answer:?}");
+    assert!(
+        matches!(answer, MessageToLeader::Position { .. }),
+        "{answer:?}"
+    );
 }

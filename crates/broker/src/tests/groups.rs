@@ -27,7 +27,7 @@ use super::replicas::elect;
 use super::*;
 use crate::coordinators::group::OFFSETS_TOPIC;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 impl TestBroker {
     /// A broker that coordinates all groups, with a topic "t" of one partition.
@@ -56,7 +56,7 @@ impl TestBroker {
                 sleep(Duration::from_millis(2)).await;
             }
         };
-        timeout(PATIENCE, served).await.expect("loaded");
+        timeout(TIMEOUT, served).await.expect("loaded");
     }
 
     fn ack(&self, follower: i32, epoch: i32, end: i64) {
@@ -76,7 +76,7 @@ impl TestBroker {
                 sleep(Duration::from_millis(2)).await;
             }
         };
-        timeout(PATIENCE, written).await.expect("written");
+        timeout(TIMEOUT, written).await.expect("written");
     }
 
     fn log_end(&self) -> i64 {
@@ -222,7 +222,7 @@ async fn what_was_committed_is_there_after_every_change_of_leader() {
         let sent = client.connection.send(&request, 9).expect("sent");
         broker.has_written(i64::from(round) + 1).await;
         broker.ack(2, 2 * round, i64::from(round) + 1);
-        let answer = timeout(PATIENCE, sent).await.expect("in time");
+        let answer = timeout(TIMEOUT, sent).await.expect("in time");
         assert_eq!(code_of(&answer.expect("answered")), 0);
         assert_eq!(client.committed_offset().await, Ok(offset));
 
@@ -245,7 +245,7 @@ async fn a_commit_is_answered_when_all_in_sync_replicas_have_it() {
     let mut sent = client.connection.send(&commit_request(5), 9).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
     broker.ack(2, 0, 1);
-    let answer = timeout(PATIENCE, sent).await.expect("in time");
+    let answer = timeout(TIMEOUT, sent).await.expect("in time");
     assert_eq!(
         answer.expect("answered").topics[0].partitions[0].error_code,
         0
@@ -260,7 +260,7 @@ async fn nothing_is_served_until_what_was_loaded_is_committed() {
     let sent = client.connection.send(&commit_request(5), 9).expect("sent");
     broker.has_written(1).await;
     broker.elect(2, 1).await;
-    let answer = timeout(PATIENCE, sent).await.expect("in time");
+    let answer = timeout(TIMEOUT, sent).await.expect("in time");
     assert_code(
         answer.expect("answered").topics[0].partitions[0].error_code,
         ErrorCode::NotCoordinator,
@@ -335,7 +335,7 @@ async fn two_connections_meet_in_one_group() {
     sleep(Duration::from_millis(30)).await;
     broker.pass(3);
     for answer in waiting {
-        let answer = timeout(PATIENCE, answer).await.expect("in time");
+        let answer = timeout(TIMEOUT, answer).await.expect("in time");
         joined.push(answer.expect("answered"));
     }
     let generations: Vec<i32> = joined.iter().map(|it| it.generation_id).collect();
@@ -388,7 +388,7 @@ async fn the_topic_of_offsets_stays_small_and_keeps_the_last_commit() {
         let sent = client.connection.send(&commit_request(offset), 9);
         broker.has_written(offset + 1).await;
         broker.ack(2, 0, offset + 1);
-        let answer = timeout(PATIENCE, sent.expect("sent")).await;
+        let answer = timeout(TIMEOUT, sent.expect("sent")).await;
         assert_eq!(code_of(&answer.expect("in time").expect("answered")), 0);
         if offset % 50 == 49 {
             assert!(broker.compact().await);

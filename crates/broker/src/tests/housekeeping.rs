@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use storage::disk::fault::{Fault, Op};
+use storage::disk::fault::{DiskFault, DiskOperation};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use types::{Clock, LeaderEpoch, TimestampMs};
@@ -10,9 +10,9 @@ use types::{Clock, LeaderEpoch, TimestampMs};
 use super::replicas::elect;
 use super::*;
 use crate::BrokerError;
-use crate::background::housekeeping::Housekeeping;
-use crate::executor::threads::OnFailure;
-use crate::lifecycle::heartbeat::Pulse;
+use crate::background::housekeeping::HousekeepingThreads;
+use crate::executor::threads::ThreadFailureHandler;
+use crate::lifecycle::heartbeat::BrokerLifecycleState;
 
 /// Tells everybody the time but the thread under test.
 #[derive(Debug)]
@@ -40,10 +40,10 @@ async fn a_panic_of_the_housekeeping_ends_the_broker() {
     options.clock = Arc::new(Trap(clock));
     let (sender, failed) = oneshot::channel();
     let on_failure = move |error| sender.send(error).expect("awaited");
-    let thread = Housekeeping::start(
+    let thread = HousekeepingThreads::start(
         &BrokerState::new(options),
-        &Arc::new(Pulse::new()),
-        &OnFailure::new(on_failure),
+        &Arc::new(BrokerLifecycleState::new()),
+        &ThreadFailureHandler::new(on_failure),
     );
     let failed = timeout(Duration::from_secs(20), failed).await;
     let error = failed.expect("noticed").expect("reported");
@@ -52,7 +52,7 @@ async fn a_panic_of_the_housekeeping_ends_the_broker() {
 }
 
 /// Descriptors are missing for a moment, when clients of a dead broker have come here.
-const NO_DESCRIPTORS: Fault = Fault::Errno(24);
+const NO_DESCRIPTORS: DiskFault = DiskFault::Errno(24);
 
 #[tokio::test]
 async fn a_broker_that_could_not_begin_to_lead_does_so_once_it_can() {
@@ -64,8 +64,9 @@ async fn a_broker_that_could_not_begin_to_lead_does_so_once_it_can() {
     broker.apply(vec![elect(id, 1, 1)]).await;
     let partition = broker.state.partitions.get(id, 0).expect("a replica");
     assert!(partition.is_waiting_to_lead() && !broker.state.disk_space.is_full());
-    let pulse = Arc::new(Pulse::new());
-    let thread = Housekeeping::start(&broker.state, &pulse, &OnFailure::new(drop));
+    let pulse = Arc::new(BrokerLifecycleState::new());
+    let thread =
+        HousekeepingThreads::start(&broker.state, &pulse, &ThreadFailureHandler::new(drop));
     let leads = async {
         while partition.elected_epoch() != Some(LeaderEpoch(1)) {
             tokio::task::yield_now().await;
@@ -102,7 +103,7 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
         }
         .into()
     };
-    let no_room = Fault::Error(std::io::ErrorKind::StorageFull);
+    let no_room = DiskFault::Error(std::io::ErrorKind::StorageFull);
     broker.disk.plan(None, 0, 100, no_room);
     let elected = [0, 1].map(|index| change(index, 1, &[1, 2], Some(1)));
     broker.apply(elected.to_vec()).await;
@@ -122,9 +123,9 @@ async fn a_second_try_to_lead_rests_on_the_newest_decision() {
             std::thread::yield_now();
         }
     };
-    broker
-        .disk
-        .meanwhile(Op::Names, move || disk.meanwhile(Op::Names, try_now));
+    broker.disk.meanwhile(DiskOperation::Names, move || {
+        disk.meanwhile(DiskOperation::Names, try_now);
+    });
     let shrunk = [0, 1].map(|index| change(index, 2, &[1], None));
     broker.apply(shrunk.to_vec()).await;
     let thread = tried.lock().take().expect("tried");

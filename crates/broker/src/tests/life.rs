@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use rpc::HeartbeatAnswer;
+use rpc::HeartbeatResult;
 use tokio::time::timeout;
 
 use super::*;
@@ -123,7 +123,7 @@ async fn metadata_of_another_cluster_are_not_acted_on() {
 #[tokio::test]
 async fn a_broker_trusts_what_it_knows_for_no_longer_than_the_controller_waits_for_it() {
     let broker = TestBroker::start().await;
-    let heard = |session_timeout| HeartbeatAnswer {
+    let heard = |session_timeout| HeartbeatResult {
         fenced: false,
         should_shutdown: false,
         caught_up: true,

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use metrics::Subject;
+use metrics::SampleSubject;
 use tokio::sync::watch;
 use types::LeaderEpoch;
 
 use super::*;
 use crate::broker_metrics::charts::FIGURES;
-use crate::broker_metrics::{Sampler, Scrape};
-use crate::stage::Stage;
+use crate::broker_metrics::{BrokerMetricsExporter, ChartSampler};
+use crate::stage::BrokerStage;
 
 /// The samples of one scrape, by name and labels.
 #[derive(Debug)]
@@ -44,8 +44,11 @@ impl TestBroker {
         self.scrape_as(|_| true).await
     }
 
-    pub(super) async fn scrape_as(&self, may_see: impl Fn(Subject<'_>) -> bool) -> Scraped {
-        let _told = Scrape::register(Arc::clone(&self.state), watch::channel(Stage::Serving).1);
+    pub(super) async fn scrape_as(&self, may_see: impl Fn(SampleSubject<'_>) -> bool) -> Scraped {
+        let _told = BrokerMetricsExporter::register(
+            Arc::clone(&self.state),
+            watch::channel(BrokerStage::Serving).1,
+        );
         let registry = &self.state.metrics.registry;
         join_all(registry.prepare()).await;
         let mut text = String::new();
@@ -184,7 +187,7 @@ async fn replicas_that_fall_behind_leave_and_come_back_show() {
         let acked = partition.on_follower_ack(NodeId(follower), LeaderEpoch(0), end);
         acked.expect("counts");
     }
-    let limits = replication::Limits {
+    let limits = replication::IsrLimits {
         lag_max: Duration::MAX,
         disconnected_max: Duration::MAX,
     };
@@ -255,7 +258,7 @@ async fn series_are_limited_and_hidden_while_sums_count_everything() {
         (3 * 16, 0)
     );
     let some = broker
-        .scrape_as(|subject| subject != Subject::Topic("a"))
+        .scrape_as(|subject| subject != SampleSubject::Topic("a"))
         .await;
     assert_eq!(
         (some.count(r#"topic="a""#), some.count(r#"topic="b""#)),
@@ -267,7 +270,7 @@ async fn series_are_limited_and_hidden_while_sums_count_everything() {
 async fn charts_have_rates_and_gaps_and_forget_after_an_hour() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;
-    let mut sampler = Sampler::default();
+    let mut sampler = ChartSampler::default();
     let mut pass = |seconds| {
         broker.clock.advance(Duration::from_secs(seconds));
         sampler.on_second(&broker.state);

@@ -4,9 +4,9 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
-use rpc::PartitionRefusal;
+use rpc::AlterPartitionError;
 use storage::disk::Disk;
-use storage::{Log, LogConfig, OpenOptions, Shutdown, ValidatedBatch};
+use storage::{LastShutdown, Log, LogConfig, LogOpenOptions, ValidatedBatch};
 use tokio::time::timeout;
 use types::{LeaderEpoch, Offset, TopicPartition};
 
@@ -22,7 +22,7 @@ const END: Offset = EACH * COUNT;
 /// Leaves a log of the partition on the disk, without these segments.
 fn leave_log(disk: &FaultDisk, lost: &[Offset]) {
     let folder = PathBuf::from("/data/t-0");
-    let options = OpenOptions {
+    let options = LogOpenOptions {
         dir: folder.clone(),
         topic_partition: TopicPartition::new("t", 0),
         topic_id: Some(topic_id("t")),
@@ -32,7 +32,7 @@ fn leave_log(disk: &FaultDisk, lost: &[Offset]) {
         },
         recovery_point: 0,
         log_start_offset: 0,
-        shutdown: Shutdown::Clean,
+        shutdown: LastShutdown::Clean,
     };
     let deps = LogDeps {
         disk: Arc::new(disk.clone()),
@@ -260,7 +260,7 @@ async fn a_leader_with_missing_records_leads_on_if_the_controller_wants_it() {
     leave_log(&broker.disk, &[2]);
     let id = broker.create_replicated("t", &[1, 2, 3]).await;
     broker.keep_house(1).await;
-    let asked = broker.ask(|| Err(PartitionRefusal::Invalid)).await;
+    let asked = broker.ask(|| Err(AlterPartitionError::Invalid)).await;
     assert_eq!(asked.len(), 1);
     let partition = broker.state.partitions.get(id, 0).expect("a replica");
     let appended = partition.append(None, &batch(&["a"]), false, true, START_MS);
@@ -269,7 +269,7 @@ async fn a_leader_with_missing_records_leads_on_if_the_controller_wants_it() {
     for second in 1..=130 {
         broker.keep_house(1).await;
         if !broker
-            .ask(|| Err(PartitionRefusal::Invalid))
+            .ask(|| Err(AlterPartitionError::Invalid))
             .await
             .is_empty()
         {

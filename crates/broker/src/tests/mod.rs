@@ -39,10 +39,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use config::properties::Properties;
-use config::server::{ServerConfig, Surroundings};
-use metadata::{Delta, MetadataImage, MetadataRecord, replay, v1};
-use net::client::{Connection, Options};
-use net::server::{ConnectionContext, Limits, Reply, Server, Service as _, bind};
+use config::server::{ServerConfig, StartupContext};
+use metadata::{MetadataDelta, MetadataImage, MetadataRecord, replay, v1};
+use net::client::{ClientConnection, ClientConnectionOptions};
+use net::server::{
+    ConnectionContext, ListenerLimits, RequestService as _, ServiceReply, SocketServer, bind,
+};
 use parking_lot::Mutex;
 use protocol::frame::{RequestHeader, encode_request};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
@@ -117,7 +119,7 @@ impl TestBroker {
         let address = listener.local_addr().expect("bound");
         let stop = CancellationToken::new();
         let service = Arc::new(KafkaService::new(Arc::clone(&state)));
-        let server = Server::new("PLAINTEXT", Limits::default(), service);
+        let server = SocketServer::new("PLAINTEXT", ListenerLimits::default(), service);
         tokio::spawn(server.serve(listener, stop.clone()));
         tokio::spawn({
             let (state, stop) = (Arc::clone(&state), stop.clone());
@@ -153,14 +155,14 @@ impl TestBroker {
         self.apply_image(image, delta).await;
     }
 
-    async fn apply_image(&self, image: MetadataImage, delta: Delta) {
+    async fn apply_image(&self, image: MetadataImage, delta: MetadataDelta) {
         let state = Arc::clone(&self.state);
         let applied = tokio::task::spawn_blocking(move || state.apply(image, &delta));
         applied.await.expect("applied");
     }
 
     /// What the broker does with a frame from a connection that was opened then.
-    fn dispatch(&self, frame: Bytes, opened: Option<tokio::time::Instant>) -> Reply {
+    fn dispatch(&self, frame: Bytes, opened: Option<tokio::time::Instant>) -> ServiceReply {
         let connection = ConnectionContext {
             id: 1,
             peer: self.address,
@@ -175,7 +177,7 @@ impl TestBroker {
 
     /// The active controller hears a heartbeat that is sent now.
     fn is_heard(&self, session: std::time::Duration) {
-        let heard = replication::Heard {
+        let heard = replication::LeaseRenewal {
             sent: types::Clock::uptime(&*self.clock),
             session,
             is_fenced: false,
@@ -265,7 +267,7 @@ fn options(
         log_dirs: Arc::new(log_dirs),
         controllers: ControllerClient::new(vec![endpoint], ClientConfig::default()),
         inter_broker_tls: None,
-        dialler: rpc::transport::Dialler::default(),
+        dialler: rpc::transport::NodeDialler::default(),
         clock: clock.clone(),
         metrics: Arc::default(),
     }
@@ -279,7 +281,7 @@ pub(crate) fn server_config(properties: &[(&str, &str)]) -> ServerConfig {
     for (key, value) in properties {
         all.set(*key, *value);
     }
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         host_name: "localhost".to_owned(),
         has_file: false,
     };
@@ -340,19 +342,19 @@ fn partition(
     .into()
 }
 
-async fn connect(address: SocketAddr) -> Connection {
-    let options = Options {
+async fn connect(address: SocketAddr) -> ClientConnection {
+    let options = ClientConnectionOptions {
         client_id: Some("test".into()),
-        ..Options::default()
+        ..ClientConnectionOptions::default()
     };
     let host = address.ip().to_string();
-    let connected = Connection::connect(&host, address.port(), options).await;
+    let connected = ClientConnection::connect(&host, address.port(), options).await;
     connected.expect("connected")
 }
 
 /// A client with shorthands for what tests ask.
 struct Client {
-    connection: Connection,
+    connection: ClientConnection,
     names: BTreeMap<String, TopicId>,
 }
 

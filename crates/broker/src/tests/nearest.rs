@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use replication::{Offsets, SessionId};
+use replication::{LeaderOffsets, SessionId};
 use tokio::time::timeout;
 use types::LeaderEpoch;
 
@@ -106,8 +106,8 @@ async fn without_the_selector_everybody_reads_from_the_leader() {
 
 const SESSION: SessionId = SessionId(71);
 
-const fn carried(high_watermark: i64) -> Offsets {
-    Offsets {
+const fn carried(high_watermark: i64) -> LeaderOffsets {
+    LeaderOffsets {
         high_watermark,
         log_start_offset: 0,
     }

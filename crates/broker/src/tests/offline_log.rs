@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use replication::{Limits, SessionId};
-use rpc::alter_partitions::{PartitionAnswer, PartitionUpdate};
-use rpc::{Error, PartitionRefusal, PartitionState};
-use storage::disk::fault::{Fault, Op};
+use replication::{IsrLimits, SessionId};
+use rpc::alter_partitions::{AlterPartitionOutcome, PartitionUpdate};
+use rpc::{AlterPartitionError, Error, PartitionState};
+use storage::disk::fault::{DiskFault, DiskOperation};
 use tokio::time::timeout;
 use types::{LeaderEpoch, PartitionEpoch};
 
@@ -13,12 +13,12 @@ use super::pair::Pair;
 use super::replicas::elect;
 use super::*;
 use crate::background::housekeeping::keep_directory;
-use crate::lifecycle::heartbeat::Pulse;
-use crate::partition::{AckRoute, AppendFailure, FollowFailure, Partition};
+use crate::lifecycle::heartbeat::BrokerLifecycleState;
+use crate::partition::{AckRoute, FollowPartitionError, Partition, PartitionAppendError};
 use crate::replica::give_up;
 
 /// What a process gets that has too many open files.
-const NO_DESCRIPTORS: Fault = Fault::Errno(24);
+const NO_DESCRIPTORS: DiskFault = DiskFault::Errno(24);
 const ALWAYS: u64 = 1_000_000;
 
 impl TestBroker {
@@ -32,7 +32,7 @@ impl TestBroker {
             self.clock.advance(Duration::from_secs(1));
             let state = Arc::clone(&self.state);
             let round = move || {
-                keep_directory(&state, &Pulse::new(), 0).expect("the disk works");
+                keep_directory(&state, &BrokerLifecycleState::new(), 0).expect("the disk works");
                 state.retry_failed_partitions();
             };
             tokio::task::spawn_blocking(round).await.expect("no panic");
@@ -42,7 +42,7 @@ impl TestBroker {
     /// Gives up what is to be given up, and has a controller answer. Returns what was asked for.
     pub(super) async fn ask(
         &self,
-        answer: impl FnOnce() -> PartitionAnswer,
+        answer: impl FnOnce() -> AlterPartitionOutcome,
     ) -> Vec<PartitionUpdate> {
         let mut asked = Vec::new();
         let given_up = self.state.replication.isr.take_given_up();
@@ -55,7 +55,7 @@ impl TestBroker {
     }
 
     /// A leader opens the partition as the follower's.
-    fn open(&self, id: TopicId, leader: i32, epoch: i32) -> Result<(), FollowFailure> {
+    fn open(&self, id: TopicId, leader: i32, epoch: i32) -> Result<(), FollowPartitionError> {
         let route = AckRoute::new(&Arc::default(), 0);
         let opened = self.replica(id).open_as_follower(
             SessionId(1),
@@ -70,13 +70,17 @@ impl TestBroker {
 /// The log goes offline alone, and nothing can be opened until the disk is healed.
 fn take_offline(broker: &TestBroker, id: TopicId) {
     let partition = broker.replica(id);
-    broker.disk.plan(Some(Op::SetLen), 0, 1, NO_DESCRIPTORS);
+    broker
+        .disk
+        .plan(Some(DiskOperation::SetLen), 0, 1, NO_DESCRIPTORS);
     let cut = partition.log().lock().truncate_to(1);
     assert!(cut.expect_err("half done").is_offline());
-    broker.disk.plan(Some(Op::Open), 0, ALWAYS, NO_DESCRIPTORS);
+    broker
+        .disk
+        .plan(Some(DiskOperation::Open), 0, ALWAYS, NO_DESCRIPTORS);
 }
 
-fn append(broker: &TestBroker, id: TopicId) -> Result<(), AppendFailure> {
+fn append(broker: &TestBroker, id: TopicId) -> Result<(), PartitionAppendError> {
     let appended = broker
         .replica(id)
         .append(None, &batch(&["a"]), false, true, START_MS);
@@ -126,7 +130,10 @@ async fn a_leader_whose_log_stays_offline_gives_up_and_follows_once_it_opens() {
     broker.keep_house(2).await;
     let partition = broker.replica(id);
     assert!(!partition.log().lock().is_offline());
-    assert!(matches!(append(&broker, id), Err(AppendFailure::Stopped)));
+    assert!(matches!(
+        append(&broker, id),
+        Err(PartitionAppendError::Stopped)
+    ));
     assert!(partition.readable(LeaderEpoch::NONE).is_err());
 
     broker.apply(vec![record]).await;
@@ -142,7 +149,7 @@ async fn a_leader_that_an_older_controller_does_not_replace_serves_on_once_its_l
     append(&broker, id).expect("appended");
     take_offline(&broker, id);
     broker.keep_house(6).await;
-    let asked = broker.ask(|| Err(PartitionRefusal::Invalid)).await;
+    let asked = broker.ask(|| Err(AlterPartitionError::Invalid)).await;
     assert_eq!(asked.len(), 1);
     let partition = broker.replica(id);
     assert!(partition.readable(LeaderEpoch::NONE).is_ok());
@@ -178,7 +185,7 @@ async fn the_only_replica_that_could_lead_stays_and_serves_once_its_log_opens() 
     append(&broker, id).expect("appended");
     take_offline(&broker, id);
     broker.keep_house(20).await;
-    let asked = broker.ask(|| Err(PartitionRefusal::Invalid)).await;
+    let asked = broker.ask(|| Err(AlterPartitionError::Invalid)).await;
     assert!(asked.is_empty());
     broker.disk.heal();
     broker.keep_house(1).await;
@@ -190,15 +197,17 @@ async fn a_leader_that_can_write_nothing_gives_up_although_its_log_is_online() {
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2]).await;
     append(&broker, id).expect("appended");
-    let over_quota = Fault::Errno(122);
-    broker.disk.plan(Some(Op::Write), 0, ALWAYS, over_quota);
+    let over_quota = DiskFault::Errno(122);
+    broker
+        .disk
+        .plan(Some(DiskOperation::Write), 0, ALWAYS, over_quota);
     assert!(matches!(
         append(&broker, id),
-        Err(AppendFailure::Log { .. })
+        Err(PartitionAppendError::Log { .. })
     ));
     assert!(!broker.replica(id).log().lock().is_offline());
     broker.keep_house(6).await;
-    let asked = broker.ask(|| Err(PartitionRefusal::StalePartitionEpoch));
+    let asked = broker.ask(|| Err(AlterPartitionError::StalePartitionEpoch));
     assert_eq!(asked.await.len(), 1);
     broker.disk.heal();
     broker.keep_house(1).await;
@@ -211,7 +220,9 @@ async fn who_was_elected_and_cannot_write_that_down_gives_up_and_is_not_in_sync_
     let broker = TestBroker::start().await;
     let id = broker.create_replicated("t", &[1, 2]).await;
     append(&broker, id).expect("appended");
-    broker.disk.plan(Some(Op::Names), 0, ALWAYS, NO_DESCRIPTORS);
+    broker
+        .disk
+        .plan(Some(DiskOperation::Names), 0, ALWAYS, NO_DESCRIPTORS);
     broker.apply(vec![elect(id, 1, 1)]).await;
     assert!(broker.replica(id).is_waiting_to_lead());
     broker.keep_house(6).await;
@@ -220,7 +231,7 @@ async fn who_was_elected_and_cannot_write_that_down_gives_up_and_is_not_in_sync_
     broker.apply(vec![elect(id, 2, 2)]).await;
     broker.keep_house(1).await;
     let refused = broker.open(id, 2, 2);
-    assert!(matches!(refused, Err(FollowFailure::OutOfService)));
+    assert!(matches!(refused, Err(FollowPartitionError::OutOfService)));
     broker.disk.heal();
     broker.keep_house(1).await;
     broker.open(id, 2, 2).expect("follows");
@@ -261,7 +272,7 @@ async fn an_idle_follower_whose_log_goes_offline_is_no_longer_in_sync() {
     let tended = tokio::task::spawn_blocking(move || state.retry_failed_partitions());
     tended.await.expect("no panic");
     let leader = find(&pair.leader.state);
-    let limits = Limits {
+    let limits = IsrLimits {
         lag_max: Duration::from_secs(30),
         disconnected_max: Duration::from_secs(30),
     };

@@ -11,10 +11,10 @@ use types::{BrokerEpoch, LeaderEpoch, Offset};
 use super::replicas::elect;
 use super::*;
 use crate::background::cleaner::clean_once;
-use crate::background::flusher::Flusher;
-use crate::executor::threads::OnFailure;
-use crate::lifecycle::inter_broker::InterBroker;
-use crate::partition::{Denied, Partition};
+use crate::background::flusher::LogFlusherThreads;
+use crate::executor::threads::ThreadFailureHandler;
+use crate::lifecycle::inter_broker::InterBrokerAcceptor;
+use crate::partition::{Partition, PartitionAccessError};
 use crate::replica;
 
 /// One of the two. Its connections are refused until it serves.
@@ -26,7 +26,7 @@ pub(super) struct Node {
     pub(super) disk: FaultDisk,
     image: Mutex<MetadataImage>,
     stop: CancellationToken,
-    _flusher: Flusher,
+    _flusher: LogFlusherThreads,
 }
 
 impl Drop for Node {
@@ -42,7 +42,10 @@ impl Node {
         let id = id.to_string();
         let state = BrokerState::new(options(&[("node.id", &id)], &disk, &clock));
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
-        let flusher = Flusher::start(&state, &OnFailure::new(|error| panic!("{error}")));
+        let flusher = LogFlusherThreads::start(
+            &state,
+            &ThreadFailureHandler::new(|error| panic!("{error}")),
+        );
         Self {
             state,
             clock,
@@ -61,7 +64,7 @@ impl Node {
     }
 
     pub(super) fn receive(&mut self) {
-        let (preface, connections) = InterBroker::pair(Arc::clone(&self.state));
+        let (preface, connections) = InterBrokerAcceptor::pair(Arc::clone(&self.state));
         let (listener, incoming, _others) = listen(&TransportConfig::bulk(), connections);
         let (state, stop) = (Arc::clone(&self.state), self.stop.clone());
         tokio::spawn(replica::receive(state, incoming, stop.clone()));
@@ -70,7 +73,7 @@ impl Node {
         let stopped = stop.clone();
         tokio::spawn(async move { listener.run(&stopped).await });
         let kafka = Arc::new(KafkaService::new(Arc::clone(&self.state)));
-        let server = Server::new("PLAINTEXT", Limits::default(), kafka);
+        let server = SocketServer::new("PLAINTEXT", ListenerLimits::default(), kafka);
         let server = server.with_preface(Arc::new(preface));
         let listener = self.listener.take().expect("not served yet");
         tokio::spawn(server.serve(listener, stop));
@@ -299,7 +302,10 @@ async fn a_follower_describes_its_producers_and_checks_the_leader_epoch_first() 
         (1, led.producers().expect("led"))
     );
 
-    for (epoch, expected) in [(0, Denied::NotLeader), (1, Denied::NewerEpoch)] {
+    for (epoch, expected) in [
+        (0, PartitionAccessError::NotLeader),
+        (1, PartitionAccessError::NewerEpoch),
+    ] {
         let epoch = LeaderEpoch(epoch);
         assert_eq!(followed.readable(epoch).err(), Some(expected));
         assert_eq!(
@@ -518,7 +524,7 @@ async fn a_replica_that_went_and_came_again_counts_by_its_new_log() {
     sleep(Duration::from_millis(100)).await;
     let may_join = pair.leader.partition().propose_isr(
         Duration::from_secs(1),
-        replication::Limits {
+        replication::IsrLimits {
             lag_max: Duration::from_secs(30),
             disconnected_max: Duration::from_secs(2),
         },

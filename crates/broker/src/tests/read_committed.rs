@@ -7,7 +7,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
 use protocol::records::{EndTxnMarker, Outcome, patched_prefix};
-use replication::{Offsets, SessionId};
+use replication::{LeaderOffsets, SessionId};
 use tokio::time::{sleep, timeout};
 use types::{LeaderEpoch, Offset};
 
@@ -86,7 +86,7 @@ async fn a_fetch_ends_at_the_oldest_open_transaction_and_names_the_aborted_ones(
     assert_eq!(committed(&client, 0).await, (2, 2, vec![(1, 0)]));
     assert_eq!(committed(&client, 1).await, (2, 1, vec![(1, 0)]));
     assert_eq!(committed(&client, 3).await, (2, 0, vec![]));
-    let figures = partition.log_figures().expect("not locked");
+    let figures = partition.log_stats().expect("not locked");
     assert_eq!(figures.last_stable_offset, 2);
     assert_eq!(figures.oldest_transaction_ms, Some(START_MS));
 
@@ -138,7 +138,7 @@ async fn a_marker_counts_once_it_is_replicated_and_only_then_wakes_a_fetch() {
 #[tokio::test]
 async fn a_follower_serves_and_wakes_by_its_own_last_stable_offset() {
     const SESSION: SessionId = SessionId(71);
-    let carried = |high_watermark| Offsets {
+    let carried = |high_watermark| LeaderOffsets {
         high_watermark,
         log_start_offset: 0,
     };

@@ -25,7 +25,7 @@ use super::*;
 use crate::coordinators::group::OFFSETS_TOPIC;
 use coordinator::transaction::TRANSACTIONS_TOPIC;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const ID: &str = "id";
 /// Versions of `Produce` and `EndTxn` in the first protocol, and in the second.
 const FIRST: (i16, i16) = (11, 4);
@@ -37,7 +37,7 @@ async fn until(mut holds: impl AsyncFnMut() -> bool) {
             sleep(Duration::from_millis(2)).await;
         }
     };
-    timeout(PATIENCE, waiting).await.expect("in time");
+    timeout(TIMEOUT, waiting).await.expect("in time");
 }
 
 /// One record in a transaction of producer 7.

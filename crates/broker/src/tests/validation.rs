@@ -96,7 +96,7 @@ async fn a_new_producers_second_batch_does_not_overtake_a_first_that_is_retried(
     broker
         .set_topic_config("t", "confluent.key.schema.validation", "true")
         .await;
-    while let Reply::Deferred(rest) = reply {
+    while let ServiceReply::Deferred(rest) = reply {
         reply = rest.await;
     }
     for (records, code) in [
@@ -157,11 +157,11 @@ async fn a_batch_that_waits_while_validation_is_turned_on_is_not_appended_unchec
         let client = broker.client().await;
         let request = client.produce_request("t", 0, 1, Some(builder.build().unwrap().bytes));
         let mut reply = broker.dispatch(frame_of(&request, 13), None);
-        assert!(matches!(reply, Reply::Deferred(_)), "{reply:?}");
+        assert!(matches!(reply, ServiceReply::Deferred(_)), "{reply:?}");
         broker
             .set_topic_config("t", "confluent.key.schema.validation", "true")
             .await;
-        while let Reply::Deferred(rest) = reply {
+        while let ServiceReply::Deferred(rest) = reply {
             reply = rest.await;
         }
         assert_eq!(client.read_all("t").await, []);

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use tokio::time::Instant;
 
 use super::*;
 
 /// What the broker does with a question about the topic over a connection opened then.
-fn ask(broker: &TestBroker, opened: Option<Instant>) -> Reply {
+fn ask(broker: &TestBroker, opened: Option<Instant>) -> ServiceReply {
     let topic = MetadataRequestTopic {
         name: Some("t".into()),
         ..MetadataRequestTopic::default()
@@ -29,15 +29,15 @@ async fn a_client_that_has_only_come_is_told_at_once_and_an_older_one_once_news_
     broker.apply(vec![topic("t", id), led_elsewhere]).await;
 
     let (new, rested) = (Some(Instant::now()), None);
-    assert!(matches!(ask(&broker, new), Reply::Now(_)));
-    assert!(matches!(ask(&broker, rested), Reply::Later(_)));
+    assert!(matches!(ask(&broker, new), ServiceReply::Now(_)));
+    assert!(matches!(ask(&broker, rested), ServiceReply::Later(_)));
 
     broker
         .state
         .recently_lost
         .on_broken(NodeId(2), Duration::ZERO);
     assert!(
-        matches!(ask(&broker, new), Reply::Later(_)),
+        matches!(ask(&broker, new), ServiceReply::Later(_)),
         "the leader may be gone"
     );
 }
@@ -46,5 +46,5 @@ async fn a_client_that_has_only_come_is_told_at_once_and_an_older_one_once_news_
 async fn what_this_broker_leads_itself_needs_no_news() {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;
-    assert!(matches!(ask(&broker, None), Reply::Now(_)));
+    assert!(matches!(ask(&broker, None), ServiceReply::Now(_)));
 }

@@ -9,7 +9,7 @@ use types::{ErrorCode, TopicPartition};
 use super::{Admin, text};
 use crate::controllers::describe_controllers;
 use crate::metadata::Broker;
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Address, Error, Result};
 
 /// The first version of `DescribeCluster` that can list fenced brokers.
@@ -89,7 +89,10 @@ impl Admin {
                 ..DescribeClusterRequest::default()
             }
         };
-        let (version, response) = self.client.request(Target::Any, make, |_| Ok(())).await?;
+        let (version, response) = self
+            .client
+            .request(RequestTarget::Any, make, |_| Ok(()))
+            .await?;
         let message = response.error_message.as_deref();
         Error::check(response.error_code, message, || {
             "describe the cluster".to_owned()
@@ -153,7 +156,7 @@ impl Admin {
         let make = |_version| DescribeLogDirsRequest { topics: None };
         let (version, response) = self
             .client
-            .request(Target::Node(node_id), make, |_| Ok(()))
+            .request(RequestTarget::Node(node_id), make, |_| Ok(()))
             .await?;
         let what = || format!("log directories of broker {node_id}");
         Error::check(response.error_code, None, what)?;

@@ -6,9 +6,9 @@ use protocol::Request;
 use tokio::time::timeout_at;
 
 use super::Admin;
-use crate::client::Lane;
-use crate::key_type::KeyType;
-use crate::request::Retry;
+use crate::client::ConnectionPurpose;
+use crate::key_type::CoordinatorKeyType;
+use crate::request::RequestRetry;
 use crate::{Error, Result};
 
 /// A result for each group or transactional id.
@@ -25,14 +25,14 @@ impl Admin {
         make: impl Fn(&[&str], i16) -> Vec<R>,
         read: impl Fn(&R, R::Response, i16) -> Vec<(String, Result<T>)>,
     ) -> Result<ByKey<T>> {
-        self.by_coordinator_of(KeyType::Group, groups, cap, make, read)
+        self.by_coordinator_of(CoordinatorKeyType::Group, groups, cap, make, read)
             .await
     }
 
     /// As [`Admin::by_coordinator`], for keys of either type.
     pub(super) async fn by_coordinator_of<R: Request, T>(
         &self,
-        key_type: KeyType,
+        key_type: CoordinatorKeyType,
         keys: &[&str],
         cap: i16,
         make: impl Fn(&[&str], i16) -> Vec<R>,
@@ -42,7 +42,7 @@ impl Admin {
         let mut open = keys.to_vec();
         open.sort_unstable();
         open.dedup();
-        let mut retry = Retry::new(&self.client, R::KEY.name());
+        let mut retry = RequestRetry::new(&self.client, R::KEY.name());
         loop {
             let round = self.round(key_type, &open, cap, &make, &read);
             let (results, mut failed) = match timeout_at(retry.deadline, round).await {
@@ -79,7 +79,7 @@ impl Admin {
     /// Asks each coordinator once. Returns the results, and an error if a coordinator did not answer.
     async fn round<R: Request, T>(
         &self,
-        key_type: KeyType,
+        key_type: CoordinatorKeyType,
         keys: &[&str],
         cap: i16,
         make: &impl Fn(&[&str], i16) -> Vec<R>,
@@ -120,7 +120,10 @@ impl Admin {
         make: &impl Fn(&[&str], i16) -> Vec<R>,
         read: &impl Fn(&R, R::Response, i16) -> Vec<(String, Result<T>)>,
     ) -> Result<Vec<(String, Result<T>)>> {
-        let connection = self.client.broker_on(Lane::Group, node_id).await?;
+        let connection = self
+            .client
+            .broker_on(ConnectionPurpose::Group, node_id)
+            .await?;
         let address = &connection.address;
         let version = connection.versions.choose_up_to(R::KEY, cap, address)?;
         let mut results = Vec::new();

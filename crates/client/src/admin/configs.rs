@@ -9,7 +9,7 @@ use protocol::messages::incremental_alter_configs::{
 };
 
 use super::{Admin, text};
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Error, Result};
 
 /// Kafka's number of topics among the resource types.
@@ -30,6 +30,7 @@ pub enum ResourceKind {
 
 /// A resource that has configs.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "ConfigResource")]
 pub struct Resource {
     /// The resource's type.
     pub kind: ResourceKind,
@@ -184,7 +185,7 @@ impl Admin {
             include_synonyms: true,
             include_documentation: with_documentation,
         };
-        let target = Target::node_or_any(resource.node_id());
+        let target = RequestTarget::node_or_any(resource.node_id());
         let make = |_version| request.clone();
         let (_version, response) = self.client.request(target, make, |_| Ok(())).await?;
         let results = response.results;
@@ -220,7 +221,10 @@ impl Admin {
                 include_documentation: false,
             };
             let make = |_version| request.clone();
-            let (_version, response) = self.client.request(Target::Any, make, |_| Ok(())).await?;
+            let (_version, response) = self
+                .client
+                .request(RequestTarget::Any, make, |_| Ok(()))
+                .await?;
             described.extend(response.results.iter().map(|result| {
                 let topic = result.resource_name.to_string();
                 let message = result.error_message.as_deref();
@@ -259,7 +263,9 @@ impl Admin {
             }],
             validate_only: validates_only,
         };
-        let target = resource.node_id().map_or(Target::Controller, Target::Node);
+        let target = resource
+            .node_id()
+            .map_or(RequestTarget::Controller, RequestTarget::Node);
         let make = |_version| request.clone();
         let (_version, response) = self.client.request(target, make, |_| Ok(())).await?;
         let what = || format!("change configs of {}", resource.describe());

@@ -13,6 +13,7 @@ use crate::{Error, Result};
 
 /// The type of an election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias = "ElectionType")]
 pub enum Election {
     /// Elects the first of the assigned replicas.
     Preferred,

@@ -44,11 +44,12 @@ pub use transactions::{
 };
 pub use users::ScramLogin;
 
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{BrokerVersions, Client, Result};
 
 /// Administers a cluster. Cheap to clone.
 #[derive(Debug, Clone)]
+#[doc(alias = "AdminClient")]
 pub struct Admin {
     client: Client,
 }
@@ -71,7 +72,10 @@ impl Admin {
     /// # Errors
     /// The broker cannot be reached.
     pub async fn api_versions(&self, node_id: Option<i32>) -> Result<BrokerVersions> {
-        let connection = self.client.connection(Target::node_or_any(node_id)).await?;
+        let connection = self
+            .client
+            .connection(RequestTarget::node_or_any(node_id))
+            .await?;
         Ok(connection.versions.clone())
     }
 
@@ -81,7 +85,7 @@ impl Admin {
     /// # Errors
     /// Connection errors. The caller checks the error codes inside the response.
     pub async fn raw<R: Request>(&self, node_id: Option<i32>, request: &R) -> Result<R::Response> {
-        let target = Target::node_or_any(node_id);
+        let target = RequestTarget::node_or_any(node_id);
         let (_version, response) = self
             .client
             .request(target, |_version| request.clone(), |_| Ok(()))
@@ -100,7 +104,10 @@ impl Admin {
         request: &R,
         version: i16,
     ) -> Result<Bytes> {
-        let connection = self.client.connection(Target::node_or_any(node_id)).await?;
+        let connection = self
+            .client
+            .connection(RequestTarget::node_or_any(node_id))
+            .await?;
         connection.request_bytes(request, version).await
     }
 

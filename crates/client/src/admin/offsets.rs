@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
 
 use super::Admin;
-use crate::request::Retry;
+use crate::request::RequestRetry;
 use crate::{Error, IsolationLevel, Result};
 
 /// How much earlier a leader gives up waiting for other replicas than this client for its response, so that the response
@@ -103,8 +103,8 @@ impl Admin {
         let request_timeout = self.client.config().request_timeout;
         let time_left = |deadline: Instant| deadline.saturating_duration_since(Instant::now());
         let make = |items: &[_], deadline| {
-            let patience = time_left(deadline).min(request_timeout);
-            delete_request(items, patience - (patience / 4).min(ANSWER_WITHIN))
+            let timeout = time_left(deadline).min(request_timeout);
+            delete_request(items, timeout - (timeout / 4).min(ANSWER_WITHIN))
         };
         // In a repeated request, -1 would include the records written since the first one.
         let is_fixed = below.iter().all(|(_, offset)| *offset >= 0);
@@ -129,7 +129,7 @@ impl Admin {
     ) -> Result<ByPartition<T>> {
         let mut done: ByPartition<T> = BTreeMap::new();
         let mut open: Vec<(TopicPartition, I)> = asked.to_vec();
-        let mut retry = Retry::new(&self.client, what);
+        let mut retry = RequestRetry::new(&self.client, what);
         loop {
             let mut failed = None;
             let mut results = Vec::new();
@@ -284,7 +284,7 @@ fn list_request(
     }
 }
 
-fn delete_request(items: &[(TopicPartition, Offset)], patience: Duration) -> DeleteRecordsRequest {
+fn delete_request(items: &[(TopicPartition, Offset)], timeout: Duration) -> DeleteRecordsRequest {
     let topics = by_topic(items)
         .into_iter()
         .map(|(name, partitions)| DeleteRecordsTopic {
@@ -299,6 +299,6 @@ fn delete_request(items: &[(TopicPartition, Offset)], patience: Duration) -> Del
         });
     DeleteRecordsRequest {
         topics: topics.collect(),
-        timeout_ms: i32::try_from(patience.as_millis()).unwrap_or(i32::MAX),
+        timeout_ms: i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX),
     }
 }

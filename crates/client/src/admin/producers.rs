@@ -13,7 +13,7 @@ use types::{Offset, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 
 use super::Admin;
 use crate::by_topic::by_topic;
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Error, Result};
 
 /// A producer that a partition remembers.
@@ -60,7 +60,9 @@ impl Admin {
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Producers>> {
         let make = |_version| request(partitions.iter());
-        let asked = self.client.request(Target::Node(node_id), make, |_| Ok(()));
+        let asked = self
+            .client
+            .request(RequestTarget::Node(node_id), make, |_| Ok(()));
         let (_version, response) = asked.await?;
         Ok(producers(&response).into_iter().collect())
     }

@@ -10,7 +10,7 @@ use protocol::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVo
 use types::{ErrorCode, Uuid};
 
 use super::Admin;
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Address, Error, Result};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -80,7 +80,7 @@ impl Admin {
         };
         let make = |_version| request.clone();
         let check = |response: &DescribeQuorumResponse| description(response).map(drop);
-        let target = Target::node_or_any(node_id);
+        let target = RequestTarget::node_or_any(node_id);
         let (_version, response) = self.client.request(target, make, check).await?;
         description(&response)
     }
@@ -117,7 +117,7 @@ impl Admin {
             Error::check(response.error_code, message, what)
         };
         let make = |_version| request.clone();
-        let (_version, response) = self.client.request(Target::Any, make, check).await?;
+        let (_version, response) = self.client.request(RequestTarget::Any, make, check).await?;
         check(&response)
     }
 
@@ -137,7 +137,7 @@ impl Admin {
             Error::check(response.error_code, message, what)
         };
         let make = |_version| request.clone();
-        let (_version, response) = self.client.request(Target::Any, make, check).await?;
+        let (_version, response) = self.client.request(RequestTarget::Any, make, check).await?;
         check(&response)
     }
 

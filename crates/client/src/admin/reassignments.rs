@@ -17,7 +17,7 @@ use protocol::messages::list_partition_reassignments::{
 use types::{ErrorCode, TopicPartition};
 
 use super::{Admin, text};
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Error, Result};
 
 /// The first version in which a change of the replication factor can be refused.
@@ -29,6 +29,7 @@ const PARTITIONS_PER_REQUEST: usize = 4000;
 
 /// A partition that is being moved.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "PartitionReassignment")]
 pub struct Reassignment {
     /// The partition.
     pub partition: TopicPartition,
@@ -141,9 +142,9 @@ impl Admin {
                 "reassign partitions".to_owned()
             })
         };
-        let asked = self
-            .client
-            .request_noting_retries(i16::MAX, Target::Controller, make, check);
+        let asked =
+            self.client
+                .request_noting_retries(i16::MAX, RequestTarget::Controller, make, check);
         let (_version, answered) = asked.await?;
         check(&answered.response)?;
         let mut results = Vec::new();

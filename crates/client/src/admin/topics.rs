@@ -21,7 +21,7 @@ use types::{ErrorCode, PartitionIndex, Uuid};
 
 use super::{Admin, text};
 use crate::metadata::Topic;
-use crate::request::{Answered, Target};
+use crate::request::{MutationResponse, RequestTarget};
 use crate::{Error, Result};
 
 /// The first version of `DeleteTopics` that takes topics by name or id.
@@ -59,6 +59,7 @@ pub struct CreatedTopic {
 
 /// A topic as described. Newer brokers tell more.
 #[derive(Debug, Clone)]
+#[doc(alias = "TopicDescription")]
 pub struct TopicDetail {
     /// The topic's name.
     pub name: String,
@@ -72,6 +73,7 @@ pub struct TopicDetail {
 
 /// One partition as described.
 #[derive(Debug, Clone)]
+#[doc(alias = "TopicPartitionInfo")]
 pub struct PartitionDetail {
     /// The partition's index.
     pub index: PartitionIndex,
@@ -147,9 +149,9 @@ impl Admin {
         let check = |response: &DeleteTopicsResponse| {
             not_controller(response.responses.iter().map(|topic| topic.error_code))
         };
-        let asked = self
-            .client
-            .request_noting_retries(i16::MAX, Target::Controller, make, check);
+        let asked =
+            self.client
+                .request_noting_retries(i16::MAX, RequestTarget::Controller, make, check);
         let (_version, answered) = asked.await?;
         let results = &answered.response.responses;
         let deleted = results.iter().map(|topic| {
@@ -273,11 +275,11 @@ impl Admin {
         &self,
         request: R,
         check: impl Fn(&R::Response) -> Result<()>,
-    ) -> Result<Answered<R::Response>> {
+    ) -> Result<MutationResponse<R::Response>> {
         let make = |_version| request.clone();
-        let asked = self
-            .client
-            .request_noting_retries(i16::MAX, Target::Controller, make, check);
+        let asked =
+            self.client
+                .request_noting_retries(i16::MAX, RequestTarget::Controller, make, check);
         let (_version, answered) = asked.await?;
         Ok(answered)
     }
@@ -297,7 +299,10 @@ impl Admin {
         };
         loop {
             let make = |_version| request.clone();
-            let (_version, response) = self.client.request(Target::Any, make, |_| Ok(())).await?;
+            let (_version, response) = self
+                .client
+                .request(RequestTarget::Any, make, |_| Ok(()))
+                .await?;
             for topic in &response.topics {
                 add_page(&mut described, topic);
             }

@@ -11,9 +11,9 @@ use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransac
 use types::{ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 
 use super::Admin;
-use crate::key_type::KeyType;
-use crate::request::Target;
-use crate::transaction::requests::Coordinator;
+use crate::key_type::CoordinatorKeyType;
+use crate::request::RequestTarget;
+use crate::transaction::requests::TxnCoordinatorClient;
 use crate::{Error, Result};
 
 /// Which transactional ids to list. Empty lists mean all.
@@ -109,7 +109,9 @@ impl Admin {
             let what = || format!("list the transactions of broker {node_id}");
             Error::check(response.error_code, None, what)
         };
-        let asked = self.client.request(Target::Node(node_id), make, check);
+        let asked = self
+            .client
+            .request(RequestTarget::Node(node_id), make, check);
         let (_version, response) = asked.await?;
         check(&response)?;
         let listed = response.transaction_states.iter();
@@ -139,7 +141,7 @@ impl Admin {
             all.map(|it| (it.transactional_id.to_string(), self.description(it)))
                 .collect()
         };
-        self.by_coordinator_of(KeyType::Transaction, ids, i16::MAX, make, read)
+        self.by_coordinator_of(CoordinatorKeyType::Transaction, ids, i16::MAX, make, read)
             .await
     }
 
@@ -154,7 +156,10 @@ impl Admin {
         });
         let mut partitions: Vec<_> = partitions.collect();
         partitions.sort();
-        let known = self.client.coordinators(KeyType::Transaction).lock();
+        let known = self
+            .client
+            .coordinators(CoordinatorKeyType::Transaction)
+            .lock();
         let timeout_ms = u64::try_from(state.transaction_timeout_ms).unwrap_or(0);
         Ok(TransactionDescription {
             transactional_id: id.to_owned(),
@@ -175,7 +180,7 @@ impl Admin {
     pub async fn fence_producer(&self, transactional_id: &str) -> Result<ProducerIdAndEpoch> {
         // No transaction follows, so any timeout does that is below the broker's limit.
         let timeout = Duration::from_secs(1);
-        let coordinator = Coordinator::new(self.client.clone(), transactional_id);
+        let coordinator = TxnCoordinatorClient::new(self.client.clone(), transactional_id);
         coordinator.init(timeout, ProducerIdAndEpoch::NONE).await
     }
 }

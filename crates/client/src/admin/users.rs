@@ -17,6 +17,7 @@ use crate::{Error, Result};
 
 /// How a user can log in. The cluster tells nothing that follows from the password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias = "ScramCredentialInfo")]
 pub struct ScramLogin {
     /// The hash function of the mechanism: a user has a credential for each.
     pub hash: Hash,

@@ -8,13 +8,13 @@ use protocol::messages::fetch::FetchResponse;
 use tokio::time::Instant;
 use types::{ErrorCode, Offset, TopicPartition};
 
-use super::position::{Place, Position};
-use super::wire::{self, PartitionAnswer};
+use super::position::{FetchPosition, PartitionFetchState};
+use super::wire::{self, PartitionFetchResult};
 use super::{Consumer, DAMAGED_WITHIN, SILENT_AFTER};
 use crate::{Admin, Error, OffsetSpec, Reset, Result};
 
 /// The result of a future that the consumer has started.
-pub(super) enum Event {
+pub(super) enum ConsumerEvent {
     Fetched {
         node_id: i32,
         request_id: u64,
@@ -40,10 +40,10 @@ pub(super) enum Event {
 
 impl Consumer {
     /// Handles an event. Returns only errors that a retry cannot resolve.
-    pub(super) fn on_event(&mut self, event: Event, now: Instant) -> Result<()> {
+    pub(super) fn on_event(&mut self, event: ConsumerEvent, now: Instant) -> Result<()> {
         let retry_at = now + self.client.config().retry_backoff;
         match event {
-            Event::Fetched {
+            ConsumerEvent::Fetched {
                 node_id,
                 request_id,
                 mut asked,
@@ -75,7 +75,7 @@ impl Consumer {
                     Err(error) => return Err(error),
                 }
             }
-            Event::Refreshed(result) => {
+            ConsumerEvent::Refreshed(result) => {
                 self.is_refreshing = false;
                 self.refresh_after = retry_at;
                 match result {
@@ -87,7 +87,7 @@ impl Consumer {
                     Ok(()) => self.abandon_silent(now),
                 }
             }
-            Event::Reset {
+            ConsumerEvent::Reset {
                 partition,
                 request_id,
                 offset,
@@ -95,11 +95,11 @@ impl Consumer {
                 if let Some(position) = self.reading.answered(&partition, request_id) {
                     // If the lookup failed, the next fetch is out of range again and starts another lookup.
                     position.is_resetting = false;
-                    let place = position.place().moved_to(offset?);
+                    let place = position.fetch_position().moved_to(offset?);
                     self.reading.assign(partition, place);
                 }
             }
-            Event::Validated {
+            ConsumerEvent::Validated {
                 partition,
                 node_id,
                 request_id,
@@ -153,7 +153,7 @@ impl Consumer {
     fn on_partition(
         &mut self,
         partition: TopicPartition,
-        answer: PartitionAnswer,
+        answer: PartitionFetchResult,
         node_id: i32,
         now: Instant,
     ) -> Result<()> {
@@ -207,7 +207,7 @@ impl Consumer {
     /// are new, so reading starts at 0.
     fn on_recreated(&mut self, partition: TopicPartition) -> Result<()> {
         let Some(recreated) = &mut self.recreated else {
-            return self.cut_off(partition, Place::from(0));
+            return self.cut_off(partition, FetchPosition::from(0));
         };
         if let Some(position) = self.reading.positions.get_mut(&partition) {
             position.is_resetting = true;
@@ -218,19 +218,20 @@ impl Consumer {
 
     /// Closes the connections to silent brokers that no longer lead any partition requested from them.
     fn abandon_silent(&mut self, now: Instant) {
-        let patience = self.config.fetch_wait_max + SILENT_AFTER;
+        let timeout = self.config.fetch_wait_max + SILENT_AFTER;
         let silent = self
             .in_flight
             .iter()
-            .filter(|(_, since)| **since + patience <= now);
+            .filter(|(_, since)| **since + timeout <= now);
         let cluster = self.client.cluster();
         for (node_id, _) in silent {
-            let is_asked_there = |(partition, position): (&TopicPartition, &Position)| {
-                let topic = cluster.topics.get(&partition.topic);
-                let known = topic.and_then(|topic| topic.partition(partition.partition));
-                position.is_asked()
-                    && known.is_none_or(|known| !known.has_leader() || known.leader == *node_id)
-            };
+            let is_asked_there =
+                |(partition, position): (&TopicPartition, &PartitionFetchState)| {
+                    let topic = cluster.topics.get(&partition.topic);
+                    let known = topic.and_then(|topic| topic.partition(partition.partition));
+                    position.is_asked()
+                        && known.is_none_or(|known| !known.has_leader() || known.leader == *node_id)
+                };
             if !self.reading.positions.iter().any(is_asked_there) {
                 tracing::debug!(
                     node_id,
@@ -267,7 +268,7 @@ impl Consumer {
                 Some(found) => found.map(|found| found.offset),
                 None => Err(Error::Closed),
             });
-            Event::Reset {
+            ConsumerEvent::Reset {
                 partition,
                 request_id,
                 offset,

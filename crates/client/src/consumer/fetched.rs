@@ -4,21 +4,21 @@ use std::collections::HashSet;
 
 use protocol::messages::fetch::AbortedTransaction;
 use protocol::records::{
-    Batch, BatchError, BatchHeader, Batches, ControlRecord, EndTxnMarker, Outcome, RecordIter,
+    Batch, BatchError, BatchHeader, BatchIter, ControlRecord, EndTxnMarker, Outcome, RecordIter,
     split_batches,
 };
 use types::{Offset, TopicPartition};
 
-use super::position::Position;
+use super::position::PartitionFetchState;
 use super::record::ConsumerRecord;
-use super::wire::PartitionAnswer;
+use super::wire::PartitionFetchResult;
 use crate::{ConsumerConfig, Error, IsolationLevel, Result};
 
 /// The fetched batches of one partition, and how far they have been returned.
 #[derive(Debug)]
-pub(super) struct Fetched {
+pub(super) struct CompletedFetch {
     pub(super) partition: TopicPartition,
-    batches: Batches,
+    batches: BatchIter,
     current: Option<(BatchHeader, RecordIter)>,
     aborted: AbortedFilter,
     is_done: bool,
@@ -36,8 +36,8 @@ pub struct SkippedAborts {
     pub marker_count: u64,
 }
 
-impl Fetched {
-    pub(super) fn new(partition: TopicPartition, answer: PartitionAnswer) -> Self {
+impl CompletedFetch {
+    pub(super) fn new(partition: TopicPartition, answer: PartitionFetchResult) -> Self {
         Self {
             partition,
             batches: split_batches(answer.records),
@@ -58,7 +58,7 @@ impl Fetched {
         &mut self,
         records: &mut Vec<ConsumerRecord>,
         room: usize,
-        position: &mut Position,
+        position: &mut PartitionFetchState,
         config: &ConsumerConfig,
     ) -> Result<()> {
         let until = records.len().saturating_add(room);
@@ -92,7 +92,11 @@ impl Fetched {
     }
 
     /// Goes to the next batch with records for the application.
-    fn next_batch(&mut self, position: &mut Position, config: &ConsumerConfig) -> Result<bool> {
+    fn next_batch(
+        &mut self,
+        position: &mut PartitionFetchState,
+        config: &ConsumerConfig,
+    ) -> Result<bool> {
         while let Some(batch) = self.batches.next() {
             let batch = match batch {
                 Ok(batch) => batch,

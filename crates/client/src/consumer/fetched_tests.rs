@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 use protocol::records::{BatchBuilder, Compression};
 use types::{ProducerEpoch, ProducerId};
 
-use super::super::position::Place;
+use super::super::position::FetchPosition;
 use super::*;
 
 fn data(base_offset: Offset, count: i32, producer: i64) -> Batch {
@@ -34,12 +34,12 @@ fn marker(offset: Offset, producer: i64, outcome: Outcome) -> Batch {
     Batch::parse(&bytes.into()).expect("a batch")
 }
 
-fn fetched(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> Fetched {
+fn fetched(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> CompletedFetch {
     let mut bytes = BytesMut::new();
     batches
         .iter()
         .for_each(|batch| bytes.extend_from_slice(&batch.bytes));
-    let answer = PartitionAnswer {
+    let answer = PartitionFetchResult {
         topic_id: types::Uuid::ZERO,
         error_code: 0,
         high_watermark: 100,
@@ -48,11 +48,15 @@ fn fetched(batches: &[Batch], aborted: Vec<AbortedTransaction>) -> Fetched {
         records: bytes.freeze(),
         aborted,
     };
-    Fetched::new(TopicPartition::new("t", 0), answer)
+    CompletedFetch::new(TopicPartition::new("t", 0), answer)
 }
 
-fn read(fetched: &mut Fetched, from: Offset, config: &ConsumerConfig) -> (Vec<Offset>, Offset) {
-    let mut position = Position::new(Place::from(from));
+fn read(
+    fetched: &mut CompletedFetch,
+    from: Offset,
+    config: &ConsumerConfig,
+) -> (Vec<Offset>, Offset) {
+    let mut position = PartitionFetchState::new(FetchPosition::from(from));
     let mut records = Vec::new();
     while !fetched.is_empty() {
         fetched
@@ -132,8 +136,12 @@ fn a_flipped_bit_is_an_error_unless_checksums_are_off() {
     bytes[42] ^= 1;
     let flipped = [Batch::parse(&Bytes::from(bytes)).expect("a batch")];
     let mut config = ConsumerConfig::default();
-    let taken =
-        fetched(&flipped, vec![]).take(&mut vec![], 1, &mut Position::new(Place::from(0)), &config);
+    let taken = fetched(&flipped, vec![]).take(
+        &mut vec![],
+        1,
+        &mut PartitionFetchState::new(FetchPosition::from(0)),
+        &config,
+    );
     assert!(matches!(taken, Err(Error::Malformed { .. })));
     config.checks_crc = false;
     assert_eq!(read(&mut fetched(&flipped, vec![]), 0, &config).0, [0]);

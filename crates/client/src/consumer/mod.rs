@@ -28,14 +28,14 @@ use protocol::messages::fetch::FetchResponse;
 use tokio::time::Instant;
 use types::{Offset, TopicPartition, Uuid};
 
-use crate::client::Lane;
+use crate::client::ConnectionPurpose;
 use crate::{Client, ConsumerConfig, Error, Result};
-use events::Event;
+use events::ConsumerEvent;
 pub use fetched::SkippedAborts;
 pub use once::{FetchOutcome, FetchedBatch, Slice, SliceRequest};
-pub(crate) use position::Place;
-use position::Position;
-use reading::Reading;
+pub(crate) use position::FetchPosition;
+use position::PartitionFetchState;
+use reading::SubscriptionState;
 pub use record::ConsumerRecord;
 
 /// If a broker's response is overdue by this much after `fetch.max.wait.ms`, the broker may be gone: the consumer
@@ -47,14 +47,14 @@ const SILENT_LOOK_EVERY: Duration = Duration::from_millis(250);
 /// time.
 const DAMAGED_WITHIN: Duration = Duration::from_secs(2);
 
-type EventFuture = Pin<Box<dyn Future<Output = Event> + Send>>;
+type EventFuture = Pin<Box<dyn Future<Output = ConsumerEvent> + Send>>;
 
 /// A consumer with manual assignment. Owned by one task. It makes progress only in `poll`, except for requests in
 /// flight.
 pub struct Consumer {
     client: Client,
     config: ConsumerConfig,
-    reading: Reading,
+    reading: SubscriptionState,
     /// Partitions whose topic was deleted and created again, for a group's member, which looks up the new position.
     /// `None` for a consumer without a group.
     recreated: Option<Vec<TopicPartition>>,
@@ -87,7 +87,7 @@ impl Consumer {
         Self {
             client,
             config,
-            reading: Reading::default(),
+            reading: SubscriptionState::default(),
             recreated: None,
             events: FuturesUnordered::new(),
             in_flight: HashMap::new(),
@@ -110,27 +110,30 @@ impl Consumer {
 
     /// Reads this partition from this offset on. Replaces an earlier position.
     pub fn assign(&mut self, partition: TopicPartition, offset: Offset) {
-        self.reading.assign(partition, Place::from(offset));
+        self.reading.assign(partition, FetchPosition::from(offset));
     }
 
     /// As [`Consumer::assign`], with the epoch of the leader that appended the previous record, -1 if unknown. With
     /// the epoch the consumer notices if that record has been truncated, and does not fetch from an older leader.
     pub fn assign_after(&mut self, partition: TopicPartition, offset: Offset, leader_epoch: i32) {
-        let place = Place {
+        let place = FetchPosition {
             leader_epoch,
-            ..Place::from(offset)
+            ..FetchPosition::from(offset)
         };
         self.reading.assign(partition, place);
     }
 
     /// As [`Consumer::assign_after`], with the topic's id.
-    pub(crate) fn assign_at(&mut self, partition: TopicPartition, place: Place) {
+    pub(crate) fn assign_at(&mut self, partition: TopicPartition, place: FetchPosition) {
         self.reading.assign(partition, place);
     }
 
     /// The position of the next record that `poll` will return.
-    pub(crate) fn place(&self, partition: &TopicPartition) -> Option<Place> {
-        self.reading.positions.get(partition).map(Position::place)
+    pub(crate) fn fetch_position(&self, partition: &TopicPartition) -> Option<FetchPosition> {
+        self.reading
+            .positions
+            .get(partition)
+            .map(PartitionFetchState::fetch_position)
     }
 
     /// Takes the partitions whose topic was deleted and created again. They are not read until the group's member
@@ -156,7 +159,7 @@ impl Consumer {
     /// markers and aborted records that follow it.
     #[must_use]
     pub fn position(&self, partition: &TopicPartition) -> Option<Offset> {
-        self.place(partition).map(|place| place.offset)
+        self.fetch_position(partition).map(|place| place.offset)
     }
 
     /// The high watermark as of the last fetch: records below it can be read.
@@ -222,7 +225,7 @@ impl Consumer {
         let mut by_node: HashMap<i32, Vec<TopicPartition>> = HashMap::new();
         let mut doubtful = Vec::new();
         for (partition, position) in &mut self.reading.positions {
-            if !position.has_room() {
+            if !position.has_capacity() {
                 continue;
             }
             let topic = self.client.cached_topic(&partition.topic);
@@ -260,9 +263,9 @@ impl Consumer {
         for (node_id, partitions) in by_node {
             self.fetch(node_id, partitions);
         }
-        let patience = self.config.fetch_wait_max + SILENT_AFTER;
+        let timeout = self.config.fetch_wait_max + SILENT_AFTER;
         if let Some(since) = self.in_flight.values().min() {
-            let look_at = (*since + patience).max(self.silent_look_at);
+            let look_at = (*since + timeout).max(self.silent_look_at);
             if look_at <= now {
                 self.silent_look_at = now + SILENT_LOOK_EVERY;
                 self.wants_refresh = true;
@@ -289,7 +292,7 @@ impl Consumer {
                 let leader_epoch = topic.partition(partition.partition)?.leader_epoch;
                 let position = self.reading.positions.get_mut(partition)?;
                 position.on_asked(request_id);
-                Some(wire::Wanted {
+                Some(wire::PartitionToFetch {
                     topic,
                     partition: partition.partition,
                     offset: position.fetch_offset,
@@ -300,8 +303,14 @@ impl Consumer {
             .collect();
         let (client, config) = (self.client.clone(), self.config.clone());
         self.events.push(Box::pin(async move {
-            let answer = fetch(&client, &config, (Lane::Data, node_id), &wanted).await;
-            Event::Fetched {
+            let answer = fetch(
+                &client,
+                &config,
+                (ConnectionPurpose::Data, node_id),
+                &wanted,
+            )
+            .await;
+            ConsumerEvent::Fetched {
                 node_id,
                 request_id,
                 asked,
@@ -323,7 +332,7 @@ impl Consumer {
                 // A deleted topic must not keep the others from being refreshed.
                 refreshed = refreshed.and(client.topic(&topic).await.map(drop));
             }
-            Event::Refreshed(refreshed)
+            ConsumerEvent::Refreshed(refreshed)
         }));
     }
 }
@@ -331,8 +340,8 @@ impl Consumer {
 async fn fetch(
     client: &Client,
     config: &ConsumerConfig,
-    (lane, node_id): (Lane, i32),
-    wanted: &[wire::Wanted],
+    (lane, node_id): (ConnectionPurpose, i32),
+    wanted: &[wire::PartitionToFetch],
 ) -> Result<FetchResponse> {
     let connection = client.broker_on(lane, node_id).await?;
     let (address, cap) = (&connection.address, wire::version_cap(wanted));
@@ -340,7 +349,7 @@ async fn fetch(
         .versions
         .choose_up_to(ApiKey::Fetch, cap, address)?;
     let request = wire::request(wanted, config, version);
-    let patience = client.config().request_timeout + config.fetch_wait_max;
-    let answer = connection.send_within(&request, version, patience)?.await;
+    let timeout = client.config().request_timeout + config.fetch_wait_max;
+    let answer = connection.send_within(&request, version, timeout)?.await;
     answer.map_err(|error| connection.error(ApiKey::Fetch, &error))
 }

@@ -10,8 +10,8 @@ use types::{Offset, PartitionIndex, TopicPartition};
 
 use super::fetched::{AbortedFilter, damaged, malformed};
 use super::record::ConsumerRecord;
-use super::wire::{self, PartitionAnswer};
-use crate::client::Lane;
+use super::wire::{self, PartitionFetchResult};
+use crate::client::ConnectionPurpose;
 use crate::metadata::Topic;
 use crate::{Client, ConsumerConfig, Error, IsolationLevel, Result};
 
@@ -95,12 +95,12 @@ impl Client {
         config: &ConsumerConfig,
     ) -> Result<FetchOutcome> {
         // The response names topics by id. They are looked up among those asked for, however many the client knows.
-        let mut known = wire::Names::new();
+        let mut known = wire::TopicNamesById::new();
         let mut wanted = Vec::with_capacity(asked.len());
         for request in asked {
             let topic = Arc::clone(&request.topic);
             let partition = topic.partition(request.partition);
-            wanted.push(wire::Wanted {
+            wanted.push(wire::PartitionToFetch {
                 leader_epoch: partition.map_or(-1, |it| it.leader_epoch),
                 topic: Arc::clone(&topic),
                 partition: request.partition,
@@ -109,7 +109,8 @@ impl Client {
             });
             known.insert(topic.id, Arc::clone(&topic.name));
         }
-        let response = super::fetch(self, config, (Lane::Browse, node_id), &wanted).await?;
+        let response =
+            super::fetch(self, config, (ConnectionPurpose::Browse, node_id), &wanted).await?;
         let what = || format!("fetch from broker {node_id}");
         Error::check(response.error_code, None, what)?;
         let pause = response.pause();
@@ -126,7 +127,7 @@ impl Client {
 impl Slice {
     fn of(
         partition: &TopicPartition,
-        answer: PartitionAnswer,
+        answer: PartitionFetchResult,
         isolation_level: IsolationLevel,
     ) -> Result<Self> {
         Error::check(answer.error_code, None, || format!("fetch {partition}"))?;

@@ -19,7 +19,7 @@ const OUTDATED_WITHIN: Duration = Duration::from_secs(5);
 
 /// A position in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct FetchPosition {
     /// Offset of the next record.
     pub(crate) offset: Offset,
     /// Epoch of the leader that appended the previous record, -1 if unknown.
@@ -28,7 +28,7 @@ pub(crate) struct Place {
     pub(crate) topic_id: Uuid,
 }
 
-impl Place {
+impl FetchPosition {
     /// The position at another offset of the same topic. The epoch of the previous record is unknown there.
     pub(crate) fn moved_to(self, offset: Offset) -> Self {
         Self {
@@ -38,7 +38,7 @@ impl Place {
     }
 }
 
-impl From<Offset> for Place {
+impl From<Offset> for FetchPosition {
     fn from(offset: Offset) -> Self {
         Self {
             offset,
@@ -50,7 +50,7 @@ impl From<Offset> for Place {
 
 /// How far one partition has been fetched and returned.
 #[derive(Debug, Clone)]
-pub(super) struct Position {
+pub(super) struct PartitionFetchState {
     topic_id: Uuid,
     /// Offset of the next record to return.
     pub(super) next_offset: Offset,
@@ -78,8 +78,8 @@ pub(super) struct Position {
     asked: Option<u64>,
 }
 
-impl Position {
-    pub(super) fn new(place: Place) -> Self {
+impl PartitionFetchState {
+    pub(super) fn new(place: FetchPosition) -> Self {
         Self {
             topic_id: place.topic_id,
             next_offset: place.offset,
@@ -99,8 +99,8 @@ impl Position {
     }
 
     /// The position of the next record to return.
-    pub(super) fn place(&self) -> Place {
-        Place {
+    pub(super) fn fetch_position(&self) -> FetchPosition {
+        FetchPosition {
             offset: self.next_offset,
             leader_epoch: self.leader_epoch,
             topic_id: self.topic_id,
@@ -120,7 +120,7 @@ impl Position {
     }
 
     /// Whether more records may be fetched.
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         self.waiting_count < WAITING_MAX && !self.is_resetting
     }
 
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn metadata_that_stays_older_than_the_last_record_is_of_a_topic_created_again() {
-        let mut position = Position::new(Place::from(7));
+        let mut position = PartitionFetchState::new(FetchPosition::from(7));
         let start = Instant::now();
         assert!(!position.is_past(0, start), "nothing was read");
         position.fetched_epoch = 3;

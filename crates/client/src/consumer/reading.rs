@@ -8,28 +8,29 @@ use std::collections::{BTreeMap, VecDeque};
 
 use types::TopicPartition;
 
-use super::fetched::{Fetched, SkippedAborts};
-use super::position::{Place, Position};
+use super::fetched::{CompletedFetch, SkippedAborts};
+use super::position::{FetchPosition, PartitionFetchState};
 use super::record::ConsumerRecord;
-use super::wire::PartitionAnswer;
+use super::wire::PartitionFetchResult;
 use crate::{ConsumerConfig, Error, Result};
 
 /// The positions of all assigned partitions, and the records that `poll` has not returned yet.
 #[derive(Debug, Default)]
-pub(super) struct Reading {
-    pub(super) positions: BTreeMap<TopicPartition, Position>,
-    fetched: VecDeque<Fetched>,
+pub(super) struct SubscriptionState {
+    pub(super) positions: BTreeMap<TopicPartition, PartitionFetchState>,
+    fetched: VecDeque<CompletedFetch>,
     /// An error after records that must be returned first.
     failure: Option<(TopicPartition, Error)>,
     request_count: u64,
     pub(super) skipped: SkippedAborts,
 }
 
-impl Reading {
+impl SubscriptionState {
     /// Reads the partition from this position on. Replaces an earlier position.
-    pub(super) fn assign(&mut self, partition: TopicPartition, place: Place) {
+    pub(super) fn assign(&mut self, partition: TopicPartition, place: FetchPosition) {
         self.unassign(&partition);
-        self.positions.insert(partition, Position::new(place));
+        self.positions
+            .insert(partition, PartitionFetchState::new(place));
     }
 
     pub(super) fn unassign(&mut self, partition: &TopicPartition) {
@@ -50,7 +51,7 @@ impl Reading {
         &mut self,
         partition: &TopicPartition,
         request_id: u64,
-    ) -> Option<&mut Position> {
+    ) -> Option<&mut PartitionFetchState> {
         let position = self.positions.get_mut(partition)?;
         position.on_answered(request_id).then_some(position)
     }
@@ -59,7 +60,11 @@ impl Reading {
     ///
     /// # Errors
     /// The response has bytes, but no whole batch.
-    pub(super) fn add(&mut self, partition: TopicPartition, answer: PartitionAnswer) -> Result<()> {
+    pub(super) fn add(
+        &mut self,
+        partition: TopicPartition,
+        answer: PartitionFetchResult,
+    ) -> Result<()> {
         let Some(position) = self.positions.get_mut(&partition) else {
             return Ok(());
         };
@@ -70,7 +75,8 @@ impl Reading {
             position.fetch_offset = next;
             position.fetched_epoch = epoch;
             position.waiting_count += 1;
-            self.fetched.push_back(Fetched::new(partition, answer));
+            self.fetched
+                .push_back(CompletedFetch::new(partition, answer));
         } else if !answer.records.is_empty() {
             return Err(Error::Malformed {
                 what: format!("fetch {partition} at offset {from}"),
@@ -101,7 +107,7 @@ impl Reading {
             self.skipped.record_count += skipped.record_count;
             self.skipped.marker_count += skipped.marker_count;
             if let Err(error) = taken {
-                let (partition, place) = (front.partition.clone(), position.place());
+                let (partition, place) = (front.partition.clone(), position.fetch_position());
                 self.assign(partition.clone(), place);
                 if records.is_empty() {
                     return Err(error);

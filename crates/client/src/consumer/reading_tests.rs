@@ -22,8 +22,8 @@ fn damaged(mut batch: Vec<u8>) -> Vec<u8> {
     batch
 }
 
-fn answer(batches: &[Vec<u8>]) -> PartitionAnswer {
-    PartitionAnswer {
+fn answer(batches: &[Vec<u8>]) -> PartitionFetchResult {
+    PartitionFetchResult {
         topic_id: Uuid::ZERO,
         error_code: 0,
         high_watermark: 100,
@@ -39,15 +39,15 @@ fn partition(index: i32) -> TopicPartition {
 }
 
 /// Partitions 0 and 1, from offset 0 on.
-fn reading() -> Reading {
-    let mut reading = Reading::default();
+fn reading() -> SubscriptionState {
+    let mut reading = SubscriptionState::default();
     for index in [0, 1] {
-        reading.assign(partition(index), Place::from(0));
+        reading.assign(partition(index), FetchPosition::from(0));
     }
     reading
 }
 
-fn take(reading: &mut Reading) -> Result<Vec<(i32, Offset)>> {
+fn take(reading: &mut SubscriptionState) -> Result<Vec<(i32, Offset)>> {
     let taken = reading.take(&ConsumerConfig::default())?;
     let taken = taken.into_iter();
     Ok(taken.map(|r| (r.partition, r.offset)).collect())
@@ -65,7 +65,7 @@ fn a_damaged_batch_costs_no_records_of_others_and_is_fetched_again() {
     assert!(matches!(take(&mut reading), Err(Error::Malformed { .. })));
     let position = &reading.positions[&partition(1)];
     assert_eq!((position.next_offset, position.fetch_offset), (1, 1));
-    assert!(position.has_room());
+    assert!(position.has_capacity());
     // The batch is fetched again and is still damaged: the error and the position stay.
     reading.add(partition(1), torn()).expect("batches");
     assert!(matches!(take(&mut reading), Err(Error::Malformed { .. })));
@@ -80,14 +80,14 @@ fn an_error_is_forgotten_with_the_assignment_it_was_met_in() {
     let torn = answer(&[batch(0, 1), damaged(batch(1, 2))]);
     reading.add(partition(1), torn).expect("batches");
     assert_eq!(take(&mut reading).expect("sound"), [(1, 0)]);
-    reading.assign(partition(1), Place::from(3));
+    reading.assign(partition(1), FetchPosition::from(3));
     assert_eq!(take(&mut reading).expect("elsewhere"), []);
 }
 
 #[test]
 fn only_the_newest_question_of_the_same_assignment_is_answered() {
     let mut reading = reading();
-    let ask = |reading: &mut Reading| {
+    let ask = |reading: &mut SubscriptionState| {
         let request_id = reading.next_request_id();
         let position = reading.positions.get_mut(&partition(0));
         position.expect("assigned").on_asked(request_id);
@@ -96,7 +96,7 @@ fn only_the_newest_question_of_the_same_assignment_is_answered() {
     let before = ask(&mut reading);
     reading.unassign(&partition(0));
     assert!(reading.answered(&partition(0), before).is_none());
-    reading.assign(partition(0), Place::from(0));
+    reading.assign(partition(0), FetchPosition::from(0));
     assert!(reading.answered(&partition(0), before).is_none());
     let (old_leader, new_leader) = (ask(&mut reading), ask(&mut reading));
     assert!(reading.answered(&partition(0), before).is_none());

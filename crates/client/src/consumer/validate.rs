@@ -16,15 +16,15 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use types::{Offset, TopicPartition};
 
-use super::events::Event;
-use super::{Consumer, Place, Position};
+use super::events::ConsumerEvent;
+use super::{Consumer, FetchPosition, PartitionFetchState};
 use crate::metadata::Partition;
 use crate::{Client, Error, Result};
 
 /// Kafka's replica id of consumers.
 const CONSUMER: i32 = -1;
 
-impl Position {
+impl PartitionFetchState {
     /// Whether a leader of this epoch must confirm the position before the next fetch.
     pub(super) fn must_be_validated(&self, leader_epoch: i32) -> bool {
         self.fetched_epoch >= 0
@@ -47,7 +47,7 @@ impl Consumer {
         self.events.push(Box::pin(async move {
             let asked = (&partition, leader_epoch, fetched_epoch);
             let end = epoch_end(&client, node_id, asked).await.map(|(_, end)| end);
-            Event::Validated {
+            ConsumerEvent::Validated {
                 partition,
                 node_id,
                 request_id,
@@ -67,7 +67,7 @@ impl Consumer {
             return Ok(());
         };
         position.is_resetting = false;
-        let (fetch_offset, place) = (position.fetch_offset, position.place());
+        let (fetch_offset, place) = (position.fetch_offset, position.fetch_position());
         match end {
             // -1: the leader does not know the epoch.
             Ok(end) if end < 0 || end >= fetch_offset => {
@@ -91,7 +91,11 @@ impl Consumer {
     }
 
     /// Handles truncation: the records after this position are no longer in the log.
-    pub(super) fn cut_off(&mut self, partition: TopicPartition, place: Place) -> Result<()> {
+    pub(super) fn cut_off(
+        &mut self,
+        partition: TopicPartition,
+        place: FetchPosition,
+    ) -> Result<()> {
         let error = Error::CutOff {
             partition: partition.clone(),
             end: place.offset,
@@ -177,7 +181,7 @@ mod tests {
 
     #[test]
     fn only_a_newer_leader_than_that_of_the_last_record_is_asked_and_once() {
-        let mut position = Position::new(Place::from(7));
+        let mut position = PartitionFetchState::new(FetchPosition::from(7));
         assert!(
             !position.must_be_validated(5),
             "nothing is known of the record"

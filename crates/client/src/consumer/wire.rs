@@ -11,7 +11,7 @@ use protocol::messages::fetch::{
 use protocol::records::{split_batches, upgrade_set};
 use types::{ErrorCode, Offset, PartitionIndex, TopicPartition, Uuid};
 
-use crate::metadata::{Broker, Hint, Topic};
+use crate::metadata::{Broker, NewLeaderHint, Topic};
 use crate::{Address, ConsumerConfig};
 
 /// The first version that identifies topics by id only.
@@ -21,7 +21,7 @@ const OLD_MESSAGE_BYTES_MAX: usize = 256 << 20;
 
 /// A partition to fetch.
 #[derive(Debug)]
-pub(super) struct Wanted {
+pub(super) struct PartitionToFetch {
     pub(super) topic: Arc<Topic>,
     pub(super) partition: PartitionIndex,
     pub(super) offset: Offset,
@@ -31,7 +31,7 @@ pub(super) struct Wanted {
 
 /// The response for one partition.
 #[derive(Debug)]
-pub(super) struct PartitionAnswer {
+pub(super) struct PartitionFetchResult {
     /// The topic's id; zeros if the broker identifies topics by name.
     pub(super) topic_id: Uuid,
     pub(super) error_code: i16,
@@ -43,7 +43,7 @@ pub(super) struct PartitionAnswer {
     pub(super) aborted: Vec<AbortedTransaction>,
 }
 
-impl PartitionAnswer {
+impl PartitionFetchResult {
     /// The offset after the last whole batch, and the epoch of the leader that appended it. `None` without a whole
     /// batch.
     pub(super) fn end(&self) -> Option<(Offset, i32)> {
@@ -54,14 +54,18 @@ impl PartitionAnswer {
 }
 
 /// The highest version for these topics. Brokers before 2.8 have no topic ids.
-pub(super) fn version_cap(wanted: &[Wanted]) -> i16 {
+pub(super) fn version_cap(wanted: &[PartitionToFetch]) -> i16 {
     match wanted.iter().any(|w| w.topic.id.is_zero()) {
         true => TOPIC_IDS_SINCE - 1,
         false => i16::MAX,
     }
 }
 
-pub(super) fn request(wanted: &[Wanted], config: &ConsumerConfig, version: i16) -> FetchRequest {
+pub(super) fn request(
+    wanted: &[PartitionToFetch],
+    config: &ConsumerConfig,
+    version: i16,
+) -> FetchRequest {
     let mut topics: Vec<FetchTopic> = Vec::new();
     let mut places: HashMap<&str, usize> = HashMap::new();
     for partition in wanted {
@@ -105,10 +109,10 @@ fn fetch_topic(topic: &Topic, version: i16) -> FetchTopic {
 }
 
 /// The names of the topics that a response has by id.
-pub(super) type Names = HashMap<Uuid, Arc<str>>;
+pub(super) type TopicNamesById = HashMap<Uuid, Arc<str>>;
 
 /// New leaders that the response names (KIP-951).
-pub(super) fn hints(response: &FetchResponse, names: &Names) -> Vec<Hint> {
+pub(super) fn hints(response: &FetchResponse, names: &TopicNamesById) -> Vec<NewLeaderHint> {
     let endpoint = |leader: i32| {
         let endpoints = &response.node_endpoints;
         let found = endpoints.iter().find(|e| e.node_id == leader)?;
@@ -125,7 +129,7 @@ pub(super) fn hints(response: &FetchResponse, names: &Names) -> Vec<Hint> {
         };
         let elsewhere = topic.partitions.iter();
         let elsewhere = elsewhere.filter(|p| p.error_code != 0 && p.current_leader.leader_id >= 0);
-        hints.extend(elsewhere.map(|partition| Hint {
+        hints.extend(elsewhere.map(|partition| NewLeaderHint {
             topic: Arc::clone(name),
             partition: partition.partition_index,
             leader: partition.current_leader.leader_id,
@@ -140,8 +144,8 @@ pub(super) fn hints(response: &FetchResponse, names: &Names) -> Vec<Hint> {
 /// before Kafka 0.11 become batches here, so that no reader has to know them.
 pub(super) fn answers(
     response: FetchResponse,
-    names: &Names,
-) -> Vec<(TopicPartition, PartitionAnswer)> {
+    names: &TopicNamesById,
+) -> Vec<(TopicPartition, PartitionFetchResult)> {
     let mut answers = Vec::new();
     for topic in response.responses {
         let name: Arc<str> = match topic.topic_id.is_zero() {
@@ -158,7 +162,7 @@ pub(super) fn answers(
                 Ok(records) => (partition.error_code, records),
                 Err(_damaged) => (ErrorCode::CorruptMessage.to_wire(), Bytes::new()),
             };
-            let answer = PartitionAnswer {
+            let answer = PartitionFetchResult {
                 topic_id: topic.topic_id,
                 error_code,
                 high_watermark: partition.high_watermark,

@@ -14,8 +14,8 @@ use types::{ErrorCode, TopicPartition, Uuid};
 
 use super::member::{Identity, NoCommitter, View, is_about_coordinator};
 use crate::admin::NewOffset;
-use crate::backoff::Backoff;
-use crate::consumer::Place;
+use crate::backoff::ExponentialBackoff;
+use crate::consumer::FetchPosition;
 use crate::{Client, Error, Result};
 
 /// The last version that names topics by name. Later versions use topic ids, so that an offset is never committed for
@@ -23,18 +23,18 @@ use crate::{Client, Error, Result};
 const NAMES_UNTIL: i16 = 9;
 
 /// The offset from which reading continues, by partition.
-pub(crate) type Offsets = BTreeMap<TopicPartition, Progress>;
+pub(crate) type OffsetsToCommit = BTreeMap<TopicPartition, ConsumedPosition>;
 
 /// How far a partition has been read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Progress {
+pub(crate) struct ConsumedPosition {
     pub(crate) new: NewOffset,
     /// The id of the topic that was read, zeros if unknown.
     pub(crate) topic_id: Uuid,
 }
 
-impl From<Place> for Progress {
-    fn from(place: Place) -> Self {
+impl From<FetchPosition> for ConsumedPosition {
+    fn from(place: FetchPosition) -> Self {
         Self {
             new: NewOffset {
                 leader_epoch: place.leader_epoch,
@@ -47,7 +47,7 @@ impl From<Place> for Progress {
 
 /// Commits for a member, under the identity that it has when the request is sent.
 #[derive(Debug, Clone)]
-pub(super) struct Committer {
+pub(super) struct OffsetCommitter {
     pub(super) client: Client,
     pub(super) group_id: String,
     pub(super) instance_id: Option<String>,
@@ -56,13 +56,13 @@ pub(super) struct Committer {
 
 /// A commit that failed.
 #[derive(Debug, Clone)]
-pub(super) struct Failed {
+pub(super) struct CommitFailure {
     pub(super) error: Error,
     /// The identity that the coordinator rejected.
     pub(super) disowned: Option<Identity>,
 }
 
-impl From<Error> for Failed {
+impl From<Error> for CommitFailure {
     fn from(error: Error) -> Self {
         Self {
             error,
@@ -71,7 +71,7 @@ impl From<Error> for Failed {
     }
 }
 
-impl Committer {
+impl OffsetCommitter {
     /// Commits and retries while that may help. An acknowledged offset is as durable as an acknowledged record.
     /// Nothing is committed if the member has lost its partitions more often than `loss_count`, the number of losses
     /// that the application knows of: another member may have read on since. For the same reason nothing is committed
@@ -81,12 +81,12 @@ impl Committer {
     /// The first error among the partitions. The others may have been committed.
     pub(super) async fn commit(
         &self,
-        mut offsets: Offsets,
+        mut offsets: OffsetsToCommit,
         loss_count: u64,
         deadline: Instant,
-    ) -> std::result::Result<(), Failed> {
+    ) -> std::result::Result<(), CommitFailure> {
         let config = self.client.config();
-        let mut backoff = Backoff::new(config.retry_backoff, config.retry_backoff_max);
+        let mut backoff = ExponentialBackoff::new(config.retry_backoff, config.retry_backoff_max);
         while !offsets.is_empty() {
             let committer = self.view.borrow().committer(loss_count).cloned();
             let attempt = async {
@@ -107,7 +107,7 @@ impl Committer {
             };
             if is_disowned(&error) {
                 let disowned = committer.ok();
-                return Err(Failed { error, disowned });
+                return Err(CommitFailure { error, disowned });
             }
             if committer == Err(NoCommitter::Lost) || !may_help(&error) {
                 return Err(error.into());
@@ -134,11 +134,11 @@ impl Committer {
         Ok(())
     }
 
-    async fn try_once(&self, identity: &Identity, offsets: &Offsets) -> Result<()> {
+    async fn try_once(&self, identity: &Identity, offsets: &OffsetsToCommit) -> Result<()> {
         let connection = self.client.coordinator(&self.group_id).await?;
         let key = protocol::ApiKey::OffsetCommit;
         let has_ids = connection.version(key)? > NAMES_UNTIL;
-        let is_by_id = |progress: &Progress| has_ids && !progress.topic_id.is_zero();
+        let is_by_id = |progress: &ConsumedPosition| has_ids && !progress.topic_id.is_zero();
         let mut outcome = Ok(());
         for (by_id, cap) in [(true, i16::MAX), (false, NAMES_UNTIL)] {
             let some = offsets.iter().filter(|(_, it)| is_by_id(it) == by_id);
@@ -180,7 +180,7 @@ impl Committer {
     }
 
     /// Removes the offsets of deleted topics, even if there is a new topic with the same name.
-    async fn leave_out_gone(&self, offsets: &mut Offsets) {
+    async fn leave_out_gone(&self, offsets: &mut OffsetsToCommit) {
         let names: BTreeSet<Arc<str>> = offsets.keys().map(|key| Arc::clone(&key.topic)).collect();
         let names: Vec<&str> = names.iter().map(|name| &**name).collect();
         if let Err(error) = self.client.refresh(&names, false).await {
@@ -213,7 +213,7 @@ impl Committer {
 }
 
 fn topics<'a>(
-    offsets: impl Iterator<Item = (&'a TopicPartition, &'a Progress)>,
+    offsets: impl Iterator<Item = (&'a TopicPartition, &'a ConsumedPosition)>,
 ) -> Vec<OffsetCommitRequestTopic> {
     let mut topics: BTreeMap<(&str, Uuid), Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
     for (key, progress) in offsets {

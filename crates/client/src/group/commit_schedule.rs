@@ -8,8 +8,8 @@ use futures_util::StreamExt as _;
 use tokio::time::{Instant, timeout_at};
 use types::TopicPartition;
 
-use super::commit::{Failed, Offsets};
-use super::consumer::{Done, GroupConsumer};
+use super::commit::{CommitFailure, OffsetsToCommit};
+use super::consumer::{GroupConsumer, GroupTaskResult};
 use crate::{Error, Result};
 
 /// How long a member that leaves waits for a commit of unchanged offsets.
@@ -31,30 +31,30 @@ impl GroupConsumer {
         }
     }
 
-    pub(super) fn begin_commit(&mut self, offsets: Offsets) {
+    pub(super) fn begin_commit(&mut self, offsets: OffsetsToCommit) {
         self.is_committing = true;
         let committer = self.committer.clone();
-        let deadline = Instant::now() + self.commit_patience();
+        let deadline = Instant::now() + self.commit_timeout();
         let loss_count = self.loss_count;
         self.work.push(Box::pin(async move {
             let result = committer
                 .commit(offsets.clone(), loss_count, deadline)
                 .await;
-            Done::Committed(offsets, result)
+            GroupTaskResult::Committed(offsets, result)
         }));
     }
 
     /// The time limit of a commit before partitions are given up: the other members wait for this one, and the group
     /// removes it after `max.poll.interval.ms`.
-    pub(super) fn commit_patience(&self) -> Duration {
+    pub(super) fn commit_timeout(&self) -> Duration {
         let api_timeout = self.client.config().api_timeout;
         api_timeout.min(self.config.poll_interval_max / 2)
     }
 
     pub(super) fn on_committed(
         &mut self,
-        offsets: Offsets,
-        result: std::result::Result<(), Failed>,
+        offsets: OffsetsToCommit,
+        result: std::result::Result<(), CommitFailure>,
     ) {
         self.is_committing = false;
         match result {
@@ -75,14 +75,18 @@ impl GroupConsumer {
         self.maybe_give_up();
     }
 
-    pub(super) fn forget_membership(&self, failed: &Failed) {
+    pub(super) fn forget_membership(&self, failed: &CommitFailure) {
         if let Some(identity) = &failed.disowned {
             let identity = Some(identity.clone());
             self.orders.send_modify(|orders| orders.disowned = identity);
         }
     }
 
-    pub(super) async fn commit_now(&mut self, offsets: Offsets, deadline: Instant) -> Result<()> {
+    pub(super) async fn commit_now(
+        &mut self,
+        offsets: OffsetsToCommit,
+        deadline: Instant,
+    ) -> Result<()> {
         if offsets.is_empty() {
             return Ok(());
         }
@@ -125,13 +129,13 @@ impl GroupConsumer {
     }
 
     /// The positions of all partitions.
-    pub(super) fn positions(&self) -> Offsets {
+    pub(super) fn positions(&self) -> OffsetsToCommit {
         self.positions_of(&self.assigned)
     }
 
-    pub(super) fn positions_of(&self, partitions: &BTreeSet<TopicPartition>) -> Offsets {
+    pub(super) fn positions_of(&self, partitions: &BTreeSet<TopicPartition>) -> OffsetsToCommit {
         let read = partitions.iter().filter_map(|partition| {
-            let place = self.consumer.place(partition)?;
+            let place = self.consumer.fetch_position(partition)?;
             Some((partition.clone(), place.into()))
         });
         read.collect()

@@ -14,18 +14,18 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use types::{ErrorCode, Offset, TopicPartition, Uuid};
 
-use super::commit::{Committer, Failed, Offsets, Progress};
-use super::committed::Committed;
+use super::commit::{CommitFailure, ConsumedPosition, OffsetCommitter, OffsetsToCommit};
 use super::config::{GroupConfig, GroupProtocol};
-use super::driver::{Driver, Orders, Shared};
+use super::driver::{HeartbeatTask, HeartbeatTaskInput, HeartbeatTaskState};
+use super::initializing_partitions::InitializingPartitions;
+use super::last_commits::LastCommits;
 use super::member::{Classic, Member, Modern, Patience, TopicIds, Topics, View};
 use super::selection::Selection;
-use super::start::{Starter, Starts};
-use super::starting::Starting;
-use super::transactions::Unsent;
+use super::start::{InitialPositionLookup, InitialPositions};
+use super::transactions::UnsentTxnOffsets;
 use crate::admin::NewOffset;
-use crate::backoff::Backoff;
-use crate::consumer::{ConsumerRecord, Place};
+use crate::backoff::ExponentialBackoff;
+use crate::consumer::{ConsumerRecord, FetchPosition};
 use crate::{Client, Consumer, ConsumerConfig, Error, Result};
 
 /// How many changes are kept until the application takes them.
@@ -37,6 +37,7 @@ const CLOSE_WITHIN: Duration = Duration::from_secs(30);
 
 /// A change of a member's partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "ConsumerRebalanceListener")]
 pub enum Change {
     /// The member reads these partitions from now on.
     Assigned(Vec<TopicPartition>),
@@ -53,45 +54,45 @@ pub struct GroupConsumer {
     pub(super) client: Client,
     pub(super) config: GroupConfig,
     pub(super) consumer: Consumer,
-    pub(super) starter: Starter,
-    pub(super) committer: Committer,
+    pub(super) starter: InitialPositionLookup,
+    pub(super) committer: OffsetCommitter,
     pub(super) view: watch::Receiver<View>,
-    pub(super) orders: watch::Sender<Orders>,
-    pub(super) shared: Arc<Shared>,
+    pub(super) orders: watch::Sender<HeartbeatTaskInput>,
+    pub(super) shared: Arc<HeartbeatTaskState>,
     pub(super) task: Option<JoinHandle<()>>,
     /// The partitions that the member reads, also those whose position is not known yet.
     pub(super) assigned: BTreeSet<TopicPartition>,
     /// The ids of their topics, if the group assigns topics by id.
     pub(super) topic_ids: Arc<TopicIds>,
     /// The partitions whose position is being looked up.
-    pub(super) starting: Starting,
-    pub(super) start_backoff: Backoff,
+    pub(super) starting: InitializingPartitions,
+    pub(super) start_backoff: ExponentialBackoff,
     /// The topics at the start, by name. If one is created again later, all its records are new.
     pub(super) first_ids: TopicIds,
     /// The revision of the last view that was applied.
     pub(super) applied: u64,
     pub(super) loss_count: u64,
     /// The partitions that are being given up, and the view without them.
-    pub(super) giving_up: Option<GivingUp>,
-    pub(super) work: FuturesUnordered<BoxFuture<'static, Done>>,
+    pub(super) giving_up: Option<PendingRevocation>,
+    pub(super) work: FuturesUnordered<BoxFuture<'static, GroupTaskResult>>,
     pub(super) is_committing: bool,
-    pub(super) committed: Committed,
+    pub(super) committed: LastCommits,
     pub(super) commit_at: Instant,
     pub(super) changes: VecDeque<Change>,
-    pub(super) unsent: Unsent,
+    pub(super) unsent: UnsentTxnOffsets,
 }
 
 /// Partitions that `poll` no longer returns, but whose offsets are not committed yet.
 #[derive(Debug)]
-pub(super) struct GivingUp {
+pub(super) struct PendingRevocation {
     pub(super) view: View,
-    pub(super) offsets: Offsets,
+    pub(super) offsets: OffsetsToCommit,
     pub(super) is_committing: bool,
 }
 
-pub(super) enum Done {
-    Started(u64, Starts),
-    Committed(Offsets, std::result::Result<(), Failed>),
+pub(super) enum GroupTaskResult {
+    Started(u64, InitialPositions),
+    Committed(OffsetsToCommit, std::result::Result<(), CommitFailure>),
 }
 
 impl std::fmt::Debug for GroupConsumer {
@@ -117,12 +118,12 @@ impl GroupConsumer {
         check(&config)?;
         let member = new_member(&client, &config, &consumer);
         let (view_sender, view) = watch::channel(member.view().clone());
-        let (orders, orders_receiver) = watch::channel(Orders::default());
-        let shared = Arc::new(Shared {
+        let (orders, orders_receiver) = watch::channel(HeartbeatTaskInput::default());
+        let shared = Arc::new(HeartbeatTaskState {
             last_poll: Mutex::new(Instant::now()),
             trouble: Mutex::new(None),
         });
-        let driver = Driver {
+        let driver = HeartbeatTask {
             client: client.clone(),
             config: config.clone(),
             selection,
@@ -135,7 +136,7 @@ impl GroupConsumer {
             refresh_count: 0,
             is_leaving: false,
         };
-        let starter = Starter {
+        let starter = InitialPositionLookup {
             client: client.clone(),
             group_id: config.group_id.clone(),
             protocol: config.protocol,
@@ -143,7 +144,7 @@ impl GroupConsumer {
             reset: consumer.reset,
             isolation_level: consumer.isolation_level,
         };
-        let committer = Committer {
+        let committer = OffsetCommitter {
             client: client.clone(),
             group_id: config.group_id.clone(),
             instance_id: config.instance_id.clone(),
@@ -161,18 +162,18 @@ impl GroupConsumer {
             task: Some(tokio::spawn(driver.run())),
             assigned: BTreeSet::new(),
             topic_ids: Arc::default(),
-            starting: Starting::default(),
-            start_backoff: Backoff::new(pause, pause_max),
+            starting: InitializingPartitions::default(),
+            start_backoff: ExponentialBackoff::new(pause, pause_max),
             first_ids: TopicIds::new(),
             applied: 0,
             loss_count: 0,
             giving_up: None,
             work: FuturesUnordered::new(),
             is_committing: false,
-            committed: Committed::default(),
+            committed: LastCommits::default(),
             commit_at: Instant::now() + config.auto_commit_interval,
             changes: VecDeque::new(),
-            unsent: Unsent::default(),
+            unsent: UnsentTxnOffsets::default(),
             client,
             config,
         })
@@ -220,8 +221,9 @@ impl GroupConsumer {
     pub fn seek(&mut self, partition: &TopicPartition, offset: Offset) {
         if self.assigned.contains(partition) {
             self.starting.remove(partition);
-            let former = self.consumer.place(partition);
-            let place = former.map_or_else(|| Place::from(offset), |it| it.moved_to(offset));
+            let former = self.consumer.fetch_position(partition);
+            let place =
+                former.map_or_else(|| FetchPosition::from(offset), |it| it.moved_to(offset));
             self.consumer.assign_at(partition.clone(), place);
         }
     }
@@ -305,8 +307,8 @@ impl GroupConsumer {
         let deadline = Instant::now() + self.client.config().api_timeout;
         self.finish_commits(deadline).await?;
         let offsets = offsets.iter().map(|(partition, new)| {
-            let place = self.consumer.place(partition);
-            let progress = Progress {
+            let place = self.consumer.fetch_position(partition);
+            let progress = ConsumedPosition {
                 new: new.clone(),
                 topic_id: place.map_or(Uuid::ZERO, |place| place.topic_id),
             };
@@ -363,15 +365,15 @@ fn check(config: &GroupConfig) -> Result<()> {
 
 fn new_member(client: &Client, config: &GroupConfig, consumer: &ConsumerConfig) -> Member {
     let shared = client.config();
-    let patience = Patience::new(shared.retry_backoff, shared.retry_backoff_max);
+    let timeout = Patience::new(shared.retry_backoff, shared.retry_backoff_max);
     let rack = consumer.rack.clone();
     match config.protocol {
-        GroupProtocol::Classic => Member::Classic(Classic::new(config.clone(), rack, patience)),
+        GroupProtocol::Classic => Member::Classic(Classic::new(config.clone(), rack, timeout)),
         GroupProtocol::Consumer => {
             let random = std::iter::repeat_with(|| rand::rng().random::<[u8; 16]>());
             let member_id = random.filter_map(Uuid::from_random).next();
             let member_id = member_id.unwrap_or(Uuid::ZERO).to_string();
-            Member::Modern(Modern::new(config.clone(), rack, member_id, patience))
+            Member::Modern(Modern::new(config.clone(), rack, member_id, timeout))
         }
     }
 }

@@ -12,10 +12,10 @@ use types::Uuid;
 
 use super::config::{GroupConfig, GroupProtocol};
 use super::exchange::exchange;
-use super::lookup::{self, Found};
+use super::lookup::{self, TopicLookupResult};
 use super::member::{Identity, Interest, Member, Moment, Request, Response, Step, Topics, View};
 use super::selection::Selection;
-use crate::client::Lane;
+use crate::client::ConnectionPurpose;
 use crate::{Client, Error, Result};
 
 /// Extra time for the response to a join, which may take as long as the slowest member's `max.poll.interval.ms`.
@@ -29,7 +29,7 @@ const FAR: Duration = Duration::from_secs(3600);
 
 /// What the consumer tells the driver. All of it is state, so only the newest value counts.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Orders {
+pub(super) struct HeartbeatTaskInput {
     /// The revision of the last view that the consumer has applied.
     pub(super) applied: u64,
     /// The identity with which a commit was refused.
@@ -42,7 +42,7 @@ pub(super) struct Orders {
 
 /// What consumer and driver share.
 #[derive(Debug)]
-pub(super) struct Shared {
+pub(super) struct HeartbeatTaskState {
     /// When the application last called `poll`.
     pub(super) last_poll: Mutex<Instant>,
     /// The last error of the coordinator, if no request has succeeded since, and when the errors began.
@@ -50,7 +50,7 @@ pub(super) struct Shared {
 }
 
 /// The state of the task.
-pub(super) struct Driver {
+pub(super) struct HeartbeatTask {
     pub(super) client: Client,
     pub(super) config: GroupConfig,
     pub(super) selection: Selection,
@@ -58,17 +58,17 @@ pub(super) struct Driver {
     /// The start of the member's clock.
     pub(super) begun: Instant,
     pub(super) view: watch::Sender<View>,
-    pub(super) orders: watch::Receiver<Orders>,
-    pub(super) shared: Arc<Shared>,
+    pub(super) orders: watch::Receiver<HeartbeatTaskInput>,
+    pub(super) shared: Arc<HeartbeatTaskState>,
     pub(super) known: Topics,
     pub(super) refresh_count: u64,
     pub(super) is_leaving: bool,
 }
 
-impl Driver {
+impl HeartbeatTask {
     pub(super) async fn run(mut self) {
         let mut in_flight: Option<BoxFuture<'static, Result<Response>>> = None;
-        let mut looking: Option<BoxFuture<'static, Result<Found>>> = None;
+        let mut looking: Option<BoxFuture<'static, Result<TopicLookupResult>>> = None;
         let mut look_at = Instant::now();
         self.subscribe_to_names(Instant::now());
         while !self.member.is_over() {
@@ -140,16 +140,20 @@ impl Driver {
     fn send(&self, request: Request, is_busy: bool) -> BoxFuture<'static, Result<Response>> {
         let (client, group) = (self.client.clone(), self.config.group_id.clone());
         let usual = client.config().request_timeout;
-        let patience = match request {
+        let timeout = match request {
             Request::Join(_) | Request::Sync(_) => {
                 usual.max(self.config.poll_interval_max.saturating_add(JOIN_SLACK))
             }
             _ => usual,
         };
         // A join may still wait for the other members on the usual connection.
-        let lane = if is_busy { Lane::Data } else { Lane::Group };
+        let lane = if is_busy {
+            ConnectionPurpose::Data
+        } else {
+            ConnectionPurpose::Group
+        };
         Box::pin(async move {
-            let answer = exchange(&client, &group, lane, patience, request).await;
+            let answer = exchange(&client, &group, lane, timeout, request).await;
             if let Err(error) = &answer
                 && error.code() != Some(types::ErrorCode::CoordinatorLoadInProgress)
             {
@@ -227,7 +231,7 @@ impl Driver {
         known.any(|facts| facts.partition_count == 0)
     }
 
-    fn look_up(&self) -> BoxFuture<'static, Result<Found>> {
+    fn look_up(&self) -> BoxFuture<'static, Result<TopicLookupResult>> {
         let (names, ids): (BTreeSet<Arc<str>>, Vec<Uuid>) = self.member.wanted();
         let (client, selection) = (self.client.clone(), self.selection.clone());
         let has_pattern = self.config.protocol == GroupProtocol::Classic;
@@ -238,7 +242,7 @@ impl Driver {
     }
 
     /// Passes the topics found on to the member. Returns when to look again.
-    fn on_found(&mut self, now: Instant, found: Result<Found>) -> Instant {
+    fn on_found(&mut self, now: Instant, found: Result<TopicLookupResult>) -> Instant {
         match found {
             Ok(found) => {
                 self.known.extend(found.topics);

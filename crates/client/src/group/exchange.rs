@@ -5,7 +5,7 @@ use std::time::Duration;
 use protocol::Request as Wire;
 
 use super::member::{Request, Response, is_about_coordinator};
-use crate::client::Lane;
+use crate::client::ConnectionPurpose;
 use crate::connection::BrokerConnection;
 use crate::{Client, Error, Result};
 
@@ -20,15 +20,15 @@ const LEAVE_MANY_SINCE: i16 = 3;
 pub(super) async fn exchange(
     client: &Client,
     group: &str,
-    lane: Lane,
-    patience: Duration,
+    lane: ConnectionPurpose,
+    timeout: Duration,
     request: Request,
 ) -> Result<Response> {
     let node_id = client.coordinator_id(group).await?;
     let connection = client.broker_on(lane, node_id).await?;
     let to = To {
         connection: &connection,
-        patience,
+        timeout,
         group,
     };
     match request {
@@ -66,7 +66,7 @@ pub(super) async fn exchange(
 
 struct To<'a> {
     connection: &'a BrokerConnection,
-    patience: Duration,
+    timeout: Duration,
     group: &'a str,
 }
 
@@ -75,7 +75,7 @@ impl To<'_> {
         let version = self.connection.version(R::KEY)?;
         let sent = self
             .connection
-            .send_within(request, version, self.patience)?;
+            .send_within(request, version, self.timeout)?;
         let answer = sent.await;
         answer.map_err(|error| self.connection.error(R::KEY, &error))
     }

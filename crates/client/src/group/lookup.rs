@@ -13,7 +13,7 @@ use crate::{Client, Result};
 
 /// The result of a lookup.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct TopicLookupResult {
     pub(super) topics: Topics,
     /// The topics that match the pattern, if one was given.
     pub(super) matching: Option<BTreeSet<Arc<str>>>,
@@ -25,7 +25,7 @@ pub(super) async fn find(
     pattern: Option<&Selection>,
     names: &BTreeSet<Arc<str>>,
     ids: &[Uuid],
-) -> Result<Found> {
+) -> Result<TopicLookupResult> {
     let mut topics = Topics::new();
     let mut matching = None;
     if let Some(Selection::Pattern { matches, .. }) = pattern {
@@ -61,7 +61,7 @@ pub(super) async fn find(
         let known = names.values().filter_map(|name| cluster.topics.get(name));
         topics.extend(known.map(|topic| (Arc::clone(&topic.name), facts(topic))));
     }
-    Ok(Found { topics, matching })
+    Ok(TopicLookupResult { topics, matching })
 }
 
 const NOTHING: TopicFacts = TopicFacts {

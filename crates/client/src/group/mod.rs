@@ -15,11 +15,12 @@
 mod assignor;
 pub(crate) mod commit;
 mod commit_schedule;
-mod committed;
 mod config;
 mod consumer;
 mod driver;
 mod exchange;
+mod initializing_partitions;
+mod last_commits;
 mod lookup;
 #[doc(hidden)]
 pub mod member;
@@ -27,7 +28,6 @@ pub(crate) mod protocol;
 mod reassign;
 mod selection;
 mod start;
-mod starting;
 mod transactions;
 
 pub use assignor::Assignor;

@@ -24,7 +24,7 @@ const VERSION: i16 = *ConsumerProtocolSubscription::VERSIONS.end();
 
 /// A member's subscription.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Subscription {
+pub(crate) struct ClassicSubscription {
     /// Topics by name.
     pub(crate) topics: Vec<Arc<str>>,
     /// The partitions that the member still reads (since version 1).
@@ -35,7 +35,7 @@ pub(crate) struct Subscription {
     pub(crate) rack: Option<String>,
 }
 
-impl Default for Subscription {
+impl Default for ClassicSubscription {
     fn default() -> Self {
         Self {
             topics: Vec::new(),
@@ -46,7 +46,7 @@ impl Default for Subscription {
     }
 }
 
-impl Subscription {
+impl ClassicSubscription {
     /// Reads the subscription from a member's join request.
     pub(crate) fn decode(bytes: &Bytes) -> Result<Self, DecodeError> {
         let read: ConsumerProtocolSubscription = versioned(bytes)?;
@@ -143,20 +143,20 @@ mod tests {
 
     #[test]
     fn a_subscription_is_read_as_it_was_written() {
-        let subscription = Subscription {
+        let subscription = ClassicSubscription {
             topics: vec!["a".into(), "b".into()],
             owned: vec![TopicPartition::new("a", 0), TopicPartition::new("a", 2)],
             generation: 7,
             rack: Some("r".to_owned()),
         };
         let bytes = subscription.encode().expect("fits");
-        assert_eq!(Subscription::decode(&bytes), Ok(subscription));
+        assert_eq!(ClassicSubscription::decode(&bytes), Ok(subscription));
     }
 
     #[test]
     fn an_old_subscription_has_neither_partitions_nor_a_generation() {
         let bytes = Bytes::from_static(b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff");
-        let read = Subscription::decode(&bytes).expect("version 0");
+        let read = ClassicSubscription::decode(&bytes).expect("version 0");
         assert_eq!((&*read.topics[0], read.generation), ("t", -1));
     }
 

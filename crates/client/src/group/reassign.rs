@@ -6,10 +6,10 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use types::TopicPartition;
 
-use super::commit::Offsets;
-use super::consumer::{CHANGES_MAX, Change, Done, GivingUp, GroupConsumer};
+use super::commit::OffsetsToCommit;
+use super::consumer::{CHANGES_MAX, Change, GroupConsumer, GroupTaskResult, PendingRevocation};
 use super::member::View;
-use super::start::{self, Start, Starts};
+use super::start::{self, InitialPosition, InitialPositions};
 use crate::Result;
 
 impl GroupConsumer {
@@ -44,14 +44,14 @@ impl GroupConsumer {
         let revoked_set: BTreeSet<_> = revoked.iter().cloned().collect();
         let offsets = match self.config.is_auto_commit {
             true => self.committed.changed(self.positions_of(&revoked_set)),
-            false => Offsets::new(),
+            false => OffsetsToCommit::new(),
         };
         for partition in &revoked {
             self.assigned.remove(partition);
             self.stop(partition);
         }
         self.remember(Change::Revoked(revoked));
-        self.giving_up = Some(GivingUp {
+        self.giving_up = Some(PendingRevocation {
             view,
             offsets,
             is_committing: false,
@@ -120,7 +120,7 @@ impl GroupConsumer {
         if let Some((request_id, asked)) = self.starting.ask(now) {
             let (starter, first_ids) = (self.starter.clone(), self.first_ids.clone());
             self.work.push(Box::pin(async move {
-                Done::Started(request_id, starter.starts(asked, &first_ids).await)
+                GroupTaskResult::Started(request_id, starter.starts(asked, &first_ids).await)
             }));
         }
     }
@@ -139,17 +139,19 @@ impl GroupConsumer {
         self.changes.push_back(change);
     }
 
-    pub(super) fn on_done(&mut self, done: Done) -> Result<()> {
+    pub(super) fn on_done(&mut self, done: GroupTaskResult) -> Result<()> {
         match done {
-            Done::Started(request_id, starts) => return self.on_started(request_id, starts),
-            Done::Committed(offsets, result) => self.on_committed(offsets, result),
+            GroupTaskResult::Started(request_id, starts) => {
+                return self.on_started(request_id, starts);
+            }
+            GroupTaskResult::Committed(offsets, result) => self.on_committed(offsets, result),
         }
         Ok(())
     }
 
     /// Starts the partitions whose position was found, and schedules a retry for the others. That includes errors
     /// that only the application can resolve, for example with a commit or with `seek`.
-    fn on_started(&mut self, request_id: u64, starts: Starts) -> Result<()> {
+    fn on_started(&mut self, request_id: u64, starts: InitialPositions) -> Result<()> {
         let mut outcome = Ok(());
         let again_at = match starts.iter().all(|(_, start)| start.is_ok()) {
             true => {
@@ -183,10 +185,10 @@ impl GroupConsumer {
         outcome
     }
 
-    fn begin(&mut self, partition: TopicPartition, start: Start) {
+    fn begin(&mut self, partition: TopicPartition, start: InitialPosition) {
         let place = match start.is_committed {
-            true => start.place,
-            false => self.unsent.first_place(&partition, start.place),
+            true => start.position,
+            false => self.unsent.first_position(&partition, start.position),
         };
         if !place.topic_id.is_zero() {
             let name = Arc::clone(&partition.topic);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 /// Topics by name, or by pattern.
 #[derive(Clone)]
+#[doc(alias = "Subscription")]
 pub enum Selection {
     /// These topics. A topic that does not exist is read as soon as it is created.
     Topics(BTreeSet<Arc<str>>),

@@ -14,7 +14,7 @@ use types::{ErrorCode, TopicPartition, Uuid};
 
 use super::config::GroupProtocol;
 use super::member::{Identity, TopicIds, View};
-use crate::consumer::Place;
+use crate::consumer::FetchPosition;
 use crate::{Admin, Client, Error, IsolationLevel, OffsetSpec, Reset, Result};
 
 /// The first version of `OffsetFetch` for several groups.
@@ -28,18 +28,18 @@ const STABLE_SINCE: i16 = 7;
 
 /// The position at which to start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Start {
-    pub(super) place: Place,
+pub(super) struct InitialPosition {
+    pub(super) position: FetchPosition,
     /// Whether the position is a committed offset.
     pub(super) is_committed: bool,
 }
 
 /// The result for each partition.
-pub(super) type Starts = Vec<(TopicPartition, Result<Start>)>;
+pub(super) type InitialPositions = Vec<(TopicPartition, Result<InitialPosition>)>;
 
 /// Looks up positions for a member.
 #[derive(Debug, Clone)]
-pub(super) struct Starter {
+pub(super) struct InitialPositionLookup {
     pub(super) client: Client,
     pub(super) group_id: String,
     pub(super) protocol: GroupProtocol,
@@ -48,14 +48,14 @@ pub(super) struct Starter {
     pub(super) isolation_level: IsolationLevel,
 }
 
-impl Starter {
+impl InitialPositionLookup {
     /// Looks up the position of each partition once; the caller retries failures. `first_ids` are the topics at the
     /// member's start.
     pub(super) async fn starts(
         &self,
         partitions: Vec<TopicPartition>,
         first_ids: &TopicIds,
-    ) -> Starts {
+    ) -> InitialPositions {
         let (ids, mut starts) = self.topic_ids(&partitions).await;
         let known = partitions.into_iter();
         let known: Vec<_> = known.filter(|key| ids.contains_key(&key.topic)).collect();
@@ -88,8 +88,8 @@ impl Starter {
 
     /// The ids of the partitions' topics: those that the group has assigned, or else the current ones. Also returns
     /// the partitions whose topic was not found.
-    async fn topic_ids(&self, partitions: &[TopicPartition]) -> (TopicIds, Starts) {
-        let (mut ids, mut failed) = (TopicIds::new(), Starts::new());
+    async fn topic_ids(&self, partitions: &[TopicPartition]) -> (TopicIds, InitialPositions) {
+        let (mut ids, mut failed) = (TopicIds::new(), InitialPositions::new());
         let given = Arc::clone(&self.view.borrow().topic_ids);
         let topics: BTreeSet<&Arc<str>> = partitions.iter().map(|key| &key.topic).collect();
         for topic in topics {
@@ -113,7 +113,7 @@ impl Starter {
         &self,
         partitions: &[TopicPartition],
         ids: &TopicIds,
-    ) -> Result<BTreeMap<TopicPartition, Result<Start>>> {
+    ) -> Result<BTreeMap<TopicPartition, Result<InitialPosition>>> {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
@@ -181,9 +181,9 @@ impl Starter {
         new: Vec<TopicPartition>,
         ids: &TopicIds,
         first_ids: &TopicIds,
-    ) -> Starts {
+    ) -> InitialPositions {
         if new.is_empty() {
-            return Starts::new();
+            return InitialPositions::new();
         }
         let Some(reset) = self.reset else {
             let error = Error::NothingCommitted {
@@ -214,11 +214,11 @@ impl Starter {
         };
         let starts = found.into_iter().map(|(key, found)| {
             let topic_id = ids.get(&key.topic).copied().unwrap_or(Uuid::ZERO);
-            let start = found.map(|found| Start {
+            let start = found.map(|found| InitialPosition {
                 // The leader epoch in the response is that of the record at the offset, not of the one before it.
-                place: Place {
+                position: FetchPosition {
                     topic_id,
-                    ..Place::from(found.offset)
+                    ..FetchPosition::from(found.offset)
                 },
                 is_committed: false,
             });
@@ -233,12 +233,12 @@ fn read(
     response: &OffsetFetchResponse,
     ids: &TopicIds,
     version: i16,
-) -> Result<BTreeMap<TopicPartition, Result<Start>>> {
+) -> Result<BTreeMap<TopicPartition, Result<InitialPosition>>> {
     let what = || format!("committed offsets of group {group}");
     let mut starts = BTreeMap::new();
     let mut take = |name: &str, index, code, offset, leader_epoch| {
-        let start = Error::check(code, None, what).map(|()| Start {
-            place: Place {
+        let start = Error::check(code, None, what).map(|()| InitialPosition {
+            position: FetchPosition {
                 offset,
                 leader_epoch,
                 topic_id: match version > NAMES_UNTIL {
@@ -249,7 +249,10 @@ fn read(
             },
             is_committed: true,
         });
-        if start.as_ref().map_or(true, |start| start.place.offset >= 0) {
+        if start
+            .as_ref()
+            .map_or(true, |start| start.position.offset >= 0)
+        {
             starts.insert(TopicPartition::new(name, index), start);
         }
     };

@@ -7,34 +7,38 @@ use types::TopicPartition;
 
 use super::consumer::GroupConsumer;
 use super::member::NoCommitter;
-use crate::consumer::Place;
-use crate::transaction::{GroupMember, GroupOffsets};
+use crate::consumer::FetchPosition;
+use crate::transaction::{GroupOffsets, TxnGroupMember};
 
 /// What a member remembers for transactions.
 #[derive(Debug, Default)]
-pub(super) struct Unsent {
+pub(super) struct UnsentTxnOffsets {
     /// Whether `poll` has returned records since the application last took the offsets.
     has_records: bool,
     /// Whether the member has stopped reading a partition meanwhile. Its next owner reads those records again.
     is_overtaken: bool,
     /// Where reading began without a committed offset. `auto.offset.reset=latest` would find a later place next time.
-    first_places: BTreeMap<TopicPartition, Place>,
+    first_positions: BTreeMap<TopicPartition, FetchPosition>,
 }
 
-impl Unsent {
+impl UnsentTxnOffsets {
     pub(super) fn on_records(&mut self) {
         self.has_records = true;
     }
 
     pub(super) fn on_stopped(&mut self, partition: &TopicPartition) {
         self.is_overtaken |= self.has_records;
-        self.first_places.remove(partition);
+        self.first_positions.remove(partition);
     }
 
     /// Where to read a partition that has no committed offset.
-    pub(super) fn first_place(&mut self, partition: &TopicPartition, by_reset: Place) -> Place {
+    pub(super) fn first_position(
+        &mut self,
+        partition: &TopicPartition,
+        by_reset: FetchPosition,
+    ) -> FetchPosition {
         let first = self
-            .first_places
+            .first_positions
             .entry(partition.clone())
             .or_insert(by_reset);
         if first.topic_id != by_reset.topic_id {
@@ -66,7 +70,7 @@ impl GroupConsumer {
         };
         GroupOffsets {
             group_id: self.config.group_id.clone(),
-            member: identity.map(|identity| GroupMember {
+            member: identity.map(|identity| TxnGroupMember {
                 member_id: identity.member_id.clone(),
                 instance_id: self.config.instance_id.clone(),
                 generation: identity.generation,

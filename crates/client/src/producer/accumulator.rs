@@ -7,24 +7,24 @@ use protocol::records::BatchBuilder;
 use tokio::time::Instant;
 use types::{PartitionIndex, TimestampMs};
 
-use super::batch::Batch;
-use super::partition::{PartitionQueue, Settled};
+use super::batch::ProducerBatch;
+use super::partition::{BatchSettlement, PartitionQueue};
 use super::record::{Delivery, Record};
 use crate::metadata::Topic;
-use crate::partitioner::{self, Sticky};
-use crate::transaction::state::Transaction;
+use crate::partitioner::{self, StickyPartitioner};
+use crate::transaction::state::TransactionManager;
 use crate::{Error, ProducerConfig, Result};
 
 /// The queues of all topics. Protected by the producer's lock, which is held for one call at a time.
 #[derive(Debug, Default)]
-pub(super) struct Accumulator {
+pub(super) struct RecordAccumulator {
     topics: HashMap<Arc<str>, TopicQueues>,
     batches_made: u64,
     unfinished_count: usize,
     flushing_count: usize,
     is_closed: bool,
     /// `None` for a producer without a transactional id.
-    pub(super) transaction: Option<Transaction>,
+    pub(super) transaction: Option<TransactionManager>,
 }
 
 /// One topic's queues, by partition.
@@ -33,12 +33,12 @@ pub(super) struct TopicQueues {
     pub(super) topic: Arc<Topic>,
     pub(super) partitions: Vec<PartitionQueue>,
     usable: Vec<PartitionIndex>,
-    sticky: Sticky,
+    sticky: StickyPartitioner,
 }
 
 /// The result of appending a record.
 #[derive(Debug)]
-pub(super) struct Appended {
+pub(super) struct RecordAppendResult {
     pub(super) delivery: Delivery,
     /// Whether the sender must be woken.
     pub(super) wakes_sender: bool,
@@ -50,7 +50,7 @@ impl TopicQueues {
             topic: Arc::clone(&topic),
             partitions: Vec::new(),
             usable: Vec::new(),
-            sticky: Sticky::default(),
+            sticky: StickyPartitioner::default(),
         };
         queues.update(topic);
         queues
@@ -92,7 +92,7 @@ impl TopicQueues {
     }
 }
 
-impl Accumulator {
+impl RecordAccumulator {
     /// Whether the topic's partitions are known.
     pub(super) fn knows(&self, topic: &str) -> bool {
         self.topics.contains_key(topic)
@@ -117,7 +117,7 @@ impl Accumulator {
         timestamp_ms: TimestampMs,
         now: Instant,
         config: &ProducerConfig,
-    ) -> Result<Appended> {
+    ) -> Result<RecordAppendResult> {
         if self.is_closed || self.transaction.as_ref().is_some_and(|it| !it.is_open()) {
             return Err(Error::Closed);
         }
@@ -128,7 +128,7 @@ impl Accumulator {
         let slot = usize::try_from(partition).unwrap_or(0);
         let mut fits = queues.partitions[slot]
             .open_batch()
-            .is_some_and(|batch| batch.has_room(size, config.batch_bytes));
+            .is_some_and(|batch| batch.has_capacity(size, config.batch_bytes));
         let may_switch = record.partition.is_none() && record.key.is_none();
         let has_open_batch = queues.partitions[slot].open_batch().is_some();
         let is_due = queues.sticky.is_due(config.batch_bytes, has_open_batch);
@@ -137,12 +137,12 @@ impl Accumulator {
             let slot = usize::try_from(partition).unwrap_or(0);
             fits = queues.partitions[slot]
                 .open_batch()
-                .is_some_and(|batch| batch.has_room(size, config.batch_bytes));
+                .is_some_and(|batch| batch.has_capacity(size, config.batch_bytes));
         }
         let queue = &mut queues.partitions[usize::try_from(partition).unwrap_or(0)];
         if !fits {
             let deadline = now + config.delivery_timeout;
-            let batch = queue.push(Batch::new(
+            let batch = queue.push(ProducerBatch::new(
                 self.batches_made,
                 config.compression,
                 now,
@@ -169,7 +169,7 @@ impl Accumulator {
             completion: Arc::clone(batch.completion()),
         };
         let is_full = batch.size_bytes() >= config.batch_bytes;
-        Ok(Appended {
+        Ok(RecordAppendResult {
             delivery,
             wakes_sender: !fits || is_full,
         })
@@ -183,7 +183,10 @@ impl Accumulator {
     /// All topics' queues, and the transaction that their batches belong to.
     pub(super) fn topics_and_transaction(
         &mut self,
-    ) -> (impl Iterator<Item = &mut TopicQueues>, Option<&Transaction>) {
+    ) -> (
+        impl Iterator<Item = &mut TopicQueues>,
+        Option<&TransactionManager>,
+    ) {
         (self.topics.values_mut(), self.transaction.as_ref())
     }
 
@@ -198,7 +201,7 @@ impl Accumulator {
     }
 
     /// Updates the count of unfinished batches with a queue's result.
-    pub(super) fn settle(&mut self, settled: &Settled) {
+    pub(super) fn settle(&mut self, settled: &BatchSettlement) {
         self.unfinished_count += settled.added_count;
         self.unfinished_count -= settled.ended_count.min(self.unfinished_count);
         if let (Some(transaction), Some(error)) = (&mut self.transaction, &settled.failure) {
@@ -211,7 +214,7 @@ impl Accumulator {
         let is_adding = self
             .transaction
             .as_ref()
-            .is_some_and(Transaction::is_adding);
+            .is_some_and(TransactionManager::is_adding);
         self.unfinished_count == 0 && !is_adding
     }
 
@@ -254,7 +257,7 @@ mod tests {
             isr: vec![1],
             offline_replicas: Vec::new(),
         };
-        let mut accumulator = Accumulator::default();
+        let mut accumulator = RecordAccumulator::default();
         accumulator.learn(&Arc::new(Topic {
             name: "t".into(),
             id: Uuid::ONE,

@@ -7,7 +7,7 @@ use protocol::records::{self, BatchBuilder, Compression, RecordHeader, crc32c};
 use tokio::time::Instant;
 use types::{ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 
-use super::record::{Completion, Outcome};
+use super::record::{BatchCompletion, BatchOutcome};
 use crate::{Error, Result};
 
 /// The first byte that the checksum covers: after base offset, length, leader epoch, magic and the checksum.
@@ -17,12 +17,12 @@ const ORDER_STEP: u64 = 1 << 20;
 
 /// The id and epoch of an idempotent producer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Identity {
+pub(super) struct IdempotentIdentity {
     pub(super) producer_id: ProducerId,
     pub(super) epoch: ProducerEpoch,
 }
 
-impl From<ProducerIdAndEpoch> for Identity {
+impl From<ProducerIdAndEpoch> for IdempotentIdentity {
     fn from(ProducerIdAndEpoch { id, epoch }: ProducerIdAndEpoch) -> Self {
         Self {
             producer_id: id,
@@ -33,8 +33,8 @@ impl From<ProducerIdAndEpoch> for Identity {
 
 /// The fields that make a batch idempotent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Stamp {
-    pub(super) identity: Identity,
+pub(super) struct SequenceStamp {
+    pub(super) identity: IdempotentIdentity,
     pub(super) base_sequence: i32,
 }
 
@@ -46,9 +46,9 @@ enum Content {
 
 /// A batch of records. Its records always get a result: if the batch is dropped, that is "closed".
 #[derive(Debug)]
-pub(super) struct Batch {
+pub(super) struct ProducerBatch {
     content: Option<Content>,
-    stamp: Option<Stamp>,
+    stamp: Option<SequenceStamp>,
     order: u64,
     order_step: u64,
     pub(super) created: Instant,
@@ -63,16 +63,16 @@ pub(super) struct Batch {
     /// begin.
     is_half: bool,
     is_transactional: bool,
-    completion: Arc<Completion>,
+    completion: Arc<BatchCompletion>,
 }
 
-impl Drop for Batch {
+impl Drop for ProducerBatch {
     fn drop(&mut self) {
-        self.completion.set(Outcome::Failed(Error::Closed));
+        self.completion.set(BatchOutcome::Failed(Error::Closed));
     }
 }
 
-impl Batch {
+impl ProducerBatch {
     /// An empty batch, the `number`th of its producer.
     pub(super) fn new(
         number: u64,
@@ -113,16 +113,16 @@ impl Batch {
         self.order
     }
 
-    pub(super) fn completion(&self) -> &Arc<Completion> {
+    pub(super) fn completion(&self) -> &Arc<BatchCompletion> {
         &self.completion
     }
 
-    pub(super) fn stamp(&self) -> Option<Stamp> {
+    pub(super) fn stamp(&self) -> Option<SequenceStamp> {
         self.stamp
     }
 
     /// Whether a record of that size fits within `limit`. The first record always fits.
-    pub(super) fn has_room(&self, record_bytes: usize, limit: usize) -> bool {
+    pub(super) fn has_capacity(&self, record_bytes: usize, limit: usize) -> bool {
         match &self.content {
             Some(Content::Open(builder)) => {
                 builder.is_empty() || builder.size_in_bytes() + record_bytes <= limit
@@ -171,7 +171,7 @@ impl Batch {
     }
 
     /// Sets the producer id, epoch and sequence number, or removes them.
-    pub(super) fn set_stamp(&mut self, stamp: Option<Stamp>) {
+    pub(super) fn set_stamp(&mut self, stamp: Option<SequenceStamp>) {
         if self.stamp == stamp {
             return;
         }
@@ -204,7 +204,7 @@ impl Batch {
     }
 
     /// Sets the result of all records.
-    pub(super) fn complete(self, outcome: Outcome) {
+    pub(super) fn complete(self, outcome: BatchOutcome) {
         self.completion.set(outcome);
     }
 
@@ -222,14 +222,14 @@ impl Batch {
         let (first, second) = halves(sealed, count / 2, limit_bytes)?;
         let first_count = first.record_count();
         let second_order = self.order + self.order_step / 2;
-        let second_stamp = self.stamp.map(|stamp| Stamp {
+        let second_stamp = self.stamp.map(|stamp| SequenceStamp {
             base_sequence: add_to_sequence(stamp.base_sequence, first_count),
             ..stamp
         });
         let charged = std::mem::take(&mut self.charged_bytes);
         let first = self.half(first, self.order, self.stamp, charged);
         let second = self.half(second, second_order, second_stamp, 0);
-        self.completion.set(Outcome::Split {
+        self.completion.set(BatchOutcome::Split {
             first: Arc::clone(&first.completion),
             first_count,
             second: Arc::clone(&second.completion),
@@ -241,7 +241,7 @@ impl Batch {
         &self,
         builder: BatchBuilder,
         order: u64,
-        stamp: Option<Stamp>,
+        stamp: Option<SequenceStamp>,
         charged_bytes: usize,
     ) -> Self {
         let mut half = Self {
@@ -264,7 +264,7 @@ impl Batch {
     }
 }
 
-const NO_IDENTITY: Identity = Identity {
+const NO_IDENTITY: IdempotentIdentity = IdempotentIdentity {
     producer_id: ProducerId::NONE,
     epoch: ProducerEpoch::NONE,
 };
@@ -276,7 +276,11 @@ pub(super) fn add_to_sequence(sequence: i32, count: i32) -> i32 {
 }
 
 /// The same records with another producer id and sequence number: only the header and its checksum change.
-fn restamped(batch: &records::Batch, identity: Identity, base_sequence: i32) -> records::Batch {
+fn restamped(
+    batch: &records::Batch,
+    identity: IdempotentIdentity,
+    base_sequence: i32,
+) -> records::Batch {
     let mut header = batch.header;
     header.producer_id = identity.producer_id;
     header.producer_epoch = identity.epoch;
@@ -324,9 +328,9 @@ fn halves(
 mod tests {
     use super::*;
 
-    fn batch(records: i32) -> Batch {
+    fn batch(records: i32) -> ProducerBatch {
         let now = Instant::now();
-        let mut batch = Batch::new(1, Compression::Lz4, now, now);
+        let mut batch = ProducerBatch::new(1, Compression::Lz4, now, now);
         for i in 0..records {
             let index = batch.append(1000 + i64::from(i), None, Some(&[7; 50]), &[]);
             assert_eq!(index.expect("open"), i);
@@ -334,9 +338,9 @@ mod tests {
         batch
     }
 
-    fn stamp(base_sequence: i32) -> Stamp {
-        Stamp {
-            identity: Identity {
+    fn stamp(base_sequence: i32) -> SequenceStamp {
+        SequenceStamp {
+            identity: IdempotentIdentity {
                 producer_id: ProducerId(9),
                 epoch: ProducerEpoch(1),
             },
@@ -344,7 +348,7 @@ mod tests {
         }
     }
 
-    fn sent(batch: &mut Batch) -> records::Batch {
+    fn sent(batch: &mut ProducerBatch) -> records::Batch {
         let bytes = batch.seal().expect("seals");
         let parsed = records::Batch::parse(&bytes).expect("a batch");
         parsed.check_crc().expect("checksum");

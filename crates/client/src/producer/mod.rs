@@ -18,7 +18,7 @@ mod record;
 mod routes;
 mod sender;
 mod shared;
-mod silent;
+mod silent_leaders;
 mod transactional;
 mod wire;
 
@@ -37,15 +37,15 @@ pub use protocol::records::{Compression, RecordHeader};
 pub use record::{Delivery, Receipt, Record, Trouble};
 
 use crate::{Acks, Client, Error, ProducerConfig, Result};
-use sender::Sender;
-use shared::Shared;
+use sender::ProducerSender;
+use shared::SharedProducerState;
 
 /// A producer. Shared by reference. A task of its own sends the batches.
 ///
 /// If it is dropped without [`Producer::close`], records that have not been sent are lost.
 #[derive(Debug)]
 pub struct Producer {
-    shared: Arc<Shared>,
+    shared: Arc<SharedProducerState>,
     task: Option<JoinHandle<()>>,
 }
 
@@ -68,7 +68,7 @@ impl Producer {
         if config.buffer_bytes > Semaphore::MAX_PERMITS.min(u32::MAX as usize) {
             return Err(invalid("buffer.memory is larger than 4 GiB"));
         }
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(SharedProducerState {
             client,
             buffer: Semaphore::new(config.buffer_bytes),
             config,
@@ -79,7 +79,7 @@ impl Producer {
             clock: SystemClock::new(),
             troubles: Mutex::default(),
         });
-        let task = tokio::spawn(Sender::new(Arc::clone(&shared)).run());
+        let task = tokio::spawn(ProducerSender::new(Arc::clone(&shared)).run());
         Ok(Self {
             shared,
             task: Some(task),
@@ -192,7 +192,7 @@ impl Producer {
         if self.shared.accumulator.lock().is_finished() {
             return;
         }
-        let flushing = Flushing::new(&self.shared);
+        let flushing = FlushGuard::new(&self.shared);
         loop {
             let ended = self.shared.ended.notified();
             if self.shared.accumulator.lock().is_finished() {
@@ -226,19 +226,19 @@ impl Drop for Producer {
 }
 
 /// Batches do not wait for `linger.ms` while one of these exists.
-pub(crate) struct Flushing<'a> {
-    shared: &'a Shared,
+pub(crate) struct FlushGuard<'a> {
+    shared: &'a SharedProducerState,
 }
 
-impl<'a> Flushing<'a> {
-    fn new(shared: &'a Shared) -> Self {
+impl<'a> FlushGuard<'a> {
+    fn new(shared: &'a SharedProducerState) -> Self {
         *shared.accumulator.lock().flushing_count_mut() += 1;
         shared.wake.notify_one();
         Self { shared }
     }
 }
 
-impl Drop for Flushing<'_> {
+impl Drop for FlushGuard<'_> {
     fn drop(&mut self) {
         *self.shared.accumulator.lock().flushing_count_mut() -= 1;
     }

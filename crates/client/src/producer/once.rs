@@ -7,7 +7,7 @@ use protocol::messages::produce::ProduceRequest;
 use protocol::{ApiKey, RecordSet};
 use types::{Offset, PartitionIndex};
 
-use super::wire::{self, Answers};
+use super::wire::{self, ProduceResults};
 use crate::connection::BrokerConnection;
 use crate::metadata::Topic;
 use crate::{Acks, Client, Result};
@@ -69,7 +69,7 @@ impl Appender {
             match answered.await {
                 Err(error) => vec![Err(error); batches.len()],
                 Ok(response) => {
-                    let answers = Answers::of(&response);
+                    let answers = ProduceResults::of(&response);
                     let answered = batches.iter();
                     let answered = answered.map(|it| answers.accepted(&it.topic, it.partition));
                     answered.map(|answer| Ok(answer?.base_offset)).collect()

@@ -28,37 +28,37 @@ use std::time::Duration;
 use tokio::time::Instant;
 use types::ErrorCode;
 
-use super::batch::{Batch, Identity, Stamp, add_to_sequence};
-use super::record::{Outcome, Written};
+use super::batch::{IdempotentIdentity, ProducerBatch, SequenceStamp, add_to_sequence};
+use super::record::{BatchOutcome, WrittenBatch};
 use crate::{Error, ProducerConfig};
 
 /// The queue of one partition.
 #[derive(Debug, Default)]
 pub(super) struct PartitionQueue {
     /// The waiting batches, oldest first.
-    queue: VecDeque<Batch>,
+    queue: VecDeque<ProducerBatch>,
     in_flight_count: usize,
     /// The broker and the identity of the batches in flight. Nothing is sent to another broker or with another
     /// identity until they are answered, because a later batch might then be written before an earlier one.
     in_flight_node: i32,
-    in_flight_identity: Option<Identity>,
+    in_flight_identity: Option<IdempotentIdentity>,
     /// After a failure: nothing is sent until no batch is in flight.
     is_recovering: bool,
     /// The earliest time for a retry.
     retry_at: Option<Instant>,
-    identity: Option<Identity>,
+    identity: Option<IdempotentIdentity>,
     next_sequence: i32,
     /// An identity that must not be used again.
-    retired: Option<Identity>,
+    retired: Option<IdempotentIdentity>,
     /// The identity that the log knows, because a batch was written with it.
-    logged_identity: Option<Identity>,
+    logged_identity: Option<IdempotentIdentity>,
     /// The batch in flight may be in the log already, so no other one is sent until it is answered.
     is_alone: bool,
 }
 
 /// What changed when a batch was handled.
 #[derive(Debug, Default)]
-pub(super) struct Settled {
+pub(super) struct BatchSettlement {
     /// The bytes of the buffer that were freed.
     pub(super) freed_bytes: usize,
     /// The number of batches that got a result.
@@ -69,7 +69,7 @@ pub(super) struct Settled {
     pub(super) failure: Option<Error>,
 }
 
-impl Settled {
+impl BatchSettlement {
     fn add(&mut self, other: Self) {
         self.freed_bytes += other.freed_bytes;
         self.ended_count += other.ended_count;
@@ -79,12 +79,12 @@ impl Settled {
 
 impl PartitionQueue {
     /// The batch that is being filled.
-    pub(super) fn open_batch(&mut self) -> Option<&mut Batch> {
+    pub(super) fn open_batch(&mut self) -> Option<&mut ProducerBatch> {
         self.queue.back_mut().filter(|batch| batch.is_open())
     }
 
     /// Adds an empty batch at the end.
-    pub(super) fn push(&mut self, batch: Batch) -> &mut Batch {
+    pub(super) fn push(&mut self, batch: ProducerBatch) -> &mut ProducerBatch {
         self.queue.push_back(batch);
         let last = self.queue.len() - 1;
         &mut self.queue[last]
@@ -96,7 +96,7 @@ impl PartitionQueue {
     }
 
     /// Whether the queue needs an identity other than `current` before it can send.
-    pub(super) fn needs_other_than(&self, current: Option<Identity>) -> bool {
+    pub(super) fn needs_other_than(&self, current: Option<IdempotentIdentity>) -> bool {
         let first = self.queue.front();
         if first.is_some_and(|batch| batch.stamp().is_some()) {
             return false;
@@ -109,7 +109,7 @@ impl PartitionQueue {
 
     /// The size of the next batch in bytes, before compression if it is still open.
     pub(super) fn next_bytes(&self) -> usize {
-        self.queue.front().map_or(0, Batch::size_bytes)
+        self.queue.front().map_or(0, ProducerBatch::size_bytes)
     }
 
     /// A transactional producer has a new epoch: the next batch has sequence 0. No batch waits or is in flight.
@@ -160,7 +160,11 @@ impl PartitionQueue {
 
     /// Takes the oldest batch, to be sent to this broker now. `current` is the producer's identity; `None` if the
     /// producer is not idempotent.
-    pub(super) fn take(&mut self, current: Option<Identity>, node_id: i32) -> Option<Batch> {
+    pub(super) fn take(
+        &mut self,
+        current: Option<IdempotentIdentity>,
+        node_id: i32,
+    ) -> Option<ProducerBatch> {
         if self.in_flight_count == 0 {
             self.is_recovering = false;
             self.retry_at = None;
@@ -178,7 +182,11 @@ impl PartitionQueue {
         Some(batch)
     }
 
-    fn next_stamp(&mut self, current: Option<Identity>, count: i32) -> Option<Stamp> {
+    fn next_stamp(
+        &mut self,
+        current: Option<IdempotentIdentity>,
+        count: i32,
+    ) -> Option<SequenceStamp> {
         let identity = match (self.identity, current) {
             (_, None) => return None,
             (Some(own), Some(_)) => own,
@@ -190,7 +198,7 @@ impl PartitionQueue {
         };
         let base_sequence = self.next_sequence;
         self.next_sequence = add_to_sequence(base_sequence, count);
-        Some(Stamp {
+        Some(SequenceStamp {
             identity,
             base_sequence,
         })
@@ -199,11 +207,11 @@ impl PartitionQueue {
     /// Handles the result of a batch.
     pub(super) fn on_result(
         &mut self,
-        mut batch: Batch,
-        result: Result<Outcome, Error>,
+        mut batch: ProducerBatch,
+        result: Result<BatchOutcome, Error>,
         now: Instant,
         backoff: Duration,
-    ) -> Settled {
+    ) -> BatchSettlement {
         self.in_flight_count -= 1;
         let identity = batch.stamp().map(|stamp| stamp.identity);
         let error = match result {
@@ -218,7 +226,7 @@ impl PartitionQueue {
         match verdict {
             Verdict::Known => {
                 self.logged_identity = identity;
-                let outcome = Outcome::Written(Written {
+                let outcome = BatchOutcome::Written(WrittenBatch {
                     base_offset: -1,
                     append_time_ms: -1,
                     at: now,
@@ -233,16 +241,16 @@ impl PartitionQueue {
                 if renew {
                     self.renew();
                 }
-                Settled::default()
+                BatchSettlement::default()
             }
             Verdict::Split => match batch.split(SPLIT_BYTES_MAX) {
                 Some((first, second)) => {
                     self.is_recovering = true;
                     self.requeue(first);
                     self.requeue(second);
-                    Settled {
+                    BatchSettlement {
                         added_count: 1,
-                        ..Settled::default()
+                        ..BatchSettlement::default()
                     }
                 }
                 None => {
@@ -254,7 +262,7 @@ impl PartitionQueue {
         }
     }
 
-    fn verdict(&self, batch: &Batch, error: &Error, now: Instant) -> Verdict {
+    fn verdict(&self, batch: &ProducerBatch, error: &Error, now: Instant) -> Verdict {
         use ErrorCode as E;
         let is_over = now >= batch.deadline;
         let is_stamped = batch.stamp().is_some();
@@ -284,7 +292,12 @@ impl PartitionQueue {
     }
 
     /// Fails a batch for good, and avoids a gap in the sequence numbers.
-    fn give_up(&mut self, batch: Batch, error: Error, is_surely_absent: bool) -> Settled {
+    fn give_up(
+        &mut self,
+        batch: ProducerBatch,
+        error: Error,
+        is_surely_absent: bool,
+    ) -> BatchSettlement {
         if let Some(stamp) = batch.stamp()
             && self.identity.is_some_and(|own| own != stamp.identity)
         {
@@ -300,7 +313,7 @@ impl PartitionQueue {
                 self.renew();
             }
         }
-        end(batch, Outcome::Failed(error))
+        end(batch, BatchOutcome::Failed(error))
     }
 
     /// Stops using the identity. Batches get new numbers when they are sent next. Those in flight may still succeed
@@ -312,7 +325,7 @@ impl PartitionQueue {
         }
     }
 
-    fn requeue(&mut self, mut batch: Batch) {
+    fn requeue(&mut self, mut batch: ProducerBatch) {
         let is_outdated = batch
             .stamp()
             .is_some_and(|s| Some(s.identity) != self.identity);
@@ -324,8 +337,13 @@ impl PartitionQueue {
     }
 
     /// Fails the batches whose `delivery.timeout.ms` has passed.
-    pub(super) fn expire(&mut self, now: Instant, what: &str, allowed: Duration) -> Settled {
-        let mut settled = Settled::default();
+    pub(super) fn expire(
+        &mut self,
+        now: Instant,
+        what: &str,
+        allowed: Duration,
+    ) -> BatchSettlement {
+        let mut settled = BatchSettlement::default();
         while self
             .queue
             .front()
@@ -346,8 +364,8 @@ impl PartitionQueue {
     }
 
     /// Fails all batches that are not in flight.
-    pub(super) fn fail_waiting(&mut self, error: &Error) -> Settled {
-        let mut settled = Settled::default();
+    pub(super) fn fail_waiting(&mut self, error: &Error) -> BatchSettlement {
+        let mut settled = BatchSettlement::default();
         while let Some(batch) = self.queue.pop_front() {
             settled.add(self.give_up(batch, error.clone(), false));
         }
@@ -388,14 +406,14 @@ fn is_refused_unwritten(error: &Error) -> bool {
     }
 }
 
-fn end(mut batch: Batch, outcome: Outcome) -> Settled {
+fn end(mut batch: ProducerBatch, outcome: BatchOutcome) -> BatchSettlement {
     let freed_bytes = std::mem::take(&mut batch.charged_bytes);
     let failure = match &outcome {
-        Outcome::Failed(error) => Some(error.clone()),
+        BatchOutcome::Failed(error) => Some(error.clone()),
         _ => None,
     };
     batch.complete(outcome);
-    Settled {
+    BatchSettlement {
         freed_bytes,
         ended_count: 1,
         added_count: 0,

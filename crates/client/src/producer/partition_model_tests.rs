@@ -101,7 +101,7 @@ struct World {
     current: i64,
     log: Log,
     /// Batches in the order in which they were sent, with the response once the leader has handled them.
-    sent: VecDeque<(Batch, Option<Result<i64, ErrorCode>>)>,
+    sent: VecDeque<(ProducerBatch, Option<Result<i64, ErrorCode>>)>,
     deliveries: Vec<Delivery>,
     batch_count: u64,
     /// The base offset of the last acknowledged batch.
@@ -135,9 +135,9 @@ impl World {
         let value = (self.deliveries.len() as u64).to_be_bytes();
         let limit = self.config.batch_bytes;
         let open = self.queue.open_batch();
-        if !open.is_some_and(|batch| batch.has_room(value.len() + 8, limit)) {
+        if !open.is_some_and(|batch| batch.has_capacity(value.len() + 8, limit)) {
             let deadline = self.now + Duration::from_secs(3600);
-            let batch = Batch::new(self.batch_count, Compression::None, self.now, deadline);
+            let batch = ProducerBatch::new(self.batch_count, Compression::None, self.now, deadline);
             self.batch_count += 1;
             self.queue.push(batch);
         }
@@ -156,7 +156,7 @@ impl World {
         if ready_at.is_none_or(|at| at > self.now) {
             return;
         }
-        let identity = |id| Identity {
+        let identity = |id| IdempotentIdentity {
             producer_id: ProducerId(id),
             epoch: ProducerEpoch(0),
         };
@@ -187,7 +187,7 @@ impl World {
     fn answer(&mut self) {
         if let Some((batch, answer)) = self.sent.pop_front_if(|(_, answer)| answer.is_some()) {
             let written = |base_offset| {
-                Outcome::Written(Written {
+                BatchOutcome::Written(WrittenBatch {
                     base_offset,
                     append_time_ms: -1,
                     at: self.now,

@@ -15,8 +15,8 @@ struct Script {
     made: u64,
 }
 
-fn identity(id: i64) -> Identity {
-    Identity {
+fn identity(id: i64) -> IdempotentIdentity {
+    IdempotentIdentity {
         producer_id: ProducerId(id),
         epoch: ProducerEpoch(0),
     }
@@ -26,8 +26,8 @@ fn refused(code: ErrorCode) -> Error {
     Error::refused(code.to_wire(), None, "produce".into())
 }
 
-fn written() -> Result<Outcome, Error> {
-    Ok(Outcome::Written(Written {
+fn written() -> Result<BatchOutcome, Error> {
+    Ok(BatchOutcome::Written(WrittenBatch {
         base_offset: 0,
         append_time_ms: -1,
         at: Instant::now(),
@@ -56,7 +56,7 @@ impl Script {
 
     fn add(&mut self) {
         let deadline = self.now + Duration::from_secs(120);
-        let mut batch = Batch::new(self.made, Compression::None, self.now, deadline);
+        let mut batch = ProducerBatch::new(self.made, Compression::None, self.now, deadline);
         self.made += 1;
         for _ in 0..2 {
             batch.append(0, None, Some(b"v"), &[]).expect("open");
@@ -65,7 +65,7 @@ impl Script {
         self.queue.push(batch);
     }
 
-    fn take(&mut self, current: i64) -> Option<Batch> {
+    fn take(&mut self, current: i64) -> Option<ProducerBatch> {
         let mut batch = self
             .is_ready(true)
             .then(|| self.queue.take(Some(identity(current)), NODE))??;
@@ -78,7 +78,11 @@ impl Script {
         at.is_some_and(|at| at <= self.now)
     }
 
-    fn answer(&mut self, batch: Batch, result: Result<Outcome, Error>) -> Settled {
+    fn answer(
+        &mut self,
+        batch: ProducerBatch,
+        result: Result<BatchOutcome, Error>,
+    ) -> BatchSettlement {
         self.queue.on_result(batch, result, self.now, BACKOFF)
     }
 
@@ -87,7 +91,7 @@ impl Script {
     }
 }
 
-fn sequence(batch: &Batch) -> (i64, i32) {
+fn sequence(batch: &ProducerBatch) -> (i64, i32) {
     let stamp = batch.stamp().expect("stamped");
     (stamp.identity.producer_id.0, stamp.base_sequence)
 }

@@ -9,20 +9,20 @@ use protocol::Str;
 use tokio::time::Instant;
 use types::TopicPartition;
 
-use super::batch::Batch;
+use super::batch::ProducerBatch;
 use super::partition::PartitionQueue;
-use super::routes::Way;
-use super::sender::{IDLE_INTERVAL, Parcels, Sender};
-use super::wire::Parcel;
+use super::routes::RouteState;
+use super::sender::{BatchesByBroker, IDLE_INTERVAL, ProducerSender};
+use super::wire::DrainedBatch;
 use crate::metadata::Topic;
 use crate::transaction::TransactionProtocol;
-use crate::transaction::state::Transaction;
+use crate::transaction::state::TransactionManager;
 
 /// The result of one pass.
-pub(super) struct Pass {
+pub(super) struct DrainPass {
     pub(super) now: Instant,
     pub(super) wake_at: Instant,
-    pub(super) parcels: Parcels,
+    pub(super) parcels: BatchesByBroker,
     pub(super) request_bytes: HashMap<i32, usize>,
     pub(super) to_connect: HashSet<i32>,
     pub(super) wants_identity: bool,
@@ -45,12 +45,12 @@ enum Step {
     Send(i32),
 }
 
-impl Pass {
+impl DrainPass {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             now,
             wake_at: now + IDLE_INTERVAL,
-            parcels: Parcels::new(),
+            parcels: BatchesByBroker::new(),
             request_bytes: HashMap::new(),
             to_connect: HashSet::new(),
             wants_identity: false,
@@ -61,15 +61,15 @@ impl Pass {
         }
     }
 
-    fn add(&mut self, node_id: i32, parcel: Parcel) {
+    fn add(&mut self, node_id: i32, parcel: DrainedBatch) {
         *self.request_bytes.entry(node_id).or_default() += parcel.bytes.len();
         self.parcels.entry(node_id).or_default().push(parcel);
     }
 }
 
-impl Sender {
+impl ProducerSender {
     /// Checks every partition with waiting batches.
-    pub(super) fn visit_queues(&self, pass: &mut Pass) {
+    pub(super) fn visit_queues(&self, pass: &mut DrainPass) {
         let shared = &self.shared;
         let mut accumulator = shared.accumulator.lock();
         let is_flushing = accumulator.is_flushing();
@@ -88,7 +88,7 @@ impl Sender {
                 .enumerate()
                 .filter(|(_, queue)| !queue.is_idle());
             for (index, queue) in waiting {
-                if let Some(error) = transaction.and_then(Transaction::reason_to_drop) {
+                if let Some(error) = transaction.and_then(TransactionManager::reason_to_drop) {
                     all_settled.push(queue.fail_waiting(error));
                     continue;
                 }
@@ -139,9 +139,9 @@ impl Sender {
         &self,
         (topic, index): (&Topic, usize),
         queue: &PartitionQueue,
-        transaction: Option<&Transaction>,
+        transaction: Option<&TransactionManager>,
         is_flushing: bool,
-        pass: &Pass,
+        pass: &DrainPass,
     ) -> Step {
         let config = &self.shared.config;
         match queue.ready_at(config, is_flushing) {
@@ -166,10 +166,10 @@ impl Sender {
             _ => {}
         }
         match self.routes.way(leader, config.in_flight_max, pass.now) {
-            Way::Busy => return Step::Nothing,
-            Way::Unconnected => return Step::Connect(leader),
-            Way::Resting(until) => return Step::VisitAgain(until),
-            Way::Open => {}
+            RouteState::Busy => return Step::Nothing,
+            RouteState::Unconnected => return Step::Connect(leader),
+            RouteState::Resting(until) => return Step::VisitAgain(until),
+            RouteState::Open => {}
         }
         let so_far = pass.request_bytes.get(&leader).copied().unwrap_or(0);
         match so_far > 0 && so_far + queue.next_bytes() > config.request_bytes_max {
@@ -185,8 +185,8 @@ pub(super) fn key(topic: &Topic, index: usize) -> TopicPartition {
     TopicPartition::new(Arc::clone(&topic.name), index)
 }
 
-fn parcel(topic: &Arc<Topic>, index: usize, batch: Batch, bytes: Bytes) -> Parcel {
-    Parcel {
+fn parcel(topic: &Arc<Topic>, index: usize, batch: ProducerBatch, bytes: Bytes) -> DrainedBatch {
+    DrainedBatch {
         topic: Arc::clone(topic),
         partition: i32::try_from(index).unwrap_or(i32::MAX),
         batch,

@@ -12,6 +12,7 @@ use crate::{Error, Result};
 
 /// A record to send.
 #[derive(Debug, Clone, Default)]
+#[doc(alias = "ProducerRecord")]
 pub struct Record {
     /// The topic.
     pub topic: Arc<str>,
@@ -29,6 +30,7 @@ pub struct Record {
 
 /// Where a record was written.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "RecordMetadata")]
 pub struct Receipt {
     /// The topic.
     pub topic: Arc<str>,
@@ -44,6 +46,7 @@ pub struct Receipt {
 
 /// An error of a request that may be retried.
 #[derive(Debug, Clone)]
+#[doc(alias = "RetriableError")]
 pub struct Trouble {
     /// When the error occurred.
     pub at: Instant,
@@ -57,11 +60,12 @@ pub struct Trouble {
 
 /// The future result of one record.
 #[derive(Debug, Clone)]
+#[doc(alias = "FutureRecordMetadata")]
 pub struct Delivery {
     pub(super) topic: Arc<str>,
     pub(super) partition: PartitionIndex,
     pub(super) index: i32,
-    pub(super) completion: Arc<Completion>,
+    pub(super) completion: Arc<BatchCompletion>,
 }
 
 impl Delivery {
@@ -76,9 +80,9 @@ impl Delivery {
         let (mut completion, mut index) = (Arc::clone(&self.completion), self.index);
         loop {
             let next = match completion.outcome().await {
-                Outcome::Failed(error) => return Err(error.clone()),
-                Outcome::Written(written) => return Ok(self.receipt(written, index)),
-                Outcome::Split {
+                BatchOutcome::Failed(error) => return Err(error.clone()),
+                BatchOutcome::Written(written) => return Ok(self.receipt(written, index)),
+                BatchOutcome::Split {
                     first,
                     first_count,
                     second,
@@ -103,12 +107,12 @@ impl Delivery {
         let (mut completion, mut index) = (&self.completion, self.index);
         loop {
             match completion.outcome.get()? {
-                Outcome::Failed(error) => return Some(Err(error.clone())),
-                Outcome::Written(written) => return Some(Ok(self.receipt(written, index))),
-                Outcome::Split {
+                BatchOutcome::Failed(error) => return Some(Err(error.clone())),
+                BatchOutcome::Written(written) => return Some(Ok(self.receipt(written, index))),
+                BatchOutcome::Split {
                     first, first_count, ..
                 } if index < *first_count => completion = first,
-                Outcome::Split {
+                BatchOutcome::Split {
                     first_count,
                     second,
                     ..
@@ -117,7 +121,7 @@ impl Delivery {
         }
     }
 
-    fn receipt(&self, written: &Written, index: i32) -> Receipt {
+    fn receipt(&self, written: &WrittenBatch, index: i32) -> Receipt {
         Receipt {
             topic: Arc::clone(&self.topic),
             partition: self.partition,
@@ -133,14 +137,14 @@ impl Delivery {
 
 /// The result of a batch. Set once.
 #[derive(Debug, Default)]
-pub(super) struct Completion {
-    outcome: OnceLock<Outcome>,
+pub(super) struct BatchCompletion {
+    outcome: OnceLock<BatchOutcome>,
     done: Notify,
 }
 
 /// A batch that was written.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Written {
+pub(super) struct WrittenBatch {
     /// Offset of the first record, -1 if the broker does not tell.
     pub(super) base_offset: Offset,
     /// The broker's timestamp, -1 if the topic uses the producer's.
@@ -150,26 +154,26 @@ pub(super) struct Written {
 }
 
 #[derive(Debug)]
-pub(super) enum Outcome {
-    Written(Written),
+pub(super) enum BatchOutcome {
+    Written(WrittenBatch),
     Failed(Error),
     /// The batch was too large and was split into two.
     Split {
-        first: Arc<Completion>,
+        first: Arc<BatchCompletion>,
         first_count: i32,
-        second: Arc<Completion>,
+        second: Arc<BatchCompletion>,
     },
 }
 
-impl Completion {
+impl BatchCompletion {
     /// Sets the result. Later calls are ignored.
-    pub(super) fn set(&self, outcome: Outcome) {
+    pub(super) fn set(&self, outcome: BatchOutcome) {
         if self.outcome.set(outcome).is_ok() {
             self.done.notify_waiters();
         }
     }
 
-    async fn outcome(&self) -> &Outcome {
+    async fn outcome(&self) -> &BatchOutcome {
         loop {
             let done = self.done.notified();
             if let Some(outcome) = self.outcome.get() {
@@ -184,7 +188,7 @@ impl Completion {
 mod tests {
     use super::*;
 
-    fn delivery(index: i32, completion: &Arc<Completion>) -> Delivery {
+    fn delivery(index: i32, completion: &Arc<BatchCompletion>) -> Delivery {
         Delivery {
             topic: "t".into(),
             partition: 0,
@@ -193,8 +197,8 @@ mod tests {
         }
     }
 
-    fn written(base_offset: Offset) -> Outcome {
-        Outcome::Written(Written {
+    fn written(base_offset: Offset) -> BatchOutcome {
+        BatchOutcome::Written(WrittenBatch {
             base_offset,
             append_time_ms: -1,
             at: Instant::now(),
@@ -203,7 +207,7 @@ mod tests {
 
     #[tokio::test]
     async fn each_record_of_a_batch_has_its_own_offset() {
-        let completion = Arc::new(Completion::default());
+        let completion = Arc::new(BatchCompletion::default());
         let waiting = delivery(2, &completion);
         assert!(!waiting.is_done());
         completion.set(written(40));
@@ -214,16 +218,19 @@ mod tests {
 
     #[tokio::test]
     async fn records_of_a_split_batch_follow_their_half() {
-        let whole = Completion::default();
-        let (first, second) = (Arc::<Completion>::default(), Arc::<Completion>::default());
-        whole.set(Outcome::Split {
+        let whole = BatchCompletion::default();
+        let (first, second) = (
+            Arc::<BatchCompletion>::default(),
+            Arc::<BatchCompletion>::default(),
+        );
+        whole.set(BatchOutcome::Split {
             first: Arc::clone(&first),
             first_count: 2,
             second: Arc::clone(&second),
         });
         let whole = Arc::new(whole);
         first.set(written(10));
-        second.set(Outcome::Failed(Error::Closed));
+        second.set(BatchOutcome::Failed(Error::Closed));
         assert_eq!(
             delivery(1, &whole).wait().await.expect("written").offset,
             11

@@ -11,7 +11,7 @@ use crate::connection::BrokerConnection;
 
 /// Whether a batch can be sent to a broker now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum RouteState {
     /// A batch can be sent.
     Open,
     /// Not before a response has arrived, or the connection is open.
@@ -39,32 +39,32 @@ struct InFlight {
 
 /// The routes to all brokers.
 #[derive(Debug, Default)]
-pub(super) struct Routes {
+pub(super) struct BrokerRoutes {
     by_node: HashMap<i32, Route>,
 }
 
-impl Routes {
+impl BrokerRoutes {
     /// Whether a batch can be sent to the broker now.
-    pub(super) fn way(&self, node_id: i32, in_flight_max: usize, now: Instant) -> Way {
+    pub(super) fn way(&self, node_id: i32, in_flight_max: usize, now: Instant) -> RouteState {
         let Some(route) = self.by_node.get(&node_id) else {
-            return Way::Unconnected;
+            return RouteState::Unconnected;
         };
         if route.is_connecting {
-            return Way::Busy;
+            return RouteState::Busy;
         }
         match (&route.connection, route.retry_at) {
-            (_, Some(until)) if until > now => Way::Resting(until),
+            (_, Some(until)) if until > now => RouteState::Resting(until),
             (Some(connection), _) if connection.is_open() => {
                 match route.in_flight.len() < in_flight_max {
-                    true => Way::Open,
-                    false => Way::Busy,
+                    true => RouteState::Open,
+                    false => RouteState::Busy,
                 }
             }
             // Its login ends soon. On another connection, batches could overtake those that are on their way.
             (Some(connection), _) if !connection.is_closed() && !route.in_flight.is_empty() => {
-                Way::Busy
+                RouteState::Busy
             }
-            _ => Way::Unconnected,
+            _ => RouteState::Unconnected,
         }
     }
 
@@ -115,9 +115,9 @@ impl Routes {
     }
 
     /// When the first broker will have been silent for `patience`; `None` without requests in flight.
-    pub(super) fn silent_at(&self, patience: Duration) -> Option<Instant> {
+    pub(super) fn silent_at(&self, timeout: Duration) -> Option<Instant> {
         let oldest = self.by_node.values().filter_map(|r| r.in_flight.front());
-        oldest.map(|request| request.sent + patience).min()
+        oldest.map(|request| request.sent + timeout).min()
     }
 
     /// The brokers that have been silent since that time, with the partitions that wait for them.

@@ -17,14 +17,14 @@ use protocol::messages::produce::ProduceResponse;
 use tokio::time::Instant;
 use types::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 
-use super::batch::Identity;
-use super::pass::Pass;
-use super::routes::Routes;
-use super::shared::Shared;
-use super::wire::{self, Parcel};
+use super::batch::IdempotentIdentity;
+use super::pass::DrainPass;
+use super::routes::BrokerRoutes;
+use super::shared::SharedProducerState;
+use super::wire::{self, DrainedBatch};
 use crate::connection::BrokerConnection;
 use crate::request::MARKERS_PAUSE;
-use crate::transaction::state::Added;
+use crate::transaction::state::AddedPartitions;
 use crate::{Acks, Client, Error, Result};
 
 /// How often the task checks all queues if nothing wakes it.
@@ -33,22 +33,22 @@ pub(super) const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 const IDENTITY_WITHIN: Duration = Duration::from_secs(5);
 
 type EventFuture = Pin<Box<dyn Future<Output = Event> + Send>>;
-pub(super) type Parcels = HashMap<i32, Vec<Parcel>>;
+pub(super) type BatchesByBroker = HashMap<i32, Vec<DrainedBatch>>;
 
 enum Event {
     Connected(i32, Result<Arc<BrokerConnection>>),
-    Answered(i32, Vec<Parcel>, Result<ProduceResponse>),
-    Identified(Result<Identity>),
+    Answered(i32, Vec<DrainedBatch>, Result<ProduceResponse>),
+    Identified(Result<IdempotentIdentity>),
     Refreshed(Result<()>),
-    Added(Added),
+    Added(AddedPartitions),
 }
 
 /// The state of the task.
-pub(super) struct Sender {
-    pub(super) shared: Arc<Shared>,
+pub(super) struct ProducerSender {
+    pub(super) shared: Arc<SharedProducerState>,
     events: FuturesUnordered<EventFuture>,
-    pub(super) routes: Routes,
-    pub(super) identity: Option<Identity>,
+    pub(super) routes: BrokerRoutes,
+    pub(super) identity: Option<IdempotentIdentity>,
     is_identifying: bool,
     identify_after: Instant,
     is_refreshing: bool,
@@ -57,13 +57,13 @@ pub(super) struct Sender {
     pub(super) silent_look_at: Instant,
 }
 
-impl Sender {
-    pub(super) fn new(shared: Arc<Shared>) -> Self {
+impl ProducerSender {
+    pub(super) fn new(shared: Arc<SharedProducerState>) -> Self {
         let now = Instant::now();
         Self {
             shared,
             events: FuturesUnordered::new(),
-            routes: Routes::default(),
+            routes: BrokerRoutes::default(),
             identity: None,
             is_identifying: false,
             identify_after: now,
@@ -92,7 +92,7 @@ impl Sender {
 
     /// Sends the batches that are ready, and returns when to check again.
     fn on_pass(&mut self, now: Instant) -> Instant {
-        let mut pass = Pass::new(now);
+        let mut pass = DrainPass::new(now);
         self.visit_queues(&mut pass);
         self.check_silent(&mut pass);
         for (node_id, parcels) in std::mem::take(&mut pass.parcels) {
@@ -120,7 +120,7 @@ impl Sender {
     }
 
     /// Sends a request. It is queued in the connection when this returns, so requests to one broker keep their order.
-    fn dispatch(&mut self, node_id: i32, parcels: Vec<Parcel>, pass: &mut Pass) {
+    fn dispatch(&mut self, node_id: i32, parcels: Vec<DrainedBatch>, pass: &mut DrainPass) {
         let config = &self.shared.config;
         let Some(connection) = self.routes.connection(node_id) else {
             return self.on_answer(node_id, parcels, Err(Error::Closed), pass.now);
@@ -221,7 +221,7 @@ impl Sender {
     fn on_answer(
         &self,
         node_id: i32,
-        parcels: Vec<Parcel>,
+        parcels: Vec<DrainedBatch>,
         answer: Result<ProduceResponse>,
         now: Instant,
     ) {
@@ -334,7 +334,7 @@ impl Sender {
         }));
     }
 
-    fn identify(&mut self, pass: &mut Pass) {
+    fn identify(&mut self, pass: &mut DrainPass) {
         if self.identify_after > pass.now {
             pass.wake_at = pass.wake_at.min(self.identify_after);
             return;
@@ -346,7 +346,7 @@ impl Sender {
         }));
     }
 
-    fn refresh(&mut self, pass: &mut Pass) {
+    fn refresh(&mut self, pass: &mut DrainPass) {
         if self.refresh_after > pass.now {
             pass.wake_at = pass.wake_at.min(self.refresh_after);
             return;
@@ -395,7 +395,7 @@ async fn written(
     Ok(response)
 }
 
-async fn new_identity(client: &Client) -> Result<Identity> {
+async fn new_identity(client: &Client) -> Result<IdempotentIdentity> {
     let request = InitProducerIdRequest {
         transactional_id: None,
         transaction_timeout_ms: i32::MAX,
@@ -410,7 +410,7 @@ async fn new_identity(client: &Client) -> Result<Identity> {
         last: None,
     })??;
     Error::check(response.error_code, None, || "get a producer id".to_owned())?;
-    Ok(Identity {
+    Ok(IdempotentIdentity {
         producer_id: ProducerId(response.producer_id),
         epoch: ProducerEpoch(response.producer_epoch),
     })

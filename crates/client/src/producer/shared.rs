@@ -8,15 +8,15 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use types::{SystemClock, TopicPartition};
 
-use super::accumulator::Accumulator;
+use super::accumulator::RecordAccumulator;
 use super::record::Trouble;
 use crate::{Client, Error, ProducerConfig};
 
 #[derive(Debug)]
-pub(super) struct Shared {
+pub(super) struct SharedProducerState {
     pub(super) client: Client,
     pub(super) config: ProducerConfig,
-    pub(super) accumulator: Mutex<Accumulator>,
+    pub(super) accumulator: Mutex<RecordAccumulator>,
     /// The free bytes of the buffer.
     pub(super) buffer: Semaphore,
     /// Wakes the sender.
@@ -32,7 +32,7 @@ pub(super) struct Shared {
 /// How many errors are kept until the application takes them. Further ones are dropped.
 const TROUBLES_MAX: usize = 1024;
 
-impl Shared {
+impl SharedProducerState {
     pub(super) fn note_trouble(
         &self,
         at: Instant,

@@ -2,19 +2,22 @@
 //! transaction that has failed, and none is sent to a partition that the coordinator does not know.
 
 use super::pass::key;
-use super::shared::Shared;
-use super::{Flushing, Producer};
-use crate::transaction::requests::Coordinator;
-use crate::transaction::state::{Added, Transaction};
+use super::shared::SharedProducerState;
+use super::{FlushGuard, Producer};
+use crate::transaction::requests::TxnCoordinatorClient;
+use crate::transaction::state::{AddedPartitions, TransactionManager};
 
 impl Producer {
     /// From now on all records belong to transactions. None has been queued yet.
-    pub(crate) fn make_transactional(&self, transaction: Transaction) {
+    pub(crate) fn make_transactional(&self, transaction: TransactionManager) {
         self.shared.accumulator.lock().transaction = Some(transaction);
     }
 
     /// Reads or changes the transaction, and lets the queues follow. `None` without a transactional id.
-    pub(crate) fn with_transaction<T>(&self, act: impl FnOnce(&mut Transaction) -> T) -> Option<T> {
+    pub(crate) fn with_transaction<T>(
+        &self,
+        act: impl FnOnce(&mut TransactionManager) -> T,
+    ) -> Option<T> {
         let mut accumulator = self.shared.accumulator.lock();
         let transaction = accumulator.transaction.as_mut()?;
         let (identity, was_open) = (transaction.identity(), transaction.is_open());
@@ -30,15 +33,17 @@ impl Producer {
     }
 
     /// Batches do not wait for `linger.ms` until the result is dropped.
-    pub(crate) fn hurry(&self) -> Flushing<'_> {
-        Flushing::new(&self.shared)
+    pub(crate) fn hurry(&self) -> FlushGuard<'_> {
+        FlushGuard::new(&self.shared)
     }
 }
 
-impl Shared {
+impl SharedProducerState {
     /// The request that tells the coordinator of all new partitions with a waiting batch, ready or not. `None` while
     /// another one is in flight.
-    pub(super) fn add_to_transaction(&self) -> Option<impl Future<Output = Added> + use<>> {
+    pub(super) fn add_to_transaction(
+        &self,
+    ) -> Option<impl Future<Output = AddedPartitions> + use<>> {
         let mut accumulator = self.accumulator.lock();
         let (topics, transaction) = accumulator.topics_and_transaction();
         let transaction = transaction.filter(|it| it.is_open() && !it.is_adding())?;
@@ -49,7 +54,8 @@ impl Shared {
             partitions.extend(waiting.map(|(index, _)| key(&queues.topic, index)));
         }
         partitions.retain(|it| transaction.must_add(|| it.clone()));
-        let coordinator = Coordinator::new(self.client.clone(), transaction.transactional_id());
+        let coordinator =
+            TxnCoordinatorClient::new(self.client.clone(), transaction.transactional_id());
         let identity = transaction.identity();
         accumulator.transaction.as_mut()?.on_adding();
         Some(async move {
@@ -58,7 +64,7 @@ impl Shared {
         })
     }
 
-    pub(super) fn on_added(&self, added: Added) {
+    pub(super) fn on_added(&self, added: AddedPartitions) {
         if let Some(transaction) = &mut self.accumulator.lock().transaction {
             transaction.on_added(added);
         }

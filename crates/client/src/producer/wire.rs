@@ -12,9 +12,9 @@ use protocol::{RecordSet, Str};
 use tokio::time::Instant;
 use types::{PartitionIndex, Uuid};
 
-use super::batch::Batch;
-use super::record::{Outcome, Written};
-use crate::metadata::{Broker, Hint, Topic};
+use super::batch::ProducerBatch;
+use super::record::{BatchOutcome, WrittenBatch};
+use crate::metadata::{Broker, NewLeaderHint, Topic};
 use crate::transaction::TransactionProtocol;
 use crate::{Address, Error, Result};
 
@@ -25,15 +25,15 @@ const FIRST_PROTOCOL_MAX: i16 = 11;
 
 /// A batch that is sent to the leader of its partition.
 #[derive(Debug)]
-pub(super) struct Parcel {
+pub(super) struct DrainedBatch {
     pub(super) topic: Arc<Topic>,
     pub(super) partition: PartitionIndex,
-    pub(super) batch: Batch,
+    pub(super) batch: ProducerBatch,
     pub(super) bytes: Bytes,
 }
 
 /// The highest version for these topics. Brokers before 2.8 have no topic ids.
-pub(super) fn version_cap(parcels: &[Parcel], protocol: Option<TransactionProtocol>) -> i16 {
+pub(super) fn version_cap(parcels: &[DrainedBatch], protocol: Option<TransactionProtocol>) -> i16 {
     if protocol == Some(TransactionProtocol::V1) {
         return FIRST_PROTOCOL_MAX;
     }
@@ -49,7 +49,7 @@ pub(super) fn cap_for<'a>(mut topics: impl Iterator<Item = &'a Topic>) -> i16 {
 }
 
 pub(super) fn request(
-    parcels: &[Parcel],
+    parcels: &[DrainedBatch],
     transactional_id: Option<Str>,
     acks: i16,
     timeout_ms: i32,
@@ -98,7 +98,7 @@ fn topic_data(topic: &Topic, version: i16) -> TopicProduceData {
 }
 
 /// New leaders that the response names (KIP-951).
-pub(super) fn hints(parcels: &[Parcel], response: &ProduceResponse) -> Vec<Hint> {
+pub(super) fn hints(parcels: &[DrainedBatch], response: &ProduceResponse) -> Vec<NewLeaderHint> {
     let endpoint = |leader: i32| {
         let endpoints = &response.node_endpoints;
         let found = endpoints.iter().find(|e| e.node_id == leader)?;
@@ -110,7 +110,7 @@ pub(super) fn hints(parcels: &[Parcel], response: &ProduceResponse) -> Vec<Hint>
     };
     let mut hints = Vec::new();
     for topic in &response.responses {
-        let is_asked = |parcel: &&Parcel| match topic.topic_id.is_zero() {
+        let is_asked = |parcel: &&DrainedBatch| match topic.topic_id.is_zero() {
             true => *parcel.topic.name == *topic.name,
             false => parcel.topic.id == topic.topic_id,
         };
@@ -119,7 +119,7 @@ pub(super) fn hints(parcels: &[Parcel], response: &ProduceResponse) -> Vec<Hint>
         };
         let elsewhere = topic.partition_responses.iter();
         let elsewhere = elsewhere.filter(|p| p.error_code != 0 && p.current_leader.leader_id >= 0);
-        hints.extend(elsewhere.map(|partition| Hint {
+        hints.extend(elsewhere.map(|partition| NewLeaderHint {
             topic: Arc::clone(&parcel.topic.name),
             partition: partition.index,
             leader: partition.current_leader.leader_id,
@@ -132,10 +132,10 @@ pub(super) fn hints(parcels: &[Parcel], response: &ProduceResponse) -> Vec<Hint>
 
 /// Each batch with its result from the response.
 pub(super) fn results(
-    parcels: Vec<Parcel>,
+    parcels: Vec<DrainedBatch>,
     answer: Result<ProduceResponse>,
     now: Instant,
-) -> Vec<(Parcel, Result<Outcome>)> {
+) -> Vec<(DrainedBatch, Result<BatchOutcome>)> {
     let response = match answer {
         Ok(response) => response,
         Err(error) => {
@@ -145,10 +145,10 @@ pub(super) fn results(
             return failed.collect();
         }
     };
-    let answers = Answers::of(&response);
-    let result_of = |parcel: &Parcel| {
+    let answers = ProduceResults::of(&response);
+    let result_of = |parcel: &DrainedBatch| {
         let answer = answers.accepted(&parcel.topic, parcel.partition)?;
-        Ok(Outcome::Written(Written {
+        Ok(BatchOutcome::Written(WrittenBatch {
             base_offset: answer.base_offset,
             append_time_ms: answer.log_append_time_ms,
             at: now,
@@ -162,7 +162,7 @@ pub(super) fn results(
 }
 
 /// A response for requests with `acks=0`, to which brokers send none.
-pub(super) fn unanswered(parcels: &[Parcel]) -> ProduceResponse {
+pub(super) fn unanswered(parcels: &[DrainedBatch]) -> ProduceResponse {
     let responses = parcels.iter().map(|parcel| TopicProduceResponse {
         name: Str::from(&*parcel.topic.name),
         partition_responses: vec![PartitionProduceResponse {
@@ -181,12 +181,12 @@ pub(super) fn unanswered(parcels: &[Parcel]) -> ProduceResponse {
 
 /// The partitions of a response, which names topics by id or by name.
 #[derive(Debug, Default)]
-pub(super) struct Answers<'a> {
+pub(super) struct ProduceResults<'a> {
     by_id: HashMap<(Uuid, i32), &'a PartitionProduceResponse>,
     by_name: HashMap<(&'a str, i32), &'a PartitionProduceResponse>,
 }
 
-impl<'a> Answers<'a> {
+impl<'a> ProduceResults<'a> {
     pub(super) fn of(response: &'a ProduceResponse) -> Self {
         let mut answers = Self::default();
         for topic in &response.responses {

@@ -51,13 +51,13 @@ use types::ProducerIdAndEpoch;
 
 pub use config::{TransactionConfig, TransactionProtocol};
 pub use error::TransactionError;
-pub(crate) use offsets::GroupMember;
 pub use offsets::GroupOffsets;
+pub(crate) use offsets::TxnGroupMember;
 
 use crate::producer::{Delivery, Record, Trouble};
 use crate::{Acks, Client, Error, Producer, ProducerConfig, Result};
-use requests::Coordinator;
-use state::{Step, Transaction};
+use requests::TxnCoordinatorClient;
+use state::{EndTxnStep, TransactionManager};
 
 /// A producer with a transactional id. It has one transaction at a time. Each call retries for
 /// `default.api.timeout.ms`.
@@ -70,7 +70,7 @@ use state::{Step, Transaction};
 #[derive(Debug)]
 pub struct TransactionalProducer {
     producer: Producer,
-    coordinator: Coordinator,
+    coordinator: TxnCoordinatorClient,
     config: TransactionConfig,
 }
 
@@ -96,11 +96,15 @@ impl TransactionalProducer {
             ));
         }
         let producer = Producer::new(client.clone(), producer)?;
-        let coordinator = Coordinator::new(client, &config.transactional_id);
+        let coordinator = TxnCoordinatorClient::new(client, &config.transactional_id);
         let identity = coordinator.init(config.timeout, ProducerIdAndEpoch::NONE);
         let identity = identity.await?;
         let protocol = coordinator.protocol().min(config.protocol_max);
-        producer.make_transactional(Transaction::new(coordinator.id(), identity, protocol));
+        producer.make_transactional(TransactionManager::new(
+            coordinator.id(),
+            identity,
+            protocol,
+        ));
         Ok(Self {
             producer,
             coordinator,
@@ -125,7 +129,7 @@ impl TransactionalProducer {
     /// # Errors
     /// The previous transaction has not ended, or the producer is finished.
     pub fn begin(&mut self) -> Result<(), TransactionError> {
-        self.decide(Transaction::begin)
+        self.decide(TransactionManager::begin)
     }
 
     /// Queues a record of the open transaction, as [`Producer::send`] does. The [`Delivery`] need not be looked at:
@@ -210,7 +214,7 @@ impl TransactionalProducer {
     /// # Cancel safety
     /// If the future is dropped before it is ready, call it again.
     pub async fn abort(&mut self) -> Result<(), TransactionError> {
-        self.decide(Transaction::give_up);
+        self.decide(TransactionManager::give_up);
         self.end(Outcome::Abort).await
     }
 
@@ -220,15 +224,15 @@ impl TransactionalProducer {
         loop {
             let (identity, protocol) = (self.identity(), self.protocol());
             step = match step {
-                Step::Done => return Ok(()),
-                Step::End => {
+                EndTxnStep::Done => return Ok(()),
+                EndTxnStep::End => {
                     let on_try = |event| self.decide(|it| it.on_end_try(event));
                     let ended = self.coordinator.end(identity, protocol, outcome, on_try);
                     let ended = ended.await;
                     let offered = self.coordinator.protocol().min(self.config.protocol_max);
                     self.decide(|it| it.on_ended(ended, offered))?
                 }
-                Step::BumpEpoch => {
+                EndTxnStep::BumpEpoch => {
                     let bumped = self.coordinator.init(self.config.timeout, identity).await;
                     self.decide(|it| it.on_bumped(bumped))?
                 }
@@ -250,7 +254,7 @@ impl TransactionalProducer {
         self.producer.take_troubles()
     }
 
-    fn decide<T>(&self, decide: impl FnOnce(&mut Transaction) -> T) -> T {
+    fn decide<T>(&self, decide: impl FnOnce(&mut TransactionManager) -> T) -> T {
         let decided = self.producer.with_transaction(decide);
         decided.expect("init has made the producer transactional")
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use types::{ErrorCode, TopicPartition, Uuid};
 
 use crate::admin::NewOffset;
-use crate::group::commit::{Offsets, Progress};
+use crate::group::commit::{ConsumedPosition, OffsetsToCommit};
 use crate::{Error, Result};
 
 /// How far a group has read, and which member says so. With the member's generation the coordinator refuses offsets of
@@ -15,13 +15,13 @@ use crate::{Error, Result};
 pub struct GroupOffsets {
     pub(crate) group_id: String,
     /// The member, or why it may not commit.
-    pub(crate) member: Result<GroupMember, &'static str>,
-    pub(crate) offsets: Offsets,
+    pub(crate) member: Result<TxnGroupMember, &'static str>,
+    pub(crate) offsets: OffsetsToCommit,
 }
 
 /// The identity under which offsets are committed.
 #[derive(Debug, Clone)]
-pub(crate) struct GroupMember {
+pub(crate) struct TxnGroupMember {
     pub(crate) member_id: String,
     pub(crate) instance_id: Option<String>,
     /// The generation of a classic group, or the member epoch of a consumer group.
@@ -38,10 +38,11 @@ impl GroupOffsets {
     ) -> Self {
         let topic_id = Uuid::ZERO;
         let offsets = offsets.into_iter();
-        let offsets = offsets.map(|(partition, new)| (partition, Progress { new, topic_id }));
+        let offsets =
+            offsets.map(|(partition, new)| (partition, ConsumedPosition { new, topic_id }));
         Self {
             group_id: group_id.to_owned(),
-            member: Ok(GroupMember {
+            member: Ok(TxnGroupMember {
                 member_id: String::new(),
                 instance_id: None,
                 generation: -1,
@@ -67,7 +68,7 @@ impl GroupOffsets {
         self.offsets.is_empty()
     }
 
-    pub(super) fn member(&self) -> Result<&GroupMember> {
+    pub(super) fn member(&self) -> Result<&TxnGroupMember> {
         self.member.as_ref().map_err(|why| {
             let what = format!("commit of group {}", self.group_id);
             Error::refused(ErrorCode::RebalanceInProgress.to_wire(), Some(why), what)

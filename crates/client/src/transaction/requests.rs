@@ -18,10 +18,10 @@ use protocol::messages::txn_offset_commit::{
 use protocol::records::Outcome;
 use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition, Uuid};
 
-use super::state::{EndTry, Tries};
-use super::{GroupMember, GroupOffsets, TransactionProtocol};
+use super::state::{AttemptCount, EndTxnAttempt};
+use super::{GroupOffsets, TransactionProtocol, TxnGroupMember};
 use crate::by_topic::by_topic;
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Client, Error, Result};
 
 const TRANSACTION_VERSION: &str = "transaction.version";
@@ -35,12 +35,12 @@ const NAMES_UNTIL: i16 = 5;
 
 /// The coordinator of one transactional id, wherever it is.
 #[derive(Debug, Clone)]
-pub(crate) struct Coordinator {
+pub(crate) struct TxnCoordinatorClient {
     client: Client,
     id: Str,
 }
 
-impl Coordinator {
+impl TxnCoordinatorClient {
     pub(crate) fn new(client: Client, transactional_id: &str) -> Self {
         let id = Str::from(transactional_id);
         Self { client, id }
@@ -81,7 +81,7 @@ impl Coordinator {
         &self,
         identity: ProducerIdAndEpoch,
         partitions: &[TopicPartition],
-    ) -> Result<Tries> {
+    ) -> Result<AttemptCount> {
         let topics = by_topic(partitions);
         let topic = |(name, partitions): (&&str, &Vec<i32>)| AddPartitionsToTxnTopic {
             name: Str::from(*name),
@@ -117,7 +117,7 @@ impl Coordinator {
         &self,
         identity: ProducerIdAndEpoch,
         group: &str,
-    ) -> Result<Tries> {
+    ) -> Result<AttemptCount> {
         let make = |_version| AddOffsetsToTxnRequest {
             transactional_id: self.id(),
             producer_id: identity.id.0,
@@ -135,9 +135,9 @@ impl Coordinator {
         &self,
         identity: ProducerIdAndEpoch,
         protocol: TransactionProtocol,
-        member: &GroupMember,
+        member: &TxnGroupMember,
         offsets: &GroupOffsets,
-    ) -> Result<Tries> {
+    ) -> Result<AttemptCount> {
         let group = offsets.group_id();
         let topics = topics(offsets);
         let cap = match protocol {
@@ -169,7 +169,7 @@ impl Coordinator {
             }
             Ok(())
         };
-        let asked = self.ask(Target::PendingOffsets(group), cap, make, check);
+        let asked = self.ask(RequestTarget::PendingOffsets(group), cap, make, check);
         Ok(asked.await?.1)
     }
 
@@ -179,7 +179,7 @@ impl Coordinator {
         identity: ProducerIdAndEpoch,
         protocol: TransactionProtocol,
         outcome: Outcome,
-        on_try: impl Fn(EndTry),
+        on_try: impl Fn(EndTxnAttempt),
     ) -> Result<Option<ProducerIdAndEpoch>> {
         let cap = match protocol {
             TransactionProtocol::V1 => FIRST_PROTOCOL_MAX,
@@ -188,7 +188,7 @@ impl Coordinator {
         let committed = outcome == Outcome::Commit;
         let what = if committed { "commit of" } else { "abort of" };
         let make = |_version| {
-            on_try(EndTry::Sent);
+            on_try(EndTxnAttempt::Sent);
             EndTxnRequest {
                 transactional_id: self.id(),
                 producer_id: identity.id.0,
@@ -200,7 +200,7 @@ impl Coordinator {
             if let Some(ErrorCode::ConcurrentTransactions | ErrorCode::CoordinatorLoadInProgress) =
                 ErrorCode::from_wire(response.error_code)
             {
-                on_try(EndTry::PutOff);
+                on_try(EndTxnAttempt::PutOff);
             }
             self.check(response.error_code, what)
         };
@@ -212,26 +212,26 @@ impl Coordinator {
     /// Repeats a request while that may help. Returns a response only if `check` finds no error in it.
     async fn ask<R: Request>(
         &self,
-        target: Target<'_>,
+        target: RequestTarget<'_>,
         cap: i16,
         make: impl Fn(i16) -> R,
         check: impl Fn(&R::Response) -> Result<()>,
-    ) -> Result<(R::Response, Tries)> {
+    ) -> Result<(R::Response, AttemptCount)> {
         let (_version, answered) = self
             .client
             .request_noting_retries(cap, target, make, &check)
             .await?;
         check(&answered.response)?;
         let tries = if answered.is_repeated {
-            Tries::Several
+            AttemptCount::Several
         } else {
-            Tries::One
+            AttemptCount::One
         };
         Ok((answered.response, tries))
     }
 
-    fn target(&self) -> Target<'_> {
-        Target::Transaction(&self.id)
+    fn target(&self) -> RequestTarget<'_> {
+        RequestTarget::Transaction(&self.id)
     }
 
     fn check(&self, code: i16, what: &str) -> Result<()> {

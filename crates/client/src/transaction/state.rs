@@ -21,11 +21,11 @@ use super::{TransactionError, TransactionProtocol};
 use crate::{Error, Result};
 
 /// The partitions that were added to the transaction.
-pub(crate) type Added = Result<(Vec<TopicPartition>, Tries)>;
+pub(crate) type AddedPartitions = Result<(Vec<TopicPartition>, AttemptCount)>;
 
 /// The transaction of one producer. It lives under the lock of the producer's queues.
 #[derive(Debug)]
-pub(crate) struct Transaction {
+pub(crate) struct TransactionManager {
     transactional_id: Str,
     identity: ProducerIdAndEpoch,
     protocol: TransactionProtocol,
@@ -65,7 +65,7 @@ struct Progress {
 
 /// What the producer does next to end its transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum EndTxnStep {
     /// Send `EndTxn`.
     End,
     /// Send `InitProducerId` with the current epoch.
@@ -75,7 +75,7 @@ pub(crate) enum Step {
 
 /// How a request has succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Tries {
+pub(crate) enum AttemptCount {
     /// No other copy of it can be on its way.
     One,
     /// An earlier try may still arrive.
@@ -84,13 +84,13 @@ pub(crate) enum Tries {
 
 /// What happens to one of the tries of `EndTxn`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EndTry {
+pub(crate) enum EndTxnAttempt {
     Sent,
     /// The coordinator has not acted on it. `NOT_COORDINATOR` does not prove that: it also follows an append.
     PutOff,
 }
 
-impl Transaction {
+impl TransactionManager {
     pub(crate) fn new(
         transactional_id: Str,
         identity: ProducerIdAndEpoch,
@@ -197,7 +197,7 @@ impl Transaction {
         self.progress.is_adding = true;
     }
 
-    pub(crate) fn on_added(&mut self, added: Result<(Vec<TopicPartition>, Tries)>) {
+    pub(crate) fn on_added(&mut self, added: Result<(Vec<TopicPartition>, AttemptCount)>) {
         self.progress.is_adding = false;
         match added {
             Ok((partitions, tries)) => {
@@ -209,8 +209,8 @@ impl Transaction {
     }
 
     /// A request to a coordinator has succeeded.
-    pub(crate) fn on_succeeded(&mut self, tries: Tries) {
-        self.progress.has_doubts |= tries == Tries::Several;
+    pub(crate) fn on_succeeded(&mut self, tries: AttemptCount) {
+        self.progress.has_doubts |= tries == AttemptCount::Several;
     }
 
     /// Offsets are about to be sent. Returns whether the coordinator must be told of the group first.
@@ -268,7 +268,7 @@ impl Transaction {
     }
 
     /// Ends the transaction, or goes on with that. All records have their result.
-    pub(crate) fn end(&mut self, outcome: Outcome) -> Result<Step, TransactionError> {
+    pub(crate) fn end(&mut self, outcome: Outcome) -> Result<EndTxnStep, TransactionError> {
         self.notice_dropped_offsets();
         match (&self.phase, outcome) {
             (Phase::Open, _) | (Phase::Doomed(_), Outcome::Abort) => {
@@ -276,20 +276,20 @@ impl Transaction {
                     return Ok(self.become_ready());
                 }
                 self.phase = Phase::Ending(outcome);
-                Ok(Step::End)
+                Ok(EndTxnStep::End)
             }
-            (Phase::Ending(requested), _) if *requested == outcome => Ok(Step::End),
-            (Phase::Bumping(ended), _) if *ended == outcome => Ok(Step::BumpEpoch),
+            (Phase::Ending(requested), _) if *requested == outcome => Ok(EndTxnStep::End),
+            (Phase::Bumping(ended), _) if *ended == outcome => Ok(EndTxnStep::BumpEpoch),
             (_, Outcome::Commit) => Err(self.obstacle("commit")),
             (_, Outcome::Abort) => Err(self.obstacle("abort")),
         }
     }
 
-    pub(crate) fn on_end_try(&mut self, event: EndTry) {
+    pub(crate) fn on_end_try(&mut self, event: EndTxnAttempt) {
         let count = &mut self.progress.end_count;
         *count = match event {
-            EndTry::Sent => count.saturating_add(1),
-            EndTry::PutOff => count.saturating_sub(1),
+            EndTxnAttempt::Sent => count.saturating_add(1),
+            EndTxnAttempt::PutOff => count.saturating_sub(1),
         };
     }
 
@@ -299,7 +299,7 @@ impl Transaction {
         &mut self,
         ended: Result<Option<ProducerIdAndEpoch>>,
         offered: TransactionProtocol,
-    ) -> Result<Step, TransactionError> {
+    ) -> Result<EndTxnStep, TransactionError> {
         let Phase::Ending(outcome) = self.phase else {
             return Err(self.obstacle("end the transaction"));
         };
@@ -323,7 +323,7 @@ impl Transaction {
             Some(next) => self.identity = next,
             None if must_bump => {
                 self.phase = Phase::Bumping(outcome);
-                return Ok(Step::BumpEpoch);
+                return Ok(EndTxnStep::BumpEpoch);
             }
             None => {}
         }
@@ -354,7 +354,7 @@ impl Transaction {
     pub(crate) fn on_bumped(
         &mut self,
         bumped: Result<ProducerIdAndEpoch>,
-    ) -> Result<Step, TransactionError> {
+    ) -> Result<EndTxnStep, TransactionError> {
         let is_committed = matches!(self.phase, Phase::Bumping(Outcome::Commit));
         let error = match bumped {
             Ok(identity) => {
@@ -372,15 +372,15 @@ impl Transaction {
             }
         };
         match is_committed {
-            true => Ok(Step::Done),
+            true => Ok(EndTxnStep::Done),
             false => Err(error),
         }
     }
 
-    fn become_ready(&mut self) -> Step {
+    fn become_ready(&mut self) -> EndTxnStep {
         self.phase = Phase::Ready;
         self.progress = Progress::default();
-        Step::Done
+        EndTxnStep::Done
     }
 }
 

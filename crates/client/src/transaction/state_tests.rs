@@ -12,13 +12,13 @@ use super::*;
 const FIRST: ProducerIdAndEpoch = ProducerIdAndEpoch::new(7, 0);
 const NEXT: ProducerIdAndEpoch = ProducerIdAndEpoch::new(7, 1);
 
-fn begun(protocol: TransactionProtocol) -> Transaction {
-    let mut transaction = Transaction::new(Str::from("id"), FIRST, protocol);
+fn begun(protocol: TransactionProtocol) -> TransactionManager {
+    let mut transaction = TransactionManager::new(Str::from("id"), FIRST, protocol);
     transaction.begin().unwrap();
     transaction
 }
 
-fn with_record(protocol: TransactionProtocol) -> Transaction {
+fn with_record(protocol: TransactionProtocol) -> TransactionManager {
     let mut transaction = begun(protocol);
     transaction.on_queued();
     transaction
@@ -38,12 +38,12 @@ fn silence() -> Error {
 
 /// Sends `EndTxn` once, with this result.
 fn end(
-    transaction: &mut Transaction,
+    transaction: &mut TransactionManager,
     outcome: Outcome,
     result: Result<Option<ProducerIdAndEpoch>>,
-) -> Result<Step, TransactionError> {
-    assert_eq!(transaction.end(outcome).unwrap(), Step::End);
-    transaction.on_end_try(EndTry::Sent);
+) -> Result<EndTxnStep, TransactionError> {
+    assert_eq!(transaction.end(outcome).unwrap(), EndTxnStep::End);
+    transaction.on_end_try(EndTxnAttempt::Sent);
     transaction.on_ended(result, transaction.protocol())
 }
 
@@ -53,7 +53,10 @@ fn the_second_protocol_adds_nothing_and_takes_its_next_epoch_from_the_commit() {
     assert!(!it.must_add(|| TopicPartition::new("t", 0)));
     assert!(!it.on_sending_offsets("g"));
     it.on_offsets_answered(Ok(())).unwrap();
-    assert_eq!(end(&mut it, Commit, Ok(Some(NEXT))).unwrap(), Step::Done);
+    assert_eq!(
+        end(&mut it, Commit, Ok(Some(NEXT))).unwrap(),
+        EndTxnStep::Done
+    );
     assert_eq!(it.identity(), NEXT);
     it.begin().unwrap();
 }
@@ -64,13 +67,13 @@ fn the_first_protocol_adds_each_partition_and_group_once_in_each_transaction() {
     let partition = || TopicPartition::new("t", 0);
     assert!(it.must_add(partition));
     it.on_adding();
-    it.on_added(Ok((vec![partition()], Tries::One)));
+    it.on_added(Ok((vec![partition()], AttemptCount::One)));
     assert!(!it.must_add(partition) && !it.is_adding());
     for is_first in [true, false] {
         assert_eq!(it.on_sending_offsets("g"), is_first);
         it.on_offsets_answered(Ok(())).unwrap();
     }
-    assert_eq!(end(&mut it, Commit, Ok(None)).unwrap(), Step::Done);
+    assert_eq!(end(&mut it, Commit, Ok(None)).unwrap(), EndTxnStep::Done);
     assert_eq!(it.identity(), FIRST);
     it.begin().unwrap();
     assert!(it.must_add(partition) && it.on_sending_offsets("g"));
@@ -79,7 +82,7 @@ fn the_first_protocol_adds_each_partition_and_group_once_in_each_transaction() {
 #[test]
 fn an_empty_transaction_ends_without_a_request() {
     for (protocol, outcome) in [(V1, Commit), (V1, Abort), (V2, Commit), (V2, Abort)] {
-        assert_eq!(begun(protocol).end(outcome).unwrap(), Step::Done);
+        assert_eq!(begun(protocol).end(outcome).unwrap(), EndTxnStep::Done);
     }
 }
 
@@ -91,7 +94,10 @@ fn a_failed_record_forbids_the_commit_and_its_error_is_reported() {
     let error = it.end(Commit).unwrap_err();
     assert!(matches!(&error, T::MustAbort(cause) if cause.code() == Some(E::MessageTooLarge)));
     assert!(it.reason_to_drop().is_some());
-    assert_eq!(end(&mut it, Abort, Ok(Some(NEXT))).unwrap(), Step::Done);
+    assert_eq!(
+        end(&mut it, Abort, Ok(Some(NEXT))).unwrap(),
+        EndTxnStep::Done
+    );
     it.begin().unwrap();
 }
 
@@ -107,12 +113,12 @@ fn the_first_protocol_bumps_its_epoch_after_a_failure() {
     for aborted in [Ok(None), Err(refused(E::InvalidTxnState))] {
         let mut it = with_record(V1);
         it.on_failure(silence());
-        assert_eq!(end(&mut it, Abort, aborted).unwrap(), Step::BumpEpoch);
+        assert_eq!(end(&mut it, Abort, aborted).unwrap(), EndTxnStep::BumpEpoch);
         assert!(matches!(it.on_bumped(Err(silence())), Err(T::MustAbort(_))));
         assert!(matches!(it.begin(), Err(T::MustAbort(_))));
         assert!(matches!(it.end(Commit), Err(T::MustAbort(_))));
-        assert_eq!(it.end(Abort).unwrap(), Step::BumpEpoch);
-        assert_eq!(it.on_bumped(Ok(NEXT)).unwrap(), Step::Done);
+        assert_eq!(it.end(Abort).unwrap(), EndTxnStep::BumpEpoch);
+        assert_eq!(it.on_bumped(Ok(NEXT)).unwrap(), EndTxnStep::Done);
         assert_eq!(it.identity(), NEXT);
     }
 }
@@ -126,7 +132,10 @@ fn a_commit_without_an_answer_can_only_be_repeated() {
         it.give_up();
         assert!(matches!(it.end(Abort), Err(T::CommitUnknown(_))));
         assert!(matches!(it.begin(), Err(T::CommitUnknown(_))));
-        assert_eq!(end(&mut it, Commit, Ok(Some(NEXT))).unwrap(), Step::Done);
+        assert_eq!(
+            end(&mut it, Commit, Ok(Some(NEXT))).unwrap(),
+            EndTxnStep::Done
+        );
     }
 }
 
@@ -134,38 +143,44 @@ fn a_commit_without_an_answer_can_only_be_repeated() {
 fn a_repeated_commit_of_the_first_protocol_succeeds_even_if_the_bump_after_it_fails() {
     let mut it = with_record(V1);
     end(&mut it, Commit, Err(silence())).unwrap_err();
-    assert_eq!(end(&mut it, Commit, Ok(None)).unwrap(), Step::BumpEpoch);
+    assert_eq!(
+        end(&mut it, Commit, Ok(None)).unwrap(),
+        EndTxnStep::BumpEpoch
+    );
     let bumped = it.on_bumped(Err(refused(E::ProducerFenced)));
-    assert_eq!(bumped.unwrap(), Step::Done);
+    assert_eq!(bumped.unwrap(), EndTxnStep::Done);
     assert!(matches!(it.begin(), Err(T::Fenced(_))));
 }
 
 #[test]
 fn the_first_protocol_bumps_its_epoch_after_a_request_that_succeeded_at_its_second_try() {
     let mut it = with_record(V1);
-    it.on_succeeded(Tries::Several);
-    assert_eq!(end(&mut it, Commit, Ok(None)).unwrap(), Step::BumpEpoch);
+    it.on_succeeded(AttemptCount::Several);
+    assert_eq!(
+        end(&mut it, Commit, Ok(None)).unwrap(),
+        EndTxnStep::BumpEpoch
+    );
 }
 
 #[test]
 fn a_commit_that_was_cancelled_during_its_bump_cannot_pass_for_an_abort() {
     let mut it = with_record(V1);
-    it.on_succeeded(Tries::Several);
+    it.on_succeeded(AttemptCount::Several);
     end(&mut it, Commit, Ok(None)).unwrap();
     it.give_up();
     assert!(matches!(it.end(Abort), Err(T::CommitUnknown(_))));
     assert!(matches!(it.begin(), Err(T::CommitUnknown(_))));
-    assert_eq!(it.end(Commit).unwrap(), Step::BumpEpoch);
-    assert_eq!(it.on_bumped(Err(silence())).unwrap(), Step::Done);
-    assert_eq!(it.end(Abort).unwrap(), Step::BumpEpoch);
+    assert_eq!(it.end(Commit).unwrap(), EndTxnStep::BumpEpoch);
+    assert_eq!(it.on_bumped(Err(silence())).unwrap(), EndTxnStep::Done);
+    assert_eq!(it.end(Abort).unwrap(), EndTxnStep::BumpEpoch);
 }
 
 #[test]
 fn fenced_means_not_committed_only_if_no_earlier_try_can_have_arrived() {
     let fenced = || Err(refused(E::ProducerFenced));
     let mut it = with_record(V2);
-    it.on_end_try(EndTry::Sent);
-    it.on_end_try(EndTry::PutOff);
+    it.on_end_try(EndTxnAttempt::Sent);
+    it.on_end_try(EndTxnAttempt::PutOff);
     assert!(matches!(end(&mut it, Commit, fenced()), Err(T::Fenced(_))));
     assert!(matches!(it.end(Abort), Err(T::Fenced(_))));
 
@@ -180,11 +195,17 @@ fn the_second_protocol_goes_on_after_a_timeout() {
     let mut it = with_record(V2);
     let late = end(&mut it, Commit, Err(refused(E::InvalidTxnState)));
     assert!(matches!(late, Err(T::MustAbort(_))));
-    assert_eq!(end(&mut it, Abort, Ok(Some(NEXT))).unwrap(), Step::Done);
+    assert_eq!(
+        end(&mut it, Abort, Ok(Some(NEXT))).unwrap(),
+        EndTxnStep::Done
+    );
 
     let mut it = with_record(V2);
     it.on_failure(refused(E::InvalidProducerEpoch));
-    assert_eq!(end(&mut it, Abort, Ok(Some(NEXT))).unwrap(), Step::Done);
+    assert_eq!(
+        end(&mut it, Abort, Ok(Some(NEXT))).unwrap(),
+        EndTxnStep::Done
+    );
 }
 
 #[test]
@@ -192,22 +213,22 @@ fn offsets_whose_call_was_cancelled_forbid_the_commit() {
     let mut it = begun(V2);
     it.on_sending_offsets("g");
     assert!(matches!(it.end(Commit), Err(T::MustAbort(_))));
-    assert_eq!(it.end(Abort).unwrap(), Step::End);
+    assert_eq!(it.end(Abort).unwrap(), EndTxnStep::End);
 }
 
 #[test]
 fn the_protocol_changes_between_transactions_with_a_new_epoch() {
     let mut it = with_record(V1);
-    assert_eq!(it.end(Commit).unwrap(), Step::End);
-    it.on_end_try(EndTry::Sent);
-    assert_eq!(it.on_ended(Ok(None), V2).unwrap(), Step::BumpEpoch);
-    assert_eq!(it.on_bumped(Ok(NEXT)).unwrap(), Step::Done);
+    assert_eq!(it.end(Commit).unwrap(), EndTxnStep::End);
+    it.on_end_try(EndTxnAttempt::Sent);
+    assert_eq!(it.on_ended(Ok(None), V2).unwrap(), EndTxnStep::BumpEpoch);
+    assert_eq!(it.on_bumped(Ok(NEXT)).unwrap(), EndTxnStep::Done);
     assert_eq!((it.protocol(), it.identity()), (V2, NEXT));
 }
 
 #[test]
 fn calls_out_of_order_change_nothing() {
-    let mut it = Transaction::new(Str::from("id"), FIRST, V2);
+    let mut it = TransactionManager::new(Str::from("id"), FIRST, V2);
     assert!(matches!(it.on_unsent(Error::Closed), T::WrongState { .. }));
     assert!(matches!(it.end(Commit), Err(T::WrongState { .. })));
     it.begin().unwrap();

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::key::{Key, Mode};
+use crate::key::{ConfigKey, UpdateMode};
 use crate::server::{KEYS_READ, why_implausible};
-use crate::value::Kind;
-use crate::value::Value;
+use crate::value::ConfigType;
+use crate::value::ConfigValue;
 
-const SCOPES: [Scope; 4] = [
-    Scope::Broker,
-    Scope::Topic,
-    Scope::Group,
-    Scope::ClientMetrics,
+const SCOPES: [ConfigKeyScope; 4] = [
+    ConfigKeyScope::Broker,
+    ConfigKeyScope::Topic,
+    ConfigKeyScope::Group,
+    ConfigKeyScope::ClientMetrics,
 ];
 
 /// Keys of a node that are read one by one, and not as part of the grouped settings.
@@ -58,11 +58,13 @@ const FOLLOWED: &[&str] = &[
 
 /// Broker keys that apply if a topic's or group's key is not set, and that key has an effect.
 fn stand_ins() -> BTreeSet<&'static str> {
-    let keys = [Scope::Topic, Scope::Group].into_iter().flat_map(|scope| {
-        let keys = table::keys(scope).iter();
-        keys.filter(move |key| has_effect(scope, key.name()))
-    });
-    keys.flat_map(Key::synonym_names).copied().collect()
+    let keys = [ConfigKeyScope::Topic, ConfigKeyScope::Group]
+        .into_iter()
+        .flat_map(|scope| {
+            let keys = table::keys(scope).iter();
+            keys.filter(move |key| has_effect(scope, key.name()))
+        });
+    keys.flat_map(ConfigKey::synonym_names).copied().collect()
 }
 
 #[test]
@@ -75,7 +77,7 @@ fn every_key_has_exactly_one_sentence() {
                 sentence.is_some(),
                 "{scope} {name}: say what it does, or why nothing"
             );
-            let is_idle = why_idle(scope, name).is_some();
+            let is_idle = why_ignored(scope, name).is_some();
             assert_ne!(
                 has_effect(scope, name),
                 is_idle,
@@ -90,13 +92,13 @@ fn every_key_has_exactly_one_sentence() {
             assert!(has_effect(scope, name), "{scope} {name}: not in order");
         }
     }
-    assert_eq!(documentation(Scope::Broker, "zzz"), None);
+    assert_eq!(documentation(ConfigKeyScope::Broker, "zzz"), None);
 }
 
 #[test]
 fn a_key_has_an_effect_if_and_only_if_it_is_read() {
     let stand_ins = stand_ins();
-    for key in table::keys(Scope::Broker) {
+    for key in table::keys(ConfigKeyScope::Broker) {
         let name = key.name();
         let is_read = stand_ins.contains(name)
             || KEYS_READ.iter().any(|read| read.contains(&name))
@@ -107,25 +109,25 @@ fn a_key_has_an_effect_if_and_only_if_it_is_read() {
             || crate::sasl::has_key(name)
             || READ_BY_NAME.contains(&name)
             || ONLY_AT_RUN_TIME.contains(&name);
-        assert_eq!(has_effect(Scope::Broker, name), is_read, "{name}");
+        assert_eq!(has_effect(ConfigKeyScope::Broker, name), is_read, "{name}");
     }
 }
 
 #[test]
 fn a_change_at_run_time_is_applied_refused_or_documented_as_idle() {
     let stand_ins = stand_ins();
-    for key in table::keys(Scope::Broker) {
+    for key in table::keys(ConfigKeyScope::Broker) {
         let name = key.name();
         let is_followed = stand_ins.contains(name)
             || (crate::cleaner::KEYS.contains(&name) && name != "log.cleaner.enable")
             || crate::connections::KEYS.contains(&name)
             || FOLLOWED.contains(&name)
             || ONLY_AT_RUN_TIME.contains(&name);
-        let sentence = documentation(Scope::Broker, name).expect("every key has one");
+        let sentence = documentation(ConfigKeyScope::Broker, name).expect("every key has one");
         let is_idle = sentence.starts_with("No effect")
             || sentence.ends_with("a change at run time does nothing.");
         assert!(
-            is_followed || is_idle || key.mode() == Mode::ReadOnly,
+            is_followed || is_idle || key.mode() == UpdateMode::ReadOnly,
             "{name}: a change at run time would be ignored without a notice"
         );
         assert!(!(is_followed && is_idle), "{name}: {sentence}");
@@ -134,7 +136,7 @@ fn a_change_at_run_time_is_applied_refused_or_documented_as_idle() {
 
 #[test]
 fn keys_without_effect_in_a_file_are_known() {
-    let is_idle = |name| why_idle_in_file(name).is_some();
+    let is_idle = |name| why_ignored_in_file(name).is_some();
     for name in [
         "num.io.threads",
         "raudal.broker.drain",
@@ -176,15 +178,18 @@ fn negative_numbers_pass_without_a_warning_only_if_they_have_a_meaning() {
         // -1 means the operating system's choice.
         "socket.send.buffer.bytes",
     ];
-    let allowed = table::keys(Scope::Broker).iter().filter(|key| {
-        let is_whole = matches!(key.kind(), Kind::Int | Kind::Long | Kind::Short);
-        let is_implausible = || why_implausible(key.name(), &Value::Whole(-1)).is_some();
+    let allowed = table::keys(ConfigKeyScope::Broker).iter().filter(|key| {
+        let is_whole = matches!(
+            key.kind(),
+            ConfigType::Int | ConfigType::Long | ConfigType::Short
+        );
+        let is_implausible = || why_implausible(key.name(), &ConfigValue::Whole(-1)).is_some();
         is_whole
-            && key.rule().allows_negative()
-            && has_effect(Scope::Broker, key.name())
+            && key.validator().allows_negative()
+            && has_effect(ConfigKeyScope::Broker, key.name())
             && !is_implausible()
     });
-    let mut allowed: Vec<&str> = allowed.map(Key::name).collect();
+    let mut allowed: Vec<&str> = allowed.map(ConfigKey::name).collect();
     let mut expected = WITH_A_MEANING.to_vec();
     expected.sort_unstable();
     allowed.sort_unstable();

@@ -1,7 +1,7 @@
 //! Hosts and ports in the keys of older versions of Kafka, which many Compose files still have: `host.name` and `port`
 //! for where a broker listens, `advertised.host.name` and `advertised.port` for what clients are told.
 
-use super::keys::Keys;
+use super::keys::EnvironmentKeys;
 use crate::properties::Properties;
 
 const ADVERTISED_HOST: &str = "advertised.host.name";
@@ -15,7 +15,7 @@ const DEFAULT_PORT: &str = "9092";
 /// stay and are warned about. So does a port alone: programs that only connect to Kafka have `KAFKA_PORT`, too, and a
 /// node without a file is reached from this machine alone.
 pub(super) fn of_older_keys<'v>(
-    keys: &mut Keys<'v>,
+    keys: &mut EnvironmentKeys<'v>,
     file: &Properties,
 ) -> Vec<(&'static str, String, &'v str)> {
     let has_newer = ["listeners", "advertised.listeners"]

@@ -5,15 +5,15 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use security::jaas::Jaas;
-use security::sasl::{Hash, Mechanism};
+use security::jaas::JaasEntry;
+use security::sasl::{Hash, SaslMechanism};
 
 use crate::properties::Properties;
-use crate::providers::System;
+use crate::providers::ProviderEnvironment;
 use crate::sasl::InitialScramUser;
-use crate::server::Problem;
+use crate::server::StartupProblem;
 use crate::value::items;
-use crate::{of_listener, sasl, text, tls};
+use crate::{listener_prefix, sasl, text, tls};
 
 const CLIENT_USERS: &str = "KAFKA_CLIENT_USERS";
 const CLIENT_PASSWORDS: &str = "KAFKA_CLIENT_PASSWORDS";
@@ -66,8 +66,8 @@ impl Properties {
     /// A variable is wrong, or one that is needed is missing.
     pub fn set_image_logins(
         &mut self,
-        system: &dyn System,
-    ) -> Result<Vec<InitialScramUser>, Problem> {
+        system: &dyn ProviderEnvironment,
+    ) -> Result<Vec<InitialScramUser>, StartupProblem> {
         let mut image = ImageVariables {
             properties: self,
             system,
@@ -80,12 +80,12 @@ impl Properties {
 
 struct ImageVariables<'a> {
     properties: &'a mut Properties,
-    system: &'a dyn System,
+    system: &'a dyn ProviderEnvironment,
 }
 
 impl ImageVariables<'_> {
     /// The contents of the file that `NAME_FILE` names, or else the variable. `None` if that is empty.
-    fn get(&self, name: &str) -> Result<Option<String>, Problem> {
+    fn get(&self, name: &str) -> Result<Option<String>, StartupProblem> {
         let variable = |name: &str| {
             let value = self.system.variable(name)?;
             Some(value.trim_end_matches(['\r', '\n']).to_owned()).filter(|value| !value.is_empty())
@@ -97,11 +97,11 @@ impl ImageVariables<'_> {
         }
     }
 
-    fn read(&self, variable: &str, path: &str) -> Result<String, Problem> {
+    fn read(&self, variable: &str, path: &str) -> Result<String, StartupProblem> {
         let bytes = self.system.file(Path::new(path));
         let text = bytes.and_then(|bytes| text::decode(&bytes).map_err(|error| error.to_string()));
         let unreadable = |why| {
-            Problem::new(
+            StartupProblem::new(
                 variable,
                 Some(path),
                 format!("the file cannot be read: {why}"),
@@ -126,7 +126,7 @@ impl ImageVariables<'_> {
     }
 
     /// The images of Apache and Confluent name stores and passwords by files in one folder.
-    fn set_secret_files(&mut self) -> Result<(), Problem> {
+    fn set_secret_files(&mut self) -> Result<(), StartupProblem> {
         for store in ["keystore", "truststore", "key"] {
             let variable = format!("KAFKA_SSL_{}_FILENAME", store.to_uppercase());
             if let Some(name) = self.get(&variable)? {
@@ -148,9 +148,9 @@ impl ImageVariables<'_> {
         Ok(())
     }
 
-    fn set_certificates(&mut self) -> Result<(), Problem> {
+    fn set_certificates(&mut self) -> Result<(), StartupProblem> {
         let listeners =
-            of_listener::speaking(self.properties, |protocol| protocol.ends_with("SSL"));
+            listener_prefix::speaking(self.properties, |protocol| protocol.ends_with("SSL"));
         if listeners.is_empty() {
             return Ok(());
         }
@@ -176,7 +176,7 @@ impl ImageVariables<'_> {
     }
 
     /// Explicit keys go first, as in Bitnami's image. A listener's variable has arrived as the key `tls.NAME.client.auth`.
-    fn set_client_auth(&mut self, listeners: &BTreeSet<String>) -> Result<(), Problem> {
+    fn set_client_auth(&mut self, listeners: &BTreeSet<String>) -> Result<(), StartupProblem> {
         let letters = |name: &str| {
             name.to_uppercase()
                 .replace(|c: char| !c.is_alphanumeric(), "")
@@ -197,7 +197,7 @@ impl ImageVariables<'_> {
                     "set it to one of {}",
                     Vec::from_iter(listeners.clone()).join(", ")
                 );
-                return Err(Problem::new(
+                return Err(StartupProblem::new(
                     &variable,
                     Some(value),
                     "it does not name a TLS listener",
@@ -206,7 +206,7 @@ impl ImageVariables<'_> {
             };
             self.properties.remove(key);
             self.set_default(
-                &of_listener::join(listener, "ssl.client.auth"),
+                &listener_prefix::join(listener, "ssl.client.auth"),
                 value,
                 &variable,
             );
@@ -217,7 +217,7 @@ impl ImageVariables<'_> {
         Ok(())
     }
 
-    fn set_bitnami_stores(&mut self) -> Result<(), Problem> {
+    fn set_bitnami_stores(&mut self) -> Result<(), StartupProblem> {
         let chosen = self.get(TLS_TYPE)?;
         let extension = chosen.as_deref().unwrap_or("JKS").trim().to_lowercase();
         let wrong = |reason: String| {
@@ -225,7 +225,7 @@ impl ImageVariables<'_> {
                 "set it to JKS or PEM, and mount the files in {}",
                 BITNAMI_CERTIFICATES.join(" or ")
             );
-            Problem::new(TLS_TYPE, chosen.as_deref(), reason, remedy)
+            StartupProblem::new(TLS_TYPE, chosen.as_deref(), reason, remedy)
         };
         if !["jks", "pem"].contains(&&*extension) {
             return Err(wrong("it is not a supported keystore type".to_owned()));
@@ -266,7 +266,7 @@ impl ImageVariables<'_> {
         &self,
         password_variable: &str,
         default_name: &str,
-    ) -> Result<Option<Account>, Problem> {
+    ) -> Result<Option<Account>, StartupProblem> {
         let name = self.get(&password_variable.replace("PASSWORD", "USER"))?;
         let name = name.unwrap_or_else(|| default_name.to_owned());
         Ok(self
@@ -274,7 +274,7 @@ impl ImageVariables<'_> {
             .map(|password| (name, password)))
     }
 
-    fn clients(&self) -> Result<Vec<Account>, Problem> {
+    fn clients(&self) -> Result<Vec<Account>, StartupProblem> {
         let (names, passwords) = (self.get(CLIENT_USERS)?, self.get(CLIENT_PASSWORDS)?);
         if names.is_none() && passwords.is_none() {
             return Ok(Vec::new());
@@ -297,7 +297,7 @@ impl ImageVariables<'_> {
                 names.len()
             );
             let shown = Some("[hidden]").filter(|_| !passwords.is_empty());
-            return Err(Problem::new(
+            return Err(StartupProblem::new(
                 CLIENT_PASSWORDS,
                 shown,
                 reason,
@@ -307,9 +307,9 @@ impl ImageVariables<'_> {
         Ok(names.into_iter().zip(passwords).collect())
     }
 
-    fn set_users(&mut self) -> Result<Vec<InitialScramUser>, Problem> {
+    fn set_users(&mut self) -> Result<Vec<InitialScramUser>, StartupProblem> {
         let listeners =
-            of_listener::speaking(self.properties, |protocol| protocol.starts_with("SASL"));
+            listener_prefix::speaking(self.properties, |protocol| protocol.starts_with("SASL"));
         let broker = self.account(BROKER_PASSWORD, "user")?;
         let controller = self.account(CONTROLLER_PASSWORD, "controller_user")?;
         // A controller's own listeners say nothing about those of the brokers, whose users it may have to create.
@@ -348,9 +348,9 @@ impl ImageVariables<'_> {
             (&*enabled, &clients[..]),
         ] {
             for mechanism in
-                items(mechanisms).filter_map(|name| Mechanism::named(&name.to_uppercase()))
+                items(mechanisms).filter_map(|name| SaslMechanism::named(&name.to_uppercase()))
             {
-                let Mechanism::Scram(hash) = mechanism else {
+                let SaslMechanism::Scram(hash) = mechanism else {
                     continue;
                 };
                 for (name, password) in accounts.iter().cloned() {
@@ -385,13 +385,17 @@ impl ImageVariables<'_> {
         &mut self,
         listener: &str,
         own: Option<&Account>,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), StartupProblem> {
         if own.is_none()
-            && of_listener::own_text(self.properties, listener, &sasl::jaas_key(Mechanism::Plain))
-                .is_none()
+            && listener_prefix::own_text(
+                self.properties,
+                listener,
+                &sasl::jaas_key(SaslMechanism::Plain),
+            )
+            .is_none()
         {
             let reason = format!("nodes must authenticate on the controller listener {listener}");
-            return Err(Problem::new(
+            return Err(StartupProblem::new(
                 CONTROLLER_PASSWORD,
                 None,
                 reason,
@@ -422,17 +426,17 @@ impl ImageVariables<'_> {
             .map(|(name, password)| (format!("user_{name}"), password.clone()));
         let users: Vec<_> = users.collect();
         for mechanism in [
-            Mechanism::Plain,
-            Mechanism::Scram(Hash::Sha256),
-            Mechanism::Scram(Hash::Sha512),
+            SaslMechanism::Plain,
+            SaslMechanism::Scram(Hash::Sha256),
+            SaslMechanism::Scram(Hash::Sha512),
         ] {
             let key = sasl::jaas_key(mechanism);
-            if of_listener::own_text(self.properties, listener, &key).is_none() {
-                let users = users.iter().filter(|_| mechanism == Mechanism::Plain);
+            if listener_prefix::own_text(self.properties, listener, &key).is_none() {
+                let users = users.iter().filter(|_| mechanism == SaslMechanism::Plain);
                 let options = login.iter().chain(users).cloned().collect();
-                let line = Jaas::new(sasl::module_of(mechanism).to_owned(), options).to_line();
+                let line = JaasEntry::new(sasl::module_of(mechanism).to_owned(), options).to_line();
                 self.set(
-                    &of_listener::join(listener, &key),
+                    &listener_prefix::join(listener, &key),
                     &line,
                     &format!("{CLIENT_USERS} and {variable}"),
                 );

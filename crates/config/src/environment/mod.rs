@@ -15,9 +15,9 @@ mod zookeeper;
 use std::collections::BTreeMap;
 
 use crate::properties::Properties;
-use crate::server::Warning;
-use keys::{Given, Keys};
-use names::Name;
+use crate::server::StartupWarning;
+use keys::{EnvironmentKeys, KeyAssignment};
+use names::VariableMeaning;
 
 impl Properties {
     /// Sets keys from environment variables. Returns warnings about variables that are ignored or read in another way
@@ -25,13 +25,13 @@ impl Properties {
     pub fn set_environment<'v>(
         &mut self,
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
-    ) -> Vec<Warning> {
+    ) -> Vec<StartupWarning> {
         let mut warnings = Vec::new();
         let mut keys = read(variables, &mut warnings);
         zookeeper::leave_out(&mut keys, self, &mut warnings);
         let addresses = addresses::of_older_keys(&mut keys, self);
-        for (key, Given { variable, value }) in keys {
-            let value = value::unescaped(&key, Given { variable, value }, &mut warnings);
+        for (key, KeyAssignment { variable, value }) in keys {
+            let value = value::unescaped(&key, KeyAssignment { variable, value }, &mut warnings);
             self.set_from_variable(key, &value, variable);
         }
         for (key, value, variable) in addresses {
@@ -43,16 +43,18 @@ impl Properties {
 
 fn read<'v>(
     variables: impl IntoIterator<Item = (&'v str, &'v str)>,
-    warnings: &mut Vec<Warning>,
-) -> Keys<'v> {
+    warnings: &mut Vec<StartupWarning>,
+) -> EnvironmentKeys<'v> {
     let mut others: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    let mut found: Vec<(Name<'_>, Given<'v>)> = Vec::new();
+    let mut found: Vec<(VariableMeaning<'_>, KeyAssignment<'v>)> = Vec::new();
     for (variable, text) in variables {
         match names::of(variable, text) {
             None => {}
-            Some(Name::Foreign(prefix)) => others.entry(prefix).or_default().push(variable),
+            Some(VariableMeaning::Foreign(prefix)) => {
+                others.entry(prefix).or_default().push(variable);
+            }
             Some(name) => {
-                let given = Given {
+                let given = KeyAssignment {
                     variable,
                     value: text,
                 };
@@ -62,22 +64,25 @@ fn read<'v>(
     }
     // The plain names go first, and what stands first counts.
     found.sort_by(|(one, _), (other, _)| one.cmp(other));
-    let mut keys = Keys::new();
+    let mut keys = EnvironmentKeys::new();
     for (name, given) in found {
-        let (Name::Plain(key) | Name::Prefixed(key) | Name::LowerCase(key)) = name else {
+        let (VariableMeaning::Plain(key)
+        | VariableMeaning::Prefixed(key)
+        | VariableMeaning::LowerCase(key)) = name
+        else {
             continue;
         };
         let Some(value) = value::clean(&key, given, warnings) else {
             continue;
         };
-        let given = Given { value, ..given };
+        let given = KeyAssignment { value, ..given };
         let former = *keys.entry(key).or_insert(given);
         if former.value != value {
             let message = format!(
                 "is ignored: {} sets the same key to a different value",
                 former.variable
             );
-            warnings.push(Warning::new(given.variable, message));
+            warnings.push(StartupWarning::new(given.variable, message));
         }
     }
     for (prefix, variables) in others {

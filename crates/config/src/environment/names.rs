@@ -1,8 +1,8 @@
 //! The names of variables, and the keys that they stand for.
 
 use super::image_logins;
-use crate::key::Scope;
-use crate::server::Warning;
+use crate::key::ConfigKeyScope;
+use crate::server::StartupWarning;
 use crate::{listener_keys, table};
 
 const PREFIX: &str = "KAFKA_";
@@ -38,7 +38,7 @@ const NOT_KEYS: &[&str] = &[
 
 /// What the name of a variable means. The order is that in which they count.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Name<'v> {
+pub(super) enum VariableMeaning<'v> {
     /// A key: `KAFKA_NUM_PARTITIONS`.
     Plain(String),
     /// A key with a prefix that other images have: `KAFKA_CFG_NUM_PARTITIONS`.
@@ -50,7 +50,7 @@ pub(super) enum Name<'v> {
 }
 
 /// What a variable means; `None` if it is not for the server's configuration.
-pub(super) fn of<'v>(variable: &'v str, value: &str) -> Option<Name<'v>> {
+pub(super) fn of<'v>(variable: &'v str, value: &str) -> Option<VariableMeaning<'v>> {
     let Some(name) = variable.strip_prefix(PREFIX) else {
         return in_lower_case(variable);
     };
@@ -60,14 +60,14 @@ pub(super) fn of<'v>(variable: &'v str, value: &str) -> Option<Name<'v>> {
     }
     Some(match (name.strip_prefix(CFG), foreign_prefix(name)) {
         (Some(""), _) => return None,
-        (Some(name), _) => Name::Prefixed(key_of(name)),
-        (None, Some(prefix)) => Name::Foreign(prefix),
-        (None, None) => Name::Plain(key_of(name)),
+        (Some(name), _) => VariableMeaning::Prefixed(key_of(name)),
+        (None, Some(prefix)) => VariableMeaning::Foreign(prefix),
+        (None, None) => VariableMeaning::Plain(key_of(name)),
     })
 }
 
 /// The warning about ignored variables with one prefix.
-pub(super) fn foreign(prefix: &str, mut variables: Vec<&str>) -> Warning {
+pub(super) fn foreign(prefix: &str, mut variables: Vec<&str>) -> StartupWarning {
     variables.sort_unstable();
     let ignored = match variables.len() {
         1 => "is ignored",
@@ -83,14 +83,14 @@ pub(super) fn foreign(prefix: &str, mut variables: Vec<&str>) -> Warning {
              instead, as in {ours}"
         )
     };
-    Warning::new(&variables.join(","), message)
+    StartupWarning::new(&variables.join(","), message)
 }
 
-fn in_lower_case(variable: &str) -> Option<Name<'_>> {
+fn in_lower_case(variable: &str) -> Option<VariableMeaning<'_>> {
     let upper = variable.to_ascii_uppercase();
     let name = upper.strip_prefix(PREFIX)?;
     let key = key_of(name.strip_prefix(CFG).unwrap_or(name));
-    is_known(&key).then_some(Name::LowerCase(key))
+    is_known(&key).then_some(VariableMeaning::LowerCase(key))
 }
 
 fn key_of(name: &str) -> String {
@@ -111,7 +111,7 @@ fn key_of(name: &str) -> String {
 }
 
 fn is_known(key: &str) -> bool {
-    table::key(Scope::Broker, key).is_some()
+    table::key(ConfigKeyScope::Broker, key).is_some()
 }
 
 /// The first word of the name, if the name is no known key but the rest of it is: `CONF` in `CONF_NUM_PARTITIONS`.

@@ -1,5 +1,5 @@
 use crate::properties::Properties;
-use crate::server::{ServerConfig, Surroundings};
+use crate::server::{ServerConfig, StartupContext};
 
 /// The keys that the variables set in a node without a file, and the warnings.
 fn set(variables: &[(&str, &str)]) -> (Vec<String>, Vec<String>) {
@@ -18,7 +18,7 @@ fn set(variables: &[(&str, &str)]) -> (Vec<String>, Vec<String>) {
 fn start(variables: &[(&str, &str)]) -> Result<ServerConfig, String> {
     let mut properties = Properties::new();
     properties.set_environment(variables.iter().copied());
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         host_name: "4f5e6d".to_owned(),
         has_file: false,
     };

@@ -2,15 +2,19 @@
 //! needs no `ZooKeeper`. Where it describes several, the broker cannot know the others, and each of them would be a
 //! cluster of its own: then the node does not start, and says what to write instead.
 
-use super::keys::Keys;
+use super::keys::EnvironmentKeys;
 use crate::properties::Properties;
-use crate::server::Warning;
+use crate::server::StartupWarning;
 use crate::server::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};
 
 const CONNECT: &str = "zookeeper.connect";
 
 /// Leaves the keys of `ZooKeeper` out, unless the node is one of several that know each other only by `ZooKeeper`.
-pub(super) fn leave_out(keys: &mut Keys<'_>, file: &Properties, warnings: &mut Vec<Warning>) {
+pub(super) fn leave_out(
+    keys: &mut EnvironmentKeys<'_>,
+    file: &Properties,
+    warnings: &mut Vec<StartupWarning>,
+) {
     let connect = keys.remove(CONNECT).filter(|it| !it.value.is_empty());
     keys.retain(|key, _| !key.starts_with("zookeeper."));
     let Some(connect) = connect else { return };
@@ -30,5 +34,5 @@ pub(super) fn leave_out(keys: &mut Keys<'_>, file: &Properties, warnings: &mut V
              does not need ZooKeeper"
         }
     };
-    warnings.push(Warning::new(connect.variable, message));
+    warnings.push(StartupWarning::new(connect.variable, message));
 }

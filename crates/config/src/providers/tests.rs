@@ -10,7 +10,7 @@ const CLASSES: &str = "\
 
 struct TestSystem;
 
-impl System for TestSystem {
+impl ProviderEnvironment for TestSystem {
     fn variable(&self, name: &str) -> Option<String> {
         let variables = [("HOST", "h1"), ("PORT", "9092"), ("NESTED", "${env:HOST}")];
         let found = variables.iter().find(|(known, _)| *known == name);
@@ -161,7 +161,7 @@ fn a_placeholder_in_a_key_without_effect_is_no_error() {
 
 #[test]
 fn a_secret_with_something_like_a_placeholder_is_not_repeated() {
-    let key = table::key(Scope::Broker, "sasl.jaas.config").expect("known");
+    let key = table::key(ConfigKeyScope::Broker, "sasl.jaas.config").expect("known");
     let complaint = (
         "there is no config provider named hunter2".to_owned(),
         String::new(),

@@ -1,11 +1,11 @@
 //! Who may do what: whether there is an authorizer, and what it is told in the node's file.
 
 use security::Principal;
-use security::acl::Policy;
+use security::acl::AuthorizerConfig;
 
-use super::listeners::{Listeners, SecurityProtocol};
-use super::read::Reader;
-use crate::problem::{Problem, Warning};
+use super::listeners::{ListenerProtocol, NodeListeners};
+use super::read::BrokerConfigReader;
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
 
 const CLASS: &str = "authorizer.class.name";
@@ -30,9 +30,9 @@ pub(crate) fn is_used(properties: &Properties) -> bool {
 
 /// Reads the policy; `None` without an authorizer.
 pub(super) fn read(
-    reader: &Reader<'_>,
-    warnings: &mut Vec<Warning>,
-) -> Result<Option<Policy>, Problem> {
+    reader: &BrokerConfigReader<'_>,
+    warnings: &mut Vec<StartupWarning>,
+) -> Result<Option<AuthorizerConfig>, StartupProblem> {
     let Some(class) = reader.text(CLASS).filter(|class| !class.is_empty()) else {
         return Ok(None);
     };
@@ -42,26 +42,31 @@ pub(super) fn read(
             "write {}, or remove the key to run without authorization",
             CLASSES[0]
         );
-        return Err(Problem::new(CLASS, Some(class), reason, remedy));
+        return Err(StartupProblem::new(CLASS, Some(class), reason, remedy));
     }
     let text: Option<String> = reader.read(SUPER_USERS);
-    let mut policy = Policy {
+    let mut policy = AuthorizerConfig {
         allows_without_acl: reader.read(WITHOUT_ACL),
-        ..Policy::default()
+        ..AuthorizerConfig::default()
     };
     let names = text.as_deref().unwrap_or_default().split(';');
     for name in names.map(str::trim).filter(|name| !name.is_empty()) {
         let Some(principal) = Principal::parse(name) else {
             let reason = format!("{name:?} has no principal type");
             let remedy = format!("write User:{name}, and separate principals with semicolons");
-            return Err(Problem::new(SUPER_USERS, text.as_deref(), reason, remedy));
+            return Err(StartupProblem::new(
+                SUPER_USERS,
+                text.as_deref(),
+                reason,
+                remedy,
+            ));
         };
         if principal.name().contains(",User:") {
             let message = format!(
                 "{name} is read as a single principal whose name contains commas; separate \
                  principals with semicolons"
             );
-            warnings.push(Warning::new(SUPER_USERS, message));
+            warnings.push(StartupWarning::new(SUPER_USERS, message));
         }
         policy.super_users.insert(principal);
     }
@@ -72,9 +77,9 @@ pub(super) fn read(
 /// there.
 pub(super) fn check_nodes(
     properties: &Properties,
-    policy: &Policy,
-    listeners: &Listeners,
-) -> Result<(), Problem> {
+    policy: &AuthorizerConfig,
+    listeners: &NodeListeners,
+) -> Result<(), StartupProblem> {
     if policy.super_users.contains(&Principal::anonymous()) {
         return Ok(());
     }
@@ -83,7 +88,7 @@ pub(super) fn check_nodes(
     for listener in of_brokers.chain(&listeners.controller) {
         let text = crate::tls::text(properties, &listener.name, CLIENT_AUTH).map(str::trim);
         let asks = !text.is_none_or(|it| it.is_empty() || it.eq_ignore_ascii_case("none"));
-        if listener.protocol == SecurityProtocol::Ssl && !asks {
+        if listener.protocol == ListenerProtocol::Ssl && !asks {
             let reason = format!(
                 "nodes connect to each other on listener {}, and with an authorizer they must \
                  authenticate with a certificate (mTLS)",
@@ -94,7 +99,7 @@ pub(super) fn check_nodes(
                  certificate also use the listener; and list all nodes in {SUPER_USERS}",
                 listener.name.to_lowercase()
             );
-            return Err(Problem::new(CLIENT_AUTH, text, reason, remedy));
+            return Err(StartupProblem::new(CLIENT_AUTH, text, reason, remedy));
         }
     }
     Ok(())

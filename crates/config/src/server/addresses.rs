@@ -4,14 +4,14 @@ use std::fmt;
 
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Endpoint {
+pub struct HostAndPort {
     /// A host name or an address. IPv6 addresses have no brackets.
     pub host: String,
     /// 0 means any free port.
     pub port: u16,
 }
 
-impl Endpoint {
+impl HostAndPort {
     /// Parses `host:port`, `[::1]:port` or `:port` (an empty host).
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
@@ -50,7 +50,7 @@ impl Endpoint {
     }
 }
 
-impl fmt::Display for Endpoint {
+impl fmt::Display for HostAndPort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.host.contains(':') {
             write!(f, "[{}]:{}", self.host, self.port)
@@ -67,7 +67,7 @@ mod tests {
     #[test]
     fn addresses_are_parsed_and_printed_alike() {
         for text in ["localhost:9092", ":9092", "[::1]:9093", "10.0.0.1:0"] {
-            let endpoint = Endpoint::parse(text).expect(text);
+            let endpoint = HostAndPort::parse(text).expect(text);
             assert_eq!(endpoint.to_string(), text);
         }
         for text in [
@@ -79,7 +79,7 @@ mod tests {
             "ho st:1",
             "[::1:2",
         ] {
-            assert_eq!(Endpoint::parse(text), None, "{text}");
+            assert_eq!(HostAndPort::parse(text), None, "{text}");
         }
     }
 }

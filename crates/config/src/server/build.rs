@@ -3,27 +3,27 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use security::sasl::Mechanism;
+use security::sasl::SaslMechanism;
 use types::NodeId;
 
-use super::http::Http;
+use super::http::HttpConfig;
 use super::listen::{self, CONTROLLER_NAMES};
-use super::listeners::{Listener, Listeners, SecurityProtocol};
+use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
 use super::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};
-use super::quorum::{BOOTSTRAP, Quorum, VOTERS};
-use super::read::Reader;
-use super::roles::{ROLES, Roles};
+use super::quorum::{BOOTSTRAP, QuorumVoters, VOTERS};
+use super::read::BrokerConfigReader;
+use super::roles::{ProcessRoles, ROLES};
 use super::settings::{
     ClientTelemetry, Elections, Events, Fetching, Groups, Logs, MetadataLog, Metrics,
     MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, Sockets, Tokens, Topics,
     Transactions,
 };
-use super::{ServerConfig, Surroundings};
+use super::{ServerConfig, StartupContext};
 use super::{access, checks, node_logins};
-use crate::otel::Export;
-use crate::problem::{Problem, Problems, Warning};
+use crate::otel::OtlpExportConfig;
+use crate::problem::{StartupProblem, StartupProblems, StartupWarning};
 use crate::properties::Properties;
-use crate::sasl::Logins;
+use crate::sasl::SaslServerConfig;
 use crate::value::items;
 
 const ADVERTISED: &str = "advertised.listeners";
@@ -35,18 +35,18 @@ const LONE_NODE_ID: &str = "1";
 
 pub(super) fn build(
     mut properties: Properties,
-    surroundings: &Surroundings,
-) -> Result<ServerConfig, Problems> {
+    surroundings: &StartupContext,
+) -> Result<ServerConfig, StartupProblems> {
     let findings = checks::check(&properties);
     if !findings.problems.is_empty() {
-        return Err(Problems(findings.problems));
+        return Err(StartupProblems(findings.problems));
     }
     let several_brokers = sign_of_several_brokers(|key| properties.get(key));
     let worked_out = choose_defaults(&mut properties, surroundings);
-    let reader = Reader::new(&properties);
-    let roles = Roles::read(&reader)?;
+    let reader = BrokerConfigReader::new(&properties);
+    let roles = ProcessRoles::read(&reader)?;
     let node_id = read_node_id(&reader)?;
-    let quorum = Quorum::read(&reader)?;
+    let quorum = QuorumVoters::read(&reader)?;
     let listeners = listen::read(&reader, roles, &surroundings.host_name)?;
     check_quorum(&reader, roles, node_id, &quorum, &listeners)?;
     let log_dirs = read_log_dirs(&reader)?;
@@ -57,9 +57,9 @@ pub(super) fn build(
     warnings.extend(worked_out);
     let access = access::read(&reader, &mut warnings)?;
     let is_alone = match &quorum {
-        Quorum::Embedded => true,
-        Quorum::Voters(voters) => voters.len() == 1 && roles.broker && roles.controller,
-        Quorum::Bootstrap(_) => false,
+        QuorumVoters::Embedded => true,
+        QuorumVoters::Voters(voters) => voters.len() == 1 && roles.broker && roles.controller,
+        QuorumVoters::Bootstrap(_) => false,
     };
     if let Some(policy) = &access
         && !is_alone
@@ -68,7 +68,7 @@ pub(super) fn build(
     }
     let mut logins = BTreeMap::new();
     for listener in listeners.broker.iter().filter(|it| it.protocol.has_sasl()) {
-        let own = Logins::read(&properties, &listener.name)?;
+        let own = SaslServerConfig::read(&properties, &listener.name)?;
         warn_about_passwords(listener, &own, &mut warnings);
         logins.insert(listener.name.clone(), own);
     }
@@ -77,18 +77,18 @@ pub(super) fn build(
         .iter()
         .filter(|it| it.protocol.has_sasl())
     {
-        let mut own = Logins::read(&properties, &listener.name)?;
+        let mut own = SaslServerConfig::read(&properties, &listener.name)?;
         node_logins::restrict_to_plain(&mut own, &listener.name)?;
         warn_about_passwords(listener, &own, &mut warnings);
         logins.insert(listener.name.clone(), own);
     }
     let node_logins = node_logins::read(&properties, &listeners, is_alone)?;
     node_logins::check(&node_logins, &logins, access.as_ref(), &mut warnings)?;
-    let http = Http::read(&reader, &listeners, &mut warnings)?;
+    let http = HttpConfig::read(&reader, &listeners, &mut warnings)?;
     warn_about_listeners(&listeners, access.is_some(), &mut warnings);
     warn_about_advertised(&listeners, &mut warnings);
     warn_about_voters(&quorum, &mut warnings);
-    let several_brokers = several_brokers.filter(|_| quorum == Quorum::Embedded);
+    let several_brokers = several_brokers.filter(|_| quorum == QuorumVoters::Embedded);
     warnings.extend(several_brokers.map(missing_quorum_warning));
     warn_about_dirs(&log_dirs, &mut warnings);
     Ok(ServerConfig {
@@ -109,7 +109,7 @@ pub(super) fn build(
         mutation_quotas: MutationQuotas::read(&properties),
         metrics: Metrics::read(&properties),
         client_telemetry: ClientTelemetry::read(&properties),
-        otel: Export::read(&properties, &mut warnings)?,
+        otel: OtlpExportConfig::read(&properties, &mut warnings)?,
         tokens: Tokens::read(&properties),
         events: Events::read(&properties),
         fetching: Fetching::read(&properties),
@@ -130,7 +130,10 @@ pub(super) fn build(
 }
 
 /// Sets the defaults of a single node. Returns a warning if one of them may be unexpected.
-fn choose_defaults(properties: &mut Properties, surroundings: &Surroundings) -> Option<Warning> {
+fn choose_defaults(
+    properties: &mut Properties,
+    surroundings: &StartupContext,
+) -> Option<StartupWarning> {
     let mut worked_out = None;
     let is_set = |properties: &Properties, name: &str| {
         properties
@@ -142,7 +145,7 @@ fn choose_defaults(properties: &mut Properties, surroundings: &Surroundings) -> 
             if let Some(variable) = properties.variable(ADVERTISED) {
                 if let Some(everywhere) = listeners_like(properties.get(ADVERTISED)) {
                     let message = format!("not set; using {everywhere}, derived from {variable}");
-                    worked_out = Some(Warning::new("listeners", message));
+                    worked_out = Some(StartupWarning::new("listeners", message));
                     properties.set("listeners", everywhere);
                 }
             } else {
@@ -186,48 +189,48 @@ fn listeners_like(advertised: Option<&str>) -> Option<String> {
         .map(|all| all.join(","))
 }
 
-fn read_node_id(reader: &Reader<'_>) -> Result<NodeId, Problem> {
+fn read_node_id(reader: &BrokerConfigReader<'_>) -> Result<NodeId, StartupProblem> {
     let remedy = "give each node of the cluster a unique ID of 0 or greater";
     let Some(text) = reader.text(NODE_ID) else {
         let reason = "every node of a KRaft cluster needs an ID";
-        return Err(Problem::new(NODE_ID, None, reason, remedy));
+        return Err(StartupProblem::new(NODE_ID, None, reason, remedy));
     };
     let id: i32 = reader.read(NODE_ID);
     if id < 0 {
         let reason = "a node ID cannot be negative";
-        return Err(Problem::new(NODE_ID, Some(text), reason, remedy));
+        return Err(StartupProblem::new(NODE_ID, Some(text), reason, remedy));
     }
     if reader.read::<i32>(BROKER_ID) != id {
         let reason = format!("{BROKER_ID} is {}", reader.read::<i32>(BROKER_ID));
         let remedy = "give both the same value, or remove broker.id";
-        return Err(Problem::new(NODE_ID, Some(text), reason, remedy));
+        return Err(StartupProblem::new(NODE_ID, Some(text), reason, remedy));
     }
     Ok(NodeId(id))
 }
 
 fn check_quorum(
-    reader: &Reader<'_>,
-    roles: Roles,
+    reader: &BrokerConfigReader<'_>,
+    roles: ProcessRoles,
     node_id: NodeId,
-    quorum: &Quorum,
-    listeners: &Listeners,
-) -> Result<(), Problem> {
+    quorum: &QuorumVoters,
+    listeners: &NodeListeners,
+) -> Result<(), StartupProblem> {
     let controller_names: Vec<String> = reader.read(CONTROLLER_NAMES);
-    let is_lone = matches!(quorum, Quorum::Embedded);
+    let is_lone = matches!(quorum, QuorumVoters::Embedded);
     if is_lone && !(roles.broker && roles.controller) {
         let reason = "this node cannot find the controllers";
         let remedy = format!("set it to the controllers' host:port, or set {VOTERS}");
-        return Err(Problem::new(BOOTSTRAP, None, reason, remedy));
+        return Err(StartupProblem::new(BOOTSTRAP, None, reason, remedy));
     }
     if !is_lone && controller_names.is_empty() {
         let reason = "this node needs the name of the controller listener";
         let remedy = "set it to CONTROLLER";
-        return Err(Problem::new(CONTROLLER_NAMES, None, reason, remedy));
+        return Err(StartupProblem::new(CONTROLLER_NAMES, None, reason, remedy));
     }
     if !is_lone && roles.controller && listeners.controller.is_empty() {
         let reason = "no listener is in controller.listener.names";
         let remedy = format!("add {}://:9093", controller_names[0]);
-        return Err(Problem::new(
+        return Err(StartupProblem::new(
             "listeners",
             reader.text("listeners"),
             reason,
@@ -246,9 +249,9 @@ fn check_quorum(
             first.name, controller_names[0]
         );
         let names = reader.text(CONTROLLER_NAMES);
-        return Err(Problem::new(CONTROLLER_NAMES, names, reason, remedy));
+        return Err(StartupProblem::new(CONTROLLER_NAMES, names, reason, remedy));
     }
-    let Quorum::Voters(voters) = quorum else {
+    let QuorumVoters::Voters(voters) = quorum else {
         return Ok(());
     };
     let own = voters.iter().find(|voter| voter.node_id == node_id);
@@ -269,7 +272,7 @@ fn check_quorum(
         )
     };
     let filled = |text: &str| text.replace("{id}", &node_id.to_string());
-    Err(Problem::new(
+    Err(StartupProblem::new(
         VOTERS,
         reader.text(VOTERS),
         filled(reason),
@@ -279,7 +282,11 @@ fn check_quorum(
 
 /// Checks that this node's port in `controller.quorum.voters` is not that of a listener with another protocol than the
 /// one by which nodes call each other.
-fn check_own_port(reader: &Reader<'_>, port: u16, listeners: &Listeners) -> Result<(), Problem> {
+fn check_own_port(
+    reader: &BrokerConfigReader<'_>,
+    port: u16,
+    listeners: &NodeListeners,
+) -> Result<(), StartupProblem> {
     let Some(first) = listeners.controller.first() else {
         return Ok(());
     };
@@ -296,10 +303,15 @@ fn check_own_port(reader: &Reader<'_>, port: u16, listeners: &Listeners) -> Resu
         "use the ports of {} here, or change the order of the controller listeners",
         first.name
     );
-    Err(Problem::new(VOTERS, reader.text(VOTERS), reason, remedy))
+    Err(StartupProblem::new(
+        VOTERS,
+        reader.text(VOTERS),
+        reason,
+        remedy,
+    ))
 }
 
-fn read_log_dirs(reader: &Reader<'_>) -> Result<Vec<PathBuf>, Problem> {
+fn read_log_dirs(reader: &BrokerConfigReader<'_>) -> Result<Vec<PathBuf>, StartupProblem> {
     // An empty `log.dirs` is refused, because it may come from a variable that was not set. Using `log.dir` instead
     // would put the data into an unexpected place.
     let key = match reader.text("log.dirs") {
@@ -313,19 +325,28 @@ fn read_log_dirs(reader: &Reader<'_>) -> Result<Vec<PathBuf>, Problem> {
         if dir.is_empty() || paths.contains(&path) {
             let reason = "a directory is empty or is listed twice";
             let remedy = "list each directory only once";
-            return Err(Problem::new(key, Some(&dirs.join(",")), reason, remedy));
+            return Err(StartupProblem::new(
+                key,
+                Some(&dirs.join(",")),
+                reason,
+                remedy,
+            ));
         }
         paths.push(path);
     }
     if paths.is_empty() {
         let reason = "it is empty, so there is nowhere to keep data";
         let remedy = "set it to a directory, or remove it";
-        return Err(Problem::new(key, reader.text(key), reason, remedy));
+        return Err(StartupProblem::new(key, reader.text(key), reason, remedy));
     }
     Ok(paths)
 }
 
-fn warn_about_listeners(listeners: &Listeners, has_authorizer: bool, warnings: &mut Vec<Warning>) {
+fn warn_about_listeners(
+    listeners: &NodeListeners,
+    has_authorizer: bool,
+    warnings: &mut Vec<StartupWarning>,
+) {
     let of_brokers = match has_authorizer {
         true => "every client is User:ANONYMOUS",
         false => "every client has full access",
@@ -334,13 +355,13 @@ fn warn_about_listeners(listeners: &Listeners, has_authorizer: bool, warnings: &
     let of_controllers = "any client can change the whole cluster";
     let of_controllers = listeners.controller.iter().map(|it| (it, of_controllers));
     for (listener, consequence) in of_brokers.chain(of_controllers) {
-        if listener.protocol == SecurityProtocol::Plaintext && !listener.bind.is_loopback() {
+        if listener.protocol == ListenerProtocol::Plaintext && !listener.bind.is_loopback() {
             let message = format!(
                 "{} on {} is neither encrypted nor authenticated, and reachable from other \
                  machines; {consequence}",
                 listener.name, listener.bind
             );
-            warnings.push(Warning::new("listeners", message));
+            warnings.push(StartupWarning::new("listeners", message));
         }
     }
     let is_apart = listeners.broker.is_empty();
@@ -349,32 +370,36 @@ fn warn_about_listeners(listeners: &Listeners, has_authorizer: bool, warnings: &
         .iter()
         .filter(|_| is_apart && !has_authorizer)
     {
-        if listener.protocol != SecurityProtocol::Plaintext && !listener.bind.is_loopback() {
+        if listener.protocol != ListenerProtocol::Plaintext && !listener.bind.is_loopback() {
             let message = format!(
                 "any client that can authenticate on {}, including one with a certificate from \
                  the same CA, can change the whole cluster; set authorizer.class.name and \
                  super.users as on the brokers",
                 listener.name
             );
-            warnings.push(Warning::new("super.users", message));
+            warnings.push(StartupWarning::new("super.users", message));
         }
     }
 }
 
-fn warn_about_passwords(listener: &Listener, logins: &Logins, warnings: &mut Vec<Warning>) {
-    let is_told = logins.mechanisms.contains(&Mechanism::Plain) && !listener.protocol.has_tls();
+fn warn_about_passwords(
+    listener: &ListenerConfig,
+    logins: &SaslServerConfig,
+    warnings: &mut Vec<StartupWarning>,
+) {
+    let is_told = logins.mechanisms.contains(&SaslMechanism::Plain) && !listener.protocol.has_tls();
     if is_told && !listener.bind.is_loopback() {
         let message = format!(
             "the passwords that clients send to {} with PLAIN are not encrypted; use SASL_SSL, or \
              a SCRAM mechanism",
             listener.name
         );
-        warnings.push(Warning::new("sasl.enabled.mechanisms", message));
+        warnings.push(StartupWarning::new("sasl.enabled.mechanisms", message));
     }
 }
 
 /// The most common mistake: clients can connect, but are then told to connect to their own machine.
-fn warn_about_advertised(listeners: &Listeners, warnings: &mut Vec<Warning>) {
+fn warn_about_advertised(listeners: &NodeListeners, warnings: &mut Vec<StartupWarning>) {
     for advertised in listeners
         .advertised
         .iter()
@@ -390,16 +415,16 @@ fn warn_about_advertised(listeners: &Listeners, warnings: &mut Vec<Warning>) {
                  their own machine; advertise an address that they can reach",
                 advertised.name, advertised.endpoint
             );
-            warnings.push(Warning::new("advertised.listeners", message));
+            warnings.push(StartupWarning::new("advertised.listeners", message));
         }
     }
 }
 
-fn warn_about_voters(quorum: &Quorum, warnings: &mut Vec<Warning>) {
+fn warn_about_voters(quorum: &QuorumVoters, warnings: &mut Vec<StartupWarning>) {
     let (key, count) = match quorum {
-        Quorum::Embedded => return,
-        Quorum::Voters(voters) => (VOTERS, voters.len()),
-        Quorum::Bootstrap(servers) => (BOOTSTRAP, servers.len()),
+        QuorumVoters::Embedded => return,
+        QuorumVoters::Voters(voters) => (VOTERS, voters.len()),
+        QuorumVoters::Bootstrap(servers) => (BOOTSTRAP, servers.len()),
     };
     if count % 2 == 0 {
         let survived = match count {
@@ -416,21 +441,21 @@ fn warn_about_voters(quorum: &Quorum, warnings: &mut Vec<Warning>) {
         let message = format!(
             "{survived}; add a voter, which can be a dedicated controller on a small machine"
         );
-        warnings.push(Warning::new(key, message));
+        warnings.push(StartupWarning::new(key, message));
     }
 }
 
-fn missing_quorum_warning((key, value): (&str, i64)) -> Warning {
+fn missing_quorum_warning((key, value): (&str, i64)) -> StartupWarning {
     let message = format!(
         "{value} suggests a cluster with several brokers, but {VOTERS} is not set, so this node \
          is a single-node cluster; `raudal check-config` prints the lines to add"
     );
-    Warning::new(key, message)
+    StartupWarning::new(key, message)
 }
 
-fn warn_about_dirs(dirs: &[PathBuf], warnings: &mut Vec<Warning>) {
+fn warn_about_dirs(dirs: &[PathBuf], warnings: &mut Vec<StartupWarning>) {
     for dir in dirs.iter().filter(|dir| dir.starts_with("/tmp")) {
         let message = format!("{} does not survive a reboot", dir.display());
-        warnings.push(Warning::new("log.dirs", message));
+        warnings.push(StartupWarning::new("log.dirs", message));
     }
 }

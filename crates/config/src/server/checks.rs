@@ -3,13 +3,13 @@
 use super::likely_mistake::likely_mistake;
 use super::missing_quorum::{KRAFT_KEYS, quorum_lines};
 use super::{contradictions, implausible};
-use crate::docs::{has_effect, why_idle_in_file};
-use crate::invalid::{Invalid, nearest};
-use crate::key::{Key, Scope};
+use crate::config_error::{ConfigError, nearest};
+use crate::docs::{has_effect, why_ignored_in_file};
+use crate::key::{ConfigKey, ConfigKeyScope};
 use crate::listener_keys;
-use crate::problem::{Problem, Warning};
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
-use crate::value::Kind;
+use crate::value::ConfigType;
 use crate::{sasl, security_keys, table, tls};
 
 /// The keys of MirrorMaker 2 stand after this. The mirror reads and checks them.
@@ -53,25 +53,25 @@ const REPLACED: &[(&str, &str)] = &[
 
 /// Whether the previous release ignored the key in a file. Invalid values of such keys are only ignored, so that a node
 /// still starts with its old file.
-fn was_idle(name: &str) -> bool {
+fn was_ignored(name: &str) -> bool {
     matches!(
         name,
         "allow.everyone.if.no.acl.found" | "max.connections.per.ip.overrides"
-    ) || table::key(Scope::Broker, name)
-        .and_then(Key::since_level)
+    ) || table::key(ConfigKeyScope::Broker, name)
+        .and_then(ConfigKey::since_level)
         .is_some()
 }
 
 /// The results of checking the keys.
 #[derive(Debug, Default)]
-pub(super) struct Findings {
-    pub(super) problems: Vec<Problem>,
-    pub(super) warnings: Vec<Warning>,
+pub(super) struct KeyCheckResults {
+    pub(super) problems: Vec<StartupProblem>,
+    pub(super) warnings: Vec<StartupWarning>,
 }
 
 /// Checks every key that the operator has set.
-pub(super) fn check(properties: &Properties) -> Findings {
-    let mut findings = Findings::default();
+pub(super) fn check(properties: &Properties) -> KeyCheckResults {
+    let mut findings = KeyCheckResults::default();
     for (name, text) in properties.iter() {
         findings.check(name, text, properties);
     }
@@ -82,7 +82,7 @@ pub(super) fn check(properties: &Properties) -> Findings {
     findings.problems.extend(ignored.map(|(name, text)| {
         let reason = "this class or provider affects authentication, and Java classes and \
              providers cannot be loaded";
-        Problem::new(
+        StartupProblem::new(
             name,
             Some(text),
             reason,
@@ -94,13 +94,13 @@ pub(super) fn check(properties: &Properties) -> Findings {
             "line {line}: the final backslash is followed by a space, so the next line does not \
              continue this one; remove the space"
         );
-        findings.warnings.push(Warning::new(name, message));
+        findings.warnings.push(StartupWarning::new(name, message));
     }
     for (name, line) in properties.repeated() {
         let message = format!(
             "is set more than once with different values; the value on line {line} applies"
         );
-        findings.warnings.push(Warning::new(name, message));
+        findings.warnings.push(StartupWarning::new(name, message));
     }
     if findings.problems.is_empty() {
         findings.warnings.extend(implausible::check(properties));
@@ -118,13 +118,13 @@ fn is_security_key_without_effect(name: &str, text: &str) -> bool {
     let key = security_keys::unprefixed(name);
     // Only OAUTHBEARER reads this key, and checks its class itself.
     let is_handler = key == "sasl.server.callback.handler.class";
-    table::key(Scope::Broker, key).is_some()
+    table::key(ConfigKeyScope::Broker, key).is_some()
         && security_keys::is_about_security(key)
-        && (is_handler || !has_effect(Scope::Broker, key))
+        && (is_handler || !has_effect(ConfigKeyScope::Broker, key))
         && !security_keys::may_be_ignored(key, text)
 }
 
-impl Findings {
+impl KeyCheckResults {
     fn check(&mut self, name: &str, text: &str, properties: &Properties) {
         let variable = properties.variable(name);
         let of_listener = listener_keys::known_in_file(name);
@@ -136,7 +136,7 @@ impl Findings {
             self.problems.push(no_zookeeper(name, text, properties));
             return;
         }
-        match crate::validate(Scope::Broker, judged, text) {
+        match crate::validate(ConfigKeyScope::Broker, judged, text) {
             Ok(_) => {
                 if let Some(c) = text.chars().find(|c| is_invisible(*c)) {
                     let message = format!(
@@ -144,41 +144,43 @@ impl Findings {
                          that is not intended",
                         u32::from(c)
                     );
-                    self.warnings.push(Warning::new(name, message));
+                    self.warnings.push(StartupWarning::new(name, message));
                 }
                 if let Some(mistake) =
                     likely_mistake(text).filter(|_| is_text_with_an_effect(judged))
                 {
                     let message = format!("{}: {mistake}", text.trim());
                     self.warnings
-                        .push(Warning::new(variable.unwrap_or(name), message));
+                        .push(StartupWarning::new(variable.unwrap_or(name), message));
                 }
             }
             // The rest of a line that was cut is read as a key, and may be a password or a part of a private key.
-            Err(Invalid::UnknownKey { .. }) if is_fragment(name, text) => {
+            Err(ConfigError::UnknownKey { .. }) if is_fragment(name, text) => {
                 let message = "a line is neither a comment nor KEY=VALUE, and is ignored; check \
                      whether the previous line should end with a backslash";
-                self.warnings.push(Warning::new("[hidden]", message));
+                self.warnings.push(StartupWarning::new("[hidden]", message));
             }
-            Err(Invalid::UnknownKey { .. }) => self.unknown(name, variable),
-            Err(Invalid::Value { value, reason, .. })
-                if of_listener.is_some() || was_idle(name) =>
+            Err(ConfigError::UnknownKey { .. }) => self.unknown(name, variable),
+            Err(ConfigError::Value { value, reason, .. })
+                if of_listener.is_some() || was_ignored(name) =>
             {
                 let message = format!("{value}: {reason}; the invalid value is ignored");
-                self.warnings.push(Warning::new(name, message));
+                self.warnings.push(StartupWarning::new(name, message));
             }
-            Err(Invalid::Value { value, reason, .. }) => {
+            Err(ConfigError::Value { value, reason, .. }) => {
                 let remedy = remedy_for(name);
                 self.problems
-                    .push(Problem::new(name, Some(&value), reason, remedy));
+                    .push(StartupProblem::new(name, Some(&value), reason, remedy));
             }
-            Err(other) => self.warnings.push(Warning::new(name, other.to_string())),
+            Err(other) => self
+                .warnings
+                .push(StartupWarning::new(name, other.to_string())),
         }
     }
 
     fn unknown(&mut self, name: &str, variable: Option<&str>) {
         let is_of_others = OF_PREFIXES.iter().any(|it| name.starts_with(it));
-        if is_of_others || why_idle_in_file(name).is_some() {
+        if is_of_others || why_ignored_in_file(name).is_some() {
             return;
         }
         if let Some((meant, hidden)) = invisible_character(name) {
@@ -187,37 +189,41 @@ impl Findings {
                  is ignored; retype the key",
                 u32::from(hidden)
             );
-            self.warnings.push(Warning::new(meant, message));
+            self.warnings.push(StartupWarning::new(meant, message));
             return;
         }
         if let Some((_, newer)) = REPLACED.iter().find(|(older, _)| *older == name) {
             let message = format!("is ignored: it was replaced by {newer}");
             self.warnings
-                .push(Warning::new(variable.unwrap_or(name), message));
+                .push(StartupWarning::new(variable.unwrap_or(name), message));
             return;
         }
         if let Some(variable) = variable {
             let message = format!("maps to {name}, which is not a known key, and is ignored");
-            self.warnings.push(Warning::new(variable, message));
+            self.warnings.push(StartupWarning::new(variable, message));
             return;
         }
         let message = if GONE.contains(&name) {
             "is obsolete and is ignored; remove it".to_owned()
-        } else if let Some(near) = nearest(Scope::Broker, name) {
+        } else if let Some(near) = nearest(ConfigKeyScope::Broker, name) {
             format!("is not a known key and is ignored; did you mean {near}?")
         } else {
             "is not a known key and is ignored".to_owned()
         };
-        self.warnings.push(Warning::new(name, message));
+        self.warnings.push(StartupWarning::new(name, message));
     }
 }
 
 /// Whether the key has an effect, and its value is arbitrary text that is not secret.
 fn is_text_with_an_effect(name: &str) -> bool {
-    let key = table::key(Scope::Broker, name);
-    let is_text =
-        key.is_some_and(|it| matches!(it.kind(), Kind::String | Kind::List | Kind::Class));
-    is_text && has_effect(Scope::Broker, name)
+    let key = table::key(ConfigKeyScope::Broker, name);
+    let is_text = key.is_some_and(|it| {
+        matches!(
+            it.kind(),
+            ConfigType::String | ConfigType::List | ConfigType::Class
+        )
+    });
+    is_text && has_effect(ConfigKeyScope::Broker, name)
 }
 
 /// The known key that this one looks like, and the invisible character in it.
@@ -226,7 +232,7 @@ fn invisible_character(name: &str) -> Option<(&'static str, char)> {
         .chars()
         .find(|c| is_invisible(*c) || c.is_whitespace())?;
     let visible: String = name.chars().filter(char::is_ascii_graphic).collect();
-    table::key(Scope::Broker, &visible).map(|key| (key.name(), hidden))
+    table::key(ConfigKeyScope::Broker, &visible).map(|key| (key.name(), hidden))
 }
 
 /// Characters without width, as editors and web pages may insert them. Spaces around a value do not matter.
@@ -235,7 +241,7 @@ fn is_invisible(c: char) -> bool {
         || (c.is_control() && !c.is_whitespace())
 }
 
-fn no_zookeeper(name: &str, text: &str, properties: &Properties) -> Problem {
+fn no_zookeeper(name: &str, text: &str, properties: &Properties) -> StartupProblem {
     let is_secret = name.contains("password");
     let value = Some(if is_secret { "[hidden]" } else { text });
     // A single node with such a variable starts without ZooKeeper.
@@ -246,7 +252,7 @@ fn no_zookeeper(name: &str, text: &str, properties: &Properties) -> Problem {
                       KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER, a listener CONTROLLER://:9093 and \
                       KAFKA_CONTROLLER_QUORUM_VOTERS=1@kafka1:9093,2@kafka2:9093,3@kafka3:9093 in place of \
                       KAFKA_ZOOKEEPER_CONNECT";
-        return Problem::new(name, value, reason, remedy);
+        return StartupProblem::new(name, value, reason, remedy);
     }
     let reason = "there is no ZooKeeper mode: the KRaft controllers store the metadata";
     let mut remedy = "remove the zookeeper.* keys".to_owned();
@@ -259,11 +265,11 @@ fn no_zookeeper(name: &str, text: &str, properties: &Properties) -> Problem {
             quorum_lines(properties)
         );
     }
-    Problem::new(name, value, reason, remedy)
+    StartupProblem::new(name, value, reason, remedy)
 }
 
 fn remedy_for(name: &str) -> String {
-    let default = table::key(Scope::Broker, name).and_then(|key| key.default_text());
+    let default = table::key(ConfigKeyScope::Broker, name).and_then(|key| key.default_text());
     match default {
         Some(default) if !default.is_empty() => {
             format!("correct it, or remove it to use the default, {default}")

@@ -1,9 +1,9 @@
 //! Checks values against each other, as Kafka does when it starts. Kafka refuses to start, but here older versions have
 //! accepted such files, and a node must still start after an upgrade. So these are warnings.
 
-use super::read::Reader;
+use super::read::BrokerConfigReader;
 use crate::group;
-use crate::problem::Warning;
+use crate::problem::StartupWarning;
 use crate::properties::Properties;
 
 /// Keys whose values must be between two limits, which are keys too.
@@ -21,13 +21,13 @@ const SESSION_MAX: &str = "group.max.session.timeout.ms";
 const SESSION_MIN: &str = "group.min.session.timeout.ms";
 
 /// Returns a warning for every pair that makes no sense.
-pub(super) fn check(properties: &Properties) -> Vec<Warning> {
-    let reader = Reader::new(properties);
+pub(super) fn check(properties: &Properties) -> Vec<StartupWarning> {
+    let reader = BrokerConfigReader::new(properties);
     let whole = |name: &str| reader.read::<i64>(name);
     let mut warnings = Vec::new();
     let mut warn = |name: &str, reason: String| {
         let message = format!("{}: {reason}; correct one of the two", whole(name));
-        warnings.push(Warning::new(name, message));
+        warnings.push(StartupWarning::new(name, message));
     };
     for name in WITHIN_LIMITS {
         if let Some(breach) = group::breach("it", name, whole(name), &|key| properties.get(key)) {

@@ -1,9 +1,9 @@
 //! Where a node answers HTTP, and what it shows there: the `http.*` keys, and those of the schema registry and the REST proxy.
 
-use super::addresses::Endpoint;
-use super::listeners::{Listener, Listeners, SecurityProtocol};
-use super::read::Reader;
-use crate::problem::{Problem, Warning};
+use super::addresses::HostAndPort;
+use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
+use super::read::BrokerConfigReader;
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::tls::HTTP_KEYS;
 
 const LISTENERS: &str = HTTP_KEYS[0];
@@ -12,13 +12,13 @@ const REST_PROXY: &str = HTTP_KEYS[2];
 
 /// The listeners for metrics, health and the console, and for the two services.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Http {
+pub struct HttpConfig {
     /// Named `HTTP`, or `HTTPS` with the protocol SSL. Empty if the operator wants none.
-    pub listeners: Vec<Listener>,
+    pub listeners: Vec<ListenerConfig>,
     /// `schema.registry.listeners`. Empty on a node that is no broker, so that all nodes can have the same keys.
-    pub registry: Vec<Listener>,
+    pub registry: Vec<ListenerConfig>,
     /// `rest.proxy.listeners`, likewise.
-    pub rest_proxy: Vec<Listener>,
+    pub rest_proxy: Vec<ListenerConfig>,
     /// Whether `http.listeners` is set. If not, the node does without a listener whose port is in use.
     pub is_set: bool,
     /// `http.allowed.hosts`, in lower case.
@@ -29,12 +29,12 @@ pub struct Http {
     pub is_read_only: bool,
 }
 
-impl Http {
+impl HttpConfig {
     /// The port if `http.listeners` is not set.
     pub const DEFAULT_PORT: u16 = 9644;
 
     /// The listeners of all three keys.
-    pub fn all(&self) -> impl Iterator<Item = &Listener> {
+    pub fn all(&self) -> impl Iterator<Item = &ListenerConfig> {
         self.listeners
             .iter()
             .chain(&self.registry)
@@ -42,14 +42,14 @@ impl Http {
     }
 
     pub(super) fn read(
-        reader: &Reader<'_>,
-        others: &Listeners,
-        warnings: &mut Vec<Warning>,
-    ) -> Result<Self, Problem> {
+        reader: &BrokerConfigReader<'_>,
+        others: &NodeListeners,
+        warnings: &mut Vec<StartupWarning>,
+    ) -> Result<Self, StartupProblem> {
         let kafka = others.broker.iter().chain(&others.controller);
         let has_logins = kafka
             .clone()
-            .any(|it| it.protocol != SecurityProtocol::Plaintext);
+            .any(|it| it.protocol != ListenerProtocol::Plaintext);
         let mut taken: Vec<_> = kafka
             .map(|it| (it.bind.port, format!("listener {}", it.name)))
             .collect();
@@ -83,14 +83,14 @@ impl Http {
 
 /// `taken` are the ports of other keys, each with its owner.
 fn listeners(
-    reader: &Reader<'_>,
+    reader: &BrokerConfigReader<'_>,
     key: &'static str,
     taken: &[(u16, String)],
-) -> Result<Vec<Listener>, Problem> {
+) -> Result<Vec<ListenerConfig>, StartupProblem> {
     let text = reader.text(key);
     let items: Vec<String> = match text {
         Some(_) => reader.read(key),
-        None if key == LISTENERS => vec![format!("HTTP://127.0.0.1:{}", Http::DEFAULT_PORT)],
+        None if key == LISTENERS => vec![format!("HTTP://127.0.0.1:{}", HttpConfig::DEFAULT_PORT)],
         None => Vec::new(),
     };
     let mut listeners = Vec::new();
@@ -99,7 +99,7 @@ fn listeners(
             let reason = format!("{item} is not a valid HTTP listener");
             let remedy = "write HTTP://host:port or HTTPS://host:port; an empty host binds to all \
                  interfaces";
-            Problem::new(key, text, reason, remedy)
+            StartupProblem::new(key, text, reason, remedy)
         })?;
         match taken
             .iter()
@@ -109,7 +109,12 @@ fn listeners(
             Some(_) if text.is_none() => {}
             Some((port, owner)) => {
                 let reason = format!("port {port} is already used by {owner}");
-                return Err(Problem::new(key, text, reason, "choose another port"));
+                return Err(StartupProblem::new(
+                    key,
+                    text,
+                    reason,
+                    "choose another port",
+                ));
             }
             None => listeners.push(listener),
         }
@@ -117,24 +122,28 @@ fn listeners(
     Ok(listeners)
 }
 
-fn parse(item: &str) -> Option<Listener> {
+fn parse(item: &str) -> Option<ListenerConfig> {
     let (scheme, address) = item.split_once("://")?;
     let name = scheme.to_ascii_uppercase();
     let protocol = match name.as_str() {
-        "HTTP" => SecurityProtocol::Plaintext,
-        "HTTPS" => SecurityProtocol::Ssl,
+        "HTTP" => ListenerProtocol::Plaintext,
+        "HTTPS" => ListenerProtocol::Ssl,
         _ => return None,
     };
     // Addresses that are copied from a browser end with a slash.
-    let bind = Endpoint::parse(address.trim_end_matches('/'))?;
-    Some(Listener {
+    let bind = HostAndPort::parse(address.trim_end_matches('/'))?;
+    Some(ListenerConfig {
         name,
         protocol,
         bind,
     })
 }
 
-fn warning(key: &'static str, listener: &Listener, has_logins: bool) -> Option<Warning> {
+fn warning(
+    key: &'static str,
+    listener: &ListenerConfig,
+    has_logins: bool,
+) -> Option<StartupWarning> {
     if listener.protocol.has_tls() || listener.bind.is_loopback() {
         return None;
     }
@@ -154,16 +163,16 @@ fn warning(key: &'static str, listener: &Listener, has_logins: bool) -> Option<W
         "HTTP on {} is not encrypted, and reachable from other machines; {consequence}",
         listener.bind
     );
-    Some(Warning::new(key, message))
+    Some(StartupWarning::new(key, message))
 }
 
 #[cfg(test)]
 mod tests {
     use crate::Properties;
-    use crate::server::{Problems, ServerConfig, Surroundings};
+    use crate::server::{ServerConfig, StartupContext, StartupProblems};
 
-    fn config(lines: &str) -> Result<ServerConfig, Problems> {
-        let surroundings = Surroundings {
+    fn config(lines: &str) -> Result<ServerConfig, StartupProblems> {
+        let surroundings = StartupContext {
             host_name: "here".to_owned(),
             has_file: false,
         };
@@ -230,7 +239,10 @@ mod tests {
     fn the_keys_of_tls_count_for_https() {
         let config = config("http.listeners=HTTPS://:1\nlistener.name.https.ssl.client.auth=none");
         let config = config.expect("valid");
-        assert_eq!(config.why_idle("listener.name.https.ssl.client.auth"), None);
+        assert_eq!(
+            config.why_ignored("listener.name.https.ssl.client.auth"),
+            None
+        );
         assert!(config.warnings.is_empty());
     }
 }

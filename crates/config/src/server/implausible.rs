@@ -1,30 +1,36 @@
 //! Warns about values that make no sense, but with which older versions have started. They are not refused, because a
 //! node must still start after an upgrade.
 
-use crate::key::Scope;
-use crate::problem::Warning;
+use crate::key::ConfigKeyScope;
+use crate::problem::StartupWarning;
 use crate::properties::Properties;
-use crate::rule::Rule;
 use crate::table;
-use crate::value::Value;
+use crate::validator::ConfigValidator;
+use crate::value::ConfigValue;
 
-const FROM_0: Rule = Rule::Between(0, i64::MAX);
-const FROM_1: Rule = Rule::Between(1, i64::MAX);
-const BUFFER: Rule = Rule::BetweenOrMinusOne(1, i64::MAX);
+const FROM_0: ConfigValidator = ConfigValidator::Between(0, i64::MAX);
+const FROM_1: ConfigValidator = ConfigValidator::Between(1, i64::MAX);
+const BUFFER: ConfigValidator = ConfigValidator::BetweenOrMinusOne(1, i64::MAX);
 
 /// Ranges of sensible values, for keys that accept others too.
-const SENSIBLE: &[(&str, Rule)] = &[
-    ("connections.max.idle.ms", Rule::AtLeastOrNegative(1)),
+const SENSIBLE: &[(&str, ConfigValidator)] = &[
+    (
+        "connections.max.idle.ms",
+        ConfigValidator::AtLeastOrNegative(1),
+    ),
     ("default.replication.factor", FROM_1),
     ("group.initial.rebalance.delay.ms", FROM_0),
     ("group.max.session.timeout.ms", FROM_1),
     ("group.min.session.timeout.ms", FROM_0),
     ("initial.broker.registration.timeout.ms", FROM_1),
     ("log.cleaner.dedupe.buffer.size", FROM_1),
-    ("log.cleaner.io.buffer.load.factor", Rule::Within(0.0, 1.0)),
+    (
+        "log.cleaner.io.buffer.load.factor",
+        ConfigValidator::Within(0.0, 1.0),
+    ),
     (
         "log.cleaner.io.max.bytes.per.second",
-        Rule::Within(0.0, f64::MAX),
+        ConfigValidator::Within(0.0, f64::MAX),
     ),
     ("log.flush.interval.ms", FROM_0),
     ("log.flush.scheduler.interval.ms", FROM_0),
@@ -43,18 +49,18 @@ const SENSIBLE: &[(&str, Rule)] = &[
 ];
 
 /// Returns a warning for every value that makes no sense.
-pub(super) fn check(properties: &Properties) -> impl Iterator<Item = Warning> {
+pub(super) fn check(properties: &Properties) -> impl Iterator<Item = StartupWarning> {
     properties.iter().filter_map(|(name, text)| {
-        let key = table::key(Scope::Broker, name)?;
-        let value = Value::parse(key.kind(), text).ok()?;
+        let key = table::key(ConfigKeyScope::Broker, name)?;
+        let value = ConfigValue::parse(key.kind(), text).ok()?;
         let reason = why_implausible(name, &value)?;
         let message = format!("{}: {reason}; correct it, or remove it", text.trim());
-        Some(Warning::new(name, message))
+        Some(StartupWarning::new(name, message))
     })
 }
 
 /// Why the value makes no sense; `None` if it does.
-pub(crate) fn why_implausible(name: &str, value: &Value) -> Option<String> {
+pub(crate) fn why_implausible(name: &str, value: &ConfigValue) -> Option<String> {
     let (_, rule) = SENSIBLE.iter().find(|(key, _)| *key == name)?;
     rule.check(value).err()
 }
@@ -62,7 +68,7 @@ pub(crate) fn why_implausible(name: &str, value: &Value) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::{ServerConfig, Surroundings};
+    use crate::server::{ServerConfig, StartupContext};
 
     #[test]
     fn implausible_values_are_warned_about_and_keep_their_effect() {
@@ -74,7 +80,7 @@ mod tests {
              offset.metadata.max.bytes=-1\nreplica.high.watermark.checkpoint.interval.ms=-1\n\
              replica.lag.time.max.ms=-1\nrequest.timeout.ms=-1\nsocket.receive.buffer.bytes=0\n\
              socket.send.buffer.bytes=0\nlistener.name.external.max.connections=x\n";
-        let surroundings = Surroundings {
+        let surroundings = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: true,
         };
@@ -85,13 +91,13 @@ mod tests {
         assert!(config.sockets.request_timeout.is_zero());
         assert_eq!(config.topics.default_replication_factor, 0);
         let properties = &config.properties;
-        let layers = crate::Layers {
+        let layers = crate::ConfigLayers {
             file: Some(&|name| properties.get(name)),
-            ..crate::Layers::default()
+            ..crate::ConfigLayers::default()
         };
-        let flush = crate::key(Scope::Topic, "flush.ms").expect("known");
-        let flush = layers.set_value(Scope::Topic, flush);
-        assert_eq!(flush.map(|(value, _)| value), Some(Value::Whole(-1)));
+        let flush = crate::key(ConfigKeyScope::Topic, "flush.ms").expect("known");
+        let flush = layers.set_value(ConfigKeyScope::Topic, flush);
+        assert_eq!(flush.map(|(value, _)| value), Some(ConfigValue::Whole(-1)));
         let mut silent: Vec<&str> = properties.iter().map(|(name, _)| name).collect();
         silent.retain(|name| config.warnings.iter().all(|it| it.key != *name));
         let expected = [

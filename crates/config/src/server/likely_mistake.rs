@@ -18,11 +18,11 @@ pub fn likely_mistake(text: &str) -> Option<&'static str> {
 mod tests {
     use super::*;
     use crate::Properties;
-    use crate::server::{Problems, ServerConfig, Surroundings};
+    use crate::server::{ServerConfig, StartupContext, StartupProblems};
 
-    fn start(line: &str) -> Result<ServerConfig, Problems> {
+    fn start(line: &str) -> Result<ServerConfig, StartupProblems> {
         let text = format!("listeners=PLAINTEXT://localhost:1\nlog.dirs=/d\n{line}\n");
-        let surroundings = Surroundings {
+        let surroundings = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: true,
         };
@@ -49,8 +49,8 @@ mod tests {
             start("metric.reporters=\"a\"").expect("starts").warnings,
             []
         );
-        let refusal = start("num.partitions=3 # three").expect_err("no number");
-        let text = refusal.to_string();
+        let error = start("num.partitions=3 # three").expect_err("no number");
+        let text = error.to_string();
         assert!(text.contains("put comments on a separate line"), "{text}");
     }
 
@@ -58,12 +58,12 @@ mod tests {
     fn a_refusal_names_the_variable_that_the_value_comes_from() {
         let mut properties = Properties::new();
         properties.set_environment([("KAFKA_NODE_ID", "1 # one")]);
-        let surroundings = Surroundings {
+        let surroundings = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: false,
         };
-        let refusal = ServerConfig::new(properties, &surroundings).expect_err("no number");
-        let text = refusal.to_string();
+        let error = ServerConfig::new(properties, &surroundings).expect_err("no number");
+        let text = error.to_string();
         assert!(
             text.contains("(set by KAFKA_NODE_ID); the text after #"),
             "{text}"
@@ -73,7 +73,8 @@ mod tests {
     #[test]
     fn a_key_of_an_unknown_listener_has_no_effect() {
         let config = start("").expect("starts");
-        let why = |listener| config.why_idle(&format!("listener.name.{listener}.max.connections"));
+        let why =
+            |listener| config.why_ignored(&format!("listener.name.{listener}.max.connections"));
         assert_eq!(why("plaintext"), None);
         assert!(why("PLAINTEXT").is_some_and(|why| why.contains("lower case")));
         assert!(why("external").is_some_and(|why| why.contains("with that name")));

@@ -1,10 +1,10 @@
 //! Reads and checks the listeners of a node.
 
-use super::addresses::Endpoint;
-use super::listeners::{AdvertisedListener, Listener, Listeners, SecurityProtocol};
-use super::read::Reader;
-use super::roles::Roles;
-use crate::problem::Problem;
+use super::addresses::HostAndPort;
+use super::listeners::{AdvertisedListener, ListenerConfig, ListenerProtocol, NodeListeners};
+use super::read::BrokerConfigReader;
+use super::roles::ProcessRoles;
+use crate::problem::StartupProblem;
 use crate::value::items;
 
 const LISTENERS: &str = "listeners";
@@ -16,10 +16,10 @@ const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
 
 /// Reads the listeners of a node with these roles. `host_name` is advertised for listeners without a host.
 pub(super) fn read(
-    reader: &Reader<'_>,
-    roles: Roles,
+    reader: &BrokerConfigReader<'_>,
+    roles: ProcessRoles,
     host_name: &str,
-) -> Result<Listeners, Problem> {
+) -> Result<NodeListeners, StartupProblem> {
     let text: Vec<String> = reader.read(LISTENERS);
     let text = text.join(",");
     let names = Names::read(reader)?;
@@ -36,7 +36,7 @@ pub(super) fn read(
         .partition(|listener| names.is_controller(&listener.name));
     advertised_controller.sort_by_key(|listener| names.rank(&listener.name));
     let inter_broker_name = read_inter_broker(reader, roles, &advertised)?;
-    Ok(Listeners {
+    Ok(NodeListeners {
         broker,
         controller,
         advertised,
@@ -50,21 +50,21 @@ pub(super) fn read(
 /// The configured listener names and their protocols.
 struct Names {
     controller: Vec<String>,
-    protocols: Vec<(String, SecurityProtocol)>,
+    protocols: Vec<(String, ListenerProtocol)>,
     protocols_are_given: bool,
 }
 
 impl Names {
-    fn read(reader: &Reader<'_>) -> Result<Self, Problem> {
+    fn read(reader: &BrokerConfigReader<'_>) -> Result<Self, StartupProblem> {
         let controller: Vec<String> = reader.read(CONTROLLER_NAMES);
         let text: String = reader.read::<Option<String>>(PROTOCOLS).unwrap_or_default();
         let mut protocols = Vec::new();
         for item in items(&text) {
             let pair = item.split_once(':').and_then(|(name, protocol)| {
-                Some((name.to_uppercase(), SecurityProtocol::parse(protocol)?))
+                Some((name.to_uppercase(), ListenerProtocol::parse(protocol)?))
             });
             protocols.push(pair.ok_or_else(|| {
-                Problem::new(
+                StartupProblem::new(
                     PROTOCOLS,
                     Some(&text),
                     format!("{item:?} is not a listener name with its security protocol"),
@@ -89,19 +89,19 @@ impl Names {
         found.unwrap_or(usize::MAX)
     }
 
-    fn called_controller(&self) -> SecurityProtocol {
+    fn called_controller(&self) -> ListenerProtocol {
         let first = self.controller.first();
         let protocol = first.and_then(|name| self.protocol(name));
-        protocol.unwrap_or(SecurityProtocol::Plaintext)
+        protocol.unwrap_or(ListenerProtocol::Plaintext)
     }
 
     /// The first name of each protocol but PLAINTEXT.
-    fn secured_controllers(&self) -> Vec<(String, SecurityProtocol)> {
-        let mut secured: Vec<(String, SecurityProtocol)> = Vec::new();
+    fn secured_controllers(&self) -> Vec<(String, ListenerProtocol)> {
+        let mut secured: Vec<(String, ListenerProtocol)> = Vec::new();
         for name in &self.controller {
-            let protocol = self.protocol(name).unwrap_or(SecurityProtocol::Plaintext);
+            let protocol = self.protocol(name).unwrap_or(ListenerProtocol::Plaintext);
             let is_known = secured.iter().any(|(_, known)| *known == protocol);
-            if protocol != SecurityProtocol::Plaintext && !is_known {
+            if protocol != ListenerProtocol::Plaintext && !is_known {
                 secured.push((name.clone(), protocol));
             }
         }
@@ -109,25 +109,25 @@ impl Names {
     }
 
     /// The protocol of a listener. Without `listener.security.protocol.map`, a controller's listener is PLAINTEXT.
-    fn protocol(&self, name: &str) -> Option<SecurityProtocol> {
+    fn protocol(&self, name: &str) -> Option<ListenerProtocol> {
         let entry = self.protocols.iter().find(|(other, _)| other == name);
         let fallback = !self.protocols_are_given && self.is_controller(name);
         entry
             .map(|(_, protocol)| *protocol)
-            .or(fallback.then_some(SecurityProtocol::Plaintext))
+            .or(fallback.then_some(ListenerProtocol::Plaintext))
     }
 }
 
-fn read_listeners(text: &str, names: &Names) -> Result<Vec<Listener>, Problem> {
-    let mut listeners: Vec<Listener> = Vec::new();
+fn read_listeners(text: &str, names: &Names) -> Result<Vec<ListenerConfig>, StartupProblem> {
+    let mut listeners: Vec<ListenerConfig> = Vec::new();
     for (name, bind) in read_addresses(LISTENERS, text)? {
         let protocol = protocol_of(LISTENERS, text, names, &name)?;
         if listeners.iter().any(|other| other.name == name) {
             let reason = format!("listener {name} is listed twice");
             let remedy = "give each listener a unique name";
-            return Err(Problem::new(LISTENERS, Some(text), reason, remedy));
+            return Err(StartupProblem::new(LISTENERS, Some(text), reason, remedy));
         }
-        listeners.push(Listener {
+        listeners.push(ListenerConfig {
             name,
             protocol,
             bind,
@@ -141,19 +141,19 @@ fn protocol_of(
     text: &str,
     names: &Names,
     name: &str,
-) -> Result<SecurityProtocol, Problem> {
+) -> Result<ListenerProtocol, StartupProblem> {
     names.protocol(name).ok_or_else(|| {
         let reason = format!("no security protocol is known for listener {name}");
         let remedy = format!("add {name}:PLAINTEXT to {PROTOCOLS}, or correct the name");
-        Problem::new(key, Some(text), reason, remedy)
+        StartupProblem::new(key, Some(text), reason, remedy)
     })
 }
 
 /// Parses `NAME://host:port,NAME://host:port`. Returns the names in upper case.
-fn read_addresses(key: &str, text: &str) -> Result<Vec<(String, Endpoint)>, Problem> {
+fn read_addresses(key: &str, text: &str) -> Result<Vec<(String, HostAndPort)>, StartupProblem> {
     let read = |item: &str| {
         let (name, address) = item.split_once("://")?;
-        let endpoint = Endpoint::parse(address)?;
+        let endpoint = HostAndPort::parse(address)?;
         (!name.is_empty()).then(|| (name.to_uppercase(), endpoint))
     };
     let mut addresses = Vec::new();
@@ -161,14 +161,14 @@ fn read_addresses(key: &str, text: &str) -> Result<Vec<(String, Endpoint)>, Prob
         let Some(address) = read(item) else {
             let reason = format!("{item:?} is not a valid listener");
             let remedy = "write it as NAME://host:port, for example PLAINTEXT://:9092";
-            return Err(Problem::new(key, Some(text), reason, remedy));
+            return Err(StartupProblem::new(key, Some(text), reason, remedy));
         };
         addresses.push(address);
     }
     Ok(addresses)
 }
 
-fn check_ports(text: &str, listeners: &[Listener]) -> Result<(), Problem> {
+fn check_ports(text: &str, listeners: &[ListenerConfig]) -> Result<(), StartupProblem> {
     for (i, one) in listeners.iter().enumerate() {
         for other in &listeners[..i] {
             if collide(&one.bind, &other.bind) {
@@ -177,7 +177,7 @@ fn check_ports(text: &str, listeners: &[Listener]) -> Result<(), Problem> {
                     other.name, one.name, one.bind.port
                 );
                 let remedy = "give each listener a different port";
-                return Err(Problem::new(LISTENERS, Some(text), reason, remedy));
+                return Err(StartupProblem::new(LISTENERS, Some(text), reason, remedy));
             }
         }
     }
@@ -185,8 +185,8 @@ fn check_ports(text: &str, listeners: &[Listener]) -> Result<(), Problem> {
 }
 
 /// Two listeners may share a port only if one of them has an IPv4 address and the other one an IPv6 address.
-fn collide(one: &Endpoint, other: &Endpoint) -> bool {
-    let family = |endpoint: &Endpoint| {
+fn collide(one: &HostAndPort, other: &HostAndPort) -> bool {
+    let family = |endpoint: &HostAndPort| {
         let address: Result<std::net::IpAddr, _> = endpoint.host.parse();
         address.ok().map(|address| address.is_ipv4())
     };
@@ -196,13 +196,14 @@ fn collide(one: &Endpoint, other: &Endpoint) -> bool {
 
 fn check_roles(
     text: &str,
-    roles: Roles,
+    roles: ProcessRoles,
     names: &Names,
-    broker: &[Listener],
-    controller: &[Listener],
-) -> Result<(), Problem> {
-    let wrong =
-        |reason: &str, remedy: &str| Err(Problem::new(LISTENERS, Some(text), reason, remedy));
+    broker: &[ListenerConfig],
+    controller: &[ListenerConfig],
+) -> Result<(), StartupProblem> {
+    let wrong = |reason: &str, remedy: &str| {
+        Err(StartupProblem::new(LISTENERS, Some(text), reason, remedy))
+    };
     if roles.broker && broker.is_empty() {
         let reason = "a broker needs a listener that is not in controller.listener.names";
         return wrong(reason, "add one, for example PLAINTEXT://:9092");
@@ -227,12 +228,12 @@ fn check_roles(
 }
 
 fn read_advertised(
-    reader: &Reader<'_>,
+    reader: &BrokerConfigReader<'_>,
     names: &Names,
-    broker: &[Listener],
-    controller: &[Listener],
+    broker: &[ListenerConfig],
+    controller: &[ListenerConfig],
     host_name: &str,
-) -> Result<Vec<AdvertisedListener>, Problem> {
+) -> Result<Vec<AdvertisedListener>, StartupProblem> {
     let known = |name: &str| broker.iter().chain(controller).find(|it| it.name == name);
     let mut advertised: Vec<AdvertisedListener> = Vec::new();
     if let Some(text) = reader.text(ADVERTISED) {
@@ -244,7 +245,7 @@ fn read_advertised(
                 }
                 let reason = format!("{name} is not one of the listeners");
                 let remedy = format!("add {name} to {LISTENERS}, or remove it here");
-                return Err(Problem::new(ADVERTISED, Some(text), reason, remedy));
+                return Err(StartupProblem::new(ADVERTISED, Some(text), reason, remedy));
             };
             let endpoint = routable(ADVERTISED, text, endpoint, host_name)?;
             advertised.push(advertise(listener, endpoint));
@@ -265,7 +266,7 @@ fn read_advertised(
     Ok(advertised)
 }
 
-fn advertise(listener: &Listener, endpoint: Endpoint) -> AdvertisedListener {
+fn advertise(listener: &ListenerConfig, endpoint: HostAndPort) -> AdvertisedListener {
     AdvertisedListener {
         name: listener.name.clone(),
         protocol: listener.protocol,
@@ -275,35 +276,36 @@ fn advertise(listener: &Listener, endpoint: Endpoint) -> AdvertisedListener {
 
 fn check_advertised(
     text: &str,
-    broker: &[Listener],
+    broker: &[ListenerConfig],
     advertised: &[AdvertisedListener],
-) -> Result<(), Problem> {
-    let is_advertised = |listener: &Listener| advertised.iter().any(|it| it.name == listener.name);
+) -> Result<(), StartupProblem> {
+    let is_advertised =
+        |listener: &ListenerConfig| advertised.iter().any(|it| it.name == listener.name);
     if broker.is_empty() || broker.iter().any(is_advertised) {
         return Ok(());
     }
     let reason = "no listener for clients is advertised";
     let remedy = "advertise at least one listener that is not in controller.listener.names";
-    Err(Problem::new(ADVERTISED, Some(text), reason, remedy))
+    Err(StartupProblem::new(ADVERTISED, Some(text), reason, remedy))
 }
 
 /// Checks that others can connect to the address. An empty host becomes this machine's name.
 fn routable(
     key: &str,
     text: &str,
-    endpoint: Endpoint,
+    endpoint: HostAndPort,
     host_name: &str,
-) -> Result<Endpoint, Problem> {
+) -> Result<HostAndPort, StartupProblem> {
     if endpoint.is_unspecified() {
         let reason = format!("clients cannot connect to {}", endpoint.host);
         let remedy = format!(
             "set {ADVERTISED} to an address that clients can reach, for example \
              PLAINTEXT://{host_name}:9092"
         );
-        return Err(Problem::new(key, Some(text), reason, remedy));
+        return Err(StartupProblem::new(key, Some(text), reason, remedy));
     }
     if endpoint.host.is_empty() {
-        return Ok(Endpoint {
+        return Ok(HostAndPort {
             host: host_name.to_owned(),
             port: endpoint.port,
         });
@@ -313,15 +315,15 @@ fn routable(
 
 /// The listener for connections between brokers: configured by its name, or the one that is named like the protocol.
 fn read_inter_broker(
-    reader: &Reader<'_>,
-    roles: Roles,
+    reader: &BrokerConfigReader<'_>,
+    roles: ProcessRoles,
     advertised: &[AdvertisedListener],
-) -> Result<String, Problem> {
+) -> Result<String, StartupProblem> {
     let name = reader.read::<Option<String>>(INTER_BROKER);
     let protocol = reader.text(INTER_BROKER_PROTOCOL);
     if let (Some(name), Some(_)) = (&name, protocol) {
         let reason = format!("{INTER_BROKER_PROTOCOL} is set as well");
-        return Err(Problem::new(
+        return Err(StartupProblem::new(
             INTER_BROKER,
             Some(name),
             reason,
@@ -345,5 +347,10 @@ fn read_inter_broker(
     let names: Vec<&str> = advertised.iter().map(|it| &*it.name).collect();
     let reason = format!("brokers cannot reach each other on {wanted}, which is not advertised");
     let remedy = format!("set it to one of {}", names.join(", "));
-    Err(Problem::new(INTER_BROKER, name.as_deref(), reason, remedy))
+    Err(StartupProblem::new(
+        INTER_BROKER,
+        name.as_deref(),
+        reason,
+        remedy,
+    ))
 }

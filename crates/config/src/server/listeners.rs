@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use super::addresses::Endpoint;
+use super::addresses::HostAndPort;
 
 /// The security protocol of a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum SecurityProtocol {
+pub enum ListenerProtocol {
     /// Neither encrypted nor authenticated.
     Plaintext,
     /// TLS.
@@ -17,7 +17,7 @@ pub enum SecurityProtocol {
     SaslSsl,
 }
 
-impl SecurityProtocol {
+impl ListenerProtocol {
     /// Whether clients log in.
     #[must_use]
     pub const fn has_sasl(self) -> bool {
@@ -66,7 +66,7 @@ impl SecurityProtocol {
     }
 }
 
-impl fmt::Display for SecurityProtocol {
+impl fmt::Display for ListenerProtocol {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
@@ -74,13 +74,13 @@ impl fmt::Display for SecurityProtocol {
 
 /// An address on which the node accepts connections.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Listener {
+pub struct ListenerConfig {
     /// The name in upper case.
     pub name: String,
     /// The security protocol.
-    pub protocol: SecurityProtocol,
+    pub protocol: ListenerProtocol,
     /// The address to bind. An empty host means every address.
-    pub bind: Endpoint,
+    pub bind: HostAndPort,
 }
 
 /// The address that a node advertises for one of its listeners.
@@ -89,20 +89,20 @@ pub struct AdvertisedListener {
     /// The name in upper case.
     pub name: String,
     /// The security protocol.
-    pub protocol: SecurityProtocol,
+    pub protocol: ListenerProtocol,
     /// The address for clients. The port is 0 if the listener has port 0 and no advertised address; then it is set
     /// after binding.
-    pub endpoint: Endpoint,
+    pub endpoint: HostAndPort,
 }
 
 /// All listeners of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Listeners {
+pub struct NodeListeners {
     /// Listeners for clients and other brokers. Empty unless the node is a broker.
-    pub broker: Vec<Listener>,
+    pub broker: Vec<ListenerConfig>,
     /// Listeners for the controllers and brokers of other nodes. Empty if the quorum is embedded, or if the node is not
     /// a controller. In the order of `controller.listener.names`: other nodes call the first one.
-    pub controller: Vec<Listener>,
+    pub controller: Vec<ListenerConfig>,
     /// Addresses for clients and other brokers. Empty unless the node is a broker.
     pub advertised: Vec<AdvertisedListener>,
     /// Addresses of the controller listeners, for other nodes, in the same order.
@@ -111,16 +111,16 @@ pub struct Listeners {
     pub inter_broker_name: String,
     /// The protocol of the first of `controller.listener.names`. By it this node calls the controllers that its
     /// configuration names.
-    pub called_controller: SecurityProtocol,
+    pub called_controller: ListenerProtocol,
     /// The first of `controller.listener.names` with each protocol but PLAINTEXT. By its `ssl.*` and `sasl.*` keys
     /// controllers are called that speak this protocol, also by a node that is none itself.
-    pub secured_controllers: Vec<(String, SecurityProtocol)>,
+    pub secured_controllers: Vec<(String, ListenerProtocol)>,
 }
 
-impl Listeners {
+impl NodeListeners {
     /// Whether the address is one of this node's own controller listeners. Names are compared, but not resolved. A
     /// loopback address with the right port can only be this node's.
-    pub(super) fn are_controllers_at(&self, server: &Endpoint) -> bool {
+    pub(super) fn are_controllers_at(&self, server: &HostAndPort) -> bool {
         let advertised = &self.advertised_controller;
         let is_advertised = advertised
             .iter()

@@ -68,10 +68,10 @@ pub fn quorum_lines(properties: &Properties) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::{Quorum, ServerConfig, Surroundings};
+    use crate::server::{QuorumVoters, ServerConfig, StartupContext};
 
     fn build(text: &str) -> ServerConfig {
-        let surroundings = Surroundings {
+        let surroundings = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: true,
         };
@@ -116,7 +116,7 @@ mod tests {
                 .replace("ID2", "8")
                 .replace("ID3", "9");
             let config = build(&format!("{text}{lines}"));
-            assert!(matches!(config.quorum, Quorum::Voters(voters) if voters.len() == 3));
+            assert!(matches!(config.quorum, QuorumVoters::Voters(voters) if voters.len() == 3));
             assert_eq!(config.sign_of_several_brokers, None);
         }
     }

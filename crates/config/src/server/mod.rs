@@ -28,30 +28,30 @@ mod voter_mismatch;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use security::acl::Policy;
+use security::acl::AuthorizerConfig;
 use types::NodeId;
 
-use crate::docs::why_idle_in_file;
-use crate::otel::Export;
+use crate::docs::why_ignored_in_file;
+use crate::otel::OtlpExportConfig;
 use crate::properties::Properties;
-use crate::sasl::{self, Logins};
-use crate::{of_listener, tls};
+use crate::sasl::{self, SaslServerConfig};
+use crate::{listener_prefix, tls};
 use node_logins::{TO_BROKERS, TO_CONTROLLERS};
-use secrets::Secrets;
+use secrets::ResolvedSecrets;
 
-pub use crate::problem::{Problem, Problems, Warning};
+pub use crate::problem::{StartupProblem, StartupProblems, StartupWarning};
 pub(crate) use access::{KEYS as KEYS_OF_ACCESS, is_used as is_access_controlled};
-pub use addresses::Endpoint;
+pub use addresses::HostAndPort;
 pub use checks::MIRROR_PREFIX;
-pub use http::Http;
+pub use http::HttpConfig;
 #[cfg(test)]
 pub(crate) use implausible::why_implausible;
 pub use likely_mistake::likely_mistake;
-pub use listeners::{AdvertisedListener, Listener, Listeners, SecurityProtocol};
+pub use listeners::{AdvertisedListener, ListenerConfig, ListenerProtocol, NodeListeners};
 pub use missing_quorum::quorum_lines;
 pub use node_logins::NodeLogin;
-pub use quorum::{Quorum, Voter};
-pub use roles::Roles;
+pub use quorum::{ConfiguredVoter, QuorumVoters};
+pub use roles::ProcessRoles;
 #[cfg(test)]
 pub(crate) use settings::KEYS_READ;
 pub use settings::{
@@ -63,7 +63,7 @@ pub use voter_mismatch::VoterMismatch;
 
 /// Facts about this machine, and about how the node was started.
 #[derive(Clone, Debug)]
-pub struct Surroundings {
+pub struct StartupContext {
     /// This machine's canonical host name, which is advertised for listeners without a host.
     pub host_name: String,
     /// Whether there is a `server.properties`. Without one, the node listens on localhost and stores its data under
@@ -75,17 +75,17 @@ pub struct Surroundings {
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
     /// `process.roles`.
-    pub roles: Roles,
+    pub roles: ProcessRoles,
     /// `node.id`, or `broker.id`.
     pub node_id: NodeId,
     /// `broker.rack`.
     pub rack: Option<String>,
     /// The node's listeners, and the addresses that it advertises.
-    pub listeners: Listeners,
+    pub listeners: NodeListeners,
     /// The listeners for metrics, health and the console.
-    pub http: Http,
+    pub http: HttpConfig,
     /// The voters of the metadata quorum.
-    pub quorum: Quorum,
+    pub quorum: QuorumVoters,
     /// The key whose value suggests several brokers although no quorum is configured, if there is one.
     pub sign_of_several_brokers: Option<&'static str>,
     /// `log.dirs`, else `log.dir`.
@@ -109,7 +109,7 @@ pub struct ServerConfig {
     /// Limits on the metrics that clients push.
     pub client_telemetry: ClientTelemetry,
     /// Where the node sends its metrics, if anywhere.
-    pub otel: Option<Export>,
+    pub otel: Option<OtlpExportConfig>,
     /// Delegation tokens.
     pub tokens: Tokens,
     /// The store of events and history.
@@ -131,18 +131,18 @@ pub struct ServerConfig {
     /// The metadata log and its quorum.
     pub metadata_log: MetadataLog,
     /// Who may do what, besides the access control lists. `None` without an authorizer: then everyone may do everything.
-    pub access: Option<Policy>,
+    pub access: Option<AuthorizerConfig>,
     /// How clients log in, for each listener with SASL.
-    pub logins: BTreeMap<String, Logins>,
+    pub logins: BTreeMap<String, SaslServerConfig>,
     /// How this node logs in at others, for each listener with SASL on which it calls them.
     pub node_logins: BTreeMap<String, NodeLogin>,
     /// The SCRAM users that the variables of a container give a new cluster. [`ServerConfig::new`] leaves it empty.
     pub initial_scram_users: Vec<sasl::InitialScramUser>,
-    /// The values set by the operator, by name: the file layer of [`crate::Layers`]. It also has values that the node
+    /// The values set by the operator, by name: the file layer of [`crate::ConfigLayers`]. It also has values that the node
     /// has chosen itself, such as a data directory without a file.
     pub properties: Properties,
     /// Warnings for the operator.
-    pub warnings: Vec<Warning>,
+    pub warnings: Vec<StartupWarning>,
 }
 
 impl ServerConfig {
@@ -150,8 +150,11 @@ impl ServerConfig {
     ///
     /// # Errors
     /// All reasons why the node cannot start, each with key, value and remedy.
-    pub fn new(properties: Properties, surroundings: &Surroundings) -> Result<Self, Problems> {
-        let secrets = Secrets::of(&properties);
+    pub fn new(
+        properties: Properties,
+        surroundings: &StartupContext,
+    ) -> Result<Self, StartupProblems> {
+        let secrets = ResolvedSecrets::of(&properties);
         let given = properties.clone();
         match build::build(properties, surroundings) {
             Ok(mut config) => {
@@ -180,11 +183,11 @@ impl ServerConfig {
     pub fn is_sole_voter(&self) -> bool {
         self.roles.controller
             && match &self.quorum {
-                Quorum::Embedded => true,
-                Quorum::Voters(voters) => {
+                QuorumVoters::Embedded => true,
+                QuorumVoters::Voters(voters) => {
                     matches!(&voters[..], [only] if only.node_id == self.node_id)
                 }
-                Quorum::Bootstrap(servers) => {
+                QuorumVoters::Bootstrap(servers) => {
                     matches!(&servers[..], [only] if self.listeners.are_controllers_at(only))
                 }
             }
@@ -192,15 +195,15 @@ impl ServerConfig {
 
     /// Why a key in this node's file has no effect, if it is known and has none.
     #[must_use]
-    pub fn why_idle(&self, name: &str) -> Option<&'static str> {
+    pub fn why_ignored(&self, name: &str) -> Option<&'static str> {
         if self.access.is_none() && KEYS_OF_ACCESS.contains(&name) {
             return Some(
                 "No effect: there is no authorizer. Set authorizer.class.name to enable \
                  authorization.",
             );
         }
-        why_idle_in_file(name).or_else(|| {
-            let (listener, key) = match of_listener::split(name) {
+        why_ignored_in_file(name).or_else(|| {
+            let (listener, key) = match listener_prefix::split(name) {
                 Some((listener, key)) => (Some(listener), key),
                 None => (None, name),
             };
@@ -219,7 +222,7 @@ impl ServerConfig {
             let of_nodes = (is_of_tls || is_of_sasl).then(of_nodes);
             let all = of_brokers.chain(of_nodes.into_iter().flatten());
             let meant = all.filter(|(name, _)| is_meant(name));
-            let meant: Vec<SecurityProtocol> = meant.map(|(_, protocol)| protocol).collect();
+            let meant: Vec<ListenerProtocol> = meant.map(|(_, protocol)| protocol).collect();
             if listener.is_some() && meant.is_empty() {
                 return Some(
                     "No effect: the node has no listener with that name to which this key applies.",

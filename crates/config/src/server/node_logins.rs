@@ -10,15 +10,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use security::Principal;
-use security::acl::Policy;
-use security::jaas::Jaas;
-use security::sasl::Mechanism;
+use security::acl::AuthorizerConfig;
+use security::jaas::JaasEntry;
+use security::sasl::SaslMechanism;
 
-use super::listeners::Listeners;
-use crate::of_listener;
-use crate::problem::{Problem, Warning};
+use super::listeners::NodeListeners;
+use crate::listener_prefix;
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
-use crate::sasl::Logins;
+use crate::sasl::SaslServerConfig;
 
 /// The keys with the mechanisms.
 pub(crate) const TO_BROKERS: &str = "sasl.mechanism.inter.broker.protocol";
@@ -32,7 +32,7 @@ const SUPER_USERS: &str = "super.users";
 #[derive(Clone, PartialEq, Eq)]
 pub struct NodeLogin {
     /// `sasl.mechanism.inter.broker.protocol`, or `sasl.mechanism.controller.protocol`.
-    pub mechanism: Mechanism,
+    pub mechanism: SaslMechanism,
     /// The node's name.
     pub user: String,
     /// The node's password.
@@ -57,9 +57,9 @@ impl fmt::Debug for NodeLogin {
 /// none.
 pub(super) fn read(
     properties: &Properties,
-    listeners: &Listeners,
+    listeners: &NodeListeners,
     is_alone: bool,
-) -> Result<BTreeMap<String, NodeLogin>, Problem> {
+) -> Result<BTreeMap<String, NodeLogin>, StartupProblem> {
     let of_brokers = listeners.broker.iter();
     let of_brokers = of_brokers.filter(|it| it.name == listeners.inter_broker_name);
     let of_brokers = of_brokers.map(|it| (&it.name, it.protocol, TO_BROKERS));
@@ -67,11 +67,11 @@ pub(super) fn read(
     let of_controllers = of_controllers.map(|(name, protocol)| (name, *protocol, TO_CONTROLLERS));
     let called = of_brokers.chain(of_controllers);
     let has_account = |listener: &str| {
-        let keys = Mechanism::ALL
+        let keys = SaslMechanism::ALL
             .map(crate::sasl::jaas_key)
             .into_iter()
             .chain([JAAS.to_owned()]);
-        let mut lines = keys.filter_map(|key| of_listener::text(properties, listener, &key));
+        let mut lines = keys.filter_map(|key| listener_prefix::text(properties, listener, &key));
         lines.any(|line| line.contains("username"))
     };
     let called = called.filter(|(listener, protocol, key)| {
@@ -87,11 +87,11 @@ fn login(
     properties: &Properties,
     listener: &str,
     mechanism_key: &'static str,
-) -> Result<NodeLogin, Problem> {
+) -> Result<NodeLogin, StartupProblem> {
     let mechanism = mechanism(properties, listener, mechanism_key)?;
     let own = format!("{}.{JAAS}", mechanism.name().to_lowercase());
-    let key = of_listener::join(listener, &own);
-    let (module, users) = match mechanism == Mechanism::Plain {
+    let key = listener_prefix::join(listener, &own);
+    let (module, users) = match mechanism == SaslMechanism::Plain {
         true => (
             "PlainLoginModule",
             " user_node=\"its password\", with all nodes as users",
@@ -103,14 +103,15 @@ fn login(
         "write {key}=org.apache.kafka.common.security.{package}.{module} required username=\"node\" \
          password=\"its password\"{users};"
     );
-    let text = of_listener::text(properties, listener, &own);
-    let Some(text) = text.or_else(|| of_listener::text(properties, listener, JAAS)) else {
+    let text = listener_prefix::text(properties, listener, &own);
+    let Some(text) = text.or_else(|| listener_prefix::text(properties, listener, JAAS)) else {
         let reason = format!("this node must authenticate to other nodes on listener {listener}");
-        return Err(Problem::new(&key, None, reason, remedy));
+        return Err(StartupProblem::new(&key, None, reason, remedy));
     };
     // The value has passwords.
-    let wrong = |reason: String| Problem::new(&key, Some("[hidden]"), reason, remedy.clone());
-    let jaas = Jaas::parse(text).map_err(|error| wrong(error.to_string()))?;
+    let wrong =
+        |reason: String| StartupProblem::new(&key, Some("[hidden]"), reason, remedy.clone());
+    let jaas = JaasEntry::parse(text).map_err(|error| wrong(error.to_string()))?;
     if jaas.module() != module {
         let reason = format!("{} is not the login module for {mechanism}", jaas.module());
         return Err(wrong(reason));
@@ -137,7 +138,7 @@ fn mechanism(
     properties: &Properties,
     listener: &str,
     key: &'static str,
-) -> Result<Mechanism, Problem> {
+) -> Result<SaslMechanism, StartupProblem> {
     let text = properties.get(key).map(str::trim);
     let text = text.filter(|text| !text.is_empty());
     let remedy = match key {
@@ -147,11 +148,11 @@ fn mechanism(
         }
         _ => "use SCRAM-SHA-512 or PLAIN",
     };
-    let known = text.and_then(|text| Mechanism::named(&text.to_uppercase()));
+    let known = text.and_then(|text| SaslMechanism::named(&text.to_uppercase()));
     let reason = match (text, known) {
-        (_, Some(Mechanism::Plain)) => return Ok(Mechanism::Plain),
-        (_, Some(scram @ Mechanism::Scram(_))) if key == TO_BROKERS => return Ok(scram),
-        (_, Some(Mechanism::Scram(_))) => {
+        (_, Some(SaslMechanism::Plain)) => return Ok(SaslMechanism::Plain),
+        (_, Some(scram @ SaslMechanism::Scram(_))) if key == TO_BROKERS => return Ok(scram),
+        (_, Some(SaslMechanism::Scram(_))) => {
             "controllers must authenticate to each other before they elect a leader, and SCRAM \
              credentials are available only after the election"
                 .to_owned()
@@ -162,26 +163,29 @@ fn mechanism(
         ),
         _ => "nodes cannot authenticate to each other with this mechanism".to_owned(),
     };
-    Err(Problem::new(key, text, reason, remedy))
+    Err(StartupProblem::new(key, text, reason, remedy))
 }
 
 /// Leaves the mechanism that controllers can offer.
-pub(super) fn restrict_to_plain(logins: &mut Logins, listener: &str) -> Result<(), Problem> {
+pub(super) fn restrict_to_plain(
+    logins: &mut SaslServerConfig,
+    listener: &str,
+) -> Result<(), StartupProblem> {
     let offered = names(logins);
-    logins.mechanisms.retain(|it| *it == Mechanism::Plain);
+    logins.mechanisms.retain(|it| *it == SaslMechanism::Plain);
     match logins.mechanisms.is_empty() {
         false => Ok(()),
         true => {
-            let key = of_listener::join(listener, MECHANISMS);
+            let key = listener_prefix::join(listener, MECHANISMS);
             let reason =
                 "nodes authenticate to controllers with PLAIN, which the listener does not enable";
             let remedy = format!("write {key}=PLAIN");
-            Err(Problem::new(&key, Some(&offered), reason, remedy))
+            Err(StartupProblem::new(&key, Some(&offered), reason, remedy))
         }
     }
 }
 
-fn names(logins: &Logins) -> String {
+fn names(logins: &SaslServerConfig) -> String {
     let names: Vec<&str> = logins.mechanisms.iter().map(|it| it.name()).collect();
     names.join(",")
 }
@@ -189,10 +193,10 @@ fn names(logins: &Logins) -> String {
 /// Checks that other nodes with the same lines would let this one in. `offered` has the node's own listeners.
 pub(super) fn check(
     logins: &BTreeMap<String, NodeLogin>,
-    offered: &BTreeMap<String, Logins>,
-    access: Option<&Policy>,
-    warnings: &mut Vec<Warning>,
-) -> Result<(), Problem> {
+    offered: &BTreeMap<String, SaslServerConfig>,
+    access: Option<&AuthorizerConfig>,
+    warnings: &mut Vec<StartupWarning>,
+) -> Result<(), StartupProblem> {
     for (listener, login) in logins {
         let (user, mechanism) = (&login.user, login.mechanism);
         if let Some(policy) = access
@@ -206,28 +210,28 @@ pub(super) fn check(
             let users = policy.super_users.iter().map(Principal::as_str);
             let users = users.collect::<Vec<_>>().join(";");
             let users = Some(&*users).filter(|users| !users.is_empty());
-            return Err(Problem::new(SUPER_USERS, users, reason, remedy));
+            return Err(StartupProblem::new(SUPER_USERS, users, reason, remedy));
         }
         let Some(own) = offered.get(listener) else {
             continue;
         };
         if !own.mechanisms.contains(&mechanism) {
-            let key = of_listener::join(listener, MECHANISMS);
+            let key = listener_prefix::join(listener, MECHANISMS);
             let reason = format!(
                 "nodes authenticate to each other on this listener with {mechanism} ({}), which \
                  it does not enable",
                 login.mechanism_key
             );
             let remedy = format!("add {mechanism} to {key}, or to {MECHANISMS}");
-            return Err(Problem::new(&key, Some(&names(own)), reason, remedy));
+            return Err(StartupProblem::new(&key, Some(&names(own)), reason, remedy));
         }
         let is_known = own.users.get(user).is_some_and(|it| *it == login.password);
-        if mechanism == Mechanism::Plain && !is_known {
+        if mechanism == SaslMechanism::Plain && !is_known {
             let message = format!(
                 "nodes with the same configuration would reject this node: it authenticates as \
                  {user}, and there is no user_{user} with the same password"
             );
-            warnings.push(Warning::new(&login.key, message));
+            warnings.push(StartupWarning::new(&login.key, message));
         }
     }
     Ok(())

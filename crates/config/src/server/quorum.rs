@@ -2,35 +2,35 @@
 
 use types::NodeId;
 
-use super::addresses::Endpoint;
-use super::read::Reader;
-use crate::problem::Problem;
+use super::addresses::HostAndPort;
+use super::read::BrokerConfigReader;
+use crate::problem::StartupProblem;
 use crate::value::items;
 
 /// The voters of the metadata quorum, as far as they are configured.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Quorum {
+pub enum QuorumVoters {
     /// Only this node, which is reached within the process.
     Embedded,
     /// These nodes: `controller.quorum.voters`.
-    Voters(Vec<Voter>),
+    Voters(Vec<ConfiguredVoter>),
     /// The voters are asked from these controllers: `controller.quorum.bootstrap.servers`.
-    Bootstrap(Vec<Endpoint>),
+    Bootstrap(Vec<HostAndPort>),
 }
 
 /// A voter in `controller.quorum.voters`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Voter {
+pub struct ConfiguredVoter {
     /// Its `node.id`.
     pub node_id: NodeId,
     /// Its controller listener.
-    pub endpoint: Endpoint,
+    pub endpoint: HostAndPort,
 }
 
 pub(super) const VOTERS: &str = "controller.quorum.voters";
 pub(super) const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
-impl Quorum {
+impl QuorumVoters {
     /// Parses the values of `controller.quorum.voters` and `controller.quorum.bootstrap.servers`, where an empty text
     /// means that the key is not set. `None` if the one that counts is malformed.
     #[must_use]
@@ -38,12 +38,12 @@ impl Quorum {
         Self::from_values(voters.trim(), bootstrap_servers.trim()).ok()
     }
 
-    pub(super) fn read(reader: &Reader<'_>) -> Result<Self, Problem> {
+    pub(super) fn read(reader: &BrokerConfigReader<'_>) -> Result<Self, StartupProblem> {
         let text = |name| reader.text(name).unwrap_or_default();
         Self::from_values(text(VOTERS), text(BOOTSTRAP))
     }
 
-    fn from_values(voters: &str, bootstrap_servers: &str) -> Result<Self, Problem> {
+    fn from_values(voters: &str, bootstrap_servers: &str) -> Result<Self, StartupProblem> {
         if !voters.is_empty() {
             return read_voters(voters).map(Self::Voters);
         }
@@ -54,12 +54,12 @@ impl Quorum {
     }
 }
 
-fn read_voters(text: &str) -> Result<Vec<Voter>, Problem> {
+fn read_voters(text: &str) -> Result<Vec<ConfiguredVoter>, StartupProblem> {
     let wrong = |item: &str, reason: &str| {
         let remedy = "write it as id@host:port,id@host:port";
-        Problem::new(VOTERS, Some(text), format!("{item:?} {reason}"), remedy)
+        StartupProblem::new(VOTERS, Some(text), format!("{item:?} {reason}"), remedy)
     };
-    let mut voters: Vec<Voter> = Vec::new();
+    let mut voters: Vec<ConfiguredVoter> = Vec::new();
     for item in items(text) {
         let voter = read_voter(item).ok_or_else(|| wrong(item, "is not id@host:port"))?;
         if voters.iter().any(|other| other.node_id == voter.node_id) {
@@ -70,24 +70,24 @@ fn read_voters(text: &str) -> Result<Vec<Voter>, Problem> {
     Ok(voters)
 }
 
-fn read_voter(item: &str) -> Option<Voter> {
+fn read_voter(item: &str) -> Option<ConfiguredVoter> {
     let (id, endpoint) = item.split_once('@')?;
     let id: i32 = id.parse().ok()?;
-    let endpoint = Endpoint::parse(endpoint)?;
-    (id >= 0 && !endpoint.host.is_empty()).then_some(Voter {
+    let endpoint = HostAndPort::parse(endpoint)?;
+    (id >= 0 && !endpoint.host.is_empty()).then_some(ConfiguredVoter {
         node_id: NodeId(id),
         endpoint,
     })
 }
 
-fn read_servers(text: &str) -> Result<Vec<Endpoint>, Problem> {
+fn read_servers(text: &str) -> Result<Vec<HostAndPort>, StartupProblem> {
     let wrong = |item: &str| {
         let reason = format!("{item:?} is not host:port");
         let remedy = "write it as host:port,host:port";
-        Problem::new(BOOTSTRAP, Some(text), reason, remedy)
+        StartupProblem::new(BOOTSTRAP, Some(text), reason, remedy)
     };
     let read = |item| {
-        let endpoint = Endpoint::parse(item).filter(|endpoint| !endpoint.host.is_empty());
+        let endpoint = HostAndPort::parse(item).filter(|endpoint| !endpoint.host.is_empty());
         endpoint.ok_or_else(|| wrong(item))
     };
     items(text).map(read).collect()

@@ -1,21 +1,21 @@
 //! What the node is: a broker, a controller, or both.
 
-use super::read::Reader;
-use crate::problem::Problem;
+use super::read::BrokerConfigReader;
+use crate::problem::StartupProblem;
 
 pub(super) const ROLES: &str = "process.roles";
 
 /// The roles of the node: `process.roles`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Roles {
+pub struct ProcessRoles {
     /// Whether it stores partitions and serves clients.
     pub broker: bool,
     /// Whether it votes in the metadata quorum.
     pub controller: bool,
 }
 
-impl Roles {
-    pub(super) fn read(reader: &Reader<'_>) -> Result<Self, Problem> {
+impl ProcessRoles {
+    pub(super) fn read(reader: &BrokerConfigReader<'_>) -> Result<Self, StartupProblem> {
         let names: Vec<String> = reader.read(ROLES);
         let has = |role: &str| names.iter().any(|name| name == role);
         let roles = Self {
@@ -25,7 +25,7 @@ impl Roles {
         if roles.broker || roles.controller {
             return Ok(roles);
         }
-        Err(Problem::new(
+        Err(StartupProblem::new(
             ROLES,
             reader.text(ROLES),
             "other keys configure a quorum, so this node needs a role",

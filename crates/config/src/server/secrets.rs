@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::problem::{Problem, Warning};
+use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
 use crate::value::items;
 
@@ -10,7 +10,7 @@ use crate::value::items;
 const LENGTH_MIN: usize = 4;
 
 /// Values that providers have found, with their placeholders.
-pub(super) struct Secrets {
+pub(super) struct ResolvedSecrets {
     /// Placeholders by key.
     by_key: BTreeMap<String, String>,
     /// Placeholders by value. If a value is a list, also by each item.
@@ -19,7 +19,7 @@ pub(super) struct Secrets {
     lengths: BTreeSet<usize>,
 }
 
-impl Secrets {
+impl ResolvedSecrets {
     pub(super) fn of(properties: &Properties) -> Self {
         let mut by_key = BTreeMap::new();
         let mut by_value = BTreeMap::new();
@@ -39,7 +39,7 @@ impl Secrets {
         }
     }
 
-    pub(super) fn hide_in_problem(&self, problem: &mut Problem) {
+    pub(super) fn hide_in_problem(&self, problem: &mut StartupProblem) {
         problem.reason = self.without(&problem.reason);
         problem.remedy = self.without(&problem.remedy);
         let placeholder = self.by_key.get(&problem.key);
@@ -49,7 +49,7 @@ impl Secrets {
         });
     }
 
-    pub(super) fn hide_in_warning(&self, warning: &mut Warning) {
+    pub(super) fn hide_in_warning(&self, warning: &mut StartupWarning) {
         warning.message = self.without(&warning.message);
     }
 
@@ -83,7 +83,7 @@ mod tests {
         let mut properties = Properties::new();
         properties.set("num.partitions", "${file:/data/data:x}");
         properties.put_in("num.partitions", vec!["data"; 10_000].join(","));
-        let secrets = Secrets::of(&properties);
+        let secrets = ResolvedSecrets::of(&properties);
         let shown = secrets.without("data, data and more");
         assert_eq!(shown, "${file:/data/data:x}, ${file:/data/data:x} and more");
     }

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use security::token::Secret;
+use security::token::TokenSecretKey;
 
-use super::read::Reader;
+use super::read::BrokerConfigReader;
 use crate::properties::Properties;
 
 macro_rules! settings {
@@ -29,7 +29,7 @@ macro_rules! settings {
             impl $name {
                 /// Reads the settings. Their values must have been checked.
                 pub(super) fn read(properties: &Properties) -> Self {
-                    let reader = Reader::new(properties);
+                    let reader = BrokerConfigReader::new(properties);
                     Self {
                         $($field: reader.read($key),)*
                     }
@@ -137,7 +137,7 @@ settings! {
     /// Delegation tokens.
     Tokens {
         /// `None`: there are no tokens.
-        delegation_token_secret_key: Option<Secret> = "delegation.token.secret.key",
+        delegation_token_secret_key: Option<TokenSecretKey> = "delegation.token.secret.key",
         /// How long a token can be used before it has to be renewed.
         delegation_token_expiry_time: Duration = "delegation.token.expiry.time.ms",
         /// Until when a token can be renewed.

@@ -7,14 +7,14 @@ use types::NodeId;
 
 use super::*;
 
-fn surroundings() -> Surroundings {
-    Surroundings {
+fn surroundings() -> StartupContext {
+    StartupContext {
         host_name: "box.example".to_owned(),
         has_file: true,
     }
 }
 
-fn build(text: &str) -> Result<ServerConfig, Problems> {
+fn build(text: &str) -> Result<ServerConfig, StartupProblems> {
     let properties = Properties::parse(text).expect("a properties file");
     ServerConfig::new(properties, &surroundings())
 }
@@ -36,21 +36,21 @@ fn warned_keys(config: &ServerConfig) -> Vec<&str> {
     config.warnings.iter().map(|it| it.key.as_str()).collect()
 }
 
-const BOTH: Roles = Roles {
+const BOTH: ProcessRoles = ProcessRoles {
     broker: true,
     controller: true,
 };
 
 #[test]
 fn without_a_file_a_single_node_serves_only_this_machine() {
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         has_file: false,
         ..surroundings()
     };
     let config = ServerConfig::new(Properties::new(), &surroundings).expect("starts");
     assert_eq!(config.roles, BOTH);
     assert_eq!(config.node_id, NodeId(1));
-    assert_eq!(config.quorum, Quorum::Embedded);
+    assert_eq!(config.quorum, QuorumVoters::Embedded);
     assert_eq!(advertised(&config), ["PLAINTEXT://localhost:9092"]);
     assert_eq!(config.listeners.controller, []);
     assert_eq!(config.log_dirs, [PathBuf::from("./data")]);
@@ -68,7 +68,7 @@ fn an_old_file_without_quorum_keys_starts_a_single_node() {
     );
     assert_eq!(config.roles, BOTH);
     assert_eq!(config.node_id, NodeId(1));
-    assert_eq!(config.quorum, Quorum::Embedded);
+    assert_eq!(config.quorum, QuorumVoters::Embedded);
     assert_eq!(advertised(&config), ["PLAINTEXT://192.168.0.10:9092"]);
     assert_eq!(config.listeners.inter_broker_name, "PLAINTEXT");
     assert_eq!(config.log_dirs, [PathBuf::from("/var/lib/kafka")]);
@@ -107,7 +107,7 @@ log.retention.check.interval.ms=300000
 fn the_stock_file_starts() {
     let config = config(STOCK);
     assert_eq!(config.roles, BOTH);
-    let Quorum::Bootstrap(servers) = &config.quorum else {
+    let QuorumVoters::Bootstrap(servers) = &config.quorum else {
         panic!("{:?}", config.quorum);
     };
     assert_eq!(servers[0].to_string(), "localhost:9093");
@@ -130,7 +130,7 @@ fn three_voters_of_a_fixed_quorum_are_read() {
         "process.roles=broker,controller\nnode.id=2\n{voters}\
          listeners=PLAINTEXT://b:9092,CONTROLLER://b:9093\n"
     ));
-    let Quorum::Voters(read) = &both.quorum else {
+    let QuorumVoters::Voters(read) = &both.quorum else {
         panic!("{:?}", both.quorum);
     };
     assert_eq!(read[2].endpoint.to_string(), "c:9093");
@@ -306,7 +306,7 @@ fn an_authorizer_has_super_users_and_a_default() {
         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
     let rest = "super.users= User:alice; User:CN=b,O=c;\nallow.everyone.if.no.acl.found=TRUE\n";
     let with = |text: &str| config(&format!("{authorizer}{text}"));
-    assert_eq!(with("").access, Some(Policy::default()));
+    assert_eq!(with("").access, Some(AuthorizerConfig::default()));
     let full = with(rest);
     let policy = full.access.as_ref().expect("a policy");
     let users: Vec<&str> = policy.super_users.iter().map(Principal::name).collect();
@@ -315,7 +315,7 @@ fn an_authorizer_has_super_users_and_a_default() {
         (vec!["CN=b,O=c", "alice"], true)
     );
     assert_eq!(
-        (warned_keys(&full), full.why_idle("super.users")),
+        (warned_keys(&full), full.why_ignored("super.users")),
         (Vec::<&str>::new(), None)
     );
     let odd = with("super.users=User:a,User:b\nallow.everyone.if.no.acl.found=yes\n");
@@ -326,7 +326,7 @@ fn an_authorizer_has_super_users_and_a_default() {
     );
     let none = config(&format!("log.dirs=/d\nauthorizer.class.name=\n{rest}"));
     assert_eq!(none.access, None);
-    assert!(none.why_idle("super.users").is_some());
+    assert!(none.why_ignored("super.users").is_some());
 }
 
 #[test]
@@ -343,11 +343,11 @@ fn clients_may_have_listeners_with_tls_beside_that_of_the_brokers() {
         .collect();
     assert_eq!(
         protocols,
-        [SecurityProtocol::Plaintext, SecurityProtocol::Ssl]
+        [ListenerProtocol::Plaintext, ListenerProtocol::Ssl]
     );
     assert_eq!(config.listeners.inter_broker_name, "PLAINTEXT");
     assert_eq!(config.warnings, []);
-    let why = |name: &str| config.why_idle(name);
+    let why = |name: &str| config.why_ignored(name);
     assert_eq!(why("ssl.keystore.location"), None);
     assert_eq!(why("listener.name.tls_out.ssl.keystore.location"), None);
     assert!(why("listener.name.plaintext.ssl.client.auth").is_some());
@@ -370,10 +370,10 @@ fn nodes_may_call_each_other_by_listeners_with_tls() {
         "the order of the names counts"
     );
     assert_eq!(listeners.advertised_controller[0].name, "LOCKED");
-    assert_eq!(listeners.called_controller, SecurityProtocol::Ssl);
-    let secured = [("LOCKED".to_owned(), SecurityProtocol::Ssl)];
+    assert_eq!(listeners.called_controller, ListenerProtocol::Ssl);
+    let secured = [("LOCKED".to_owned(), ListenerProtocol::Ssl)];
     assert_eq!(listeners.secured_controllers, secured);
-    let why = |name: &str| config.why_idle(name);
+    let why = |name: &str| config.why_ignored(name);
     assert_eq!(why("listener.name.locked.ssl.client.auth"), None);
     assert!(why("listener.name.locked.max.connections").is_some());
     assert!(why("listener.name.plain.ssl.client.auth").is_some());
@@ -433,7 +433,7 @@ fn values_that_contradict_each_other_are_named_and_the_node_starts() {
 
 #[test]
 fn an_empty_log_dirs_is_refused_without_a_file_too() {
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         has_file: false,
         ..surroundings()
     };
@@ -446,7 +446,7 @@ fn an_empty_log_dirs_is_refused_without_a_file_too() {
 
 #[test]
 fn all_bad_values_are_named_at_once() {
-    let Problems(problems) = build("num.partitions=x\nlog.roll.ms=0\n").expect_err("two");
+    let StartupProblems(problems) = build("num.partitions=x\nlog.roll.ms=0\n").expect_err("two");
     let keys: Vec<&str> = problems.iter().map(|it| it.key.as_str()).collect();
     assert_eq!(keys, ["log.roll.ms", "num.partitions"]);
 }
@@ -483,7 +483,7 @@ fn unknown_keys_are_warned_about_with_the_nearest_known_one() {
 /// A file with a provider that always finds `value`.
 fn found_elsewhere(lines: &str, value: &'static str) -> Properties {
     struct Vault(&'static str);
-    impl crate::providers::System for Vault {
+    impl crate::providers::ProviderEnvironment for Vault {
         fn variable(&self, _name: &str) -> Option<String> {
             Some(self.0.to_owned())
         }
@@ -536,7 +536,7 @@ fn with_only_advertised_listeners_a_container_listens_on_their_ports() {
         ("KAFKA_NO_SUCH_KEY", "1"),
     ];
     assert_eq!(properties.set_environment(variables), []);
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         has_file: false,
         ..surroundings()
     };

@@ -7,7 +7,7 @@ use std::fmt;
 
 use types::NodeId;
 
-use super::quorum::{BOOTSTRAP, Quorum, VOTERS};
+use super::quorum::{BOOTSTRAP, QuorumVoters, VOTERS};
 
 /// A difference between a node's configuration and the stored voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,15 +29,15 @@ impl VoterMismatch {
     /// The difference, if there is one. Bootstrap servers need not list every voter, so they differ only if there are
     /// more of them than voters.
     #[must_use]
-    pub fn find(configured: &Quorum, stored_voters: &[NodeId]) -> Option<Self> {
+    pub fn find(configured: &QuorumVoters, stored_voters: &[NodeId]) -> Option<Self> {
         let stored = sorted(stored_voters.iter().copied());
         let configured = match configured {
-            Quorum::Embedded => None,
-            Quorum::Voters(voters) => {
+            QuorumVoters::Embedded => None,
+            QuorumVoters::Voters(voters) => {
                 let ids = sorted(voters.iter().map(|voter| voter.node_id));
                 (ids != stored).then_some(ConfiguredVoters::Ids(ids))
             }
-            Quorum::Bootstrap(servers) => (servers.len() > stored.len())
+            QuorumVoters::Bootstrap(servers) => (servers.len() > stored.len())
                 .then_some(ConfiguredVoters::AddressCount(servers.len())),
         }?;
         (!stored.is_empty()).then_some(Self { configured, stored })
@@ -111,7 +111,7 @@ mod tests {
     const THREE: &str = "3@c:9093,1@a:9093,2@b:9093";
 
     fn find(voters: &str, bootstrap_servers: &str, stored: &[i32]) -> Option<VoterMismatch> {
-        let quorum = Quorum::parse(voters, bootstrap_servers).expect("valid");
+        let quorum = QuorumVoters::parse(voters, bootstrap_servers).expect("valid");
         let stored: Vec<NodeId> = stored.iter().copied().map(NodeId).collect();
         VoterMismatch::find(&quorum, &stored)
     }

@@ -1,12 +1,12 @@
 //! Keys of a node, as in `server.properties` and dynamic broker configs, sorted by name.
 
-use crate::key::{Key, boolean, class, double, int, list, long, password, short, string};
-use crate::rule::Rule;
+use crate::key::{ConfigKey, boolean, class, double, int, list, long, password, short, string};
+use crate::validator::ConfigValidator;
 
 // The same keys as in Kafka can change at run time, so that no tool fails here. If a change has no effect, the key's
 // sentence says so.
 #[rustfmt::skip] // One key, one line.
-pub(super) static KEYS: &[Key] = &[
+pub(super) static KEYS: &[ConfigKey] = &[
     int("add.partitions.to.txn.retry.backoff.max.ms").default("100").at_least(0).high(),
     int("add.partitions.to.txn.retry.backoff.ms").default("20").at_least(1).high(),
     list("advertised.listeners").high(),
@@ -23,7 +23,7 @@ pub(super) static KEYS: &[Key] = &[
     string("broker.rack"),
     int("broker.session.timeout.ms").default("3000").at_least(1),
     class("client.quota.callback.class").low(),
-    int("compression.gzip.level").default("-1").rule_is(Rule::BetweenOrMinusOne(1, 9)).cluster_wide(),
+    int("compression.gzip.level").default("-1").with_validator(ConfigValidator::BetweenOrMinusOne(1, 9)).cluster_wide(),
     int("compression.lz4.level").default("9").between(1, 17).cluster_wide(),
     string("compression.type").default("producer").one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]).cluster_wide().high(),
     int("compression.zstd.level").default("3").between(-131_072, 22).cluster_wide(),
@@ -195,7 +195,7 @@ pub(super) static KEYS: &[Key] = &[
     int("max.connection.creation.rate").default("2147483647").at_least(0).cluster_wide(),
     int("max.connections").default("2147483647").at_least(0).cluster_wide(),
     int("max.connections.per.ip").default("2147483647").at_least(0).cluster_wide(),
-    string("max.connections.per.ip.overrides").default("").rule_is(Rule::CountsByHost).cluster_wide(),
+    string("max.connections.per.ip.overrides").default("").with_validator(ConfigValidator::CountsByHost).cluster_wide(),
     int("max.decompressed.message.bytes").default("2147483639").between(1, 2_147_483_639).cluster_wide().since(2),
     int("max.incremental.fetch.session.cache.slots").default("1000").at_least(0),
     int("max.request.partition.size.limit").default("2000").at_least(1),

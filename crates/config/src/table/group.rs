@@ -1,10 +1,10 @@
 //! Keys of a group, sorted by name.
 
-use crate::key::{Key, boolean, int, list, long, string};
-use crate::rule::Rule;
+use crate::key::{ConfigKey, boolean, int, list, long, string};
+use crate::validator::ConfigValidator;
 
 #[rustfmt::skip] // One key, one line.
-pub(super) static KEYS: &[Key] = &[
+pub(super) static KEYS: &[ConfigKey] = &[
     int("consumer.assignment.interval.ms").default("1000").at_least(0).synonyms(&["group.consumer.assignment.interval.ms"]),
     boolean("consumer.assignor.offload.enable").default("true").synonyms(&["group.consumer.assignor.offload.enable"]).hidden().since(2),
     int("consumer.heartbeat.interval.ms").default("5000").at_least(1).synonyms(&["group.consumer.heartbeat.interval.ms"]),
@@ -13,7 +13,7 @@ pub(super) static KEYS: &[Key] = &[
     string("errors.deadletterqueue.topic.name").default("").since(2),
     int("share.assignment.interval.ms").default("1000").at_least(0).synonyms(&["group.share.assignment.interval.ms"]),
     boolean("share.assignor.offload.enable").default("true").synonyms(&["group.share.assignor.offload.enable"]).hidden().since(2),
-    string("share.auto.offset.reset").default("latest").rule_is(Rule::OffsetReset),
+    string("share.auto.offset.reset").default("latest").with_validator(ConfigValidator::OffsetReset),
     int("share.delivery.count.limit").default("5").at_least(2).synonyms(&["group.share.delivery.count.limit"]),
     int("share.heartbeat.interval.ms").default("5000").at_least(1).synonyms(&["group.share.heartbeat.interval.ms"]),
     string("share.isolation.level").default("read_uncommitted").one_of(&["read_committed", "read_uncommitted"]),

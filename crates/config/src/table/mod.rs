@@ -5,22 +5,22 @@ mod client_metrics;
 mod group;
 mod topic;
 
-use crate::key::{Key, Scope};
+use crate::key::{ConfigKey, ConfigKeyScope};
 
 /// Every key of one scope, sorted by name.
 #[must_use]
-pub fn keys(scope: Scope) -> &'static [Key] {
+pub fn keys(scope: ConfigKeyScope) -> &'static [ConfigKey] {
     match scope {
-        Scope::Broker => broker::KEYS,
-        Scope::Topic => topic::KEYS,
-        Scope::Group => group::KEYS,
-        Scope::ClientMetrics => client_metrics::KEYS,
+        ConfigKeyScope::Broker => broker::KEYS,
+        ConfigKeyScope::Topic => topic::KEYS,
+        ConfigKeyScope::Group => group::KEYS,
+        ConfigKeyScope::ClientMetrics => client_metrics::KEYS,
     }
 }
 
 /// The key with this name, if the scope has it.
 #[must_use]
-pub fn key(scope: Scope, name: &str) -> Option<&'static Key> {
+pub fn key(scope: ConfigKeyScope, name: &str) -> Option<&'static ConfigKey> {
     let keys = keys(scope);
     let found = keys.binary_search_by(|key| key.name().cmp(name)).ok()?;
     keys.get(found)
@@ -29,20 +29,23 @@ pub fn key(scope: Scope, name: &str) -> Option<&'static Key> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::value::Value;
+    use crate::value::ConfigValue;
 
-    const SCOPES: [Scope; 4] = [
-        Scope::Broker,
-        Scope::Topic,
-        Scope::Group,
-        Scope::ClientMetrics,
+    const SCOPES: [ConfigKeyScope; 4] = [
+        ConfigKeyScope::Broker,
+        ConfigKeyScope::Topic,
+        ConfigKeyScope::Group,
+        ConfigKeyScope::ClientMetrics,
     ];
 
     #[test]
     fn every_key_is_found_by_its_name() {
         for scope in SCOPES {
             for entry in keys(scope) {
-                assert_eq!(key(scope, entry.name()).map(Key::name), Some(entry.name()));
+                assert_eq!(
+                    key(scope, entry.name()).map(ConfigKey::name),
+                    Some(entry.name())
+                );
             }
             assert!(key(scope, "no.such.key").is_none());
         }
@@ -55,7 +58,7 @@ mod tests {
                 let Some(default) = entry.default_text() else {
                     continue;
                 };
-                let parsed = Value::parse(entry.kind(), default);
+                let parsed = ConfigValue::parse(entry.kind(), default);
                 assert!(parsed.is_ok(), "{}: {parsed:?}", entry.name());
             }
         }
@@ -66,7 +69,7 @@ mod tests {
         for scope in SCOPES {
             for entry in keys(scope) {
                 for synonym in entry.synonym_names() {
-                    assert!(key(Scope::Broker, synonym).is_some(), "{synonym}");
+                    assert!(key(ConfigKeyScope::Broker, synonym).is_some(), "{synonym}");
                 }
             }
         }

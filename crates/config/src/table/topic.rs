@@ -1,7 +1,7 @@
 //! Keys of a topic, sorted by name.
 
-use crate::key::{Key, boolean, double, int, list, long, string};
-use crate::rule::Rule;
+use crate::key::{ConfigKey, boolean, double, int, list, long, string};
+use crate::validator::ConfigValidator;
 
 /// By the names of their classes, and by the last part of these.
 const STRATEGIES: &[&str] = &[
@@ -14,9 +14,9 @@ const STRATEGIES: &[&str] = &[
 ];
 
 #[rustfmt::skip] // One key, one line.
-pub(super) static KEYS: &[Key] = &[
+pub(super) static KEYS: &[ConfigKey] = &[
     list("cleanup.policy").default("delete").one_of(&["compact", "delete"]).synonyms(&["log.cleanup.policy"]),
-    int("compression.gzip.level").default("-1").rule_is(Rule::BetweenOrMinusOne(1, 9)).synonyms(&["compression.gzip.level"]),
+    int("compression.gzip.level").default("-1").with_validator(ConfigValidator::BetweenOrMinusOne(1, 9)).synonyms(&["compression.gzip.level"]),
     int("compression.lz4.level").default("9").between(1, 17).synonyms(&["compression.lz4.level"]),
     string("compression.type").default("producer").one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]).synonyms(&["compression.type"]),
     int("compression.zstd.level").default("3").between(-131_072, 22).synonyms(&["compression.zstd.level"]),
@@ -30,10 +30,10 @@ pub(super) static KEYS: &[Key] = &[
     long("file.delete.delay.ms").default("60000").at_least(0).synonyms(&["log.segment.delete.delay.ms"]),
     long("flush.messages").default("9223372036854775807").at_least(1).synonyms(&["log.flush.interval.messages"]),
     long("flush.ms").default("9223372036854775807").at_least(0).synonyms(&["log.flush.interval.ms", "log.flush.scheduler.interval.ms"]),
-    list("follower.replication.throttled.replicas").default("").rule_is(Rule::ThrottledReplicas),
+    list("follower.replication.throttled.replicas").default("").with_validator(ConfigValidator::ThrottledReplicas),
     int("index.interval.bytes").default("4096").at_least(0).synonyms(&["log.index.interval.bytes"]),
     int("internal.segment.bytes").hidden(),
-    list("leader.replication.throttled.replicas").default("").rule_is(Rule::ThrottledReplicas),
+    list("leader.replication.throttled.replicas").default("").with_validator(ConfigValidator::ThrottledReplicas),
     long("local.retention.bytes").default("-2").at_least(-2).synonyms(&["log.local.retention.bytes"]),
     long("local.retention.ms").default("-2").at_least(-2).synonyms(&["log.local.retention.ms"]),
     long("max.compaction.lag.ms").default("9223372036854775807").at_least(1).synonyms(&["log.cleaner.max.compaction.lag.ms"]),

@@ -6,14 +6,14 @@ use std::time::Duration;
 /// Counts waiting messages. Pure; owned by the deciding task. Heartbeats are read in order, and before requests.
 /// So if `n` wait at some time, all that were sent before that time have been read after `n` more reads.
 #[derive(Debug, Default)]
-pub(super) struct Backlog {
+pub(super) struct MailboxBacklog {
     /// Messages still to be read of those that waited at `since`.
     owed_count: usize,
     since: Duration,
     read_up_to: Duration,
 }
 
-impl Backlog {
+impl MailboxBacklog {
     /// `waiting_count` messages wait at this monotonic time.
     pub(super) fn on_waiting(&mut self, waiting_count: usize, now: Duration) {
         // The mailbox may have refused some messages since, so no more are left than are waiting now.
@@ -47,7 +47,7 @@ mod tests {
 
     #[test]
     fn earlier_messages_are_read_after_as_many_reads_as_were_waiting() {
-        let mut backlog = Backlog::default();
+        let mut backlog = MailboxBacklog::default();
         backlog.on_waiting(3, secs(10));
         backlog.on_read();
         backlog.on_read();
@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     fn a_mailbox_that_is_never_empty_is_read_all_the_same() {
-        let mut backlog = Backlog::default();
+        let mut backlog = MailboxBacklog::default();
         for now in 1..100 {
             backlog.on_waiting(4, secs(now));
             backlog.on_read();
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn messages_that_were_refused_are_not_waited_for() {
-        let mut backlog = Backlog::default();
+        let mut backlog = MailboxBacklog::default();
         backlog.on_waiting(100, secs(1));
         backlog.on_waiting(1, secs(2));
         backlog.on_read();

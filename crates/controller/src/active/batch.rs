@@ -8,7 +8,7 @@ use metadata::{
 use types::{BrokerEpoch, NodeId, TimestampMs};
 
 use super::cause;
-use super::event::{Refusal, Reply, answer};
+use super::event::{ControllerReplySender, ControllerRequestError, answer};
 use crate::api;
 
 /// The largest number of requests in a batch.
@@ -19,21 +19,21 @@ const BYTES_MAX: usize = 1 << 20;
 const ENTRY_BYTES_MAX: usize = 64 << 20;
 
 /// What is known once a batch is committed.
-pub(super) struct Commit<'a> {
+pub(super) struct BatchCommit<'a> {
     /// The committed image.
     pub(super) image: &'a MetadataImage,
     /// The offset of the batch's entry, or of the image that it was decided on if it has no records.
     pub(super) offset: MetadataOffset,
     /// Whether no other controller can have become active by now.
-    pub(super) surely_leads: bool,
+    pub(super) has_leader_lease: bool,
 }
 
 /// Gets `None` if the batch is not committed, or this controller does not know whether it is.
-type Answer = Box<dyn FnOnce(Option<&Commit<'_>>) + Send>;
+type Answer = Box<dyn FnOnce(Option<&BatchCommit<'_>>) + Send>;
 
 /// What a batch needs before its requests can be answered.
 #[derive(Debug, PartialEq)]
-pub enum Needs {
+pub enum BatchRequirement {
     /// These records must be committed as one entry, at the offset for which the batch was opened.
     Commit(Vec<MetadataRecord>),
     /// The quorum must confirm that this controller is still active.
@@ -44,7 +44,7 @@ pub enum Needs {
 
 /// Why the records of a decision cannot be added to a batch.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Misfit {
+pub(super) enum BatchAppendError {
     /// The records do not fit the image that they were decided on, which is a mistake of the controller.
     #[error(transparent)]
     Image(#[from] ReplayError),
@@ -54,7 +54,7 @@ pub(super) enum Misfit {
 }
 
 /// A batch that requests are being added to, or that waits for its commit.
-pub struct Batch {
+pub struct DecisionBatch {
     base_offset: MetadataOffset,
     /// The offset at which the decisions so far take effect. Without records there is no entry.
     offset: MetadataOffset,
@@ -70,16 +70,16 @@ pub struct Batch {
     must_confirm: bool,
 }
 
-impl fmt::Debug for Batch {
+impl fmt::Debug for DecisionBatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Batch")
+        f.debug_struct("DecisionBatch")
             .field("offset", &self.offset)
             .field("answers", &self.answers.len())
             .finish_non_exhaustive()
     }
 }
 
-impl Batch {
+impl DecisionBatch {
     /// An empty batch. Its records will be committed at `offset`.
     pub(super) fn new(base: &MetadataImage, offset: MetadataOffset) -> Result<Self, ReplayError> {
         let (image, _) = replay(base, offset, &[])?;
@@ -105,7 +105,7 @@ impl Batch {
 
     /// Whether the batch takes another request.
     #[must_use]
-    pub fn has_room(&self) -> bool {
+    pub fn has_capacity(&self) -> bool {
         self.answers.len() < COUNT_MAX && self.bytes < BYTES_MAX
     }
 
@@ -121,26 +121,26 @@ impl Batch {
     /// Adds the records of one decision on a broker's request.
     ///
     /// # Errors
-    /// See [`Misfit`]. Nothing is added.
-    pub(super) fn record(&mut self, records: Vec<MetadataRecord>) -> Result<(), Misfit> {
+    /// See [`BatchAppendError`]. Nothing is added.
+    pub(super) fn record(&mut self, records: Vec<MetadataRecord>) -> Result<(), BatchAppendError> {
         self.record_for(records, v1::Cause::default())
     }
 
     /// Adds the records of one decision, and for whom or why it was made.
     ///
     /// # Errors
-    /// See [`Misfit`]. Nothing is added.
+    /// See [`BatchAppendError`]. Nothing is added.
     pub(super) fn record_for(
         &mut self,
         records: Vec<MetadataRecord>,
         cause: v1::Cause,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), BatchAppendError> {
         if records.is_empty() {
             return Ok(());
         }
         let bytes = api::bytes(&records);
         if self.bytes + bytes > ENTRY_BYTES_MAX {
-            return Err(Misfit::TooLarge(bytes));
+            return Err(BatchAppendError::TooLarge(bytes));
         }
         let replayed = replay_more(&self.image, &records);
         debug_assert!(
@@ -160,11 +160,14 @@ impl Batch {
     /// Answers a request once the batch is committed.
     pub(super) fn answer_at_commit<T: Send + 'static>(
         &mut self,
-        reply: Reply<T>,
-        make: impl FnOnce(&Commit<'_>) -> Result<T, Refusal> + Send + 'static,
+        reply: ControllerReplySender<T>,
+        make: impl FnOnce(&BatchCommit<'_>) -> Result<T, ControllerRequestError> + Send + 'static,
     ) {
         self.answers.push(Box::new(move |commit| {
-            answer(reply, commit.map_or(Err(Refusal::NotActive), make));
+            answer(
+                reply,
+                commit.map_or(Err(ControllerRequestError::NotActive), make),
+            );
         }));
     }
 
@@ -173,11 +176,11 @@ impl Batch {
     /// broker's registration.
     pub(super) fn refuse_at_commit<T: Send + 'static>(
         &mut self,
-        reply: Reply<T>,
-        refusal: Refusal,
+        reply: ControllerReplySender<T>,
+        error: ControllerRequestError,
     ) {
         self.must_confirm();
-        self.answer_at_commit(reply, |_commit| Err(refusal));
+        self.answer_at_commit(reply, |_commit| Err(error));
     }
 
     /// Notes that a broker registers in this batch. Returns whether it is the first time: the offset of the entry
@@ -205,16 +208,16 @@ impl Batch {
     }
 
     /// Ends the batch: no request is added any more.
-    pub(super) fn close(&mut self) -> Needs {
+    pub(super) fn close(&mut self) -> BatchRequirement {
         match std::mem::take(&mut self.records) {
-            records if !records.is_empty() => Needs::Commit(records),
-            _ if self.must_confirm => Needs::Confirmation,
-            _ => Needs::Nothing,
+            records if !records.is_empty() => BatchRequirement::Commit(records),
+            _ if self.must_confirm => BatchRequirement::Confirmation,
+            _ => BatchRequirement::Nothing,
         }
     }
 
     /// Answers all requests.
-    pub(super) fn settle(&mut self, commit: Option<&Commit<'_>>) {
+    pub(super) fn settle(&mut self, commit: Option<&BatchCommit<'_>>) {
         for answer in self.answers.drain(..) {
             answer(commit);
         }

@@ -35,7 +35,7 @@ pub(super) fn record(
     cause: v1::Cause,
     at_ms: TimestampMs,
 ) -> Option<MetadataRecord> {
-    let is_kept = RaudalVersion::of(after).keeps_causes();
+    let is_kept = RaudalVersion::of(after).has_cause_records();
     is_kept.then(|| v1::Cause { at_ms, ..cause }.into())
 }
 
@@ -44,19 +44,19 @@ mod tests {
     use metadata::feature::RAUDAL_VERSION;
     use metadata::{Kind, replay};
 
-    use super::super::batch::{Batch, Needs};
+    use super::super::batch::{BatchRequirement, DecisionBatch};
     use super::*;
 
     /// The kinds of records in an entry that sets the level.
     fn entry(level: i32) -> Vec<MetadataRecord> {
         let (image, _) = replay(&MetadataImage::empty(), 0, &[]).expect("empty");
-        let mut batch = Batch::new(&image, 1).expect("replays");
+        let mut batch = DecisionBatch::new(&image, 1).expect("replays");
         batch.set_time(77);
         let name = RAUDAL_VERSION.to_owned();
         let records = vec![v1::FeatureLevel { name, level }.into()];
         batch.record_for(records, of_reason("why")).expect("fits");
         match batch.close() {
-            Needs::Commit(records) => records,
+            BatchRequirement::Commit(records) => records,
             other => panic!("{other:?}"),
         }
     }

@@ -1,14 +1,14 @@
 //! What the engine wants to find out in the background.
 
 use config::Properties;
-use metadata::{BrokerRegistration, Listener};
+use metadata::{BrokerRegistration, RegisteredListener};
 use types::{BrokerEpoch, NodeId};
 
-use super::image_check::Comparison;
+use super::image_check::ImageComparison;
 
 /// A check that takes longer than a decision may.
 #[derive(Debug)]
-pub enum Check {
+pub enum BackgroundCheck {
     /// Whether the process of a broker without a connection still exists. If all of its addresses refuse connections
     /// within a session timeout, the engine must be told with [`Event::DialRefused`](super::Event::DialRefused).
     Process {
@@ -20,10 +20,10 @@ pub enum Check {
         addresses: Vec<String>,
     },
     /// Whether a broker holds the controller's metadata. The log says what came out.
-    Image(Comparison),
+    Image(ImageComparison),
 }
 
-impl Check {
+impl BackgroundCheck {
     /// The check of a broker's process. It must be reachable at the address of the listener
     /// `inter.broker.listener.name` of the controller's file if that is known, else at those of all its listeners.
     pub(super) fn of_process(broker: &BrokerRegistration, file: &Properties) -> Self {
@@ -33,7 +33,8 @@ impl Check {
             Some(listener) => std::slice::from_ref(listener),
             None => &*broker.listeners,
         };
-        let address = |listener: &Listener| format!("{}:{}", listener.host, listener.port);
+        let address =
+            |listener: &RegisteredListener| format!("{}:{}", listener.host, listener.port);
         Self::Process {
             broker: broker.id,
             epoch: broker.epoch,

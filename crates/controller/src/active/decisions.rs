@@ -5,89 +5,96 @@ use std::time::Duration;
 use metadata::PartitionRegistration;
 use protocol::ApiKey;
 use rand::RngExt;
-use rpc::alter_partitions::Proposals;
-use rpc::tell_logs::BrokerLogReport;
+use rpc::alter_partitions::IsrProposals;
+use rpc::log_reports::BrokerLogReport;
 use rpc::{
-    DirectoryAnswer, DirectoryAssignment, ForwardRequest, Forwarded, HeartbeatAnswer,
-    HeartbeatState, PartitionAnswer, PartitionRefusal, PartitionState, ProducerIdBlock,
-    QuorumDescription, Registered, Registration, ReplicaProgress,
+    AlterPartitionError, AlterPartitionOutcome, AssignDirectoryOutcome, DirectoryAssignment,
+    ForwardRequest, ForwardResult, HeartbeatResult, HeartbeatState, PartitionState,
+    ProducerIdBlock, QuorumStatus, RegistrationParams, RegistrationResult, ReplicaProgress,
 };
 use security::Principal;
 use security::quota::Kind;
 use types::{BrokerEpoch, DirectoryId, ErrorCode, NodeId, TimestampMs};
 
-use super::batch::{Batch, Misfit};
+use super::batch::{BatchAppendError, DecisionBatch};
 use super::cause;
-use super::check::Check;
-use super::engine::{Engine, fence, record};
-use super::event::{Event, Refusal, Reply, answer};
-use crate::api::{self, Allowance, RequestContext};
-use crate::decide::{self, HeartbeatRefusal, QuorumMember, RegistrationRefusal, Sender};
+use super::check::BackgroundCheck;
+use super::engine::{ControllerEngine, fence, record};
+use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestError, answer};
+use crate::api::{self, AdminRequestContext, ControllerMutationQuota};
+use crate::decide::{
+    self, BrokerHeartbeatError, BrokerRegistrationError, ProposingBroker, QuorumMember,
+};
 use crate::session::LastContact;
 
 /// When an event is decided.
 #[derive(Clone, Copy, Debug)]
-pub struct Now {
+pub struct DecisionTime {
     /// The monotonic time.
     pub monotonic: Duration,
     /// The wall-clock time. It is reported, and ends delegation tokens.
     pub wall_ms: TimestampMs,
 }
 
-impl Engine {
+impl ControllerEngine {
     /// Decides one event on the batch's image, which contains the decisions before it. Returns what to check in the
     /// background because of it.
-    pub fn decide(&mut self, batch: &mut Batch, event: Event, now: Now) -> Option<Check> {
+    pub fn decide(
+        &mut self,
+        batch: &mut DecisionBatch,
+        event: ControllerEvent,
+        now: DecisionTime,
+    ) -> Option<BackgroundCheck> {
         self.backlog.on_read();
         batch.set_time(now.wall_ms);
         self.remove_expired_tokens(batch, now);
         match event {
-            Event::Heartbeat {
+            ControllerEvent::Heartbeat {
                 broker,
                 epoch,
                 state,
                 reply,
             } => return self.on_heartbeat(batch, (broker, epoch), &state, reply, now),
-            Event::SessionBroken { broker, epoch } => {
+            ControllerEvent::SessionBroken { broker, epoch } => {
                 return self.on_session_broken(batch, broker, epoch);
             }
-            Event::DialRefused { broker, epoch } => {
+            ControllerEvent::DialRefused { broker, epoch } => {
                 if self.sessions.on_refused(broker, epoch, now.monotonic) {
                     let lost_at_ms = self.lost_at_ms.remove(&broker);
                     fence(batch, (broker, epoch), "its process is gone", lost_at_ms);
                 }
             }
-            Event::Register {
+            ControllerEvent::Register {
                 registration,
                 reply,
             } => self.on_register(batch, &registration, reply, now.monotonic),
-            Event::Forward {
+            ControllerEvent::Forward {
                 request,
                 quorum,
                 reply,
             } => self.on_forward(batch, request, &quorum, reply, now),
-            Event::AlterPartitions { proposals, reply } => {
+            ControllerEvent::AlterPartitions { proposals, reply } => {
                 match self.newest_proposals.have_overtaken(&proposals) {
-                    true => answer(reply, Err(Refusal::Busy)),
+                    true => answer(reply, Err(ControllerRequestError::Busy)),
                     false => on_alter_partitions(batch, &proposals, reply),
                 }
             }
-            Event::AssignDirectories {
+            ControllerEvent::AssignDirectories {
                 sender,
                 assignments,
                 reply,
             } => on_assign_directories(batch, sender, &assignments, reply),
-            Event::TellLogs {
+            ControllerEvent::TellLogs {
                 sender,
                 report,
                 reply,
-            } => self.on_tell_logs(batch, sender, report, reply),
-            Event::AllocateProducerIds {
+            } => self.on_replica_log_report(batch, sender, report, reply),
+            ControllerEvent::AllocateProducerIds {
                 broker,
                 epoch,
                 reply,
             } => on_allocate_producer_ids(batch, broker, epoch, reply),
-            Event::DescribeQuorum { controllers, reply } => {
+            ControllerEvent::DescribeQuorum { controllers, reply } => {
                 self.on_describe_quorum(batch, controllers, reply);
             }
         }
@@ -95,7 +102,7 @@ impl Engine {
     }
 
     /// Heartbeats come all the time, so this needs no timer.
-    fn remove_expired_tokens(&mut self, batch: &mut Batch, now: Now) {
+    fn remove_expired_tokens(&mut self, batch: &mut DecisionBatch, now: DecisionTime) {
         if now.monotonic < self.next_tokens || batch.image().token_count() == 0 {
             return;
         }
@@ -111,9 +118,9 @@ impl Engine {
 
     fn on_register(
         &self,
-        batch: &mut Batch,
-        registration: &Registration,
-        reply: Reply<Registered>,
+        batch: &mut DecisionBatch,
+        registration: &RegistrationParams,
+        reply: ControllerReplySender<RegistrationResult>,
         now: Duration,
     ) {
         let broker = registration.broker_id;
@@ -123,7 +130,7 @@ impl Engine {
             return;
         }
         if !batch.register(broker) {
-            return answer(reply, Err(Refusal::Busy));
+            return answer(reply, Err(ControllerRequestError::Busy));
         }
         let known = batch.image().broker(broker);
         let has_its_disk = known.is_some_and(|known| {
@@ -141,11 +148,11 @@ impl Engine {
         batch.must_confirm();
         batch.answer_at_commit(reply, move |commit| {
             let broker_epoch = match decision.response {
-                decide::Registered::Already(epoch) => epoch,
-                decide::Registered::AtCommit => BrokerEpoch(commit.offset),
+                decide::RegistrationEpoch::Already(epoch) => epoch,
+                decide::RegistrationEpoch::AtCommit => BrokerEpoch(commit.offset),
             };
             tracing::info!(%broker, %broker_epoch, "broker registered");
-            Ok(Registered {
+            Ok(RegistrationResult {
                 broker_epoch,
                 cluster_id: commit.image.cluster_id().unwrap_or_default().to_owned(),
             })
@@ -154,12 +161,12 @@ impl Engine {
 
     fn on_heartbeat(
         &mut self,
-        batch: &mut Batch,
+        batch: &mut DecisionBatch,
         (broker, epoch): (NodeId, BrokerEpoch),
         state: &HeartbeatState,
-        reply: Reply<HeartbeatAnswer>,
-        now: Now,
-    ) -> Option<Check> {
+        reply: ControllerReplySender<HeartbeatResult>,
+        now: DecisionTime,
+    ) -> Option<BackgroundCheck> {
         let decision = match decide::heartbeat(batch.image(), broker, epoch, state) {
             Ok(decision) => decision,
             Err(refusal) => {
@@ -178,7 +185,7 @@ impl Engine {
         let comparison = state
             .image_hash
             .and_then(|theirs| self.image_check.begin(broker, theirs, now));
-        let check = comparison.map(Check::Image);
+        let check = comparison.map(BackgroundCheck::Image);
         let reason = match state.want_fence {
             true => "it requested fencing because its disk is full",
             false => "",
@@ -194,14 +201,19 @@ impl Engine {
         response.session_timeout = Some(self.config.session_timeout);
         batch.answer_at_commit(reply, move |commit| {
             // If this node certainly leads, the broker may rely on its metadata for another session timeout.
-            response.proven_offset = commit.surely_leads.then_some(commit.offset);
+            response.proven_offset = commit.has_leader_lease.then_some(commit.offset);
             Ok(response)
         });
         check
     }
 
     /// Whether all other live brokers know the new leaders of the partitions that the stopping broker led.
-    fn have_seen_leave(&mut self, batch: &Batch, broker: NodeId, epoch: BrokerEpoch) -> bool {
+    fn have_seen_leave(
+        &mut self,
+        batch: &DecisionBatch,
+        broker: NodeId,
+        epoch: BrokerEpoch,
+    ) -> bool {
         let image = batch.image();
         let others = image
             .brokers()
@@ -213,29 +225,29 @@ impl Engine {
 
     fn on_session_broken(
         &mut self,
-        batch: &Batch,
+        batch: &DecisionBatch,
         broker: NodeId,
         epoch: BrokerEpoch,
-    ) -> Option<Check> {
+    ) -> Option<BackgroundCheck> {
         if !self.sessions.on_broken(broker, epoch) {
             return None;
         }
         self.lost_at_ms.entry(broker).or_insert(batch.wall_ms());
         let registered = batch.image().broker(broker).filter(|it| it.epoch == epoch);
-        registered.map(|it| Check::of_process(it, &self.config.settings.file))
+        registered.map(|it| BackgroundCheck::of_process(it, &self.config.settings.file))
     }
 
     fn on_forward(
         &mut self,
-        batch: &mut Batch,
+        batch: &mut DecisionBatch,
         request: ForwardRequest,
         quorum: &[QuorumMember],
-        reply: Reply<Forwarded>,
-        now: Now,
+        reply: ControllerReplySender<ForwardResult>,
+        now: DecisionTime,
     ) {
         let Some(key) = ApiKey::from_wire(request.api_key) else {
             let message = format!("unknown API key {}", request.api_key);
-            return answer(reply, Err(Refusal::Invalid(message)));
+            return answer(reply, Err(ControllerRequestError::Invalid(message)));
         };
         // What brokers ask for themselves has no user, and no quota.
         let user = Principal::parse(&request.principal);
@@ -245,7 +257,7 @@ impl Engine {
             .and_then(|user| quotas.of_client(Kind::Mutations, user.name(), &request.client_id));
         let principal = user.unwrap_or_else(Principal::anonymous);
         let saved = self.config.settings.mutations_saved_seconds;
-        let context = RequestContext {
+        let context = AdminRequestContext {
             settings: &self.config.settings,
             controller: self.node_id,
             quorum,
@@ -254,7 +266,7 @@ impl Engine {
             seed: self.random.random(),
             principal: &principal,
             now_ms: now.wall_ms,
-            allowance: share.as_ref().map(|share| Allowance {
+            mutation_quota: share.as_ref().map(|share| ControllerMutationQuota {
                 bucket: self
                     .mutations
                     .bucket(Kind::Mutations, share, now.monotonic, saved),
@@ -267,7 +279,12 @@ impl Engine {
         let (version, body) = (request.api_version, request.body);
         let evaluated = match api::evaluate(batch.image(), &context, key, version, body) {
             Ok(evaluated) => evaluated,
-            Err(error) => return answer(reply, Err(Refusal::Invalid(error.to_string()))),
+            Err(error) => {
+                return answer(
+                    reply,
+                    Err(ControllerRequestError::Invalid(error.to_string())),
+                );
+            }
         };
         if let (Some(share), Some(used)) = (&share, evaluated.allowance) {
             let now = now.monotonic;
@@ -279,22 +296,22 @@ impl Engine {
         }
         batch.must_confirm();
         batch.answer_at_commit(reply, move |commit| {
-            Ok(Forwarded {
+            Ok(ForwardResult {
                 body: evaluated.response,
                 metadata_offset: commit.offset,
             })
         });
     }
 
-    fn on_tell_logs(
+    fn on_replica_log_report(
         &mut self,
-        batch: &mut Batch,
-        sender: Sender,
+        batch: &mut DecisionBatch,
+        sender: ProposingBroker,
         report: BrokerLogReport,
-        reply: Reply<Vec<String>>,
+        reply: ControllerReplySender<Vec<String>>,
     ) {
-        if let Err(refusal) = decide::registered_as(batch.image(), sender.broker, sender.epoch) {
-            return batch.refuse_at_commit(reply, heartbeat_refused(&refusal));
+        if let Err(error) = decide::registered_as(batch.image(), sender.broker, sender.epoch) {
+            return batch.refuse_at_commit(reply, heartbeat_refused(&error));
         }
         self.recovery.on_report(batch.image(), sender, report);
         answer(reply, Ok(self.recovery.blockers().to_vec()));
@@ -302,9 +319,9 @@ impl Engine {
 
     fn on_describe_quorum(
         &self,
-        batch: &mut Batch,
-        mut description: QuorumDescription,
-        reply: Reply<QuorumDescription>,
+        batch: &mut DecisionBatch,
+        mut description: QuorumStatus,
+        reply: ControllerReplySender<QuorumStatus>,
     ) {
         let controllers = description.voters.iter().chain(&description.observers);
         let controllers: Vec<_> = controllers.map(|it| it.node_id).collect();
@@ -335,11 +352,11 @@ impl Engine {
 }
 
 fn on_alter_partitions(
-    batch: &mut Batch,
-    proposals: &Proposals,
-    reply: Reply<Vec<PartitionAnswer>>,
+    batch: &mut DecisionBatch,
+    proposals: &IsrProposals,
+    reply: ControllerReplySender<Vec<AlterPartitionOutcome>>,
 ) {
-    let sender = Sender {
+    let sender = ProposingBroker {
         broker: proposals.broker,
         epoch: proposals.broker_epoch,
     };
@@ -363,7 +380,9 @@ fn on_alter_partitions(
             answer?;
             // Later requests of the batch may have changed or removed the partition.
             let partition = commit.image.partition(topic_id, index);
-            partition.map_or(Err(PartitionRefusal::UnknownTopicId), |p| Ok(state_of(p)))
+            partition.map_or(Err(AlterPartitionError::UnknownTopicId), |p| {
+                Ok(state_of(p))
+            })
         });
         Ok(answers.collect())
     });
@@ -381,10 +400,10 @@ fn state_of(partition: &PartitionRegistration) -> PartitionState {
 }
 
 fn on_assign_directories(
-    batch: &mut Batch,
-    sender: Sender,
+    batch: &mut DecisionBatch,
+    sender: ProposingBroker,
     assignments: &[DirectoryAssignment],
-    reply: Reply<Vec<DirectoryAnswer>>,
+    reply: ControllerReplySender<Vec<AssignDirectoryOutcome>>,
 ) {
     let decision = match decide::assign_directories(batch.image(), sender, assignments) {
         Ok(decision) => decision,
@@ -397,10 +416,10 @@ fn on_assign_directories(
 }
 
 fn on_allocate_producer_ids(
-    batch: &mut Batch,
+    batch: &mut DecisionBatch,
     broker: NodeId,
     epoch: BrokerEpoch,
-    reply: Reply<ProducerIdBlock>,
+    reply: ControllerReplySender<ProducerIdBlock>,
 ) {
     let decision = match decide::allocate_producer_ids(batch.image(), broker, epoch) {
         Ok(decision) => decision,
@@ -412,56 +431,58 @@ fn on_allocate_producer_ids(
     batch.answer_at_commit(reply, move |_commit| Ok(decision.response));
 }
 
-fn registration_refused(refusal: &RegistrationRefusal) -> Refusal {
-    let code = match refusal {
-        RegistrationRefusal::ClusterId { .. } => ErrorCode::InconsistentClusterId,
-        RegistrationRefusal::Duplicate => ErrorCode::DuplicateBrokerRegistration,
-        RegistrationRefusal::Feature { .. } => ErrorCode::UnsupportedVersion,
-        RegistrationRefusal::Invalid(_) => ErrorCode::InvalidRegistration,
+fn registration_refused(error: &BrokerRegistrationError) -> ControllerRequestError {
+    let code = match error {
+        BrokerRegistrationError::ClusterId { .. } => ErrorCode::InconsistentClusterId,
+        BrokerRegistrationError::Duplicate => ErrorCode::DuplicateBrokerRegistration,
+        BrokerRegistrationError::Feature { .. } => ErrorCode::UnsupportedVersion,
+        BrokerRegistrationError::Invalid(_) => ErrorCode::InvalidRegistration,
     };
-    Refusal::code(code, refusal)
+    ControllerRequestError::code(code, error)
 }
 
-fn heartbeat_refused(refusal: &HeartbeatRefusal) -> Refusal {
-    let code = match refusal {
-        HeartbeatRefusal::NotRegistered(_) => ErrorCode::BrokerIdNotRegistered,
-        HeartbeatRefusal::Restored(_) | HeartbeatRefusal::StaleEpoch { .. } => {
+fn heartbeat_refused(error: &BrokerHeartbeatError) -> ControllerRequestError {
+    let code = match error {
+        BrokerHeartbeatError::NotRegistered(_) => ErrorCode::BrokerIdNotRegistered,
+        BrokerHeartbeatError::Restored(_) | BrokerHeartbeatError::StaleEpoch { .. } => {
             ErrorCode::StaleBrokerEpoch
         }
     };
-    Refusal::code(code, refusal)
+    ControllerRequestError::code(code, error)
 }
 
 /// The answer if the records of a decision cannot be added to the batch. Records that do not fit the image are a
 /// mistake of the controller; too many bytes are a mistake of the request. Only this request fails.
-fn not_recorded(error: &Misfit) -> Refusal {
+fn not_recorded(error: &BatchAppendError) -> ControllerRequestError {
     let code = match error {
-        Misfit::Image(error) => {
+        BatchAppendError::Image(error) => {
             tracing::error!(
                 %error,
                 "a decision cannot be applied to the metadata image it was made on"
             );
             ErrorCode::UnknownServerError
         }
-        Misfit::TooLarge(_) => ErrorCode::PolicyViolation,
+        BatchAppendError::TooLarge(_) => ErrorCode::PolicyViolation,
     };
-    Refusal::code(code, error)
+    ControllerRequestError::code(code, error)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::batch::{Commit, Needs};
+    use super::super::batch::{BatchCommit, BatchRequirement};
     use super::super::event::reply;
     use super::*;
     use crate::decide::testing::Cluster;
 
     /// The answer that a former process of broker 1 gets to its proposals. It must not get one before the quorum has
     /// confirmed that this controller is still active.
-    fn told(commit: Option<&Commit<'_>>) -> Result<Vec<PartitionAnswer>, Refusal> {
+    fn told(
+        commit: Option<&BatchCommit<'_>>,
+    ) -> Result<Vec<AlterPartitionOutcome>, ControllerRequestError> {
         let cluster = Cluster::of(1);
         let offset = cluster.image.offset();
-        let mut batch = Batch::new(&cluster.image, offset + 1).expect("replays");
-        let proposals = Proposals {
+        let mut batch = DecisionBatch::new(&cluster.image, offset + 1).expect("replays");
+        let proposals = IsrProposals {
             broker: NodeId(1),
             broker_epoch: BrokerEpoch(0),
             number: 1,
@@ -469,7 +490,7 @@ mod tests {
         };
         let (reply, mut answered) = reply();
         on_alter_partitions(&mut batch, &proposals, reply);
-        assert_eq!(batch.close(), Needs::Confirmation);
+        assert_eq!(batch.close(), BatchRequirement::Confirmation);
         assert!(
             answered.try_recv().is_err(),
             "the quorum has not confirmed it yet"
@@ -480,16 +501,16 @@ mod tests {
 
     #[test]
     fn a_broker_is_turned_away_only_by_a_controller_that_is_surely_active() {
-        assert_eq!(told(None), Err(Refusal::NotActive));
-        let commit = Commit {
+        assert_eq!(told(None), Err(ControllerRequestError::NotActive));
+        let commit = BatchCommit {
             image: &Cluster::of(1).image,
             offset: 0,
-            surely_leads: true,
+            has_leader_lease: true,
         };
         let refused = told(Some(&commit)).expect_err("a former process");
         assert!(matches!(
             refused,
-            Refusal::Code {
+            ControllerRequestError::Code {
                 code: ErrorCode::StaleBrokerEpoch,
                 ..
             }

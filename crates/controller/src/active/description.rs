@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use rpc::transport::host_and_port;
-use rpc::{QuorumDescription, ReplicaProgress};
+use rpc::{QuorumStatus, ReplicaProgress};
 use types::TimestampMs;
 
-use crate::quorum::{MemberState, Quorum};
+use crate::quorum::{MemberState, QuorumNode};
 
 /// Describes the controllers at this wall-clock time. What else belongs to a description is the engine's to say.
-pub(super) fn describe_controllers(quorum: &Quorum, now: TimestampMs) -> QuorumDescription {
+pub(super) fn describe_controllers(quorum: &QuorumNode, now: TimestampMs) -> QuorumStatus {
     let replica = |member: MemberState| {
         let wall = |ago: Option<Duration>| {
             let ago = ago.map(|ago| TimestampMs::try_from(ago.as_millis()).unwrap_or(now));
@@ -26,7 +26,7 @@ pub(super) fn describe_controllers(quorum: &Quorum, now: TimestampMs) -> QuorumD
     };
     let members = quorum.members();
     let (voters, learners): (Vec<_>, Vec<_>) = members.into_iter().partition(|m| m.is_voter);
-    QuorumDescription {
+    QuorumStatus {
         leader_id: quorum.node_id(),
         leader_epoch: -1,
         high_watermark: -1,

@@ -18,25 +18,27 @@ use metadata::recovery::LOSSLESS_REASON;
 use metadata::{MetadataImage, MetadataOffset, MetadataRecord, ReplayError, v1};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use security::quota::Meters;
+use security::quota::QuotaBuckets;
 use types::{BrokerEpoch, NodeId, TimestampMs};
 
-use super::backlog::Backlog;
-use super::batch::{Batch, Commit, Needs};
+use super::backlog::MailboxBacklog;
+use super::batch::{BatchCommit, BatchRequirement, DecisionBatch};
 use super::cause;
-use super::check::Check;
+use super::check::BackgroundCheck;
 use super::image_check::ImageCheck;
 use super::proposals::NewestProposals;
 use super::recovery::RecoverySchedule;
-use super::upkeep::Upkeep;
-use crate::decide::{self, Activation, ActivationError, Decision, Settings};
-use crate::session::SessionTable;
+use super::upkeep::UpkeepSchedule;
+use crate::decide::{
+    self, ActivationError, ControllerActivation, ControllerResult, ControllerSettings,
+};
+use crate::session::BrokerSessionTable;
 
 /// The configuration of the engine.
 #[derive(Debug, Clone)]
 pub struct EngineConfig {
     /// The configuration that decisions depend on.
-    pub settings: Settings,
+    pub settings: ControllerSettings,
     /// The id of the cluster that this node was formatted for.
     pub cluster_id: Option<String>,
     /// The id for the new cluster, if this node founds one.
@@ -47,17 +49,17 @@ pub struct EngineConfig {
 
 /// Decides what the active controller decides. Times are monotonic.
 #[derive(Debug)]
-pub struct Engine {
+pub struct ControllerEngine {
     pub(super) node_id: NodeId,
     pub(super) config: EngineConfig,
     pub(super) random: StdRng,
-    pub(super) backlog: Backlog,
-    pub(super) sessions: SessionTable,
-    upkeep: Upkeep,
+    pub(super) backlog: MailboxBacklog,
+    pub(super) sessions: BrokerSessionTable,
+    upkeep: UpkeepSchedule,
     pub(super) image_check: ImageCheck,
     pub(super) newest_proposals: NewestProposals,
     /// What clients have used of their quotas for changes of the cluster.
-    pub(super) mutations: Meters,
+    pub(super) mutations: QuotaBuckets,
     /// When expired delegation tokens are looked for.
     pub(super) next_tokens: Duration,
     pub(super) recovery: RecoverySchedule,
@@ -65,19 +67,19 @@ pub struct Engine {
     pub(super) lost_at_ms: BTreeMap<NodeId, TimestampMs>,
 }
 
-impl Engine {
+impl ControllerEngine {
     /// An engine that waits for its first term. The same seed and the same events give the same decisions.
     #[must_use]
     pub fn new(node_id: NodeId, config: EngineConfig, seed: [u8; 32], now: Duration) -> Self {
         Self {
             node_id,
             random: StdRng::from_seed(seed),
-            backlog: Backlog::default(),
-            sessions: SessionTable::new(config.session_timeout),
-            upkeep: Upkeep::begin(&config.settings.elections, now),
+            backlog: MailboxBacklog::default(),
+            sessions: BrokerSessionTable::new(config.session_timeout),
+            upkeep: UpkeepSchedule::begin(&config.settings.elections, now),
             image_check: ImageCheck::default(),
             newest_proposals: NewestProposals::default(),
-            mutations: Meters::default(),
+            mutations: QuotaBuckets::default(),
             next_tokens: now,
             recovery: RecoverySchedule::begin(now),
             lost_at_ms: BTreeMap::new(),
@@ -93,7 +95,7 @@ impl Engine {
     pub fn activate(
         &mut self,
         image: &MetadataImage,
-    ) -> Result<Decision<Activation>, ActivationError> {
+    ) -> Result<ControllerResult<ControllerActivation>, ActivationError> {
         let config = &self.config;
         let new_cluster_id = config.new_cluster_id.as_deref();
         let new_cluster_id = new_cluster_id.filter(|_| image.cluster_id().is_none());
@@ -109,16 +111,16 @@ impl Engine {
 
     /// The records of the activation are committed. Returns the brokers whose processes are to be checked: one that
     /// died together with the former controller should be fenced before its session times out.
-    pub fn begin_term(&mut self, image: &MetadataImage, now: Duration) -> Vec<Check> {
+    pub fn begin_term(&mut self, image: &MetadataImage, now: Duration) -> Vec<BackgroundCheck> {
         let brokers = image.brokers().map(|broker| (broker.id, broker.epoch));
         self.sessions.begin(brokers, now);
-        self.upkeep = Upkeep::begin(&self.config.settings.elections, now);
+        self.upkeep = UpkeepSchedule::begin(&self.config.settings.elections, now);
         self.recovery = RecoverySchedule::begin(now);
         self.lost_at_ms.clear();
         let file = &self.config.settings.file;
         let check = image
             .brokers()
-            .map(|broker| Check::of_process(broker, file));
+            .map(|broker| BackgroundCheck::of_process(broker, file));
         check.collect()
     }
 
@@ -155,16 +157,21 @@ impl Engine {
         offset: MetadataOffset,
         waiting_count: usize,
         now: Duration,
-    ) -> Result<Option<Batch>, ReplayError> {
+    ) -> Result<Option<DecisionBatch>, ReplayError> {
         if offset != image.offset() + 1 {
             return Ok(None);
         }
         self.backlog.on_waiting(waiting_count, now);
-        Batch::new(image, offset).map(Some)
+        DecisionBatch::new(image, offset).map(Some)
     }
 
     /// Ends a batch: fences silent brokers and adds the upkeep that is due. `has_read_all`: no heartbeat waits.
-    pub fn close_batch(&mut self, batch: &mut Batch, has_read_all: bool, now: Duration) -> Needs {
+    pub fn close_batch(
+        &mut self,
+        batch: &mut DecisionBatch,
+        has_read_all: bool,
+        now: Duration,
+    ) -> BatchRequirement {
         // Waiting events may contain heartbeats, so only the time up to which they were read counts.
         let heard_up_to = match has_read_all {
             true => now,
@@ -180,20 +187,20 @@ impl Engine {
         batch.close()
     }
 
-    /// What a batch needed is there. Answers its requests. `surely_leads`: no other controller can have become active
+    /// What a batch needed is there. Answers its requests. `has_leader_lease`: no other controller can have become active
     /// by now, so that brokers may rely on their metadata for another session timeout.
     pub fn on_committed(
         &mut self,
-        mut batch: Batch,
+        mut batch: DecisionBatch,
         image: &Arc<MetadataImage>,
-        surely_leads: bool,
+        has_leader_lease: bool,
         now: Duration,
     ) {
         self.image_check.on_image(image);
-        let commit = Commit {
+        let commit = BatchCommit {
             image,
             offset: batch.offset(),
-            surely_leads,
+            has_leader_lease,
         };
         batch.settle(Some(&commit));
         for broker in batch.registered {
@@ -208,12 +215,12 @@ impl Engine {
 
     /// A batch is not committed, or this controller does not know whether it is. Its requesters are told that this
     /// controller is not active.
-    pub fn on_lost(&mut self, mut batch: Batch) {
+    pub fn on_lost(&mut self, mut batch: DecisionBatch) {
         batch.settle(None);
     }
 
     /// Makes the decisions that no request asks for: moves, grows and elects what is due.
-    fn run_upkeep(&mut self, batch: &mut Batch, now: Duration) {
+    fn run_upkeep(&mut self, batch: &mut DecisionBatch, now: Duration) {
         let round = self.recovery.run(batch.image(), &self.config.settings, now);
         record(batch, round.lossless, LOSSLESS_REASON);
         for (election, offset) in round.lossy {
@@ -249,7 +256,7 @@ impl Engine {
 }
 
 /// Adds a decision that answers no request.
-pub(super) fn record(batch: &mut Batch, records: Vec<MetadataRecord>, what: &str) {
+pub(super) fn record(batch: &mut DecisionBatch, records: Vec<MetadataRecord>, what: &str) {
     if let Err(error) = batch.record_for(records, cause::of_reason(what)) {
         tracing::error!(
             %error,
@@ -261,7 +268,7 @@ pub(super) fn record(batch: &mut Batch, records: Vec<MetadataRecord>, what: &str
 
 /// Fences a broker, unless its registration was replaced or removed.
 pub(super) fn fence(
-    batch: &mut Batch,
+    batch: &mut DecisionBatch,
     (broker, epoch): (NodeId, BrokerEpoch),
     why: &'static str,
     lost_at_ms: Option<TimestampMs>,
@@ -282,34 +289,34 @@ pub(super) fn fence(
         Ok(()) if is_leaving => tracing::info!(%broker, %epoch, "broker has shut down"),
         Ok(()) => tracing::warn!(%broker, %epoch, why, "broker fenced"),
         Err(error) => {
-            tracing::error!(%broker, %error, "fencing cannot be applied to the metadata image")
+            tracing::error!(%broker, %error, "fencing cannot be applied to the metadata image");
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::decisions::Now;
-    use super::super::event::{Event, Refusal, reply};
+    use super::super::decisions::DecisionTime;
+    use super::super::event::{ControllerEvent, ControllerRequestError, reply};
     use super::*;
     use crate::decide::testing::{CONTROLLER, Cluster, registration};
 
     const SESSION: Duration = Duration::from_secs(9);
 
     /// An engine that has just begun its term.
-    fn engine(cluster: &Cluster) -> Engine {
+    fn engine(cluster: &Cluster) -> ControllerEngine {
         let config = EngineConfig {
             settings: cluster.settings.clone(),
             cluster_id: None,
             new_cluster_id: None,
             session_timeout: SESSION,
         };
-        let mut engine = Engine::new(CONTROLLER, config, [1; 32], Duration::ZERO);
+        let mut engine = ControllerEngine::new(CONTROLLER, config, [1; 32], Duration::ZERO);
         engine.begin_term(&cluster.image, Duration::ZERO);
         engine
     }
 
-    fn open(engine: &mut Engine, cluster: &Cluster, now: Duration) -> Batch {
+    fn open(engine: &mut ControllerEngine, cluster: &Cluster, now: Duration) -> DecisionBatch {
         let offset = cluster.image.offset() + 1;
         let opened = engine.open_batch(&cluster.image, offset, 2, now);
         opened.expect("replays").expect("everything is applied")
@@ -328,7 +335,7 @@ mod tests {
         let mut cluster = Cluster::empty();
         let mut engine = engine(&cluster);
         let mut batch = open(&mut engine, &cluster, Duration::ZERO);
-        let now = Now {
+        let now = DecisionTime {
             monotonic: Duration::ZERO,
             wall_ms: 0,
         };
@@ -336,7 +343,7 @@ mod tests {
         for _process in 0..2 {
             let (reply, response) = reply();
             let registration = Box::new(registration(1));
-            let event = Event::Register {
+            let event = ControllerEvent::Register {
                 registration,
                 reply,
             };
@@ -345,9 +352,11 @@ mod tests {
         }
         assert_eq!(
             responses[1].try_recv().expect("answered"),
-            Err(Refusal::Busy)
+            Err(ControllerRequestError::Busy)
         );
-        let Needs::Commit(records) = engine.close_batch(&mut batch, true, Duration::ZERO) else {
+        let BatchRequirement::Commit(records) =
+            engine.close_batch(&mut batch, true, Duration::ZERO)
+        else {
             panic!("a registration is recorded");
         };
         assert!(responses[0].try_recv().is_err(), "not committed yet");
@@ -367,7 +376,7 @@ mod tests {
             let mut batch = open(&mut engine, &cluster, SESSION);
             engine.on_stall(stall, SESSION);
             let needs = engine.close_batch(&mut batch, true, SESSION);
-            assert_ne!(needs, Needs::Confirmation);
+            assert_ne!(needs, BatchRequirement::Confirmation);
             batch.image().broker(NodeId(1)).is_some_and(|it| it.fenced)
         };
         assert!(fences(Duration::ZERO));

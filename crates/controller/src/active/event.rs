@@ -1,36 +1,37 @@
 //! What the engine is told, and the ways back to those who ask.
 
-use rpc::alter_partitions::Proposals;
-use rpc::tell_logs::BrokerLogReport;
+use rpc::alter_partitions::IsrProposals;
+use rpc::log_reports::BrokerLogReport;
 use rpc::{
-    DirectoryAnswer, DirectoryAssignment, ForwardRequest, Forwarded, HeartbeatAnswer,
-    HeartbeatState, PartitionAnswer, ProducerIdBlock, QuorumDescription, Registered, Registration,
+    AlterPartitionOutcome, AssignDirectoryOutcome, DirectoryAssignment, ForwardRequest,
+    ForwardResult, HeartbeatResult, HeartbeatState, ProducerIdBlock, QuorumStatus,
+    RegistrationParams, RegistrationResult,
 };
 use tokio::sync::oneshot;
 use types::{BrokerEpoch, ErrorCode, NodeId};
 
-use crate::decide::{QuorumMember, Sender};
+use crate::decide::{ProposingBroker, QuorumMember};
 
 /// Takes the response. It is dropped without one only if the controller has ended.
-pub type Reply<T> = oneshot::Sender<Result<T, Refusal>>;
+pub type ControllerReplySender<T> = oneshot::Sender<Result<T, ControllerRequestError>>;
 /// Where the response arrives. Needs no runtime. If it is dropped, the engine can see that the requester has gone.
-pub type Response<T> = oneshot::Receiver<Result<T, Refusal>>;
+pub type ControllerReplyFuture<T> = oneshot::Receiver<Result<T, ControllerRequestError>>;
 
 /// The way back to one requester.
 #[must_use]
-pub fn reply<T>() -> (Reply<T>, Response<T>) {
+pub fn reply<T>() -> (ControllerReplySender<T>, ControllerReplyFuture<T>) {
     oneshot::channel()
 }
 
 /// A request, or news that need no response.
 #[derive(Debug)]
-pub enum Event {
+pub enum ControllerEvent {
     /// A broker wants to register.
     Register {
         /// What it says of itself.
-        registration: Box<Registration>,
+        registration: Box<RegistrationParams>,
         /// The way back.
-        reply: Reply<Registered>,
+        reply: ControllerReplySender<RegistrationResult>,
     },
     /// A broker is alive.
     Heartbeat {
@@ -41,7 +42,7 @@ pub enum Event {
         /// What it reports.
         state: HeartbeatState,
         /// The way back.
-        reply: Reply<HeartbeatAnswer>,
+        reply: ControllerReplySender<HeartbeatResult>,
     },
     /// A broker's heartbeat stream has ended.
     SessionBroken {
@@ -64,32 +65,32 @@ pub enum Event {
         /// All controllers, if the request needs them.
         quorum: Vec<QuorumMember>,
         /// The way back.
-        reply: Reply<Forwarded>,
+        reply: ControllerReplySender<ForwardResult>,
     },
     /// A leader proposes the ISRs of its partitions.
     AlterPartitions {
         /// One for each partition.
-        proposals: Proposals,
+        proposals: IsrProposals,
         /// The way back.
-        reply: Reply<Vec<PartitionAnswer>>,
+        reply: ControllerReplySender<Vec<AlterPartitionOutcome>>,
     },
     /// A broker reports the log directories of its replicas.
     AssignDirectories {
         /// The broker.
-        sender: Sender,
+        sender: ProposingBroker,
         /// One for each replica.
         assignments: Vec<DirectoryAssignment>,
         /// The way back.
-        reply: Reply<Vec<DirectoryAnswer>>,
+        reply: ControllerReplySender<Vec<AssignDirectoryOutcome>>,
     },
     /// A broker reports its logs of partitions that lack a complete replica.
     TellLogs {
         /// The broker.
-        sender: Sender,
+        sender: ProposingBroker,
         /// Its logs and its recovery state.
         report: BrokerLogReport,
         /// Receives the reasons why partitions stay offline.
-        reply: Reply<Vec<String>>,
+        reply: ControllerReplySender<Vec<String>>,
     },
     /// A broker needs producer ids.
     AllocateProducerIds {
@@ -98,42 +99,45 @@ pub enum Event {
         /// The epoch of its registration.
         epoch: BrokerEpoch,
         /// The way back.
-        reply: Reply<ProducerIdBlock>,
+        reply: ControllerReplySender<ProducerIdBlock>,
     },
     /// A request for a description of the quorum.
     DescribeQuorum {
         /// The controllers. The engine adds the brokers, its epoch and the high watermark.
-        controllers: QuorumDescription,
+        controllers: QuorumStatus,
         /// The way back.
-        reply: Reply<QuorumDescription>,
+        reply: ControllerReplySender<QuorumStatus>,
     },
 }
 
-impl Event {
+impl ControllerEvent {
     /// Answers with a refusal, if the event expects a response.
-    pub fn refuse(self, refusal: Refusal) {
+    pub fn refuse(self, error: ControllerRequestError) {
         match self {
-            Self::Register { reply, .. } => answer(reply, Err(refusal)),
-            Self::Heartbeat { reply, .. } => answer(reply, Err(refusal)),
-            Self::Forward { reply, .. } => answer(reply, Err(refusal)),
-            Self::AlterPartitions { reply, .. } => answer(reply, Err(refusal)),
-            Self::AssignDirectories { reply, .. } => answer(reply, Err(refusal)),
-            Self::TellLogs { reply, .. } => answer(reply, Err(refusal)),
-            Self::AllocateProducerIds { reply, .. } => answer(reply, Err(refusal)),
-            Self::DescribeQuorum { reply, .. } => answer(reply, Err(refusal)),
+            Self::Register { reply, .. } => answer(reply, Err(error)),
+            Self::Heartbeat { reply, .. } => answer(reply, Err(error)),
+            Self::Forward { reply, .. } => answer(reply, Err(error)),
+            Self::AlterPartitions { reply, .. } => answer(reply, Err(error)),
+            Self::AssignDirectories { reply, .. } => answer(reply, Err(error)),
+            Self::TellLogs { reply, .. } => answer(reply, Err(error)),
+            Self::AllocateProducerIds { reply, .. } => answer(reply, Err(error)),
+            Self::DescribeQuorum { reply, .. } => answer(reply, Err(error)),
             Self::SessionBroken { .. } | Self::DialRefused { .. } => {}
         }
     }
 }
 
 /// Sends a response. The requester may have gone, which does not matter.
-pub(super) fn answer<T>(reply: Reply<T>, result: Result<T, Refusal>) {
+pub(super) fn answer<T>(
+    reply: ControllerReplySender<T>,
+    result: Result<T, ControllerRequestError>,
+) {
     let _asker_is_there = reply.send(result).is_ok();
 }
 
 /// Why a request was not carried out.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum ControllerRequestError {
     /// This controller is not active, or was replaced in the meantime.
     #[error("this is not the active controller")]
     NotActive,
@@ -153,7 +157,7 @@ pub enum Refusal {
     },
 }
 
-impl Refusal {
+impl ControllerRequestError {
     pub(super) fn code(code: ErrorCode, error: &dyn std::error::Error) -> Self {
         Self::Code {
             code,

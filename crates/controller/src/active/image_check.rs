@@ -52,7 +52,7 @@ impl ImageCheck {
         broker: NodeId,
         theirs: ImageHash,
         now: Duration,
-    ) -> Option<Comparison> {
+    ) -> Option<ImageComparison> {
         let image = self.at(theirs.offset)?;
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let pause = PAUSE_PER_PARTITION.saturating_mul(count(image.partition_count()));
@@ -71,7 +71,7 @@ impl ImageCheck {
             }
         };
         self.compared_at.insert(broker, now);
-        Some(Comparison {
+        Some(ImageComparison {
             broker,
             theirs,
             image,
@@ -91,14 +91,14 @@ impl ImageCheck {
 
 /// Compares a broker's metadata with the controller's.
 #[derive(Debug)]
-pub struct Comparison {
+pub struct ImageComparison {
     broker: NodeId,
     theirs: ImageHash,
     image: Arc<MetadataImage>,
     ours: Arc<OnceLock<u64>>,
 }
 
-impl Comparison {
+impl ImageComparison {
     /// Hashes the controller's image, which may take long, and logs what came out.
     pub fn run(self) {
         let (broker, ours) = (

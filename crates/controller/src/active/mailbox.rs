@@ -2,38 +2,42 @@
 //! hundred brokers ask for 10,000 ISRs each, heartbeats must neither wait behind them nor find the mailbox full.
 
 use metadata::v1;
-use rpc::QuorumDescription;
+use rpc::QuorumStatus;
 use tokio::sync::mpsc;
 
-use super::event::{Event, Refusal, Reply, answer, reply};
+use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestError, answer, reply};
 
 /// A message to the deciding task.
 #[derive(Debug)]
-pub(crate) enum Message {
+pub(crate) enum MailboxMessage {
     /// For the engine as it is.
-    Event(Event),
+    Event(ControllerEvent),
     /// A request for a description of the quorum. The task adds the controllers when it reads the message.
-    DescribeQuorum { reply: Reply<QuorumDescription> },
+    DescribeQuorum {
+        reply: ControllerReplySender<QuorumStatus>,
+    },
     /// The quorum has changed its members on a client's request, which brokers learn for their history.
     VotersChanged {
         changes: Vec<v1::VoterChange>,
         cause: v1::Cause,
-        reply: Reply<()>,
+        reply: ControllerReplySender<()>,
     },
 }
 
-impl From<Event> for Message {
-    fn from(event: Event) -> Self {
+impl From<ControllerEvent> for MailboxMessage {
+    fn from(event: ControllerEvent) -> Self {
         Self::Event(event)
     }
 }
 
-impl Message {
+impl MailboxMessage {
     const fn is_about_session(&self) -> bool {
         matches!(
             self,
             Self::Event(
-                Event::Heartbeat { .. } | Event::SessionBroken { .. } | Event::DialRefused { .. }
+                ControllerEvent::Heartbeat { .. }
+                    | ControllerEvent::SessionBroken { .. }
+                    | ControllerEvent::DialRefused { .. }
             )
         )
     }
@@ -41,49 +45,49 @@ impl Message {
     /// Whether it is a large request of a broker that has stopped waiting, and sends it again if it still needs it.
     fn is_given_up(&self) -> bool {
         match self {
-            Self::Event(Event::AlterPartitions { reply, .. }) => reply.is_closed(),
-            Self::Event(Event::AssignDirectories { reply, .. }) => reply.is_closed(),
+            Self::Event(ControllerEvent::AlterPartitions { reply, .. }) => reply.is_closed(),
+            Self::Event(ControllerEvent::AssignDirectories { reply, .. }) => reply.is_closed(),
             _ => false,
         }
     }
 
     /// Answers with a refusal, if the message expects a response.
-    pub(super) fn refuse(self, refusal: Refusal) {
+    pub(super) fn refuse(self, error: ControllerRequestError) {
         match self {
-            Self::Event(event) => event.refuse(refusal),
-            Self::DescribeQuorum { reply } => answer(reply, Err(refusal)),
-            Self::VotersChanged { reply, .. } => answer(reply, Err(refusal)),
+            Self::Event(event) => event.refuse(error),
+            Self::DescribeQuorum { reply } => answer(reply, Err(error)),
+            Self::VotersChanged { reply, .. } => answer(reply, Err(error)),
         }
     }
 }
 
 /// Sends messages to the deciding task. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(crate) struct Mailbox {
-    sessions: mpsc::Sender<Message>,
-    requests: mpsc::Sender<Message>,
+pub(crate) struct ControllerMailbox {
+    sessions: mpsc::Sender<MailboxMessage>,
+    requests: mpsc::Sender<MailboxMessage>,
 }
 
-impl Mailbox {
+impl ControllerMailbox {
     /// Each queue holds `capacity` messages.
-    pub(crate) fn new(capacity: usize) -> (Self, Inbox) {
+    pub(crate) fn new(capacity: usize) -> (Self, MailboxReceiver) {
         let (sessions, of_sessions) = mpsc::channel(capacity);
         let (requests, of_requests) = mpsc::channel(capacity);
-        let inbox = Inbox {
+        let inbox = MailboxReceiver {
             sessions: of_sessions,
             requests: of_requests,
         };
         (Self { sessions, requests }, inbox)
     }
 
-    fn send(&self, message: Message) -> Result<(), Refusal> {
+    fn send(&self, message: MailboxMessage) -> Result<(), ControllerRequestError> {
         let queue = match message.is_about_session() {
             true => &self.sessions,
             false => &self.requests,
         };
         queue.try_send(message).map_err(|e| match e {
-            mpsc::error::TrySendError::Full(_) => Refusal::Busy,
-            mpsc::error::TrySendError::Closed(_) => Refusal::NotActive,
+            mpsc::error::TrySendError::Full(_) => ControllerRequestError::Busy,
+            mpsc::error::TrySendError::Closed(_) => ControllerRequestError::NotActive,
         })
     }
 
@@ -91,18 +95,20 @@ impl Mailbox {
     ///
     /// # Cancel safety
     /// The request may be carried out even if the future is dropped.
-    pub(crate) async fn ask<T, M: Into<Message>>(
+    pub(crate) async fn ask<T, M: Into<MailboxMessage>>(
         &self,
-        message: impl FnOnce(Reply<T>) -> M,
-    ) -> Result<T, Refusal> {
+        message: impl FnOnce(ControllerReplySender<T>) -> M,
+    ) -> Result<T, ControllerRequestError> {
         let (reply, response) = reply();
         self.send(message(reply).into())?;
-        response.await.unwrap_or(Err(Refusal::NotActive))
+        response
+            .await
+            .unwrap_or(Err(ControllerRequestError::NotActive))
     }
 
     /// Sends an event. Drops it if the mailbox is full, because the end of the broker's session will have the same
     /// effect a little later.
-    pub(crate) fn tell(&self, event: Event) {
+    pub(crate) fn send_event(&self, event: ControllerEvent) {
         if self.send(event.into()).is_err() {
             tracing::debug!("the controller's event queue is full; dropping an event");
         }
@@ -111,17 +117,17 @@ impl Mailbox {
 
 /// The deciding task's end of the mailbox.
 #[derive(Debug)]
-pub(crate) struct Inbox {
-    sessions: mpsc::Receiver<Message>,
-    requests: mpsc::Receiver<Message>,
+pub(crate) struct MailboxReceiver {
+    sessions: mpsc::Receiver<MailboxMessage>,
+    requests: mpsc::Receiver<MailboxMessage>,
 }
 
-impl Inbox {
+impl MailboxReceiver {
     /// Waits for the next message; `None` if none can come any more.
     ///
     /// # Cancel safety
     /// Cancel-safe.
-    pub(crate) async fn recv(&mut self) -> Option<Message> {
+    pub(crate) async fn recv(&mut self) -> Option<MailboxMessage> {
         loop {
             let message = tokio::select! {
                 biased;
@@ -135,7 +141,7 @@ impl Inbox {
     }
 
     /// The next message, if one waits.
-    pub(super) fn try_recv(&mut self) -> Option<Message> {
+    pub(super) fn try_recv(&mut self) -> Option<MailboxMessage> {
         let mut requests = std::iter::from_fn(|| self.requests.try_recv().ok());
         let first = self.sessions.try_recv().ok();
         first.or_else(|| requests.find(|it| !it.is_given_up()))
@@ -155,46 +161,50 @@ impl Inbox {
         self.sessions.close();
         self.requests.close();
         while let Some(message) = self.try_recv() {
-            message.refuse(Refusal::NotActive);
+            message.refuse(ControllerRequestError::NotActive);
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use rpc::alter_partitions::Proposals;
+    use rpc::alter_partitions::IsrProposals;
     use types::{BrokerEpoch, NodeId};
 
-    use super::super::event::Response;
+    use super::super::event::ControllerReplyFuture;
     use super::*;
 
-    const GONE: Event = Event::DialRefused {
+    const GONE: ControllerEvent = ControllerEvent::DialRefused {
         broker: NodeId(1),
         epoch: BrokerEpoch(1),
     };
 
     fn propose(
-        mailbox: &Mailbox,
+        mailbox: &ControllerMailbox,
         number: u64,
-    ) -> Result<Response<Vec<rpc::PartitionAnswer>>, Refusal> {
+    ) -> Result<ControllerReplyFuture<Vec<rpc::AlterPartitionOutcome>>, ControllerRequestError>
+    {
         let (reply, response) = reply();
-        let proposals = Proposals {
+        let proposals = IsrProposals {
             broker: NodeId(2),
             broker_epoch: BrokerEpoch(1),
             number,
             updates: Vec::new(),
         };
-        mailbox.send(Event::AlterPartitions { proposals, reply }.into())?;
+        mailbox.send(ControllerEvent::AlterPartitions { proposals, reply }.into())?;
         Ok(response)
     }
 
     #[tokio::test]
     async fn news_of_a_session_pass_a_queue_that_is_full_of_requests() {
-        let (mailbox, mut inbox) = Mailbox::new(2);
+        let (mailbox, mut inbox) = ControllerMailbox::new(2);
         let _waiting = [1, 2].map(|number| propose(&mailbox, number).unwrap());
-        assert_eq!(propose(&mailbox, 3).unwrap_err(), Refusal::Busy);
-        mailbox.tell(GONE);
-        mailbox.tell(GONE);
+        assert_eq!(
+            propose(&mailbox, 3).unwrap_err(),
+            ControllerRequestError::Busy
+        );
+        mailbox.send_event(GONE);
+        mailbox.send_event(GONE);
         assert!(inbox.recv().await.unwrap().is_about_session());
         assert!(inbox.try_recv().unwrap().is_about_session());
         assert_eq!((inbox.session_count(), inbox.is_empty()), (0, false));
@@ -202,13 +212,15 @@ mod tests {
 
     #[tokio::test]
     async fn proposals_that_their_broker_has_given_up_are_not_read() {
-        let (mailbox, mut inbox) = Mailbox::new(5);
+        let (mailbox, mut inbox) = ControllerMailbox::new(5);
         let [_, _second, _, _fourth, _] = [1, 2, 3, 4, 5].map(|number| {
             let response = propose(&mailbox, number).unwrap();
             (number % 2 == 0).then_some(response)
         });
         let number_of = |message| match message {
-            Some(Message::Event(Event::AlterPartitions { proposals, .. })) => proposals.number,
+            Some(MailboxMessage::Event(ControllerEvent::AlterPartitions { proposals, .. })) => {
+                proposals.number
+            }
             _ => 0,
         };
         let read = [inbox.recv().await, inbox.try_recv(), inbox.try_recv()];

@@ -10,7 +10,7 @@
 //! only one entry is in flight at a time, and an entry has no effect if it ends up at another offset than the one it
 //! was decided for.
 //!
-//! The [`Engine`] decides; it knows neither tasks nor the quorum. The task ([`task`], [`term`]) reads the mailbox, has
+//! The [`ControllerEngine`] decides; it knows neither tasks nor the quorum. The task ([`task`], [`term`]) reads the mailbox, has
 //! entries committed and looks at processes and clocks. The simulator has the same engine do its decisions.
 
 mod backlog;
@@ -29,11 +29,13 @@ mod task;
 mod term;
 mod upkeep;
 
-pub use batch::{Batch, Needs};
-pub use check::Check;
-pub use decisions::Now;
-pub use engine::{Engine, EngineConfig};
-pub use event::{Event, Refusal, Reply, Response, reply};
-pub use image_check::Comparison;
-pub(crate) use mailbox::{Mailbox, Message};
+pub use batch::{BatchRequirement, DecisionBatch};
+pub use check::BackgroundCheck;
+pub use decisions::DecisionTime;
+pub use engine::{ControllerEngine, EngineConfig};
+pub use event::{
+    ControllerEvent, ControllerReplyFuture, ControllerReplySender, ControllerRequestError, reply,
+};
+pub use image_check::ImageComparison;
+pub(crate) use mailbox::{ControllerMailbox, MailboxMessage};
 pub(crate) use task::{ActiveConfig, ActiveTask};

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use metadata::MetadataImage;
-use rpc::tell_logs::BrokerLogReport;
+use rpc::log_reports::BrokerLogReport;
 
-use crate::decide::{self, LogReports, RecoveryRound, Sender, Settings};
+use crate::decide::{self, ControllerSettings, LogReports, ProposingBroker, RecoveryRound};
 
 /// The shortest time between two rounds. A round looks at all offline partitions, and a report may come in pieces.
 const ROUND_INTERVAL: Duration = Duration::from_millis(200);
@@ -42,7 +42,7 @@ impl RecoverySchedule {
     pub(super) fn on_report(
         &mut self,
         image: &MetadataImage,
-        sender: Sender,
+        sender: ProposingBroker,
         report: BrokerLogReport,
     ) {
         self.reports.add(image, sender, report);
@@ -59,7 +59,7 @@ impl RecoverySchedule {
     pub(super) fn run(
         &mut self,
         image: &MetadataImage,
-        settings: &Settings,
+        settings: &ControllerSettings,
         now: Duration,
     ) -> RecoveryRound {
         if self.next_round.is_none_or(|at| now < at) {

@@ -8,11 +8,11 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use types::Clock;
 
-use super::engine::{Engine, EngineConfig};
-use super::event::Refusal;
-use super::mailbox::{Inbox, Mailbox};
-use crate::measured::Measured;
-use crate::quorum::{LeadershipWatch, Quorum};
+use super::engine::{ControllerEngine, EngineConfig};
+use super::event::ControllerRequestError;
+use super::mailbox::{ControllerMailbox, MailboxReceiver};
+use crate::controller_metrics::ControllerMetrics;
+use crate::quorum::{LeadershipWatch, QuorumNode};
 use crate::session::SelfCheck;
 
 /// The configuration of the deciding task.
@@ -25,14 +25,14 @@ pub(crate) struct ActiveConfig {
 
 /// The deciding task. Carries out on the quorum what the engine decides.
 pub(crate) struct ActiveTask {
-    pub(super) quorum: Arc<Quorum>,
+    pub(super) quorum: Arc<QuorumNode>,
     pub(super) config: ActiveConfig,
     pub(super) clock: Arc<dyn Clock>,
-    pub(super) engine: Engine,
-    pub(crate) measured: Arc<Measured>,
-    pub(super) mailbox: Inbox,
+    pub(super) engine: ControllerEngine,
+    pub(crate) controller_metrics: Arc<ControllerMetrics>,
+    pub(super) mailbox: MailboxReceiver,
     /// Takes the results of the task's own checks.
-    pub(super) own_mailbox: Mailbox,
+    pub(super) own_mailbox: ControllerMailbox,
     pub(super) leadership: LeadershipWatch,
     pub(super) self_check: Arc<SelfCheck>,
     pub(super) checks: TaskTracker,
@@ -43,10 +43,10 @@ pub(crate) struct ActiveTask {
 
 impl ActiveTask {
     pub(crate) fn new(
-        quorum: Arc<Quorum>,
+        quorum: Arc<QuorumNode>,
         config: ActiveConfig,
         clock: Arc<dyn Clock>,
-        (own_mailbox, mailbox): (Mailbox, Inbox),
+        (own_mailbox, mailbox): (ControllerMailbox, MailboxReceiver),
         stop: CancellationToken,
         failure: watch::Sender<Option<String>>,
     ) -> Self {
@@ -54,9 +54,12 @@ impl ActiveTask {
         let engine_config = config.engine.clone();
         Self {
             leadership: quorum.watch_leadership(),
-            engine: Engine::new(quorum.node_id(), engine_config, rand::random(), now),
+            engine: ControllerEngine::new(quorum.node_id(), engine_config, rand::random(), now),
             self_check: Arc::new(SelfCheck::new(Arc::clone(&clock))),
-            measured: Arc::new(Measured::new(Arc::clone(&quorum), Arc::clone(&clock))),
+            controller_metrics: Arc::new(ControllerMetrics::new(
+                Arc::clone(&quorum),
+                Arc::clone(&clock),
+            )),
             quorum,
             config,
             clock,
@@ -107,7 +110,7 @@ impl ActiveTask {
             () = self.leadership.changed() => ControlFlow::Continue(()),
             message = self.mailbox.recv(), if !holds_requests => match message {
                 Some(message) => {
-                    message.refuse(Refusal::NotActive);
+                    message.refuse(ControllerRequestError::NotActive);
                     ControlFlow::Continue(())
                 }
                 None => ControlFlow::Break(()),
@@ -121,7 +124,7 @@ impl ActiveTask {
             tokio::select! {
                 () = self.stop.cancelled() => return,
                 message = self.mailbox.recv() => match message {
-                    Some(message) => message.refuse(Refusal::NotActive),
+                    Some(message) => message.refuse(ControllerRequestError::NotActive),
                     None => return,
                 },
             }

@@ -5,17 +5,19 @@ use std::time::Duration;
 
 use config::topic::outvoted_min_insync_replicas;
 use metadata::feature::RaudalVersion;
-use metadata::{MetadataImage, MetadataOffset, MetadataRecord, ResourceKind, replay_more, v1};
+use metadata::{
+    ConfigResourceType, MetadataImage, MetadataOffset, MetadataRecord, replay_more, v1,
+};
 use rpc::batch;
 use types::TimestampMs;
 
-use super::batch::{Batch, Needs};
+use super::batch::{BatchRequirement, DecisionBatch};
 use super::cause;
-use super::check::Check;
-use super::decisions::Now;
+use super::check::BackgroundCheck;
+use super::decisions::DecisionTime;
 use super::description::describe_controllers;
-use super::event::{Event, Refusal, Reply};
-use super::mailbox::Message;
+use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestError};
+use super::mailbox::MailboxMessage;
 use super::task::ActiveTask;
 use crate::long_work::LongWork;
 use crate::quorum::ProposeError;
@@ -106,9 +108,9 @@ impl ActiveTask {
     }
 
     /// Starts a check in the background.
-    fn start_check(&self, check: Check) {
+    fn start_check(&self, check: BackgroundCheck) {
         match check {
-            Check::Process {
+            BackgroundCheck::Process {
                 broker,
                 epoch,
                 addresses,
@@ -119,11 +121,11 @@ impl ActiveTask {
                 self.checks.spawn(async move {
                     let probe = stop.run_until_cancelled(until_refused(addresses, at_most));
                     if probe.await == Some(true) {
-                        mailbox.tell(Event::DialRefused { broker, epoch });
+                        mailbox.send_event(ControllerEvent::DialRefused { broker, epoch });
                     }
                 });
             }
-            Check::Image(comparison) => {
+            BackgroundCheck::Image(comparison) => {
                 self.checks.spawn_blocking(move || comparison.run());
             }
         }
@@ -136,7 +138,7 @@ impl ActiveTask {
         let is_broker = file
             .get("process.roles")
             .is_some_and(|it| it.contains("broker"));
-        let cluster = image.config(ResourceKind::Broker, "", "min.insync.replicas");
+        let cluster = image.config(ConfigResourceType::Broker, "", "min.insync.replicas");
         if let Some(message) = outvoted_min_insync_replicas(file, cluster).filter(|_| !is_broker) {
             tracing::warn!(key = "min.insync.replicas", "{message}");
         }
@@ -155,7 +157,7 @@ impl ActiveTask {
     }
 
     /// The next message; `None` if the engine wants to decide without one.
-    async fn next_message(&mut self, term: u64) -> Result<Option<Message>, End> {
+    async fn next_message(&mut self, term: u64) -> Result<Option<MailboxMessage>, End> {
         loop {
             let wake = self.engine.next_wake();
             let until = wake.saturating_sub(self.clock.monotonic());
@@ -176,7 +178,7 @@ impl ActiveTask {
     }
 
     /// Has this message and all others that wait decided, and commits the decisions as one entry.
-    async fn decide_batch(&mut self, term: u64, first: Option<Message>) -> Result<(), End> {
+    async fn decide_batch(&mut self, term: u64, first: Option<MailboxMessage>) -> Result<(), End> {
         let offset = self.quorum.next_offset();
         let image = self.quorum.published().image();
         let now = self.clock.monotonic();
@@ -184,7 +186,7 @@ impl ActiveTask {
         let opened = self.engine.open_batch(&image, offset, waiting_count, now);
         let Some(mut batch) = opened.map_err(|e| End::Fatal(e.to_string()))? else {
             if let Some(message) = first {
-                message.refuse(Refusal::NotActive);
+                message.refuse(ControllerRequestError::NotActive);
             }
             return Err(End::Retry);
         };
@@ -199,7 +201,7 @@ impl ActiveTask {
         match &done {
             Ok(()) => {
                 let image = self.quorum.published().image();
-                let surely_leads = self.quorum.surely_leads();
+                let surely_leads = self.quorum.has_leader_lease();
                 let now = self.clock.monotonic();
                 long_work.run(|| self.engine.on_committed(batch, &image, surely_leads, now));
             }
@@ -209,12 +211,17 @@ impl ActiveTask {
     }
 
     /// Decides messages while the batch has room, and closes it.
-    fn fill(&mut self, batch: &mut Batch, first: Option<Message>, begun: Duration) -> Needs {
+    fn fill(
+        &mut self,
+        batch: &mut DecisionBatch,
+        first: Option<MailboxMessage>,
+        begun: Duration,
+    ) -> BatchRequirement {
         let mut next = first;
         while let Some(message) = next {
             self.decide(batch, message);
             let took = self.clock.monotonic().saturating_sub(begun);
-            next = match batch.has_room() && took < DECIDING_MAX {
+            next = match batch.has_capacity() && took < DECIDING_MAX {
                 true => self.mailbox.try_recv(),
                 false => None,
             };
@@ -223,18 +230,18 @@ impl ActiveTask {
         self.engine.close_batch(batch, has_heard_all, now)
     }
 
-    fn decide(&mut self, batch: &mut Batch, message: Message) {
-        let now = Now {
+    fn decide(&mut self, batch: &mut DecisionBatch, message: MailboxMessage) {
+        let now = DecisionTime {
             monotonic: self.clock.monotonic(),
             wall_ms: self.clock.wall_ms(),
         };
         let event = match message {
-            Message::Event(event) => event,
-            Message::DescribeQuorum { reply } => Event::DescribeQuorum {
+            MailboxMessage::Event(event) => event,
+            MailboxMessage::DescribeQuorum { reply } => ControllerEvent::DescribeQuorum {
                 controllers: describe_controllers(&self.quorum, now.wall_ms),
                 reply,
             },
-            Message::VotersChanged {
+            MailboxMessage::VotersChanged {
                 changes,
                 cause,
                 reply,
@@ -250,15 +257,15 @@ impl ActiveTask {
         &mut self,
         term: u64,
         offset: MetadataOffset,
-        needs: Needs,
+        needs: BatchRequirement,
     ) -> Result<(), End> {
         match needs {
-            Needs::Commit(records) => self.commit(term, offset, records).await,
-            Needs::Confirmation => {
+            BatchRequirement::Commit(records) => self.commit(term, offset, records).await,
+            BatchRequirement::Confirmation => {
                 let quorum = Arc::clone(&self.quorum);
                 Ok(self.unless_deposed(term, quorum.catch_up()).await??)
             }
-            Needs::Nothing => Ok(()),
+            BatchRequirement::Nothing => Ok(()),
         }
     }
 
@@ -274,7 +281,10 @@ impl ActiveTask {
         let proposal = quorum.propose(term, offset, entry.clone());
         self.unless_deposed(term, proposal).await??;
         let took = self.clock.monotonic().saturating_sub(begun);
-        let (measured, after) = (Arc::clone(&self.measured), quorum.published().image());
+        let (measured, after) = (
+            Arc::clone(&self.controller_metrics),
+            quorum.published().image(),
+        );
         // On another thread: a fencing may change 100,000 partitions, and the next decisions must not wait for a count.
         let count = move || measured.on_committed(took, entry, (&before, &after));
         self.checks.spawn_blocking(count);
@@ -310,12 +320,12 @@ impl ActiveTask {
 
 /// Tells brokers of a change that the quorum has made already.
 fn record_voters(
-    batch: &mut Batch,
+    batch: &mut DecisionBatch,
     changes: Vec<v1::VoterChange>,
     cause: v1::Cause,
-    reply: Reply<()>,
+    reply: ControllerReplySender<()>,
 ) {
-    if RaudalVersion::of(batch.image()).keeps_causes() {
+    if RaudalVersion::of(batch.image()).has_cause_records() {
         let records = changes.into_iter().map(Into::into).collect();
         if let Err(error) = batch.record_for(records, cause) {
             tracing::warn!(%error, "cannot record a voter change in the event history");

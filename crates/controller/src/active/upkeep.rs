@@ -5,7 +5,7 @@ use std::time::Duration;
 use config::server::Elections;
 use metadata::{MetadataImage, MetadataOffset};
 
-use crate::decide::{self, Offline};
+use crate::decide::{self, OfflinePartitions};
 
 /// The delay between a change of the cluster and the upkeep that follows it, so that many changes cause only one.
 const FOLLOW_UP: Duration = Duration::from_secs(1);
@@ -16,7 +16,7 @@ const FOLLOW_UP_PER_OFFLINE: Duration = Duration::from_micros(10);
 
 /// The upkeep that is due.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Due {
+pub(super) struct DueUpkeep {
     /// Check whether partitions need another leader after a change.
     pub(super) follow_up: bool,
     /// Check whether leaderships can go back to preferred replicas.
@@ -25,19 +25,19 @@ pub(super) struct Due {
 
 /// The schedule of one term. Pure; owned by the deciding task.
 #[derive(Debug)]
-pub(super) struct Upkeep {
+pub(super) struct UpkeepSchedule {
     balance_interval: Option<Duration>,
     unclean_interval: Duration,
     next_balance: Duration,
     /// When to check the partitions even if nothing has changed.
-    next_look: Duration,
+    next_check: Duration,
     /// When to check the partitions because of a change.
     follow_up_at: Option<Duration>,
     looked_at: MetadataOffset,
-    offline: Offline,
+    offline: OfflinePartitions,
 }
 
-impl Upkeep {
+impl UpkeepSchedule {
     /// Starts a term: with a check of the partitions, and with balancing after a whole interval.
     pub(super) fn begin(elections: &Elections, now: Duration) -> Self {
         let seconds = u64::try_from(elections.leader_imbalance_check_interval_seconds);
@@ -46,10 +46,10 @@ impl Upkeep {
             balance_interval: elections.auto_leader_rebalance_enable.then_some(interval),
             unclean_interval: elections.unclean_leader_election_interval.max(FOLLOW_UP),
             next_balance: now.saturating_add(interval),
-            next_look: now.saturating_add(FOLLOW_UP),
+            next_check: now.saturating_add(FOLLOW_UP),
             follow_up_at: None,
             looked_at: -1,
-            offline: Offline::default(),
+            offline: OfflinePartitions::default(),
         }
     }
 
@@ -66,7 +66,7 @@ impl Upkeep {
     pub(super) fn next(&self) -> Duration {
         let look = self
             .follow_up_at
-            .map_or(self.next_look, |at| at.min(self.next_look));
+            .map_or(self.next_check, |at| at.min(self.next_check));
         match self.balance_interval {
             Some(_) => look.min(self.next_balance),
             None => look,
@@ -74,10 +74,10 @@ impl Upkeep {
     }
 
     /// Returns the upkeep that is due, and schedules the next one.
-    pub(super) fn take_due(&mut self, offset: MetadataOffset, now: Duration) -> Due {
-        let follow_up = now >= self.next_look || self.follow_up_at.is_some_and(|at| now >= at);
+    pub(super) fn take_due(&mut self, offset: MetadataOffset, now: Duration) -> DueUpkeep {
+        let follow_up = now >= self.next_check || self.follow_up_at.is_some_and(|at| now >= at);
         if follow_up {
-            self.next_look = now.saturating_add(self.unclean_interval);
+            self.next_check = now.saturating_add(self.unclean_interval);
             self.follow_up_at = None;
             self.looked_at = offset;
         }
@@ -86,7 +86,7 @@ impl Upkeep {
             self.next_balance = now.saturating_add(interval);
         }
         let balance = interval.is_some();
-        Due { follow_up, balance }
+        DueUpkeep { follow_up, balance }
     }
 
     /// Schedules balancing soon, because one round did not finish it.
@@ -100,7 +100,7 @@ impl Upkeep {
         if offline == self.offline {
             return;
         }
-        let Offline {
+        let OfflinePartitions {
             waiting_count,
             lost_count,
             examples,
@@ -135,10 +135,10 @@ mod tests {
         Duration::from_secs(s)
     }
 
-    fn upkeep(auto: bool) -> Upkeep {
+    fn upkeep(auto: bool) -> UpkeepSchedule {
         let mut elections = decide::testing::elections();
         elections.auto_leader_rebalance_enable = auto;
-        Upkeep::begin(&elections, secs(1000))
+        UpkeepSchedule::begin(&elections, secs(1000))
     }
 
     #[test]
@@ -151,7 +151,7 @@ mod tests {
         upkeep.on_offset(6, secs(1002));
         upkeep.on_offset(7, secs(1002));
         assert_eq!(upkeep.next(), secs(1003));
-        assert_eq!(upkeep.take_due(7, secs(1002)), Due::default());
+        assert_eq!(upkeep.take_due(7, secs(1002)), DueUpkeep::default());
         assert!(upkeep.take_due(7, secs(1003)).follow_up);
         assert_eq!(upkeep.next(), secs(1303));
     }

@@ -7,14 +7,14 @@ use rand::rngs::StdRng;
 use security::Principal;
 use types::{ErrorCode, NodeId, TimestampMs};
 
-use super::allowance::Allowance;
-use crate::decide::{Decision, LogReports, QuorumMember, Settings};
+use super::mutation_quota::ControllerMutationQuota;
+use crate::decide::{ControllerResult, ControllerSettings, LogReports, QuorumMember};
 
 /// What the evaluation of a request needs besides the image.
 #[derive(Clone, Debug)]
-pub struct RequestContext<'a> {
+pub struct AdminRequestContext<'a> {
     /// The controller's own configuration.
-    pub settings: &'a Settings,
+    pub settings: &'a ControllerSettings,
     /// This node's id.
     pub controller: NodeId,
     /// All controllers. Only `UpdateFeatures` needs them.
@@ -28,12 +28,12 @@ pub struct RequestContext<'a> {
     /// The wall-clock time. Only delegation tokens need it.
     pub now_ms: TimestampMs,
     /// What the client may still change, if that is limited.
-    pub allowance: Option<Allowance>,
+    pub mutation_quota: Option<ControllerMutationQuota>,
     /// Fresh random bytes. The same bytes give the same records.
     pub seed: [u8; 32],
 }
 
-impl RequestContext<'_> {
+impl AdminRequestContext<'_> {
     /// Random numbers that follow from the seed.
     pub(super) fn random(&self) -> StdRng {
         StdRng::from_seed(self.seed)
@@ -60,10 +60,10 @@ pub(super) trait AdminApi {
     /// Decides the request and builds the response.
     fn evaluate(
         image: &MetadataImage,
-        context: &RequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response>;
+    ) -> ControllerResult<Self::Response>;
 
     /// The response in which each item of the request has the same code.
     fn refuse(version: i16, request: &Self::Request, code: ErrorCode) -> Self::Response;
@@ -76,9 +76,6 @@ pub(super) fn worded<T, E: std::error::Error>(
 ) -> (i16, Option<Str>) {
     match result {
         Ok(_) => (ErrorCode::None.to_wire(), None),
-        Err(refusal) => (
-            code(refusal).to_wire(),
-            Some(Str::from(refusal.to_string())),
-        ),
+        Err(error) => (code(error).to_wire(), Some(Str::from(error.to_string()))),
     }
 }

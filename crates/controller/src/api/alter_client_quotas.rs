@@ -6,22 +6,22 @@ use protocol::messages::alter_client_quotas::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{Decision, QuotaRefusal as Refusal, alter_quotas};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{AlterQuotasError, ControllerResult, alter_quotas};
 
-pub(super) struct Api;
+pub(super) struct AlterClientQuotasApi;
 
-impl AdminApi for Api {
+impl AdminApi for AlterClientQuotasApi {
     type Request = AlterClientQuotasRequest;
     type Response = AlterClientQuotasResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &RequestContext<'_>,
+        _context: &AdminRequestContext<'_>,
         _version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
-        let Decision { records, response } = alter_quotas(image, request);
+    ) -> ControllerResult<Self::Response> {
+        let ControllerResult { records, response } = alter_quotas(image, request);
         let results = request.entries.iter().zip(&response);
         let entries = results.map(|(entry, result)| {
             let (error_code, error_message) = worded(result, code);
@@ -31,7 +31,7 @@ impl AdminApi for Api {
                 ..about(entry)
             }
         });
-        Decision {
+        ControllerResult {
             records,
             response: respond(entries.collect()),
         }
@@ -61,19 +61,19 @@ fn respond(entries: Vec<ResponseEntryData>) -> AlterClientQuotasResponse {
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::Level => ErrorCode::UnsupportedVersion,
-        Refusal::TooMany => ErrorCode::PolicyViolation,
-        Refusal::Twice(_)
-        | Refusal::Empty
-        | Refusal::Type(_)
-        | Refusal::EmptyName(_)
-        | Refusal::Mixed
-        | Refusal::Address(_)
-        | Refusal::Key(_)
-        | Refusal::NotFinite(_)
-        | Refusal::NotPositive(_)
-        | Refusal::NotWhole(_) => ErrorCode::InvalidRequest,
+const fn code(error: &AlterQuotasError) -> ErrorCode {
+    match error {
+        AlterQuotasError::Level => ErrorCode::UnsupportedVersion,
+        AlterQuotasError::TooMany => ErrorCode::PolicyViolation,
+        AlterQuotasError::Twice(_)
+        | AlterQuotasError::Empty
+        | AlterQuotasError::Type(_)
+        | AlterQuotasError::EmptyName(_)
+        | AlterQuotasError::Mixed
+        | AlterQuotasError::Address(_)
+        | AlterQuotasError::Key(_)
+        | AlterQuotasError::NotFinite(_)
+        | AlterQuotasError::NotPositive(_)
+        | AlterQuotasError::NotWhole(_) => ErrorCode::InvalidRequest,
     }
 }

@@ -7,19 +7,21 @@ use protocol::messages::alter_configs::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
 use super::config_api::{code, config_api};
-use crate::decide::{Decision, Edit, EditKind, Resource, alter_configs};
+use crate::decide::{
+    ConfigEdit, ConfigEditKind, ConfigResourceEdits, ControllerResult, alter_configs,
+};
 
 config_api!(AlterConfigsRequest => AlterConfigsResponse, decided by alter_configs);
 
-fn resource(resource: &AlterConfigsResource) -> Resource {
-    let edits = resource.configs.iter().map(|config| Edit {
+fn resource(resource: &AlterConfigsResource) -> ConfigResourceEdits {
+    let edits = resource.configs.iter().map(|config| ConfigEdit {
         key: config.name.clone(),
-        kind: EditKind::Set,
+        kind: ConfigEditKind::Set,
         value: config.value.clone(),
     });
-    Resource {
+    ConfigResourceEdits {
         kind: resource.resource_type,
         name: resource.resource_name.clone(),
         edits: edits.collect(),

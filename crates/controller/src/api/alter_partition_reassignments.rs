@@ -7,15 +7,15 @@ use protocol::messages::alter_partition_reassignments::{
 };
 use types::{ErrorCode, PartitionIndex};
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{Decision, ReassignmentRefusal as Refusal, alter_partition_reassignments};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{ControllerResult, ReassignmentError, alter_partition_reassignments};
 
 /// The first version in which a request can forbid a change of the replication factor.
 const FACTOR_CHANGE_FROM: i16 = 1;
 
-pub(super) struct Api;
+pub(super) struct AlterReassignmentsApi;
 
-impl AdminApi for Api {
+impl AdminApi for AlterReassignmentsApi {
     type Request = AlterPartitionReassignmentsRequest;
     type Response = AlterPartitionReassignmentsResponse;
 
@@ -25,12 +25,12 @@ impl AdminApi for Api {
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &RequestContext<'_>,
+        _context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let may_change = request.allow_replication_factor_change || version < FACTOR_CHANGE_FROM;
-        let Decision { records, response } =
+        let ControllerResult { records, response } =
             alter_partition_reassignments(image, &request.topics, may_change);
         let responses = response
             .into_iter()
@@ -39,7 +39,7 @@ impl AdminApi for Api {
                 partitions: answers.iter().map(partition).collect(),
             });
         let responses = responses.collect();
-        Decision {
+        ControllerResult {
             records,
             response: AlterPartitionReassignmentsResponse {
                 responses,
@@ -89,7 +89,7 @@ fn nothing(
 }
 
 fn partition(
-    (index, result): &(PartitionIndex, Result<(), Refusal>),
+    (index, result): &(PartitionIndex, Result<(), ReassignmentError>),
 ) -> ReassignablePartitionResponse {
     let (error_code, error_message) = worded(result, code);
     ReassignablePartitionResponse {
@@ -99,13 +99,15 @@ fn partition(
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::UnknownTopic(_) | Refusal::UnknownPartition { .. } => {
+const fn code(error: &ReassignmentError) -> ErrorCode {
+    match error {
+        ReassignmentError::UnknownTopic(_) | ReassignmentError::UnknownPartition { .. } => {
             ErrorCode::UnknownTopicOrPartition
         }
-        Refusal::NotInProgress { .. } => ErrorCode::NoReassignmentInProgress,
-        Refusal::Assignment(_) | Refusal::Unclean { .. } => ErrorCode::InvalidReplicaAssignment,
-        Refusal::FactorChange { .. } => ErrorCode::InvalidReplicationFactor,
+        ReassignmentError::NotInProgress { .. } => ErrorCode::NoReassignmentInProgress,
+        ReassignmentError::Assignment(_) | ReassignmentError::Unclean { .. } => {
+            ErrorCode::InvalidReplicaAssignment
+        }
+        ReassignmentError::FactorChange { .. } => ErrorCode::InvalidReplicationFactor,
     }
 }

@@ -10,24 +10,24 @@ use protocol::messages::alter_user_scram_credentials::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{Decision, ScramRefusal as Refusal, alter_scram};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{AlterScramError, ControllerResult, alter_scram};
 
-pub(super) struct Api;
+pub(super) struct AlterScramCredentialsApi;
 
-impl AdminApi for Api {
+impl AdminApi for AlterScramCredentialsApi {
     type Request = AlterUserScramCredentialsRequest;
     type Response = AlterUserScramCredentialsResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &RequestContext<'_>,
+        _context: &AdminRequestContext<'_>,
         _version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
-        let Decision { records, response } = alter_scram(image, request);
+    ) -> ControllerResult<Self::Response> {
+        let ControllerResult { records, response } = alter_scram(image, request);
         let results = response.into_iter();
-        Decision {
+        ControllerResult {
             records,
             response: respond(results.map(|(user, result)| (user, worded(&result, code)))),
         }
@@ -60,17 +60,17 @@ fn respond(
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::Level => ErrorCode::UnsupportedVersion,
-        Refusal::TooMany => ErrorCode::PolicyViolation,
-        Refusal::Twice => ErrorCode::DuplicateResource,
-        Refusal::Mechanism => ErrorCode::UnsupportedSaslMechanism,
-        Refusal::Missing => ErrorCode::ResourceNotFound,
-        Refusal::NoName
-        | Refusal::TooFewIterations
-        | Refusal::TooManyIterations
-        | Refusal::Salt
-        | Refusal::NoPassword => ErrorCode::UnacceptableCredential,
+const fn code(error: &AlterScramError) -> ErrorCode {
+    match error {
+        AlterScramError::Level => ErrorCode::UnsupportedVersion,
+        AlterScramError::TooMany => ErrorCode::PolicyViolation,
+        AlterScramError::Twice => ErrorCode::DuplicateResource,
+        AlterScramError::Mechanism => ErrorCode::UnsupportedSaslMechanism,
+        AlterScramError::Missing => ErrorCode::ResourceNotFound,
+        AlterScramError::NoName
+        | AlterScramError::TooFewIterations
+        | AlterScramError::TooManyIterations
+        | AlterScramError::Salt
+        | AlterScramError::NoPassword => ErrorCode::UnacceptableCredential,
     }
 }

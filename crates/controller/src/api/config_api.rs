@@ -2,7 +2,7 @@
 
 use types::ErrorCode;
 
-use crate::decide::ConfigRefusal as Refusal;
+use crate::decide::AlterConfigsError;
 
 /// Makes the `Api` of either request. The file has a function `resource` that reads one resource of the request.
 macro_rules! config_api {
@@ -15,16 +15,17 @@ macro_rules! config_api {
 
             fn evaluate(
                 image: &MetadataImage,
-                context: &RequestContext<'_>,
+                context: &AdminRequestContext<'_>,
                 _version: i16,
                 request: &Self::Request,
-            ) -> Decision<Self::Response> {
-                let resources: Vec<Resource> = request.resources.iter().map(resource).collect();
+            ) -> ControllerResult<Self::Response> {
+                let resources: Vec<ConfigResourceEdits> =
+                    request.resources.iter().map(resource).collect();
                 let (settings, via) = (context.settings, context.via);
-                let Decision { records, response } =
+                let ControllerResult { records, response } =
                     $decide(image, settings, via, &resources, request.validate_only);
                 let results = response.iter().map(|result| worded(result, code));
-                Decision {
+                ControllerResult {
                     records,
                     response: respond(request, results),
                 }
@@ -56,24 +57,24 @@ macro_rules! config_api {
 }
 pub(super) use config_api;
 
-pub(super) const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::DuplicateResource
-        | Refusal::DuplicateKey
-        | Refusal::UnknownKind(_)
-        | Refusal::NoDefaults(_)
-        | Refusal::BrokerName(_)
-        | Refusal::OtherBroker { .. }
-        | Refusal::NullValue(_)
-        | Refusal::UnknownOperation { .. }
-        | Refusal::InvalidOfSubscription(_)
-        | Refusal::TooManySubscriptions
-        | Refusal::InvalidOfBroker(_) => ErrorCode::InvalidRequest,
-        Refusal::Name(_) => ErrorCode::InvalidTopicException,
-        Refusal::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
-        Refusal::UnknownBroker(_) => ErrorCode::BrokerIdNotRegistered,
-        Refusal::NotAList { .. } | Refusal::MinIsrOfOneBroker | Refusal::Invalid(_) => {
-            ErrorCode::InvalidConfig
-        }
+pub(super) const fn code(error: &AlterConfigsError) -> ErrorCode {
+    match error {
+        AlterConfigsError::DuplicateResource
+        | AlterConfigsError::DuplicateKey
+        | AlterConfigsError::UnknownKind(_)
+        | AlterConfigsError::NoDefaults(_)
+        | AlterConfigsError::BrokerName(_)
+        | AlterConfigsError::OtherBroker { .. }
+        | AlterConfigsError::NullValue(_)
+        | AlterConfigsError::UnknownOperation { .. }
+        | AlterConfigsError::InvalidOfSubscription(_)
+        | AlterConfigsError::TooManySubscriptions
+        | AlterConfigsError::InvalidOfBroker(_) => ErrorCode::InvalidRequest,
+        AlterConfigsError::Name(_) => ErrorCode::InvalidTopicException,
+        AlterConfigsError::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
+        AlterConfigsError::UnknownBroker(_) => ErrorCode::BrokerIdNotRegistered,
+        AlterConfigsError::NotAList { .. }
+        | AlterConfigsError::MinIsrOfOneBroker
+        | AlterConfigsError::Invalid(_) => ErrorCode::InvalidConfig,
     }
 }

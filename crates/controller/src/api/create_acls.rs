@@ -4,22 +4,22 @@ use metadata::MetadataImage;
 use protocol::messages::create_acls::{AclCreationResult, CreateAclsRequest, CreateAclsResponse};
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{AclRefusal as Refusal, Decision, create_acls};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{AclChangeError, ControllerResult, create_acls};
 
-pub(super) struct Api;
+pub(super) struct CreateAclsApi;
 
-impl AdminApi for Api {
+impl AdminApi for CreateAclsApi {
     type Request = CreateAclsRequest;
     type Response = CreateAclsResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &RequestContext<'_>,
+        _context: &AdminRequestContext<'_>,
         _version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
-        let Decision { records, response } = create_acls(image, &request.creations);
+    ) -> ControllerResult<Self::Response> {
+        let ControllerResult { records, response } = create_acls(image, &request.creations);
         let results = response.iter().map(|result| {
             let (error_code, text) = worded(result, code);
             AclCreationResult {
@@ -28,7 +28,7 @@ impl AdminApi for Api {
                 error_message: Some(text.unwrap_or_default()),
             }
         });
-        Decision {
+        ControllerResult {
             records,
             response: respond(results.collect()),
         }
@@ -51,18 +51,18 @@ fn respond(results: Vec<AclCreationResult>) -> CreateAclsResponse {
 }
 
 /// The code of a refusal, also for `DeleteAcls`.
-pub(super) const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::Level => ErrorCode::UnsupportedVersion,
-        Refusal::TooMany => ErrorCode::PolicyViolation,
-        Refusal::TooManyRemoved
-        | Refusal::TooSlow
-        | Refusal::Word { .. }
-        | Refusal::NoName
-        | Refusal::ClusterName
-        | Refusal::Principal(_)
-        | Refusal::NoHost
-        | Refusal::Range(_)
-        | Refusal::Filter(_) => ErrorCode::InvalidRequest,
+pub(super) const fn code(error: &AclChangeError) -> ErrorCode {
+    match error {
+        AclChangeError::Level => ErrorCode::UnsupportedVersion,
+        AclChangeError::TooMany => ErrorCode::PolicyViolation,
+        AclChangeError::TooManyRemoved
+        | AclChangeError::TooSlow
+        | AclChangeError::Word { .. }
+        | AclChangeError::NoName
+        | AclChangeError::ClusterName
+        | AclChangeError::Principal(_)
+        | AclChangeError::NoHost
+        | AclChangeError::Range(_)
+        | AclChangeError::Filter(_) => ErrorCode::InvalidRequest,
     }
 }

@@ -6,12 +6,12 @@ use protocol::messages::create_partitions::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{CreatePartitionsRefusal as Refusal, Decision, create_partitions};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{ControllerResult, CreatePartitionsError, create_partitions};
 
-pub(super) struct Api;
+pub(super) struct CreatePartitionsApi;
 
-impl AdminApi for Api {
+impl AdminApi for CreatePartitionsApi {
     type Request = CreatePartitionsRequest;
     type Response = CreatePartitionsResponse;
     const REFUSES_FROM: Option<i16> = Some(3);
@@ -32,12 +32,12 @@ impl AdminApi for Api {
 
     fn evaluate(
         image: &MetadataImage,
-        context: &RequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         _version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let mut random = context.random();
-        let Decision { records, response } =
+        let ControllerResult { records, response } =
             create_partitions(image, context.settings, &mut random, request);
         let results = response.into_iter().map(|(name, result)| {
             let (error_code, error_message) = worded(&result, code);
@@ -48,7 +48,7 @@ impl AdminApi for Api {
             }
         });
         let results = results.collect();
-        Decision {
+        ControllerResult {
             records,
             response: CreatePartitionsResponse {
                 results,
@@ -73,18 +73,20 @@ impl AdminApi for Api {
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::Duplicate => ErrorCode::InvalidRequest,
-        Refusal::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
-        Refusal::SameCount(_) | Refusal::FewerThanNow { .. } => ErrorCode::InvalidPartitions,
-        Refusal::TooManyPartitions => ErrorCode::PolicyViolation,
+const fn code(error: &CreatePartitionsError) -> ErrorCode {
+    match error {
+        CreatePartitionsError::Duplicate => ErrorCode::InvalidRequest,
+        CreatePartitionsError::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
+        CreatePartitionsError::SameCount(_) | CreatePartitionsError::FewerThanNow { .. } => {
+            ErrorCode::InvalidPartitions
+        }
+        CreatePartitionsError::TooManyPartitions => ErrorCode::PolicyViolation,
         // Kafka does add partitions here. Groups then lose their offsets, because they are stored in other
         // partitions.
-        Refusal::Internal(_) => ErrorCode::PolicyViolation,
-        Refusal::OffsetsNotRecovered => ErrorCode::CoordinatorNotAvailable,
-        Refusal::Placement(_) => ErrorCode::InvalidReplicationFactor,
-        Refusal::AssignmentCount { .. } | Refusal::Assignment(_) => {
+        CreatePartitionsError::Internal(_) => ErrorCode::PolicyViolation,
+        CreatePartitionsError::OffsetsNotRecovered => ErrorCode::CoordinatorNotAvailable,
+        CreatePartitionsError::Placement(_) => ErrorCode::InvalidReplicationFactor,
+        CreatePartitionsError::AssignmentCount { .. } | CreatePartitionsError::Assignment(_) => {
             ErrorCode::InvalidReplicaAssignment
         }
     }

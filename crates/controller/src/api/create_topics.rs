@@ -7,17 +7,17 @@ use protocol::messages::create_topics::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{CreateTopicRefusal as Refusal, Created, Decision, create_topics};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{ControllerResult, CreateTopicError, TopicCreation, create_topics};
 
 /// The first version whose response describes the topic.
 const DESCRIBES_FROM: i16 = 5;
 /// The first version whose response has the topic's id.
 const TOPIC_ID_FROM: i16 = 7;
 
-pub(super) struct Api;
+pub(super) struct CreateTopicsApi;
 
-impl AdminApi for Api {
+impl AdminApi for CreateTopicsApi {
     type Request = CreateTopicsRequest;
     type Response = CreateTopicsResponse;
     const REFUSES_FROM: Option<i16> = Some(6);
@@ -39,12 +39,12 @@ impl AdminApi for Api {
 
     fn evaluate(
         image: &MetadataImage,
-        context: &RequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let mut random = context.random();
-        let Decision { records, response } =
+        let ControllerResult { records, response } =
             create_topics(image, context.settings, &mut random, request);
         let topics = response.into_iter().map(|(name, result)| {
             let (error_code, error_message) = worded(&result, code);
@@ -59,7 +59,7 @@ impl AdminApi for Api {
             }
         });
         let topics = topics.collect();
-        Decision {
+        ControllerResult {
             records,
             response: CreateTopicsResponse {
                 topics,
@@ -91,7 +91,11 @@ fn nothing(version: i16, name: Str) -> CreatableTopicResult {
     }
 }
 
-fn described(version: i16, answer: CreatableTopicResult, created: Created) -> CreatableTopicResult {
+fn described(
+    version: i16,
+    answer: CreatableTopicResult,
+    created: TopicCreation,
+) -> CreatableTopicResult {
     if version < DESCRIBES_FROM {
         return answer;
     }
@@ -117,20 +121,24 @@ fn described(version: i16, answer: CreatableTopicResult, created: Created) -> Cr
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::Duplicate
-        | Refusal::Internal(_)
-        | Refusal::AssignmentAndFactor
-        | Refusal::AssignmentAndCount => ErrorCode::InvalidRequest,
-        Refusal::Name(_) | Refusal::Collision { .. } => ErrorCode::InvalidTopicException,
-        Refusal::Exists(_) => ErrorCode::TopicAlreadyExists,
-        Refusal::Config(_) | Refusal::NullConfig(_) => ErrorCode::InvalidConfig,
-        Refusal::PartitionCount => ErrorCode::InvalidPartitions,
-        Refusal::TooManyPartitions => ErrorCode::PolicyViolation,
-        Refusal::ReplicationFactor | Refusal::Placement(_) => ErrorCode::InvalidReplicationFactor,
-        Refusal::AssignedTwice(_) | Refusal::AssignmentGap | Refusal::Assignment(_) => {
-            ErrorCode::InvalidReplicaAssignment
+const fn code(error: &CreateTopicError) -> ErrorCode {
+    match error {
+        CreateTopicError::Duplicate
+        | CreateTopicError::Internal(_)
+        | CreateTopicError::AssignmentAndFactor
+        | CreateTopicError::AssignmentAndCount => ErrorCode::InvalidRequest,
+        CreateTopicError::Name(_) | CreateTopicError::Collision { .. } => {
+            ErrorCode::InvalidTopicException
         }
+        CreateTopicError::Exists(_) => ErrorCode::TopicAlreadyExists,
+        CreateTopicError::Config(_) | CreateTopicError::NullConfig(_) => ErrorCode::InvalidConfig,
+        CreateTopicError::PartitionCount => ErrorCode::InvalidPartitions,
+        CreateTopicError::TooManyPartitions => ErrorCode::PolicyViolation,
+        CreateTopicError::ReplicationFactor | CreateTopicError::Placement(_) => {
+            ErrorCode::InvalidReplicationFactor
+        }
+        CreateTopicError::AssignedTwice(_)
+        | CreateTopicError::AssignmentGap
+        | CreateTopicError::Assignment(_) => ErrorCode::InvalidReplicaAssignment,
     }
 }

@@ -13,30 +13,31 @@ use protocol::messages::renew_delegation_token::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext};
+use super::admin_api::{AdminApi, AdminRequestContext};
 use crate::decide::{
-    Decision, TokenAsked, TokenRefusal as Refusal, create_token, expire_token, renew_token,
+    ControllerResult, DelegationTokenError, TokenRequestContext, create_token, expire_token,
+    renew_token,
 };
 
-pub(super) struct Create;
-pub(super) struct Renew;
-pub(super) struct Expire;
+pub(super) struct CreateDelegationTokenApi;
+pub(super) struct RenewDelegationTokenApi;
+pub(super) struct ExpireDelegationTokenApi;
 
-impl AdminApi for Create {
+impl AdminApi for CreateDelegationTokenApi {
     type Request = CreateDelegationTokenRequest;
     type Response = CreateDelegationTokenResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        context: &RequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let mut random = context.random();
-        let Decision { records, response } =
+        let ControllerResult { records, response } =
             create_token(image, &mut random, asked(context), request);
         let response = match response {
-            Err(refusal) => Self::refuse(version, request, code(&refusal)),
+            Err(error) => Self::refuse(version, request, code(&error)),
             Ok((token, password)) => {
                 let (owner, requester) = (&token.owner, &token.requester);
                 // Older versions have no place for them.
@@ -58,7 +59,7 @@ impl AdminApi for Create {
                 }
             }
         };
-        Decision { records, response }
+        ControllerResult { records, response }
     }
 
     fn refuse(_version: i16, _request: &Self::Request, code: ErrorCode) -> Self::Response {
@@ -77,10 +78,10 @@ macro_rules! changes {
 
             fn evaluate(
                 image: &MetadataImage,
-                context: &RequestContext<'_>,
+                context: &AdminRequestContext<'_>,
                 version: i16,
                 request: &Self::Request,
-            ) -> Decision<Self::Response> {
+            ) -> ControllerResult<Self::Response> {
                 let decision = $decide(image, asked(context), &request.hmac, request.$period);
                 let response = match decision.response {
                     Ok(expiry_timestamp_ms) => $response {
@@ -89,7 +90,7 @@ macro_rules! changes {
                     },
                     Err(refusal) => Self::refuse(version, request, code(&refusal)),
                 };
-                Decision {
+                ControllerResult {
                     records: decision.records,
                     response,
                 }
@@ -106,26 +107,28 @@ macro_rules! changes {
 }
 
 changes! {
-    Renew: RenewDelegationTokenRequest, RenewDelegationTokenResponse, renew_token, renew_period_ms;
-    Expire: ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, expire_token, expiry_time_period_ms;
+    RenewDelegationTokenApi: RenewDelegationTokenRequest, RenewDelegationTokenResponse, renew_token, renew_period_ms;
+    ExpireDelegationTokenApi: ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, expire_token, expiry_time_period_ms;
 }
 
-const fn asked<'a>(context: &RequestContext<'a>) -> TokenAsked<'a> {
-    TokenAsked {
+const fn asked<'a>(context: &AdminRequestContext<'a>) -> TokenRequestContext<'a> {
+    TokenRequestContext {
         by: context.principal,
         now_ms: context.now_ms,
         tokens: &context.settings.tokens,
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::Level => ErrorCode::UnsupportedVersion,
-        Refusal::Disabled => ErrorCode::DelegationTokenAuthDisabled,
-        Refusal::PrincipalType => ErrorCode::InvalidPrincipalType,
-        Refusal::TooMany | Refusal::Renewers => ErrorCode::PolicyViolation,
-        Refusal::Unknown => ErrorCode::DelegationTokenNotFound,
-        Refusal::Expired => ErrorCode::DelegationTokenExpired,
-        Refusal::NotOwner => ErrorCode::DelegationTokenOwnerMismatch,
+const fn code(error: &DelegationTokenError) -> ErrorCode {
+    match error {
+        DelegationTokenError::Level => ErrorCode::UnsupportedVersion,
+        DelegationTokenError::Disabled => ErrorCode::DelegationTokenAuthDisabled,
+        DelegationTokenError::PrincipalType => ErrorCode::InvalidPrincipalType,
+        DelegationTokenError::TooMany | DelegationTokenError::Renewers => {
+            ErrorCode::PolicyViolation
+        }
+        DelegationTokenError::Unknown => ErrorCode::DelegationTokenNotFound,
+        DelegationTokenError::Expired => ErrorCode::DelegationTokenExpired,
+        DelegationTokenError::NotOwner => ErrorCode::DelegationTokenOwnerMismatch,
     }
 }

@@ -7,23 +7,23 @@ use protocol::messages::delete_acls::{
 use security::acl::Acl;
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
 use super::create_acls::code;
-use crate::decide::{Decision, delete_acls};
+use crate::decide::{ControllerResult, delete_acls};
 
-pub(super) struct Api;
+pub(super) struct DeleteAclsApi;
 
-impl AdminApi for Api {
+impl AdminApi for DeleteAclsApi {
     type Request = DeleteAclsRequest;
     type Response = DeleteAclsResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &RequestContext<'_>,
+        _context: &AdminRequestContext<'_>,
         _version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
-        let Decision { records, response } = delete_acls(image, &request.filters);
+    ) -> ControllerResult<Self::Response> {
+        let ControllerResult { records, response } = delete_acls(image, &request.filters);
         let results = response.into_iter().map(|result| {
             let (error_code, error_message) = worded(&result, code);
             let removed = result.unwrap_or_default().into_iter();
@@ -33,7 +33,7 @@ impl AdminApi for Api {
                 matching_acls: removed.map(matching).collect(),
             }
         });
-        Decision {
+        ControllerResult {
             records,
             response: respond(results.collect()),
         }

@@ -6,8 +6,8 @@ use protocol::messages::delete_topics::{
 };
 use types::{ErrorCode, TopicId};
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{Decision, DeleteTopicRefusal as Refusal, Target, delete_topics};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{ControllerResult, DeleteTopicError, TopicToDelete, delete_topics};
 
 /// The first version that names each topic by name or id.
 const IDS_FROM: i16 = 6;
@@ -16,9 +16,9 @@ const TEXT_FROM: i16 = 5;
 /// Older clients do not know `TOPIC_DELETION_DISABLED`.
 const DISABLED_CODE_FROM: i16 = 3;
 
-pub(super) struct Api;
+pub(super) struct DeleteTopicsApi;
 
-impl AdminApi for Api {
+impl AdminApi for DeleteTopicsApi {
     type Request = DeleteTopicsRequest;
     type Response = DeleteTopicsResponse;
     const REFUSES_FROM: Option<i16> = Some(5);
@@ -39,14 +39,15 @@ impl AdminApi for Api {
 
     fn evaluate(
         image: &MetadataImage,
-        context: &RequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let targets = targets(version, request);
-        let Decision { records, response } = delete_topics(image, context.settings, &targets);
+        let ControllerResult { records, response } =
+            delete_topics(image, context.settings, &targets);
         let responses = response.into_iter().map(|(target, result)| {
-            let (error_code, text) = worded(&result, |refusal| code(refusal, version));
+            let (error_code, text) = worded(&result, |error| code(error, version));
             let (name, id) = match result {
                 Ok(deleted) => (Some(deleted.name), deleted.id),
                 Err(_) => (target.name, target.id),
@@ -64,7 +65,7 @@ impl AdminApi for Api {
             }
         });
         let responses = responses.collect();
-        Decision {
+        ControllerResult {
             records,
             response: DeleteTopicsResponse {
                 responses,
@@ -89,31 +90,33 @@ impl AdminApi for Api {
     }
 }
 
-fn targets(version: i16, request: &DeleteTopicsRequest) -> Vec<Target> {
+fn targets(version: i16, request: &DeleteTopicsRequest) -> Vec<TopicToDelete> {
     if version >= IDS_FROM {
-        let targets = request.topics.iter().map(|topic| Target {
+        let targets = request.topics.iter().map(|topic| TopicToDelete {
             name: topic.name.clone(),
             id: TopicId(topic.topic_id),
         });
         return targets.collect();
     }
-    let targets = request.topic_names.iter().map(|name| Target {
+    let targets = request.topic_names.iter().map(|name| TopicToDelete {
         name: Some(name.clone()),
         id: TopicId::ZERO,
     });
     targets.collect()
 }
 
-const fn code(refusal: &Refusal, version: i16) -> ErrorCode {
-    match refusal {
-        Refusal::Disabled if version >= DISABLED_CODE_FROM => ErrorCode::TopicDeletionDisabled,
-        Refusal::Disabled
-        | Refusal::Nothing
-        | Refusal::Both
-        | Refusal::DuplicateName
-        | Refusal::DuplicateId
-        | Refusal::NameAndId => ErrorCode::InvalidRequest,
-        Refusal::UnknownName => ErrorCode::UnknownTopicOrPartition,
-        Refusal::UnknownId => ErrorCode::UnknownTopicId,
+const fn code(error: &DeleteTopicError, version: i16) -> ErrorCode {
+    match error {
+        DeleteTopicError::Disabled if version >= DISABLED_CODE_FROM => {
+            ErrorCode::TopicDeletionDisabled
+        }
+        DeleteTopicError::Disabled
+        | DeleteTopicError::Nothing
+        | DeleteTopicError::Both
+        | DeleteTopicError::DuplicateName
+        | DeleteTopicError::DuplicateId
+        | DeleteTopicError::NameAndId => ErrorCode::InvalidRequest,
+        DeleteTopicError::UnknownName => ErrorCode::UnknownTopicOrPartition,
+        DeleteTopicError::UnknownId => ErrorCode::UnknownTopicId,
     }
 }

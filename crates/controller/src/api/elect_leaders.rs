@@ -7,15 +7,15 @@ use protocol::messages::elect_leaders::{
 };
 use types::{ErrorCode, PartitionIndex};
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{Decision, Election, ElectionRefusal as Refusal, elect_leaders};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{ControllerResult, ElectLeaderError, LeaderElectionType, elect_leaders};
 
 /// The first version with a type of election, and with an error code for the whole response.
 const KINDS_FROM: i16 = 1;
 
-pub(super) struct Api;
+pub(super) struct ElectLeadersApi;
 
-impl AdminApi for Api {
+impl AdminApi for ElectLeadersApi {
     type Request = ElectLeadersRequest;
     type Response = ElectLeadersResponse;
 
@@ -25,22 +25,23 @@ impl AdminApi for Api {
 
     fn evaluate(
         image: &MetadataImage,
-        context: &RequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let election = match (version, request.election_type) {
-            (..KINDS_FROM, _) | (_, 0) => Election::Preferred,
-            (_, 1) => Election::Unclean,
+            (..KINDS_FROM, _) | (_, 0) => LeaderElectionType::Preferred,
+            (_, 1) => LeaderElectionType::Unclean,
             _ => {
-                return Decision::only(ElectLeadersResponse {
+                return ControllerResult::only(ElectLeadersResponse {
                     error_code: ErrorCode::InvalidRequest.to_wire(),
                     ..ElectLeadersResponse::default()
                 });
             }
         };
         let asked = request.topic_partitions.as_deref();
-        let Decision { records, response } = elect_leaders(image, context.reports, election, asked);
+        let ControllerResult { records, response } =
+            elect_leaders(image, context.reports, election, asked);
         let replica_election_results =
             response
                 .into_iter()
@@ -49,7 +50,7 @@ impl AdminApi for Api {
                     partition_result: answers.iter().map(result).collect(),
                 });
         let replica_election_results = replica_election_results.collect();
-        Decision {
+        ControllerResult {
             records,
             response: ElectLeadersResponse {
                 replica_election_results,
@@ -85,7 +86,7 @@ impl AdminApi for Api {
     }
 }
 
-fn result((index, result): &(PartitionIndex, Result<(), Refusal>)) -> PartitionResult {
+fn result((index, result): &(PartitionIndex, Result<(), ElectLeaderError>)) -> PartitionResult {
     let (error_code, error_message): (i16, Option<Str>) = worded(result, code);
     PartitionResult {
         partition_id: *index,
@@ -94,13 +95,15 @@ fn result((index, result): &(PartitionIndex, Result<(), Refusal>)) -> PartitionR
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::UnknownTopic(_) | Refusal::UnknownPartition { .. } => {
+const fn code(error: &ElectLeaderError) -> ErrorCode {
+    match error {
+        ElectLeaderError::UnknownTopic(_) | ElectLeaderError::UnknownPartition { .. } => {
             ErrorCode::UnknownTopicOrPartition
         }
-        Refusal::NotNeeded => ErrorCode::ElectionNotNeeded,
-        Refusal::PreferredNotAvailable => ErrorCode::PreferredLeaderNotAvailable,
-        Refusal::NoneAvailable | Refusal::Blocked(_) => ErrorCode::EligibleLeadersNotAvailable,
+        ElectLeaderError::NotNeeded => ErrorCode::ElectionNotNeeded,
+        ElectLeaderError::PreferredNotAvailable => ErrorCode::PreferredLeaderNotAvailable,
+        ElectLeaderError::NoneAvailable | ElectLeaderError::Blocked(_) => {
+            ErrorCode::EligibleLeadersNotAvailable
+        }
     }
 }

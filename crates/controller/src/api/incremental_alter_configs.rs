@@ -8,28 +8,30 @@ use protocol::messages::incremental_alter_configs::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext, worded};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
 use super::config_api::{code, config_api};
-use crate::decide::{Decision, Edit, EditKind, Resource, incremental_alter_configs};
+use crate::decide::{
+    ConfigEdit, ConfigEditKind, ConfigResourceEdits, ControllerResult, incremental_alter_configs,
+};
 
 config_api! {
     IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse,
     decided by incremental_alter_configs
 }
 
-fn resource(resource: &AlterConfigsResource) -> Resource {
-    let edits = resource.configs.iter().map(|config| Edit {
+fn resource(resource: &AlterConfigsResource) -> ConfigResourceEdits {
+    let edits = resource.configs.iter().map(|config| ConfigEdit {
         key: config.name.clone(),
         kind: match config.config_operation {
-            0 => EditKind::Set,
-            1 => EditKind::Delete,
-            2 => EditKind::Append,
-            3 => EditKind::Subtract,
-            number => EditKind::Unknown(number),
+            0 => ConfigEditKind::Set,
+            1 => ConfigEditKind::Delete,
+            2 => ConfigEditKind::Append,
+            3 => ConfigEditKind::Subtract,
+            number => ConfigEditKind::Unknown(number),
         },
         value: config.value.clone(),
     });
-    Resource {
+    ConfigResourceEdits {
         kind: resource.resource_type,
         name: resource.resource_name.clone(),
         edits: edits.collect(),

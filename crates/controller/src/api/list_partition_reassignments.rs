@@ -8,21 +8,21 @@ use protocol::messages::list_partition_reassignments::{
 };
 use types::{ErrorCode, NodeId};
 
-use super::admin_api::{AdminApi, RequestContext};
-use crate::decide::{Decision, Ongoing, list_partition_reassignments};
+use super::admin_api::{AdminApi, AdminRequestContext};
+use crate::decide::{ControllerResult, OngoingReassignment, list_partition_reassignments};
 
-pub(super) struct Api;
+pub(super) struct ListReassignmentsApi;
 
-impl AdminApi for Api {
+impl AdminApi for ListReassignmentsApi {
     type Request = ListPartitionReassignmentsRequest;
     type Response = ListPartitionReassignmentsResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &RequestContext<'_>,
+        _context: &AdminRequestContext<'_>,
         _version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let found = list_partition_reassignments(image, request.topics.as_deref());
         let topics = found
             .into_iter()
@@ -30,7 +30,7 @@ impl AdminApi for Api {
                 name,
                 partitions: ongoing.iter().map(partition).collect(),
             });
-        Decision::only(ListPartitionReassignmentsResponse {
+        ControllerResult::only(ListPartitionReassignmentsResponse {
             error_message: None,
             topics: topics.collect(),
             ..ListPartitionReassignmentsResponse::default()
@@ -46,7 +46,7 @@ impl AdminApi for Api {
     }
 }
 
-fn partition(ongoing: &Ongoing) -> OngoingPartitionReassignment {
+fn partition(ongoing: &OngoingReassignment) -> OngoingPartitionReassignment {
     let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect();
     OngoingPartitionReassignment {
         partition_index: ongoing.index,

@@ -8,7 +8,6 @@
 //! Each API has a file, which is the only place that maps its refusals to error codes.
 
 mod admin_api;
-mod allowance;
 mod alter_client_quotas;
 mod alter_configs;
 mod alter_partition_reassignments;
@@ -23,6 +22,7 @@ mod delete_topics;
 mod elect_leaders;
 mod incremental_alter_configs;
 mod list_partition_reassignments;
+mod mutation_quota;
 mod unregister_broker;
 mod update_features;
 
@@ -35,12 +35,12 @@ use protocol::wire::{DecodeError, EncodeError};
 use protocol::{ApiKey, Message, Request};
 use types::ErrorCode;
 
-use crate::decide::Decision;
+use crate::decide::ControllerResult;
 
 use admin_api::AdminApi;
 
-pub use admin_api::RequestContext;
-pub use allowance::Allowance;
+pub use admin_api::AdminRequestContext;
+pub use mutation_quota::ControllerMutationQuota;
 
 /// The largest size of the records of one request. They are committed as one entry, which must fit into a message
 /// between controllers: an entry that no follower can take would stop the cluster.
@@ -48,14 +48,14 @@ const RECORDS_BYTES_MAX: usize = 16 << 20;
 
 /// The result of a request.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Evaluated {
+pub struct EvaluatedRequest {
     /// The records to propose; they replay onto the image of the evaluation. Empty if the request changes nothing:
     /// then the response can be sent once that image is committed.
     pub records: Vec<MetadataRecord>,
     /// The body of the response, valid once the records are committed.
     pub response: Bytes,
     /// What the client may change afterwards, if that is limited.
-    pub allowance: Option<Allowance>,
+    pub allowance: Option<ControllerMutationQuota>,
 }
 
 /// Why a request has no response. Its connection should be closed.
@@ -106,11 +106,11 @@ macro_rules! apis {
         /// The request has no response at all. A refusal is a response.
         pub fn evaluate(
             image: &MetadataImage,
-            context: &RequestContext<'_>,
+            context: &AdminRequestContext<'_>,
             key: ApiKey,
             version: i16,
             body: Bytes,
-        ) -> Result<Evaluated, Error> {
+        ) -> Result<EvaluatedRequest, Error> {
             match key {
                 $(ApiKey::$variant => run::<$api>(image, context, version, body),)*
                 _ => Err(Error::NotAnAdminApi(key)),
@@ -138,36 +138,38 @@ macro_rules! apis {
 }
 
 apis! {
-    CreateTopics => create_topics::Api,
-    DeleteTopics => delete_topics::Api,
-    CreatePartitions => create_partitions::Api,
+    CreateTopics => create_topics::CreateTopicsApi,
+    DeleteTopics => delete_topics::DeleteTopicsApi,
+    CreatePartitions => create_partitions::CreatePartitionsApi,
     AlterConfigs => alter_configs::Api,
     IncrementalAlterConfigs => incremental_alter_configs::Api,
-    ElectLeaders => elect_leaders::Api,
-    AlterPartitionReassignments => alter_partition_reassignments::Api,
-    ListPartitionReassignments => list_partition_reassignments::Api,
-    UpdateFeatures => update_features::Api,
-    UnregisterBroker => unregister_broker::Api,
-    CreateAcls => create_acls::Api,
-    DeleteAcls => delete_acls::Api,
-    AlterUserScramCredentials => alter_user_scram_credentials::Api,
-    AlterClientQuotas => alter_client_quotas::Api,
-    CreateDelegationToken => delegation_tokens::Create,
-    RenewDelegationToken => delegation_tokens::Renew,
-    ExpireDelegationToken => delegation_tokens::Expire,
+    ElectLeaders => elect_leaders::ElectLeadersApi,
+    AlterPartitionReassignments => alter_partition_reassignments::AlterReassignmentsApi,
+    ListPartitionReassignments => list_partition_reassignments::ListReassignmentsApi,
+    UpdateFeatures => update_features::UpdateFeaturesApi,
+    UnregisterBroker => unregister_broker::UnregisterBrokerApi,
+    CreateAcls => create_acls::CreateAclsApi,
+    DeleteAcls => delete_acls::DeleteAclsApi,
+    AlterUserScramCredentials => alter_user_scram_credentials::AlterScramCredentialsApi,
+    AlterClientQuotas => alter_client_quotas::AlterClientQuotasApi,
+    CreateDelegationToken => delegation_tokens::CreateDelegationTokenApi,
+    RenewDelegationToken => delegation_tokens::RenewDelegationTokenApi,
+    ExpireDelegationToken => delegation_tokens::ExpireDelegationTokenApi,
 }
 
 fn run<A: AdminApi>(
     image: &MetadataImage,
-    context: &RequestContext<'_>,
+    context: &AdminRequestContext<'_>,
     version: i16,
     body: Bytes,
-) -> Result<Evaluated, Error> {
+) -> Result<EvaluatedRequest, Error> {
     let request = decode::<A>(version, body)?;
-    let refuse = |code| Decision::only(A::refuse(version, &request, code));
-    let mut allowance = context.allowance.filter(|_| A::REFUSES_FROM.is_some());
+    let refuse = |code| ControllerResult::only(A::refuse(version, &request, code));
+    let mut allowance = context.mutation_quota.filter(|_| A::REFUSES_FROM.is_some());
     let is_strict = A::REFUSES_FROM.is_some_and(|from| version >= from);
-    let mut pause = allowance.as_mut().map_or(Duration::ZERO, Allowance::pause);
+    let mut pause = allowance
+        .as_mut()
+        .map_or(Duration::ZERO, ControllerMutationQuota::pause);
     let mut decision = match A::timeout_ms(&request) {
         // Kafka answers the same way: the deadline has passed before the request is looked at.
         Some(..=0) => refuse(ErrorCode::RequestTimedOut),
@@ -179,14 +181,14 @@ fn run<A: AdminApi>(
     }
     if let Some(allowance) = &mut allowance {
         if !is_strict {
-            pause = allowance.take(allowance::mutations(image, &decision.records));
+            pause = allowance.take(mutation_quota::mutations(image, &decision.records));
         } else if let Some(kept) = allowance.take_by_topic(image, &mut decision.records) {
             A::throttle_after(version, &mut decision.response, kept);
             pause = allowance.pause();
         }
         decision.response.set_pause(pause);
     }
-    Ok(Evaluated {
+    Ok(EvaluatedRequest {
         records: decision.records,
         response: encode::<A>(version, &decision.response)?,
         allowance,

@@ -20,7 +20,9 @@ use protocol::{Request, Str};
 use security::Principal;
 use types::ErrorCode;
 
-use super::{Allowance, Error, Evaluated, RequestContext, evaluate, refuse};
+use super::{
+    AdminRequestContext, ControllerMutationQuota, Error, EvaluatedRequest, evaluate, refuse,
+};
 use crate::decide::testing::{CONTROLLER, Cluster};
 
 /// The error code and message of one result.
@@ -40,7 +42,7 @@ const NOW_MS: i64 = 1_000_000;
 const OK: Answer = (0, None);
 
 impl Cluster {
-    fn evaluate<R: Request>(&self, version: i16, request: &R) -> Evaluated {
+    fn evaluate<R: Request>(&self, version: i16, request: &R) -> EvaluatedRequest {
         self.evaluate_with(version, request, None)
     }
 
@@ -48,11 +50,11 @@ impl Cluster {
         &self,
         version: i16,
         request: &R,
-        allowance: Option<Allowance>,
-    ) -> Evaluated {
+        mutation_quota: Option<ControllerMutationQuota>,
+    ) -> EvaluatedRequest {
         // A new seed for each entry. The same image always has the same seed.
         let seed = [u8::try_from(self.image.offset() % 256).expect("a byte"); 32];
-        let context = RequestContext {
+        let context = AdminRequestContext {
             settings: &self.settings,
             controller: CONTROLLER,
             quorum: &self.quorum,
@@ -61,7 +63,7 @@ impl Cluster {
             seed,
             principal: &Principal::user("alice"),
             now_ms: NOW_MS,
-            allowance,
+            mutation_quota,
         };
         let body = encode_body(request, version).expect("a request that fits its version");
         let evaluated = evaluate(&self.image, &context, R::KEY, version, body);
@@ -86,7 +88,7 @@ fn malformed_bodies_and_other_apis_are_errors() {
     use bytes::Bytes;
     use protocol::ApiKey;
     let cluster = Cluster::of(1);
-    let context = RequestContext {
+    let context = AdminRequestContext {
         settings: &cluster.settings,
         controller: CONTROLLER,
         quorum: &[],
@@ -95,7 +97,7 @@ fn malformed_bodies_and_other_apis_are_errors() {
         seed: [3; 32],
         principal: &Principal::user("alice"),
         now_ms: NOW_MS,
-        allowance: None,
+        mutation_quota: None,
     };
     let evaluate =
         |key, version, body| evaluate(&cluster.image, &context, key, version, body).err();

@@ -4,24 +4,24 @@ use metadata::MetadataImage;
 use protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 use types::{ErrorCode, NodeId};
 
-use super::admin_api::{AdminApi, RequestContext, worded};
-use crate::decide::{Decision, HeartbeatRefusal as Refusal, unregister_broker};
+use super::admin_api::{AdminApi, AdminRequestContext, worded};
+use crate::decide::{BrokerHeartbeatError, ControllerResult, unregister_broker};
 
-pub(super) struct Api;
+pub(super) struct UnregisterBrokerApi;
 
-impl AdminApi for Api {
+impl AdminApi for UnregisterBrokerApi {
     type Request = UnregisterBrokerRequest;
     type Response = UnregisterBrokerResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        _context: &RequestContext<'_>,
+        _context: &AdminRequestContext<'_>,
         _version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let decided = unregister_broker(image, NodeId(request.broker_id));
         let (error_code, error_message) = worded(&decided, code);
-        Decision {
+        ControllerResult {
             records: decided.map_or_else(|_refusal| Vec::new(), |decision| decision.records),
             response: UnregisterBrokerResponse {
                 error_code,
@@ -40,9 +40,11 @@ impl AdminApi for Api {
     }
 }
 
-const fn code(refusal: &Refusal) -> ErrorCode {
-    match refusal {
-        Refusal::NotRegistered(_) => ErrorCode::BrokerIdNotRegistered,
-        Refusal::Restored(_) | Refusal::StaleEpoch { .. } => ErrorCode::StaleBrokerEpoch,
+const fn code(error: &BrokerHeartbeatError) -> ErrorCode {
+    match error {
+        BrokerHeartbeatError::NotRegistered(_) => ErrorCode::BrokerIdNotRegistered,
+        BrokerHeartbeatError::Restored(_) | BrokerHeartbeatError::StaleEpoch { .. } => {
+            ErrorCode::StaleBrokerEpoch
+        }
     }
 }

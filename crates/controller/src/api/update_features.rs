@@ -7,33 +7,33 @@ use protocol::messages::update_features::{
 };
 use types::ErrorCode;
 
-use super::admin_api::{AdminApi, RequestContext};
-use crate::decide::{Decision, FeatureUpdate, UpgradeKind, update_features};
+use super::admin_api::{AdminApi, AdminRequestContext};
+use crate::decide::{ControllerResult, FeatureUpdate, UpgradeKind, update_features};
 
 /// The first version with a type of upgrade instead of a flag.
 const UPGRADE_TYPE_FROM: i16 = 1;
 /// The first version whose response has no result for each feature.
 const NO_RESULTS_FROM: i16 = 2;
 
-pub(super) struct Api;
+pub(super) struct UpdateFeaturesApi;
 
-impl AdminApi for Api {
+impl AdminApi for UpdateFeaturesApi {
     type Request = UpdateFeaturesRequest;
     type Response = UpdateFeaturesResponse;
 
     fn evaluate(
         image: &MetadataImage,
-        context: &RequestContext<'_>,
+        context: &AdminRequestContext<'_>,
         version: i16,
         request: &Self::Request,
-    ) -> Decision<Self::Response> {
+    ) -> ControllerResult<Self::Response> {
         let updates = request.feature_updates.iter();
         let updates: Vec<FeatureUpdate> = updates.map(|update| wanted(version, update)).collect();
         let validate_only = request.validate_only;
         let (controller, quorum) = (context.controller, context.quorum);
         let decided = update_features(image, controller, quorum, &updates, validate_only);
         match decided {
-            Ok(decision) => Decision {
+            Ok(decision) => ControllerResult {
                 records: decision.records,
                 response: UpdateFeaturesResponse {
                     error_message: None,
@@ -42,9 +42,9 @@ impl AdminApi for Api {
                 },
             },
             // As in Kafka, one invalid update fails all of them, and the error is that of the whole response.
-            Err(refusal) => Decision::only(UpdateFeaturesResponse {
+            Err(error) => ControllerResult::only(UpdateFeaturesResponse {
                 error_code: ErrorCode::InvalidUpdateVersion.to_wire(),
-                error_message: Some(Str::from(refusal.to_string())),
+                error_message: Some(Str::from(error.to_string())),
                 ..UpdateFeaturesResponse::default()
             }),
         }

@@ -9,29 +9,30 @@ use protocol::messages::create_acls::AclCreation;
 use protocol::messages::delete_acls::DeleteAclsFilter;
 use security::Principal;
 use security::acl::{
-    Acl, CLUSTER, Filter, Host, Operation, PatternKind, Permission, ResourceKind, UnknownWord,
+    Acl, AclBindingFilter, AclFilterError, CLUSTER, Host, Operation, PatternKind, Permission,
+    ResourceKind,
 };
 
-use super::Decision;
+use super::ControllerResult;
 
 /// How many rules one request can make, or remove.
-const RULES_MAX: usize = 10_000;
+const ACLS_MAX: usize = 10_000;
 /// How many rules one request can name, with those that are there already.
 const NAMED_MAX: usize = 100_000;
 /// How many rules are looked at for one request. More would take so long that brokers wait for the controller.
-const LOOKS_MAX: usize = 10_000_000;
+const ACL_COMPARISONS_MAX: usize = 10_000_000;
 
 /// Why a rule is not made, or a filter removes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum AclChangeError {
     /// Some nodes may not know these records.
     #[error("{ACCESS_NEEDS}")]
     Level,
     /// The request would make too many rules.
-    #[error("Cannot create more than {RULES_MAX} ACLs in a single request. Split the request.")]
+    #[error("Cannot create more than {ACLS_MAX} ACLs in a single request. Split the request.")]
     TooMany,
     /// The request would remove too many rules.
-    #[error("Cannot remove more than {RULES_MAX} ACLs in a single request. Use narrower filters.")]
+    #[error("Cannot remove more than {ACLS_MAX} ACLs in a single request. Use narrower filters.")]
     TooManyRemoved,
     /// The request has too many filters for this many rules.
     #[error(
@@ -66,7 +67,7 @@ pub enum Refusal {
     Range(Str),
     /// A filter with an unknown number.
     #[error(transparent)]
-    Filter(#[from] UnknownWord),
+    Filter(#[from] AclFilterError),
 }
 
 /// Kafka's words for numbers that rules cannot have.
@@ -83,21 +84,21 @@ const fn word(number: i8) -> &'static str {
 pub fn create_acls(
     image: &MetadataImage,
     creations: &[AclCreation],
-) -> Decision<Vec<Result<(), Refusal>>> {
-    let all = |refusal| Decision::only(vec![Err(refusal); creations.len()]);
-    if !RaudalVersion::of(image).keeps_access() {
-        return all(Refusal::Level);
+) -> ControllerResult<Vec<Result<(), AclChangeError>>> {
+    let all = |error| ControllerResult::only(vec![Err(error); creations.len()]);
+    if !RaudalVersion::of(image).has_acls_and_scram() {
+        return all(AclChangeError::Level);
     }
     if creations.len() > NAMED_MAX {
-        return all(Refusal::TooMany);
+        return all(AclChangeError::TooMany);
     }
-    let rules: Vec<Result<Acl, Refusal>> = creations.iter().map(rule).collect();
+    let rules: Vec<Result<Acl, AclChangeError>> = creations.iter().map(parse_acl).collect();
     let valid = rules.iter().filter_map(|rule| rule.as_ref().ok());
     let new: BTreeSet<&Acl> = valid.filter(|rule| !image.acls().contains(rule)).collect();
-    if new.len() > RULES_MAX {
-        return all(Refusal::TooMany);
+    if new.len() > ACLS_MAX {
+        return all(AclChangeError::TooMany);
     }
-    Decision {
+    ControllerResult {
         records: new
             .into_iter()
             .map(|rule| v1::Acl::from(rule).into())
@@ -106,7 +107,7 @@ pub fn create_acls(
     }
 }
 
-fn rule(creation: &AclCreation) -> Result<Acl, Refusal> {
+fn parse_acl(creation: &AclCreation) -> Result<Acl, AclChangeError> {
     let resource = known(
         "resourceType",
         creation.resource_type,
@@ -114,18 +115,18 @@ fn rule(creation: &AclCreation) -> Result<Acl, Refusal> {
     )?;
     let name = &creation.resource_name;
     if name.is_empty() {
-        return Err(Refusal::NoName);
+        return Err(AclChangeError::NoName);
     }
     if resource == ResourceKind::Cluster && &**name != CLUSTER {
-        return Err(Refusal::ClusterName);
+        return Err(AclChangeError::ClusterName);
     }
     let host = Host::new(&creation.host);
     if creation.host.is_empty() {
-        return Err(Refusal::NoHost);
+        return Err(AclChangeError::NoHost);
     }
     // Anything else that is no address is accepted, as in Kafka, and never fits.
     if host.is_range() && host.is_nowhere() {
-        return Err(Refusal::Range(creation.host.clone()));
+        return Err(AclChangeError::Range(creation.host.clone()));
     }
     let principal = Principal::parse(&creation.principal);
     Ok(Acl {
@@ -136,7 +137,8 @@ fn rule(creation: &AclCreation) -> Result<Acl, Refusal> {
             PatternKind::from_wire,
         )?,
         name: (&**name).into(),
-        principal: principal.ok_or_else(|| Refusal::Principal(creation.principal.clone()))?,
+        principal: principal
+            .ok_or_else(|| AclChangeError::Principal(creation.principal.clone()))?,
         host,
         operation: known("operation", creation.operation, Operation::from_wire)?,
         permission: known(
@@ -147,8 +149,12 @@ fn rule(creation: &AclCreation) -> Result<Acl, Refusal> {
     })
 }
 
-fn known<T>(field: &'static str, number: i8, from_wire: fn(i8) -> Option<T>) -> Result<T, Refusal> {
-    from_wire(number).ok_or(Refusal::Word { field, number })
+fn known<T>(
+    field: &'static str,
+    number: i8,
+    from_wire: fn(i8) -> Option<T>,
+) -> Result<T, AclChangeError> {
+    from_wire(number).ok_or(AclChangeError::Word { field, number })
 }
 
 /// Decides a `DeleteAcls` request. The result of each filter has all rules that it means, also those that another one
@@ -157,10 +163,10 @@ fn known<T>(field: &'static str, number: i8, from_wire: fn(i8) -> Option<T>) -> 
 pub fn delete_acls<'a>(
     image: &'a MetadataImage,
     filters: &'a [DeleteAclsFilter],
-) -> Decision<Vec<Result<Vec<&'a Acl>, Refusal>>> {
-    let all = |refusal| Decision::only(vec![Err(refusal); filters.len()]);
-    if !RaudalVersion::of(image).keeps_access() {
-        return all(Refusal::Level);
+) -> ControllerResult<Vec<Result<Vec<&'a Acl>, AclChangeError>>> {
+    let all = |error| ControllerResult::only(vec![Err(error); filters.len()]);
+    if !RaudalVersion::of(image).has_acls_and_scram() {
+        return all(AclChangeError::Level);
     }
     let (mut looks, mut found) = (0, 0);
     let mut results = Vec::with_capacity(filters.len());
@@ -175,33 +181,33 @@ pub fn delete_acls<'a>(
         let mut rules = Vec::new();
         for rule in image.acls().candidates(filter) {
             looks += 1;
-            if looks > LOOKS_MAX {
-                return all(Refusal::TooSlow);
+            if looks > ACL_COMPARISONS_MAX {
+                return all(AclChangeError::TooSlow);
             }
             if filter.has(rule) {
                 rules.push(rule);
             }
         }
         found += rules.len();
-        if found > RULES_MAX {
-            return all(Refusal::TooManyRemoved);
+        if found > ACLS_MAX {
+            return all(AclChangeError::TooManyRemoved);
         }
         results.push(Ok(rules));
     }
     let removed: BTreeSet<&Acl> = results.iter().flatten().flatten().copied().collect();
-    Decision {
+    ControllerResult {
         records: removed.into_iter().map(removal).collect(),
         response: results,
     }
 }
 
-fn filter(wanted: &DeleteAclsFilter) -> Result<Filter<'_>, UnknownWord> {
+fn filter(wanted: &DeleteAclsFilter) -> Result<AclBindingFilter<'_>, AclFilterError> {
     let (resource, pattern) = (wanted.resource_type_filter, wanted.pattern_type_filter);
-    Ok(Filter {
+    Ok(AclBindingFilter {
         name: wanted.resource_name_filter.as_deref(),
         principal: wanted.principal_filter.as_deref(),
         host: wanted.host_filter.as_deref(),
-        ..Filter::of_wire(resource, pattern, wanted.operation, wanted.permission_type)?
+        ..AclBindingFilter::of_wire(resource, pattern, wanted.operation, wanted.permission_type)?
     })
 }
 

@@ -3,40 +3,40 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use config::Invalid;
+use config::ConfigError;
 use config::client_metrics::SUBSCRIPTIONS_MAX;
-use metadata::{MetadataImage, MetadataRecord, ResourceKind};
+use metadata::{ConfigResourceType, MetadataImage, MetadataRecord};
 use protocol::Str;
 use types::NodeId;
 
-use super::config_owner::{Owner, Texts};
-use super::{Decision, InvalidName, Settings};
+use super::config_owner::{ConfigOwner, ConfigTexts};
+use super::{ControllerResult, ControllerSettings, TopicNameError};
 
 /// A resource and the edits of its configs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Resource {
+pub struct ConfigResourceEdits {
     /// Kafka's number of the resource type, which may be unknown.
     pub kind: i8,
     /// The resource's name.
     pub name: Str,
     /// The edits, in the order of the request.
-    pub edits: Vec<Edit>,
+    pub edits: Vec<ConfigEdit>,
 }
 
 /// One edit of one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Edit {
+pub struct ConfigEdit {
     /// The key.
     pub key: Str,
     /// The operation.
-    pub kind: EditKind,
+    pub kind: ConfigEditKind,
     /// The value; ignored by `Delete`.
     pub value: Option<Str>,
 }
 
 /// The operation of an edit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EditKind {
+pub enum ConfigEditKind {
     /// Sets the value.
     Set,
     /// Removes the value, so that the inherited one applies.
@@ -51,7 +51,7 @@ pub enum EditKind {
 
 /// Why the configs of a resource are not changed.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
-pub enum Refusal {
+pub enum AlterConfigsError {
     /// The request has the resource more than once.
     #[error("Each resource must appear at most once.")]
     DuplicateResource,
@@ -66,7 +66,7 @@ pub enum Refusal {
     NoDefaults(&'static str),
     /// The name is no valid topic name.
     #[error(transparent)]
-    Name(#[from] InvalidName),
+    Name(#[from] TopicNameError),
     /// The topic does not exist.
     #[error("The topic '{0}' does not exist.")]
     UnknownTopic(Str),
@@ -111,10 +111,10 @@ pub enum Refusal {
     MinIsrOfOneBroker,
     /// The config of a topic or group is unknown or has an invalid value.
     #[error(transparent)]
-    Invalid(Invalid),
+    Invalid(ConfigError),
     /// The config of a client metrics subscription is unknown or has an invalid value.
     #[error(transparent)]
-    InvalidOfSubscription(Invalid),
+    InvalidOfSubscription(ConfigError),
     /// The cluster or the request has as many client metrics subscriptions as it may.
     #[error(
         "A cluster can have at most {max} client metrics subscriptions, and the same limit \
@@ -124,7 +124,7 @@ pub enum Refusal {
     TooManySubscriptions,
     /// The config of a broker has an invalid value, or cannot change while the broker runs.
     #[error(transparent)]
-    InvalidOfBroker(Invalid),
+    InvalidOfBroker(ConfigError),
 }
 
 /// Decides an `IncrementalAlterConfigs` request, with a result for each resource, in the order of the request. `via`
@@ -133,11 +133,11 @@ pub enum Refusal {
 #[must_use]
 pub fn incremental_alter_configs(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     via: Option<NodeId>,
-    resources: &[Resource],
+    resources: &[ConfigResourceEdits],
     validate_only: bool,
-) -> Decision<Vec<Result<(), Refusal>>> {
+) -> ControllerResult<Vec<Result<(), AlterConfigsError>>> {
     decide(
         image,
         settings,
@@ -154,16 +154,16 @@ pub fn incremental_alter_configs(
     )
 }
 
-/// Decides an `AlterConfigs` request. Its edits (all of them [`EditKind::Set`]) are the complete new configs: keys
+/// Decides an `AlterConfigs` request. Its edits (all of them [`ConfigEditKind::Set`]) are the complete new configs: keys
 /// that are not among them are deleted.
 #[must_use]
 pub fn alter_configs(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     via: Option<NodeId>,
-    resources: &[Resource],
+    resources: &[ConfigResourceEdits],
     validate_only: bool,
-) -> Decision<Vec<Result<(), Refusal>>> {
+) -> ControllerResult<Vec<Result<(), AlterConfigsError>>> {
     decide(
         image,
         settings,
@@ -182,24 +182,24 @@ pub fn alter_configs(
 
 fn decide(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     via: Option<NodeId>,
-    resources: &[Resource],
+    resources: &[ConfigResourceEdits],
     validate_only: bool,
-    next: impl Fn(&Owner, &Resource) -> Result<Texts, Refusal>,
-) -> Decision<Vec<Result<(), Refusal>>> {
+    next: impl Fn(&ConfigOwner, &ConfigResourceEdits) -> Result<ConfigTexts, AlterConfigsError>,
+) -> ControllerResult<Vec<Result<(), AlterConfigsError>>> {
     let mut copies: BTreeMap<(i8, &str), usize> = BTreeMap::new();
     for resource in resources {
         *copies.entry((resource.kind, &resource.name)).or_insert(0) += 1;
     }
-    let mut decision = Decision::only(Vec::with_capacity(resources.len().min(1024)));
+    let mut decision = ControllerResult::only(Vec::with_capacity(resources.len().min(1024)));
     let mut room = SubscriptionRoom::default();
     for resource in resources {
         let is_copied = copies
             .get(&(resource.kind, &*resource.name))
             .is_some_and(|count| *count > 1);
         let result = if is_copied {
-            Err(Refusal::DuplicateResource)
+            Err(AlterConfigsError::DuplicateResource)
         } else {
             room.admit(image, resource, || {
                 alter(image, settings, via, resource, &next)
@@ -217,16 +217,16 @@ fn decide(
 
 fn alter(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     via: Option<NodeId>,
-    resource: &Resource,
-    next: impl Fn(&Owner, &Resource) -> Result<Texts, Refusal>,
-) -> Result<Vec<MetadataRecord>, Refusal> {
+    resource: &ConfigResourceEdits,
+    next: impl Fn(&ConfigOwner, &ConfigResourceEdits) -> Result<ConfigTexts, AlterConfigsError>,
+) -> Result<Vec<MetadataRecord>, AlterConfigsError> {
     let keys: BTreeSet<&str> = resource.edits.iter().map(|edit| &*edit.key).collect();
     if keys.len() != resource.edits.len() {
-        return Err(Refusal::DuplicateKey);
+        return Err(AlterConfigsError::DuplicateKey);
     }
-    let owner = Owner::find(image, via, resource)?;
+    let owner = ConfigOwner::find(image, via, resource)?;
     let mut next = next(&owner, resource)?;
     for value in next.values_mut() {
         // Blanks around a value have no meaning, and not all code that reads values removes them.
@@ -238,29 +238,29 @@ fn alter(
 
 fn apply(
     image: &MetadataImage,
-    settings: &Settings,
-    owner: &Owner,
-    edit: &Edit,
-    next: &mut Texts,
-) -> Result<(), Refusal> {
+    settings: &ControllerSettings,
+    owner: &ConfigOwner,
+    edit: &ConfigEdit,
+    next: &mut ConfigTexts,
+) -> Result<(), AlterConfigsError> {
     let key = &edit.key;
     match (edit.kind, edit.value.as_deref()) {
-        (EditKind::Unknown(number), _) => {
+        (ConfigEditKind::Unknown(number), _) => {
             let key = key.clone();
-            return Err(Refusal::UnknownOperation { key, number });
+            return Err(AlterConfigsError::UnknownOperation { key, number });
         }
-        (EditKind::Delete, _) => {
+        (ConfigEditKind::Delete, _) => {
             next.remove(&**key);
         }
-        (_, None) => return Err(Refusal::NullValue(key.clone())),
-        (EditKind::Set, Some(value)) => {
+        (_, None) => return Err(AlterConfigsError::NullValue(key.clone())),
+        (ConfigEditKind::Set, Some(value)) => {
             next.insert(key.to_string(), owner.recorded(key, value));
         }
-        (EditKind::Append, Some(value)) => {
+        (ConfigEditKind::Append, Some(value)) => {
             let list = owner.list(image, settings, "APPEND", key, next)?;
             next.insert(key.to_string(), config::list::append(&list, value));
         }
-        (EditKind::Subtract, Some(value)) => {
+        (ConfigEditKind::Subtract, Some(value)) => {
             let list = owner.list(image, settings, "SUBTRACT", key, next)?;
             next.insert(key.to_string(), config::list::subtract(&list, value));
         }
@@ -281,21 +281,21 @@ impl SubscriptionRoom {
     fn admit(
         &mut self,
         image: &MetadataImage,
-        resource: &Resource,
-        alter: impl FnOnce() -> Result<Vec<MetadataRecord>, Refusal>,
-    ) -> Result<Vec<MetadataRecord>, Refusal> {
-        let kind = ResourceKind::ClientMetrics;
+        resource: &ConfigResourceEdits,
+        alter: impl FnOnce() -> Result<Vec<MetadataRecord>, AlterConfigsError>,
+    ) -> Result<Vec<MetadataRecord>, AlterConfigsError> {
+        let kind = ConfigResourceType::ClientMetrics;
         if resource.kind != kind.to_wire() {
             return alter();
         }
         self.named_count += 1;
         if self.named_count > SUBSCRIPTIONS_MAX {
-            return Err(Refusal::TooManySubscriptions);
+            return Err(AlterConfigsError::TooManySubscriptions);
         }
         let records = alter()?;
         if !records.is_empty() && image.configs_of(kind, &resource.name).is_none() {
             if image.config_resources(kind).count() + self.created_count >= SUBSCRIPTIONS_MAX {
-                return Err(Refusal::TooManySubscriptions);
+                return Err(AlterConfigsError::TooManySubscriptions);
             }
             self.created_count += 1;
         }

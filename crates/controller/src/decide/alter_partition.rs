@@ -9,17 +9,17 @@
 //! proposal, because the sender is missing in the ISR.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, derive};
-use rpc::{IsrMember, PartitionRefusal, PartitionUpdate};
+use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
 use types::{BrokerEpoch, NodeId};
 
-use super::Decision;
-use super::liveness::{HeartbeatRefusal, registered_as};
+use super::ControllerResult;
+use super::liveness::{BrokerHeartbeatError, registered_as};
 use super::partition_change::{change_by, ends_leader_epoch};
 use super::reassignments::{completed, settle_elr};
 
 /// The broker that sent a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Sender {
+pub struct ProposingBroker {
     /// The broker.
     pub broker: NodeId,
     /// The broker's epoch.
@@ -27,7 +27,7 @@ pub struct Sender {
 }
 
 /// The result for one partition: its state once the records are committed, with its new epochs.
-pub(super) type Answer = Result<PartitionRegistration, PartitionRefusal>;
+pub(super) type IsrChangeResult = Result<PartitionRegistration, AlterPartitionError>;
 
 /// Decides the proposals of one leader, with a result for each, in their order. A partition must not be named twice.
 ///
@@ -35,11 +35,11 @@ pub(super) type Answer = Result<PartitionRegistration, PartitionRefusal>;
 /// The sender is not registered with that epoch.
 pub fn alter_partition(
     image: &MetadataImage,
-    sender: Sender,
+    sender: ProposingBroker,
     updates: &[PartitionUpdate],
-) -> Result<Decision<Vec<Answer>>, HeartbeatRefusal> {
+) -> Result<ControllerResult<Vec<IsrChangeResult>>, BrokerHeartbeatError> {
     registered_as(image, sender.broker, sender.epoch)?;
-    let mut decision = Decision::only(Vec::with_capacity(updates.len()));
+    let mut decision = ControllerResult::only(Vec::with_capacity(updates.len()));
     for update in updates {
         let answer = alter(image, sender.broker, update).map(|(next, record)| {
             decision.records.extend(record);
@@ -54,17 +54,17 @@ fn alter(
     image: &MetadataImage,
     sender: NodeId,
     update: &PartitionUpdate,
-) -> Result<(PartitionRegistration, Option<MetadataRecord>), PartitionRefusal> {
+) -> Result<(PartitionRegistration, Option<MetadataRecord>), AlterPartitionError> {
     let topic = image.topic_by_id(update.topic_id);
-    let topic = topic.ok_or(PartitionRefusal::UnknownTopicId)?;
+    let topic = topic.ok_or(AlterPartitionError::UnknownTopicId)?;
     let partition = topic.partition(update.index);
-    let partition = partition.ok_or(PartitionRefusal::UnknownPartition)?;
+    let partition = partition.ok_or(AlterPartitionError::UnknownPartition)?;
     check_epochs(partition, sender, update)?;
     check_members(image, partition, sender, update)?;
     let has_elr = image.feature_level(metadata::feature::ELIGIBLE_LEADER_REPLICAS) > 0;
     let mut accepted = with_isr(partition, update, has_elr);
     if gives_up(sender, update) {
-        let world = derive::World::of(image);
+        let world = derive::DerivationContext::of(image);
         let Some(given_up) = derive::after_giving_up(world, topic.name(), &accepted) else {
             return Ok(((**partition).clone(), None));
         };
@@ -90,20 +90,20 @@ fn check_epochs(
     partition: &PartitionRegistration,
     sender: NodeId,
     update: &PartitionUpdate,
-) -> Result<(), PartitionRefusal> {
+) -> Result<(), AlterPartitionError> {
     if update.leader_epoch < partition.leader_epoch {
-        return Err(PartitionRefusal::FencedLeaderEpoch);
+        return Err(AlterPartitionError::FencedLeaderEpoch);
     }
     if update.leader_epoch > partition.leader_epoch
         || update.partition_epoch > partition.partition_epoch
     {
-        return Err(PartitionRefusal::Ahead);
+        return Err(AlterPartitionError::Ahead);
     }
     if partition.leader != Some(sender) {
-        return Err(PartitionRefusal::NotLeader);
+        return Err(AlterPartitionError::NotLeader);
     }
     if update.partition_epoch < partition.partition_epoch {
-        return Err(PartitionRefusal::StalePartitionEpoch);
+        return Err(AlterPartitionError::StalePartitionEpoch);
     }
     Ok(())
 }
@@ -113,7 +113,7 @@ fn check_members(
     partition: &PartitionRegistration,
     sender: NodeId,
     update: &PartitionUpdate,
-) -> Result<(), PartitionRefusal> {
+) -> Result<(), AlterPartitionError> {
     let mut nodes: Vec<NodeId> = update.isr.iter().map(|member| member.node).collect();
     let gives_up = gives_up(sender, update);
     let may_be_named = |node: &NodeId| match gives_up {
@@ -122,12 +122,12 @@ fn check_members(
         false => partition.replicas.contains(node),
     };
     if nodes.contains(&sender) == gives_up || !nodes.iter().all(may_be_named) {
-        return Err(PartitionRefusal::Invalid);
+        return Err(AlterPartitionError::Invalid);
     }
     nodes.sort_unstable();
     nodes.dedup();
     if nodes.len() != update.isr.len() {
-        return Err(PartitionRefusal::Invalid);
+        return Err(AlterPartitionError::Invalid);
     }
     let is_eligible = |member: &IsrMember| {
         image.broker(member.node).is_some_and(|broker| {
@@ -140,7 +140,7 @@ fn check_members(
         })
     };
     match update.isr.iter().find(|member| !is_eligible(member)) {
-        Some(member) => Err(PartitionRefusal::Ineligible(member.node)),
+        Some(member) => Err(AlterPartitionError::Ineligible(member.node)),
         None => Ok(()),
     }
 }

@@ -1,13 +1,13 @@
 //! `AssignDirectories`: a broker reports the log directories of its replicas (KIP-858).
 
-use metadata::derive::{self, World};
+use metadata::derive::{self, DerivationContext};
 use metadata::{BrokerRegistration, MetadataImage, MetadataRecord, PartitionRegistration};
-use rpc::{DirectoryAnswer, DirectoryAssignment, DirectoryRefusal};
+use rpc::{AssignDirectoryError, AssignDirectoryOutcome, DirectoryAssignment};
 use types::DirectoryId;
 
-use super::Decision;
-use super::alter_partition::Sender;
-use super::liveness::{HeartbeatRefusal, registered_as};
+use super::ControllerResult;
+use super::alter_partition::ProposingBroker;
+use super::liveness::{BrokerHeartbeatError, registered_as};
 use super::partition_change::change;
 
 /// Decides the assignments of one broker, with a result for each, in their order. If two name the same partition, the
@@ -17,11 +17,11 @@ use super::partition_change::change;
 /// The sender is not registered with that epoch.
 pub fn assign_directories(
     image: &MetadataImage,
-    sender: Sender,
+    sender: ProposingBroker,
     assignments: &[DirectoryAssignment],
-) -> Result<Decision<Vec<DirectoryAnswer>>, HeartbeatRefusal> {
+) -> Result<ControllerResult<Vec<AssignDirectoryOutcome>>, BrokerHeartbeatError> {
     let broker = registered_as(image, sender.broker, sender.epoch)?;
-    let mut decision = Decision::only(Vec::with_capacity(assignments.len()));
+    let mut decision = ControllerResult::only(Vec::with_capacity(assignments.len()));
     let mut decided = std::collections::BTreeSet::new();
     for assignment in assignments {
         let is_first = decided.insert((assignment.topic_id, assignment.index));
@@ -37,22 +37,23 @@ fn assign(
     image: &MetadataImage,
     broker: &BrokerRegistration,
     assignment: &DirectoryAssignment,
-) -> Result<Option<MetadataRecord>, DirectoryRefusal> {
+) -> Result<Option<MetadataRecord>, AssignDirectoryError> {
     let topic = image.topic_by_id(assignment.topic_id);
-    let topic = topic.ok_or(DirectoryRefusal::UnknownTopicId)?;
+    let topic = topic.ok_or(AssignDirectoryError::UnknownTopicId)?;
     let partition = topic.partition(assignment.index);
-    let partition = partition.ok_or(DirectoryRefusal::UnknownPartition)?;
+    let partition = partition.ok_or(AssignDirectoryError::UnknownPartition)?;
     if !partition.replicas.contains(&broker.id) {
-        return Err(DirectoryRefusal::NotReplica);
+        return Err(AssignDirectoryError::NotReplica);
     }
     if assignment.directory == DirectoryId::ZERO {
-        return Err(DirectoryRefusal::UnknownDirectory);
+        return Err(AssignDirectoryError::UnknownDirectory);
     }
     let mut next = moved(broker, partition, assignment);
     if !broker.has_online(assignment.directory) {
         // The disk failed before the controller knew that this replica is on it, so the replica goes out of service
         // now.
-        let without = derive::after_fence(World::of(image), topic.name(), &next, broker.id);
+        let without =
+            derive::after_fence(DerivationContext::of(image), topic.name(), &next, broker.id);
         next = without.unwrap_or(next);
     }
     Ok(change(
@@ -115,7 +116,7 @@ mod tests {
         cluster: &mut Cluster,
         topic: MetadataImage,
         directory: DirectoryId,
-    ) -> DirectoryAnswer {
+    ) -> AssignDirectoryOutcome {
         let topic_id = topic.topic("t").expect("it exists").id();
         let assignment = DirectoryAssignment {
             topic_id,
@@ -123,7 +124,7 @@ mod tests {
             directory,
         };
         let epoch = cluster.epoch(B);
-        let sender = Sender { broker: B, epoch };
+        let sender = ProposingBroker { broker: B, epoch };
         let decision = assign_directories(&cluster.image, sender, &[assignment, assignment]);
         let mut decision = decision.expect("a registered sender");
         cluster.commit(&decision.records);
@@ -142,7 +143,7 @@ mod tests {
         assert_eq!(known.isr, unknown.isr);
         assert_eq!(known.leader_epoch, unknown.leader_epoch);
         let refused = assign_to(&mut cluster, image, DirectoryId::ZERO);
-        assert_eq!(refused, Err(DirectoryRefusal::UnknownDirectory));
+        assert_eq!(refused, Err(AssignDirectoryError::UnknownDirectory));
     }
 
     #[test]

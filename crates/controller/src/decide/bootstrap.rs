@@ -1,11 +1,11 @@
 //! The first records of a controller that becomes active.
 
 use metadata::feature::FEATURES;
-use metadata::{MetadataImage, MetadataRecord, ResourceKind, v1};
+use metadata::{ConfigResourceType, MetadataImage, MetadataRecord, v1};
 use types::NodeId;
 
 use super::fields::new_uuid;
-use super::{Decision, Settings};
+use super::{ControllerResult, ControllerSettings};
 
 /// Configs that elections depend on, and that may be set in a node's file. All nodes must derive the same leaders, so
 /// the first active controller records the value of its own file for the cluster.
@@ -13,7 +13,7 @@ const SHARED_KEYS: &[&str] = &["min.insync.replicas"];
 
 /// The result of an activation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Activation {
+pub struct ControllerActivation {
     /// The controller epoch, higher than any before.
     pub epoch: i32,
     /// The cluster's id.
@@ -48,11 +48,11 @@ pub enum ActivationError {
 /// This node must not become active.
 pub fn activate(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     random: &mut dyn rand::Rng,
     node_id: NodeId,
     cluster_id: Option<&str>,
-) -> Result<Decision<Activation>, ActivationError> {
+) -> Result<ControllerResult<ControllerActivation>, ActivationError> {
     let mut records = Vec::new();
     let cluster_id = match (image.cluster_id(), cluster_id) {
         (Some(log), Some(formatted)) if log != formatted => {
@@ -80,14 +80,14 @@ pub fn activate(
         epoch,
     };
     records.push(change.into());
-    let response = Activation { epoch, cluster_id };
-    Ok(Decision { records, response })
+    let response = ControllerActivation { epoch, cluster_id };
+    Ok(ControllerResult { records, response })
 }
 
 /// Corrects values that earlier versions recorded with the blanks around them. Replay ignores a `min.insync.replicas`
 /// with blanks.
 fn without_blanks(image: &MetadataImage) -> impl Iterator<Item = MetadataRecord> {
-    let kinds = [ResourceKind::Broker, ResourceKind::Topic].into_iter();
+    let kinds = [ConfigResourceType::Broker, ConfigResourceType::Topic].into_iter();
     let resources = kinds.flat_map(|kind| {
         let resources = image.config_resources(kind);
         resources.map(move |(name, set)| (kind, name, set))
@@ -106,7 +106,7 @@ fn without_blanks(image: &MetadataImage) -> impl Iterator<Item = MetadataRecord>
     })
 }
 
-fn first_records(image: &MetadataImage, settings: &Settings) -> Vec<MetadataRecord> {
+fn first_records(image: &MetadataImage, settings: &ControllerSettings) -> Vec<MetadataRecord> {
     let features = FEATURES
         .iter()
         .filter(|feature| feature.default_level > 0 && image.feature_level(feature.name) == 0)
@@ -119,7 +119,7 @@ fn first_records(image: &MetadataImage, settings: &Settings) -> Vec<MetadataReco
         });
     let configs = SHARED_KEYS
         .iter()
-        .filter(|key| image.config(ResourceKind::Broker, "", key).is_none())
+        .filter(|key| image.config(ConfigResourceType::Broker, "", key).is_none())
         .filter_map(|key| {
             let value = settings.file.get(key)?;
             let config = v1::Config {

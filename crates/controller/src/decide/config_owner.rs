@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use config::{Invalid, Scope};
-use metadata::{MetadataImage, MetadataRecord, ResourceKind, feature, v1};
+use config::{ConfigError, ConfigKeyScope};
+use metadata::{ConfigResourceType, MetadataImage, MetadataRecord, feature, v1};
 use protocol::Str;
 use types::NodeId;
 
-use super::alter_configs::{Refusal, Resource};
+use super::alter_configs::{AlterConfigsError, ConfigResourceEdits};
 use super::effective::inherited_text;
-use super::{Settings, check_topic_name, new_keys};
+use super::{ControllerSettings, check_topic_name, new_keys};
 
 /// Longest value in bytes, as in Kafka.
 const VALUE_BYTES_MAX: usize = 32_767;
@@ -19,56 +19,58 @@ const VALUE_BYTES_MAX: usize = 32_767;
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// The configs of one resource, by key.
-pub(super) type Texts = BTreeMap<String, String>;
+pub(super) type ConfigTexts = BTreeMap<String, String>;
 
 /// A resource that exists and can have configs.
-pub(super) struct Owner {
-    kind: ResourceKind,
-    scope: Scope,
+pub(super) struct ConfigOwner {
+    kind: ConfigResourceType,
+    scope: ConfigKeyScope,
     name: Str,
 }
 
-impl Owner {
+impl ConfigOwner {
     pub(super) fn find(
         image: &MetadataImage,
         via: Option<NodeId>,
-        resource: &Resource,
-    ) -> Result<Self, Refusal> {
-        let kind = ResourceKind::from_wire(resource.kind);
-        let kind = kind.ok_or(Refusal::UnknownKind(resource.kind))?;
+        resource: &ConfigResourceEdits,
+    ) -> Result<Self, AlterConfigsError> {
+        let kind = ConfigResourceType::from_wire(resource.kind);
+        let kind = kind.ok_or(AlterConfigsError::UnknownKind(resource.kind))?;
         let name = &resource.name;
         let scope = match kind {
-            ResourceKind::Topic => {
+            ConfigResourceType::Topic => {
                 find_topic(image, name)?;
-                Scope::Topic
+                ConfigKeyScope::Topic
             }
-            ResourceKind::Broker => {
+            ConfigResourceType::Broker => {
                 find_broker(image, via, name)?;
-                Scope::Broker
+                ConfigKeyScope::Broker
             }
-            ResourceKind::Group if name.is_empty() => return Err(Refusal::NoDefaults("group")),
-            ResourceKind::Group => Scope::Group,
-            ResourceKind::ClientMetrics if name.is_empty() => {
-                return Err(Refusal::NoDefaults("client metrics"));
+            ConfigResourceType::Group if name.is_empty() => {
+                return Err(AlterConfigsError::NoDefaults("group"));
             }
-            ResourceKind::ClientMetrics => Scope::ClientMetrics,
+            ConfigResourceType::Group => ConfigKeyScope::Group,
+            ConfigResourceType::ClientMetrics if name.is_empty() => {
+                return Err(AlterConfigsError::NoDefaults("client metrics"));
+            }
+            ConfigResourceType::ClientMetrics => ConfigKeyScope::ClientMetrics,
         };
         let name = name.clone();
         Ok(Self { kind, scope, name })
     }
 
-    pub(super) fn current(&self, image: &MetadataImage) -> Texts {
+    pub(super) fn current(&self, image: &MetadataImage) -> ConfigTexts {
         let set = image.configs_of(self.kind, &self.name);
         set.into_iter()
-            .flat_map(metadata::Configs::iter)
+            .flat_map(metadata::ResourceConfigs::iter)
             .map(|(key, value)| (key.to_string(), value.to_string()))
             .collect()
     }
 
     /// The value as it is recorded. Controllers of the released version accept only -1 for "never".
     pub(super) fn recorded(&self, name: &str, value: &str) -> String {
-        let rule = config::key(self.scope, name).map(config::Key::rule);
-        let is_never = matches!(rule, Some(config::Rule::AtLeastOrNegative(_)))
+        let rule = config::key(self.scope, name).map(config::ConfigKey::validator);
+        let is_never = matches!(rule, Some(config::ConfigValidator::AtLeastOrNegative(_)))
             && value.trim().parse().is_ok_and(|n: i64| n < 0);
         (if is_never { "-1" } else { value }).to_owned()
     }
@@ -77,15 +79,15 @@ impl Owner {
     pub(super) fn list(
         &self,
         image: &MetadataImage,
-        settings: &Settings,
+        settings: &ControllerSettings,
         verb: &'static str,
         name: &Str,
-        next: &Texts,
-    ) -> Result<String, Refusal> {
+        next: &ConfigTexts,
+    ) -> Result<String, AlterConfigsError> {
         let key = config::key(self.scope, name);
-        let Some(key) = key.filter(|key| key.kind() == config::Kind::List) else {
+        let Some(key) = key.filter(|key| key.kind() == config::ConfigType::List) else {
             let key = name.clone();
-            return Err(Refusal::NotAList { verb, key });
+            return Err(AlterConfigsError::NotAList { verb, key });
         };
         let own = next.get(key.name()).cloned();
         Ok(own.unwrap_or_else(|| inherited_text(image, settings, self.scope, key)))
@@ -95,45 +97,45 @@ impl Owner {
     pub(super) fn check(
         &self,
         image: &MetadataImage,
-        settings: &Settings,
-        next: &Texts,
-    ) -> Result<(), Refusal> {
+        settings: &ControllerSettings,
+        next: &ConfigTexts,
+    ) -> Result<(), AlterConfigsError> {
         for (key, value) in next {
-            check_length(key, value).map_err(Refusal::Invalid)?;
+            check_length(key, value).map_err(AlterConfigsError::Invalid)?;
         }
         let current = self.current(image);
         let names = changed(&current, next).map(|(key, _)| key);
         new_keys::check(image, self.scope, names).map_err(|invalid| match self.scope {
-            Scope::Broker => Refusal::InvalidOfBroker(invalid),
-            _ => Refusal::Invalid(invalid),
+            ConfigKeyScope::Broker => AlterConfigsError::InvalidOfBroker(invalid),
+            _ => AlterConfigsError::Invalid(invalid),
         })?;
         match self.scope {
-            Scope::Topic => {
+            ConfigKeyScope::Topic => {
                 let texts = next.iter().map(|(key, value)| (&**key, &**value));
-                config::topic::check(texts).map_err(Refusal::Invalid)
+                config::topic::check(texts).map_err(AlterConfigsError::Invalid)
             }
-            Scope::Broker => self.check_broker(image, settings, next),
-            Scope::Group => {
+            ConfigKeyScope::Broker => self.check_broker(image, settings, next),
+            ConfigKeyScope::Group => {
                 let group = |key: &str| next.get(key).map(String::as_str);
                 let limits = |key: &str| settings.file.get(key);
                 config::group::check(changed(&current, next), &group, &limits)
-                    .map_err(Refusal::Invalid)
+                    .map_err(AlterConfigsError::Invalid)
             }
-            Scope::ClientMetrics => {
+            ConfigKeyScope::ClientMetrics => {
                 // Kafka has one error code for a value of the wrong type, and another for a value out of range.
                 let interval = next.get("interval.ms");
                 let is_number = interval.is_none_or(|text| text.trim().parse::<i32>().is_ok());
                 self.check_each(next).map_err(|invalid| match invalid {
-                    Invalid::Value { .. } if !is_number => Refusal::Invalid(invalid),
-                    _ => Refusal::InvalidOfSubscription(invalid),
+                    ConfigError::Value { .. } if !is_number => AlterConfigsError::Invalid(invalid),
+                    _ => AlterConfigsError::InvalidOfSubscription(invalid),
                 })?;
                 config::client_metrics::check_match(changed(&current, next))
-                    .map_err(Refusal::Invalid)
+                    .map_err(AlterConfigsError::Invalid)
             }
         }
     }
 
-    fn check_each(&self, next: &Texts) -> Result<(), Invalid> {
+    fn check_each(&self, next: &ConfigTexts) -> Result<(), ConfigError> {
         for (key, value) in next {
             config::validate(self.scope, key, value)?;
         }
@@ -143,21 +145,21 @@ impl Owner {
     fn check_broker(
         &self,
         image: &MetadataImage,
-        settings: &Settings,
-        next: &Texts,
-    ) -> Result<(), Refusal> {
+        settings: &ControllerSettings,
+        next: &ConfigTexts,
+    ) -> Result<(), AlterConfigsError> {
         let has_elr = image.feature_level(feature::ELIGIBLE_LEADER_REPLICAS) > 0;
         let is_for_all = self.name.is_empty();
         if has_elr && !is_for_all && next.contains_key(MIN_INSYNC_REPLICAS) {
-            return Err(Refusal::MinIsrOfOneBroker);
+            return Err(AlterConfigsError::MinIsrOfOneBroker);
         }
         let current = self.current(image);
         let limits = |key: &str| settings.file.get(key);
         config::broker::check(is_for_all, changed(&current, next), &limits)
-            .map_err(Refusal::InvalidOfBroker)
+            .map_err(AlterConfigsError::InvalidOfBroker)
     }
 
-    pub(super) fn records(&self, current: &Texts, next: &Texts) -> Vec<MetadataRecord> {
+    pub(super) fn records(&self, current: &ConfigTexts, next: &ConfigTexts) -> Vec<MetadataRecord> {
         let record = |key: &str, value: Option<&String>| {
             v1::Config {
                 resource_type: i32::from(self.kind.to_wire()),
@@ -177,45 +179,52 @@ impl Owner {
 
 /// The configs that change. Earlier versions accepted some values that are refused now. Such a value must not prevent
 /// changes of other keys.
-fn changed<'t>(current: &Texts, next: &'t Texts) -> impl Iterator<Item = (&'t str, &'t str)> {
+fn changed<'t>(
+    current: &ConfigTexts,
+    next: &'t ConfigTexts,
+) -> impl Iterator<Item = (&'t str, &'t str)> {
     next.iter()
         .filter(move |(key, value)| current.get(*key) != Some(*value))
         .map(|(key, value)| (&**key, &**value))
 }
 
-fn find_topic(image: &MetadataImage, name: &Str) -> Result<(), Refusal> {
+fn find_topic(image: &MetadataImage, name: &Str) -> Result<(), AlterConfigsError> {
     if name.is_empty() {
-        return Err(Refusal::NoDefaults("topic"));
+        return Err(AlterConfigsError::NoDefaults("topic"));
     }
     check_topic_name(name)?;
     match image.topic(name) {
         Some(_) => Ok(()),
-        None => Err(Refusal::UnknownTopic(name.clone())),
+        None => Err(AlterConfigsError::UnknownTopic(name.clone())),
     }
 }
 
-fn find_broker(image: &MetadataImage, via: Option<NodeId>, name: &Str) -> Result<(), Refusal> {
+fn find_broker(
+    image: &MetadataImage,
+    via: Option<NodeId>,
+    name: &Str,
+) -> Result<(), AlterConfigsError> {
     if name.is_empty() {
         return Ok(());
     }
     let named: i32 = name
         .parse()
-        .map_err(|_not_a_number| Refusal::BrokerName(name.clone()))?;
+        .map_err(|_not_a_number| AlterConfigsError::BrokerName(name.clone()))?;
     // A broker's id has only one spelling, or its configs would be stored under several names.
     if named.to_string() != **name {
-        return Err(Refusal::BrokerName(name.clone()));
+        return Err(AlterConfigsError::BrokerName(name.clone()));
     }
     match via {
-        Some(via) if via != NodeId(named) => Err(Refusal::OtherBroker { via, named }),
-        _ if image.broker(NodeId(named)).is_none() => Err(Refusal::UnknownBroker(named)),
+        Some(via) if via != NodeId(named) => Err(AlterConfigsError::OtherBroker { via, named }),
+        _ if image.broker(NodeId(named)).is_none() => Err(AlterConfigsError::UnknownBroker(named)),
         Some(_) | None => Ok(()),
     }
 }
 
 /// The values in a request are never longer than this, but appending could make a value longer.
-fn check_length(key: &str, value: &str) -> Result<(), Invalid> {
+fn check_length(key: &str, value: &str) -> Result<(), ConfigError> {
     if value.len() > VALUE_BYTES_MAX {
-        return Err(Invalid::Conflict(format!(
+        return Err(ConfigError::Conflict(format!(
             "The configuration value of {key} cannot be added because it exceeds the maximum value \
              size of {VALUE_BYTES_MAX} bytes"
         )));

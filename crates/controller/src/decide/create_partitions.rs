@@ -7,12 +7,12 @@ use protocol::Str;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use types::{NodeId, OFFSETS_TOPIC, PartitionIndex, is_internal_topic};
 
-use super::placement::{self, AssignmentRefusal};
-use super::{Answers, Decision, Settings};
+use super::placement::{self, ReplicaAssignmentError};
+use super::{ControllerResult, ControllerSettings, ResultsByTopic};
 
 /// Why no partitions are added to a topic.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum CreatePartitionsError {
     /// The request has the topic more than once.
     #[error("Duplicate topic name.")]
     Duplicate,
@@ -62,10 +62,10 @@ pub enum Refusal {
     },
     /// The replicas cannot be placed automatically.
     #[error(transparent)]
-    Placement(AssignmentRefusal),
+    Placement(ReplicaAssignmentError),
     /// The requested assignment is invalid.
     #[error(transparent)]
-    Assignment(AssignmentRefusal),
+    Assignment(ReplicaAssignmentError),
 }
 
 /// Decides a `CreatePartitions` request, with one result for each distinct topic, in the order of the request. A
@@ -74,11 +74,11 @@ pub enum Refusal {
 #[must_use]
 pub fn create_partitions(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     random: &mut dyn rand::Rng,
     request: &CreatePartitionsRequest,
-) -> Decision<Answers<(), Refusal>> {
-    let mut decision = Decision::only(Vec::with_capacity(request.topics.len().min(1024)));
+) -> ControllerResult<ResultsByTopic<(), CreatePartitionsError>> {
+    let mut decision = ControllerResult::only(Vec::with_capacity(request.topics.len().min(1024)));
     let mut copies: BTreeMap<&str, usize> = BTreeMap::new();
     for topic in &request.topics {
         *copies.entry(&topic.name).or_insert(0) += 1;
@@ -89,7 +89,7 @@ pub fn create_partitions(
         let result = match copies.remove(&*topic.name) {
             None => continue,
             Some(1) => grow(image, random, topic, &mut budget),
-            Some(_) => Err(Refusal::Duplicate),
+            Some(_) => Err(CreatePartitionsError::Duplicate),
         };
         let result = result.map(|records| {
             if !request.validate_only {
@@ -101,11 +101,11 @@ pub fn create_partitions(
     let results = &mut decision.response;
     if results
         .iter()
-        .any(|(_, it)| *it == Err(Refusal::TooManyPartitions))
+        .any(|(_, it)| *it == Err(CreatePartitionsError::TooManyPartitions))
     {
         decision.records.clear();
         for (_, result) in results {
-            *result = Err(Refusal::TooManyPartitions);
+            *result = Err(CreatePartitionsError::TooManyPartitions);
         }
     }
     decision
@@ -116,36 +116,36 @@ fn grow(
     random: &mut dyn rand::Rng,
     request: &CreatePartitionsTopic,
     budget: &mut usize,
-) -> Result<Vec<MetadataRecord>, Refusal> {
+) -> Result<Vec<MetadataRecord>, CreatePartitionsError> {
     let topic = image.topic(&request.name);
-    let topic = topic.ok_or_else(|| Refusal::UnknownTopic(request.name.clone()))?;
+    let topic = topic.ok_or_else(|| CreatePartitionsError::UnknownTopic(request.name.clone()))?;
     let added = added_count(topic, request)?;
     if is_internal_topic(topic.name()) {
-        return Err(Refusal::Internal(request.name.clone()));
+        return Err(CreatePartitionsError::Internal(request.name.clone()));
     }
     let offsets = image.topic(OFFSETS_TOPIC).into_iter();
     if (offsets.flat_map(TopicImage::partitions)).any(|(_, partition)| partition.awaits_logs()) {
-        return Err(Refusal::OffsetsNotRecovered);
+        return Err(CreatePartitionsError::OffsetsNotRecovered);
     }
     *budget = budget
         .checked_sub(added)
-        .ok_or(Refusal::TooManyPartitions)?;
+        .ok_or(CreatePartitionsError::TooManyPartitions)?;
     let assignment = match &request.assignments {
-        None => placement::place(
+        None => placement::place_replicas(
             image,
             Some(topic),
             added,
             topic.replication_factor(),
             random,
         )
-        .map_err(Refusal::Placement)?,
+        .map_err(CreatePartitionsError::Placement)?,
         Some(assignments) => {
             if assignments.len() != added {
                 let assigned = assignments.len();
-                return Err(Refusal::AssignmentCount { added, assigned });
+                return Err(CreatePartitionsError::AssignmentCount { added, assigned });
             }
             let lists = assignments.iter().map(|assignment| &*assignment.broker_ids);
-            manual(image, topic, lists).map_err(Refusal::Assignment)?
+            manual(image, topic, lists).map_err(CreatePartitionsError::Assignment)?
         }
     };
     let first = PartitionIndex::try_from(topic.partition_count()).unwrap_or(PartitionIndex::MAX);
@@ -159,19 +159,22 @@ fn grow(
         .zip(&assignment)
         .map(|(index, replicas)| {
             let partition = placement::new_partition(image, topic.id(), index, replicas);
-            let mut partition = partition.map_err(Refusal::Assignment)?;
+            let mut partition = partition.map_err(CreatePartitionsError::Assignment)?;
             partition.leader_epoch = leader_epoch;
             Ok(partition.into())
         })
         .collect()
 }
 
-fn added_count(topic: &TopicImage, request: &CreatePartitionsTopic) -> Result<usize, Refusal> {
+fn added_count(
+    topic: &TopicImage,
+    request: &CreatePartitionsTopic,
+) -> Result<usize, CreatePartitionsError> {
     let current = topic.partition_count();
     match usize::try_from(request.count) {
         Ok(asked) if asked > current => Ok(asked - current),
-        Ok(asked) if asked == current => Err(Refusal::SameCount(current)),
-        Ok(_) | Err(_) => Err(Refusal::FewerThanNow {
+        Ok(asked) if asked == current => Err(CreatePartitionsError::SameCount(current)),
+        Ok(_) | Err(_) => Err(CreatePartitionsError::FewerThanNow {
             name: request.name.clone(),
             current,
             asked: request.count,
@@ -183,7 +186,7 @@ fn manual<'a>(
     image: &MetadataImage,
     topic: &TopicImage,
     lists: impl Iterator<Item = &'a [i32]>,
-) -> Result<Vec<Vec<NodeId>>, AssignmentRefusal> {
+) -> Result<Vec<Vec<NodeId>>, ReplicaAssignmentError> {
     let factor = Some(topic.replication_factor());
     lists
         .map(|list| placement::check_manual(image, list, factor))

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use config::describe::Entry;
-use config::{Invalid, Scope};
+use config::describe::DescribedConfig;
+use config::{ConfigError, ConfigKeyScope};
 use metadata::feature::RaudalVersion;
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::Str;
@@ -12,16 +12,19 @@ use types::{NodeId, PartitionIndex, TopicId, is_internal_topic};
 
 use super::effective::topic_configs;
 use super::fields::{id_bytes, new_uuid};
-use super::placement::{self, AssignmentRefusal};
+use super::placement::{self, ReplicaAssignmentError};
 use super::topic_name::INTERNAL_REPLICATION_FACTOR;
-use super::{Answers, Decision, InvalidName, Settings, check_topic_name, new_keys};
+use super::{
+    ControllerResult, ControllerSettings, ResultsByTopic, TopicNameError, check_topic_name,
+    new_keys,
+};
 
 /// Kafka's own metadata log. It is no topic in the image, and a topic must not have its name.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// A topic that will exist once the records are committed. With `validate_only` there are no records.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Created {
+pub struct TopicCreation {
     /// Its id.
     pub topic_id: TopicId,
     /// The number of partitions.
@@ -29,18 +32,18 @@ pub struct Created {
     /// The number of replicas of each partition.
     pub replication_factor: usize,
     /// All configs that may be listed, with the source of each value.
-    pub configs: Vec<Entry>,
+    pub configs: Vec<DescribedConfig>,
 }
 
 /// Why a topic is not created.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
-pub enum Refusal {
+pub enum CreateTopicError {
     /// The request has the name more than once.
     #[error("Duplicate topic name.")]
     Duplicate,
     /// The name is invalid.
     #[error(transparent)]
-    Name(#[from] InvalidName),
+    Name(#[from] TopicNameError),
     /// The name is reserved for the cluster's own topics.
     #[error("Creation of internal topic {0} is prohibited.")]
     Internal(Str),
@@ -57,7 +60,7 @@ pub enum Refusal {
     },
     /// A config is unknown or has an invalid value.
     #[error(transparent)]
-    Config(#[from] Invalid),
+    Config(#[from] ConfigError),
     /// A config has no value.
     #[error("Null value not supported for topic configs: {0}")]
     NullConfig(Str),
@@ -88,10 +91,10 @@ pub enum Refusal {
     AssignmentGap,
     /// The replicas cannot be placed automatically.
     #[error(transparent)]
-    Placement(AssignmentRefusal),
+    Placement(ReplicaAssignmentError),
     /// The requested assignment is invalid.
     #[error(transparent)]
-    Assignment(AssignmentRefusal),
+    Assignment(ReplicaAssignmentError),
 }
 
 /// Decides a `CreateTopics` request, with one result for each distinct name, in the order of the request. A refused
@@ -102,11 +105,11 @@ pub enum Refusal {
 #[must_use]
 pub fn create_topics(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     random: &mut dyn rand::Rng,
     request: &CreateTopicsRequest,
-) -> Decision<Answers<Created, Refusal>> {
-    let mut decision = Decision::only(Vec::with_capacity(request.topics.len().min(1024)));
+) -> ControllerResult<ResultsByTopic<TopicCreation, CreateTopicError>> {
+    let mut decision = ControllerResult::only(Vec::with_capacity(request.topics.len().min(1024)));
     let is_too_large = asked_partitions(settings, request) > settings.partitions_per_request_max;
     let copies = copies(request);
     let mut answered: BTreeSet<&str> = BTreeSet::new();
@@ -116,9 +119,9 @@ pub fn create_topics(
             continue;
         }
         let result = if copies.get(&*topic.name).is_some_and(|count| *count > 1) {
-            Err(Refusal::Duplicate)
+            Err(CreateTopicError::Duplicate)
         } else if is_too_large {
-            Err(Refusal::TooManyPartitions)
+            Err(CreateTopicError::TooManyPartitions)
         } else {
             check_name(image, &taken, &topic.name)
                 .and_then(|()| create_topic(image, settings, random, topic))
@@ -143,7 +146,7 @@ fn copies(request: &CreateTopicsRequest) -> BTreeMap<&str, usize> {
     copies
 }
 
-fn asked_partitions(settings: &Settings, request: &CreateTopicsRequest) -> usize {
+fn asked_partitions(settings: &ControllerSettings, request: &CreateTopicsRequest) -> usize {
     let asked = request.topics.iter().map(|topic| {
         if topic.assignments.is_empty() {
             partition_count(settings, topic.num_partitions).unwrap_or(0)
@@ -158,13 +161,13 @@ fn check_name(
     image: &MetadataImage,
     taken: &BTreeMap<String, Str>,
     name: &Str,
-) -> Result<(), Refusal> {
+) -> Result<(), CreateTopicError> {
     check_topic_name(name)?;
     if **name == *METADATA_TOPIC {
-        return Err(Refusal::Internal(name.clone()));
+        return Err(CreateTopicError::Internal(name.clone()));
     }
     if image.topic(name).is_some() {
-        return Err(Refusal::Exists(name.clone()));
+        return Err(CreateTopicError::Exists(name.clone()));
     }
     // Unlike here, Kafka does not notice collisions within one request. It creates two topics that metrics cannot
     // distinguish.
@@ -172,7 +175,7 @@ fn check_name(
     let existing = existing.map(|topic| topic.name().to_string());
     let existing = existing.or_else(|| taken.get(&name.replace('.', "_")).map(ToString::to_string));
     match existing {
-        Some(existing) => Err(Refusal::Collision {
+        Some(existing) => Err(CreateTopicError::Collision {
             name: name.clone(),
             existing,
         }),
@@ -182,12 +185,16 @@ fn check_name(
 
 fn create_topic(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     random: &mut dyn rand::Rng,
     topic: &CreatableTopic,
-) -> Result<(Created, Vec<MetadataRecord>), Refusal> {
+) -> Result<(TopicCreation, Vec<MetadataRecord>), CreateTopicError> {
     let overrides = overrides(topic)?;
-    new_keys::check(image, Scope::Topic, overrides.keys().map(|key| &**key))?;
+    new_keys::check(
+        image,
+        ConfigKeyScope::Topic,
+        overrides.keys().map(|key| &**key),
+    )?;
     let assignment = if topic.assignments.is_empty() {
         automatic(image, settings, random, topic)?
     } else {
@@ -195,7 +202,7 @@ fn create_topic(
     };
     let topic_id = TopicId(new_uuid(random));
     let replication_factor = assignment.first().map_or(0, Vec::len);
-    let created = Created {
+    let created = TopicCreation {
         topic_id,
         partition_count: assignment.len(),
         replication_factor,
@@ -210,7 +217,7 @@ fn create_topic(
     records.push(header.into());
     for (index, replicas) in (0..).zip(&assignment) {
         let partition = placement::new_partition(image, topic_id, index, replicas);
-        records.push(partition.map_err(Refusal::Assignment)?.into());
+        records.push(partition.map_err(CreateTopicError::Assignment)?.into());
     }
     for (key, value) in overrides {
         let config = v1::Config {
@@ -225,11 +232,11 @@ fn create_topic(
 }
 
 /// The configs in the request. If a key is repeated, its last value counts.
-fn overrides(topic: &CreatableTopic) -> Result<BTreeMap<Str, Str>, Refusal> {
+fn overrides(topic: &CreatableTopic) -> Result<BTreeMap<Str, Str>, CreateTopicError> {
     let mut overrides = BTreeMap::new();
     for config in &topic.configs {
         let Some(value) = &config.value else {
-            return Err(Refusal::NullConfig(config.name.clone()));
+            return Err(CreateTopicError::NullConfig(config.name.clone()));
         };
         // Blanks around a value have no meaning, and not all code that reads values removes them.
         overrides.insert(config.name.clone(), Str::from(value.trim()));
@@ -240,10 +247,10 @@ fn overrides(topic: &CreatableTopic) -> Result<BTreeMap<Str, Str>, Refusal> {
 
 fn automatic(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     random: &mut dyn rand::Rng,
     topic: &CreatableTopic,
-) -> Result<Vec<Vec<NodeId>>, Refusal> {
+) -> Result<Vec<Vec<NodeId>>, CreateTopicError> {
     let factor = match topic.replication_factor {
         // A small cluster starts with fewer replicas. More are added when there are more brokers.
         -1 if is_internal_topic(&topic.name) => {
@@ -256,13 +263,15 @@ fn automatic(
     };
     let factor = usize::try_from(factor).unwrap_or(0);
     if factor == 0 {
-        return Err(Refusal::ReplicationFactor);
+        return Err(CreateTopicError::ReplicationFactor);
     }
-    let count = partition_count(settings, topic.num_partitions).ok_or(Refusal::PartitionCount)?;
-    placement::place(image, None, count, factor, random).map_err(Refusal::Placement)
+    let count =
+        partition_count(settings, topic.num_partitions).ok_or(CreateTopicError::PartitionCount)?;
+    placement::place_replicas(image, None, count, factor, random)
+        .map_err(CreateTopicError::Placement)
 }
 
-fn partition_count(settings: &Settings, asked: i32) -> Option<usize> {
+fn partition_count(settings: &ControllerSettings, asked: i32) -> Option<usize> {
     let count = match asked {
         -1 => settings.num_partitions,
         count => count,
@@ -270,27 +279,30 @@ fn partition_count(settings: &Settings, asked: i32) -> Option<usize> {
     usize::try_from(count).ok().filter(|count| *count > 0)
 }
 
-fn manual(image: &MetadataImage, topic: &CreatableTopic) -> Result<Vec<Vec<NodeId>>, Refusal> {
+fn manual(
+    image: &MetadataImage,
+    topic: &CreatableTopic,
+) -> Result<Vec<Vec<NodeId>>, CreateTopicError> {
     if topic.replication_factor != -1 {
-        return Err(Refusal::AssignmentAndFactor);
+        return Err(CreateTopicError::AssignmentAndFactor);
     }
     if topic.num_partitions != -1 {
-        return Err(Refusal::AssignmentAndCount);
+        return Err(CreateTopicError::AssignmentAndCount);
     }
     let mut by_index = BTreeMap::new();
     let mut factor = None;
     for assignment in &topic.assignments {
         let replicas = placement::check_manual(image, &assignment.broker_ids, factor)
-            .map_err(Refusal::Assignment)?;
+            .map_err(CreateTopicError::Assignment)?;
         factor = Some(replicas.len());
         let index = assignment.partition_index;
         if by_index.insert(index, replicas).is_some() {
-            return Err(Refusal::AssignedTwice(index));
+            return Err(CreateTopicError::AssignedTwice(index));
         }
     }
     let is_dense = (0..).zip(by_index.keys()).all(|(i, index)| i == *index);
     if !is_dense {
-        return Err(Refusal::AssignmentGap);
+        return Err(CreateTopicError::AssignmentGap);
     }
     Ok(by_index.into_values().collect())
 }

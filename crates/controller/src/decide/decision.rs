@@ -4,14 +4,14 @@ use metadata::MetadataRecord;
 
 /// A decision.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Decision<R> {
+pub struct ControllerResult<R> {
     /// The records to propose, in order; empty if nothing changes.
     pub records: Vec<MetadataRecord>,
     /// The response. It may be sent only after the records are committed.
     pub response: R,
 }
 
-impl<R> Decision<R> {
+impl<R> ControllerResult<R> {
     /// A response without records.
     pub const fn only(response: R) -> Self {
         Self {
@@ -22,4 +22,4 @@ impl<R> Decision<R> {
 }
 
 /// The results for several topics, by name.
-pub type Answers<T, E> = Vec<(protocol::Str, Result<T, E>)>;
+pub type ResultsByTopic<T, E> = Vec<(protocol::Str, Result<T, E>)>;

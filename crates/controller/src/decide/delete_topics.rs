@@ -7,11 +7,11 @@ use protocol::Str;
 use types::TopicId;
 
 use super::fields::id_bytes;
-use super::{Decision, Settings};
+use super::{ControllerResult, ControllerSettings};
 
 /// A topic to delete, as the request names it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Target {
+pub struct TopicToDelete {
     /// The name, if given.
     pub name: Option<Str>,
     /// The id, or zero.
@@ -20,7 +20,7 @@ pub struct Target {
 
 /// A topic that will be deleted once the records are committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Deleted {
+pub struct TopicDeletion {
     /// The topic's name.
     pub name: Str,
     /// The topic's id.
@@ -29,7 +29,7 @@ pub struct Deleted {
 
 /// Why a topic is not deleted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum DeleteTopicError {
     /// `delete.topic.enable` is off.
     #[error("Topic deletion is disabled: delete.topic.enable is false.")]
     Disabled,
@@ -61,10 +61,10 @@ pub enum Refusal {
 #[must_use]
 pub fn delete_topics(
     image: &MetadataImage,
-    settings: &Settings,
-    targets: &[Target],
-) -> Decision<Vec<(Target, Result<Deleted, Refusal>)>> {
-    let mut decision = Decision::only(Vec::with_capacity(targets.len().min(1024)));
+    settings: &ControllerSettings,
+    targets: &[TopicToDelete],
+) -> ControllerResult<Vec<(TopicToDelete, Result<TopicDeletion, DeleteTopicError>)>> {
+    let mut decision = ControllerResult::only(Vec::with_capacity(targets.len().min(1024)));
     let copies = copies(targets);
     let by_id = targets.iter().filter(|target| target.name.is_none());
     let ids: Vec<TopicId> = by_id.map(|target| target.id).collect();
@@ -86,7 +86,7 @@ pub fn delete_topics(
     decision
 }
 
-fn copies(targets: &[Target]) -> BTreeMap<&Target, usize> {
+fn copies(targets: &[TopicToDelete]) -> BTreeMap<&TopicToDelete, usize> {
     let mut copies = BTreeMap::new();
     for target in targets {
         *copies.entry(target).or_insert(0) += 1;
@@ -96,36 +96,36 @@ fn copies(targets: &[Target]) -> BTreeMap<&Target, usize> {
 
 fn find<'a>(
     image: &'a MetadataImage,
-    settings: &Settings,
-    target: &Target,
+    settings: &ControllerSettings,
+    target: &TopicToDelete,
     is_copied: bool,
-) -> Result<&'a TopicImage, Refusal> {
+) -> Result<&'a TopicImage, DeleteTopicError> {
     if !settings.delete_topic_enable {
-        return Err(Refusal::Disabled);
+        return Err(DeleteTopicError::Disabled);
     }
     match (&target.name, target.id) {
-        (None, TopicId::ZERO) => Err(Refusal::Nothing),
-        (Some(_), id) if id != TopicId::ZERO => Err(Refusal::Both),
-        (Some(_), _) if is_copied => Err(Refusal::DuplicateName),
-        (None, _) if is_copied => Err(Refusal::DuplicateId),
-        (Some(name), _) => image.topic(name).ok_or(Refusal::UnknownName),
-        (None, id) => image.topic_by_id(id).ok_or(Refusal::UnknownId),
+        (None, TopicId::ZERO) => Err(DeleteTopicError::Nothing),
+        (Some(_), id) if id != TopicId::ZERO => Err(DeleteTopicError::Both),
+        (Some(_), _) if is_copied => Err(DeleteTopicError::DuplicateName),
+        (None, _) if is_copied => Err(DeleteTopicError::DuplicateId),
+        (Some(name), _) => image.topic(name).ok_or(DeleteTopicError::UnknownName),
+        (None, id) => image.topic_by_id(id).ok_or(DeleteTopicError::UnknownId),
     }
 }
 
 fn refuse_both_ways<'a>(
     topic: &'a TopicImage,
-    target: &Target,
+    target: &TopicToDelete,
     ids: &[TopicId],
-) -> Result<&'a TopicImage, Refusal> {
+) -> Result<&'a TopicImage, DeleteTopicError> {
     if target.name.is_some() && ids.contains(&topic.id()) {
-        return Err(Refusal::NameAndId);
+        return Err(DeleteTopicError::NameAndId);
     }
     Ok(topic)
 }
 
-fn deleted(topic: &TopicImage) -> Deleted {
-    Deleted {
+fn deleted(topic: &TopicImage) -> TopicDeletion {
+    TopicDeletion {
         name: Str::from(&**topic.name()),
         id: topic.id(),
     }

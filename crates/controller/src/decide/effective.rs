@@ -3,25 +3,25 @@
 
 use std::collections::BTreeMap;
 
-use config::describe::{self, Entry};
-use config::{Key, Layers, Scope};
-use metadata::{MetadataImage, ResourceKind};
+use config::describe::{self, DescribedConfig};
+use config::{ConfigKey, ConfigKeyScope, ConfigLayers};
+use metadata::{ConfigResourceType, MetadataImage};
 use protocol::Str;
 
-use super::Settings;
+use super::ControllerSettings;
 
 /// All configs of a topic with these overrides, in the order of their names.
 pub(super) fn topic_configs(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     overrides: &BTreeMap<Str, Str>,
     replication_factor: usize,
-) -> Vec<Entry> {
+) -> Vec<DescribedConfig> {
     let factor = i32::try_from(replication_factor).unwrap_or(i32::MAX);
-    let layers = &Layers {
+    let layers = &ConfigLayers {
         resource: Some(&|key| overrides.get(key).map(|value| &**value)),
         broker: None,
-        cluster: Some(&|key| image.config(ResourceKind::Broker, "", key)),
+        cluster: Some(&|key| image.config(ConfigResourceType::Broker, "", key)),
         file: Some(&|key| settings.file.get(key)),
     };
     describe::topic(layers, factor)
@@ -30,22 +30,22 @@ pub(super) fn topic_configs(
 /// The value of a config that is not set on the resource itself. APPEND and SUBTRACT start from it.
 pub(super) fn inherited_text(
     image: &MetadataImage,
-    settings: &Settings,
-    scope: Scope,
-    key: &Key,
+    settings: &ControllerSettings,
+    scope: ConfigKeyScope,
+    key: &ConfigKey,
 ) -> String {
-    let cluster = |key: &str| image.config(ResourceKind::Broker, "", key);
-    let layers = Layers {
+    let cluster = |key: &str| image.config(ConfigResourceType::Broker, "", key);
+    let layers = ConfigLayers {
         resource: None,
         broker: None,
         cluster: Some(&cluster),
         file: Some(&|key| settings.file.get(key)),
     };
     let inherited = match scope {
-        Scope::Topic | Scope::Group | Scope::ClientMetrics => layers
+        ConfigKeyScope::Topic | ConfigKeyScope::Group | ConfigKeyScope::ClientMetrics => layers
             .set_value(scope, key)
             .map(|(value, _source)| value.into_text()),
-        Scope::Broker => cluster(key.name())
+        ConfigKeyScope::Broker => cluster(key.name())
             .or_else(|| settings.file.get(key.name()))
             .map(str::to_owned),
     };

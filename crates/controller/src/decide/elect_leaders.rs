@@ -9,11 +9,11 @@ use protocol::messages::elect_leaders::TopicPartitions;
 use types::PartitionIndex;
 
 use super::partition_change::{change, unclean_change};
-use super::{Decision, LogReports};
+use super::{ControllerResult, LogReports};
 
 /// The type of the election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Election {
+pub enum LeaderElectionType {
     /// The first assigned replica, if it is in sync.
     Preferred,
     /// Any live replica of a partition that has no leader, even if records are lost.
@@ -22,7 +22,7 @@ pub enum Election {
 
 /// Why no leader was elected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum ElectLeaderError {
     /// The topic does not exist.
     #[error("No such topic as {0}")]
     UnknownTopic(Str),
@@ -49,7 +49,7 @@ pub enum Refusal {
 }
 
 /// The result for one partition.
-pub(super) type Answer = (PartitionIndex, Result<(), Refusal>);
+pub(super) type ElectLeaderResult = (PartitionIndex, Result<(), ElectLeaderError>);
 
 /// Decides an `ElectLeaders` request. `None` means all partitions; those that need no election are then left out of
 /// the response.
@@ -57,10 +57,10 @@ pub(super) type Answer = (PartitionIndex, Result<(), Refusal>);
 pub fn elect_leaders(
     image: &MetadataImage,
     reports: &LogReports,
-    election: Election,
+    election: LeaderElectionType,
     topics: Option<&[TopicPartitions]>,
-) -> Decision<Vec<(Str, Vec<Answer>)>> {
-    let mut decision = Decision::only(Vec::new());
+) -> ControllerResult<Vec<(Str, Vec<ElectLeaderResult>)>> {
+    let mut decision = ControllerResult::only(Vec::new());
     let mut elected = BTreeSet::new();
     let Some(topics) = topics else {
         for topic in image.topics() {
@@ -72,7 +72,7 @@ pub fn elect_leaders(
             };
             let results = topic.partitions().map(elect);
             let needed: Vec<_> = results
-                .filter(|(_, result)| *result != Err(Refusal::NotNeeded))
+                .filter(|(_, result)| *result != Err(ElectLeaderError::NotNeeded))
                 .collect();
             if !needed.is_empty() {
                 let name = Str::from(&**topic.name());
@@ -94,10 +94,10 @@ pub fn elect_leaders(
     decision
 }
 
-type Elected = Result<Option<MetadataRecord>, Refusal>;
+type Elected = Result<Option<MetadataRecord>, ElectLeaderError>;
 
 fn answer(
-    decision: &mut Decision<Vec<(Str, Vec<Answer>)>>,
+    decision: &mut ControllerResult<Vec<(Str, Vec<ElectLeaderResult>)>>,
     elected: &mut BTreeSet<(Str, PartitionIndex)>,
     topic: Str,
     results: Vec<(PartitionIndex, Elected)>,
@@ -117,15 +117,15 @@ fn answer(
 fn find_and_elect(
     image: &MetadataImage,
     reports: &LogReports,
-    election: Election,
+    election: LeaderElectionType,
     name: &Str,
     index: PartitionIndex,
 ) -> Elected {
     let topic = image.topic(name);
-    let topic = topic.ok_or_else(|| Refusal::UnknownTopic(name.clone()))?;
+    let topic = topic.ok_or_else(|| ElectLeaderError::UnknownTopic(name.clone()))?;
     let Some(partition) = topic.partition(index) else {
         let topic = name.clone();
-        return Err(Refusal::UnknownPartition { topic, index });
+        return Err(ElectLeaderError::UnknownPartition { topic, index });
     };
     elect(image, reports, election, topic, index, partition)
 }
@@ -133,17 +133,17 @@ fn find_and_elect(
 fn elect(
     image: &MetadataImage,
     reports: &LogReports,
-    election: Election,
+    election: LeaderElectionType,
     topic: &TopicImage,
     index: PartitionIndex,
     partition: &PartitionRegistration,
 ) -> Elected {
     match election {
-        Election::Preferred => {
+        LeaderElectionType::Preferred => {
             let next = preferred(image, partition)?;
             Ok(change(topic.id(), index, partition, &next))
         }
-        Election::Unclean => {
+        LeaderElectionType::Unclean => {
             let next = unclean(image, reports, (topic, index), partition)?;
             Ok(unclean_change(topic.id(), index, partition, &next))
         }
@@ -154,10 +154,10 @@ fn elect(
 pub(super) fn preferred(
     image: &MetadataImage,
     partition: &PartitionRegistration,
-) -> Result<PartitionRegistration, Refusal> {
+) -> Result<PartitionRegistration, ElectLeaderError> {
     let first = partition.replicas.first().copied();
     if first == partition.leader {
-        return Err(Refusal::NotNeeded);
+        return Err(ElectLeaderError::NotNeeded);
     }
     let is_electable = |node: &types::NodeId| {
         partition.isr.contains(node)
@@ -165,7 +165,7 @@ pub(super) fn preferred(
             && !image.is_draining(*node)
     };
     let leader = first.filter(is_electable);
-    let leader = leader.ok_or(Refusal::PreferredNotAvailable)?;
+    let leader = leader.ok_or(ElectLeaderError::PreferredNotAvailable)?;
     let mut next = partition.clone();
     next.leader = Some(leader);
     Ok(next)
@@ -178,9 +178,9 @@ pub(super) fn unclean(
     reports: &LogReports,
     (topic, index): (&TopicImage, PartitionIndex),
     partition: &PartitionRegistration,
-) -> Result<PartitionRegistration, Refusal> {
+) -> Result<PartitionRegistration, ElectLeaderError> {
     if partition.leader.is_some() {
-        return Err(Refusal::NotNeeded);
+        return Err(ElectLeaderError::NotNeeded);
     }
     if partition.lacks_complete_replica() {
         let found = (topic, index, partition);
@@ -188,7 +188,9 @@ pub(super) fn unclean(
         match reports.decide(image, found, &brokers, AcceptedLoss::Anything) {
             Ok(election) => return Ok(election.partition),
             // After a restore, the order of the replicas says nothing about their records.
-            Err(blocker) if partition.awaits_logs() => return Err(Refusal::Blocked(blocker)),
+            Err(blocker) if partition.awaits_logs() => {
+                return Err(ElectLeaderError::Blocked(blocker));
+            }
             // Brokers of version 0.1.0 never report.
             Err(_) => {}
         }
@@ -203,7 +205,7 @@ pub(super) fn unclean(
     let mut candidates = candidates.into_iter().flatten();
     let leader = candidates
         .find(|node| image.is_replica_live(partition, **node) && partition.replicas.contains(node))
-        .ok_or(Refusal::NoneAvailable)?;
+        .ok_or(ElectLeaderError::NoneAvailable)?;
     let mut next = partition.clone();
     next.leader = Some(*leader);
     next.isr = vec![*leader];

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use metadata::feature::{Feature, RAUDAL_VERSION, RaudalVersion, feature};
+use metadata::feature::{FeatureDefinition, RAUDAL_VERSION, RaudalVersion, feature};
 use metadata::{MetadataImage, SupportedLevels, v1};
 use protocol::Str;
 use types::{NodeId, OFFSETS_TOPIC, PartitionIndex};
 
-use super::Decision;
+use super::ControllerResult;
 
 /// A feature and its new level.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub struct QuorumMember {
 impl QuorumMember {
     /// Whether the controller certainly serves this level of the feature.
     #[must_use]
-    pub fn serves(&self, feature: &Feature, level: i16) -> bool {
+    pub fn serves(&self, feature: &FeatureDefinition, level: i16) -> bool {
         match self.features.get(feature.name) {
             Some(levels) => (levels.min..=levels.max).contains(&level),
             None => self.features.is_empty() && level <= feature.first_max_level,
@@ -59,18 +59,18 @@ pub enum UpgradeKind {
     "The update failed for all features since the following feature had an error: Invalid update \
      version {level} for feature {feature}. {reason}"
 )]
-pub struct Refusal {
+pub struct UpdateFeaturesError {
     /// The feature.
     pub feature: Str,
     /// The requested level.
     pub level: i16,
     /// Why this update is refused.
-    pub reason: Reason,
+    pub reason: FeatureUpdateError,
 }
 
 /// Why one update is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Reason {
+pub enum FeatureUpdateError {
     /// The feature is named twice.
     #[error("The feature is listed more than once.")]
     Duplicate,
@@ -151,15 +151,15 @@ pub fn update_features(
     quorum: &[QuorumMember],
     updates: &[FeatureUpdate],
     validate_only: bool,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<ControllerResult<()>, UpdateFeaturesError> {
     let mut levels: BTreeMap<&str, i16> = BTreeMap::new();
     for update in updates {
         let is_new = levels.insert(&update.feature, update.level).is_none();
         let checked = match is_new {
             true => check(image, controller, quorum, update),
-            false => Err(Reason::Duplicate),
+            false => Err(FeatureUpdateError::Duplicate),
         };
-        checked.map_err(|reason| Refusal {
+        checked.map_err(|reason| UpdateFeaturesError {
             feature: update.feature.clone(),
             level: update.level,
             reason,
@@ -173,7 +173,7 @@ pub fn update_features(
         let level = i32::from(level);
         v1::FeatureLevel { name, level }.into()
     });
-    Ok(Decision {
+    Ok(ControllerResult {
         records: records.collect(),
         response: (),
     })
@@ -184,22 +184,22 @@ fn check(
     controller: NodeId,
     quorum: &[QuorumMember],
     update: &FeatureUpdate,
-) -> Result<(), Reason> {
+) -> Result<(), FeatureUpdateError> {
     if let UpgradeKind::Unknown(_) = update.kind {
-        return Err(Reason::UpgradeKind);
+        return Err(FeatureUpdateError::UpgradeKind);
     }
     let level = update.level;
     if level < 0 {
-        return Err(Reason::Negative);
+        return Err(FeatureUpdateError::Negative);
     }
-    let known = feature(&update.feature).ok_or(Reason::UnknownFeature(controller))?;
-    let Feature {
+    let known = feature(&update.feature).ok_or(FeatureUpdateError::UnknownFeature(controller))?;
+    let FeatureDefinition {
         min_level: min,
         max_level: max,
         ..
     } = *known;
     if !(min..=max).contains(&level) {
-        return Err(Reason::Unsupported {
+        return Err(FeatureUpdateError::Unsupported {
             controller,
             min,
             max,
@@ -207,7 +207,7 @@ fn check(
     }
     let current = image.feature_level(known.name);
     if known.name == RAUDAL_VERSION && level < current {
-        return Err(Reason::Final(current));
+        return Err(FeatureUpdateError::Final(current));
     }
     let brokers = image.brokers().filter(|broker| {
         let supported = broker.features.get(known.name);
@@ -220,7 +220,7 @@ fn check(
         .filter(|member| level != current && level > 0 && !member.serves(known, level));
     let controllers: Vec<NodeId> = controllers.map(|member| member.id).collect();
     if !(brokers.is_empty() && controllers.is_empty()) {
-        return Err(Reason::UnsupportedByNodes {
+        return Err(FeatureUpdateError::UnsupportedByNodes {
             brokers,
             controllers,
         });
@@ -232,11 +232,11 @@ fn check(
         let offline = topic.partitions().filter(|(_, it)| !it.is_online());
         let offline: Vec<_> = offline.map(|(index, _)| index).collect();
         if !offline.is_empty() {
-            return Err(Reason::GroupsOffline(offline));
+            return Err(FeatureUpdateError::GroupsOffline(offline));
         }
     }
     if level < current && update.kind == UpgradeKind::Upgrade {
-        return Err(Reason::Downgrade);
+        return Err(FeatureUpdateError::Downgrade);
     }
     Ok(())
 }

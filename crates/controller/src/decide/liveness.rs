@@ -1,15 +1,15 @@
 //! Heartbeats, fencing and removal of brokers.
 
 use metadata::{BrokerRegistration, MetadataImage, MetadataRecord, v1};
-use rpc::{HeartbeatAnswer, HeartbeatState};
+use rpc::{HeartbeatResult, HeartbeatState};
 use types::{BrokerEpoch, DirectoryId, NodeId};
 
-use super::Decision;
+use super::ControllerResult;
 use super::fields::id_bytes;
 
 /// Why a heartbeat is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum HeartbeatRefusal {
+pub enum BrokerHeartbeatError {
     /// The broker must register first.
     #[error("Broker ID {0} is not currently registered")]
     NotRegistered(NodeId),
@@ -38,7 +38,7 @@ pub fn heartbeat(
     broker: NodeId,
     epoch: BrokerEpoch,
     state: &HeartbeatState,
-) -> Result<Decision<HeartbeatAnswer>, HeartbeatRefusal> {
+) -> Result<ControllerResult<HeartbeatResult>, BrokerHeartbeatError> {
     let known = registered_as(image, broker, epoch)?;
     let has_caught_up = state.metadata_offset >= epoch.0;
     let mut next = Liveness::of(known);
@@ -52,14 +52,14 @@ pub fn heartbeat(
     let failed = &state.offline_log_dirs;
     next.log_dirs.retain(|dir| !failed.contains(dir));
     let records = next.record_after(known);
-    let answer = HeartbeatAnswer {
+    let answer = HeartbeatResult {
         fenced: next.fenced,
         should_shutdown: state.want_shutdown && may_stop(image, broker),
         caught_up: has_caught_up,
         proven_offset: None,
         session_timeout: None,
     };
-    Ok(Decision {
+    Ok(ControllerResult {
         records: records.into_iter().collect(),
         response: answer,
     })
@@ -73,13 +73,13 @@ pub fn fence(
     image: &MetadataImage,
     broker: NodeId,
     epoch: BrokerEpoch,
-) -> Result<Decision<()>, HeartbeatRefusal> {
+) -> Result<ControllerResult<()>, BrokerHeartbeatError> {
     let known = registered_as(image, broker, epoch)?;
     let fenced = Liveness {
         fenced: true,
         ..Liveness::of(known)
     };
-    Ok(Decision {
+    Ok(ControllerResult {
         records: fenced.record_after(known).into_iter().collect(),
         response: (),
     })
@@ -92,14 +92,14 @@ pub fn fence(
 pub fn unregister_broker(
     image: &MetadataImage,
     broker: NodeId,
-) -> Result<Decision<()>, HeartbeatRefusal> {
+) -> Result<ControllerResult<()>, BrokerHeartbeatError> {
     let known = image.broker(broker);
-    let known = known.ok_or(HeartbeatRefusal::NotRegistered(broker))?;
+    let known = known.ok_or(BrokerHeartbeatError::NotRegistered(broker))?;
     let record = v1::UnregisterBroker {
         broker_id: broker.0,
         broker_epoch: known.epoch.0,
     };
-    Ok(Decision {
+    Ok(ControllerResult {
         records: vec![record.into()],
         response: (),
     })
@@ -110,14 +110,14 @@ pub(crate) fn registered_as(
     image: &MetadataImage,
     broker: NodeId,
     epoch: BrokerEpoch,
-) -> Result<&BrokerRegistration, HeartbeatRefusal> {
+) -> Result<&BrokerRegistration, BrokerHeartbeatError> {
     let known = image.broker(broker);
-    let known = known.ok_or(HeartbeatRefusal::NotRegistered(broker))?;
+    let known = known.ok_or(BrokerHeartbeatError::NotRegistered(broker))?;
     if known.is_of_backup() {
-        return Err(HeartbeatRefusal::Restored(broker));
+        return Err(BrokerHeartbeatError::Restored(broker));
     }
     if known.epoch != epoch {
-        return Err(HeartbeatRefusal::StaleEpoch {
+        return Err(BrokerHeartbeatError::StaleEpoch {
             current: known.epoch,
             given: epoch,
         });

@@ -45,42 +45,44 @@ mod tokens;
 mod topic_name;
 mod upkeep;
 
-pub use acls::{Refusal as AclRefusal, create_acls, delete_acls};
+pub use acls::{AclChangeError, create_acls, delete_acls};
 pub use alter_configs::{
-    Edit, EditKind, Refusal as ConfigRefusal, Resource, alter_configs, incremental_alter_configs,
+    AlterConfigsError, ConfigEdit, ConfigEditKind, ConfigResourceEdits, alter_configs,
+    incremental_alter_configs,
 };
-pub use alter_partition::{Sender, alter_partition};
+pub use alter_partition::{ProposingBroker, alter_partition};
 pub use assign_directories::assign_directories;
-pub use bootstrap::{Activation, ActivationError, activate};
-pub use create_partitions::{Refusal as CreatePartitionsRefusal, create_partitions};
-pub use create_topics::{Created, Refusal as CreateTopicRefusal, create_topics};
-pub use decision::{Answers, Decision};
-pub use delete_topics::{Deleted, Refusal as DeleteTopicRefusal, Target, delete_topics};
-pub use elect_leaders::{Election, Refusal as ElectionRefusal, elect_leaders};
+pub use bootstrap::{ActivationError, ControllerActivation, activate};
+pub use create_partitions::{CreatePartitionsError, create_partitions};
+pub use create_topics::{CreateTopicError, TopicCreation, create_topics};
+pub use decision::{ControllerResult, ResultsByTopic};
+pub use delete_topics::{DeleteTopicError, TopicDeletion, TopicToDelete, delete_topics};
+pub use elect_leaders::{ElectLeaderError, LeaderElectionType, elect_leaders};
 pub use features::{
-    FeatureUpdate, QuorumMember, Reason as FeatureReason, Refusal as FeatureRefusal, UpgradeKind,
+    FeatureUpdate, FeatureUpdateError, QuorumMember, UpdateFeaturesError, UpgradeKind,
     update_features,
 };
 pub(crate) use liveness::registered_as;
-pub use liveness::{HeartbeatRefusal, fence, heartbeat, unregister_broker};
-pub use placement::AssignmentRefusal;
+pub use liveness::{BrokerHeartbeatError, fence, heartbeat, unregister_broker};
+pub use placement::ReplicaAssignmentError;
 pub use producer_ids::{BLOCK_LEN, allocate_producer_ids};
-pub use quotas::{Refusal as QuotaRefusal, alter_quotas};
+pub use quotas::{AlterQuotasError, alter_quotas};
 pub use reassignments::{
-    Ongoing, Reassignment, Refusal as ReassignmentRefusal, alter_partition_reassignments,
+    OngoingReassignment, ReassignmentError, ReassignmentResult, alter_partition_reassignments,
     list_partition_reassignments,
 };
 pub use recovery::{LogReports, RecoveryRound, recover};
-pub use registration::{Registered, RegistrationRefusal, is_outdated, register_broker};
-pub use scram::{Refusal as ScramRefusal, alter_scram};
-pub use settings::{FirstUser, Settings};
+pub use registration::{BrokerRegistrationError, RegistrationEpoch, is_outdated, register_broker};
+pub use scram::{AlterScramError, alter_scram};
+pub use settings::{ControllerSettings, FirstUser};
 pub use tokens::{
-    Asked as TokenAsked, Refusal as TokenRefusal, create_token, expire_token,
-    remove_expired_tokens, renew_token,
+    DelegationTokenError, TokenRequestContext, create_token, expire_token, remove_expired_tokens,
+    renew_token,
 };
-pub use topic_name::{InvalidName, check_topic_name};
+pub use topic_name::{TopicNameError, check_topic_name};
 pub use upkeep::{
-    Offline, balance_leaders, elect_unclean, grow_internal_topics, offline, relieve_draining,
+    OfflinePartitions, balance_leaders, elect_unclean, grow_internal_topics, offline,
+    relieve_draining,
 };
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Configs that nodes of the former version do not know.
 
-use config::{Invalid, Scope};
+use config::{ConfigError, ConfigKeyScope};
 use metadata::MetadataImage;
 use metadata::feature::RaudalVersion;
 
@@ -8,9 +8,9 @@ use metadata::feature::RaudalVersion;
 /// refuse all further changes of a topic or group with such a config, and a leader would ignore it.
 pub(super) fn check<'k>(
     image: &MetadataImage,
-    scope: Scope,
+    scope: ConfigKeyScope,
     names: impl IntoIterator<Item = &'k str>,
-) -> Result<(), Invalid> {
+) -> Result<(), ConfigError> {
     let version = RaudalVersion::of(image);
     let mut keys = names
         .into_iter()
@@ -19,7 +19,7 @@ pub(super) fn check<'k>(
         key.since_level()
             .is_some_and(|level| !version.knows_keys_since(level))
     }) {
-        Some(key) => Err(Invalid::Conflict(format!(
+        Some(key) => Err(ConfigError::Conflict(format!(
             "{} can be set once the cluster is at version {} of raudal.version; upgrade all nodes, then run: \
              kcli cluster upgrade",
             key.name(),

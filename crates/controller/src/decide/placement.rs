@@ -26,7 +26,7 @@ const ROTATED_PARTITIONS_MAX: usize = 4;
 
 /// Why replicas cannot be placed, or why an assignment is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AssignmentRefusal {
+pub enum ReplicaAssignmentError {
     /// There are fewer registered brokers than replicas.
     #[error(
         "Unable to replicate the partition {wanted} time(s): The target replication factor of \
@@ -78,16 +78,16 @@ pub enum AssignmentRefusal {
 }
 
 /// Places the replicas of `count` new partitions, which are added to `topic` if that exists.
-pub(super) fn place(
+pub(super) fn place_replicas(
     image: &MetadataImage,
     topic: Option<&TopicImage>,
     count: usize,
     replication_factor: usize,
     random: &mut dyn rand::Rng,
-) -> Result<Vec<Vec<NodeId>>, AssignmentRefusal> {
+) -> Result<Vec<Vec<NodeId>>, ReplicaAssignmentError> {
     let registered = image.brokers().count();
     if replication_factor > registered {
-        return Err(AssignmentRefusal::TooFewBrokers {
+        return Err(ReplicaAssignmentError::TooFewBrokers {
             wanted: replication_factor,
             registered,
         });
@@ -105,7 +105,7 @@ pub(super) fn place(
     let spare = [draining, down];
     if live.is_empty() {
         let wanted = replication_factor;
-        return Err(AssignmentRefusal::NoLiveBroker { wanted });
+        return Err(ReplicaAssignmentError::NoLiveBroker { wanted });
     }
     let start = random.random_range(0..live.len());
     let has_racks = live.iter().any(|broker| !broker.rack.is_empty());
@@ -317,16 +317,16 @@ pub(super) fn check_manual(
     image: &MetadataImage,
     broker_ids: &[i32],
     replication_factor: Option<usize>,
-) -> Result<Vec<NodeId>, AssignmentRefusal> {
+) -> Result<Vec<NodeId>, ReplicaAssignmentError> {
     if broker_ids.is_empty() {
-        return Err(AssignmentRefusal::Empty);
+        return Err(ReplicaAssignmentError::Empty);
     }
     let mut nodes: Vec<NodeId> = Vec::with_capacity(broker_ids.len().min(64));
     let mut sorted: Vec<i32> = broker_ids.to_vec();
     sorted.sort_unstable();
     for id in broker_ids {
         if image.broker(NodeId(*id)).is_none() {
-            return Err(AssignmentRefusal::UnknownBroker(*id));
+            return Err(ReplicaAssignmentError::UnknownBroker(*id));
         }
         nodes.push(NodeId(*id));
     }
@@ -334,11 +334,11 @@ pub(super) fn check_manual(
         if let [one, other] = pair
             && one == other
         {
-            return Err(AssignmentRefusal::Duplicate(*one));
+            return Err(ReplicaAssignmentError::Duplicate(*one));
         }
     }
     match replication_factor {
-        Some(expected) if expected != nodes.len() => Err(AssignmentRefusal::Inconsistent {
+        Some(expected) if expected != nodes.len() => Err(ReplicaAssignmentError::Inconsistent {
             given: nodes.len(),
             expected,
         }),
@@ -353,7 +353,7 @@ pub(super) fn new_partition(
     topic_id: TopicId,
     index: PartitionIndex,
     replicas: &[NodeId],
-) -> Result<v1::Partition, AssignmentRefusal> {
+) -> Result<v1::Partition, ReplicaAssignmentError> {
     let isr: Vec<NodeId> = replicas
         .iter()
         .copied()
@@ -361,7 +361,7 @@ pub(super) fn new_partition(
         .collect();
     let leader = isr.iter().find(|node| !image.is_draining(**node));
     let leader = leader.or_else(|| isr.first());
-    let leader = *leader.ok_or(AssignmentRefusal::NobodyLive(index))?;
+    let leader = *leader.ok_or(ReplicaAssignmentError::NobodyLive(index))?;
     let directories = replicas
         .iter()
         .map(|node| id_bytes(directory_on(image, *node).0));

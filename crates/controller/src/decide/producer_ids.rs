@@ -4,8 +4,8 @@ use metadata::{MetadataImage, v1};
 use rpc::ProducerIdBlock;
 use types::{BrokerEpoch, NodeId, ProducerId};
 
-use super::Decision;
-use super::liveness::{HeartbeatRefusal, registered_as};
+use super::ControllerResult;
+use super::liveness::{BrokerHeartbeatError, registered_as};
 
 /// The number of ids in a block.
 pub const BLOCK_LEN: i32 = 1000;
@@ -19,7 +19,7 @@ pub fn allocate_producer_ids(
     image: &MetadataImage,
     broker: NodeId,
     epoch: BrokerEpoch,
-) -> Result<Decision<ProducerIdBlock>, HeartbeatRefusal> {
+) -> Result<ControllerResult<ProducerIdBlock>, BrokerHeartbeatError> {
     registered_as(image, broker, epoch)?;
     let first = image.next_producer_id();
     let record = v1::ProducerIdBlock {
@@ -27,7 +27,7 @@ pub fn allocate_producer_ids(
         broker_epoch: epoch.0,
         next_producer_id: first.saturating_add(i64::from(BLOCK_LEN)),
     };
-    Ok(Decision {
+    Ok(ControllerResult {
         records: vec![record.into()],
         response: ProducerIdBlock {
             first: ProducerId(first),

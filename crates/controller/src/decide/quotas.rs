@@ -11,14 +11,14 @@ use protocol::messages::alter_client_quotas::{
 };
 use security::quota::{Clients, Kind, Limit, Whom};
 
-use super::Decision;
+use super::ControllerResult;
 
 /// How many limits one request can change.
 const LIMITS_MAX: usize = 10_000;
 
 /// Why the limits of some clients stay as they are.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum AlterQuotasError {
     /// Some nodes may not know these records.
     #[error("{QUOTAS_NEED}")]
     Level,
@@ -64,21 +64,21 @@ pub enum Refusal {
 pub fn alter_quotas(
     image: &MetadataImage,
     request: &AlterClientQuotasRequest,
-) -> Decision<Vec<Result<(), Refusal>>> {
+) -> ControllerResult<Vec<Result<(), AlterQuotasError>>> {
     let entries = &request.entries;
-    let all = |refusal: Refusal| Decision::only(vec![Err(refusal); entries.len()]);
-    if !RaudalVersion::of(image).keeps_quotas() {
-        return all(Refusal::Level);
+    let all = |error: AlterQuotasError| ControllerResult::only(vec![Err(error); entries.len()]);
+    if !RaudalVersion::of(image).has_quotas() {
+        return all(AlterQuotasError::Level);
     }
     if entries.iter().map(|entry| entry.ops.len()).sum::<usize>() > LIMITS_MAX {
-        return all(Refusal::TooMany);
+        return all(AlterQuotasError::TooMany);
     }
     let mut records = Vec::new();
     let mut seen = BTreeSet::new();
     let results = entries.iter().map(|entry| {
         let clients = clients(&entry.entity)?;
         if !seen.insert(clients.clone()) {
-            return Err(Refusal::Twice(named(entry)));
+            return Err(AlterQuotasError::Twice(named(entry)));
         }
         records.extend(changes(image, &clients, &entry.ops)?);
         Ok(())
@@ -87,35 +87,35 @@ pub fn alter_quotas(
     if request.validate_only {
         records.clear();
     }
-    Decision { records, response }
+    ControllerResult { records, response }
 }
 
-fn clients(entity: &[EntityData]) -> Result<Clients, Refusal> {
+fn clients(entity: &[EntityData]) -> Result<Clients, AlterQuotasError> {
     let mut clients = Clients::default();
     for part in entity {
         let kind = &part.entity_type;
         let place = clients.part_mut(kind);
-        let place = place.ok_or_else(|| Refusal::Type(kind.clone()))?;
+        let place = place.ok_or_else(|| AlterQuotasError::Type(kind.clone()))?;
         if place.is_some() {
-            return Err(Refusal::Twice(kind.to_string()));
+            return Err(AlterQuotasError::Twice(kind.to_string()));
         }
         *place = Some(match &part.entity_name {
             None => Whom::Default,
-            Some(name) if name.is_empty() => return Err(Refusal::EmptyName(kind.clone())),
+            Some(name) if name.is_empty() => return Err(AlterQuotasError::EmptyName(kind.clone())),
             Some(name) => Whom::Named((&**name).into()),
         });
         if let (Some(name), "ip") = (&part.entity_name, &**kind)
             && name.parse::<IpAddr>().is_err()
         {
-            return Err(Refusal::Address(name.clone()));
+            return Err(AlterQuotasError::Address(name.clone()));
         }
     }
     match (
         &clients.ip,
         clients.user.is_some() || clients.client_id.is_some(),
     ) {
-        (None, false) => Err(Refusal::Empty),
-        (Some(_), true) => Err(Refusal::Mixed),
+        (None, false) => Err(AlterQuotasError::Empty),
+        (Some(_), true) => Err(AlterQuotasError::Mixed),
         _ => Ok(clients),
     }
 }
@@ -132,15 +132,15 @@ fn changes(
     image: &MetadataImage,
     clients: &Clients,
     changes: &[OpData],
-) -> Result<Vec<MetadataRecord>, Refusal> {
+) -> Result<Vec<MetadataRecord>, AlterQuotasError> {
     let mut seen = BTreeSet::new();
     let mut records = Vec::new();
     for change in changes {
         let key = &change.key;
         let kind = Kind::of_key(key).filter(|it| it.is_of_addresses() == clients.ip.is_some());
-        let kind = kind.ok_or_else(|| Refusal::Key(key.clone()))?;
+        let kind = kind.ok_or_else(|| AlterQuotasError::Key(key.clone()))?;
         if !seen.insert(kind) {
-            return Err(Refusal::Twice(key.to_string()));
+            return Err(AlterQuotasError::Twice(key.to_string()));
         }
         let limit = match change.remove {
             true => None,
@@ -153,15 +153,16 @@ fn changes(
     Ok(records)
 }
 
-fn limit(kind: Kind, change: &OpData) -> Result<Limit, Refusal> {
-    let limit = Limit::new(change.value).ok_or_else(|| Refusal::NotFinite(change.key.clone()))?;
+fn limit(kind: Kind, change: &OpData) -> Result<Limit, AlterQuotasError> {
+    let limit =
+        Limit::new(change.value).ok_or_else(|| AlterQuotasError::NotFinite(change.key.clone()))?;
     if limit.get() <= 0.0 {
-        return Err(Refusal::NotPositive(change.key.clone()));
+        return Err(AlterQuotasError::NotPositive(change.key.clone()));
     }
     // Tools may compute the number.
     let is_whole = (limit.get() - limit.get().round()).abs() <= 1e-6;
     match kind.is_whole() && !is_whole {
-        true => Err(Refusal::NotWhole(change.key.clone())),
+        true => Err(AlterQuotasError::NotWhole(change.key.clone())),
         false => Ok(limit),
     }
 }

@@ -16,13 +16,13 @@ use protocol::messages::alter_partition_reassignments::ReassignableTopic;
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsTopics;
 use types::{DirectoryId, NodeId, PartitionIndex};
 
-use super::Decision;
+use super::ControllerResult;
 use super::partition_change::change;
-use super::placement::{self, AssignmentRefusal};
+use super::placement::{self, ReplicaAssignmentError};
 
 /// Why a partition is not reassigned.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum ReassignmentError {
     /// The topic does not exist.
     #[error("Unable to find a topic named {0}.")]
     UnknownTopic(Str),
@@ -44,7 +44,7 @@ pub enum Refusal {
     },
     /// The requested replicas are invalid.
     #[error(transparent)]
-    Assignment(AssignmentRefusal),
+    Assignment(ReplicaAssignmentError),
     /// The number of replicas would change, which the request does not allow.
     #[error("The replication factor is changed from {current} to {asked}")]
     FactorChange {
@@ -67,7 +67,7 @@ pub enum Refusal {
 }
 
 /// The result for one partition.
-pub type Reassignment = (PartitionIndex, Result<(), Refusal>);
+pub type ReassignmentResult = (PartitionIndex, Result<(), ReassignmentError>);
 
 /// Decides an `AlterPartitionReassignments` request, with a result for each partition. A refused partition does not
 /// affect the others.
@@ -76,8 +76,8 @@ pub fn alter_partition_reassignments(
     image: &MetadataImage,
     topics: &[ReassignableTopic],
     allow_replication_factor_change: bool,
-) -> Decision<Vec<(Str, Vec<Reassignment>)>> {
-    let mut decision = Decision::only(Vec::with_capacity(topics.len().min(1024)));
+) -> ControllerResult<Vec<(Str, Vec<ReassignmentResult>)>> {
+    let mut decision = ControllerResult::only(Vec::with_capacity(topics.len().min(1024)));
     // A second entry for the same partition would be decided on the same image, and its record would not fit.
     let mut decided = BTreeSet::new();
     for topic in topics {
@@ -104,18 +104,19 @@ fn reassign(
     index: PartitionIndex,
     targets: Option<&[i32]>,
     factor_may_change: bool,
-) -> Result<Option<MetadataRecord>, Refusal> {
+) -> Result<Option<MetadataRecord>, ReassignmentError> {
     let topic = image.topic(name);
-    let topic = topic.ok_or_else(|| Refusal::UnknownTopic(name.clone()))?;
+    let topic = topic.ok_or_else(|| ReassignmentError::UnknownTopic(name.clone()))?;
     let Some(partition) = topic.partition(index) else {
         let topic = name.clone();
-        return Err(Refusal::UnknownPartition { topic, index });
+        return Err(ReassignmentError::UnknownPartition { topic, index });
     };
     let original = original_replicas(partition);
     let next = if let Some(targets) = targets {
-        let targets = placement::check_manual(image, targets, None).map_err(Refusal::Assignment)?;
+        let targets =
+            placement::check_manual(image, targets, None).map_err(ReassignmentError::Assignment)?;
         if !factor_may_change && targets.len() != original.len() {
-            return Err(Refusal::FactorChange {
+            return Err(ReassignmentError::FactorChange {
                 current: original.len(),
                 asked: targets.len(),
             });
@@ -124,7 +125,7 @@ fn reassign(
     } else {
         if !partition.is_reassigning() {
             let topic = name.clone();
-            return Err(Refusal::NotInProgress { topic, index });
+            return Err(ReassignmentError::NotInProgress { topic, index });
         }
         with_replicas(image, partition, &original)
     };
@@ -135,7 +136,7 @@ fn reassign(
     // If no replica is in sync, only those in the ELR are known to be complete.
     if loses_isr || (had_any && next.isr.is_empty() && next.elr.is_empty()) {
         let topic = name.clone();
-        return Err(Refusal::Unclean { topic, index });
+        return Err(ReassignmentError::Unclean { topic, index });
     }
     Ok(change(topic.id(), index, partition, &next))
 }
@@ -235,7 +236,7 @@ pub(super) fn settle_elr(image: &MetadataImage, topic: &str, next: &mut Partitio
 
 /// A reassignment that is in progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ongoing {
+pub struct OngoingReassignment {
     /// The partition.
     pub index: PartitionIndex,
     /// The partition's registration.
@@ -247,9 +248,9 @@ pub struct Ongoing {
 pub fn list_partition_reassignments(
     image: &MetadataImage,
     topics: Option<&[ListPartitionReassignmentsTopics]>,
-) -> Vec<(Str, Vec<Ongoing>)> {
+) -> Vec<(Str, Vec<OngoingReassignment>)> {
     let mut found = Vec::new();
-    let mut add = |name: &str, of_topic: Vec<Ongoing>| {
+    let mut add = |name: &str, of_topic: Vec<OngoingReassignment>| {
         if !of_topic.is_empty() {
             found.push((Str::from(name), of_topic));
         }
@@ -258,7 +259,7 @@ pub fn list_partition_reassignments(
         let partition = std::sync::Arc::clone(partition);
         partition
             .is_reassigning()
-            .then_some(Ongoing { index, partition })
+            .then_some(OngoingReassignment { index, partition })
     };
     let Some(topics) = topics else {
         for topic in image.topics() {

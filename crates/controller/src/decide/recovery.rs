@@ -6,11 +6,11 @@ use metadata::recovery::{
     self, AcceptedLoss, LogReport, RecoveryBlocker, RecoveryElection, RecoveryState,
 };
 use metadata::{MetadataImage, MetadataRecord, PartitionRegistration, TopicImage};
-use rpc::tell_logs::BrokerLogReport;
+use rpc::log_reports::BrokerLogReport;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 
 use super::partition_change::unclean_change;
-use super::{Sender, Settings};
+use super::{ControllerSettings, ProposingBroker};
 
 /// How many partitions one round changes at most. The next round continues.
 const ROUND_MAX: usize = 5_000;
@@ -32,7 +32,7 @@ struct ProcessReports {
 
 impl LogReports {
     /// Adds the report of a registered broker, and drops those of its former process.
-    pub fn add(&mut self, image: &MetadataImage, sender: Sender, report: BrokerLogReport) {
+    pub fn add(&mut self, image: &MetadataImage, sender: ProposingBroker, report: BrokerLogReport) {
         let known = self.0.entry(sender.broker).or_default();
         if known.epoch != sender.epoch {
             known.logs.clear();
@@ -95,7 +95,11 @@ pub struct RecoveryRound {
 
 /// Elects a leader wherever that needs no operator.
 #[must_use]
-pub fn recover(image: &MetadataImage, settings: &Settings, reports: &LogReports) -> RecoveryRound {
+pub fn recover(
+    image: &MetadataImage,
+    settings: &ControllerSettings,
+    reports: &LogReports,
+) -> RecoveryRound {
     let accepted = if settings.elections.auto_recovery_enable {
         AcceptedLoss::Unflushed
     } else {

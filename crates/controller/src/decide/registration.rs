@@ -1,17 +1,17 @@
 //! Registers brokers, and decides whether their disks may lack records.
 
-use metadata::derive::{Loss, after_loss};
+use metadata::derive::{ReplicaLoss, after_loss};
 use metadata::{BrokerRegistration, MetadataImage, MetadataRecord, v1};
-use rpc::Registration;
+use rpc::RegistrationParams;
 use types::{BrokerEpoch, DirectoryId};
 
-use super::Decision;
+use super::ControllerResult;
 use super::fields::id_bytes;
 use super::partition_change::change;
 
 /// The epoch of an accepted registration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Registered {
+pub enum RegistrationEpoch {
     /// A new registration. Its epoch is the metadata offset at which its record is committed.
     AtCommit,
     /// The same process has registered before and keeps its epoch.
@@ -20,7 +20,7 @@ pub enum Registered {
 
 /// Why a registration is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RegistrationRefusal {
+pub enum BrokerRegistrationError {
     /// The broker's disks belong to another cluster.
     #[error("Expected cluster ID {expected}, but got cluster ID {given}")]
     ClusterId {
@@ -78,21 +78,21 @@ fn supported_text(supported: &Option<metadata::SupportedLevels>) -> String {
 /// The registration is refused.
 pub fn register_broker(
     image: &MetadataImage,
-    broker: &Registration,
+    broker: &RegistrationParams,
     must_wait: bool,
-) -> Result<Decision<Registered>, RegistrationRefusal> {
+) -> Result<ControllerResult<RegistrationEpoch>, BrokerRegistrationError> {
     check_cluster_id(image, broker)?;
     check_shape(broker)?;
     check_features(image, broker)?;
     let Some(known) = image.broker(broker.broker_id) else {
         let record = record(broker, true, restart_of_unknown(broker));
-        return Ok(registered(record, Registered::AtCommit));
+        return Ok(registered(record, RegistrationEpoch::AtCommit));
     };
     if known.incarnation == broker.incarnation_id {
         return Ok(amended(known, broker));
     }
     if must_wait && !known.in_controlled_shutdown {
-        return Err(RegistrationRefusal::Duplicate);
+        return Err(BrokerRegistrationError::Duplicate);
     }
     let restart = restart(known, broker);
     let mut records = match restart {
@@ -101,15 +101,15 @@ pub fn register_broker(
         v1::Restart::Clean | v1::Restart::Lossy => Vec::new(),
     };
     records.push(record(broker, true, restart).into());
-    Ok(Decision {
+    Ok(ControllerResult {
         records,
-        response: Registered::AtCommit,
+        response: RegistrationEpoch::AtCommit,
     })
 }
 
 /// Whether the broker reports a clean shutdown, but not that of the last registered process.
 #[must_use]
-pub fn is_outdated(image: &MetadataImage, broker: &Registration) -> bool {
+pub fn is_outdated(image: &MetadataImage, broker: &RegistrationParams) -> bool {
     let known = image.broker(broker.broker_id);
     known.is_some_and(|known| {
         known.incarnation != broker.incarnation_id && claims_older_shutdown(known, broker)
@@ -118,19 +118,21 @@ pub fn is_outdated(image: &MetadataImage, broker: &Registration) -> bool {
 
 fn check_cluster_id(
     image: &MetadataImage,
-    broker: &Registration,
-) -> Result<(), RegistrationRefusal> {
+    broker: &RegistrationParams,
+) -> Result<(), BrokerRegistrationError> {
     match (image.cluster_id(), &broker.cluster_id) {
-        (Some(expected), Some(given)) if expected != given => Err(RegistrationRefusal::ClusterId {
-            expected: expected.to_owned(),
-            given: given.clone(),
-        }),
+        (Some(expected), Some(given)) if expected != given => {
+            Err(BrokerRegistrationError::ClusterId {
+                expected: expected.to_owned(),
+                given: given.clone(),
+            })
+        }
         _ => Ok(()),
     }
 }
 
-fn check_shape(broker: &Registration) -> Result<(), RegistrationRefusal> {
-    let invalid = |text| Err(RegistrationRefusal::Invalid(text));
+fn check_shape(broker: &RegistrationParams) -> Result<(), BrokerRegistrationError> {
+    let invalid = |text| Err(BrokerRegistrationError::Invalid(text));
     if broker.broker_id.0 < 0 {
         return invalid("The broker id is negative.");
     }
@@ -152,11 +154,14 @@ fn check_shape(broker: &Registration) -> Result<(), RegistrationRefusal> {
     Ok(())
 }
 
-fn check_features(image: &MetadataImage, broker: &Registration) -> Result<(), RegistrationRefusal> {
+fn check_features(
+    image: &MetadataImage,
+    broker: &RegistrationParams,
+) -> Result<(), BrokerRegistrationError> {
     for (feature, level) in image.features() {
         let supported = broker.features.get(feature).copied();
         if !supported.is_some_and(|levels| (levels.min..=levels.max).contains(&level)) {
-            return Err(RegistrationRefusal::Feature {
+            return Err(BrokerRegistrationError::Feature {
                 feature: feature.to_owned(),
                 level,
                 supported,
@@ -168,7 +173,7 @@ fn check_features(image: &MetadataImage, broker: &Registration) -> Result<(), Re
 
 /// What may have happened to the broker's data since its last registration. If it reports the clean shutdown of an
 /// earlier registration, its data are older than the cluster assumes. (Replay handles missing disks.)
-fn restart(known: &BrokerRegistration, broker: &Registration) -> v1::Restart {
+fn restart(known: &BrokerRegistration, broker: &RegistrationParams) -> v1::Restart {
     if claims_older_shutdown(known, broker) {
         return v1::Restart::Lossy;
     }
@@ -176,13 +181,13 @@ fn restart(known: &BrokerRegistration, broker: &Registration) -> v1::Restart {
 }
 
 /// Whether the broker reports the clean shutdown of another registration than the known one.
-fn claims_older_shutdown(known: &BrokerRegistration, broker: &Registration) -> bool {
+fn claims_older_shutdown(known: &BrokerRegistration, broker: &RegistrationParams) -> bool {
     broker.restart == v1::Restart::Clean && broker.previous_broker_epoch != known.epoch
 }
 
 /// What may have happened to the data of a broker without a registration. Partitions may still have it as a replica,
 /// and the cluster cannot tell whether the reported shutdown was its last one.
-fn restart_of_unknown(broker: &Registration) -> v1::Restart {
+fn restart_of_unknown(broker: &RegistrationParams) -> v1::Restart {
     match broker.restart {
         v1::Restart::ProcessCrash => v1::Restart::ProcessCrash,
         v1::Restart::Clean | v1::Restart::Lossy => v1::Restart::Lossy,
@@ -194,7 +199,7 @@ fn restart_of_unknown(broker: &Registration) -> v1::Restart {
 fn losses_on_returned_disks(
     image: &MetadataImage,
     known: &BrokerRegistration,
-    broker: &Registration,
+    broker: &RegistrationParams,
 ) -> Vec<MetadataRecord> {
     let id = broker.broker_id;
     let is_back =
@@ -205,7 +210,7 @@ fn losses_on_returned_disks(
     let mut records = Vec::new();
     for (topic, index, partition) in image.partitions_of(id) {
         if is_back(&partition.directory_of(id)) {
-            let after = after_loss(partition, id, Loss::Unflushed);
+            let after = after_loss(partition, id, ReplicaLoss::Unflushed);
             records.extend(after.and_then(|it| change(topic.id(), index, partition, &it)));
         }
     }
@@ -213,26 +218,32 @@ fn losses_on_returned_disks(
 }
 
 /// The same process registers again, because the first response was lost or its address has changed.
-fn amended(known: &BrokerRegistration, broker: &Registration) -> Decision<Registered> {
-    let answer = Registered::Already(known.epoch);
+fn amended(
+    known: &BrokerRegistration,
+    broker: &RegistrationParams,
+) -> ControllerResult<RegistrationEpoch> {
+    let answer = RegistrationEpoch::Already(known.epoch);
     let is_same = known.listeners == broker.listeners
         && known.rack.as_deref() == broker.rack.as_deref()
         && known.features == broker.features
         && known.log_dirs == broker.log_dirs;
     if is_same {
-        return Decision::only(answer);
+        return ControllerResult::only(answer);
     }
     let mut record = record(broker, known.fenced, v1::Restart::Clean);
     record.in_controlled_shutdown = known.in_controlled_shutdown;
     registered(record, answer)
 }
 
-fn registered(record: v1::RegisterBroker, response: Registered) -> Decision<Registered> {
+fn registered(
+    record: v1::RegisterBroker,
+    response: RegistrationEpoch,
+) -> ControllerResult<RegistrationEpoch> {
     let records = vec![record.into()];
-    Decision { records, response }
+    ControllerResult { records, response }
 }
 
-fn record(broker: &Registration, fenced: bool, restart: v1::Restart) -> v1::RegisterBroker {
+fn record(broker: &RegistrationParams, fenced: bool, restart: v1::Restart) -> v1::RegisterBroker {
     let listeners = broker.listeners.iter().map(|listener| v1::Listener {
         name: listener.name.to_string(),
         host: listener.host.to_string(),

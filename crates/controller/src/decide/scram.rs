@@ -9,9 +9,9 @@ use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 use security::sasl::Hash;
-use security::sasl::scram::{Credential, ITERATIONS_MAX, ITERATIONS_MIN};
+use security::sasl::scram::{ITERATIONS_MAX, ITERATIONS_MIN, StoredScramCredential};
 
-use super::Decision;
+use super::ControllerResult;
 
 /// How many users one request can change.
 const USERS_MAX: usize = 10_000;
@@ -20,7 +20,7 @@ const SALT_BYTES_MAX: usize = 1024;
 
 /// Why a user stays as it is.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum AlterScramError {
     /// Some nodes may not know these records.
     #[error("{ACCESS_NEEDS}")]
     Level,
@@ -58,29 +58,29 @@ pub enum Refusal {
 pub fn alter_scram(
     image: &MetadataImage,
     request: &AlterUserScramCredentialsRequest,
-) -> Decision<BTreeMap<Str, Result<(), Refusal>>> {
+) -> ControllerResult<BTreeMap<Str, Result<(), AlterScramError>>> {
     let deletions = request.deletions.iter();
     let upsertions = request.upsertions.iter();
     let deletions = deletions.map(|it| (&it.name, Change::Delete(it)));
     let changes = deletions.chain(upsertions.map(|it| (&it.name, Change::Upsert(it))));
-    let has_level = RaudalVersion::of(image).keeps_access();
+    let has_level = RaudalVersion::of(image).has_acls_and_scram();
     if request.deletions.len() + request.upsertions.len() > USERS_MAX {
-        let refused = changes.map(|(user, _change)| (user.clone(), Err(Refusal::TooMany)));
-        return Decision::only(refused.collect());
+        let refused = changes.map(|(user, _change)| (user.clone(), Err(AlterScramError::TooMany)));
+        return ControllerResult::only(refused.collect());
     }
-    let mut results: BTreeMap<Str, Result<MetadataRecord, Refusal>> = BTreeMap::new();
+    let mut results: BTreeMap<Str, Result<MetadataRecord, AlterScramError>> = BTreeMap::new();
     for (user, change) in changes {
         let result = match results.get(user) {
-            _ if !has_level => Err(Refusal::Level),
+            _ if !has_level => Err(AlterScramError::Level),
             Some(Err(_)) => continue,
-            Some(Ok(_)) => Err(Refusal::Twice),
+            Some(Ok(_)) => Err(AlterScramError::Twice),
             None => change.record(image),
         };
         results.insert(user.clone(), result);
     }
     let records: Vec<MetadataRecord> = results.values().flatten().cloned().collect();
     let results = results.into_iter();
-    Decision {
+    ControllerResult {
         records,
         response: results
             .map(|(user, result)| (user, result.map(drop)))
@@ -96,12 +96,12 @@ enum Change<'a> {
 }
 
 impl Change<'_> {
-    fn record(self, image: &MetadataImage) -> Result<MetadataRecord, Refusal> {
+    fn record(self, image: &MetadataImage) -> Result<MetadataRecord, AlterScramError> {
         match self {
             Self::Delete(deletion) => {
                 let hash = hash_of(&deletion.name, deletion.mechanism)?;
                 if image.scram_credential(hash, &deletion.name).is_none() {
-                    return Err(Refusal::Missing);
+                    return Err(AlterScramError::Missing);
                 }
                 let removed = v1::RemoveScramCredential {
                     user: deletion.name.to_string(),
@@ -114,30 +114,30 @@ impl Change<'_> {
     }
 }
 
-fn upserted(upsertion: &ScramCredentialUpsertion) -> Result<MetadataRecord, Refusal> {
+fn upserted(upsertion: &ScramCredentialUpsertion) -> Result<MetadataRecord, AlterScramError> {
     let hash = hash_of(&upsertion.name, upsertion.mechanism)?;
     let iterations = u32::try_from(upsertion.iterations).unwrap_or(0);
     if iterations < ITERATIONS_MIN {
-        return Err(Refusal::TooFewIterations);
+        return Err(AlterScramError::TooFewIterations);
     }
     if iterations > ITERATIONS_MAX {
-        return Err(Refusal::TooManyIterations);
+        return Err(AlterScramError::TooManyIterations);
     }
     if upsertion.salt.len() > SALT_BYTES_MAX {
-        return Err(Refusal::Salt);
+        return Err(AlterScramError::Salt);
     }
     if upsertion.salted_password.is_empty() {
-        return Err(Refusal::NoPassword);
+        return Err(AlterScramError::NoPassword);
     }
     let salt = upsertion.salt.to_vec();
     let password = &upsertion.salted_password;
-    let credential = Credential::of_salted_password(hash, password, salt, iterations);
+    let credential = StoredScramCredential::of_salted_password(hash, password, salt, iterations);
     Ok(v1::ScramCredential::new(&upsertion.name, hash, &credential).into())
 }
 
-fn hash_of(user: &str, mechanism: i8) -> Result<Hash, Refusal> {
+fn hash_of(user: &str, mechanism: i8) -> Result<Hash, AlterScramError> {
     if user.is_empty() {
-        return Err(Refusal::NoName);
+        return Err(AlterScramError::NoName);
     }
-    Hash::from_wire(mechanism).ok_or(Refusal::Mechanism)
+    Hash::from_wire(mechanism).ok_or(AlterScramError::Mechanism)
 }

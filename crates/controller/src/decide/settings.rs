@@ -1,11 +1,11 @@
 //! The settings of a server that its decisions depend on.
 
 use security::sasl::Hash;
-use security::sasl::scram::Credential;
+use security::sasl::scram::StoredScramCredential;
 
 /// The configuration that decisions depend on.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct ControllerSettings {
     /// `num.partitions`: the number of partitions of a topic that is created without one.
     pub num_partitions: i32,
     /// `default.replication.factor`: the number of replicas of a topic that is created without one.
@@ -34,11 +34,11 @@ pub struct FirstUser {
     /// The hash of the mechanism that the password is for.
     pub hash: Hash,
     /// What is kept of the password.
-    pub credential: Credential,
+    pub credential: StoredScramCredential,
 }
 
-impl Settings {
-    /// The default of [`Settings::partitions_per_request_max`].
+impl ControllerSettings {
+    /// The default of [`ControllerSettings::partitions_per_request_max`].
     pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
 
     /// The settings in a server's configuration.

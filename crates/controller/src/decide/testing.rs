@@ -6,7 +6,7 @@ use std::sync::Arc;
 use metadata::feature::FEATURES;
 use metadata::v1::Restart;
 use metadata::{
-    Listener, MetadataImage, MetadataRecord, PartitionRegistration, SecurityProtocol,
+    MetadataImage, MetadataRecord, PartitionRegistration, RegisteredListener, SecurityProtocol,
     SupportedLevels, replay,
 };
 use protocol::Str;
@@ -15,12 +15,12 @@ use protocol::messages::create_topics::{
 };
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use rpc::{HeartbeatState, IsrMember, PartitionUpdate, Registration};
+use rpc::{HeartbeatState, IsrMember, PartitionUpdate, RegistrationParams};
 use types::{BrokerEpoch, DirectoryId, NodeId, Uuid};
 
 use super::{
-    LogReports, QuorumMember, Sender, Settings, activate, alter_partition, create_topics, fence,
-    heartbeat, register_broker,
+    ControllerSettings, LogReports, ProposingBroker, QuorumMember, activate, alter_partition,
+    create_topics, fence, heartbeat, register_broker,
 };
 
 /// The active controller's node id.
@@ -29,7 +29,7 @@ pub(crate) const CONTROLLER: NodeId = NodeId(100);
 /// An image, and what decisions need besides it.
 pub(crate) struct Cluster {
     pub(crate) image: MetadataImage,
-    pub(crate) settings: Settings,
+    pub(crate) settings: ControllerSettings,
     pub(crate) random: StdRng,
     /// All controllers.
     pub(crate) quorum: Vec<QuorumMember>,
@@ -79,7 +79,7 @@ impl Cluster {
     }
 
     /// Registers a broker and unfences it.
-    pub(crate) fn join(&mut self, broker: &Registration) {
+    pub(crate) fn join(&mut self, broker: &RegistrationParams) {
         let decision = register_broker(&self.image, broker, false);
         self.commit(&decision.expect("a good registration").records);
         self.beat(broker.broker_id, |_state| {});
@@ -153,7 +153,7 @@ impl Cluster {
         };
         let broker = partition.leader.expect("a leader");
         let epoch = self.epoch(broker);
-        let sender = Sender { broker, epoch };
+        let sender = ProposingBroker { broker, epoch };
         let decision = alter_partition(&self.image, sender, &[update]);
         let decision = decision.expect("a registered leader");
         assert!(decision.response.iter().all(Result::is_ok));
@@ -176,12 +176,12 @@ impl Cluster {
 }
 
 /// Kafka's defaults, with nothing in the file.
-pub(crate) fn settings() -> Settings {
-    Settings {
+pub(crate) fn settings() -> ControllerSettings {
+    ControllerSettings {
         num_partitions: 1,
         default_replication_factor: 1,
         delete_topic_enable: true,
-        partitions_per_request_max: Settings::PARTITIONS_PER_REQUEST_MAX,
+        partitions_per_request_max: ControllerSettings::PARTITIONS_PER_REQUEST_MAX,
         elections: elections(),
         tokens: tokens(),
         mutations_saved_seconds: 11.0,
@@ -204,7 +204,7 @@ pub(crate) fn elections() -> config::server::Elections {
 pub(crate) fn tokens() -> config::server::Tokens {
     let days = |n: u64| std::time::Duration::from_hours(24 * n);
     config::server::Tokens {
-        delegation_token_secret_key: security::token::Secret::new("secret"),
+        delegation_token_secret_key: security::token::TokenSecretKey::new("secret"),
         delegation_token_expiry_time: days(1),
         delegation_token_max_lifetime: days(7),
         delegation_token_expiry_check_interval: std::time::Duration::from_hours(1),
@@ -212,7 +212,7 @@ pub(crate) fn tokens() -> config::server::Tokens {
 }
 
 /// The first registration of a broker, without a rack.
-pub(crate) fn registration(id: i32) -> Registration {
+pub(crate) fn registration(id: i32) -> RegistrationParams {
     let byte = u8::try_from(id).expect("a small id");
     let features = FEATURES.iter().map(|feature| {
         let levels = SupportedLevels {
@@ -221,11 +221,11 @@ pub(crate) fn registration(id: i32) -> Registration {
         };
         (Arc::from(feature.name), levels)
     });
-    Registration {
+    RegistrationParams {
         broker_id: NodeId(id),
         incarnation_id: Uuid::from_bytes([byte | 0x40; 16]),
         cluster_id: None,
-        listeners: vec![Listener {
+        listeners: vec![RegisteredListener {
             name: "PLAINTEXT".into(),
             host: format!("host{id}").into(),
             port: 9092,
@@ -240,8 +240,8 @@ pub(crate) fn registration(id: i32) -> Registration {
 }
 
 /// A registration of another process of the same broker.
-pub(crate) fn restarted(id: i32, previous: BrokerEpoch, restart: Restart) -> Registration {
-    Registration {
+pub(crate) fn restarted(id: i32, previous: BrokerEpoch, restart: Restart) -> RegistrationParams {
+    RegistrationParams {
         incarnation_id: Uuid::from_bytes([0xee; 16]),
         previous_broker_epoch: previous,
         restart,

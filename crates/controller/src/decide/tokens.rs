@@ -8,10 +8,10 @@ use metadata::feature::{QUOTAS_NEED, RaudalVersion};
 use metadata::{MetadataImage, MetadataRecord, v1};
 use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
 use security::Principal;
-use security::token::{Fingerprint, Secret, Token};
+use security::token::{TokenFingerprint, TokenInformation, TokenSecretKey};
 use types::TimestampMs;
 
-use super::Decision;
+use super::ControllerResult;
 use super::fields::new_uuid;
 
 /// How many tokens there can be. All nodes have them in memory.
@@ -25,7 +25,7 @@ const USER: &str = "User";
 
 /// Why there is no new token, or one stays as it is.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum DelegationTokenError {
     /// Some nodes may not know these records.
     #[error("{QUOTAS_NEED}")]
     Level,
@@ -57,7 +57,7 @@ pub enum Refusal {
 
 /// Who asks, when, and how tokens are configured.
 #[derive(Clone, Copy, Debug)]
-pub struct Asked<'a> {
+pub struct TokenRequestContext<'a> {
     /// The client's user.
     pub by: &'a Principal,
     /// The wall-clock time.
@@ -66,13 +66,13 @@ pub struct Asked<'a> {
     pub tokens: &'a Tokens,
 }
 
-impl Asked<'_> {
-    fn secret(&self, image: &MetadataImage) -> Result<&Secret, Refusal> {
+impl TokenRequestContext<'_> {
+    fn secret(&self, image: &MetadataImage) -> Result<&TokenSecretKey, DelegationTokenError> {
         let secret = self.tokens.delegation_token_secret_key.as_ref();
-        let secret = secret.ok_or(Refusal::Disabled)?;
-        match RaudalVersion::of(image).keeps_quotas() {
+        let secret = secret.ok_or(DelegationTokenError::Disabled)?;
+        match RaudalVersion::of(image).has_quotas() {
             true => Ok(secret),
-            false => Err(Refusal::Level),
+            false => Err(DelegationTokenError::Level),
         }
     }
 
@@ -91,17 +91,17 @@ impl Asked<'_> {
 pub fn create_token(
     image: &MetadataImage,
     random: &mut dyn rand::Rng,
-    asked: Asked<'_>,
+    asked: TokenRequestContext<'_>,
     request: &CreateDelegationTokenRequest,
-) -> Decision<Result<(Token, Vec<u8>), Refusal>> {
+) -> ControllerResult<Result<(TokenInformation, Vec<u8>), DelegationTokenError>> {
     let made = (|| {
         let secret = asked.secret(image)?;
         let own = image.tokens().filter(|token| token.requester == *asked.by);
         if image.token_count() >= TOKENS_MAX || own.count() >= TOKENS_OF_ONE_MAX {
-            return Err(Refusal::TooMany);
+            return Err(DelegationTokenError::TooMany);
         }
         if request.renewers.len() > RENEWERS_MAX {
-            return Err(Refusal::Renewers);
+            return Err(DelegationTokenError::Renewers);
         }
         let owner = match request.owner_principal_name.as_deref() {
             None | Some("") => asked.by.clone(),
@@ -119,7 +119,7 @@ pub fn create_token(
         let expires_ms = asked.after(0, asked.tokens.delegation_token_expiry_time);
         let id: Arc<str> = new_uuid(random).to_string().into();
         let password = secret.password_of(&id);
-        let token = Token {
+        let token = TokenInformation {
             id,
             owner,
             requester: asked.by.clone(),
@@ -127,23 +127,23 @@ pub fn create_token(
             issued_ms: asked.now_ms,
             expires_ms: expires_ms.min(latest_ms),
             expires_at_the_latest_ms: latest_ms,
-            fingerprint: Fingerprint::of(&password),
+            fingerprint: TokenFingerprint::of(&password),
         };
         Ok((token, password))
     })();
     let record = made
         .iter()
         .map(|(token, _)| v1::DelegationToken::from(token).into());
-    Decision {
+    ControllerResult {
         records: record.collect(),
         response: made,
     }
 }
 
-fn user(kind: &str, name: &str) -> Result<Principal, Refusal> {
+fn user(kind: &str, name: &str) -> Result<Principal, DelegationTokenError> {
     match kind == USER && !name.is_empty() {
         true => Ok(Principal::user(name)),
-        false => Err(Refusal::PrincipalType),
+        false => Err(DelegationTokenError::PrincipalType),
     }
 }
 
@@ -151,13 +151,13 @@ fn user(kind: &str, name: &str) -> Result<Principal, Refusal> {
 #[must_use]
 pub fn renew_token(
     image: &MetadataImage,
-    asked: Asked<'_>,
+    asked: TokenRequestContext<'_>,
     password: &[u8],
     period_ms: i64,
-) -> Decision<Result<TimestampMs, Refusal>> {
+) -> ControllerResult<Result<TimestampMs, DelegationTokenError>> {
     let found =
         find(image, asked, password).and_then(|token| match token.has_expired(asked.now_ms) {
-            true => Err(Refusal::Expired),
+            true => Err(DelegationTokenError::Expired),
             false => own(token, asked),
         });
     changed(found.map(|token| {
@@ -170,14 +170,14 @@ pub fn renew_token(
 #[must_use]
 pub fn expire_token(
     image: &MetadataImage,
-    asked: Asked<'_>,
+    asked: TokenRequestContext<'_>,
     password: &[u8],
     period_ms: i64,
-) -> Decision<Result<TimestampMs, Refusal>> {
+) -> ControllerResult<Result<TimestampMs, DelegationTokenError>> {
     let found = find(image, asked, password).and_then(|token| own(token, asked));
     changed(found.and_then(|token| match period_ms {
         ..0 => Ok((removal(token), asked.now_ms)),
-        _ if token.has_expired(asked.now_ms) => Err(Refusal::Expired),
+        _ if token.has_expired(asked.now_ms) => Err(DelegationTokenError::Expired),
         period_ms => Ok(until(token, asked.now_ms.saturating_add(period_ms))),
     }))
 }
@@ -190,37 +190,42 @@ pub fn remove_expired_tokens(image: &MetadataImage, now_ms: TimestampMs) -> Vec<
 }
 
 fn changed(
-    result: Result<(MetadataRecord, TimestampMs), Refusal>,
-) -> Decision<Result<TimestampMs, Refusal>> {
+    result: Result<(MetadataRecord, TimestampMs), DelegationTokenError>,
+) -> ControllerResult<Result<TimestampMs, DelegationTokenError>> {
     match result {
-        Ok((record, at_ms)) => Decision {
+        Ok((record, at_ms)) => ControllerResult {
             records: vec![record],
             response: Ok(at_ms),
         },
-        Err(refusal) => Decision::only(Err(refusal)),
+        Err(error) => ControllerResult::only(Err(error)),
     }
 }
 
 /// The token with that password.
 fn find<'a>(
     image: &'a MetadataImage,
-    asked: Asked<'_>,
+    asked: TokenRequestContext<'_>,
     password: &[u8],
-) -> Result<&'a Token, Refusal> {
+) -> Result<&'a TokenInformation, DelegationTokenError> {
     asked.secret(image)?;
     let token = image.token_with(password);
-    token.map(|token| &**token).ok_or(Refusal::Unknown)
+    token
+        .map(|token| &**token)
+        .ok_or(DelegationTokenError::Unknown)
 }
 
 /// The token, if the client may change it.
-fn own<'a>(token: &'a Token, asked: Asked<'_>) -> Result<&'a Token, Refusal> {
+fn own<'a>(
+    token: &'a TokenInformation,
+    asked: TokenRequestContext<'_>,
+) -> Result<&'a TokenInformation, DelegationTokenError> {
     match token.may_be_renewed_by(asked.by) {
         true => Ok(token),
-        false => Err(Refusal::NotOwner),
+        false => Err(DelegationTokenError::NotOwner),
     }
 }
 
-fn until(token: &Token, expires_ms: TimestampMs) -> (MetadataRecord, TimestampMs) {
+fn until(token: &TokenInformation, expires_ms: TimestampMs) -> (MetadataRecord, TimestampMs) {
     let expires_ms = expires_ms.min(token.expires_at_the_latest_ms);
     let record = v1::DelegationToken {
         expires_ms,
@@ -229,7 +234,7 @@ fn until(token: &Token, expires_ms: TimestampMs) -> (MetadataRecord, TimestampMs
     (record.into(), expires_ms)
 }
 
-fn removal(token: &Token) -> MetadataRecord {
+fn removal(token: &TokenInformation) -> MetadataRecord {
     let id = token.id.to_string();
     v1::RemoveDelegationToken { id }.into()
 }

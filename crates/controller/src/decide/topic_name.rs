@@ -5,7 +5,7 @@ const LEN_MAX: usize = 249;
 
 /// Why a topic name is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidName {
+pub enum TopicNameError {
     /// The name is empty.
     #[error("Topic name is invalid: the empty string is not allowed")]
     Empty,
@@ -29,18 +29,18 @@ pub enum InvalidName {
 ///
 /// # Errors
 /// Why the name is invalid.
-pub fn check_topic_name(name: &str) -> Result<(), InvalidName> {
+pub fn check_topic_name(name: &str) -> Result<(), TopicNameError> {
     match name {
-        "" => return Err(InvalidName::Empty),
-        "." | ".." => return Err(InvalidName::Dots(name.to_owned())),
+        "" => return Err(TopicNameError::Empty),
+        "." | ".." => return Err(TopicNameError::Dots(name.to_owned())),
         _ => {}
     }
     if name.len() > LEN_MAX {
-        return Err(InvalidName::TooLong(shortened(name)));
+        return Err(TopicNameError::TooLong(shortened(name)));
     }
     let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     if !name.chars().all(is_legal) {
-        return Err(InvalidName::Character(name.to_owned()));
+        return Err(TopicNameError::Character(name.to_owned()));
     }
     Ok(())
 }
@@ -96,7 +96,7 @@ mod tests {
         for name in ["naïve", "a/b", "a\0b", "a\nb"] {
             assert!(matches!(
                 check_topic_name(name),
-                Err(InvalidName::Character(_))
+                Err(TopicNameError::Character(_))
             ));
         }
     }

@@ -3,7 +3,7 @@
 
 use metadata::feature::RaudalVersion;
 use metadata::{
-    MetadataImage, MetadataRecord, PartitionRegistration, ResourceKind, TopicImage, derive,
+    ConfigResourceType, MetadataImage, MetadataRecord, PartitionRegistration, TopicImage, derive,
 };
 use types::{PartitionIndex, SCHEMAS_TOPIC, TopicId, is_internal_topic};
 
@@ -12,7 +12,7 @@ use super::partition_change::{change, unclean_change};
 use super::placement;
 use super::reassignments::grown;
 use super::topic_name::INTERNAL_REPLICATION_FACTOR;
-use super::{LogReports, Settings};
+use super::{ControllerSettings, LogReports};
 
 /// How many partitions one round changes at most. The next round continues.
 const ROUND_MAX: usize = 10_000;
@@ -29,7 +29,7 @@ pub fn relieve_draining(image: &MetadataImage) -> Vec<MetadataRecord> {
     if draining.next().is_none() {
         return Vec::new();
     }
-    let world = derive::World::of(image);
+    let world = derive::DerivationContext::of(image);
     changes(image, |_topic, partition| {
         let leader = partition
             .leader
@@ -81,16 +81,16 @@ pub fn grow_internal_topics(
 #[must_use]
 pub fn elect_unclean(
     image: &MetadataImage,
-    settings: &Settings,
+    settings: &ControllerSettings,
     reports: &LogReports,
 ) -> Vec<MetadataRecord> {
     let is_true = |value: &str| value.trim().eq_ignore_ascii_case("true");
-    let all = image.config(ResourceKind::Broker, "", UNCLEAN);
+    let all = image.config(ConfigResourceType::Broker, "", UNCLEAN);
     let all = all
         .or_else(|| settings.file.get(UNCLEAN))
         .is_some_and(is_true);
     let may = |topic: &TopicImage| {
-        let own = image.config(ResourceKind::Topic, topic.name(), UNCLEAN);
+        let own = image.config(ConfigResourceType::Topic, topic.name(), UNCLEAN);
         own.map_or(all, is_true) && !is_internal_topic(topic.name())
     };
     let mut records = Vec::new();
@@ -119,7 +119,7 @@ pub fn elect_unclean(
 
 /// The partitions without a leader.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Offline {
+pub struct OfflinePartitions {
     /// The partitions that come back by themselves once a broker with all of their records returns.
     pub waiting_count: usize,
     /// The partitions for which no broker is known to have all records. An operator has to decide.
@@ -130,9 +130,9 @@ pub struct Offline {
 
 /// Counts the partitions without a leader.
 #[must_use]
-pub fn offline(image: &MetadataImage) -> Offline {
+pub fn offline(image: &MetadataImage) -> OfflinePartitions {
     const EXAMPLES: usize = 5;
-    let mut found = Offline::default();
+    let mut found = OfflinePartitions::default();
     let mut waiting = Vec::new();
     for (topic, index, partition) in image.offline_partitions() {
         let is_lost = partition.lacks_complete_replica() && !partition.awaits_logs();
@@ -272,7 +272,7 @@ mod tests {
         cluster.commit(&records);
         // The last leader is elected first.
         assert_eq!(cluster.partition("t", 0).leader, Some(ONE));
-        assert_eq!(offline(&cluster.image), Offline::default());
+        assert_eq!(offline(&cluster.image), OfflinePartitions::default());
     }
 
     #[test]

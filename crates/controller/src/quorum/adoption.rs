@@ -19,9 +19,10 @@ use metadata::MetadataImage;
 use openraft::CommittedLeaderId;
 use storage::disk::Disk;
 
-use super::durable::{FileStore, Identity, OpenError, Recovered};
+use super::durable::{FileStore, OpenStoreError, RecoveredStore, VoterIdentity};
 use super::raft_types::{
-    Decision, Entry, EntryPayload, LogId, Membership, StoredMembership, Vote, VoterNode, raft_id,
+    Entry, EntryPayload, LogId, Membership, ProposedRecords, StoredMembership, Vote, VoterNode,
+    raft_id,
 };
 use super::state_machine::stored_snapshot;
 
@@ -31,7 +32,7 @@ pub(crate) const BEGIN: u64 = 1 << OFFSET_BITS;
 
 /// A copy of Kafka's metadata.
 #[derive(Debug)]
-pub(crate) struct Inherited {
+pub(crate) struct InheritedMetadata {
     /// One encoded record batch.
     pub(crate) records: Bytes,
     pub(crate) voters: BTreeMap<u64, VoterNode>,
@@ -46,15 +47,15 @@ pub(crate) struct Inherited {
 pub(crate) fn inherit(
     disk: &dyn Disk,
     dir: &Path,
-    identity: &Identity,
-    copy: Inherited,
+    identity: &VoterIdentity,
+    copy: InheritedMetadata,
     term: u64,
-) -> Result<(), OpenError> {
+) -> Result<(), OpenStoreError> {
     let contents = contents(raft_id(identity.node_id), copy, term);
     FileStore::format_with(disk, dir, identity, &contents)
 }
 
-fn contents(own: u64, copy: Inherited, term: u64) -> Recovered {
+fn contents(own: u64, copy: InheritedMetadata, term: u64) -> RecoveredStore {
     // Entries of one id must be equal, and the nodes' own files have a say in them.
     let voters = format!("{:?}", copy.voters);
     let checksum = crc32c::crc32c_append(crc32c::crc32c(&copy.records), voters.as_bytes());
@@ -67,12 +68,12 @@ fn contents(own: u64, copy: Inherited, term: u64) -> Recovered {
         log_id: LogId::new(leader, index),
         payload,
     };
-    let decision = Decision {
+    let decision = ProposedRecords {
         index: BEGIN + 1,
         term: leader.term,
         records: copy.records,
     };
-    Recovered {
+    RecoveredStore {
         vote: Some(Vote::new(term.max(leader.term + 1), own)),
         committed: begin,
         purged: begin,
@@ -89,7 +90,7 @@ mod tests {
     use super::*;
 
     fn last(epoch: u64, end_offset: u64, records: &'static str) -> Option<LogId> {
-        let copy = Inherited {
+        let copy = InheritedMetadata {
             records: records.into(),
             voters: BTreeMap::from([(1, VoterNode::default())]),
             epoch,

@@ -15,9 +15,9 @@ use openraft::error::{ClientWriteError, RaftError};
 use tokio::time::{Instant, sleep, timeout_at};
 use types::{DirectoryId, NodeId};
 
-use super::contact::{self, Loss};
+use super::contact::{self, LeaderLoss};
 use super::introduce;
-use super::local::{Local, leading_vote};
+use super::local::{LocalQuorumNode, leading_vote};
 use super::raft_types::{Membership, VoterNode, node_id, raft_id};
 
 /// Members at most, voters and observers together.
@@ -29,7 +29,7 @@ const ADMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why a change was not made.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ChangeError {
+pub(crate) enum MembershipChangeError {
     /// Another node leads, or none does. The change may still be made.
     #[error("this node is not the active controller")]
     NotLeader,
@@ -71,11 +71,11 @@ pub(crate) enum ChangeError {
     Stopped(String),
 }
 
-type Result<T> = std::result::Result<T, ChangeError>;
+type Result<T> = std::result::Result<T, MembershipChangeError>;
 
 /// Makes a voter of a controller, once it has the log.
 pub(super) async fn add_voter(
-    local: &Local,
+    local: &LocalQuorumNode,
     id: NodeId,
     node: VoterNode,
     deadline: Instant,
@@ -84,11 +84,11 @@ pub(super) async fn add_voter(
         .changes
         .lock(deadline)
         .await
-        .ok_or(ChangeError::Busy)?;
+        .ok_or(MembershipChangeError::Busy)?;
     let membership = leaders_membership(local)?;
     let raft_id = raft_id(id);
     if is_voter(&membership, raft_id) {
-        return Err(ChangeError::Duplicate(id));
+        return Err(MembershipChangeError::Duplicate(id));
     }
     introduce::check_what_it_serves(local, id, &node, deadline).await?;
     observe(local, &membership, raft_id, node.clone(), deadline).await?;
@@ -105,7 +105,7 @@ pub(super) async fn add_voter(
 /// Takes a voter's vote. It goes on as an observer as long as it runs. If it is this node, another one
 /// leads afterwards.
 pub(super) async fn remove_voter(
-    local: &Local,
+    local: &LocalQuorumNode,
     id: NodeId,
     directory_id: DirectoryId,
     deadline: Instant,
@@ -114,15 +114,15 @@ pub(super) async fn remove_voter(
         .changes
         .lock(deadline)
         .await
-        .ok_or(ChangeError::Busy)?;
+        .ok_or(MembershipChangeError::Busy)?;
     let membership = leaders_membership(local)?;
     let raft_id = raft_id(id);
     let node = membership.get_node(&raft_id);
     if !is_voter(&membership, raft_id) || node.is_none_or(|n| n.directory_id != directory_id) {
-        return Err(ChangeError::NotFound(id, directory_id));
+        return Err(MembershipChangeError::NotFound(id, directory_id));
     }
     if membership.voter_ids().count() == 1 {
-        return Err(ChangeError::LastVoter(id));
+        return Err(MembershipChangeError::LastVoter(id));
     }
     let voters = ChangeMembers::RemoveVoters(BTreeSet::from([raft_id]));
     commit(local, voters, deadline).await?;
@@ -135,19 +135,23 @@ pub(super) async fn remove_voter(
 }
 
 /// Forgets a controller without a vote. One that runs is taken in again when it asks.
-pub(super) async fn forget_observer(local: &Local, id: NodeId, deadline: Instant) -> Result<()> {
+pub(super) async fn forget_observer(
+    local: &LocalQuorumNode,
+    id: NodeId,
+    deadline: Instant,
+) -> Result<()> {
     let _one_at_a_time = local
         .changes
         .lock(deadline)
         .await
-        .ok_or(ChangeError::Busy)?;
+        .ok_or(MembershipChangeError::Busy)?;
     let membership = leaders_membership(local)?;
     let raft_id = raft_id(id);
     if is_voter(&membership, raft_id) {
-        return Err(ChangeError::Votes(id));
+        return Err(MembershipChangeError::Votes(id));
     }
     if membership.get_node(&raft_id).is_none() {
-        return Err(ChangeError::Unknown(id));
+        return Err(MembershipChangeError::Unknown(id));
     }
     let forgotten = ChangeMembers::RemoveNodes(BTreeSet::from([raft_id]));
     commit(local, forgotten, deadline).await?;
@@ -157,7 +161,12 @@ pub(super) async fn forget_observer(local: &Local, id: NodeId, deadline: Instant
 
 /// Takes in a controller that asks for the log, puts its new address on record, or gives it a vote if it
 /// asks for one. A controller that asks in vain asks again.
-pub(super) async fn on_wish(local: &Local, id: NodeId, node: VoterNode, wants_vote: bool) {
+pub(super) async fn on_wish(
+    local: &LocalQuorumNode,
+    id: NodeId,
+    node: VoterNode,
+    wants_vote: bool,
+) {
     if node.directory_id == DirectoryId::ZERO || node.address.is_empty() {
         return;
     }
@@ -177,7 +186,9 @@ pub(super) async fn on_wish(local: &Local, id: NodeId, node: VoterNode, wants_vo
     let has_moved = known.is_some_and(|known| known.address != node.address);
     if is_voter && has_moved && id != local.identity.node_id {
         // The quorum may rest on this voter, so its new address has to be one at which it answers.
-        let way = local.peers.connector_told(raft_id(id), &node.address);
+        let way = local
+            .peers
+            .connector_to_announced(raft_id(id), &node.address);
         let found = introduce::disk_of(local, raft_id(id), &way).await;
         if found != Some(node.directory_id) {
             tracing::debug!(
@@ -216,7 +227,7 @@ pub(super) async fn on_wish(local: &Local, id: NodeId, node: VoterNode, wants_vo
 
 /// What a leader does whenever something has changed: finishes what another one has begun, and forgets
 /// observers that are gone.
-pub(super) async fn tidy(local: &Local, leads_since: Instant) -> Result<()> {
+pub(super) async fn tidy(local: &LocalQuorumNode, leads_since: Instant) -> Result<()> {
     let deadline = Instant::now() + ADMIT_TIMEOUT;
     let Some(_one_at_a_time) = local.changes.try_lock() else {
         return Ok(());
@@ -240,7 +251,7 @@ pub(super) async fn tidy(local: &Local, leads_since: Instant) -> Result<()> {
 }
 
 /// Lets another voter lead, the one that has most of the log.
-pub(super) async fn step_down(local: &Local) {
+pub(super) async fn step_down(local: &LocalQuorumNode) {
     let metrics = local.raft.metrics().borrow().clone();
     let Some(vote) = leading_vote(&local.metrics().borrow()) else {
         return;
@@ -257,18 +268,18 @@ pub(super) async fn step_down(local: &Local) {
     );
     local
         .contact
-        .lost(contact::key(&vote), Loss::Resigned { successor });
+        .lost(contact::key(&vote), LeaderLoss::Resigned { successor });
     if let Err(error) = local.resign(vote, successor).await {
         tracing::debug!(%error, "raft has stopped already");
     }
 }
 
-fn leaders_membership(local: &Local) -> Result<Membership> {
+fn leaders_membership(local: &LocalQuorumNode) -> Result<Membership> {
     let metrics = local.metrics();
     let metrics = metrics.borrow();
     match leading_vote(&metrics) {
         Some(_) => Ok(metrics.membership_config.membership().clone()),
-        None => Err(ChangeError::NotLeader),
+        None => Err(MembershipChangeError::NotLeader),
     }
 }
 
@@ -278,7 +289,7 @@ fn is_voter(membership: &Membership, id: u64) -> bool {
 
 /// Makes an observer of a controller. One that observed with another disk begins anew.
 async fn observe(
-    local: &Local,
+    local: &LocalQuorumNode,
     membership: &Membership,
     id: u64,
     node: VoterNode,
@@ -294,7 +305,9 @@ async fn observe(
             let former = ChangeMembers::RemoveNodes(BTreeSet::from([id]));
             commit(local, former, deadline).await?;
         }
-        None if membership.nodes().count() >= MEMBERS_MAX => return Err(ChangeError::Full),
+        None if membership.nodes().count() >= MEMBERS_MAX => {
+            return Err(MembershipChangeError::Full);
+        }
         None => {}
     }
     let nodes = ChangeMembers::AddNodes(BTreeMap::from([(id, node)]));
@@ -302,7 +315,7 @@ async fn observe(
 }
 
 /// Waits until the controller has everything that there is now.
-async fn catch_up(local: &Local, id: NodeId, deadline: Instant) -> Result<()> {
+async fn catch_up(local: &LocalQuorumNode, id: NodeId, deadline: Instant) -> Result<()> {
     let goal = local.last_log_id();
     let raft_id = raft_id(id);
     let mut metrics = local.raft.metrics();
@@ -313,31 +326,33 @@ async fn catch_up(local: &Local, id: NodeId, deadline: Instant) -> Result<()> {
     });
     match timeout_at(deadline, caught_up).await {
         Ok(_) => Ok(()),
-        Err(_elapsed) => Err(ChangeError::Lagging(id)),
+        Err(_elapsed) => Err(MembershipChangeError::Lagging(id)),
     }
 }
 
 /// Commits a change, both halves of it if it has two. Removed voters stay as observers.
 async fn commit(
-    local: &Local,
+    local: &LocalQuorumNode,
     change: ChangeMembers<u64, VoterNode>,
     deadline: Instant,
 ) -> Result<()> {
     loop {
         let changing = local.raft.change_membership(change.clone(), true);
         let changed = timeout_at(deadline, changing).await;
-        match changed.map_err(|_elapsed| ChangeError::Uncommitted)? {
+        match changed.map_err(|_elapsed| MembershipChangeError::Uncommitted)? {
             Ok(_committed) => return Ok(()),
-            Err(RaftError::Fatal(error)) => return Err(ChangeError::Stopped(error.to_string())),
+            Err(RaftError::Fatal(error)) => {
+                return Err(MembershipChangeError::Stopped(error.to_string()));
+            }
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
-                return Err(ChangeError::NotLeader);
+                return Err(MembershipChangeError::NotLeader);
             }
             // The change before is not committed yet.
             Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error))) => {
                 tracing::debug!(%error, "the voters cannot be changed yet");
                 sleep(RETRY_PAUSE).await;
                 if Instant::now() >= deadline {
-                    return Err(ChangeError::Busy);
+                    return Err(MembershipChangeError::Busy);
                 }
             }
         }
@@ -347,7 +362,7 @@ async fn commit(
 /// Pause before a change that another one is in the way of is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
-fn warn_about_number(local: &Local) {
+fn warn_about_number(local: &LocalQuorumNode) {
     let count = local.membership().voter_ids().count();
     if count.is_multiple_of(2) {
         let survives = (count - 1) / 2;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rpc::transport::{Connector, TransportConfig, serve};
+use rpc::transport::{PeerConnector, TransportConfig, serve};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, timeout};
 use types::{DirectoryId, NodeId};
 
-use super::durable::{Identity, MemoryStore};
+use super::durable::{MemoryStore, VoterIdentity};
 use super::testing::directory_id;
 use super::*;
 
@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// One controller on a port of its own. The first one founds the quorum alone, the others observe it.
 struct Node {
-    quorum: Quorum,
+    quorum: QuorumNode,
     address: String,
     server: tokio::task::JoinHandle<()>,
 }
@@ -28,13 +28,13 @@ impl Node {
 
     /// With an empty disk, and `controller.quorum.voters` that names this node and the other one.
     async fn start_beside(id: i32, other: &Self, other_id: i32) -> Self {
-        let other = Voter {
+        let other = VoterConfig {
             node_id: NodeId(other_id),
             node: VoterNode {
                 address: other.address.clone(),
                 directory_id: DirectoryId::ZERO,
             },
-            connector: Connector::tcp(other.address.clone()),
+            connector: PeerConnector::tcp(other.address.clone()),
         };
         Self::start_with(id, &[], false, |config| config.voters.push(other)).await
     }
@@ -48,17 +48,17 @@ impl Node {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("bound").to_string();
         let directory_id = directory_id(u64::try_from(id).expect("small"));
-        let voter = Voter {
+        let voter = VoterConfig {
             node_id: NodeId(id),
             node: VoterNode {
                 address: address.clone(),
                 directory_id,
             },
-            connector: Connector::tcp(address.clone()),
+            connector: PeerConnector::tcp(address.clone()),
         };
         let connectors = observed.iter().map(|node| node.address.clone());
         let mut config = QuorumConfig {
-            identity: Identity {
+            identity: VoterIdentity {
                 node_id: NodeId(id),
                 directory_id,
             },
@@ -67,8 +67,8 @@ impl Node {
             own_address: address.clone(),
             listener_name: "CONTROLLER".to_owned(),
             joining: match joins_by_itself {
-                true => Joining::Always,
-                false => Joining::Never,
+                true => AutoJoinPolicy::Always,
+                false => AutoJoinPolicy::Never,
             },
             names_voters: true,
             may_create_cluster: true,
@@ -77,26 +77,26 @@ impl Node {
             } else {
                 Vec::new()
             },
-            observed: connectors.map(Connector::tcp).collect(),
+            observed: connectors.map(PeerConnector::tcp).collect(),
             cluster_id: None,
-            timing: Timing::default(),
+            timing: QuorumTiming::default(),
             snapshots: SnapshotPolicy {
                 entries_kept: 0,
                 purge_batch: 1,
                 ..SnapshotPolicy::default()
             },
-            dialler: rpc::transport::Dialler::default(),
+            dialler: rpc::transport::NodeDialler::default(),
             transport: TransportConfig::default(),
         };
         adjust(&mut config);
         let store = Arc::new(MemoryStore::default());
-        let quorum = Quorum::start_on(store, durable::Recovered::default(), config).await;
+        let quorum = QuorumNode::start_on(store, durable::RecoveredStore::default(), config).await;
         let quorum = quorum.expect("an empty store");
         let mut routes = tonic::service::Routes::builder();
         routes.add_service(quorum.service());
         let routes = routes.routes();
         let server = tokio::spawn(async move {
-            let incoming = rpc::transport::Incoming::tcp(listener);
+            let incoming = rpc::transport::IncomingConnections::tcp(listener);
             let transport = TransportConfig::default();
             let served = serve(routes, incoming, &transport, std::future::pending()).await;
             served.expect("a port");
@@ -125,7 +125,7 @@ impl Node {
         observers.map(|m| m.node_id.0).collect()
     }
 
-    async fn add(&self, node: &Self, id: i32) -> Result<(), ChangeError> {
+    async fn add(&self, node: &Self, id: i32) -> Result<(), MembershipChangeError> {
         let voter = VoterNode {
             address: node.address.clone(),
             directory_id: directory_id(u64::try_from(id).expect("small")),
@@ -134,7 +134,11 @@ impl Node {
         self.quorum.add_voter(NodeId(id), voter, deadline).await
     }
 
-    async fn remove(&self, id: i32, directory_id: DirectoryId) -> Result<(), ChangeError> {
+    async fn remove(
+        &self,
+        id: i32,
+        directory_id: DirectoryId,
+    ) -> Result<(), MembershipChangeError> {
         let deadline = Instant::now() + PATIENCE;
         self.quorum
             .remove_voter(NodeId(id), directory_id, deadline)
@@ -173,14 +177,17 @@ async fn a_controller_observes_gets_the_log_by_a_snapshot_votes_and_leads() {
     assert_eq!(first.voters(), [1, 2, 3]);
     assert_eq!(
         first.add(&third, 3).await,
-        Err(ChangeError::Duplicate(NodeId(3)))
+        Err(MembershipChangeError::Duplicate(NodeId(3)))
     );
     let wrong = directory_id(9);
     assert_eq!(
         first.remove(3, wrong).await,
-        Err(ChangeError::NotFound(NodeId(3), wrong))
+        Err(MembershipChangeError::NotFound(NodeId(3), wrong))
     );
-    assert_eq!(second.add(&third, 3).await, Err(ChangeError::NotLeader));
+    assert_eq!(
+        second.add(&third, 3).await,
+        Err(MembershipChangeError::NotLeader)
+    );
 
     // The leader takes its own vote, and another one leads.
     assert_eq!(first.remove(1, directory_id(1)).await, Ok(()));
@@ -222,7 +229,7 @@ async fn the_only_voter_keeps_its_vote_and_one_that_wants_to_join_does() {
     first.leads().await;
     assert_eq!(
         first.remove(1, directory_id(1)).await,
-        Err(ChangeError::LastVoter(NodeId(1)))
+        Err(MembershipChangeError::LastVoter(NodeId(1)))
     );
     let second = Node::start(2, &[&first], true).await;
     until(|| first.voters() == [1, 2]).await;
@@ -241,8 +248,14 @@ async fn a_controller_without_a_vote_is_forgotten() {
         let deadline = Instant::now() + PATIENCE;
         first.quorum.forget_observer(NodeId(id), deadline).await
     };
-    assert_eq!(forget(2).await, Err(ChangeError::Votes(NodeId(2))));
-    assert_eq!(forget(7).await, Err(ChangeError::Unknown(NodeId(7))));
+    assert_eq!(
+        forget(2).await,
+        Err(MembershipChangeError::Votes(NodeId(2)))
+    );
+    assert_eq!(
+        forget(7).await,
+        Err(MembershipChangeError::Unknown(NodeId(7)))
+    );
     assert_eq!(first.remove(2, directory_id(2)).await, Ok(()));
     second.stop().await;
     assert_eq!(first.observers(), [2]);
@@ -275,7 +288,7 @@ async fn a_controller_that_is_away_does_not_become_a_voter() {
     };
     let deadline = Instant::now() + Duration::from_millis(300);
     let added = first.quorum.add_voter(NodeId(2), nobody, deadline).await;
-    assert_eq!(added, Err(ChangeError::Lagging(NodeId(2))));
+    assert_eq!(added, Err(MembershipChangeError::Lagging(NodeId(2))));
     assert_eq!((first.voters(), first.observers()), (vec![1], vec![2]));
     first.stop().await;
 }

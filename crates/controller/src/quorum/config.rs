@@ -3,17 +3,17 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use rpc::transport::{Connector, Dialler, TransportConfig};
+use rpc::transport::{NodeDialler, PeerConnector, TransportConfig};
 use types::NodeId;
 
-use super::durable::Identity;
+use super::durable::VoterIdentity;
 use super::raft_types::VoterNode;
 
 /// Everything about one node of the quorum.
 #[derive(Debug, Clone)]
 pub(crate) struct QuorumConfig {
     /// Who this node is.
-    pub(crate) identity: Identity,
+    pub(crate) identity: VoterIdentity,
     /// Folder of its store.
     pub(crate) dir: PathBuf,
     /// What to do if there is no store.
@@ -23,31 +23,31 @@ pub(crate) struct QuorumConfig {
     /// What that listener is called; every controller calls it alike.
     pub(crate) listener_name: String,
     /// Whether this node becomes a voter by itself once it has the log.
-    pub(crate) joining: Joining,
+    pub(crate) joining: AutoJoinPolicy,
     /// The voters that the cluster begins with. Later ones are in the log.
-    pub(crate) voters: Vec<Voter>,
+    pub(crate) voters: Vec<VoterConfig>,
     /// Whether `controller.quorum.voters` names them, so that the operator keeps their addresses up to date. Otherwise
     /// they are those that this node was formatted with.
     pub(crate) names_voters: bool,
     /// `raudal.auto.create.cluster.enable`: whether voters with empty stores may found the quorum.
     pub(crate) may_create_cluster: bool,
     /// Controllers that may know the voters, for a node that is not one of the first.
-    pub(crate) observed: Vec<Connector>,
+    pub(crate) observed: Vec<PeerConnector>,
     /// The cluster that this node was formatted for.
     pub(crate) cluster_id: Option<String>,
     /// How patient the voters are with each other.
-    pub(crate) timing: Timing,
+    pub(crate) timing: QuorumTiming,
     /// When to make a snapshot.
     pub(crate) snapshots: SnapshotPolicy,
     /// Calls other controllers.
-    pub(crate) dialler: Dialler,
+    pub(crate) dialler: NodeDialler,
     /// Settings of the connections between voters.
     pub(crate) transport: TransportConfig,
 }
 
 /// Whether a node that has no vote asks for one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Joining {
+pub(crate) enum AutoJoinPolicy {
     /// An operator adds it.
     Never,
     /// Until it has one. If that is taken, it was meant.
@@ -67,15 +67,15 @@ pub enum MissingStore {
 
 /// One voter and the way to it.
 #[derive(Debug, Clone)]
-pub(crate) struct Voter {
+pub(crate) struct VoterConfig {
     pub(crate) node_id: NodeId,
     pub(crate) node: VoterNode,
-    pub(crate) connector: Connector,
+    pub(crate) connector: PeerConnector,
 }
 
 /// How patient the voters are with each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Timing {
+pub(crate) struct QuorumTiming {
     /// How often a leader shows that it lives.
     pub(crate) heartbeat_interval: Duration,
     /// How long a follower waits for its leader at least.
@@ -89,7 +89,7 @@ pub(crate) struct Timing {
 /// How often a leader shows that it lives, and this process looks whether it runs.
 pub(crate) const BEAT_INTERVAL: Duration = Duration::from_millis(200);
 
-impl Default for Timing {
+impl Default for QuorumTiming {
     fn default() -> Self {
         Self {
             heartbeat_interval: BEAT_INTERVAL,
@@ -161,7 +161,7 @@ impl QuorumConfig {
     }
 
     /// The other controllers that the configuration names.
-    pub(super) fn other_controllers(&self) -> Vec<Connector> {
+    pub(super) fn other_controllers(&self) -> Vec<PeerConnector> {
         let own = self.identity.node_id;
         let others = self.voters.iter().filter(|voter| voter.node_id != own);
         let others = others.map(|voter| voter.connector.clone());

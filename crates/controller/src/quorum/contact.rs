@@ -25,7 +25,7 @@ pub(crate) type LeaderKey = (u64, u64);
 /// Shared by those who hear and those who decide. Cheap to clone. The lock guards a few words and is
 /// never held across a wait.
 #[derive(Debug, Clone)]
-pub(crate) struct Contact(Arc<Shared>);
+pub(crate) struct LeaderContact(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
@@ -44,14 +44,14 @@ struct State {
     stood_at: Option<Instant>,
     /// Requests of the leader that this node is working on.
     in_progress: u32,
-    loss: Loss,
+    loss: LeaderLoss,
     /// The last leader whose process was found gone, and when.
     gone: Option<(LeaderKey, Instant)>,
 }
 
 /// Whether silence is the only sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Loss {
+pub(crate) enum LeaderLoss {
     /// Nothing speaks against the leader but its silence.
     None,
     /// Its process is gone: no process listens where it did.
@@ -60,7 +60,7 @@ pub(crate) enum Loss {
     Resigned { successor: Option<NodeId> },
 }
 
-impl Contact {
+impl LeaderContact {
     pub(crate) fn new() -> Self {
         let state = State {
             leader: None,
@@ -68,7 +68,7 @@ impl Contact {
             voted_at: None,
             stood_at: None,
             in_progress: 0,
-            loss: Loss::None,
+            loss: LeaderLoss::None,
             gone: None,
         };
         Self(Arc::new(Shared {
@@ -81,21 +81,22 @@ impl Contact {
     pub(crate) fn heard(&self, vote: &Vote) {
         let key = key(vote);
         let mut state = self.0.state.lock();
-        let resigned = matches!(state.loss, Loss::Resigned { .. }) && state.leader == Some(key);
+        let resigned =
+            matches!(state.loss, LeaderLoss::Resigned { .. }) && state.leader == Some(key);
         if resigned || state.leader.is_some_and(|known| known > key) {
             return;
         }
         state.leader = Some(key);
         state.heard_at = Instant::now();
-        state.loss = Loss::None;
+        state.loss = LeaderLoss::None;
     }
 
-    /// As [`Contact::heard`], and until the guard is dropped the leader counts as heard: it waits for
+    /// As [`LeaderContact::heard`], and until the guard is dropped the leader counts as heard: it waits for
     /// us, not we for it.
-    pub(crate) fn working_for(&self, vote: &Vote) -> Working {
+    pub(crate) fn working_for(&self, vote: &Vote) -> LeaderRequestGuard {
         self.heard(vote);
         self.0.state.lock().in_progress += 1;
-        Working {
+        LeaderRequestGuard {
             contact: self.clone(),
             leader: key(vote),
         }
@@ -124,13 +125,13 @@ impl Contact {
     }
 
     /// The leader is lost, for a better reason than silence. Says whether that is news.
-    pub(crate) fn lost(&self, leader: LeaderKey, loss: Loss) -> bool {
+    pub(crate) fn lost(&self, leader: LeaderKey, loss: LeaderLoss) -> bool {
         let mut state = self.0.state.lock();
         let is_news = state.leader.is_none_or(|known| known <= leader) && state.loss != loss;
         if is_news {
             state.leader = Some(leader);
             state.loss = loss;
-            state.gone = (loss == Loss::Gone).then(|| (leader, Instant::now()));
+            state.gone = (loss == LeaderLoss::Gone).then(|| (leader, Instant::now()));
             drop(state);
             self.0.news.notify_one();
         }
@@ -147,11 +148,11 @@ impl Contact {
     pub(crate) fn is_fresh(&self, within: Duration) -> bool {
         let state = self.0.state.lock();
         let is_silent = state.in_progress == 0 && state.heard_at.elapsed() >= within;
-        state.leader.is_some() && state.loss == Loss::None && !is_silent
+        state.leader.is_some() && state.loss == LeaderLoss::None && !is_silent
     }
 
     /// What speaks against the leader, when it was last heard, and when this node last voted.
-    pub(crate) fn state(&self) -> (Loss, Instant, Option<Instant>) {
+    pub(crate) fn state(&self) -> (LeaderLoss, Instant, Option<Instant>) {
         let state = self.0.state.lock();
         let heard_at = match state.in_progress {
             0 => state.heard_at,
@@ -176,12 +177,12 @@ impl Contact {
 
 /// This node works on a request of its leader.
 #[derive(Debug)]
-pub(crate) struct Working {
-    contact: Contact,
+pub(crate) struct LeaderRequestGuard {
+    contact: LeaderContact,
     leader: LeaderKey,
 }
 
-impl Drop for Working {
+impl Drop for LeaderRequestGuard {
     fn drop(&mut self) {
         let mut state = self.contact.0.state.lock();
         state.in_progress = state.in_progress.saturating_sub(1);
@@ -208,7 +209,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_leader_is_fresh_until_it_has_been_silent_for_long() {
-        let contact = Contact::new();
+        let contact = LeaderContact::new();
         assert!(!contact.is_fresh(SHORT), "there is none yet");
         contact.heard(&leader(1, 1));
         tokio::time::advance(SHORT / 2).await;
@@ -219,7 +220,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_leader_that_waits_for_us_is_not_silent() {
-        let contact = Contact::new();
+        let contact = LeaderContact::new();
         let working = contact.working_for(&leader(1, 1));
         tokio::time::advance(SHORT * 10).await;
         assert!(contact.is_fresh(SHORT));
@@ -231,12 +232,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_leader_whose_process_is_gone_is_lost_until_it_or_another_is_heard() {
-        let contact = Contact::new();
+        let contact = LeaderContact::new();
         contact.heard(&leader(2, 1));
-        assert!(!contact.lost((1, 3), Loss::Gone), "an older one");
+        assert!(!contact.lost((1, 3), LeaderLoss::Gone), "an older one");
         assert!(contact.is_fresh(SHORT));
-        assert!(contact.lost((2, 1), Loss::Gone));
-        assert!(!contact.lost((2, 1), Loss::Gone), "known already");
+        assert!(contact.lost((2, 1), LeaderLoss::Gone));
+        assert!(!contact.lost((2, 1), LeaderLoss::Gone), "known already");
         assert!(!contact.is_fresh(SHORT));
         contact.heard(&leader(1, 2));
         assert!(!contact.is_fresh(SHORT), "an older one");

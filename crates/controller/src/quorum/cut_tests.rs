@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::v1;
-use rpc::transport::{Incoming, TransportConfig, in_process, serve};
+use rpc::transport::{IncomingConnections, TransportConfig, in_process, serve};
 use tokio::time::{sleep, timeout};
 use types::{DirectoryId, NodeId, TopicId, Uuid};
 
-use super::durable::{DurableStore as _, Identity, MemoryStore, Operation};
-use super::link::Link;
+use super::durable::{DurableStore as _, MemoryStore, StoreOperation, VoterIdentity};
+use super::link::InProcessLink;
 use super::raft_types::{Entry, EntryPayload, Membership};
 use super::testing::{directory_id, log_id};
 use super::*;
@@ -20,15 +20,19 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const LONG: Duration = Duration::from_secs(10);
 
 struct Node {
-    quorum: Quorum,
+    quorum: QuorumNode,
     server: tokio::task::JoinHandle<()>,
 }
 
 impl Node {
-    async fn start(store: &Arc<MemoryStore>, config: QuorumConfig, incoming: Incoming) -> Self {
+    async fn start(
+        store: &Arc<MemoryStore>,
+        config: QuorumConfig,
+        incoming: IncomingConnections,
+    ) -> Self {
         let recovered = store.recover();
         let store = Arc::<MemoryStore>::clone(store);
-        let quorum = Quorum::start_on(store, recovered, config).await;
+        let quorum = QuorumNode::start_on(store, recovered, config).await;
         let quorum = quorum.expect("an intact store");
         let mut routes = tonic::service::Routes::builder();
         routes.add_service(quorum.service());
@@ -61,7 +65,7 @@ struct Cluster {
     stores: Vec<Arc<MemoryStore>>,
     nodes: Vec<Option<Node>>,
     /// `links[from][to]`.
-    links: Vec<Vec<Link>>,
+    links: Vec<Vec<InProcessLink>>,
 }
 
 impl Cluster {
@@ -89,7 +93,7 @@ impl Cluster {
                 .iter()
                 .cloned()
                 .map(Some)
-                .map(Link::new)
+                .map(InProcessLink::new)
                 .collect()
         };
         let mut cluster = Self {
@@ -106,7 +110,7 @@ impl Cluster {
     }
 
     fn config(&self, own: usize, directory_id: DirectoryId) -> QuorumConfig {
-        let voter = |index: usize| Voter {
+        let voter = |index: usize| VoterConfig {
             node_id: node_id(index),
             node: VoterNode {
                 address: address(index),
@@ -115,7 +119,7 @@ impl Cluster {
             connector: self.links[own][index].connector(),
         };
         QuorumConfig {
-            identity: Identity {
+            identity: VoterIdentity {
                 node_id: node_id(own),
                 directory_id,
             },
@@ -123,19 +127,19 @@ impl Cluster {
             missing_store: MissingStore::Format,
             own_address: address(own),
             listener_name: "CONTROLLER".to_owned(),
-            joining: Joining::Never,
+            joining: AutoJoinPolicy::Never,
             voters: (0..self.links.len()).map(voter).collect(),
             names_voters: true,
             may_create_cluster: true,
             observed: Vec::new(),
             cluster_id: None,
-            timing: Timing::default(),
+            timing: QuorumTiming::default(),
             snapshots: SnapshotPolicy {
                 entries_kept: 0,
                 purge_batch: 1,
                 ..SnapshotPolicy::default()
             },
-            dialler: rpc::transport::Dialler::default(),
+            dialler: rpc::transport::NodeDialler::default(),
             transport: TransportConfig::default(),
         }
     }
@@ -203,7 +207,7 @@ fn address(index: usize) -> String {
 }
 
 /// Commits something: a topic, once.
-async fn decide(quorum: &Quorum, n: u8) -> Result<(), ProposeError> {
+async fn decide(quorum: &QuorumNode, n: u8) -> Result<(), ProposeError> {
     let topic_id = TopicId(Uuid::from_bytes([n; 16]));
     if quorum.published().image().topic_by_id(topic_id).is_some() {
         return Ok(());
@@ -277,17 +281,17 @@ async fn a_leader_is_no_longer_sure_of_itself_before_another_one_can_be_elected(
     let first = cluster.leader(&[]).await;
     sleep(LONG).await;
     for index in 0..3 {
-        let is_sure = cluster.node(index).quorum.surely_leads();
+        let is_sure = cluster.node(index).quorum.has_leader_lease();
         assert_eq!(is_sure, index == first, "node {index}");
     }
     cluster.cut_off(first, true);
-    sleep(Timing::default().election_timeout_min).await;
+    sleep(QuorumTiming::default().election_timeout_min).await;
     assert!(cluster.node(first).leads(), "it has not noticed yet");
-    assert!(!cluster.node(first).quorum.surely_leads());
+    assert!(!cluster.node(first).quorum.has_leader_lease());
     cluster.cut_off(first, false);
     sleep(LONG).await;
     let leader = cluster.leader(&[]).await;
-    assert!(cluster.node(leader).quorum.surely_leads());
+    assert!(cluster.node(leader).quorum.has_leader_lease());
     cluster.stop().await;
 }
 
@@ -316,7 +320,7 @@ async fn a_voter_whose_disk_was_wiped_is_told_so_and_never_votes() {
     let (_nobody_dials, incoming) = in_process();
     let node = Node::start(&Arc::default(), config, incoming).await;
     let reason = timeout(PATIENCE, node.quorum.failed()).await;
-    let StopReason::ReplacedDisk { voter, own, .. } = reason.expect("told in time") else {
+    let QuorumStopReason::ReplacedDisk { voter, own, .. } = reason.expect("told in time") else {
         panic!("another reason");
     };
     assert_eq!((voter, own), (directory_id(id(wiped)), directory_id(77)));
@@ -374,7 +378,7 @@ async fn a_leader_that_hands_over_is_followed_at_once() {
     cluster.node(first).quorum.hand_over().await;
     let second = cluster.leader(&[first]).await;
     assert_ne!(first, second);
-    assert!(before.elapsed() < Timing::default().election_timeout_min);
+    assert!(before.elapsed() < QuorumTiming::default().election_timeout_min);
     cluster.stop().await;
 }
 
@@ -420,7 +424,7 @@ async fn a_change_of_the_voters_is_finished_by_the_next_leader() {
             entry(0, vec![before.clone()]),
             entry(1, vec![before.clone(), after.clone()]),
         ];
-        store.submit(Operation::Append(entries), Box::new(|_stored| {}));
+        store.submit(StoreOperation::Append(entries), Box::new(|_stored| {}));
         store
     };
     let cluster = Cluster::start_on((0..3).map(|_| begun()).collect()).await;
@@ -455,7 +459,7 @@ async fn a_leader_whose_raft_panics_says_so_and_is_replaced_at_once() {
     let reason = failed.expect("known within a second").to_string();
     assert!(reason.contains("panicked"), "{reason}");
     let second = cluster.leader(&[first]).await;
-    assert!(first != second && before.elapsed() < Timing::default().election_timeout_min);
+    assert!(first != second && before.elapsed() < QuorumTiming::default().election_timeout_min);
     cluster.stop().await;
 }
 
@@ -559,7 +563,7 @@ async fn a_quorum_that_starts_again_has_a_leader_without_waiting_for_the_former_
     let before = tokio::time::Instant::now();
     let cluster = Cluster::start_on(stores).await;
     cluster.leader(&[]).await;
-    assert!(before.elapsed() < Timing::default().election_timeout_min);
+    assert!(before.elapsed() < QuorumTiming::default().election_timeout_min);
     cluster.stop().await;
 }
 
@@ -588,7 +592,7 @@ async fn a_voter_that_was_set_back_elects_nobody_who_lacks_what_it_had() {
         .restart(follower, Arc::new(MemoryStore::holding(copy)))
         .await;
     let knows = async {
-        while !cluster.node(follower).quorum.local().standing.votes() {
+        while !cluster.node(follower).quorum.local().probation.votes() {
             sleep(Duration::from_millis(20)).await;
         }
     };

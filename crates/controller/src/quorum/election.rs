@@ -22,10 +22,10 @@ use rpc::proto::quorum::v1 as wire;
 use tokio::time::{Instant, sleep_until, timeout};
 use types::DirectoryId;
 
-use super::config::Timing;
-use super::contact::Loss;
-use super::local::{Local, ServerMetrics, is_nobodys, leading_vote};
-use super::peers::Lane;
+use super::config::QuorumTiming;
+use super::contact::LeaderLoss;
+use super::local::{LocalQuorumNode, ServerMetrics, is_nobodys, leading_vote};
+use super::peers::QuorumChannelKind;
 use super::raft_types::{Membership, Vote, VoterNode, is_majority};
 use super::wire::{log_id_to_wire, vote_to_wire};
 
@@ -37,13 +37,13 @@ const SUCCESSOR_HEAD_START: Duration = Duration::from_millis(60);
 const LAG_MAX: Duration = Duration::from_millis(250);
 
 /// Stands for election whenever it is time to, until openraft has stopped.
-pub(super) async fn stand_when_due(local: Local) {
+pub(super) async fn stand_when_due(local: LocalQuorumNode) {
     let mut timer = Timer::new(&local);
     while let Ok(()) = timer.step().await {}
 }
 
 struct Timer<'a> {
-    local: &'a Local,
+    local: &'a LocalQuorumNode,
     /// Not before.
     pause_until: Instant,
     random: StdRng,
@@ -55,16 +55,16 @@ struct Timer<'a> {
 /// What is drawn anew for each attempt.
 struct Luck {
     /// How long a silent leader is waited for.
-    patience: Duration,
+    election_timeout: Duration,
     /// How long one that is gone.
     jitter: Duration,
 }
 
 impl Luck {
-    fn draw(timing: &Timing, random: &mut StdRng) -> Self {
+    fn draw(timing: &QuorumTiming, random: &mut StdRng) -> Self {
         let (min, max) = (timing.election_timeout_min, timing.election_timeout_max);
         Self {
-            patience: min
+            election_timeout: min
                 + max
                     .saturating_sub(min)
                     .mul_f64(random.random_range(0.0..1.0)),
@@ -74,7 +74,7 @@ impl Luck {
 }
 
 impl<'a> Timer<'a> {
-    fn new(local: &'a Local) -> Self {
+    fn new(local: &'a LocalQuorumNode) -> Self {
         let mut random = StdRng::seed_from_u64(local.timing.luck);
         Self {
             local,
@@ -126,29 +126,32 @@ impl<'a> Timer<'a> {
             return self.pause_until;
         }
         let (loss, heard_at, voted_at) = self.local.contact.state();
-        let Luck { patience, jitter } = self.luck;
+        let Luck {
+            election_timeout,
+            jitter,
+        } = self.luck;
         if is_nobodys(&metrics.vote) {
             // A node that has just stepped down leaves it to the others.
-            return self.pause_until + patience;
+            return self.pause_until + election_timeout;
         }
         let wait = match loss {
-            Loss::None => {
+            LeaderLoss::None => {
                 let last_sign = voted_at.map_or(heard_at, |voted_at| voted_at.max(heard_at));
-                return (last_sign + patience).max(self.pause_until);
+                return (last_sign + election_timeout).max(self.pause_until);
             }
-            Loss::Resigned {
+            LeaderLoss::Resigned {
                 successor: Some(id),
             } if id == self.local.identity.node_id => Duration::ZERO,
-            Loss::Resigned { successor: Some(_) } => SUCCESSOR_HEAD_START + jitter,
-            Loss::Resigned { successor: None } | Loss::Gone => jitter,
+            LeaderLoss::Resigned { successor: Some(_) } => SUCCESSOR_HEAD_START + jitter,
+            LeaderLoss::Resigned { successor: None } | LeaderLoss::Gone => jitter,
         };
         // The node that got this one's vote gets some time to win.
-        let after_vote = voted_at.map(|at| at + patience / 2);
+        let after_vote = voted_at.map(|at| at + election_timeout / 2);
         (self.pause_until + wait).max(after_vote.unwrap_or(self.pause_until))
     }
 
     async fn stand(&mut self, metrics: &ServerMetrics) -> Result<(), Fatal<u64>> {
-        let Local { raft, timing, .. } = self.local;
+        let LocalQuorumNode { raft, timing, .. } = self.local;
         let membership = metrics.membership_config.membership();
         let asked_at = Instant::now();
         let would_win = ask(self.local, metrics.vote, membership).await;
@@ -159,9 +162,9 @@ impl<'a> Timer<'a> {
         }
         self.luck = Luck::draw(timing, &mut self.random);
         if !would_win {
-            let is_silent_only = self.local.contact.state().0 == Loss::None;
+            let is_silent_only = self.local.contact.state().0 == LeaderLoss::None;
             let pause = match is_silent_only {
-                true => self.luck.patience / 2,
+                true => self.luck.election_timeout / 2,
                 // The others may find out a moment later.
                 false => RETRY_PAUSE + self.luck.jitter / 2,
             };
@@ -173,7 +176,10 @@ impl<'a> Timer<'a> {
         raft.trigger().elect().await?;
         // The votes are on their way. A late one is as good as any other, so a machine that is slow
         // gets more time at each attempt, instead of ever new elections.
-        let patience = self.luck.patience.saturating_mul(1 << self.failures.min(4));
+        let patience = self
+            .luck
+            .election_timeout
+            .saturating_mul(1 << self.failures.min(4));
         let mut changes = self.local.metrics();
         let own = self.local.id();
         let is_over = |m: &ServerMetrics| {
@@ -199,19 +205,19 @@ const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// Whether this node votes, with this disk. The log may name it as it once was: a node whose disk was
 /// replaced reads of its former self when it copies the log from the start, and might find itself the
 /// only voter of long ago.
-fn may_stand(local: &Local, metrics: &ServerMetrics) -> bool {
+fn may_stand(local: &LocalQuorumNode, metrics: &ServerMetrics) -> bool {
     let membership = metrics.membership_config.membership();
     let own = local.id();
     let is_own_disk = membership.get_node(&own).is_some_and(|node| {
         node.directory_id == local.identity.directory_id || node.directory_id == DirectoryId::ZERO
     });
     let votes = membership.voter_ids().any(|id| id == own);
-    let standing = &local.standing;
+    let standing = &local.probation;
     votes && is_own_disk && standing.votes() && standing.is_enough(local.last_log_id())
 }
 
 /// Asks all other voters at once. Returns as soon as a majority is sure.
-async fn ask(local: &Local, vote: Vote, membership: &Membership) -> bool {
+async fn ask(local: &LocalQuorumNode, vote: Vote, membership: &Membership) -> bool {
     let own = local.id();
     let mut would_vote = BTreeSet::from([own]);
     if is_majority(membership, &would_vote) {
@@ -234,13 +240,15 @@ async fn ask(local: &Local, vote: Vote, membership: &Membership) -> bool {
     false
 }
 
-async fn ask_one(local: &Local, vote: Vote, id: u64, node: &VoterNode) -> bool {
+async fn ask_one(local: &LocalQuorumNode, vote: Vote, id: u64, node: &VoterNode) -> bool {
     let request = wire::PreVoteRequest {
         envelope: Some(local.peers.envelope_for(id, node)),
         vote: Some(vote_to_wire(&vote)),
         last_log_id: local.last_log_id().as_ref().map(log_id_to_wire),
     };
-    let mut client = local.peers.client(id, &node.address, Lane::Signs);
+    let mut client = local
+        .peers
+        .client(id, &node.address, QuorumChannelKind::Signs);
     let patience = local.timing.election_timeout_min;
     match timeout(patience, client.pre_vote(request)).await {
         Ok(Ok(reply)) => reply.into_inner().granted,

@@ -4,15 +4,15 @@ use openraft::error::Fatal;
 use tonic::Status;
 use types::{DirectoryId, NodeId};
 
-use super::durable::OpenError;
-use super::wire::WireError;
+use super::durable::OpenStoreError;
+use super::wire::QuorumDecodeError;
 
 /// Why a node of the quorum cannot start.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum QuorumError {
     /// The store.
     #[error(transparent)]
-    Open(#[from] OpenError),
+    Open(#[from] OpenStoreError),
     /// The only voter has an empty store, and must not create a cluster.
     #[error("creating a cluster is disabled")]
     CreationDisabled,
@@ -23,7 +23,7 @@ pub(crate) enum QuorumError {
 
 /// Why a node of the quorum must not go on.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum StopReason {
+pub(crate) enum QuorumStopReason {
     /// The disk that votes under this node's id is another one.
     #[error(
         "controller {node_id} votes with directory id {voter}, and the metadata directory of \
@@ -54,6 +54,6 @@ pub(super) fn stopped(error: &Fatal<u64>) -> Status {
     Status::unavailable(format!("this voter has stopped: {error}"))
 }
 
-pub(super) fn malformed(error: &WireError) -> Status {
+pub(super) fn malformed(error: &QuorumDecodeError) -> Status {
     Status::invalid_argument(error.to_string())
 }

@@ -18,9 +18,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 use types::NodeId;
 
-use super::contact::{self, Loss};
-use super::local::{Local, ServerMetrics};
-use super::peers::Lane;
+use super::contact::{self, LeaderLoss};
+use super::local::{LocalQuorumNode, ServerMetrics};
+use super::peers::QuorumChannelKind;
 use super::raft_types::{Vote, VoterNode};
 use super::wire::{required_vote, vote_to_wire};
 
@@ -34,7 +34,7 @@ const FORGOTTEN_PAUSE: Duration = Duration::from_millis(300);
 const ANSWERS_MAX: usize = 2;
 
 /// Follows one leader after the other.
-pub(super) async fn follow_leaders(local: Local) {
+pub(super) async fn follow_leaders(local: LocalQuorumNode) {
     let mut metrics = local.metrics();
     loop {
         let leader = other_leader(&metrics.borrow_and_update());
@@ -90,7 +90,7 @@ async fn until_changed(
 enum Never {}
 
 /// Listens without end; the caller gives up when the leader is another one.
-async fn follow(local: &Local, leader: &Leader) -> Never {
+async fn follow(local: &LocalQuorumNode, leader: &Leader) -> Never {
     loop {
         let pause = match listen(local, leader).await {
             Ok(Heard::Beats) => RETRY_PAUSE,
@@ -105,7 +105,9 @@ async fn follow(local: &Local, leader: &Leader) -> Never {
             }
         };
         if is_gone(local, leader).await
-            && local.contact.lost(contact::key(&leader.vote), Loss::Gone)
+            && local
+                .contact
+                .lost(contact::key(&leader.vote), LeaderLoss::Gone)
         {
             let leader = leader.id;
             tracing::info!(leader, "the active controller's process is gone");
@@ -121,7 +123,7 @@ enum Heard {
 }
 
 /// One stream, to its end.
-async fn listen(local: &Local, leader: &Leader) -> Result<Heard, Status> {
+async fn listen(local: &LocalQuorumNode, leader: &Leader) -> Result<Heard, Status> {
     let (answers, requests) = mpsc::channel(ANSWERS_MAX);
     let request = wire::FollowRequest {
         envelope: Some(local.peers.envelope_for(leader.id, &leader.node)),
@@ -131,7 +133,7 @@ async fn listen(local: &Local, leader: &Leader) -> Result<Heard, Status> {
     let _is_room = answers.try_send(request.clone());
     let mut client = local
         .peers
-        .client(leader.id, &leader.node.address, Lane::Signs);
+        .client(leader.id, &leader.node.address, QuorumChannelKind::Signs);
     let opening = client.follow(ReceiverStream::new(requests));
     let opened = timeout(OPEN_TIMEOUT, opening).await;
     let opened =
@@ -156,11 +158,15 @@ async fn listen(local: &Local, leader: &Leader) -> Result<Heard, Status> {
     Ok(heard)
 }
 
-fn on_beat(local: &Local, leader: &Leader, beat: &wire::Beat) -> Result<ControlFlow<()>, Status> {
+fn on_beat(
+    local: &LocalQuorumNode,
+    leader: &Leader,
+    beat: &wire::Beat,
+) -> Result<ControlFlow<()>, Status> {
     let vote = required_vote(beat.vote).map_err(|e| Status::internal(e.to_string()))?;
     if beat.resigned {
         let successor = Some(NodeId(beat.successor)).filter(|id| *id != NodeId::NONE);
-        let loss = Loss::Resigned { successor };
+        let loss = LeaderLoss::Resigned { successor };
         if local.contact.lost(contact::key(&leader.vote), loss) {
             let leader = leader.id;
             tracing::info!(leader, "the active controller has stepped down");
@@ -172,7 +178,7 @@ fn on_beat(local: &Local, leader: &Leader, beat: &wire::Beat) -> Result<ControlF
 }
 
 /// Whether no process listens where the leader did. Anything less clear is left to its silence.
-async fn is_gone(local: &Local, leader: &Leader) -> bool {
+async fn is_gone(local: &LocalQuorumNode, leader: &Leader) -> bool {
     let connector = local.peers.connector(leader.id, &leader.node.address);
     let looked = timeout(OPEN_TIMEOUT, connector.is_refused()).await;
     looked.unwrap_or(false)

@@ -15,14 +15,14 @@ const FOLLOWERS_MAX: usize = 256;
 /// Shared by those who hear and those who ask. Cheap to clone. The lock guards a small map and is
 /// never held across a wait.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Followers(Arc<Mutex<BTreeMap<u64, Follower>>>);
+pub(crate) struct FollowerContacts(Arc<Mutex<BTreeMap<u64, FollowerContact>>>);
 
 /// When things happened last.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Follower {
+pub(crate) struct FollowerContact {
     /// It answered a beat.
     pub(crate) beat_at: Option<Instant>,
-    /// The newest beat that it answered was sent, by [`Uptime`](super::local::Uptime).
+    /// The newest beat that it answered was sent, by [`NodeUptime`](super::local::NodeUptime).
     pub(crate) answered_sent_at: Option<Duration>,
     /// It answered a request for entries.
     pub(crate) fetch_at: Option<Instant>,
@@ -34,7 +34,7 @@ pub(crate) struct Follower {
     is_refilled: bool,
 }
 
-impl Followers {
+impl FollowerContacts {
     /// A follower has answered a beat.
     pub(crate) fn on_beat(&self, id: u64) {
         self.update(id, |follower| follower.beat_at = Some(Instant::now()));
@@ -90,7 +90,7 @@ impl Followers {
         self.update(id, |follower| follower.is_refilled = false);
     }
 
-    pub(crate) fn get(&self, id: u64) -> Follower {
+    pub(crate) fn get(&self, id: u64) -> FollowerContact {
         self.0.lock().get(&id).copied().unwrap_or_default()
     }
 
@@ -112,7 +112,7 @@ impl Followers {
         &self,
         membership: &Membership,
         own: u64,
-        is_alive: impl Fn(&Follower) -> bool,
+        is_alive: impl Fn(&FollowerContact) -> bool,
     ) -> bool {
         let followers = self.0.lock();
         let counts = |id: &u64| *id == own || followers.get(id).is_some_and(&is_alive);
@@ -120,7 +120,7 @@ impl Followers {
         is_majority(membership, &alive)
     }
 
-    fn update(&self, id: u64, change: impl FnOnce(&mut Follower)) {
+    fn update(&self, id: u64, change: impl FnOnce(&mut FollowerContact)) {
         let mut followers = self.0.lock();
         if followers.len() >= FOLLOWERS_MAX && !followers.contains_key(&id) {
             followers.clear();
@@ -136,7 +136,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_majority_is_counted_with_the_leader_and_without_the_silent() {
-        let (followers, within) = (Followers::default(), Duration::from_secs(1));
+        let (followers, within) = (FollowerContacts::default(), Duration::from_secs(1));
         let three = membership(&[1, 2, 3]);
         assert!(!followers.has_majority(&three, 1, within));
         followers.on_beat(2);
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn an_answer_that_was_long_under_way_proves_nothing() {
-        let (followers, second) = (Followers::default(), Duration::from_secs(1));
+        let (followers, second) = (FollowerContacts::default(), Duration::from_secs(1));
         let three = membership(&[1, 2, 3]);
         followers.on_beat(2);
         followers.on_answer(2, second);

@@ -22,20 +22,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use metadata::feature::{FEATURES, Feature, feature};
+use metadata::feature::{FEATURES, FeatureDefinition, feature};
 use metadata::v1::SupportedFeature;
 use metadata::{SecurityProtocol, SupportedLevels};
 use rpc::proto::quorum::v1 as wire;
-use rpc::transport::{Connector, protocol};
+use rpc::transport::{PeerConnector, protocol};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 use types::{DirectoryId, NodeId};
 
-use super::change::{self, ChangeError};
-use super::config::{Joining, QuorumConfig, Voter};
-use super::contact::{self, Loss};
-use super::errors::{StopReason, malformed};
-use super::local::{Local, leading_vote};
+use super::change::{self, MembershipChangeError};
+use super::config::{AutoJoinPolicy, QuorumConfig, VoterConfig};
+use super::contact::{self, LeaderLoss};
+use super::errors::{QuorumStopReason, malformed};
+use super::local::{LocalQuorumNode, leading_vote};
 use super::peers::directory_id_to_wire;
 use super::raft_types::{LogId, Membership, VoterNode, is_majority, node_id, raft_id};
 use super::wire::{directory_id_from_wire, log_id_to_wire, optional_log_id};
@@ -67,7 +67,7 @@ struct Acquaintance {
 
 /// Answers who this node is, and whom it takes the sender for.
 pub(super) fn answer(
-    local: &Local,
+    local: &LocalQuorumNode,
     request: wire::IntroduceRequest,
 ) -> Result<wire::IntroduceResponse, Status> {
     let directory_id = directory_id_from_wire(&request.directory_id).map_err(|e| malformed(&e))?;
@@ -121,7 +121,7 @@ pub(super) fn answer(
 }
 
 /// Whether the disks of the first voters are not on record yet, as far as this node knows.
-fn is_founding(local: &Local, membership: &Membership) -> bool {
+fn is_founding(local: &LocalQuorumNode, membership: &Membership) -> bool {
     let own = membership.get_node(&local.id());
     match own {
         Some(own) => own.directory_id == DirectoryId::ZERO,
@@ -130,13 +130,13 @@ fn is_founding(local: &Local, membership: &Membership) -> bool {
 }
 
 /// Whether a leader's word holds: a majority follows it.
-fn is_sure(local: &Local, membership: &Membership) -> bool {
+fn is_sure(local: &LocalQuorumNode, membership: &Membership) -> bool {
     let within = local.timing.election_timeout_max;
     local.followers.has_majority(membership, local.id(), within)
 }
 
 /// What a node with an empty store found out.
-pub(super) enum Outcome {
+pub(super) enum IntroductionOutcome {
     /// It is one of the first voters: the quorum begins.
     Found,
     /// A leader has taken it in.
@@ -146,16 +146,19 @@ pub(super) enum Outcome {
 /// Asks the other first voters, and the leader that they name, until it is clear what this node is.
 ///
 /// # Errors
-/// This node must not take part: see [`StopReason`].
-pub(super) async fn find_out(local: &Local, voters: &[Voter]) -> Result<Outcome, StopReason> {
+/// This node must not take part: see [`QuorumStopReason`].
+pub(super) async fn find_out(
+    local: &LocalQuorumNode,
+    voters: &[VoterConfig],
+) -> Result<IntroductionOutcome, QuorumStopReason> {
     let own = local.id();
     let ids: BTreeSet<u64> = voters.iter().map(|v| raft_id(v.node_id)).collect();
     let all = Membership::new(vec![ids], BTreeMap::<u64, VoterNode>::new());
     let mut is_told = false;
     let mut hinted = None;
     loop {
-        if !local.standing.is_on_probation() {
-            return Ok(Outcome::Joined);
+        if !local.probation.is_on_probation() {
+            return Ok(IntroductionOutcome::Joined);
         }
         let others = voters.iter().filter(|v| raft_id(v.node_id) != own);
         let ways = others.map(|voter| &voter.connector).chain(&hinted);
@@ -175,8 +178,8 @@ pub(super) async fn find_out(local: &Local, voters: &[Voter]) -> Result<Outcome,
             }
             if answer.is_voter && answer.known_as == Some(local.identity.directory_id) {
                 // On record with this very disk, which has promised nothing yet.
-                local.standing.confirm();
-                return Ok(Outcome::Joined);
+                local.probation.confirm();
+                return Ok(IntroductionOutcome::Joined);
             }
             let may_found = answer.is_founding
                 && answer
@@ -213,8 +216,8 @@ pub(super) async fn find_out(local: &Local, voters: &[Voter]) -> Result<Outcome,
                 );
             }
         } else if is_majority(&all, &founders) {
-            local.standing.confirm();
-            return Ok(Outcome::Found);
+            local.probation.confirm();
+            return Ok(IntroductionOutcome::Found);
         }
         sleep(ROUND_PAUSE).await;
     }
@@ -222,23 +225,23 @@ pub(super) async fn find_out(local: &Local, voters: &[Voter]) -> Result<Outcome,
 
 /// Finds out whether this voter still has all that it ever said it had: a volume or a machine that was set back to a
 /// snapshot has not. Those who led know it.
-pub(super) async fn find_out_what_is_lost(local: &Local, config: &QuorumConfig) {
+pub(super) async fn find_out_what_is_lost(local: &LocalQuorumNode, config: &QuorumConfig) {
     let own = local.id();
     let mut hinted = None;
-    while !local.standing.votes() {
+    while !local.probation.votes() {
         let configured = config.voters.iter().filter(|it| raft_id(it.node_id) != own);
         let ways = match local.membership().voter_ids().next() {
             Some(_) => members(local),
             // It has voted before it heard of any entry.
             None => configured.map(|voter| voter.connector.clone()).collect(),
         };
-        let ways: Vec<Connector> = ways.into_iter().chain(hinted.take()).collect();
+        let ways: Vec<PeerConnector> = ways.into_iter().chain(hinted.take()).collect();
         let asked = ways.iter().map(|way| ask(local, way, Wish::None));
         let answers = futures_util::future::join_all(asked).await;
         let answers: Vec<Acquaintance> = answers.into_iter().flatten().collect();
         if let Some(had) = answers.iter().filter_map(|answer| answer.stored).max() {
             let has = local.last_log_id();
-            if has < Some(had) && local.standing.is_enough(has) {
+            if has < Some(had) && local.probation.is_enough(has) {
                 tracing::warn!(
                     %had,
                     has = has.map_or_else(|| "nothing".to_owned(), |id| id.to_string()),
@@ -246,23 +249,23 @@ pub(super) async fn find_out_what_is_lost(local: &Local, config: &QuorumConfig) 
                      other controllers"
                 );
             }
-            local.standing.remember(had);
+            local.probation.remember(had);
         }
         if answers.iter().any(|answer| answer.is_leader) {
-            local.standing.confirm();
+            local.probation.confirm();
         } else if answers.iter().any(|answer| answer.has_leader) {
             let mut leaders = answers.into_iter().filter_map(|answer| answer.leader);
             hinted = leaders.next().map(|(_, address)| local.peers.to(address));
         } else if is_majority(&voters(local, config), &answered(&answers, own)) {
-            local.standing.confirm();
+            local.probation.confirm();
             if let Some(reign) = &local.former_reign {
                 // No node has taken over, so this one stands at once.
                 let successor = Some(local.identity.node_id);
-                let loss = Loss::Resigned { successor };
+                let loss = LeaderLoss::Resigned { successor };
                 local.contact.lost(contact::key(reign), loss);
             }
         }
-        match local.standing.votes() {
+        match local.probation.votes() {
             true => local.contact.may_stand(),
             false => sleep(ROUND_PAUSE).await,
         }
@@ -275,7 +278,7 @@ fn answered(answers: &[Acquaintance], own: u64) -> BTreeSet<u64> {
 }
 
 /// The voters by this node's own log, or the first ones if it has none.
-fn voters(local: &Local, config: &QuorumConfig) -> Membership {
+fn voters(local: &LocalQuorumNode, config: &QuorumConfig) -> Membership {
     let known = local.membership();
     if known.voter_ids().next().is_some() {
         return known;
@@ -291,21 +294,21 @@ fn voters(local: &Local, config: &QuorumConfig) -> Membership {
 /// # Errors
 /// Another disk votes under this node's id.
 pub(super) async fn keep_in_touch(
-    local: &Local,
-    known: &[Connector],
-    mut joining: Joining,
-) -> Result<(), StopReason> {
+    local: &LocalQuorumNode,
+    known: &[PeerConnector],
+    mut joining: AutoJoinPolicy,
+) -> Result<(), QuorumStopReason> {
     let mut pause = ROUND_PAUSE;
     let mut hinted = None;
     loop {
         sleep(pause).await;
         let leads = leading_vote(&local.metrics().borrow()).is_some();
-        if joining == Joining::Once && votes(local) {
-            joining = Joining::Never;
+        if joining == AutoJoinPolicy::Once && votes(local) {
+            joining = AutoJoinPolicy::Never;
         }
         let wish = match joining {
-            Joining::Once | Joining::Always => Wish::Vote,
-            Joining::Never => Wish::Log,
+            AutoJoinPolicy::Once | AutoJoinPolicy::Always => Wish::Vote,
+            AutoJoinPolicy::Never => Wish::Log,
         };
         let is_content = (wish == Wish::Log || votes(local)) && is_recorded(local);
         if leads && !is_content {
@@ -338,7 +341,7 @@ pub(super) async fn keep_in_touch(
 
 /// Whether the others know if they have to call this node with TLS, and to log in. The only voter also records a new
 /// host or port: controllers that join it use that address, and a node that ran alone often has `localhost` on record.
-fn is_recorded(local: &Local) -> bool {
+fn is_recorded(local: &LocalQuorumNode) -> bool {
     let membership = local.membership();
     let own = membership.get_node(&local.id());
     if membership.voter_ids().eq([local.id()]) {
@@ -351,7 +354,7 @@ fn is_recorded(local: &Local) -> bool {
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// The ways to the others in this node's own log.
-fn members(local: &Local) -> Vec<Connector> {
+fn members(local: &LocalQuorumNode) -> Vec<PeerConnector> {
     let membership = local.membership();
     let others = membership.nodes().filter(|(id, _)| **id != local.id());
     let ways = others.map(|(id, node)| local.peers.connector(*id, &node.address));
@@ -359,14 +362,14 @@ fn members(local: &Local) -> Vec<Connector> {
 }
 
 /// A leader that knows this node by another disk.
-fn check_known(local: &Local, answer: &Acquaintance) -> Result<(), StopReason> {
+fn check_known(local: &LocalQuorumNode, answer: &Acquaintance) -> Result<(), QuorumStopReason> {
     match answer.known_as {
         Some(known)
             if answer.is_voter
                 && known != DirectoryId::ZERO
                 && known != local.identity.directory_id =>
         {
-            Err(StopReason::ReplacedDisk {
+            Err(QuorumStopReason::ReplacedDisk {
                 node_id: local.identity.node_id,
                 voter: known,
                 own: local.identity.directory_id,
@@ -385,13 +388,13 @@ enum Wish {
     Vote,
 }
 
-fn votes(local: &Local) -> bool {
+fn votes(local: &LocalQuorumNode) -> bool {
     let own = local.id();
     local.membership().voter_ids().any(|id| id == own)
 }
 
 /// How long an answer may take, with the connection: TLS and logins need more round trips.
-fn patience(way: &Connector) -> Duration {
+fn introduction_timeout(way: &PeerConnector) -> Duration {
     let protocol = way.address().map(protocol).unwrap_or_default();
     let round_trips = match protocol {
         SecurityProtocol::Plaintext => 2,
@@ -413,7 +416,10 @@ pub struct ForeignController {
 
 /// Asks each of these controllers once, and returns one that belongs to another cluster. Only for a node that is its
 /// cluster's only voter: any other leader is then of another cluster, even if `CLUSTER_ID` gave both the same id.
-pub(super) async fn find_foreign(local: &Local, ways: &[Connector]) -> Option<ForeignController> {
+pub(super) async fn find_foreign(
+    local: &LocalQuorumNode,
+    ways: &[PeerConnector],
+) -> Option<ForeignController> {
     let requests = ways.iter().map(|way| introduce(local, way, Wish::None));
     let responses = futures_util::future::join_all(requests).await;
     let mut responses = responses.iter().flatten();
@@ -429,13 +435,17 @@ pub(super) async fn find_foreign(local: &Local, ways: &[Connector]) -> Option<Fo
     })
 }
 
-fn has_other_cluster_id(local: &Local, response: &wire::IntroduceResponse) -> bool {
+fn has_other_cluster_id(local: &LocalQuorumNode, response: &wire::IntroduceResponse) -> bool {
     let own = local.cluster_id.get();
     own.is_some_and(|own| !response.cluster_id.is_empty() && response.cluster_id != own)
 }
 
 /// `None` if no response arrives in time.
-async fn introduce(local: &Local, way: &Connector, wish: Wish) -> Option<wire::IntroduceResponse> {
+async fn introduce(
+    local: &LocalQuorumNode,
+    way: &PeerConnector,
+    wish: Wish,
+) -> Option<wire::IntroduceResponse> {
     let request = wire::IntroduceRequest {
         cluster_id: local.cluster_id.get().unwrap_or_default(),
         node_id: local.identity.node_id.0,
@@ -445,12 +455,12 @@ async fn introduce(local: &Local, way: &Connector, wish: Wish) -> Option<wire::I
         wants_vote: wish == Wish::Vote,
     };
     let mut client = local.peers.client_at(way);
-    let asked = timeout(patience(way), client.introduce(request)).await;
+    let asked = timeout(introduction_timeout(way), client.introduce(request)).await;
     Some(asked.ok()?.ok()?.into_inner())
 }
 
 /// `None` for no answer, or one from another cluster or from this node itself.
-async fn ask(local: &Local, way: &Connector, wish: Wish) -> Option<Acquaintance> {
+async fn ask(local: &LocalQuorumNode, way: &PeerConnector, wish: Wish) -> Option<Acquaintance> {
     let answer = introduce(local, way, wish).await?;
     if has_other_cluster_id(local, &answer) {
         tracing::warn!(
@@ -483,12 +493,16 @@ async fn ask(local: &Local, way: &Connector, wish: Wish) -> Option<Acquaintance>
     .filter(|answer| (answer.node_id, directory_id) != own_key(local))
 }
 
-fn own_key(local: &Local) -> (NodeId, DirectoryId) {
+fn own_key(local: &LocalQuorumNode) -> (NodeId, DirectoryId) {
     (local.identity.node_id, local.identity.directory_id)
 }
 
 /// The disk of a member, as the node at the other end says itself.
-pub(super) async fn disk_of(local: &Local, id: u64, way: &Connector) -> Option<DirectoryId> {
+pub(super) async fn disk_of(
+    local: &LocalQuorumNode,
+    id: u64,
+    way: &PeerConnector,
+) -> Option<DirectoryId> {
     let answer = ask(local, way, Wish::None).await?;
     // A leader that does not know this node leads another cluster with the same id.
     let leader = answer.leader.as_ref().map(|(leader, _)| *leader);
@@ -514,7 +528,7 @@ fn levels(feature: &SupportedFeature) -> Option<(String, SupportedLevels)> {
 }
 
 /// What every member of the quorum serves, as it says itself.
-pub(super) async fn ask_what_members_serve(local: &Local) -> Vec<QuorumMember> {
+pub(super) async fn ask_what_members_serve(local: &LocalQuorumNode) -> Vec<QuorumMember> {
     let membership = local.membership();
     let asked = membership.nodes().map(|(id, node)| async move {
         let features = match *id == local.id() {
@@ -537,11 +551,11 @@ pub(super) async fn ask_what_members_serve(local: &Local) -> Vec<QuorumMember> {
 /// # Errors
 /// A feature that it does not serve at the finalized level, or that it does not answer until the deadline.
 pub(super) async fn check_what_it_serves(
-    local: &Local,
+    local: &LocalQuorumNode,
     id: NodeId,
     node: &VoterNode,
     deadline: Instant,
-) -> Result<(), ChangeError> {
+) -> Result<(), MembershipChangeError> {
     let image = local.cluster_id.published.image();
     let finalized: Vec<_> = image
         .features()
@@ -565,13 +579,14 @@ pub(super) async fn check_what_it_serves(
             break QuorumMember { id, features };
         }
         if Instant::now() + ROUND_PAUSE >= deadline {
-            return Err(ChangeError::Lagging(id));
+            return Err(MembershipChangeError::Lagging(id));
         }
         sleep(ROUND_PAUSE).await;
     };
-    let is_missing = |(feature, level): &(&Feature, i16)| !candidate.serves(feature, *level);
+    let is_missing =
+        |(feature, level): &(&FeatureDefinition, i16)| !candidate.serves(feature, *level);
     match finalized.into_iter().find(is_missing) {
-        Some((feature, level)) => Err(ChangeError::Outdated(id, feature.name, level)),
+        Some((feature, level)) => Err(MembershipChangeError::Outdated(id, feature.name, level)),
         None => Ok(()),
     }
 }

@@ -13,13 +13,13 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tonic::{Status, Streaming};
 use types::NodeId;
 
-use super::contact::{self, LeaderKey, Loss};
-use super::local::{Local, leading_vote};
+use super::contact::{self, LeaderKey, LeaderLoss};
+use super::local::{LocalQuorumNode, leading_vote};
 use super::raft_types::Vote;
 use super::wire::vote_to_wire;
 
 /// How long a follower that has heard of this leader first waits for it to know of itself.
-const PATIENCE_WITH_ITSELF: Duration = Duration::from_millis(200);
+const OWN_LEADERSHIP_TIMEOUT: Duration = Duration::from_millis(200);
 /// Between two looks whether openraft's task gets on, beside the rest of a heartbeat's interval.
 const PULSE_INTERVAL: Duration = Duration::from_millis(400);
 /// A task that wakes so much later than it wanted was not looking.
@@ -27,7 +27,7 @@ const LAG_MAX: Duration = Duration::from_millis(250);
 
 /// One follower's stream, as long as this node leads.
 pub(super) struct FollowerStream {
-    pub(super) local: Local,
+    pub(super) local: LocalQuorumNode,
     pub(super) from: u64,
     /// Whom the follower takes for its leader.
     pub(super) leader: LeaderKey,
@@ -52,7 +52,7 @@ impl FollowerStream {
         let leading = metrics.wait_for(|metrics| {
             leading_vote(metrics).is_some_and(|vote| contact::key(&vote) >= self.leader)
         });
-        let metrics = timeout(PATIENCE_WITH_ITSELF, leading).await.ok()?.ok()?;
+        let metrics = timeout(OWN_LEADERSHIP_TIMEOUT, leading).await.ok()?.ok()?;
         leading_vote(&metrics)
     }
 
@@ -123,7 +123,7 @@ impl FollowerStream {
             sent_ms: 0,
         };
         // Who does not listen any more needs no last word.
-        let _is_taken = timeout(PATIENCE_WITH_ITSELF, self.beats.send(Ok(beat))).await;
+        let _is_taken = timeout(OWN_LEADERSHIP_TIMEOUT, self.beats.send(Ok(beat))).await;
     }
 }
 
@@ -140,7 +140,7 @@ fn sent_at(opened: Duration, now: Duration, sent_ms: u64) -> Option<Duration> {
 }
 
 /// Feels the pulse until openraft has stopped.
-pub(super) async fn feel_pulse(local: Local) {
+pub(super) async fn feel_pulse(local: LocalQuorumNode) {
     while let Ok(responds) = local.core_responds().await {
         if responds {
             local.pulse.feel();
@@ -151,7 +151,7 @@ pub(super) async fn feel_pulse(local: Local) {
 
 /// Steps down whenever no majority follows any more. Others may lead by then, and who waits for an
 /// answer here has to ask them.
-pub(super) async fn check_majority(local: Local) {
+pub(super) async fn check_majority(local: LocalQuorumNode) {
     let mut metrics = local.metrics();
     loop {
         let leading = metrics.wait_for(|metrics| leading_vote(metrics).is_some());
@@ -166,14 +166,14 @@ pub(super) async fn check_majority(local: Local) {
     }
 }
 
-async fn reign(local: &Local, vote: Vote) -> Result<(), Fatal<u64>> {
+async fn reign(local: &LocalQuorumNode, vote: Vote) -> Result<(), Fatal<u64>> {
     let within = local.timing.election_timeout_max;
     let mut grace_until = Instant::now() + within * 2;
     loop {
         let metrics = local.metrics().borrow().clone();
         if leading_vote(&metrics) != Some(vote) {
             // The node that has deposed this leader need not have won.
-            let loss = Loss::Resigned { successor: None };
+            let loss = LeaderLoss::Resigned { successor: None };
             local.contact.lost(contact::key(&vote), loss);
             return Ok(());
         }
@@ -186,9 +186,10 @@ async fn reign(local: &Local, vote: Vote) -> Result<(), Fatal<u64>> {
                 term = vote.leader_id.term,
                 "lost contact with the majority of the voters; resigning as quorum leader"
             );
-            local
-                .contact
-                .lost(contact::key(&vote), Loss::Resigned { successor: None });
+            local.contact.lost(
+                contact::key(&vote),
+                LeaderLoss::Resigned { successor: None },
+            );
             return local.resign(vote, None).await;
         }
         let planned = local.next_beat();

@@ -9,7 +9,7 @@ use super::raft_types::node_id;
 
 /// Who leads, as far as this node knows.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Leadership {
+pub(crate) struct QuorumLeadership {
     /// Grows with every election.
     pub(crate) term: u64,
     /// The leader of that term.
@@ -24,7 +24,7 @@ pub(crate) struct LeadershipWatch(pub(super) watch::Receiver<ServerMetrics>);
 
 impl LeadershipWatch {
     /// Who leads now.
-    pub(crate) fn current(&mut self) -> Leadership {
+    pub(crate) fn current(&mut self) -> QuorumLeadership {
         leadership(&self.0.borrow_and_update())
     }
 
@@ -40,9 +40,9 @@ impl LeadershipWatch {
     }
 }
 
-pub(super) fn leadership(metrics: &ServerMetrics) -> Leadership {
+pub(super) fn leadership(metrics: &ServerMetrics) -> QuorumLeadership {
     let vote = &metrics.vote;
-    Leadership {
+    QuorumLeadership {
         term: vote.leader_id.term,
         leader: metrics.current_leader.map(node_id),
         is_self: metrics.state == ServerState::Leader

@@ -1,30 +1,30 @@
 //! The way from one node to another within a process, which can be cut: for tests and the simulator.
 
 use futures_util::StreamExt as _;
-use rpc::transport::{Connection, Connector, in_process};
+use rpc::transport::{PeerConnector, RpcConnection, in_process};
 use tokio::io::copy_bidirectional;
 use tokio::sync::watch;
 
 /// The way to one node. What is cut is silent, not refused.
 #[derive(Debug)]
-pub struct Link {
-    connector: Connector,
+pub struct InProcessLink {
+    connector: PeerConnector,
     way: watch::Sender<Way>,
 }
 
 #[derive(Debug, Clone)]
 struct Way {
     /// The process at the other end; `None` while there is none.
-    target: Option<Connector>,
+    target: Option<PeerConnector>,
     /// How many there were.
     processes: u64,
     is_cut: bool,
 }
 
-impl Link {
+impl InProcessLink {
     /// A whole one, to that process. Its task belongs to the runtime that this is called on.
     #[must_use]
-    pub fn new(target: Option<Connector>) -> Self {
+    pub fn new(target: Option<PeerConnector>) -> Self {
         let (connector, mut incoming) = in_process();
         let way = watch::Sender::new(Way {
             target,
@@ -42,12 +42,12 @@ impl Link {
 
     /// How the caller's end is dialled.
     #[must_use]
-    pub fn connector(&self) -> Connector {
+    pub fn connector(&self) -> PeerConnector {
         self.connector.clone()
     }
 
     /// The process at the other end has ended, and perhaps another one has begun. Open connections break.
-    pub fn lead_to(&self, target: Option<Connector>) {
+    pub fn lead_to(&self, target: Option<PeerConnector>) {
         self.way.send_modify(|way| {
             way.target = target;
             way.processes += 1;
@@ -61,7 +61,7 @@ impl Link {
 }
 
 /// Carries bytes until the way is cut or the process at its end has ended.
-async fn carry(mut near: Connection, mut way: watch::Receiver<Way>) {
+async fn carry(mut near: RpcConnection, mut way: watch::Receiver<Way>) {
     let dialled = way.borrow().clone();
     let mut far = match dialled.target.filter(|_| !dialled.is_cut) {
         Some(target) => target.connect().await.ok(),

@@ -13,13 +13,13 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use types::clock::suspended;
 use types::{DirectoryId, NodeId};
 
-use super::config::Timing;
-use super::contact::Contact;
-use super::durable::Identity;
-use super::followers::Followers;
-use super::log_store::SharedLog;
-use super::peers::Peers;
-use super::published::KnownClusterId;
+use super::config::QuorumTiming;
+use super::contact::LeaderContact;
+use super::durable::VoterIdentity;
+use super::followers::FollowerContacts;
+use super::log_store::SharedRaftLog;
+use super::peers::QuorumPeers;
+use super::published_metadata::KnownClusterId;
 use super::raft_types::{LogId, Membership, Raft, Vote, VoterNode, raft_id};
 
 pub(crate) type ServerMetrics = RaftServerMetrics<u64, VoterNode>;
@@ -27,30 +27,30 @@ pub(crate) type ServerMetrics = RaftServerMetrics<u64, VoterNode>;
 /// How long openraft's task may be busy with one thing, such as a flush, before it counts as stuck.
 const CORE_SILENCE_MAX: Duration = Duration::from_secs(5);
 
-use super::exchanged::Exchanged;
-use super::tasks::Tasks;
+use super::append_counters::AppendCounters;
+use super::tasks::QuorumTasks;
 
 /// Cheap to clone: everything in it is shared.
 #[derive(Clone)]
-pub(crate) struct Local {
+pub(crate) struct LocalQuorumNode {
     pub(crate) raft: Raft,
-    pub(crate) log: SharedLog,
-    pub(crate) identity: Identity,
-    pub(crate) timing: Timing,
+    pub(crate) log: SharedRaftLog,
+    pub(crate) identity: VoterIdentity,
+    pub(crate) timing: QuorumTiming,
     /// Whatever this node does at each heartbeat, it does at a multiple of the interval from here.
     pub(crate) beats_since: Instant,
-    pub(crate) uptime: Uptime,
+    pub(crate) uptime: NodeUptime,
     pub(crate) cluster_id: KnownClusterId,
-    pub(crate) contact: Contact,
-    pub(crate) standing: Standing,
+    pub(crate) contact: LeaderContact,
+    pub(crate) probation: VoterProbation,
     /// With this vote the node led when it stopped. It has to be elected again.
     pub(crate) former_reign: Option<Vote>,
-    pub(crate) followers: Followers,
-    pub(crate) pulse: Pulse,
-    pub(crate) peers: Peers,
-    pub(crate) exchanged: Arc<Exchanged>,
+    pub(crate) followers: FollowerContacts,
+    pub(crate) pulse: RaftTaskPulse,
+    pub(crate) peers: QuorumPeers,
+    pub(crate) exchanged: Arc<AppendCounters>,
     /// Everything that runs for this node.
-    pub(crate) tasks: Tasks,
+    pub(crate) tasks: QuorumTasks,
     /// Held while the membership is being changed.
     pub(crate) changes: ChangeLock,
     /// The address of this node's controller listener, as others call it.
@@ -58,17 +58,17 @@ pub(crate) struct Local {
     /// `raudal.auto.create.cluster.enable`.
     pub(crate) may_create_cluster: bool,
     /// The last term that this node has given up, and which node should be next.
-    pub(crate) resigned: watch::Sender<Option<Resignation>>,
+    pub(crate) resigned: watch::Sender<Option<LeaderResignation>>,
 }
 
 /// Time since the node started that goes on while its machine is suspended, as that of the others does.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Uptime {
+pub(crate) struct NodeUptime {
     started: Instant,
     suspended_before: Duration,
 }
 
-impl Uptime {
+impl NodeUptime {
     pub(crate) fn start() -> Self {
         Self {
             started: Instant::now(),
@@ -83,12 +83,12 @@ impl Uptime {
 
 /// A leader that steps down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Resignation {
+pub(crate) struct LeaderResignation {
     pub(crate) term: u64,
     pub(crate) successor: Option<NodeId>,
 }
 
-impl Local {
+impl LocalQuorumNode {
     pub(crate) fn id(&self) -> u64 {
         raft_id(self.identity.node_id)
     }
@@ -145,7 +145,7 @@ impl Local {
     ) -> Result<(), Fatal<u64>> {
         let term = vote.leader_id.term;
         self.resigned
-            .send_replace(Some(Resignation { term, successor }));
+            .send_replace(Some(LeaderResignation { term, successor }));
         let nobody = Vote::new(term, NOBODY);
         let everything = LogId::new(CommittedLeaderId::new(u64::MAX, u64::MAX), u64::MAX);
         loop {
@@ -190,37 +190,37 @@ pub(crate) fn leading_vote(metrics: &ServerMetrics) -> Option<Vote> {
 ///
 /// It cannot tell by itself: the others have to tell it.
 #[derive(Debug, Clone)]
-pub(crate) struct Standing(Arc<Mutex<State>>);
+pub(crate) struct VoterProbation(Arc<Mutex<State>>);
 
 #[derive(Debug, Clone, Copy)]
 struct State {
-    step: Step,
+    step: ProbationStage,
     /// How far this node once had the log, if it was told.
     had: Option<LogId>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum ProbationStage {
     OnProbation,
     Returning,
     Votes,
 }
 
-impl Standing {
-    pub(crate) fn new(step: Step) -> Self {
+impl VoterProbation {
+    pub(crate) fn new(step: ProbationStage) -> Self {
         Self(Arc::new(Mutex::new(State { step, had: None })))
     }
 
     pub(crate) fn is_on_probation(&self) -> bool {
-        self.0.lock().step == Step::OnProbation
+        self.0.lock().step == ProbationStage::OnProbation
     }
 
     pub(crate) fn votes(&self) -> bool {
-        self.0.lock().step == Step::Votes
+        self.0.lock().step == ProbationStage::Votes
     }
 
     pub(crate) fn confirm(&self) {
-        self.0.lock().step = Step::Votes;
+        self.0.lock().step = ProbationStage::Votes;
     }
 
     /// This node once had the log up to there.
@@ -239,9 +239,9 @@ impl Standing {
 const PULSE_SILENCE_MAX: Duration = Duration::from_secs(6);
 /// Whether openraft's task gets on. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(crate) struct Pulse(Arc<Mutex<Instant>>);
+pub(crate) struct RaftTaskPulse(Arc<Mutex<Instant>>);
 
-impl Pulse {
+impl RaftTaskPulse {
     pub(crate) fn new() -> Self {
         Self(Arc::new(Mutex::new(Instant::now())))
     }

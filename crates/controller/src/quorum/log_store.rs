@@ -10,7 +10,7 @@ use openraft::{LogState, OptionalSend, RaftLogReader};
 use parking_lot::RwLock;
 use tokio::sync::{oneshot, watch};
 
-use super::durable::{Done, DurableStore, Operation, Recovered};
+use super::durable::{DurableStore, RecoveredStore, StoreCallback, StoreOperation};
 use super::memory_log::MemoryLog;
 use super::raft_types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, Vote};
 
@@ -18,30 +18,30 @@ use super::raft_types::{Entry, LogId, StorageError, StorageIOError, TypeConfig, 
 pub(super) const READ_BYTES_MAX: usize = 1 << 20;
 
 /// The log as readers see it. The lock is held only for short memory copies.
-pub(crate) type SharedLog = Arc<RwLock<MemoryLog>>;
+pub(crate) type SharedRaftLog = Arc<RwLock<MemoryLog>>;
 
 /// Owned by openraft, which calls one method at a time.
 #[derive(Debug)]
-pub(crate) struct LogStore {
-    log: SharedLog,
+pub(crate) struct RaftLogStore {
+    log: SharedRaftLog,
     vote: Option<Vote>,
     committed: Option<LogId>,
     store: Arc<dyn DurableStore>,
     /// How far snapshots reach that are durable, if purges have to wait for them.
-    covered: Option<watch::Receiver<Covered>>,
+    covered: Option<watch::Receiver<SnapshotCoverage>>,
 }
 
 /// How far the log is covered by a durable snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Covered {
+pub(crate) enum SnapshotCoverage {
     /// Up to the entry of this index, inclusive; `None` for not at all.
     UpTo(Option<u64>),
     /// A snapshot could not be stored: nothing more will be covered.
     Failed,
 }
 
-impl LogStore {
-    pub(crate) fn new(recovered: &Recovered, store: Arc<dyn DurableStore>) -> Self {
+impl RaftLogStore {
+    pub(crate) fn new(recovered: &RecoveredStore, store: Arc<dyn DurableStore>) -> Self {
         Self {
             log: Arc::new(RwLock::new(MemoryLog::of(recovered))),
             vote: recovered.vote,
@@ -54,7 +54,7 @@ impl LogStore {
     /// Makes purges wait for the snapshot that covers them. While a snapshot is being installed,
     /// openraft asks for the purge before the snapshot is stored; a crash in between would leave
     /// neither the entries nor what replaces them.
-    pub(crate) fn purge_only_covered(&mut self, covered: watch::Receiver<Covered>) {
+    pub(crate) fn purge_only_covered(&mut self, covered: watch::Receiver<SnapshotCoverage>) {
         self.covered = Some(covered);
     }
 
@@ -62,23 +62,23 @@ impl LogStore {
         let Some(covered) = &mut self.covered else {
             return Ok(());
         };
-        let is_decided = |covered: &Covered| match covered {
-            Covered::UpTo(upto) => upto.is_some_and(|upto| upto >= index),
-            Covered::Failed => true,
+        let is_decided = |covered: &SnapshotCoverage| match covered {
+            SnapshotCoverage::UpTo(upto) => upto.is_some_and(|upto| upto >= index),
+            SnapshotCoverage::Failed => true,
         };
         let failed = || io::Error::other("the snapshot that covers the entries was not stored");
         match covered.wait_for(is_decided).await.map(|covered| *covered) {
-            Ok(Covered::UpTo(_)) => Ok(()),
-            Ok(Covered::Failed) | Err(_) => Err(failed()),
+            Ok(SnapshotCoverage::UpTo(_)) => Ok(()),
+            Ok(SnapshotCoverage::Failed) | Err(_) => Err(failed()),
         }
     }
 
     /// The log for readers outside of Raft.
-    pub(crate) fn shared(&self) -> SharedLog {
+    pub(crate) fn shared(&self) -> SharedRaftLog {
         Arc::clone(&self.log)
     }
 
-    async fn submit(&self, operation: Operation) -> io::Result<()> {
+    async fn submit(&self, operation: StoreOperation) -> io::Result<()> {
         let (done, finished) = oneshot::channel();
         self.store.submit(operation, report(done));
         let died = |_| Err(io::Error::other("the store's writer thread has died"));
@@ -86,15 +86,15 @@ impl LogStore {
     }
 }
 
-fn report(done: oneshot::Sender<io::Result<()>>) -> Done {
+fn report(done: oneshot::Sender<io::Result<()>>) -> StoreCallback {
     Box::new(move |result| {
         // The caller may have been cancelled; the operation stands all the same.
         let _asker_is_there = done.send(result).is_ok();
     })
 }
 
-impl RaftLogStorage<TypeConfig> for LogStore {
-    type LogReader = LogReader;
+impl RaftLogStorage<TypeConfig> for RaftLogStore {
+    type LogReader = QuorumLogReader;
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
         let log = self.log.read();
@@ -104,12 +104,12 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         })
     }
 
-    async fn get_log_reader(&mut self) -> LogReader {
-        LogReader(self.shared())
+    async fn get_log_reader(&mut self) -> QuorumLogReader {
+        QuorumLogReader(self.shared())
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
-        let saved = self.submit(Operation::SaveVote(*vote)).await;
+        let saved = self.submit(StoreOperation::SaveVote(*vote)).await;
         saved.map_err(|e| StorageIOError::write_vote(&e))?;
         self.vote = Some(*vote);
         Ok(())
@@ -121,9 +121,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         self.committed = committed;
-        let ignore: Done = Box::new(|_lost_hint_only_slows_the_next_start| {});
+        let ignore: StoreCallback = Box::new(|_lost_hint_only_slows_the_next_start| {});
         self.store
-            .submit(Operation::SaveCommitted(committed), ignore);
+            .submit(StoreOperation::SaveCommitted(committed), ignore);
         Ok(())
     }
 
@@ -147,8 +147,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 log.append(entry.clone());
             }
         }
-        let done: Done = Box::new(move |result| callback.log_io_completed(result));
-        self.store.submit(Operation::Append(entries), done);
+        let done: StoreCallback = Box::new(move |result| callback.log_io_completed(result));
+        self.store.submit(StoreOperation::Append(entries), done);
         Ok(())
     }
 
@@ -158,7 +158,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             log.truncate(log_id.index);
             log.last_log_id()
         };
-        let operation = Operation::Truncate {
+        let operation = StoreOperation::Truncate {
             from: log_id.index,
             last_log_id,
         };
@@ -170,12 +170,12 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let covered = self.until_covered(log_id.index).await;
         covered.map_err(|e| StorageIOError::write_logs(&e))?;
         self.log.write().purge(log_id);
-        let purged = self.submit(Operation::PurgeUpTo(log_id)).await;
+        let purged = self.submit(StoreOperation::PurgeUpTo(log_id)).await;
         Ok(purged.map_err(|e| StorageIOError::write_logs(&e))?)
     }
 }
 
-impl RaftLogReader<TypeConfig> for LogStore {
+impl RaftLogReader<TypeConfig> for RaftLogStore {
     async fn try_get_log_entries<R>(&mut self, range: R) -> Result<Vec<Entry>, StorageError>
     where
         R: RangeBounds<u64> + Clone + Debug + OptionalSend,
@@ -186,9 +186,9 @@ impl RaftLogReader<TypeConfig> for LogStore {
 
 /// Reads for replication to one follower.
 #[derive(Debug, Clone)]
-pub(crate) struct LogReader(SharedLog);
+pub(crate) struct QuorumLogReader(SharedRaftLog);
 
-impl RaftLogReader<TypeConfig> for LogReader {
+impl RaftLogReader<TypeConfig> for QuorumLogReader {
     async fn try_get_log_entries<R>(&mut self, range: R) -> Result<Vec<Entry>, StorageError>
     where
         R: RangeBounds<u64> + Clone + Debug + OptionalSend,
@@ -205,7 +205,7 @@ impl RaftLogReader<TypeConfig> for LogReader {
     }
 }
 
-fn read(log: &SharedLog, range: &impl RangeBounds<u64>, bytes_max: usize) -> Vec<Entry> {
+fn read(log: &SharedRaftLog, range: &impl RangeBounds<u64>, bytes_max: usize) -> Vec<Entry> {
     let from = match range.start_bound() {
         Bound::Included(index) => *index,
         Bound::Excluded(index) => index + 1,

@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-use super::durable::Recovered;
+use super::durable::RecoveredStore;
 use super::raft_types::{Entry, LogId, effective_records, size_bytes};
 
 /// Consecutive entries. Shared behind a short lock between Raft, which writes, and readers.
@@ -22,7 +22,7 @@ pub(crate) struct MemoryLog {
 }
 
 impl MemoryLog {
-    pub(crate) fn of(recovered: &Recovered) -> Self {
+    pub(crate) fn of(recovered: &RecoveredStore) -> Self {
         Self {
             purged: recovered.purged,
             entries: recovered.entries.iter().cloned().collect(),

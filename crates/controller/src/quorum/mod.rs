@@ -18,6 +18,7 @@
 //! - an entry that stands in another place than it was decided for has no effect on any node (M2).
 
 pub(crate) mod adoption;
+mod append_counters;
 mod change;
 #[cfg(test)]
 mod change_tests;
@@ -28,7 +29,6 @@ mod cut_tests;
 mod durable;
 mod election;
 mod errors;
-mod exchanged;
 mod follow;
 mod followers;
 mod introduce;
@@ -48,7 +48,7 @@ mod node;
 #[cfg(test)]
 mod node_tests;
 mod peers;
-mod published;
+mod published_metadata;
 mod raft_types;
 mod receive;
 mod records;
@@ -69,17 +69,19 @@ pub(crate) mod testing;
 mod view;
 mod wire;
 
-pub(crate) use change::ChangeError;
+pub(crate) use change::MembershipChangeError;
 pub use config::MissingStore;
-pub(crate) use config::{BEAT_INTERVAL, Joining, QuorumConfig, SnapshotPolicy, Timing, Voter};
+pub(crate) use config::{
+    AutoJoinPolicy, BEAT_INTERVAL, QuorumConfig, QuorumTiming, SnapshotPolicy, VoterConfig,
+};
 #[cfg(test)]
 pub(crate) use durable::MemoryStore;
-pub(crate) use durable::{FileStore, Identity, OpenError};
-pub(crate) use errors::{QuorumError, StopReason};
+pub(crate) use durable::{FileStore, OpenStoreError, VoterIdentity};
+pub(crate) use errors::{QuorumError, QuorumStopReason};
 pub use introduce::ForeignController;
 pub(crate) use leadership::LeadershipWatch;
-pub(crate) use node::{MemberState, ProposeError, Quorum};
-pub(crate) use published::{Published, TailPiece};
+pub(crate) use node::{MemberState, ProposeError, QuorumNode};
+pub(crate) use published_metadata::{PublishedMetadata, TailPiece};
 pub(crate) use raft_types::VoterNode;
-pub(crate) use restore::{found_anew, stored_image};
-pub(crate) use view::View;
+pub(crate) use restore::{recreate_quorum, stored_image};
+pub(crate) use view::QuorumNodeView;

@@ -25,17 +25,17 @@ use tokio::time::Instant;
 use tonic::{Code, Request, Status};
 use types::DirectoryId;
 
+use super::append_counters::AppendCounters;
 use super::durable::StoredSnapshot;
-use super::exchanged::Exchanged;
-use super::followers::Followers;
-use super::log_store::{READ_BYTES_MAX, SharedLog};
-use super::peers::{Lane, Peers};
-use super::published::CurrentSnapshot;
+use super::followers::FollowerContacts;
+use super::log_store::{READ_BYTES_MAX, SharedRaftLog};
+use super::peers::{QuorumChannelKind, QuorumPeers};
+use super::published_metadata::CurrentSnapshot;
 use super::raft_types::{LogId, SnapshotMeta, TypeConfig, Vote, VoterNode};
-use super::runtime::PATIENCE;
-use super::tasks::Tasks;
+use super::runtime::RPC_TIMEOUT_MIN;
+use super::tasks::QuorumTasks;
 use super::wire::{
-    WireError, entry_to_wire, log_id_to_wire, optional_log_id, required_vote,
+    QuorumDecodeError, entry_to_wire, log_id_to_wire, optional_log_id, required_vote,
     snapshot_meta_to_wire, vote_from_wire, vote_to_wire,
 };
 
@@ -52,23 +52,23 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Makes the clients of openraft.
 #[derive(Debug, Clone)]
-pub(crate) struct Network {
-    pub(crate) peers: Peers,
-    pub(crate) followers: Followers,
-    pub(crate) exchanged: Arc<Exchanged>,
-    pub(crate) log: SharedLog,
+pub(crate) struct QuorumNetwork {
+    pub(crate) peers: QuorumPeers,
+    pub(crate) followers: FollowerContacts,
+    pub(crate) exchanged: Arc<AppendCounters>,
+    pub(crate) log: SharedRaftLog,
     pub(crate) snapshot: CurrentSnapshot,
-    pub(crate) tasks: Tasks,
+    pub(crate) tasks: QuorumTasks,
     /// Whether the cluster has its first voters on record: then a peer whose disk is not on record is
     /// no peer yet.
     pub(crate) is_founded: watch::Receiver<bool>,
 }
 
-impl RaftNetworkFactory<TypeConfig> for Network {
-    type Network = Peer;
+impl RaftNetworkFactory<TypeConfig> for QuorumNetwork {
+    type Network = VoterClient;
 
-    async fn new_client(&mut self, target: u64, node: &VoterNode) -> Peer {
-        Peer {
+    async fn new_client(&mut self, target: u64, node: &VoterNode) -> VoterClient {
+        VoterClient {
             target,
             node: node.clone(),
             own: self.clone(),
@@ -78,13 +78,13 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
 /// One other voter.
 #[derive(Debug, Clone)]
-pub(crate) struct Peer {
+pub(crate) struct VoterClient {
     target: u64,
     node: VoterNode,
-    own: Network,
+    own: QuorumNetwork,
 }
 
-impl Peer {
+impl VoterClient {
     /// Entries stored by a disk that is not on record would count towards a majority, and it
     /// would go unnoticed if that disk were wiped.
     fn off_record(&self) -> Option<Unreachable> {
@@ -112,10 +112,10 @@ impl Peer {
             entries: rpc.entries.iter().map(entry_to_wire).collect(),
         });
         request.set_timeout(timeout);
-        let mut client = self
-            .own
-            .peers
-            .client(self.target, &self.node.address, Lane::Log);
+        let mut client =
+            self.own
+                .peers
+                .client(self.target, &self.node.address, QuorumChannelKind::Log);
         let exchanged = &self.own.exchanged;
         exchanged.requests_sent.increment();
         exchanged
@@ -177,7 +177,7 @@ impl Peer {
                 entries,
                 leader_commit: None,
             };
-            let reply = append_result(self.append(request, PATIENCE).await?);
+            let reply = append_result(self.append(request, RPC_TIMEOUT_MIN).await?);
             match reply.map_err(|error| Status::internal(error.to_string()))? {
                 AppendEntriesResponse::Success if last >= Some(upto) => return Ok(()),
                 AppendEntriesResponse::Success => before = last,
@@ -223,10 +223,11 @@ impl Peer {
         let head = std::iter::once(wire::snapshot_part::Part::Head(head));
         let parts = head.chain(Pieces(data).map(wire::snapshot_part::Part::Data));
         let parts = parts.map(|part| wire::SnapshotPart { part: Some(part) });
-        let mut client = self
-            .own
-            .peers
-            .client(self.target, &self.node.address, Lane::Snapshots);
+        let mut client = self.own.peers.client(
+            self.target,
+            &self.node.address,
+            QuorumChannelKind::Snapshots,
+        );
         let reply = client.install_snapshot(tokio_stream::iter(parts)).await?;
         required_vote(reply.into_inner().vote).map_err(|e| Status::internal(e.to_string()))
     }
@@ -244,7 +245,7 @@ impl Iterator for Pieces {
     }
 }
 
-impl RaftNetwork<TypeConfig> for Peer {
+impl RaftNetwork<TypeConfig> for VoterClient {
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
@@ -257,7 +258,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         let (vote, before) = (rpc.vote, rpc.prev_log_id);
         let sent_upto = rpc.entries.last().map(|e| e.log_id).or(before);
         let was_everything = sent_upto >= self.last_log_id();
-        let timeout = option.hard_ttl().max(PATIENCE);
+        let timeout = option.hard_ttl().max(RPC_TIMEOUT_MIN);
         let reply = self.append(rpc, timeout).await;
         let result = append_result(reply.map_err(failure)?).map_err(malformed)?;
         let (followers, term) = (&self.own.followers, vote.leader_id.term);
@@ -329,10 +330,10 @@ impl RaftNetwork<TypeConfig> for Peer {
             vote: Some(vote_to_wire(&rpc.vote)),
             last_log_id: rpc.last_log_id.as_ref().map(log_id_to_wire),
         };
-        let mut client = self
-            .own
-            .peers
-            .client(self.target, &self.node.address, Lane::Log);
+        let mut client =
+            self.own
+                .peers
+                .client(self.target, &self.node.address, QuorumChannelKind::Log);
         let reply = client.vote(bounded(request, &option)).await;
         let reply = reply.map_err(failure)?.into_inner();
         Ok(VoteResponse {
@@ -352,22 +353,24 @@ impl RaftNetwork<TypeConfig> for Peer {
 
 fn append_result(
     reply: wire::AppendEntriesResponse,
-) -> std::result::Result<AppendEntriesResponse<u64>, WireError> {
+) -> std::result::Result<AppendEntriesResponse<u64>, QuorumDecodeError> {
     use wire::append_entries_response::Result as Answer;
-    Ok(match reply.result.ok_or(WireError::Missing("result"))? {
-        Answer::Success(_) => AppendEntriesResponse::Success,
-        Answer::Conflict(_) => AppendEntriesResponse::Conflict,
-        Answer::PartialSuccess(partial) => {
-            AppendEntriesResponse::PartialSuccess(optional_log_id(partial.upto)?)
-        }
-        Answer::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote_from_wire(vote)?),
-    })
+    Ok(
+        match reply.result.ok_or(QuorumDecodeError::Missing("result"))? {
+            Answer::Success(_) => AppendEntriesResponse::Success,
+            Answer::Conflict(_) => AppendEntriesResponse::Conflict,
+            Answer::PartialSuccess(partial) => {
+                AppendEntriesResponse::PartialSuccess(optional_log_id(partial.upto)?)
+            }
+            Answer::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote_from_wire(vote)?),
+        },
+    )
 }
 
 /// openraft's own timeouts are too short for a slow disk: see [`super::runtime`].
 fn bounded<T>(message: T, option: &RPCOption) -> Request<T> {
     let mut request = Request::new(message);
-    request.set_timeout(option.hard_ttl().max(PATIENCE));
+    request.set_timeout(option.hard_ttl().max(RPC_TIMEOUT_MIN));
     request
 }
 
@@ -390,6 +393,6 @@ fn streaming(
     }
 }
 
-fn malformed<E: StdError>(error: WireError) -> RPCError<u64, VoterNode, E> {
+fn malformed<E: StdError>(error: QuorumDecodeError) -> RPCError<u64, VoterNode, E> {
     RPCError::Network(NetworkError::new(&AnyError::error(error)))
 }

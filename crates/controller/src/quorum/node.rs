@@ -12,30 +12,32 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use types::{DirectoryId, NodeId};
 
-use super::change::{self, ChangeError};
+use super::append_counters::AppendCounters;
+use super::change::{self, MembershipChangeError};
 use super::config::QuorumConfig;
-use super::contact::Contact;
-use super::durable::{DurableStore, OpenError, Recovered};
-use super::errors::{QuorumError, StopReason};
-use super::exchanged::Exchanged;
-use super::followers::Followers;
+use super::contact::LeaderContact;
+use super::durable::{DurableStore, OpenStoreError, RecoveredStore};
+use super::errors::{QuorumError, QuorumStopReason};
+use super::followers::FollowerContacts;
 use super::introduce::{self, ForeignController};
 use super::lead;
-use super::leadership::{Leadership, LeadershipWatch, leadership};
-use super::local::{ChangeLock, Local, NOBODY, Pulse, Standing, Step, Uptime};
-use super::log_store::LogStore;
-use super::network::Network;
-use super::peers::Peers;
-use super::published::{KnownClusterId, Published};
-use super::raft_types::{Decision, Outcome, Raft, VoterNode, node_id, raft_id};
-use super::records::{self, RecordError};
+use super::leadership::{LeadershipWatch, QuorumLeadership, leadership};
+use super::local::{
+    ChangeLock, LocalQuorumNode, NOBODY, NodeUptime, ProbationStage, RaftTaskPulse, VoterProbation,
+};
+use super::log_store::RaftLogStore;
+use super::network::QuorumNetwork;
+use super::peers::QuorumPeers;
+use super::published_metadata::{KnownClusterId, PublishedMetadata};
+use super::raft_types::{ApplyOutcome, ProposedRecords, Raft, VoterNode, node_id, raft_id};
+use super::records::{self, RecordVoterDisksError};
 use super::service::QuorumService;
 use super::start::{
     forget_reign, found, is_pristine, join, make_snapshots, open_store, raft_failed, stored_voters,
 };
-use super::state_machine::{Backlog, StateMachine};
-use super::tasks::Tasks;
-use super::view::View;
+use super::state_machine::{MetadataStateMachine, SnapshotBacklog};
+use super::tasks::QuorumTasks;
+use super::view::QuorumNodeView;
 use super::{election, follow};
 use crate::decide::QuorumMember;
 
@@ -43,15 +45,15 @@ use crate::decide::QuorumMember;
 const HAND_OVER_MAX: Duration = Duration::from_secs(1);
 
 /// A running node. Shared by everybody who proposes, reads or serves.
-pub(crate) struct Quorum {
-    local: Local,
+pub(crate) struct QuorumNode {
+    local: LocalQuorumNode,
     store: Arc<dyn DurableStore>,
-    published: Published,
+    published: PublishedMetadata,
     config: QuorumConfig,
     /// The voters that the store had at the start.
     stored_voters: Vec<NodeId>,
     /// Why this node must not go on.
-    stop_reason: watch::Sender<Option<StopReason>>,
+    stop_reason: watch::Sender<Option<QuorumStopReason>>,
 }
 
 /// Why a proposal has no effect, or may have none.
@@ -83,7 +85,7 @@ pub(crate) struct MemberState {
     pub(crate) caught_up_ago: Option<Duration>,
 }
 
-impl Quorum {
+impl QuorumNode {
     /// Opens the store, or makes one if that is allowed, and takes part in the quorum.
     ///
     /// # Errors
@@ -98,7 +100,7 @@ impl Quorum {
     /// Takes part in the quorum with an open store.
     pub(crate) async fn start_on(
         store: Arc<dyn DurableStore>,
-        mut recovered: Recovered,
+        mut recovered: RecoveredStore,
         config: QuorumConfig,
     ) -> Result<Self, QuorumError> {
         let raft_config = config.to_openraft();
@@ -109,29 +111,30 @@ impl Quorum {
         }
         let stored_voters = stored_voters(&recovered);
         let step = match is_pristine {
-            true if config.may_found() && !config.is_alone() => Step::OnProbation,
-            false if stored_voters != [config.identity.node_id] => Step::Returning,
-            true | false => Step::Votes,
+            true if config.may_found() && !config.is_alone() => ProbationStage::OnProbation,
+            false if stored_voters != [config.identity.node_id] => ProbationStage::Returning,
+            true | false => ProbationStage::Votes,
         };
         let former_reign = match step {
-            Step::Returning => forget_reign(&mut recovered, id),
-            Step::OnProbation | Step::Votes => None,
+            ProbationStage::Returning => forget_reign(&mut recovered, id),
+            ProbationStage::OnProbation | ProbationStage::Votes => None,
         };
-        let mut log_store = LogStore::new(&recovered, Arc::clone(&store));
+        let mut log_store = RaftLogStore::new(&recovered, Arc::clone(&store));
         let log = log_store.shared();
-        let state_machine = StateMachine::new(&recovered, Arc::clone(&store), Arc::clone(&log));
-        let state_machine = state_machine.map_err(OpenError::Unreadable)?;
+        let state_machine =
+            MetadataStateMachine::new(&recovered, Arc::clone(&store), Arc::clone(&log));
+        let state_machine = state_machine.map_err(OpenStoreError::Unreadable)?;
         log_store.purge_only_covered(state_machine.covered());
         let (published, backlog) = (state_machine.published(), state_machine.backlog());
         let cluster_id = KnownClusterId {
             formatted: config.cluster_id.clone(),
             published: published.clone(),
         };
-        let peers = Peers::new(&config, cluster_id.clone());
-        let (followers, is_founded) = (Followers::default(), watch::Sender::new(false));
-        let tasks = Tasks::default();
-        let exchanged = Arc::<Exchanged>::default();
-        let network = Network {
+        let peers = QuorumPeers::new(&config, cluster_id.clone());
+        let (followers, is_founded) = (FollowerContacts::default(), watch::Sender::new(false));
+        let tasks = QuorumTasks::default();
+        let exchanged = Arc::<AppendCounters>::default();
+        let network = QuorumNetwork {
             exchanged: Arc::clone(&exchanged),
             peers: peers.clone(),
             followers: followers.clone(),
@@ -141,19 +144,19 @@ impl Quorum {
             is_founded: is_founded.subscribe(),
         };
         let raft = Raft::new(id, Arc::new(raft_config), network, log_store, state_machine).await;
-        let local = Local {
+        let local = LocalQuorumNode {
             raft: raft.map_err(|e| QuorumError::Raft(e.to_string()))?,
             log,
             identity: config.identity.clone(),
             timing: config.timing,
             beats_since: Instant::now(),
-            uptime: Uptime::start(),
+            uptime: NodeUptime::start(),
             cluster_id,
-            contact: Contact::new(),
-            standing: Standing::new(step),
+            contact: LeaderContact::new(),
+            probation: VoterProbation::new(step),
             former_reign,
             followers,
-            pulse: Pulse::new(),
+            pulse: RaftTaskPulse::new(),
             peers,
             exchanged,
             changes: ChangeLock::new(),
@@ -203,7 +206,7 @@ impl Quorum {
             .spawn(records::keep_records(local(), is_founded));
     }
 
-    fn spawn_snapshots(&self, backlog: Arc<Backlog>) {
+    fn spawn_snapshots(&self, backlog: Arc<SnapshotBacklog>) {
         let (raft, offset) = (self.local.raft.clone(), self.published.offset());
         let policy = self.config.snapshots;
         self.local
@@ -212,7 +215,7 @@ impl Quorum {
     }
 
     /// What is committed and applied here.
-    pub(crate) const fn published(&self) -> &Published {
+    pub(crate) const fn published(&self) -> &PublishedMetadata {
         &self.published
     }
 
@@ -243,16 +246,16 @@ impl Quorum {
     }
 
     /// Who leads.
-    pub(crate) fn leadership(&self) -> Leadership {
+    pub(crate) fn leadership(&self) -> QuorumLeadership {
         leadership(&self.local.raft.server_metrics().borrow())
     }
 
     /// How this node sees the quorum.
-    pub(crate) fn view(&self) -> View {
-        View::of(&self.local)
+    pub(crate) fn view(&self) -> QuorumNodeView {
+        QuorumNodeView::of(&self.local)
     }
 
-    pub(crate) fn exchanged(&self) -> &Exchanged {
+    pub(crate) fn exchanged(&self) -> &AppendCounters {
         &self.local.exchanged
     }
 
@@ -308,15 +311,15 @@ impl Quorum {
         offset: MetadataOffset,
         records: Bytes,
     ) -> Result<(), ProposeError> {
-        let decision = Decision {
+        let decision = ProposedRecords {
             index: u64::try_from(offset).unwrap_or(0),
             term,
             records,
         };
         match self.local.raft.client_write(decision).await {
             Ok(written) => match written.data {
-                Outcome::Applied => Ok(()),
-                Outcome::Void => Err(ProposeError::Void),
+                ApplyOutcome::Applied => Ok(()),
+                ApplyOutcome::Void => Err(ProposeError::Void),
             },
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
                 Err(ProposeError::NotLeader)
@@ -346,15 +349,17 @@ impl Quorum {
         }
         let recorded = records::record_disks(&self.local).await;
         recorded.map_err(|error| match error {
-            RecordError::NotLeader | RecordError::Busy => ProposeError::NotLeader,
-            RecordError::Stopped(error) => ProposeError::Stopped(error),
+            RecordVoterDisksError::NotLeader | RecordVoterDisksError::Busy => {
+                ProposeError::NotLeader
+            }
+            RecordVoterDisksError::Stopped(error) => ProposeError::Stopped(error),
         })
     }
 
     /// Makes a voter of a controller, once it has the log.
     ///
     /// # Errors
-    /// See [`ChangeError`].
+    /// See [`MembershipChangeError`].
     ///
     /// # Cancel safety
     /// A change that was begun may be committed.
@@ -363,14 +368,14 @@ impl Quorum {
         id: NodeId,
         node: VoterNode,
         deadline: Instant,
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), MembershipChangeError> {
         change::add_voter(&self.local, id, node, deadline).await
     }
 
     /// Takes a voter's vote.
     ///
     /// # Errors
-    /// See [`ChangeError`].
+    /// See [`MembershipChangeError`].
     ///
     /// # Cancel safety
     /// A change that was begun may be committed.
@@ -379,14 +384,14 @@ impl Quorum {
         id: NodeId,
         directory_id: DirectoryId,
         deadline: Instant,
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), MembershipChangeError> {
         change::remove_voter(&self.local, id, directory_id, deadline).await
     }
 
     /// Forgets a controller without a vote.
     ///
     /// # Errors
-    /// See [`ChangeError`].
+    /// See [`MembershipChangeError`].
     ///
     /// # Cancel safety
     /// A change that was begun may be committed.
@@ -394,14 +399,14 @@ impl Quorum {
         &self,
         id: NodeId,
         deadline: Instant,
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), MembershipChangeError> {
         change::forget_observer(&self.local, id, deadline).await
     }
 
     /// Whether no other node can have been elected by now: a majority has heard of this leader so lately
     /// that it refuses to vote for another one. Sends nothing; says no if in doubt.
-    pub(crate) fn surely_leads(&self) -> bool {
-        let Local { followers, .. } = &self.local;
+    pub(crate) fn has_leader_lease(&self) -> bool {
+        let LocalQuorumNode { followers, .. } = &self.local;
         // The rest is for what differs between the clocks.
         let within = self.local.timing.election_timeout_min * 4 / 5;
         let now = self.local.uptime.now();
@@ -411,7 +416,7 @@ impl Quorum {
             && followers.has_proof(&self.local.membership(), self.local.id(), since)
     }
 
-    /// Waits until openraft's task has turned, or has stopped, which [`Quorum::failed`] reports.
+    /// Waits until openraft's task has turned, or has stopped, which [`QuorumNode::failed`] reports.
     pub(crate) async fn core_turns(&self) {
         while let Ok(false) = self.local.core_responds().await {}
     }
@@ -424,7 +429,7 @@ impl Quorum {
     /// Lets another voter lead, if this node does, and waits a moment until one is known. Does nothing
     /// while the others could not elect one.
     pub(crate) async fn hand_over(&self) {
-        let Local { followers, .. } = &self.local;
+        let LocalQuorumNode { followers, .. } = &self.local;
         let within = self.local.timing.election_timeout_max;
         let can_go_on = followers.has_majority(&self.local.membership(), NOBODY, within);
         if !self.leadership().is_self || !can_go_on {
@@ -499,7 +504,7 @@ impl Quorum {
     }
 
     /// Resolves when the node cannot go on, with the reason. Never after an orderly shutdown.
-    pub(crate) fn failed(&self) -> impl Future<Output = StopReason> + Send + 'static {
+    pub(crate) fn failed(&self) -> impl Future<Output = QuorumStopReason> + Send + 'static {
         let (reports, last) = (self.local.metrics(), self.local.raft.metrics());
         let raft_failed = raft_failed(reports, last, self.local.tasks.clone());
         let panicked = self.local.tasks.panicked();
@@ -507,9 +512,9 @@ impl Quorum {
         async move {
             tokio::select! {
                 reason = raft_failed => reason,
-                message = panicked => StopReason::Raft(format!("a task of the quorum panicked: {message}")),
+                message = panicked => QuorumStopReason::Raft(format!("a task of the quorum panicked: {message}")),
                 Ok(reason) = stop_reason.wait_for(Option::is_some) => {
-                    reason.clone().unwrap_or_else(|| StopReason::Raft(String::new()))
+                    reason.clone().unwrap_or_else(|| QuorumStopReason::Raft(String::new()))
                 }
             }
         }
@@ -525,7 +530,7 @@ impl Quorum {
     }
 
     #[cfg(any(test, feature = "simulation"))]
-    pub(super) const fn local(&self) -> &Local {
+    pub(super) const fn local(&self) -> &LocalQuorumNode {
         &self.local
     }
 

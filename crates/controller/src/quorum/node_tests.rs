@@ -5,43 +5,43 @@ use std::time::Duration;
 
 use ::types::{NodeId, TopicId, Uuid};
 use metadata::{MetadataRecord, v1};
-use rpc::transport::{Connector, Incoming, TransportConfig, in_process, serve};
+use rpc::transport::{IncomingConnections, PeerConnector, TransportConfig, in_process, serve};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::durable::MemoryStore;
 use super::testing::{directory_id, identity};
 use super::*;
-use crate::quorum::leadership::Leadership;
+use crate::quorum::leadership::QuorumLeadership;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-fn config(id: i32, voters: Vec<Voter>) -> QuorumConfig {
+fn config(id: i32, voters: Vec<VoterConfig>) -> QuorumConfig {
     QuorumConfig {
         identity: identity(id),
         dir: "unused".into(),
         missing_store: MissingStore::Format,
         own_address: format!("c{id}:9093"),
         listener_name: "CONTROLLER".to_owned(),
-        joining: Joining::Never,
+        joining: AutoJoinPolicy::Never,
         voters,
         names_voters: true,
         may_create_cluster: true,
         observed: Vec::new(),
         cluster_id: None,
-        timing: Timing::default(),
+        timing: QuorumTiming::default(),
         snapshots: SnapshotPolicy {
             entries_kept: 0,
             purge_batch: 1,
             ..SnapshotPolicy::default()
         },
-        dialler: rpc::transport::Dialler::default(),
+        dialler: rpc::transport::NodeDialler::default(),
         transport: TransportConfig::default(),
     }
 }
 
-fn voter(id: i32, connector: Connector) -> Voter {
-    Voter {
+fn voter(id: i32, connector: PeerConnector) -> VoterConfig {
+    VoterConfig {
         node_id: NodeId(id),
         node: VoterNode {
             address: format!("c{id}:9093"),
@@ -52,27 +52,27 @@ fn voter(id: i32, connector: Connector) -> Voter {
 }
 
 pub(super) fn alone() -> QuorumConfig {
-    config(1, vec![voter(1, Connector::tcp("c1:9093"))])
+    config(1, vec![voter(1, PeerConnector::tcp("c1:9093"))])
 }
 
-pub(super) async fn start(store: &Arc<MemoryStore>, config: QuorumConfig) -> Quorum {
+pub(super) async fn start(store: &Arc<MemoryStore>, config: QuorumConfig) -> QuorumNode {
     let recovered = store.recover();
-    let started = Quorum::start_on(Arc::<MemoryStore>::clone(store), recovered, config);
+    let started = QuorumNode::start_on(Arc::<MemoryStore>::clone(store), recovered, config);
     started.await.expect("an intact store")
 }
 
-async fn leader_term(quorum: &Quorum) -> u64 {
+async fn leader_term(quorum: &QuorumNode) -> u64 {
     let mut watch = quorum.watch_leadership();
     let leads = async {
         loop {
-            let Leadership { term, is_self, .. } = watch.current();
+            let QuorumLeadership { term, is_self, .. } = watch.current();
             if is_self {
                 return term;
             }
             watch.changed().await;
         }
     };
-    timeout(PATIENCE, leads).await.expect("an election in time")
+    timeout(TIMEOUT, leads).await.expect("an election in time")
 }
 
 fn topic(n: u8) -> MetadataRecord {
@@ -88,7 +88,7 @@ fn topic_id(n: u8) -> TopicId {
     TopicId(Uuid::from_bytes([n; 16]))
 }
 
-async fn propose(quorum: &Quorum, record: MetadataRecord) -> Result<(), ProposeError> {
+async fn propose(quorum: &QuorumNode, record: MetadataRecord) -> Result<(), ProposeError> {
     let term = quorum.leadership().term;
     let records = rpc::batch::encode(vec![record]);
     quorum.propose(term, quorum.next_offset(), records).await
@@ -151,7 +151,7 @@ async fn the_tail_goes_on_from_one_snapshot_for_all_readers_when_the_log_is_purg
     let next = quorum.next_offset();
     assert_eq!(i64::try_from(all.len()), Ok(next));
 
-    timeout(PATIENCE, quorum.make_snapshot())
+    timeout(TIMEOUT, quorum.make_snapshot())
         .await
         .expect("a snapshot in time");
     let [first, second] = [0, 1].map(|from| match quorum.published().tail(from, usize::MAX) {
@@ -174,13 +174,14 @@ async fn the_tail_goes_on_from_one_snapshot_for_all_readers_when_the_log_is_purg
 }
 
 struct Trio {
-    quorums: Vec<Quorum>,
+    quorums: Vec<QuorumNode>,
     servers: Vec<JoinHandle<()>>,
 }
 
 impl Trio {
     async fn start() -> Self {
-        let pipes: Vec<(Connector, Incoming)> = (0..3).map(|_| in_process()).collect();
+        let pipes: Vec<(PeerConnector, IncomingConnections)> =
+            (0..3).map(|_| in_process()).collect();
         let (connectors, incomings): (Vec<_>, Vec<_>) = pipes.into_iter().unzip();
         let voters = || {
             let ids = 1..;
@@ -213,7 +214,7 @@ impl Trio {
     }
 
     /// The leader among those that run.
-    async fn leader(&self) -> &Quorum {
+    async fn leader(&self) -> &QuorumNode {
         let elections = self.quorums.iter().map(|q| Box::pin(leader_term(q)));
         let (_, index, _) = futures_util::future::select_all(elections).await;
         &self.quorums[index]
@@ -221,7 +222,7 @@ impl Trio {
 
     /// Commits a topic with the leader. Founders may all stand for election at once, so the first
     /// leader need not be the one that stays.
-    async fn commit(&self, n: u8) -> &Quorum {
+    async fn commit(&self, n: u8) -> &QuorumNode {
         let commit = async {
             loop {
                 let leader = self.leader().await;
@@ -238,7 +239,7 @@ impl Trio {
                 }
             }
         };
-        timeout(PATIENCE, commit)
+        timeout(TIMEOUT, commit)
             .await
             .expect("a stable leader in time")
     }
@@ -253,10 +254,10 @@ impl Trio {
     }
 }
 
-async fn reaches(quorum: &Quorum, offset: i64) {
+async fn reaches(quorum: &QuorumNode, offset: i64) {
     let mut applied = quorum.published().offset();
     let reached = applied.wait_for(|o| *o >= offset);
-    timeout(PATIENCE, reached)
+    timeout(TIMEOUT, reached)
         .await
         .expect("replicated in time")
         .expect("a running node");

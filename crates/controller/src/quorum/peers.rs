@@ -7,12 +7,12 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rpc::proto::quorum::v1 as wire;
 use rpc::proto::quorum::v1::quorum_client::QuorumClient;
-use rpc::transport::{Connector, Dialler, TransportConfig, protocol};
+use rpc::transport::{NodeDialler, PeerConnector, TransportConfig, protocol};
 use tonic::transport::Channel;
 use types::{DirectoryId, NodeId};
 
 use super::config::QuorumConfig;
-use super::published::KnownClusterId;
+use super::published_metadata::KnownClusterId;
 use super::raft_types::{VoterNode, node_id};
 
 /// Ways remembered at most. More only means dialling anew.
@@ -21,7 +21,7 @@ const WAYS_MAX: usize = 64;
 /// What goes between two nodes, each kind on a connection of its own, so that a snapshot never stands
 /// in front of an entry, nor an entry in front of a sign of life.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Lane {
+pub(crate) enum QuorumChannelKind {
     /// Votes and entries.
     Log,
     /// Signs of life, and questions that no disk takes part in.
@@ -33,7 +33,7 @@ pub(crate) enum Lane {
 /// Cheap to clone; all clones share their connections. The lock guards a small map and is never held
 /// across a wait.
 #[derive(Debug, Clone)]
-pub(crate) struct Peers(Arc<Inner>);
+pub(crate) struct QuorumPeers(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
@@ -41,8 +41,8 @@ struct Inner {
     cluster_id: KnownClusterId,
     /// Ways to the voters that the configuration names. Others are dialled by the address that the
     /// membership holds.
-    connectors: BTreeMap<NodeId, Connector>,
-    dialler: Dialler,
+    connectors: BTreeMap<NodeId, PeerConnector>,
+    dialler: NodeDialler,
     transport: TransportConfig,
     ways: Mutex<BTreeMap<u64, Way>>,
 }
@@ -50,10 +50,10 @@ struct Inner {
 #[derive(Debug)]
 struct Way {
     address: String,
-    lanes: [Channel; 3],
+    channels: [Channel; 3],
 }
 
-impl Peers {
+impl QuorumPeers {
     pub(crate) fn new(config: &QuorumConfig, cluster_id: KnownClusterId) -> Self {
         let named = config.voters.iter().filter(|_| config.names_voters);
         let connectors = named.map(|voter| (voter.node_id, voter.connector.clone()));
@@ -68,7 +68,12 @@ impl Peers {
     }
 
     /// The client of one node. Dials when it is first used, and again after each break.
-    pub(crate) fn client(&self, id: u64, address: &str, lane: Lane) -> QuorumClient<Channel> {
+    pub(crate) fn client(
+        &self,
+        id: u64,
+        address: &str,
+        lane: QuorumChannelKind,
+    ) -> QuorumClient<Channel> {
         let size = self.0.transport.message_bytes_max;
         QuorumClient::new(self.channel(id, address, lane))
             .max_decoding_message_size(size)
@@ -76,13 +81,13 @@ impl Peers {
     }
 
     /// A client of the node at the address.
-    pub(crate) fn client_at(&self, connector: &Connector) -> QuorumClient<Channel> {
+    pub(crate) fn client_at(&self, connector: &PeerConnector) -> QuorumClient<Channel> {
         QuorumClient::new(connector.channel(&self.0.transport))
     }
 
     /// The way to one node. Its address on record counts, unless the configuration has it and says that it is called
     /// in another way, as with TLS: then the record is from before the operator changed that.
-    pub(crate) fn connector(&self, id: u64, address: &str) -> Connector {
+    pub(crate) fn connector(&self, id: u64, address: &str) -> PeerConnector {
         let named = self.0.connectors.get(&node_id(id));
         let counts = |named: &str| named == address || protocol(named) != protocol(address);
         let named = named.filter(|way| way.address().is_none_or(counts));
@@ -90,14 +95,14 @@ impl Peers {
     }
 
     /// The way to the address that a node has told of itself, and to no other one: it is to be put on record.
-    pub(crate) fn connector_told(&self, id: u64, address: &str) -> Connector {
+    pub(crate) fn connector_to_announced(&self, id: u64, address: &str) -> PeerConnector {
         let named = self.0.connectors.get(&node_id(id));
         let in_process = named.filter(|way| way.address().is_none());
         in_process.cloned().unwrap_or_else(|| self.to(address))
     }
 
     /// The way to an address that another node has told.
-    pub(crate) fn to(&self, address: impl Into<String>) -> Connector {
+    pub(crate) fn to(&self, address: impl Into<String>) -> PeerConnector {
         self.0.dialler.to(address)
     }
 
@@ -111,12 +116,12 @@ impl Peers {
         }
     }
 
-    /// As [`Peers::envelope`], to a member.
+    /// As [`QuorumPeers::envelope`], to a member.
     pub(crate) fn envelope_for(&self, to: u64, node: &VoterNode) -> wire::Envelope {
         self.envelope(to, node.directory_id)
     }
 
-    fn channel(&self, id: u64, address: &str, lane: Lane) -> Channel {
+    fn channel(&self, id: u64, address: &str, lane: QuorumChannelKind) -> Channel {
         let mut ways = self.0.ways.lock();
         if ways.get(&id).is_none_or(|way| way.address != address) {
             if ways.len() >= WAYS_MAX {
@@ -126,15 +131,15 @@ impl Peers {
             let channel = || connector.channel(&self.0.transport);
             let way = Way {
                 address: address.to_owned(),
-                lanes: [channel(), channel(), channel()],
+                channels: [channel(), channel(), channel()],
             };
             ways.insert(id, way);
         }
-        let lanes = &ways.get(&id).expect("it is there now").lanes;
+        let lanes = &ways.get(&id).expect("it is there now").channels;
         match lane {
-            Lane::Log => lanes[0].clone(),
-            Lane::Signs => lanes[1].clone(),
-            Lane::Snapshots => lanes[2].clone(),
+            QuorumChannelKind::Log => lanes[0].clone(),
+            QuorumChannelKind::Signs => lanes[1].clone(),
+            QuorumChannelKind::Snapshots => lanes[2].clone(),
         }
     }
 }
@@ -149,38 +154,41 @@ pub(crate) fn directory_id_to_wire(directory_id: DirectoryId) -> Bytes {
 
 #[cfg(test)]
 mod tests {
-    use super::super::config::Voter;
-    use super::super::durable::{MemoryStore, Recovered};
-    use super::super::log_store::LogStore;
+    use super::super::config::VoterConfig;
+    use super::super::durable::{MemoryStore, RecoveredStore};
+    use super::super::log_store::RaftLogStore;
     use super::super::node_tests::alone;
-    use super::super::published::Published;
+    use super::super::published_metadata::PublishedMetadata;
     use super::*;
 
     #[test]
     fn only_the_operator_knows_better_than_the_record_how_a_node_is_called() {
         let (plain, encrypted) = ("c2:9093", "SSL://c2:9093");
-        let log = LogStore::new(&Recovered::default(), Arc::new(MemoryStore::default()));
+        let log = RaftLogStore::new(&RecoveredStore::default(), Arc::new(MemoryStore::default()));
         let unknown = KnownClusterId {
             formatted: None,
-            published: Published::new(Arc::default(), log.shared(), Arc::default()),
+            published: PublishedMetadata::new(Arc::default(), log.shared(), Arc::default()),
         };
         for (names_voters, expected) in [(true, encrypted), (false, plain)] {
-            let voter = Voter {
+            let voter = VoterConfig {
                 node_id: NodeId(2),
                 node: VoterNode {
                     address: encrypted.to_owned(),
                     directory_id: DirectoryId::ZERO,
                 },
-                connector: Dialler::default().to(encrypted),
+                connector: NodeDialler::default().to(encrypted),
             };
             let config = QuorumConfig {
                 voters: vec![voter],
                 names_voters,
                 ..alone()
             };
-            let peers = Peers::new(&config, unknown.clone());
+            let peers = QuorumPeers::new(&config, unknown.clone());
             assert_eq!(peers.connector(2, plain).address(), Some(expected));
-            assert_eq!(peers.connector_told(2, plain).address(), Some(plain));
+            assert_eq!(
+                peers.connector_to_announced(2, plain).address(),
+                Some(plain)
+            );
         }
     }
 }

@@ -10,12 +10,12 @@ use types::{DirectoryId, NodeId};
 openraft::declare_raft_types!(
     /// One record batch per entry; nodes by `node.id`.
     pub(crate) TypeConfig:
-        D = Decision,
-        R = Outcome,
+        D = ProposedRecords,
+        R = ApplyOutcome,
         NodeId = u64,
         Node = VoterNode,
         SnapshotData = std::io::Cursor<Vec<u8>>,
-        AsyncRuntime = super::runtime::PatientRuntime,
+        AsyncRuntime = super::runtime::MinTimeoutRuntime,
 );
 
 pub(crate) type Raft = openraft::Raft<TypeConfig>;
@@ -41,7 +41,7 @@ pub(crate) struct VoterNode {
 
 /// Records that were decided on one state of the log and hold only there.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Decision {
+pub(crate) struct ProposedRecords {
     /// Index that the entry has to get.
     pub(crate) index: u64,
     /// Term that the entry has to get.
@@ -50,14 +50,14 @@ pub(crate) struct Decision {
     pub(crate) records: Bytes,
 }
 
-impl Decision {
+impl ProposedRecords {
     /// Whether the entry stands where it was decided for. If not, it has no effect on any node.
     pub(crate) const fn holds_at(&self, log_id: &LogId) -> bool {
         self.index == log_id.index && self.term == log_id.leader_id.term
     }
 }
 
-impl fmt::Display for Decision {
+impl fmt::Display for ProposedRecords {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} bytes for index {}", self.records.len(), self.index)
     }
@@ -65,7 +65,7 @@ impl fmt::Display for Decision {
 
 /// What became of an entry once it was applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum ApplyOutcome {
     /// Its records are in the image, or it had none.
     Applied,
     /// It stands in another place than it was decided for and has no effect.

@@ -13,23 +13,23 @@ use tonic::{Status, Streaming};
 use super::durable::SNAPSHOT_BYTES_MAX;
 use super::errors::{malformed, stopped};
 use super::raft_types::{Raft, TypeConfig, Vote};
-use super::wire::{WireError, snapshot_meta_from_wire};
+use super::wire::{QuorumDecodeError, snapshot_meta_from_wire};
 
 /// How long the sender may be silent in the middle.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// Room made before the first byte is there.
-const FIRST_ROOM_BYTES: u64 = 1 << 20;
+const INITIAL_CAPACITY_BYTES: u64 = 1 << 20;
 
 /// Takes one snapshot at a time. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Receiver {
+pub(super) struct SnapshotReceiver {
     raft: Raft,
     /// Its one permit is held while a snapshot comes in and is installed, so that memory holds one at
     /// most.
     one_at_a_time: Arc<Semaphore>,
 }
 
-impl Receiver {
+impl SnapshotReceiver {
     pub(super) fn new(raft: Raft) -> Self {
         Self {
             raft,
@@ -49,7 +49,7 @@ impl Receiver {
             Some(wire::snapshot_part::Part::Head(_)) => Err(Status::invalid_argument(format!(
                 "the snapshot exceeds the limit of {SNAPSHOT_BYTES_MAX} bytes"
             ))),
-            _ => Err(malformed(&WireError::Missing("snapshot head"))),
+            _ => Err(malformed(&QuorumDecodeError::Missing("snapshot head"))),
         }
     }
 
@@ -61,7 +61,7 @@ impl Receiver {
         head: wire::SnapshotHead,
         parts: &mut Streaming<wire::SnapshotPart>,
     ) -> Result<Vote, Status> {
-        let meta = head.meta.ok_or(WireError::Missing("snapshot meta"));
+        let meta = head.meta.ok_or(QuorumDecodeError::Missing("snapshot meta"));
         let meta = meta.and_then(snapshot_meta_from_wire);
         let meta = meta.map_err(|e| malformed(&e))?;
         let Ok(_permit) = self.one_at_a_time.try_acquire() else {
@@ -81,7 +81,7 @@ impl Receiver {
 
 /// Room grows with what has arrived, never with what was announced.
 async fn collect(bytes: u64, parts: &mut Streaming<wire::SnapshotPart>) -> Result<Vec<u8>, Status> {
-    let room = usize::try_from(bytes.min(FIRST_ROOM_BYTES)).unwrap_or(0);
+    let room = usize::try_from(bytes.min(INITIAL_CAPACITY_BYTES)).unwrap_or(0);
     let mut data = Vec::with_capacity(room);
     while let Some(part) = next(parts).await? {
         let wire::snapshot_part::Part::Data(piece) = part else {
@@ -114,7 +114,7 @@ async fn next(
         Some(part) => {
             let part = part
                 .part
-                .ok_or_else(|| malformed(&WireError::Missing("part")))?;
+                .ok_or_else(|| malformed(&QuorumDecodeError::Missing("part")))?;
             Ok(Some(part))
         }
         None => Ok(None),

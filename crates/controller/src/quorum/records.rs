@@ -10,9 +10,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use types::DirectoryId;
 
-use super::change::{self, ChangeError};
+use super::change::{self, MembershipChangeError};
 use super::introduce::disk_of;
-use super::local::{Local, leading_vote};
+use super::local::{LocalQuorumNode, leading_vote};
 use super::raft_types::{VoterNode, is_majority};
 
 /// Puts on record the disks of members that are not yet, this leader's own first of all. Committed
@@ -20,7 +20,7 @@ use super::raft_types::{VoterNode, is_majority};
 ///
 /// # Errors
 /// This node no longer leads, or has stopped.
-pub(super) async fn record_disks(local: &Local) -> Result<(), RecordError> {
+pub(super) async fn record_disks(local: &LocalQuorumNode) -> Result<(), RecordVoterDisksError> {
     let membership = local.membership();
     let unknown = membership
         .nodes()
@@ -51,26 +51,26 @@ pub(super) async fn record_disks(local: &Local) -> Result<(), RecordError> {
     let on_record = membership.nodes().filter(is_on_record);
     let on_record: BTreeSet<u64> = on_record.map(|(id, _)| *id).collect();
     if !is_majority(&membership, &on_record) {
-        return Err(RecordError::Busy);
+        return Err(RecordVoterDisksError::Busy);
     }
     let ids: Vec<u64> = nodes.keys().copied().collect();
     let change = ChangeMembers::SetNodes(nodes);
     // A leader that is deposed meanwhile may never hear what becomes of it.
     let changing = local.raft.change_membership(change, true);
     let Ok(changed) = timeout(RECORD_TIMEOUT, changing).await else {
-        return Err(RecordError::Busy);
+        return Err(RecordVoterDisksError::Busy);
     };
     match changed {
         Ok(_committed) => {
             tracing::info!(voters = ?ids, "recorded the directory ids of the voters");
             Ok(())
         }
-        Err(RaftError::Fatal(error)) => Err(RecordError::Stopped(error.to_string())),
+        Err(RaftError::Fatal(error)) => Err(RecordVoterDisksError::Stopped(error.to_string())),
         Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
-            Err(RecordError::NotLeader)
+            Err(RecordVoterDisksError::NotLeader)
         }
         Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(_))) => {
-            Err(RecordError::Busy)
+            Err(RecordVoterDisksError::Busy)
         }
     }
 }
@@ -79,7 +79,7 @@ pub(super) async fn record_disks(local: &Local) -> Result<(), RecordError> {
 const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why the disks are not on record.
-pub(super) enum RecordError {
+pub(super) enum RecordVoterDisksError {
     NotLeader,
     Busy,
     Stopped(String),
@@ -87,7 +87,7 @@ pub(super) enum RecordError {
 
 /// What a leader does whenever the membership has changed, and now and then: puts the disks of voters
 /// that came later on record, and finishes and tidies what is left of changes.
-pub(super) async fn keep_records(local: Local, is_founded: watch::Sender<bool>) {
+pub(super) async fn keep_records(local: LocalQuorumNode, is_founded: watch::Sender<bool>) {
     let mut metrics = local.metrics();
     let mut leads_since = None;
     loop {
@@ -118,12 +118,12 @@ pub(super) async fn keep_records(local: Local, is_founded: watch::Sender<bool>) 
     }
 }
 
-async fn keep_house(local: &Local, leads_since: Instant) -> ControlFlow<()> {
-    if let Err(RecordError::Stopped(_)) = record_disks(local).await {
+async fn keep_house(local: &LocalQuorumNode, leads_since: Instant) -> ControlFlow<()> {
+    if let Err(RecordVoterDisksError::Stopped(_)) = record_disks(local).await {
         return ControlFlow::Break(());
     }
     match change::tidy(local, leads_since).await {
-        Err(ChangeError::Stopped(_)) => return ControlFlow::Break(()),
+        Err(MembershipChangeError::Stopped(_)) => return ControlFlow::Break(()),
         Err(error) => tracing::debug!(%error, "cannot clean up the quorum membership yet"),
         Ok(()) => {}
     }

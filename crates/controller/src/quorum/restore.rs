@@ -8,7 +8,7 @@ use openraft::CommittedLeaderId;
 use storage::disk::Disk;
 use types::NodeId;
 
-use super::durable::{self, FileStore, Identity, OpenError, Recovered};
+use super::durable::{self, FileStore, OpenStoreError, RecoveredStore, VoterIdentity};
 use super::raft_types::{LogId, Membership, StoredMembership, Vote, VoterNode, raft_id};
 use super::start::stored_voters;
 use super::state_machine::{self, stored_snapshot};
@@ -17,14 +17,14 @@ use super::state_machine::{self, stored_snapshot};
 /// must not be a store yet. Durable on return, as a whole or not at all.
 ///
 /// A former voter of the quorum that still has its store follows: its terms are lower, and so is the end of its log.
-pub(crate) fn found_anew(
+pub(crate) fn recreate_quorum(
     disk: &dyn Disk,
     dir: &Path,
-    identity: &Identity,
+    identity: &VoterIdentity,
     address: String,
     image: &MetadataImage,
     term: u64,
-) -> Result<(), OpenError> {
+) -> Result<(), OpenStoreError> {
     let own = raft_id(identity.node_id);
     let index = u64::try_from(image.offset()).unwrap_or(0);
     let last = LogId::new(CommittedLeaderId::new(term, own), index);
@@ -34,7 +34,7 @@ pub(crate) fn found_anew(
     };
     let membership = Membership::new(vec![BTreeSet::from([own])], BTreeMap::from([(own, node)]));
     let membership = StoredMembership::new(Some(last), membership);
-    let contents = Recovered {
+    let contents = RecoveredStore {
         vote: Some(Vote::new_committed(term, own)),
         committed: Some(last),
         purged: Some(last),
@@ -52,13 +52,13 @@ pub(crate) fn stored_image(
     disk: &dyn Disk,
     dir: &Path,
     node_id: NodeId,
-) -> Result<Option<MetadataImage>, OpenError> {
+) -> Result<Option<MetadataImage>, OpenStoreError> {
     let Some(stored) = durable::read(disk, dir)? else {
         return Ok(None);
     };
     let is_alone = stored_voters(&stored) == [node_id];
     let image = state_machine::stored_image(&stored, is_alone);
-    image.map(Some).map_err(OpenError::Unreadable)
+    image.map(Some).map_err(OpenStoreError::Unreadable)
 }
 
 #[cfg(test)]
@@ -79,7 +79,7 @@ mod tests {
         let image = metadata::restored(&cluster.image, NodeId(3), 1_800_000_000_000);
         let image = image.expect("there is room");
         let own = identity(3);
-        let found = || found_anew(&RealDisk, &dir, &own, "c3:9093".to_owned(), &image, 17);
+        let found = || recreate_quorum(&RealDisk, &dir, &own, "c3:9093".to_owned(), &image, 17);
         found().expect("made");
         let (store, recovered) = FileStore::open(Arc::new(RealDisk), &dir, &own).expect("intact");
         drop(store);

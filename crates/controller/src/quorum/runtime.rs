@@ -2,7 +2,7 @@
 //!
 //! openraft 0.9 takes the timeout of a request from the interval of its heartbeats, and how long a
 //! vote may take from the election timeout. A slow disk on the other side would then look like a dead
-//! voter, and each attempt would begin anew. Here no request is given up before [`PATIENCE`]; who
+//! voter, and each attempt would begin anew. Here no request is given up before [`RPC_TIMEOUT_MIN`]; who
 //! leads and who is dead is decided elsewhere, by signs of life that do not wait for disks.
 
 use std::future::Future;
@@ -11,15 +11,15 @@ use std::time::Duration;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 
 /// The least time that a request between voters may take.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(2);
+pub(crate) const RPC_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
 type Instant = <TokioRuntime as AsyncRuntime>::Instant;
 
 /// [`TokioRuntime`] but for its timeouts.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct PatientRuntime;
+pub(crate) struct MinTimeoutRuntime;
 
-impl AsyncRuntime for PatientRuntime {
+impl AsyncRuntime for MinTimeoutRuntime {
     type JoinError = <TokioRuntime as AsyncRuntime>::JoinError;
     type JoinHandle<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::JoinHandle<T>;
     type Sleep = <TokioRuntime as AsyncRuntime>::Sleep;
@@ -52,7 +52,7 @@ impl AsyncRuntime for PatientRuntime {
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout(duration.max(PATIENCE), future)
+        TokioRuntime::timeout(duration.max(RPC_TIMEOUT_MIN), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(

@@ -16,14 +16,14 @@ use tonic::{Request, Response, Status, Streaming};
 use types::{DirectoryId, ErrorCode};
 
 use super::contact;
-use super::durable::Identity;
+use super::durable::VoterIdentity;
 use super::errors::{malformed, stopped};
 use super::introduce;
 use super::lead;
-use super::local::Local;
-use super::receive::Receiver;
+use super::local::LocalQuorumNode;
+use super::receive::SnapshotReceiver;
 use super::wire::{
-    WireError, check_sequence, directory_id_from_wire, entry_from_wire, log_id_to_wire,
+    QuorumDecodeError, check_sequence, directory_id_from_wire, entry_from_wire, log_id_to_wire,
     optional_log_id, required_vote, vote_to_wire,
 };
 
@@ -37,14 +37,14 @@ const ELECTION_TIME: Duration = Duration::from_millis(150);
 /// Hands requests of other voters to openraft, once they are sure to mean this voter.
 #[derive(Clone)]
 pub(crate) struct QuorumService {
-    local: Local,
-    receiver: Receiver,
+    local: LocalQuorumNode,
+    receiver: SnapshotReceiver,
 }
 
 impl QuorumService {
-    pub(super) fn new(local: Local) -> Self {
+    pub(super) fn new(local: LocalQuorumNode) -> Self {
         Self {
-            receiver: Receiver::new(local.raft.clone()),
+            receiver: SnapshotReceiver::new(local.raft.clone()),
             local,
         }
     }
@@ -52,7 +52,8 @@ impl QuorumService {
     /// A request for another node, another disk or another cluster is refused: this voter must not
     /// vote in another one's name (KIP-853).
     fn check(&self, envelope: Option<wire::Envelope>) -> Result<Caller, Status> {
-        let envelope = envelope.ok_or_else(|| malformed(&WireError::Missing("envelope")))?;
+        let envelope =
+            envelope.ok_or_else(|| malformed(&QuorumDecodeError::Missing("envelope")))?;
         let directory_id =
             directory_id_from_wire(&envelope.to_directory_id).map_err(|e| malformed(&e))?;
         let identity = &self.local.identity;
@@ -61,7 +62,7 @@ impl QuorumService {
         // leader has put them on record.
         let is_my_disk = knows_disk || (directory_id == DirectoryId::ZERO && !self.is_disk_known());
         if envelope.to_node_id != identity.node_id.0 || !is_my_disk {
-            let Identity {
+            let VoterIdentity {
                 node_id,
                 directory_id,
             } = identity;
@@ -109,9 +110,9 @@ impl QuorumService {
     }
 
     /// As [`QuorumService::check`], for what this node may only do once it is sure that it has forgotten nothing.
-    fn check_standing(&self, envelope: Option<wire::Envelope>) -> Result<(), Status> {
+    fn check_probation(&self, envelope: Option<wire::Envelope>) -> Result<(), Status> {
         self.check(envelope)?;
-        match self.local.standing.votes() {
+        match self.local.probation.votes() {
             true => Ok(()),
             false => Err(does_not_vote_yet()),
         }
@@ -121,11 +122,11 @@ impl QuorumService {
     /// it on record.
     fn check_led(&self, envelope: Option<wire::Envelope>) -> Result<(), Status> {
         let caller = self.check(envelope)?;
-        if self.local.standing.is_on_probation() {
+        if self.local.probation.is_on_probation() {
             if !caller.knows_disk {
                 return Err(does_not_vote_yet());
             }
-            self.local.standing.confirm();
+            self.local.probation.confirm();
         }
         Ok(())
     }
@@ -159,7 +160,7 @@ impl Quorum for QuorumService {
         request: Request<wire::PreVoteRequest>,
     ) -> Result<Response<wire::PreVoteResponse>, Status> {
         let request = request.into_inner();
-        self.check_standing(request.envelope)?;
+        self.check_probation(request.envelope)?;
         required_vote(request.vote).map_err(|e| malformed(&e))?;
         let last_log_id = optional_log_id(request.last_log_id).map_err(|e| malformed(&e))?;
         let has_leader = self.has_leader();
@@ -168,7 +169,7 @@ impl Quorum for QuorumService {
         let granted = !has_leader
             && !is_electing
             && last_log_id >= self.local.last_log_id()
-            && self.local.standing.is_enough(last_log_id);
+            && self.local.probation.is_enough(last_log_id);
         Ok(Response::new(wire::PreVoteResponse {
             granted,
             has_leader,
@@ -180,10 +181,10 @@ impl Quorum for QuorumService {
         request: Request<wire::VoteRequest>,
     ) -> Result<Response<wire::VoteResponse>, Status> {
         let request = request.into_inner();
-        self.check_standing(request.envelope)?;
+        self.check_probation(request.envelope)?;
         let vote = required_vote(request.vote).map_err(|e| malformed(&e))?;
         let last_log_id = optional_log_id(request.last_log_id).map_err(|e| malformed(&e))?;
-        if self.has_leader() || !self.local.standing.is_enough(last_log_id) {
+        if self.has_leader() || !self.local.probation.is_enough(last_log_id) {
             let own = self.local.metrics().borrow().vote;
             return Ok(Response::new(wire::VoteResponse {
                 vote: Some(vote_to_wire(&own)),
@@ -268,7 +269,7 @@ impl Quorum for QuorumService {
     ) -> Result<Response<Self::FollowStream>, Status> {
         let mut requests = request.into_inner();
         let first = requests.message().await?;
-        let first = first.ok_or_else(|| malformed(&WireError::Missing("request")))?;
+        let first = first.ok_or_else(|| malformed(&QuorumDecodeError::Missing("request")))?;
         let caller = self.check(first.envelope)?;
         let vote = required_vote(first.vote).map_err(|e| malformed(&e))?;
         let (sender, beats) = mpsc::channel(BEATS_MAX);

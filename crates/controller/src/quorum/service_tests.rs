@@ -22,11 +22,11 @@ use super::*;
 const FAR: u64 = (1 << 62) + 1;
 
 /// A lone voter of the cluster `cluster` that knows node 3 as an observer, and the way to it.
-async fn serving() -> (Quorum, QuorumClient<Channel>) {
+async fn serving() -> (QuorumNode, QuorumClient<Channel>) {
     serving_on(&Arc::new(MemoryStore::default())).await
 }
 
-async fn serving_on(store: &Arc<MemoryStore>) -> (Quorum, QuorumClient<Channel>) {
+async fn serving_on(store: &Arc<MemoryStore>) -> (QuorumNode, QuorumClient<Channel>) {
     let config = QuorumConfig {
         cluster_id: Some("cluster".to_owned()),
         ..alone()
@@ -245,7 +245,7 @@ async fn restarted(store: &Arc<MemoryStore>) -> i64 {
         ..alone()
     };
     let copy = Arc::new(MemoryStore::default());
-    let quorum = Quorum::start_on(copy, recovered, config).await;
+    let quorum = QuorumNode::start_on(copy, recovered, config).await;
     let quorum = quorum.expect("a whole store");
     let offset = quorum.published().image().offset();
     quorum.shutdown().await;
@@ -279,7 +279,7 @@ async fn a_crash_while_a_snapshot_is_installed_leaves_the_old_state_or_the_new()
     assert!(new.snapshot.is_some_and(|s| s.data.len() < 1000));
     assert_eq!(restarted(&store).await, 99);
     // The purge comes after the snapshot; in between, the snapshot covers the entries.
-    let between = durable::Recovered {
+    let between = durable::RecoveredStore {
         snapshot: store.recover().snapshot,
         vote: store.recover().vote,
         ..old
@@ -289,7 +289,7 @@ async fn a_crash_while_a_snapshot_is_installed_leaves_the_old_state_or_the_new()
         ..alone()
     };
     let copy = Arc::new(MemoryStore::default());
-    let between = Quorum::start_on(copy, between, config)
+    let between = QuorumNode::start_on(copy, between, config)
         .await
         .expect("whole");
     assert_eq!(between.published().image().offset(), 99);

@@ -7,19 +7,21 @@ use std::path::Path;
 use std::sync::Arc;
 
 use metadata::{MetadataImage, MetadataOffset, MetadataRecord};
-use rpc::transport::{Connector, Incoming, TransportConfig, serve};
+use rpc::transport::{IncomingConnections, PeerConnector, TransportConfig, serve};
 use storage::disk::{Disk, FaultDisk};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use types::{DirectoryId, NodeId, Uuid};
 
-use super::config::{Joining, MissingStore, QuorumConfig, SnapshotPolicy, Timing, Voter};
-use super::durable::{DirectStore, FileStore, Identity};
-use super::node::Quorum;
+use super::config::{
+    AutoJoinPolicy, MissingStore, QuorumConfig, QuorumTiming, SnapshotPolicy, VoterConfig,
+};
+use super::durable::{DirectStore, FileStore, VoterIdentity};
+use super::node::QuorumNode;
 use super::raft_types::VoterNode;
 
-pub use super::durable::Errands;
-pub use super::link::Link;
+pub use super::durable::DeferredStoreJobs;
+pub use super::link::InProcessLink;
 
 /// The store's folder.
 const DIR: &str = "quorum";
@@ -33,7 +35,7 @@ const SNAPSHOTS: SnapshotPolicy = SnapshotPolicy {
 
 /// One process of a voter.
 pub struct SimulatedVoter {
-    quorum: Quorum,
+    quorum: QuorumNode,
     server: JoinHandle<()>,
 }
 
@@ -45,7 +47,7 @@ impl std::fmt::Debug for SimulatedVoter {
 
 /// Who leads, as far as a voter knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Reign {
+pub struct VoterLeadership {
     /// Grows with every election.
     pub term: u64,
     /// Whether it is this voter.
@@ -63,9 +65,9 @@ pub fn format(disk: &FaultDisk, id: NodeId) -> Result<(), String> {
     formatted.map_err(|error| error.to_string())
 }
 
-fn identity(node_id: NodeId) -> Identity {
+fn identity(node_id: NodeId) -> VoterIdentity {
     let byte = u8::try_from(node_id.0).unwrap_or(u8::MAX);
-    Identity {
+    VoterIdentity {
         node_id,
         directory_id: DirectoryId(Uuid::from_bytes([byte; 16])),
     }
@@ -80,24 +82,27 @@ impl SimulatedVoter {
     pub async fn start(
         disk: &FaultDisk,
         id: NodeId,
-        ways: &[Connector],
-        incoming: Incoming,
+        ways: &[PeerConnector],
+        incoming: IncomingConnections,
         luck: u64,
-        errands: &Arc<Errands>,
+        errands: &Arc<DeferredStoreJobs>,
     ) -> Result<Self, String> {
         let disk: Arc<dyn Disk> = Arc::new(disk.clone());
         let opened = DirectStore::open(disk, Path::new(DIR), &identity(id), Arc::clone(errands));
         let (store, recovered) = opened.map_err(|error| error.to_string())?;
         // Without a port: a voter that dials it, instead of the way that it was given, fails at once.
         let address = |id: NodeId| format!("voter-{id}");
-        let voters = (1..).map(NodeId).zip(ways).map(|(node_id, way)| Voter {
-            node_id,
-            node: VoterNode {
-                address: address(node_id),
-                directory_id: DirectoryId::ZERO,
-            },
-            connector: way.clone(),
-        });
+        let voters = (1..)
+            .map(NodeId)
+            .zip(ways)
+            .map(|(node_id, way)| VoterConfig {
+                node_id,
+                node: VoterNode {
+                    address: address(node_id),
+                    directory_id: DirectoryId::ZERO,
+                },
+                connector: way.clone(),
+            });
         let transport = TransportConfig::default();
         let config = QuorumConfig {
             identity: identity(id),
@@ -105,21 +110,21 @@ impl SimulatedVoter {
             missing_store: MissingStore::Refuse,
             own_address: address(id),
             listener_name: "CONTROLLER".to_owned(),
-            joining: Joining::Never,
+            joining: AutoJoinPolicy::Never,
             voters: voters.collect(),
             names_voters: true,
             may_create_cluster: true,
             observed: Vec::new(),
             cluster_id: Some("simulated".to_owned()),
-            timing: Timing {
+            timing: QuorumTiming {
                 luck,
-                ..Timing::default()
+                ..QuorumTiming::default()
             },
             snapshots: SNAPSHOTS,
-            dialler: rpc::transport::Dialler::default(),
+            dialler: rpc::transport::NodeDialler::default(),
             transport: transport.clone(),
         };
-        let quorum = Quorum::start_on(Arc::new(store), recovered, config).await;
+        let quorum = QuorumNode::start_on(Arc::new(store), recovered, config).await;
         let quorum = quorum.map_err(|error| error.to_string())?;
         let mut routes = tonic::service::Routes::builder();
         routes.add_service(quorum.service());
@@ -139,19 +144,19 @@ impl SimulatedVoter {
 
     /// What this voter knows of who leads.
     #[must_use]
-    pub fn reign(&self) -> Reign {
+    pub fn known_leadership(&self) -> VoterLeadership {
         let leadership = self.quorum.leadership();
-        Reign {
+        VoterLeadership {
             term: leadership.term,
             is_self: leadership.is_self,
-            is_sure: self.quorum.surely_leads(),
+            is_sure: self.quorum.has_leader_lease(),
         }
     }
 
     /// Whether it is sure that its disk has lost nothing, or knows what it has lost.
     #[must_use]
     pub fn votes(&self) -> bool {
-        self.quorum.local().standing.votes()
+        self.quorum.local().probation.votes()
     }
 
     /// The newest image that is committed here.

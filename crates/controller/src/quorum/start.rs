@@ -12,22 +12,22 @@ use storage::disk::{Disk, RealDisk};
 use tokio::sync::watch;
 use types::NodeId;
 
-use super::config::{MissingStore, QuorumConfig, SnapshotPolicy, Voter};
-use super::durable::{FileStore, OpenError, Recovered};
-use super::errors::{QuorumError, StopReason};
+use super::config::{MissingStore, QuorumConfig, SnapshotPolicy, VoterConfig};
+use super::durable::{FileStore, OpenStoreError, RecoveredStore};
+use super::errors::{QuorumError, QuorumStopReason};
 use super::introduce;
-use super::local::{Local, ServerMetrics};
+use super::local::{LocalQuorumNode, ServerMetrics};
 use super::raft_types::{Membership, Raft, Vote, VoterNode, node_id, raft_id};
-use super::state_machine::Backlog;
-use super::tasks::Tasks;
+use super::state_machine::SnapshotBacklog;
+use super::tasks::QuorumTasks;
 
 /// Resolves when openraft has ended although this node does not stop. Its last report says why, unless its task has
 /// panicked: then the reports end without a word. What it reports meanwhile, several times a second, wakes no task here.
 pub(super) async fn raft_failed(
     mut reports: watch::Receiver<ServerMetrics>,
     last: watch::Receiver<RaftMetrics<u64, VoterNode>>,
-    tasks: Tasks,
-) -> StopReason {
+    tasks: QuorumTasks,
+) -> QuorumStopReason {
     while reports.changed().await.is_ok() {}
     if tasks.is_stopping() {
         return std::future::pending().await;
@@ -36,11 +36,14 @@ pub(super) async fn raft_failed(
         Err(Fatal::Stopped) | Ok(()) => "the task of the quorum panicked".to_owned(),
         Err(failure) => failure.to_string(),
     };
-    StopReason::Raft(failure)
+    QuorumStopReason::Raft(failure)
 }
 
 /// Writes down who votes, as all founders do alike.
-pub(super) async fn found(local: &Local, voters: &[Voter]) -> Result<(), QuorumError> {
+pub(super) async fn found(
+    local: &LocalQuorumNode,
+    voters: &[VoterConfig],
+) -> Result<(), QuorumError> {
     let nodes = voters.iter();
     let nodes = nodes.map(|v| (raft_id(v.node_id), v.node.clone()));
     let nodes: BTreeMap<u64, VoterNode> = nodes.collect();
@@ -53,21 +56,21 @@ pub(super) async fn found(local: &Local, voters: &[Voter]) -> Result<(), QuorumE
 
 /// What a node does to get its place in the quorum, and to keep it.
 pub(super) async fn join(
-    local: &Local,
+    local: &LocalQuorumNode,
     config: &QuorumConfig,
     is_pristine: bool,
-) -> Result<(), StopReason> {
+) -> Result<(), QuorumStopReason> {
     if is_pristine && config.may_found() {
         match introduce::find_out(local, &config.voters).await? {
-            introduce::Outcome::Joined => {}
-            introduce::Outcome::Found => found(local, &config.voters)
+            introduce::IntroductionOutcome::Joined => {}
+            introduce::IntroductionOutcome::Found => found(local, &config.voters)
                 .await
-                .map_err(|error| StopReason::Raft(error.to_string()))?,
+                .map_err(|error| QuorumStopReason::Raft(error.to_string()))?,
         }
     }
     let known = config.other_controllers();
     let mut in_touch = pin!(introduce::keep_in_touch(local, &known, config.joining));
-    if !local.standing.votes() {
+    if !local.probation.votes() {
         tokio::select! {
             () = introduce::find_out_what_is_lost(local, config) => {}
             ended = &mut in_touch => return ended,
@@ -76,24 +79,26 @@ pub(super) async fn join(
     in_touch.await
 }
 
-pub(super) fn open_store(config: &QuorumConfig) -> Result<(FileStore, Recovered), OpenError> {
+pub(super) fn open_store(
+    config: &QuorumConfig,
+) -> Result<(FileStore, RecoveredStore), OpenStoreError> {
     let disk: Arc<dyn Disk> = Arc::new(RealDisk);
     if FileStore::find(&*disk, &config.dir)?.is_none() {
         match config.missing_store {
             MissingStore::Format => FileStore::format(&*disk, &config.dir, &config.identity)?,
-            MissingStore::Refuse => return Err(OpenError::Missing("everything".to_owned())),
+            MissingStore::Refuse => return Err(OpenStoreError::Missing("everything".to_owned())),
         }
     }
     FileStore::open(disk, &config.dir, &config.identity)
 }
 
 /// Whether nothing was ever stored.
-pub(super) fn is_pristine(recovered: &Recovered) -> bool {
+pub(super) fn is_pristine(recovered: &RecoveredStore) -> bool {
     recovered.vote.is_none() && recovered.last_log_id().is_none() && recovered.snapshot.is_none()
 }
 
 /// The voters by the newest membership in the store.
-pub(super) fn stored_voters(recovered: &Recovered) -> Vec<NodeId> {
+pub(super) fn stored_voters(recovered: &RecoveredStore) -> Vec<NodeId> {
     let mut in_log = recovered.entries.iter().rev();
     let in_log = in_log.find_map(|entry| entry.get_membership());
     let in_snapshot = || {
@@ -108,7 +113,7 @@ pub(super) fn stored_voters(recovered: &Recovered) -> Vec<NodeId> {
 /// openraft lets the leader of the last term lead on at once when it starts again, without an election. That is right
 /// for a node that decides alone. Any other one may have been set back with its disk: it would write other entries in
 /// the places of those that it has forgotten. An election compares the logs, so it has to win one.
-pub(super) fn forget_reign(recovered: &mut Recovered, own: u64) -> Option<Vote> {
+pub(super) fn forget_reign(recovered: &mut RecoveredStore, own: u64) -> Option<Vote> {
     let is_own = |vote: &Vote| vote.committed && vote.leader_id.node_id == own;
     let reign = recovered.vote.filter(is_own)?;
     recovered.vote = Some(Vote::new(reign.leader_id.term, own));
@@ -117,7 +122,7 @@ pub(super) fn forget_reign(recovered: &mut Recovered, own: u64) -> Option<Vote> 
 
 pub(super) async fn make_snapshots(
     raft: &Raft,
-    backlog: &Backlog,
+    backlog: &SnapshotBacklog,
     mut offset: watch::Receiver<MetadataOffset>,
     policy: SnapshotPolicy,
 ) {

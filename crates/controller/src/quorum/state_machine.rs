@@ -16,20 +16,20 @@ use openraft::{AnyError, OptionalSend, RaftSnapshotBuilder};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::durable::{DurableStore, Recovered, StoredSnapshot};
-use super::log_store::Covered;
-use super::published::{CurrentSnapshot, Published};
+use super::durable::{DurableStore, RecoveredStore, StoredSnapshot};
+use super::log_store::SnapshotCoverage;
+use super::published_metadata::{CurrentSnapshot, PublishedMetadata};
 use super::raft_types::{
-    Entry, EntryPayload, LogId, Outcome, SnapshotMeta, StorageError, StorageIOError,
+    ApplyOutcome, Entry, EntryPayload, LogId, SnapshotMeta, StorageError, StorageIOError,
     StoredMembership, TypeConfig, effective_records, size_bytes,
 };
 use crate::long_work::LongWork;
 
 /// Owned by openraft, which calls one method at a time.
 #[derive(Debug)]
-pub(crate) struct StateMachine {
+pub(crate) struct MetadataStateMachine {
     applied: Applied,
-    published: Published,
+    published: PublishedMetadata,
     snapshots: Snapshots,
 }
 
@@ -47,8 +47,8 @@ struct Snapshots {
     store: Arc<dyn DurableStore>,
     current: CurrentSnapshot,
     /// Says how far the current one reaches.
-    covered: watch::Sender<Covered>,
-    backlog: Arc<Backlog>,
+    covered: watch::Sender<SnapshotCoverage>,
+    backlog: Arc<SnapshotBacklog>,
 }
 
 /// After entries that have changed so many partitions, some 20 ms of work, other tasks run first. On two processors the
@@ -57,12 +57,12 @@ const CHANGES_PER_TURN: usize = 10_000;
 
 /// What was applied since the last snapshot. Relaxed: it only says when to make the next one.
 #[derive(Debug, Default)]
-pub(crate) struct Backlog {
+pub(crate) struct SnapshotBacklog {
     entry_count: AtomicU64,
     bytes: AtomicUsize,
 }
 
-impl Backlog {
+impl SnapshotBacklog {
     pub(crate) fn exceeds(&self, entry_count_max: u64, bytes_max: usize) -> bool {
         self.entry_count.load(Ordering::Relaxed) >= entry_count_max
             || self.bytes.load(Ordering::Relaxed) >= bytes_max
@@ -79,15 +79,15 @@ impl Backlog {
     }
 }
 
-impl StateMachine {
+impl MetadataStateMachine {
     /// Starts from the snapshot in the store; openraft replays the log behind it.
     ///
     /// # Errors
     /// The snapshot holds records that cannot be replayed.
     pub(crate) fn new(
-        recovered: &Recovered,
+        recovered: &RecoveredStore,
         store: Arc<dyn DurableStore>,
-        log: super::log_store::SharedLog,
+        log: super::log_store::SharedRaftLog,
     ) -> Result<Self, String> {
         let applied = match &recovered.snapshot {
             Some(snapshot) => Applied::from_snapshot(&snapshot.meta, snapshot.data.clone())?,
@@ -99,7 +99,11 @@ impl StateMachine {
         };
         let current = Arc::new(Mutex::new(recovered.snapshot.clone()));
         Ok(Self {
-            published: Published::new(Arc::clone(&applied.image), log, Arc::clone(&current)),
+            published: PublishedMetadata::new(
+                Arc::clone(&applied.image),
+                log,
+                Arc::clone(&current),
+            ),
             applied,
             snapshots: Snapshots {
                 store,
@@ -110,12 +114,12 @@ impl StateMachine {
         })
     }
 
-    pub(crate) fn published(&self) -> Published {
+    pub(crate) fn published(&self) -> PublishedMetadata {
         self.published.clone()
     }
 
     /// Follows how far durable snapshots reach.
-    pub(crate) fn covered(&self) -> watch::Receiver<Covered> {
+    pub(crate) fn covered(&self) -> watch::Receiver<SnapshotCoverage> {
         self.snapshots.covered.subscribe()
     }
 
@@ -124,7 +128,7 @@ impl StateMachine {
         Arc::clone(&self.snapshots.current)
     }
 
-    pub(crate) fn backlog(&self) -> Arc<Backlog> {
+    pub(crate) fn backlog(&self) -> Arc<SnapshotBacklog> {
         Arc::clone(&self.snapshots.backlog)
     }
 }
@@ -143,7 +147,7 @@ impl Applied {
     }
 
     /// Also returns how many partitions have changed.
-    fn apply(&mut self, entry: &Entry) -> Result<(Outcome, usize), String> {
+    fn apply(&mut self, entry: &Entry) -> Result<(ApplyOutcome, usize), String> {
         let offset = to_offset(entry.log_id.index);
         let records = decode(effective_records(entry))?;
         let (image, delta) = replay(&self.image, offset, &records).map_err(|e| e.to_string())?;
@@ -153,9 +157,11 @@ impl Applied {
             self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
         }
         let outcome = match &entry.payload {
-            EntryPayload::Normal(decision) if !decision.holds_at(&entry.log_id) => Outcome::Void,
+            EntryPayload::Normal(decision) if !decision.holds_at(&entry.log_id) => {
+                ApplyOutcome::Void
+            }
             EntryPayload::Normal(_) | EntryPayload::Blank | EntryPayload::Membership(_) => {
-                Outcome::Applied
+                ApplyOutcome::Applied
             }
         };
         Ok((outcome, delta.partition_count()))
@@ -170,7 +176,10 @@ impl Applied {
 ///
 /// # Errors
 /// There are records that cannot be replayed.
-pub(super) fn stored_image(stored: &Recovered, is_alone: bool) -> Result<MetadataImage, String> {
+pub(super) fn stored_image(
+    stored: &RecoveredStore,
+    is_alone: bool,
+) -> Result<MetadataImage, String> {
     let mut applied = match &stored.snapshot {
         Some(snapshot) => Applied::from_snapshot(&snapshot.meta, snapshot.data.clone())?,
         None => Applied {
@@ -213,14 +222,14 @@ fn to_offset(index: u64) -> MetadataOffset {
     MetadataOffset::try_from(index).unwrap_or(MetadataOffset::MAX)
 }
 
-impl RaftStateMachine<TypeConfig> for StateMachine {
+impl RaftStateMachine<TypeConfig> for MetadataStateMachine {
     type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), StorageError> {
         Ok((self.applied.log_id, self.applied.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<Outcome>, StorageError>
+    async fn apply<I>(&mut self, entries: I) -> Result<Vec<ApplyOutcome>, StorageError>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -269,7 +278,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let read = stored.clone();
         let applied = run_blocking(move || Applied::from_snapshot(&read.meta, read.data)).await?;
         let applied = applied.map_err(|error| {
-            self.snapshots.covered.send_replace(Covered::Failed);
+            self.snapshots
+                .covered
+                .send_replace(SnapshotCoverage::Failed);
             read_error(error)
         })?;
         self.snapshots.save(stored).await?;
@@ -305,7 +316,7 @@ impl Snapshots {
         let saving = run_blocking(move || store.save_snapshot(&saved)).await?;
         let signature = || Some(snapshot.meta.signature());
         if let Err(error) = saving {
-            self.covered.send_replace(Covered::Failed);
+            self.covered.send_replace(SnapshotCoverage::Failed);
             return Err(StorageIOError::write_snapshot(signature(), &error).into());
         }
         let mut current = self.current.lock();
@@ -319,9 +330,9 @@ impl Snapshots {
     }
 }
 
-fn covered(snapshot: Option<&StoredSnapshot>) -> Covered {
+fn covered(snapshot: Option<&StoredSnapshot>) -> SnapshotCoverage {
     let last = snapshot.and_then(|snapshot| snapshot.meta.last_log_id);
-    Covered::UpTo(last.map(|id| id.index))
+    SnapshotCoverage::UpTo(last.map(|id| id.index))
 }
 
 /// Off the runtime's own threads: encoding and writing a large image takes a while.

@@ -7,36 +7,36 @@ use openraft::testing::{StoreBuilder, Suite};
 use storage::disk::RealDisk;
 use tempfile::TempDir;
 
-use super::durable::{DurableStore, FileStore, MemoryStore, Recovered};
-use super::log_store::LogStore;
+use super::durable::{DurableStore, FileStore, MemoryStore, RecoveredStore};
+use super::log_store::RaftLogStore;
 use super::raft_types::{StorageError, StorageIOError, TypeConfig};
-use super::state_machine::StateMachine;
+use super::state_machine::MetadataStateMachine;
 use super::testing::identity;
 
-type Built<G> = Result<(G, LogStore, StateMachine), StorageError>;
+type Built<G> = Result<(G, RaftLogStore, MetadataStateMachine), StorageError>;
 
 fn build<G>(
     guard: G,
     store: Arc<dyn DurableStore>,
-    recovered: &Recovered,
-) -> (G, LogStore, StateMachine) {
-    let log = LogStore::new(recovered, Arc::clone(&store));
-    let state_machine = StateMachine::new(recovered, store, log.shared());
+    recovered: &RecoveredStore,
+) -> (G, RaftLogStore, MetadataStateMachine) {
+    let log = RaftLogStore::new(recovered, Arc::clone(&store));
+    let state_machine = MetadataStateMachine::new(recovered, store, log.shared());
     (guard, log, state_machine.expect("a sound snapshot"))
 }
 
 struct InMemory;
 
-impl StoreBuilder<TypeConfig, LogStore, StateMachine> for InMemory {
+impl StoreBuilder<TypeConfig, RaftLogStore, MetadataStateMachine> for InMemory {
     async fn build(&self) -> Built<()> {
         let store = Arc::new(MemoryStore::default());
-        Ok(build((), store, &Recovered::default()))
+        Ok(build((), store, &RecoveredStore::default()))
     }
 }
 
 struct OnDisk;
 
-impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
+impl StoreBuilder<TypeConfig, RaftLogStore, MetadataStateMachine, TempDir> for OnDisk {
     async fn build(&self) -> Built<TempDir> {
         let dir = TempDir::new().map_err(|e| StorageIOError::read(&e))?;
         let failed = |e| StorageIOError::read(AnyError::new(&e));

@@ -11,13 +11,13 @@ use tokio_util::task::TaskTracker;
 
 /// Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Tasks {
+pub(crate) struct QuorumTasks {
     tracker: TaskTracker,
     stop: CancellationToken,
     panic: watch::Sender<Option<String>>,
 }
 
-impl Tasks {
+impl QuorumTasks {
     /// Runs until it is done or the node stops, whichever is first.
     pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         let (stop, panic) = (self.stop.clone(), self.panic.clone());
@@ -42,7 +42,7 @@ impl Tasks {
         }
     }
 
-    /// Whether [`Tasks::stop`] was called.
+    /// Whether [`QuorumTasks::stop`] was called.
     pub(crate) fn is_stopping(&self) -> bool {
         self.stop.is_cancelled()
     }

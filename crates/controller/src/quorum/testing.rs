@@ -6,17 +6,18 @@ use bytes::Bytes;
 use openraft::CommittedLeaderId;
 use types::{DirectoryId, NodeId, Uuid};
 
-use super::durable::{Identity, StoredSnapshot};
+use super::durable::{StoredSnapshot, VoterIdentity};
 use super::raft_types::{
-    Decision, Entry, EntryPayload, LogId, Membership, SnapshotMeta, StoredMembership, VoterNode,
+    Entry, EntryPayload, LogId, Membership, ProposedRecords, SnapshotMeta, StoredMembership,
+    VoterNode,
 };
 
 pub(crate) fn log_id(term: u64, index: u64) -> LogId {
     LogId::new(CommittedLeaderId::new(term, 1), index)
 }
 
-pub(crate) fn decision(index: u64, term: u64, records: &'static [u8]) -> Decision {
-    Decision {
+pub(crate) fn decision(index: u64, term: u64, records: &'static [u8]) -> ProposedRecords {
+    ProposedRecords {
         index,
         term,
         records: Bytes::from_static(records),
@@ -28,7 +29,7 @@ pub(crate) fn entry(term: u64, index: u64, size: usize) -> Entry {
     let records = vec![u8::try_from(index % 251).unwrap_or(0); size].into();
     Entry {
         log_id: log_id(term, index),
-        payload: EntryPayload::Normal(Decision {
+        payload: EntryPayload::Normal(ProposedRecords {
             index,
             term,
             records,
@@ -55,8 +56,8 @@ pub(crate) fn directory_id(node: u64) -> DirectoryId {
     DirectoryId(Uuid::from_bytes([u8::try_from(node).unwrap_or(0xff); 16]))
 }
 
-pub(crate) fn identity(node: i32) -> Identity {
-    Identity {
+pub(crate) fn identity(node: i32) -> VoterIdentity {
+    VoterIdentity {
         node_id: NodeId(node),
         directory_id: directory_id(u64::try_from(node).unwrap_or(0)),
     }

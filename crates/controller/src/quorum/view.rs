@@ -4,12 +4,12 @@ use metadata::MetadataOffset;
 use openraft::ServerState;
 use types::NodeId;
 
-use super::local::Local;
+use super::local::LocalQuorumNode;
 use super::raft_types::node_id;
 
 /// This node in the quorum at one moment.
 #[derive(Debug)]
-pub(crate) struct View {
+pub(crate) struct QuorumNodeView {
     /// Kafka's word for its role.
     pub(crate) state: &'static str,
     pub(crate) term: u64,
@@ -21,8 +21,8 @@ pub(crate) struct View {
     pub(crate) alive_count: usize,
 }
 
-impl View {
-    pub(super) fn of(local: &Local) -> Self {
+impl QuorumNodeView {
+    pub(super) fn of(local: &LocalQuorumNode) -> Self {
         let metrics = local.raft.metrics().borrow().clone();
         let vote = &metrics.vote.leader_id;
         let is_alive = |id: &u64| {

@@ -9,13 +9,13 @@ use rpc::proto::quorum::v1 as wire;
 use types::{DirectoryId, Uuid};
 
 use super::raft_types::{
-    Decision, Entry, EntryPayload, LogId, Membership, SnapshotMeta, StoredMembership, Vote,
+    Entry, EntryPayload, LogId, Membership, ProposedRecords, SnapshotMeta, StoredMembership, Vote,
     VoterNode,
 };
 
 /// Bytes that are not what they should be.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum WireError {
+pub(crate) enum QuorumDecodeError {
     /// Not protobuf at all.
     #[error(transparent)]
     Decode(#[from] prost::DecodeError),
@@ -36,10 +36,10 @@ pub(crate) enum WireError {
 /// Terms and indexes end here. Adding to one later needs no check, which openraft does not make.
 const COUNT_MAX: u64 = 1 << 62;
 
-const fn checked(count: u64) -> Result<u64, WireError> {
+const fn checked(count: u64) -> Result<u64, QuorumDecodeError> {
     match count {
         0..=COUNT_MAX => Ok(count),
-        _ => Err(WireError::TooFar(count)),
+        _ => Err(QuorumDecodeError::TooFar(count)),
     }
 }
 
@@ -51,15 +51,15 @@ pub(crate) fn vote_to_wire(vote: &Vote) -> wire::Vote {
     }
 }
 
-pub(crate) fn vote_from_wire(vote: wire::Vote) -> Result<Vote, WireError> {
+pub(crate) fn vote_from_wire(vote: wire::Vote) -> Result<Vote, QuorumDecodeError> {
     let mut own = Vote::new(checked(vote.term)?, vote.node_id);
     own.committed = vote.committed;
     Ok(own)
 }
 
 /// A vote that has to be there.
-pub(crate) fn required_vote(vote: Option<wire::Vote>) -> Result<Vote, WireError> {
-    vote_from_wire(vote.ok_or(WireError::Missing("vote"))?)
+pub(crate) fn required_vote(vote: Option<wire::Vote>) -> Result<Vote, QuorumDecodeError> {
+    vote_from_wire(vote.ok_or(QuorumDecodeError::Missing("vote"))?)
 }
 
 pub(crate) fn log_id_to_wire(log_id: &LogId) -> wire::LogId {
@@ -70,13 +70,15 @@ pub(crate) fn log_id_to_wire(log_id: &LogId) -> wire::LogId {
     }
 }
 
-pub(crate) fn log_id_from_wire(log_id: wire::LogId) -> Result<LogId, WireError> {
+pub(crate) fn log_id_from_wire(log_id: wire::LogId) -> Result<LogId, QuorumDecodeError> {
     let leader_id = CommittedLeaderId::new(checked(log_id.term)?, log_id.node_id);
     Ok(LogId::new(leader_id, checked(log_id.index)?))
 }
 
 /// A log id that is missing where nothing is in the log.
-pub(crate) fn optional_log_id(log_id: Option<wire::LogId>) -> Result<Option<LogId>, WireError> {
+pub(crate) fn optional_log_id(
+    log_id: Option<wire::LogId>,
+) -> Result<Option<LogId>, QuorumDecodeError> {
     log_id.map(log_id_from_wire).transpose()
 }
 
@@ -97,12 +99,12 @@ pub(crate) fn entry_to_wire(entry: &Entry) -> wire::Entry {
     }
 }
 
-pub(crate) fn entry_from_wire(entry: wire::Entry) -> Result<Entry, WireError> {
+pub(crate) fn entry_from_wire(entry: wire::Entry) -> Result<Entry, QuorumDecodeError> {
     use wire::entry::Payload;
-    let log_id = entry.log_id.ok_or(WireError::Missing("log id"))?;
-    let payload = match entry.payload.ok_or(WireError::Missing("payload"))? {
+    let log_id = entry.log_id.ok_or(QuorumDecodeError::Missing("log id"))?;
+    let payload = match entry.payload.ok_or(QuorumDecodeError::Missing("payload"))? {
         Payload::Blank(_) => EntryPayload::Blank,
-        Payload::Decision(decision) => EntryPayload::Normal(Decision {
+        Payload::Decision(decision) => EntryPayload::Normal(ProposedRecords {
             index: checked(decision.index)?,
             term: checked(decision.term)?,
             records: decision.records,
@@ -118,12 +120,15 @@ pub(crate) fn entry_from_wire(entry: wire::Entry) -> Result<Entry, WireError> {
 }
 
 /// Whether entries follow each other, and the first of them the one that is named. Raft relies on it.
-pub(crate) fn check_sequence(previous: Option<&LogId>, entries: &[Entry]) -> Result<(), WireError> {
+pub(crate) fn check_sequence(
+    previous: Option<&LogId>,
+    entries: &[Entry],
+) -> Result<(), QuorumDecodeError> {
     let mut before = previous.copied();
     for LogId { leader_id, index } in entries.iter().map(|entry| entry.log_id) {
         let next = before.map_or(0, |id| id.index + 1);
         if index != next || before.is_some_and(|id| id.leader_id > leader_id) {
-            return Err(WireError::Gap(index));
+            return Err(QuorumDecodeError::Gap(index));
         }
         before = Some(LogId { leader_id, index });
     }
@@ -134,7 +139,7 @@ pub(crate) fn encode_entry(entry: &Entry) -> Bytes {
     entry_to_wire(entry).encode_to_vec().into()
 }
 
-pub(crate) fn decode_entry(bytes: Bytes) -> Result<Entry, WireError> {
+pub(crate) fn decode_entry(bytes: Bytes) -> Result<Entry, QuorumDecodeError> {
     entry_from_wire(wire::Entry::decode(bytes)?)
 }
 
@@ -156,7 +161,7 @@ fn membership_to_wire(membership: &Membership) -> wire::Membership {
     }
 }
 
-fn membership_from_wire(membership: wire::Membership) -> Result<Membership, WireError> {
+fn membership_from_wire(membership: wire::Membership) -> Result<Membership, QuorumDecodeError> {
     let configs: Vec<BTreeSet<u64>> = membership
         .configs
         .into_iter()
@@ -174,11 +179,12 @@ fn membership_from_wire(membership: wire::Membership) -> Result<Membership, Wire
 }
 
 /// Sixteen bytes, or none for "unknown".
-pub(crate) fn directory_id_from_wire(bytes: &[u8]) -> Result<DirectoryId, WireError> {
+pub(crate) fn directory_id_from_wire(bytes: &[u8]) -> Result<DirectoryId, QuorumDecodeError> {
     if bytes.is_empty() {
         return Ok(DirectoryId::ZERO);
     }
-    let id = <[u8; 16]>::try_from(bytes).map_err(|_length| WireError::IdLength(bytes.len()))?;
+    let id =
+        <[u8; 16]>::try_from(bytes).map_err(|_length| QuorumDecodeError::IdLength(bytes.len()))?;
     Ok(DirectoryId(Uuid::from_bytes(id)))
 }
 
@@ -194,11 +200,15 @@ pub(crate) fn snapshot_meta_to_wire(meta: &SnapshotMeta) -> wire::SnapshotMeta {
     }
 }
 
-pub(crate) fn snapshot_meta_from_wire(meta: wire::SnapshotMeta) -> Result<SnapshotMeta, WireError> {
+pub(crate) fn snapshot_meta_from_wire(
+    meta: wire::SnapshotMeta,
+) -> Result<SnapshotMeta, QuorumDecodeError> {
     let stored = meta
         .last_membership
-        .ok_or(WireError::Missing("membership"))?;
-    let membership = stored.membership.ok_or(WireError::Missing("membership"))?;
+        .ok_or(QuorumDecodeError::Missing("membership"))?;
+    let membership = stored
+        .membership
+        .ok_or(QuorumDecodeError::Missing("membership"))?;
     let membership = membership_from_wire(membership)?;
     Ok(SnapshotMeta {
         last_log_id: optional_log_id(meta.last_log_id)?,
@@ -260,7 +270,7 @@ mod tests {
     fn an_entry_without_its_parts_is_refused() {
         assert!(matches!(
             decode_entry(Bytes::new()),
-            Err(WireError::Missing("log id"))
+            Err(QuorumDecodeError::Missing("log id"))
         ));
         assert!(decode_entry(Bytes::from_static(&[0xff; 9])).is_err());
     }

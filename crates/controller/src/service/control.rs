@@ -20,10 +20,12 @@ use tonic::{Request, Response, Status, Streaming};
 use types::{BrokerEpoch, NodeId};
 
 use super::tail::TailStream;
-use crate::active::{Event, Mailbox, Message, Refusal, cause};
-use crate::decide::Sender;
-use crate::quorum::Quorum;
-use crate::voters::{self, Roles};
+use crate::active::{
+    ControllerEvent, ControllerMailbox, ControllerRequestError, MailboxMessage, cause,
+};
+use crate::decide::ProposingBroker;
+use crate::quorum::QuorumNode;
+use crate::voters::{self, QuorumRoles};
 
 type BoxStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
@@ -35,8 +37,8 @@ const TAIL_PIECES_MAX: usize = 4;
 /// Serves brokers. Cheap to clone; has no state of its own.
 #[derive(Clone)]
 pub(crate) struct ControlService {
-    quorum: Arc<Quorum>,
-    mailbox: Mailbox,
+    quorum: Arc<QuorumNode>,
+    mailbox: ControllerMailbox,
     /// The open streams. They end when the controller stops, which waits for them.
     streams: TaskTracker,
     stop: CancellationToken,
@@ -46,8 +48,8 @@ pub(crate) struct ControlService {
 
 impl ControlService {
     pub(crate) const fn new(
-        quorum: Arc<Quorum>,
-        mailbox: Mailbox,
+        quorum: Arc<QuorumNode>,
+        mailbox: ControllerMailbox,
         streams: TaskTracker,
         stop: CancellationToken,
         tail_idle_interval: Duration,
@@ -74,12 +76,14 @@ impl ControlService {
         InterceptedService::new(server, refuse_other_clusters)
     }
 
-    fn refused(&self, refusal: Refusal) -> Status {
-        match refusal {
-            Refusal::NotActive => status::not_leader(self.quorum.leader_hint().as_ref()),
-            Refusal::Busy => Status::resource_exhausted(refusal.to_string()),
-            Refusal::Invalid(message) => Status::invalid_argument(message),
-            Refusal::Code { code, message } => status::refused(code, message),
+    fn refused(&self, error: ControllerRequestError) -> Status {
+        match error {
+            ControllerRequestError::NotActive => {
+                status::not_leader(self.quorum.leader_hint().as_ref())
+            }
+            ControllerRequestError::Busy => Status::resource_exhausted(error.to_string()),
+            ControllerRequestError::Invalid(message) => Status::invalid_argument(message),
+            ControllerRequestError::Code { code, message } => status::refused(code, message),
         }
     }
 
@@ -98,7 +102,8 @@ impl ControlService {
             }
         }
         if let Some((broker, epoch)) = broker {
-            self.mailbox.tell(Event::SessionBroken { broker, epoch });
+            self.mailbox
+                .send_event(ControllerEvent::SessionBroken { broker, epoch });
         }
     }
 
@@ -109,13 +114,13 @@ impl ControlService {
         heard: &mut Option<(NodeId, BrokerEpoch)>,
     ) -> Result<wire::HeartbeatReply, Status> {
         let (broker, epoch, state) = server::heartbeat(heartbeat).map_err(|e| invalid(&e))?;
-        let asked = self.mailbox.ask(|reply| Event::Heartbeat {
+        let asked = self.mailbox.ask(|reply| ControllerEvent::Heartbeat {
             broker,
             epoch,
             state,
             reply,
         });
-        let answer = asked.await.map_err(|refusal| self.refused(refusal))?;
+        let answer = asked.await.map_err(|error| self.refused(error))?;
         *heard = Some((broker, epoch));
         Ok(server::heartbeat_reply(heartbeat.sequence, answer))
     }
@@ -132,11 +137,11 @@ impl Control for ControlService {
     ) -> Result<Response<wire::RegisterResponse>, Status> {
         let registration = server::registration(request.into_inner()).map_err(|e| invalid(&e))?;
         let registration = Box::new(registration);
-        let asked = self.mailbox.ask(|reply| Event::Register {
+        let asked = self.mailbox.ask(|reply| ControllerEvent::Register {
             registration,
             reply,
         });
-        let registered = asked.await.map_err(|refusal| self.refused(refusal))?;
+        let registered = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(wire::RegisterResponse {
             broker_epoch: registered.broker_epoch.0,
             cluster_id: registered.cluster_id,
@@ -177,16 +182,16 @@ impl Control for ControlService {
         request: Request<wire::ForwardRequest>,
     ) -> Result<Response<wire::ForwardResponse>, Status> {
         let request = server::forward(request.into_inner()).map_err(|e| invalid(&e))?;
-        let roles = Roles::of(&self.quorum);
+        let roles = QuorumRoles::of(&self.quorum);
         if let Some(changed) = voters::answer(&self.quorum, &request).await {
             let body = changed.map_err(|error| match error {
-                voters::Error::NotActive => self.refused(Refusal::NotActive),
+                voters::Error::NotActive => self.refused(ControllerRequestError::NotActive),
                 voters::Error::Invalid(message) => Status::invalid_argument(message),
             })?;
-            let changes = roles.changes_until(&Roles::of(&self.quorum));
+            let changes = roles.changes_until(&QuorumRoles::of(&self.quorum));
             if !changes.is_empty() {
                 let cause = cause::of_request(&request);
-                let told = self.mailbox.ask(|reply| Message::VotersChanged {
+                let told = self.mailbox.ask(|reply| MailboxMessage::VotersChanged {
                     changes,
                     cause,
                     reply,
@@ -204,7 +209,7 @@ impl Control for ControlService {
             Some(ApiKey::UpdateFeatures) => self.quorum.ask_what_members_serve().await,
             _ => Vec::new(),
         };
-        let asked = self.mailbox.ask(|reply| Event::Forward {
+        let asked = self.mailbox.ask(|reply| ControllerEvent::Forward {
             request,
             quorum,
             reply,
@@ -221,12 +226,14 @@ impl Control for ControlService {
         request: Request<wire::AllocateProducerIdsRequest>,
     ) -> Result<Response<wire::AllocateProducerIdsResponse>, Status> {
         let request = request.into_inner();
-        let asked = self.mailbox.ask(|reply| Event::AllocateProducerIds {
-            broker: NodeId(request.broker_id),
-            epoch: BrokerEpoch(request.broker_epoch),
-            reply,
-        });
-        let block = asked.await.map_err(|refusal| self.refused(refusal))?;
+        let asked = self
+            .mailbox
+            .ask(|reply| ControllerEvent::AllocateProducerIds {
+                broker: NodeId(request.broker_id),
+                epoch: BrokerEpoch(request.broker_epoch),
+                reply,
+            });
+        let block = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(wire::AllocateProducerIdsResponse {
             first_producer_id: block.first.0,
             count: block.count,
@@ -241,8 +248,8 @@ impl Control for ControlService {
         let proposals = request.map_err(|e| invalid(&e))?;
         let asked = self
             .mailbox
-            .ask(|reply| Event::AlterPartitions { proposals, reply });
-        let answers = asked.await.map_err(|refusal| self.refused(refusal))?;
+            .ask(|reply| ControllerEvent::AlterPartitions { proposals, reply });
+        let answers = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(server::partition_results(answers)))
     }
 
@@ -252,12 +259,14 @@ impl Control for ControlService {
     ) -> Result<Response<wire::AssignDirectoriesResponse>, Status> {
         let request = server::assign_directories(&request.into_inner());
         let (broker, epoch, assignments) = request.map_err(|e| invalid(&e))?;
-        let asked = self.mailbox.ask(|reply| Event::AssignDirectories {
-            sender: Sender { broker, epoch },
-            assignments,
-            reply,
-        });
-        let answers = asked.await.map_err(|refusal| self.refused(refusal))?;
+        let asked = self
+            .mailbox
+            .ask(|reply| ControllerEvent::AssignDirectories {
+                sender: ProposingBroker { broker, epoch },
+                assignments,
+                reply,
+            });
+        let answers = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(server::directory_results(&answers)))
     }
 
@@ -265,14 +274,14 @@ impl Control for ControlService {
         &self,
         request: Request<wire::TellLogsRequest>,
     ) -> Result<Response<wire::TellLogsResponse>, Status> {
-        let request = server::told_logs(&request.into_inner());
+        let request = server::replica_log_report(&request.into_inner());
         let (broker, epoch, report) = request.map_err(|e| invalid(&e))?;
-        let asked = self.mailbox.ask(|reply| Event::TellLogs {
-            sender: Sender { broker, epoch },
+        let asked = self.mailbox.ask(|reply| ControllerEvent::TellLogs {
+            sender: ProposingBroker { broker, epoch },
             report,
             reply,
         });
-        let blockers = asked.await.map_err(|refusal| self.refused(refusal))?;
+        let blockers = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(wire::TellLogsResponse { blockers }))
     }
 
@@ -280,8 +289,10 @@ impl Control for ControlService {
         &self,
         _request: Request<wire::DescribeQuorumRequest>,
     ) -> Result<Response<wire::DescribeQuorumResponse>, Status> {
-        let asked = self.mailbox.ask(|reply| Message::DescribeQuorum { reply });
-        let description = asked.await.map_err(|refusal| self.refused(refusal))?;
+        let asked = self
+            .mailbox
+            .ask(|reply| MailboxMessage::DescribeQuorum { reply });
+        let description = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(server::quorum(description)))
     }
 }

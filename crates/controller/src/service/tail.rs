@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tonic::Status;
 
-use crate::quorum::{Published, TailPiece};
+use crate::quorum::{PublishedMetadata, TailPiece};
 
 /// The size of the records in one message, in bytes.
 const PIECE_BYTES: usize = 1 << 20;
@@ -22,7 +22,7 @@ type Sender = mpsc::Sender<Result<TailResponse, Status>>;
 /// costs no memory.
 #[derive(Debug)]
 pub(super) struct TailStream {
-    published: Published,
+    published: PublishedMetadata,
     next_offset: MetadataOffset,
     idle_interval: Duration,
     sender: Sender,
@@ -33,7 +33,7 @@ struct Gone;
 
 impl TailStream {
     pub(super) const fn new(
-        published: Published,
+        published: PublishedMetadata,
         next_offset: MetadataOffset,
         idle_interval: Duration,
         sender: Sender,

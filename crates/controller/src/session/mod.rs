@@ -10,5 +10,5 @@ mod table;
 
 pub(crate) use probe::until_refused;
 pub(crate) use self_check::SelfCheck;
-pub use stalls::Stalls;
-pub(crate) use table::{LastContact, SessionTable};
+pub use stalls::StallDetector;
+pub(crate) use table::{BrokerSessionTable, LastContact};

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use rpc::transport::Connector;
+use rpc::transport::PeerConnector;
 use tokio::time::timeout;
 
 /// How long one connection attempt may take. On the same machine, a refusal comes within microseconds.
-const PATIENCE: Duration = Duration::from_millis(300);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The pauses between two checks. A process that ends closes its sockets one by one, so its port may still accept
 /// connections when its stream has ended. After the last pause, the checks continue at that interval.
@@ -48,7 +48,7 @@ async fn all_refuse(addresses: &[String]) -> bool {
 /// Whether this `host:port` refuses connections: the host is up, but no process listens. Any other result, in
 /// particular silence, proves nothing.
 async fn dial_is_refused(address: String) -> bool {
-    let looked = timeout(PATIENCE, Connector::tcp(address).is_refused()).await;
+    let looked = timeout(CONNECT_TIMEOUT, PeerConnector::tcp(address).is_refused()).await;
     looked.unwrap_or(false)
 }
 
@@ -69,7 +69,7 @@ mod tests {
         assert!(dial_is_refused(closed.clone()).await);
         assert!(!all_refuse(&[closed.clone(), alive]).await);
         assert!(!all_refuse(&[]).await);
-        assert!(until_refused(vec![closed], PATIENCE).await);
+        assert!(until_refused(vec![closed], CONNECT_TIMEOUT).await);
         Ok(())
     }
 }

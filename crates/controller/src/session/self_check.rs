@@ -8,24 +8,24 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 use types::Clock;
 
-use super::stalls::Stalls;
+use super::stalls::StallDetector;
 
 /// Measures suspensions. Shared between a task that only beats, and the task that fences brokers.
 #[derive(Debug)]
 pub(crate) struct SelfCheck {
     clock: Arc<dyn Clock>,
-    stalls: Mutex<Stalls>,
+    stalls: Mutex<StallDetector>,
 }
 
 impl SelfCheck {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
-        let stalls = Mutex::new(Stalls::new(clock.monotonic()));
+        let stalls = Mutex::new(StallDetector::new(clock.monotonic()));
         Self { clock, stalls }
     }
 
     /// Starts measuring. Earlier suspensions are dropped.
     pub(crate) fn begin(&self) {
-        *self.stalls.lock() = Stalls::new(self.clock.monotonic());
+        *self.stalls.lock() = StallDetector::new(self.clock.monotonic());
     }
 
     /// Beats for ever, at the times that `next` returns, which are at most [`BEAT_INTERVAL`](crate::quorum::BEAT_INTERVAL) away.

@@ -9,13 +9,13 @@ const LATENESS_MAX: Duration = Duration::from_millis(250);
 
 /// Measures suspensions. Pure: it is told the monotonic time.
 #[derive(Debug)]
-pub struct Stalls {
+pub struct StallDetector {
     last_beat: Duration,
     /// The length of all suspensions that were not taken yet.
     stalled: Duration,
 }
 
-impl Stalls {
+impl StallDetector {
     /// Starts measuring.
     #[must_use]
     pub const fn new(now: Duration) -> Self {

@@ -21,7 +21,7 @@ const HOLD_DOWN: Duration = Duration::from_secs(10);
 
 /// All sessions. Owned by the deciding task.
 #[derive(Debug)]
-pub(crate) struct SessionTable {
+pub(crate) struct BrokerSessionTable {
     timeout: Duration,
     sessions: BTreeMap<NodeId, Session>,
     /// The epoch and time of each broker's last fencing because of a refused connection.
@@ -63,7 +63,7 @@ impl LastContact {
     };
 }
 
-impl SessionTable {
+impl BrokerSessionTable {
     /// An empty table. A session ends after `timeout` without a heartbeat.
     #[must_use]
     pub(crate) const fn new(timeout: Duration) -> Self {
@@ -252,8 +252,8 @@ mod tests {
         Duration::from_secs(s)
     }
 
-    fn table() -> SessionTable {
-        SessionTable::new(TIMEOUT)
+    fn table() -> BrokerSessionTable {
+        BrokerSessionTable::new(TIMEOUT)
     }
 
     #[test]

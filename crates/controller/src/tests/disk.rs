@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::Properties;
-use config::server::{ServerConfig, Surroundings};
-use rpc::transport::{Connector, Dialler, Incoming, in_process};
+use config::server::{ServerConfig, StartupContext};
+use rpc::transport::{IncomingConnections, NodeDialler, PeerConnector, in_process};
 use rpc::{ControllerClient, Error as ClientError};
 use tokio::net::TcpListener;
 use types::{NodeId, SystemClock};
 
-use super::harness::{CLUSTER_ID, PATIENCE, client, create_topic, join};
+use super::harness::{CLUSTER_ID, TIMEOUT, client, create_topic, join};
 use crate::quorum::testing::directory_id;
 use crate::{BoundListener, Controller, ControllerOptions, Error, InitialVoter, MissingStore};
 
@@ -20,7 +20,7 @@ fn server_config(dir: &Path) -> Arc<ServerConfig> {
     properties.set("process.roles", "broker,controller");
     properties.set("node.id", "1");
     properties.set("log.dirs", dir.to_string_lossy());
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         host_name: "localhost".to_owned(),
         has_file: false,
     };
@@ -45,7 +45,7 @@ async fn start_with(
 ) -> Result<Started, Error> {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("bound");
-    let (connector, incoming): (Connector, Incoming) = in_process();
+    let (connector, incoming): (PeerConnector, IncomingConnections) = in_process();
     let options = ControllerOptions {
         config: server_config(dir),
         cluster_id: Some(CLUSTER_ID.to_owned()),
@@ -59,15 +59,15 @@ async fn start_with(
         listeners: vec![BoundListener {
             address,
             admits_only_known: false,
-            incoming: Incoming::tcp(listener),
+            incoming: IncomingConnections::tcp(listener),
         }],
-        dialler: Dialler::default(),
+        dialler: NodeDialler::default(),
         clock: Arc::new(SystemClock::new()),
     };
     Ok(Started {
         controller: Controller::start(options).await?,
         pipe: client(&[(1, connector)]),
-        socket: client(&[(1, Connector::tcp(address.to_string()))]),
+        socket: client(&[(1, PeerConnector::tcp(address.to_string()))]),
     })
 }
 
@@ -87,7 +87,7 @@ async fn decisions_survive_a_restart_and_are_served_on_socket_and_in_process() {
         .expect("starts again");
     let quorum = started
         .socket
-        .describe_quorum(PATIENCE)
+        .describe_quorum(TIMEOUT)
         .await
         .expect("active");
     assert_eq!(quorum.leader_id, NodeId(1));
@@ -131,8 +131,8 @@ async fn a_controller_that_joins_a_cluster_founds_none_even_if_its_configuration
     let none = Some(Vec::new());
     let started = start_with(dir.path(), MissingStore::Format, none).await;
     let started = started.expect("starts");
-    let patience = Duration::from_millis(500);
-    let asked = started.pipe.describe_quorum(patience).await;
+    let timeout = Duration::from_millis(500);
+    let asked = started.pipe.describe_quorum(timeout).await;
     assert!(matches!(asked, Err(ClientError::NoController { .. })));
     assert_eq!(started.controller.image().cluster_id(), None);
     started.controller.shutdown().await;

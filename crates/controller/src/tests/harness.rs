@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metadata::v1::Restart;
-use metadata::{Listener, SecurityProtocol, SupportedLevels, feature::FEATURES};
+use metadata::{RegisteredListener, SecurityProtocol, SupportedLevels, feature::FEATURES};
 use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use protocol::{ApiKey, frame};
-use rpc::transport::{Connector, Incoming, TransportConfig, in_process};
+use rpc::transport::{IncomingConnections, PeerConnector, TransportConfig, in_process};
 use rpc::{
-    ClientConfig, ControllerClient, ControllerEndpoint, ForwardRequest, Forwarded, HeartbeatState,
-    Registration,
+    ClientConfig, ControllerClient, ControllerEndpoint, ForwardRequest, ForwardResult,
+    HeartbeatState, RegistrationParams,
 };
 use tokio::net::TcpListener;
 use tokio::time::Instant;
@@ -21,15 +21,15 @@ use types::{BrokerEpoch, Clock, DirectoryId, NodeId, TimestampMs, Uuid};
 
 use crate::Controller;
 use crate::active::{ActiveConfig, EngineConfig};
-use crate::decide::Settings;
+use crate::decide::ControllerSettings;
 use crate::quorum::testing::{directory_id, identity};
 use crate::quorum::{
-    Joining, MemoryStore, MissingStore, Quorum, QuorumConfig, SnapshotPolicy, Timing, Voter,
-    VoterNode,
+    AutoJoinPolicy, MemoryStore, MissingStore, QuorumConfig, QuorumNode, QuorumTiming,
+    SnapshotPolicy, VoterConfig, VoterNode,
 };
 
 /// Longer than any step takes on the runtime's clock.
-pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const SESSION_TIMEOUT: Duration = Duration::from_secs(9);
 pub(super) const CLUSTER_ID: &str = "J7s9e8PPTKOO47PxzI39VA";
 
@@ -78,7 +78,11 @@ impl Node {
     }
 
     /// Starts a controller on the store.
-    pub(super) async fn start(&self, voters: Vec<Voter>, incoming: Incoming) -> Controller {
+    pub(super) async fn start(
+        &self,
+        voters: Vec<VoterConfig>,
+        incoming: IncomingConnections,
+    ) -> Controller {
         let config = ActiveConfig {
             engine: EngineConfig {
                 settings: settings(),
@@ -92,31 +96,31 @@ impl Node {
         Controller::run(quorum, config, vec![incoming], RuntimeClock::new())
     }
 
-    async fn quorum(&self, voters: Vec<Voter>) -> Quorum {
+    async fn quorum(&self, voters: Vec<VoterConfig>) -> QuorumNode {
         let config = QuorumConfig {
             identity: identity(self.id),
             dir: "unused".into(),
             missing_store: MissingStore::Format,
             own_address: format!("c{}:9093", self.id),
             listener_name: "CONTROLLER".to_owned(),
-            joining: Joining::Never,
+            joining: AutoJoinPolicy::Never,
             voters,
             names_voters: true,
             may_create_cluster: true,
             observed: Vec::new(),
             cluster_id: Some(self.cluster_id.to_owned()),
-            timing: Timing::default(),
+            timing: QuorumTiming::default(),
             snapshots: SnapshotPolicy {
                 entries_kept: 0,
                 purge_batch: 1,
                 ..SnapshotPolicy::default()
             },
-            dialler: rpc::transport::Dialler::default(),
+            dialler: rpc::transport::NodeDialler::default(),
             transport: TransportConfig::default(),
         };
         let recovered = self.store.recover();
         let store = Arc::<MemoryStore>::clone(&self.store);
-        let started = Quorum::start_on(store, recovered, config).await;
+        let started = QuorumNode::start_on(store, recovered, config).await;
         started.expect("an intact store")
     }
 }
@@ -125,7 +129,7 @@ impl Node {
 pub(super) struct Single {
     pub(super) node: Node,
     pub(super) controller: Controller,
-    pub(super) connector: Connector,
+    pub(super) connector: PeerConnector,
     pub(super) client: ControllerClient,
 }
 
@@ -152,8 +156,8 @@ impl Single {
     }
 }
 
-pub(super) fn voter(id: i32, connector: &Connector) -> Voter {
-    Voter {
+pub(super) fn voter(id: i32, connector: &PeerConnector) -> VoterConfig {
+    VoterConfig {
         node_id: NodeId(id),
         node: VoterNode {
             address: format!("c{id}:9093"),
@@ -163,7 +167,7 @@ pub(super) fn voter(id: i32, connector: &Connector) -> Voter {
     }
 }
 
-pub(super) fn client(controllers: &[(i32, Connector)]) -> ControllerClient {
+pub(super) fn client(controllers: &[(i32, PeerConnector)]) -> ControllerClient {
     let endpoints = controllers
         .iter()
         .map(|(id, connector)| ControllerEndpoint {
@@ -173,12 +177,12 @@ pub(super) fn client(controllers: &[(i32, Connector)]) -> ControllerClient {
     ControllerClient::new(endpoints.collect(), ClientConfig::default())
 }
 
-fn settings() -> Settings {
-    Settings {
+fn settings() -> ControllerSettings {
+    ControllerSettings {
         num_partitions: 1,
         default_replication_factor: 1,
         delete_topic_enable: true,
-        partitions_per_request_max: Settings::PARTITIONS_PER_REQUEST_MAX,
+        partitions_per_request_max: ControllerSettings::PARTITIONS_PER_REQUEST_MAX,
         elections: crate::decide::testing::elections(),
         tokens: crate::decide::testing::tokens(),
         mutations_saved_seconds: 11.0,
@@ -188,7 +192,7 @@ fn settings() -> Settings {
 }
 
 /// The registration of a broker's process. Another `incarnation` is another process.
-pub(super) fn registration(broker: i32, incarnation: u8) -> Registration {
+pub(super) fn registration(broker: i32, incarnation: u8) -> RegistrationParams {
     let features = FEATURES.iter().map(|feature| {
         let levels = SupportedLevels {
             min: feature.min_level,
@@ -196,11 +200,11 @@ pub(super) fn registration(broker: i32, incarnation: u8) -> Registration {
         };
         (feature.name.into(), levels)
     });
-    Registration {
+    RegistrationParams {
         broker_id: NodeId(broker),
         incarnation_id: Uuid::from_bytes([incarnation; 16]),
         cluster_id: Some(CLUSTER_ID.to_owned()),
-        listeners: vec![Listener {
+        listeners: vec![RegisteredListener {
             name: "PLAINTEXT".into(),
             // No process listens on port 1, so a probe is refused.
             host: "127.0.0.1".into(),
@@ -216,7 +220,7 @@ pub(super) fn registration(broker: i32, incarnation: u8) -> Registration {
 }
 
 /// The registration of a broker that accepts connections as long as the listener exists.
-pub(super) async fn listening(broker: i32) -> (Registration, TcpListener) {
+pub(super) async fn listening(broker: i32) -> (RegistrationParams, TcpListener) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let mut registration = registration(broker, 1);
     registration.listeners[0].port = listener.local_addr().expect("bound").port();
@@ -225,7 +229,7 @@ pub(super) async fn listening(broker: i32) -> (Registration, TcpListener) {
 
 /// Registers a broker and returns its epoch.
 pub(super) async fn register(client: &ControllerClient, broker: i32) -> BrokerEpoch {
-    let registered = client.register(&registration(broker, 1), PATIENCE).await;
+    let registered = client.register(&registration(broker, 1), TIMEOUT).await;
     registered.expect("a good registration").broker_epoch
 }
 
@@ -248,19 +252,19 @@ pub(super) async fn join(client: &ControllerClient, broker: i32) -> rpc::BrokerS
 /// The same with a given registration.
 pub(super) async fn join_as(
     client: &ControllerClient,
-    registration: &Registration,
+    registration: &RegistrationParams,
 ) -> rpc::BrokerSession {
-    let registered = client.register(registration, PATIENCE).await;
+    let registered = client.register(registration, TIMEOUT).await;
     let epoch = registered.expect("a good registration").broker_epoch;
     let mut session = client.session(registration.broker_id, epoch);
-    let answer = session.heartbeat(&state(epoch.0), PATIENCE).await;
+    let answer = session.heartbeat(&state(epoch.0), TIMEOUT).await;
     assert!(!answer.expect("registered").fenced);
     session
 }
 
 /// Creates a topic with one replica. Returns the error code and the metadata offset.
 pub(super) async fn create_topic(client: &ControllerClient, name: &str) -> (i16, i64) {
-    let forwarded = client.forward(create_topic_request(name), PATIENCE).await;
+    let forwarded = client.forward(create_topic_request(name), TIMEOUT).await;
     created(&forwarded.expect("an active controller"))
 }
 
@@ -281,11 +285,11 @@ pub(super) async fn create_topic_on(client: &ControllerClient, name: &str, broke
         ..CreateTopicsRequest::default()
     };
     let request = forward(ApiKey::CreateTopics, 7, encode(&request));
-    let forwarded = client.forward(request, PATIENCE).await;
+    let forwarded = client.forward(request, TIMEOUT).await;
     assert_eq!(created(&forwarded.expect("an active controller")).0, 0);
 }
 
-pub(super) fn created(forwarded: &Forwarded) -> (i16, i64) {
+pub(super) fn created(forwarded: &ForwardResult) -> (i16, i64) {
     let body = frame::decode_body::<CreateTopicsResponse>(forwarded.body.clone(), 7);
     let response = body.expect("an answer");
     (response.topics[0].error_code, forwarded.metadata_offset)

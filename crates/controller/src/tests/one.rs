@@ -7,14 +7,14 @@ use tokio::time::Instant;
 use types::{BrokerEpoch, ErrorCode, NodeId};
 
 use super::harness::{
-    CLUSTER_ID, PATIENCE, Single, create_topic, create_topic_request, created, forward, join,
+    CLUSTER_ID, Single, TIMEOUT, create_topic, create_topic_request, created, forward, join,
     register, registration, state,
 };
 
 #[tokio::test(start_paused = true)]
 async fn a_broker_registers_catches_up_and_is_unfenced() {
     let single = Single::start().await;
-    let registered = single.client.register(&registration(1, 1), PATIENCE).await;
+    let registered = single.client.register(&registration(1, 1), TIMEOUT).await;
     let registered = registered.expect("a good registration");
     assert_eq!(registered.cluster_id, CLUSTER_ID);
     let epoch = registered.broker_epoch;
@@ -22,9 +22,9 @@ async fn a_broker_registers_catches_up_and_is_unfenced() {
     assert_eq!(broker.map(|b| (b.epoch, b.fenced)), Some((epoch, true)));
 
     let mut session = single.client.session(NodeId(1), epoch);
-    let behind = session.heartbeat(&state(epoch.0 - 1), PATIENCE).await;
+    let behind = session.heartbeat(&state(epoch.0 - 1), TIMEOUT).await;
     assert!(behind.expect("registered").fenced);
-    let answer = session.heartbeat(&state(epoch.0), PATIENCE).await;
+    let answer = session.heartbeat(&state(epoch.0), TIMEOUT).await;
     let answer = answer.expect("registered");
     assert!(!answer.fenced && answer.caught_up);
     // The broker is already live when the response arrives.
@@ -56,7 +56,7 @@ async fn requests_that_wait_together_are_committed_as_one_entry() {
     let before = single.controller.image().offset();
     let requests = (0..COUNT).map(|i| {
         let request = create_topic_request(&format!("t{i}"));
-        single.client.forward(request, PATIENCE)
+        single.client.forward(request, TIMEOUT)
     });
     for forwarded in join_all(requests).await {
         assert_eq!(created(&forwarded.expect("an active controller")).0, 0);
@@ -72,7 +72,7 @@ async fn requests_that_wait_together_are_committed_as_one_entry() {
 async fn of_two_equal_requests_in_one_entry_the_second_sees_the_first() {
     let single = Single::start().await;
     let _session = join(&single.client, 1).await;
-    let ask = || single.client.forward(create_topic_request("t"), PATIENCE);
+    let ask = || single.client.forward(create_topic_request("t"), TIMEOUT);
     let answers = join_all([ask(), ask(), ask()]).await;
     let codes = answers.into_iter().map(|a| created(&a.expect("active")).0);
     let mut codes: Vec<i16> = codes.collect();
@@ -90,7 +90,7 @@ async fn everything_committed_is_there_after_a_restart_under_a_higher_epoch() {
     let before = single.controller.image();
 
     let single = single.restart().await;
-    let quorum = single.client.describe_quorum(PATIENCE).await;
+    let quorum = single.client.describe_quorum(TIMEOUT).await;
     let quorum = quorum.expect("an active controller");
     let after = single.controller.image();
     assert!(after.topic("t").is_some());
@@ -109,7 +109,7 @@ async fn producer_ids_are_never_given_out_twice() {
     for _ in 0..3 {
         let asked = single
             .client
-            .allocate_producer_ids(NodeId(1), epoch, PATIENCE);
+            .allocate_producer_ids(NodeId(1), epoch, TIMEOUT);
         let block = asked.await.expect("registered");
         assert!(block.count > 0);
         firsts.push((block.first.0, block.first.0 + i64::from(block.count)));
@@ -121,7 +121,7 @@ async fn producer_ids_are_never_given_out_twice() {
     let stale = BrokerEpoch(epoch.0 + 1);
     let asked = single
         .client
-        .allocate_producer_ids(NodeId(1), stale, PATIENCE);
+        .allocate_producer_ids(NodeId(1), stale, TIMEOUT);
     let refused = asked.await.expect_err("not the epoch");
     assert_eq!(refused.code(), Some(ErrorCode::StaleBrokerEpoch));
     single.controller.shutdown().await;
@@ -131,7 +131,7 @@ async fn producer_ids_are_never_given_out_twice() {
 async fn a_quorum_describes_its_voter_and_its_observers() {
     let single = Single::start().await;
     let _session = join(&single.client, 7).await;
-    let quorum = single.client.describe_quorum(PATIENCE).await;
+    let quorum = single.client.describe_quorum(TIMEOUT).await;
     let quorum = quorum.expect("an active controller");
     assert_eq!(quorum.leader_id, NodeId(1));
     assert_eq!(
@@ -161,7 +161,7 @@ async fn other_requests_are_refused_and_not_retried() {
         forward(ApiKey::CreateTopics, 99, vec![0; 4].into()),
         forward(ApiKey::CreateTopics, 7, vec![0xff; 4].into()),
     ] {
-        let refused = single.client.forward(request, PATIENCE).await;
+        let refused = single.client.forward(request, TIMEOUT).await;
         assert!(matches!(refused, Err(Error::Malformed(_))), "{refused:?}");
     }
     single.controller.shutdown().await;
@@ -172,7 +172,7 @@ async fn a_failed_disk_ends_the_controller_and_acknowledges_nothing() {
     let single = Single::start().await;
     let _session = join(&single.client, 1).await;
     single.node.store.fail();
-    let request = single.client.forward(create_topic_request("t"), PATIENCE);
+    let request = single.client.forward(create_topic_request("t"), TIMEOUT);
     let (asked, reason) = tokio::join!(request, single.controller.failed());
     assert!(
         matches!(asked, Err(Error::NoController { .. })),

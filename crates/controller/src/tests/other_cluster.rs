@@ -11,7 +11,7 @@ use tonic::Request;
 use types::{ErrorCode, NodeId};
 
 use super::harness::{
-    CLUSTER_ID, Node, PATIENCE, Single, client, create_topic, create_topic_request, join, join_as,
+    CLUSTER_ID, Node, Single, TIMEOUT, client, create_topic, create_topic_request, join, join_as,
     registration, state,
 };
 
@@ -45,9 +45,9 @@ async fn a_broker_gets_no_metadata_from_a_controller_of_another_cluster() {
     let offset = theirs.controller.image().offset();
     let alive = state(last);
     let (event, answer, created) = tokio::join!(
-        timeout(PATIENCE, tail.next()),
-        session.heartbeat(&alive, PATIENCE),
-        client.forward(create_topic_request("t"), PATIENCE),
+        timeout(TIMEOUT, tail.next()),
+        session.heartbeat(&alive, TIMEOUT),
+        client.forward(create_topic_request("t"), TIMEOUT),
     );
     assert!(event.is_err(), "{event:?}");
     assert!(
@@ -68,7 +68,7 @@ async fn a_broker_whose_controllers_all_belong_to_another_cluster_gets_an_error_
     let client = client(&[(1, theirs.connector.clone())]);
     client.name_cluster(CLUSTER_ID);
     let asked = tokio::time::Instant::now();
-    let refused = client.register(&registration(1, 1), PATIENCE).await;
+    let refused = client.register(&registration(1, 1), TIMEOUT).await;
     let refused = refused.expect_err("another cluster");
     assert_eq!(refused.code(), Some(ErrorCode::InconsistentClusterId));
     assert!(asked.elapsed() < Duration::from_secs(1));

@@ -2,12 +2,12 @@
 
 use metadata::{MetadataImage, PartitionRegistration};
 use rpc::{
-    BrokerSession, ControllerClient, DirectoryAssignment, DirectoryRefusal, IsrMember,
-    PartitionRefusal, PartitionUpdate,
+    AlterPartitionError, AssignDirectoryError, BrokerSession, ControllerClient,
+    DirectoryAssignment, IsrMember, PartitionUpdate,
 };
 use types::{BrokerEpoch, DirectoryId, ErrorCode, NodeId};
 
-use super::harness::{PATIENCE, Single, create_topic_on, join};
+use super::harness::{Single, TIMEOUT, create_topic_on, join};
 
 /// Two brokers with partition 0 of `t` on both, led by the first one.
 struct Pair {
@@ -74,22 +74,22 @@ async fn proposals_are_answered_one_by_one_with_what_was_committed() {
     let (broker, epoch) = (NodeId(1), pair.epoch(1));
     let told = pair
         .client()
-        .alter_partitions(broker, epoch, &[shrink.clone(), unknown], PATIENCE)
+        .alter_partitions(broker, epoch, &[shrink.clone(), unknown], TIMEOUT)
         .await;
     let told = told.expect("an active controller");
     let state = told[0].as_ref().expect("accepted");
     assert_eq!(state.isr, [broker]);
     assert_eq!(state.partition_epoch, first.partition_epoch.next());
-    assert_eq!(told[1], Err(PartitionRefusal::UnknownPartition));
+    assert_eq!(told[1], Err(AlterPartitionError::UnknownPartition));
     assert_eq!(pair.partition().isr, state.isr);
 
     // The same proposal again has an old partition epoch, even if the leader itself sends it.
     let again = pair
         .client()
-        .alter_partitions(broker, epoch, &[shrink], PATIENCE)
+        .alter_partitions(broker, epoch, &[shrink], TIMEOUT)
         .await;
     let again = again.expect("an active controller");
-    assert_eq!(again, [Err(PartitionRefusal::StalePartitionEpoch)]);
+    assert_eq!(again, [Err(AlterPartitionError::StalePartitionEpoch)]);
     pair.single.controller.shutdown().await;
 }
 
@@ -99,7 +99,7 @@ async fn a_process_that_is_not_registered_proposes_nothing() {
     let former = BrokerEpoch(pair.epoch(1).0 - 1);
     let refused = pair
         .client()
-        .alter_partitions(NodeId(1), former, &[pair.update(&[1])], PATIENCE)
+        .alter_partitions(NodeId(1), former, &[pair.update(&[1])], TIMEOUT)
         .await;
     let refused = refused.expect_err("another process");
     assert_eq!(refused.code(), Some(ErrorCode::StaleBrokerEpoch));
@@ -119,11 +119,11 @@ async fn a_broker_says_in_which_directory_a_replica_is() {
     });
     let answers = pair
         .client()
-        .assign_directories(NodeId(2), pair.epoch(2), &assignments, PATIENCE)
+        .assign_directories(NodeId(2), pair.epoch(2), &assignments, TIMEOUT)
         .await;
     assert_eq!(
         answers.expect("an active controller"),
-        [Ok(()), Err(DirectoryRefusal::UnknownDirectory)]
+        [Ok(()), Err(AssignDirectoryError::UnknownDirectory)]
     );
     assert_eq!(pair.partition().directory_of(NodeId(2)), registered);
     pair.single.controller.shutdown().await;

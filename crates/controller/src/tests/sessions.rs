@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use types::{BrokerEpoch, DirectoryId, ErrorCode, NodeId, Uuid};
 
 use super::harness::{
-    PATIENCE, SESSION_TIMEOUT, Single, create_topic, join, join_as, listening, register,
+    SESSION_TIMEOUT, Single, TIMEOUT, create_topic, join, join_as, listening, register,
     registration, state,
 };
 use crate::Controller;
@@ -17,7 +17,7 @@ const B: NodeId = NodeId(1);
 async fn until_live_is(controller: &Controller, live: bool) {
     let mut offset = controller.watch_offset();
     let reached = offset.wait_for(|_| controller.image().is_live(B) == live);
-    timeout(PATIENCE, reached)
+    timeout(TIMEOUT, reached)
         .await
         .expect("in time")
         .expect("running");
@@ -40,7 +40,7 @@ async fn a_silent_broker_is_fenced_when_its_session_ends() {
     // The broker returns by itself with its old epoch, once it has applied all metadata.
     let epoch = image.broker(B).map(|b| b.epoch).expect("registered");
     let offset = single.controller.image().offset();
-    let answer = session.heartbeat(&state(offset), PATIENCE).await;
+    let answer = session.heartbeat(&state(offset), TIMEOUT).await;
     assert!(!answer.expect("still registered").fenced);
     assert_eq!(
         single.controller.image().broker(B).map(|b| b.epoch),
@@ -56,7 +56,7 @@ async fn a_broker_that_sends_heartbeats_is_never_fenced() {
     for _ in 0..20 {
         tokio::time::advance(SESSION_TIMEOUT / 3).await;
         let offset = single.controller.image().offset();
-        let answer = session.heartbeat(&state(offset), PATIENCE).await;
+        let answer = session.heartbeat(&state(offset), TIMEOUT).await;
         assert!(!answer.expect("registered").fenced);
     }
     single.controller.shutdown().await;
@@ -78,14 +78,14 @@ async fn another_process_waits_until_the_first_one_is_gone() {
     let session = join(&single.client, 1).await;
     let before = single.controller.image().broker(B).map(|b| b.epoch);
     let second = registration(1, 2);
-    let refused = single.client.register(&second, PATIENCE).await;
+    let refused = single.client.register(&second, TIMEOUT).await;
     let refused = refused.expect_err("the first one is alive");
     assert_eq!(refused.code(), Some(ErrorCode::DuplicateBrokerRegistration));
 
     drop(session);
     let mut tries = 0;
     let registered = loop {
-        match single.client.register(&second, PATIENCE).await {
+        match single.client.register(&second, TIMEOUT).await {
             Ok(registered) => break registered,
             Err(error) => assert_eq!(error.code(), Some(ErrorCode::DuplicateBrokerRegistration)),
         }
@@ -102,7 +102,7 @@ async fn a_killed_broker_comes_back_at_once_after_the_controller_was_restarted_t
     let single = Single::start().await;
     let _session = join(&single.client, 1).await;
     let single = single.restart().await;
-    let registered = single.client.register(&registration(1, 2), PATIENCE).await;
+    let registered = single.client.register(&registration(1, 2), TIMEOUT).await;
     registered.expect("this controller has never heard of the first process");
     single.controller.shutdown().await;
 }
@@ -117,17 +117,17 @@ async fn a_node_with_the_id_of_a_broker_does_not_take_its_place_when_the_control
     let mut other = listening(1).await.0;
     other.incarnation_id = Uuid::from_bytes([2; 16]);
     other.log_dirs = vec![DirectoryId(Uuid::from_bytes([101; 16]))];
-    let refused = single.client.register(&other, PATIENCE).await;
+    let refused = single.client.register(&other, TIMEOUT).await;
     let refused = refused.expect_err("the broker may still live");
     assert_eq!(refused.code(), Some(ErrorCode::DuplicateBrokerRegistration));
     let mut session = single.client.session(B, epoch.expect("registered"));
     let offset = single.controller.image().offset();
-    let answer = session.heartbeat(&state(offset), PATIENCE).await;
+    let answer = session.heartbeat(&state(offset), TIMEOUT).await;
     assert!(!answer.expect("still registered").fenced);
 
     // Once the registered broker is silent and its session has timed out, the other process can register.
     until_live_is(&single.controller, false).await;
-    let registered = single.client.register(&other, PATIENCE).await;
+    let registered = single.client.register(&other, TIMEOUT).await;
     registered.expect("the session is over");
     single.controller.shutdown().await;
 }
@@ -141,7 +141,7 @@ async fn a_new_controller_gives_a_full_session_to_brokers_whose_process_exists()
     let single = single.restart().await;
     single
         .client
-        .describe_quorum(PATIENCE)
+        .describe_quorum(TIMEOUT)
         .await
         .expect("active");
     let active = tokio::time::Instant::now();
@@ -170,7 +170,7 @@ async fn a_controller_that_was_suspended_fences_no_broker() {
     let offset = single.controller.image().offset();
     let topic = create_topic(&single.client, "t").await;
     assert_eq!(topic.0, 0, "the broker is live, so it gets replicas");
-    let answer = session.heartbeat(&state(offset), PATIENCE).await;
+    let answer = session.heartbeat(&state(offset), TIMEOUT).await;
     assert!(!answer.expect("registered").fenced);
     single.controller.shutdown().await;
 }
@@ -183,7 +183,7 @@ async fn a_broker_may_stop_only_when_the_others_know_the_new_leaders() {
     let mut leaving = state(single.controller.image().offset());
     leaving.want_shutdown = true;
     let may_stop = async |session: &mut rpc::BrokerSession| {
-        let answer = session.heartbeat(&leaving, PATIENCE).await;
+        let answer = session.heartbeat(&leaving, TIMEOUT).await;
         answer.expect("registered").should_shutdown
     };
     assert!(
@@ -192,7 +192,7 @@ async fn a_broker_may_stop_only_when_the_others_know_the_new_leaders() {
     );
     assert!(!may_stop(&mut first).await);
     let seen = state(single.controller.image().offset());
-    second.heartbeat(&seen, PATIENCE).await.expect("registered");
+    second.heartbeat(&seen, TIMEOUT).await.expect("registered");
     assert!(may_stop(&mut first).await);
     single.controller.shutdown().await;
 }
@@ -206,7 +206,7 @@ async fn a_broker_that_is_leaving_may_stop_under_the_next_controller_too() {
     let mut second = join_as(&single.client, &two).await;
     let mut leaving = state(single.controller.image().offset());
     leaving.want_shutdown = true;
-    let told = first.heartbeat(&leaving, PATIENCE).await;
+    let told = first.heartbeat(&leaving, TIMEOUT).await;
     assert!(!told.expect("registered").should_shutdown);
     let epoch = |broker, image: &MetadataImage| image.broker(broker).expect("known").epoch;
     let epochs = [B, NodeId(2)].map(|broker| epoch(broker, &single.controller.image()));
@@ -215,15 +215,15 @@ async fn a_broker_that_is_leaving_may_stop_under_the_next_controller_too() {
     let single = single.restart().await;
     first = single.client.session(B, epochs[0]);
     second = single.client.session(NodeId(2), epochs[1]);
-    let told = first.heartbeat(&leaving, PATIENCE).await;
+    let told = first.heartbeat(&leaving, TIMEOUT).await;
     assert!(
         !told.expect("registered").should_shutdown,
         "not heard of yet"
     );
     // There are no later records, so the other broker cannot have applied more.
     let seen = state(single.controller.image().offset());
-    second.heartbeat(&seen, PATIENCE).await.expect("registered");
-    let told = first.heartbeat(&leaving, PATIENCE).await;
+    second.heartbeat(&seen, TIMEOUT).await.expect("registered");
+    let told = first.heartbeat(&leaving, TIMEOUT).await;
     assert!(told.expect("registered").should_shutdown);
     single.controller.shutdown().await;
 }
@@ -238,7 +238,7 @@ async fn heartbeats_of_unknown_brokers_and_former_processes_are_refused() {
     ];
     for (broker, epoch, code) in expected {
         let mut session = single.client.session(broker, epoch);
-        let refused = session.heartbeat(&state(epoch.0), PATIENCE).await;
+        let refused = session.heartbeat(&state(epoch.0), TIMEOUT).await;
         assert_eq!(refused.expect_err("refused").code(), Some(code));
     }
     single.controller.shutdown().await;
@@ -250,7 +250,7 @@ async fn a_broker_that_leads_nothing_may_stop_once_its_shutdown_is_committed() {
     let mut session = join(&single.client, 1).await;
     let mut leaving = state(single.controller.image().offset());
     leaving.want_shutdown = true;
-    let answer = session.heartbeat(&leaving, PATIENCE).await;
+    let answer = session.heartbeat(&leaving, TIMEOUT).await;
     assert!(answer.expect("registered").should_shutdown);
     // The other nodes no longer count on the broker then.
     assert!(!single.controller.image().is_live(B));

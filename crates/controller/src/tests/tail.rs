@@ -5,7 +5,7 @@ use rpc::{MetadataTail, TailEvent};
 use tokio::time::timeout;
 use types::NodeId;
 
-use super::harness::{PATIENCE, Single, create_topic, join};
+use super::harness::{Single, TIMEOUT, create_topic, join};
 
 /// A broker's image, built from the stream alone. Replay refuses an entry that it has already; this checks that none
 /// is left out.
@@ -26,7 +26,7 @@ impl Observer {
 
     async fn read_until(&mut self, offset: i64) {
         while self.image.offset() < offset {
-            let event = timeout(PATIENCE, self.tail.next()).await;
+            let event = timeout(TIMEOUT, self.tail.next()).await;
             match event.expect("in time").expect("sound records") {
                 TailEvent::Snapshot { offset, records } => {
                     self.snapshots += 1;
@@ -60,7 +60,7 @@ async fn a_reader_follows_without_gaps_across_a_snapshot() {
         create_topic(&single.client, &format!("before-{i}")).await;
         early.agrees_with(&single).await;
     }
-    timeout(PATIENCE, single.controller.make_snapshot())
+    timeout(TIMEOUT, single.controller.make_snapshot())
         .await
         .expect("in time");
     let mut late = Observer::new(&single);
@@ -80,7 +80,7 @@ async fn a_reader_that_has_everything_hears_the_high_watermark() {
     let last = single.controller.image().offset();
     let mut tail = single.client.tail(last + 1, NodeId(1));
     for _ in 0..3 {
-        let event = timeout(PATIENCE, tail.next()).await.expect("in time");
+        let event = timeout(TIMEOUT, tail.next()).await.expect("in time");
         assert_eq!(event.expect("sound"), TailEvent::HighWatermark(last));
     }
     single.controller.shutdown().await;

@@ -1,16 +1,16 @@
 //! Three controllers with in-process connections: one is active, and another takes over.
 
-use rpc::transport::{Connector, in_process};
+use rpc::transport::{PeerConnector, in_process};
 use rpc::{ControllerClient, TailEvent};
 use tokio::time::timeout;
 use types::NodeId;
 
-use super::harness::{Node, PATIENCE, client, create_topic, join, join_as, listening, voter};
+use super::harness::{Node, TIMEOUT, client, create_topic, join, join_as, listening, voter};
 use crate::Controller;
 
 struct Trio {
     controllers: Vec<(NodeId, Controller)>,
-    connectors: Vec<(i32, Connector)>,
+    connectors: Vec<(i32, PeerConnector)>,
 }
 
 impl Trio {
@@ -38,7 +38,7 @@ impl Trio {
     }
 
     async fn active(&self) -> NodeId {
-        let quorum = self.client().describe_quorum(PATIENCE).await;
+        let quorum = self.client().describe_quorum(TIMEOUT).await;
         quorum.expect("an active controller").leader_id
     }
 
@@ -59,7 +59,7 @@ async fn until_topic(client: &ControllerClient, topics: usize) {
     let mut tail = client.tail(0, NodeId(1));
     let mut seen = 0;
     while seen < topics {
-        let event = timeout(PATIENCE, tail.next()).await.expect("in time");
+        let event = timeout(TIMEOUT, tail.next()).await.expect("in time");
         let records = match event.expect("sound") {
             TailEvent::Snapshot { records, .. } | TailEvent::Entry { records, .. } => records,
             TailEvent::HighWatermark(_) => continue,
@@ -101,7 +101,7 @@ async fn another_controller_takes_over_and_the_broker_goes_on() {
     assert_eq!(create_topic(&client, "after").await.0, 0);
     let image = trio.controllers[0].1.image();
     let answer = session
-        .heartbeat(&super::harness::state(image.offset()), PATIENCE)
+        .heartbeat(&super::harness::state(image.offset()), TIMEOUT)
         .await;
     assert!(!answer.expect("still registered").fenced);
     trio.stop_all().await;

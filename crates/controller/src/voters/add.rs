@@ -5,10 +5,10 @@ use protocol::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterRespon
 use types::{DirectoryId, ErrorCode, NodeId, Uuid};
 
 use super::change::{Error, check_cluster, code, deadline, node_id};
-use crate::quorum::{Quorum, VoterNode};
+use crate::quorum::{QuorumNode, VoterNode};
 
 pub(super) async fn answer(
-    quorum: &Quorum,
+    quorum: &QuorumNode,
     request: AddRaftVoterRequest,
 ) -> Result<AddRaftVoterResponse, Error> {
     if let Err(unfit) = check_cluster(quorum, request.cluster_id.as_deref()) {

@@ -6,7 +6,7 @@ use metadata::feature::KRAFT_VERSION;
 use tokio::time::Instant;
 use types::{ErrorCode, NodeId};
 
-use crate::quorum::{ChangeError, Quorum};
+use crate::quorum::{MembershipChangeError, QuorumNode};
 
 /// The longest time for a change, even if the client would wait longer.
 const CHANGE_TIME_MAX: Duration = Duration::from_secs(600);
@@ -26,14 +26,14 @@ pub(crate) enum Error {
 
 /// Why the cluster accepts no change.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Unfit {
+pub(super) enum VoterChangeObstacle {
     #[error("this is cluster {0}")]
     ClusterId(String),
     #[error("the voters of this cluster cannot be changed while kraft.version is {0}")]
     KraftVersion(i16),
 }
 
-impl Unfit {
+impl VoterChangeObstacle {
     pub(super) const fn code(&self) -> ErrorCode {
         match self {
             Self::ClusterId(_) => ErrorCode::InconsistentClusterId,
@@ -43,22 +43,25 @@ impl Unfit {
 }
 
 /// Checks the conditions for every change.
-pub(super) fn check_cluster(quorum: &Quorum, cluster_id: Option<&str>) -> Result<(), Unfit> {
+pub(super) fn check_cluster(
+    quorum: &QuorumNode,
+    cluster_id: Option<&str>,
+) -> Result<(), VoterChangeObstacle> {
     let image = quorum.published().image();
     let own = image.cluster_id().unwrap_or_default();
     if cluster_id.is_some_and(|given| given != own) {
-        return Err(Unfit::ClusterId(own.to_owned()));
+        return Err(VoterChangeObstacle::ClusterId(own.to_owned()));
     }
     match image.feature_level(KRAFT_VERSION) {
-        level @ ..1 => Err(Unfit::KraftVersion(level)),
+        level @ ..1 => Err(VoterChangeObstacle::KraftVersion(level)),
         _ => Ok(()),
     }
 }
 
 pub(super) fn deadline(timeout_ms: Option<i32>) -> Instant {
     let asked = timeout_ms.and_then(|ms| u64::try_from(ms).ok());
-    let patience = asked.map_or(CHANGE_TIME, Duration::from_millis);
-    Instant::now() + patience.min(CHANGE_TIME_MAX)
+    let timeout = asked.map_or(CHANGE_TIME, Duration::from_millis);
+    Instant::now() + timeout.min(CHANGE_TIME_MAX)
 }
 
 pub(super) fn node_id(id: i32) -> Option<NodeId> {
@@ -66,18 +69,20 @@ pub(super) fn node_id(id: i32) -> Option<NodeId> {
 }
 
 /// The error code of a failed change; an error if another controller can carry it out.
-pub(super) fn code(error: &ChangeError) -> Result<ErrorCode, Error> {
+pub(super) fn code(error: &MembershipChangeError) -> Result<ErrorCode, Error> {
     Ok(match error {
-        ChangeError::NotLeader | ChangeError::Stopped(_) => return Err(Error::NotActive),
-        ChangeError::Busy | ChangeError::Lagging(_) | ChangeError::Uncommitted => {
-            ErrorCode::RequestTimedOut
+        MembershipChangeError::NotLeader | MembershipChangeError::Stopped(_) => {
+            return Err(Error::NotActive);
         }
-        ChangeError::Duplicate(_) => ErrorCode::DuplicateVoter,
-        ChangeError::NotFound(..) => ErrorCode::VoterNotFound,
-        ChangeError::Unknown(_) => ErrorCode::ControllerIdNotRegistered,
-        ChangeError::Outdated(..)
-        | ChangeError::LastVoter(_)
-        | ChangeError::Votes(_)
-        | ChangeError::Full => ErrorCode::InvalidRequest,
+        MembershipChangeError::Busy
+        | MembershipChangeError::Lagging(_)
+        | MembershipChangeError::Uncommitted => ErrorCode::RequestTimedOut,
+        MembershipChangeError::Duplicate(_) => ErrorCode::DuplicateVoter,
+        MembershipChangeError::NotFound(..) => ErrorCode::VoterNotFound,
+        MembershipChangeError::Unknown(_) => ErrorCode::ControllerIdNotRegistered,
+        MembershipChangeError::Outdated(..)
+        | MembershipChangeError::LastVoter(_)
+        | MembershipChangeError::Votes(_)
+        | MembershipChangeError::Full => ErrorCode::InvalidRequest,
     })
 }

@@ -15,9 +15,9 @@ use protocol::frame::{decode_body, encode_body};
 use protocol::{ApiKey, Message, Request};
 use rpc::ForwardRequest;
 
-use crate::quorum::Quorum;
+use crate::quorum::QuorumNode;
 pub(crate) use change::Error;
-pub(crate) use roles::Roles;
+pub(crate) use roles::QuorumRoles;
 
 macro_rules! apis {
     ($($variant:ident => $module:ident,)*) => {
@@ -29,7 +29,7 @@ macro_rules! apis {
         /// # Errors
         /// See [`Error`].
         pub(crate) async fn answer(
-            quorum: &Quorum,
+            quorum: &QuorumNode,
             request: &ForwardRequest,
         ) -> Option<Result<Bytes, Error>> {
             let (version, body) = (request.api_version, request.body.clone());

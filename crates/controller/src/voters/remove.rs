@@ -5,10 +5,10 @@ use protocol::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVo
 use types::{DirectoryId, ErrorCode};
 
 use super::change::{Error, check_cluster, code, deadline, node_id};
-use crate::quorum::{ChangeError, Quorum};
+use crate::quorum::{MembershipChangeError, QuorumNode};
 
 pub(super) async fn answer(
-    quorum: &Quorum,
+    quorum: &QuorumNode,
     request: RemoveRaftVoterRequest,
 ) -> Result<RemoveRaftVoterResponse, Error> {
     if let Err(unfit) = check_cluster(quorum, request.cluster_id.as_deref()) {
@@ -17,7 +17,10 @@ pub(super) async fn answer(
     let directory_id = DirectoryId(request.voter_directory_id);
     let removed = match node_id(request.voter_id) {
         Some(id) => quorum.remove_voter(id, directory_id, deadline(None)).await,
-        None => Err(ChangeError::NotFound(types::NodeId::NONE, directory_id)),
+        None => Err(MembershipChangeError::NotFound(
+            types::NodeId::NONE,
+            directory_id,
+        )),
     };
     match removed {
         Ok(()) => Ok(RemoveRaftVoterResponse::default()),

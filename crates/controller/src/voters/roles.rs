@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use metadata::v1::{QuorumRole, VoterChange};
 use types::NodeId;
 
-use crate::quorum::Quorum;
+use crate::quorum::QuorumNode;
 
 /// The members of the quorum at one moment.
 #[derive(Debug)]
-pub(crate) struct Roles(BTreeMap<NodeId, QuorumRole>);
+pub(crate) struct QuorumRoles(BTreeMap<NodeId, QuorumRole>);
 
-impl Roles {
-    pub(crate) fn of(quorum: &Quorum) -> Self {
+impl QuorumRoles {
+    pub(crate) fn of(quorum: &QuorumNode) -> Self {
         let members = quorum.members().into_iter();
         let roles = members.map(|member| match member.is_voter {
             true => (member.node_id, QuorumRole::Voter),

@@ -11,15 +11,17 @@ use protocol::messages::unregister_controller::{
 use types::NodeId;
 
 use super::change::{Error, code, deadline, node_id};
-use crate::quorum::{ChangeError, Quorum};
+use crate::quorum::{MembershipChangeError, QuorumNode};
 
 pub(super) async fn answer(
-    quorum: &Quorum,
+    quorum: &QuorumNode,
     request: UnregisterControllerRequest,
 ) -> Result<UnregisterControllerResponse, Error> {
     let forgotten = match node_id(request.controller_id) {
         Some(id) => quorum.forget_observer(id, deadline(None)).await,
-        None => Err(ChangeError::Unknown(NodeId(request.controller_id))),
+        None => Err(MembershipChangeError::Unknown(NodeId(
+            request.controller_id,
+        ))),
     };
     match forgotten {
         Ok(()) => Ok(UnregisterControllerResponse::default()),

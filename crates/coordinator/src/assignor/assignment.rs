@@ -7,11 +7,11 @@ use types::{PartitionIndex, TopicId};
 /// Partitions by topic id. Both levels are sorted, no index stands twice and no topic is empty, so
 /// that equal assignments are equal values and print and encode the same everywhere.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Assignment {
+pub(crate) struct PartitionAssignment {
     topics: BTreeMap<TopicId, Vec<PartitionIndex>>,
 }
 
-impl Assignment {
+impl PartitionAssignment {
     /// No partition at all.
     pub(crate) const fn new() -> Self {
         Self {
@@ -56,7 +56,7 @@ impl Assignment {
     }
 }
 
-impl FromIterator<(TopicId, Vec<PartitionIndex>)> for Assignment {
+impl FromIterator<(TopicId, Vec<PartitionIndex>)> for PartitionAssignment {
     fn from_iter<I: IntoIterator<Item = (TopicId, Vec<PartitionIndex>)>>(topics: I) -> Self {
         let mut assignment = Self::new();
         for (topic, partitions) in topics {

@@ -4,35 +4,35 @@ use std::sync::Arc;
 
 use types::TopicId;
 
-use super::assignment::Assignment;
+use super::assignment::PartitionAssignment;
 
 /// What the group looks like.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Input<'a> {
+pub(crate) struct GroupSpec<'a> {
     /// The members, in the order of their ids.
-    pub(crate) members: Vec<Member<'a>>,
+    pub(crate) members: Vec<MemberSpec<'a>>,
     /// All topics that a member subscribed and that exist, in the order of their ids.
-    pub(crate) topics: Vec<Topic>,
+    pub(crate) topics: Vec<AssignorTopic>,
 }
 
 /// A member as an assignor sees it.
 #[derive(Clone, Debug)]
-pub(crate) struct Member<'a> {
+pub(crate) struct MemberSpec<'a> {
     /// The member id.
     pub(crate) id: &'a str,
     /// The instance id of a static member.
     pub(crate) instance_id: Option<&'a str>,
     /// The rack it said it is in.
     pub(crate) rack_id: Option<&'a str>,
-    /// Indexes into [`Input::topics`], ascending: the topics it subscribed.
+    /// Indexes into [`GroupSpec::topics`], ascending: the topics it subscribed.
     pub(crate) topics: Arc<[usize]>,
     /// What the last target assignment gave it.
-    pub(crate) target: &'a Assignment,
+    pub(crate) target: &'a PartitionAssignment,
 }
 
 /// A topic as an assignor sees it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Topic {
+pub(crate) struct AssignorTopic {
     /// Its id.
     pub(crate) id: TopicId,
     /// How many partitions it has.

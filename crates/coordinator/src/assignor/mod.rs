@@ -27,12 +27,12 @@ mod uniform;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use assignment::Assignment;
-pub(crate) use input::{Input, Member, Topic};
+pub(crate) use assignment::PartitionAssignment;
+pub(crate) use input::{AssignorTopic, GroupSpec, MemberSpec};
 
 /// A way to assign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Assignor {
+pub(crate) enum ServerAssignor {
     /// As even as possible over all topics, and sticky.
     #[default]
     Uniform,
@@ -40,7 +40,7 @@ pub(crate) enum Assignor {
     Range,
 }
 
-impl Assignor {
+impl ServerAssignor {
     /// The assignor of that name, `None` if there is none.
     pub(crate) fn from_name(name: &str) -> Option<Self> {
         match name {
@@ -59,8 +59,8 @@ impl Assignor {
     }
 
     /// Assigns every partition. The answer has one entry per member, in the order of
-    /// [`Input::members`].
-    pub(crate) fn assign(self, input: &Input<'_>) -> Vec<Assignment> {
+    /// [`GroupSpec::members`].
+    pub(crate) fn assign(self, input: &GroupSpec<'_>) -> Vec<PartitionAssignment> {
         match self {
             Self::Uniform => uniform::assign(input),
             Self::Range => range::assign(input),

@@ -10,11 +10,11 @@
 
 use types::PartitionIndex;
 
-use super::assignment::Assignment;
-use super::input::{Input, Member};
+use super::assignment::PartitionAssignment;
+use super::input::{GroupSpec, MemberSpec};
 
-pub(super) fn assign(input: &Input<'_>) -> Vec<Assignment> {
-    let mut assignments = vec![Assignment::new(); input.members.len()];
+pub(super) fn assign(input: &GroupSpec<'_>) -> Vec<PartitionAssignment> {
+    let mut assignments = vec![PartitionAssignment::new(); input.members.len()];
     let mut subscribers: Vec<Vec<usize>> = vec![Vec::new(); input.topics.len()];
     for member in in_order(&input.members) {
         for topic in input.members[member].topics.iter() {
@@ -40,7 +40,7 @@ pub(super) fn assign(input: &Input<'_>) -> Vec<Assignment> {
 }
 
 /// The members' positions, static ones first by instance id, the others by member id.
-fn in_order(members: &[Member<'_>]) -> Vec<usize> {
+fn in_order(members: &[MemberSpec<'_>]) -> Vec<usize> {
     let mut order: Vec<usize> = (0..members.len()).collect();
     order.sort_by_key(|i| {
         let member = &members[*i];

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use types::{PartitionIndex, TopicId, Uuid};
 
-use super::{Assignment, Assignor, Input, Member, Topic};
+use super::{AssignorTopic, GroupSpec, MemberSpec, PartitionAssignment, ServerAssignor};
 
 /// A group as tests write it: owned names, so that an input can be borrowed from it.
 #[derive(Clone, Debug, Default)]
@@ -21,7 +21,7 @@ struct Person {
     instance: Option<String>,
     rack: Option<String>,
     topics: BTreeSet<TopicId>,
-    target: Assignment,
+    target: PartitionAssignment,
 }
 
 fn id(n: u8) -> TopicId {
@@ -46,7 +46,7 @@ impl Group {
         person
     }
 
-    fn input(&self) -> Input<'_> {
+    fn input(&self) -> GroupSpec<'_> {
         let wanted: BTreeSet<TopicId> = self
             .members
             .values()
@@ -54,11 +54,11 @@ impl Group {
             .filter(|topic| self.topics.contains_key(topic))
             .collect();
         let wanted: Vec<TopicId> = wanted.into_iter().collect();
-        Input {
+        GroupSpec {
             members: self
                 .members
                 .iter()
-                .map(|(name, person)| Member {
+                .map(|(name, person)| MemberSpec {
                     id: name,
                     instance_id: person.instance.as_deref(),
                     rack_id: person.rack.as_deref(),
@@ -70,7 +70,7 @@ impl Group {
                 .collect(),
             topics: wanted
                 .iter()
-                .map(|topic| Topic {
+                .map(|topic| AssignorTopic {
                     id: *topic,
                     partition_count: self.topics[topic],
                     racks: self.racks.get(topic).cloned().unwrap_or_default(),
@@ -79,14 +79,14 @@ impl Group {
         }
     }
 
-    fn assign(&mut self, assignor: Assignor) {
+    fn assign(&mut self, assignor: ServerAssignor) {
         let assigned = assignor.assign(&self.input());
         for (person, target) in self.members.values_mut().zip(assigned) {
             person.target = target;
         }
     }
 
-    fn target(&self, name: &str) -> &Assignment {
+    fn target(&self, name: &str) -> &PartitionAssignment {
         &self.members[name].target
     }
 
@@ -124,7 +124,7 @@ fn range_cuts_topics_with_equally_many_partitions_at_the_same_places() {
         &[(1, 7), (2, 7)],
         &[("a", &[1, 2]), ("b", &[1, 2]), ("c", &[1, 2])],
     );
-    group.assign(Assignor::Range);
+    group.assign(ServerAssignor::Range);
     for (name, run) in [("a", vec![0, 1, 2]), ("b", vec![3, 4]), ("c", vec![5, 6])] {
         assert_eq!(group.target(name).of(id(1)), run);
         assert_eq!(group.target(name).of(id(2)), run);
@@ -134,7 +134,7 @@ fn range_cuts_topics_with_equally_many_partitions_at_the_same_places() {
 #[test]
 fn range_gives_nothing_to_who_comes_last_if_there_are_more_members_than_partitions() {
     let mut group = Group::of(&[(1, 2)], &[("a", &[1]), ("b", &[1]), ("c", &[1])]);
-    group.assign(Assignor::Range);
+    group.assign(ServerAssignor::Range);
     assert_eq!(group.loads(), [1, 1, 0]);
 }
 
@@ -143,7 +143,7 @@ fn range_lets_static_members_go_first_by_instance_id() {
     let mut group = Group::of(&[(1, 3)], &[("a", &[1]), ("b", &[1]), ("c", &[1])]);
     group.join("b", &[1]).instance = Some("z".to_owned());
     group.join("c", &[1]).instance = Some("y".to_owned());
-    group.assign(Assignor::Range);
+    group.assign(ServerAssignor::Range);
     assert_eq!(group.target("c").of(id(1)), [0]);
     assert_eq!(group.target("b").of(id(1)), [1]);
     assert_eq!(group.target("a").of(id(1)), [2]);
@@ -155,7 +155,7 @@ fn range_divides_each_topic_among_its_own_subscribers() {
         &[(1, 3), (2, 3), (3, 2)],
         &[("a", &[1, 2]), ("b", &[3]), ("c", &[2, 3])],
     );
-    group.assign(Assignor::Range);
+    group.assign(ServerAssignor::Range);
     assert_eq!(group.target("a").of(id(1)), [0, 1, 2]);
     assert_eq!(group.target("a").of(id(2)), [0, 1]);
     assert_eq!(group.target("c").of(id(2)), [2]);
@@ -166,10 +166,10 @@ fn range_divides_each_topic_among_its_own_subscribers() {
 #[test]
 fn uniform_moves_only_what_a_newcomer_needs() {
     let mut group = Group::of(&[(1, 10)], &[("a", &[1]), ("b", &[1])]);
-    group.assign(Assignor::Uniform);
+    group.assign(ServerAssignor::Uniform);
     let before = group.owners();
     group.join("c", &[1]);
-    group.assign(Assignor::Uniform);
+    group.assign(ServerAssignor::Uniform);
     group.assert_complete();
     let moved = before.iter().filter(|(k, v)| group.owners()[*k] != **v);
     assert_eq!(moved.count(), 3);
@@ -183,7 +183,7 @@ fn uniform_gives_free_partitions_to_members_near_a_replica() {
     }
     let racks = ["z", "z", "y", "y", "x", "x"].map(|rack| vec![Arc::from(rack)]);
     group.racks.insert(id(1), racks.to_vec());
-    group.assign(Assignor::Uniform);
+    group.assign(ServerAssignor::Uniform);
     assert_eq!(group.target("a").of(id(1)), [4, 5]);
     assert_eq!(group.target("b").of(id(1)), [2, 3]);
     assert_eq!(group.target("c").of(id(1)), [0, 1]);
@@ -194,14 +194,14 @@ fn uniform_stays_even_when_all_replicas_are_in_one_rack() {
     let mut group = Group::of(&[(1, 6)], &[("a", &[1]), ("b", &[1]), ("c", &[1])]);
     group.join("a", &[1]).rack = Some("x".to_owned());
     group.racks.insert(id(1), vec![vec![Arc::from("x")]; 6]);
-    group.assign(Assignor::Uniform);
+    group.assign(ServerAssignor::Uniform);
     assert_eq!(group.loads(), [2, 2, 2]);
 }
 
 #[test]
 fn partitions_that_are_gone_or_unsubscribed_or_held_twice_are_taken_away() {
     let mut group = Group::of(&[(1, 2), (2, 2)], &[("a", &[1]), ("b", &[1])]);
-    let stale: Assignment = [
+    let stale: PartitionAssignment = [
         (id(1), vec![0, 1, 7, -1]),
         (id(2), vec![0]),
         (id(9), vec![0]),
@@ -210,7 +210,7 @@ fn partitions_that_are_gone_or_unsubscribed_or_held_twice_are_taken_away() {
     .collect();
     group.join("a", &[1]).target = stale.clone();
     group.join("b", &[1]).target = stale;
-    group.assign(Assignor::Uniform);
+    group.assign(ServerAssignor::Uniform);
     group.assert_complete();
     assert_eq!(group.loads(), [1, 1]);
 }
@@ -218,7 +218,7 @@ fn partitions_that_are_gone_or_unsubscribed_or_held_twice_are_taken_away() {
 #[test]
 fn a_group_without_subscriptions_gets_nothing() {
     let mut group = Group::of(&[(1, 2)], &[("a", &[]), ("b", &[9])]);
-    for assignor in [Assignor::Range, Assignor::Uniform] {
+    for assignor in [ServerAssignor::Range, ServerAssignor::Uniform] {
         group.assign(assignor);
         assert_eq!(group.loads(), [0, 0]);
     }
@@ -274,12 +274,12 @@ proptest! {
 
     #[test]
     fn every_partition_has_exactly_one_owner(group in heterogeneous()) {
-        for assignor in [Assignor::Range, Assignor::Uniform] {
+        for assignor in [ServerAssignor::Range, ServerAssignor::Uniform] {
             let mut group = group.clone();
             group.assign(assignor);
             group.assert_complete();
             let again = assignor.assign(&group.input());
-            let targets: Vec<Assignment> =
+            let targets: Vec<PartitionAssignment> =
                 group.members.values().map(|person| person.target.clone()).collect();
             prop_assert_eq!(again, targets, "a second look changes nothing");
         }
@@ -287,7 +287,7 @@ proptest! {
 
     #[test]
     fn uniform_is_even_and_sticky(mut group in homogeneous(), leaver in any::<prop::sample::Index>()) {
-        group.assign(Assignor::Uniform);
+        group.assign(ServerAssignor::Uniform);
         group.assert_complete();
         prop_assert!(spread(&group.loads()) <= 1);
 
@@ -295,16 +295,16 @@ proptest! {
         let names: Vec<String> = group.members.keys().cloned().collect();
         let leaver = names[leaver.index(names.len())].clone();
         if let Some(mut person) = group.members.remove(&leaver) {
-            group.assign(Assignor::Uniform);
+            group.assign(ServerAssignor::Uniform);
             for (partition, owner) in before.iter().filter(|(_, owner)| **owner != leaver) {
                 if !group.members.is_empty() {
                     prop_assert_eq!(&group.owners()[partition], owner);
                 }
             }
-            person.target = Assignment::new();
+            person.target = PartitionAssignment::new();
             let before = group.owners();
             group.members.insert("newcomer".to_owned(), person);
-            group.assign(Assignor::Uniform);
+            group.assign(ServerAssignor::Uniform);
             prop_assert!(spread(&group.loads()) <= 1);
             for (partition, owner) in group.owners() {
                 let stayed = before.get(&partition).is_none_or(|earlier| *earlier == owner);
@@ -318,7 +318,7 @@ proptest! {
         let names: Vec<String> = (0..member_count).map(|i| format!("m{i}")).collect();
         let members: Vec<(&str, &[u8])> = names.iter().map(|n| (n.as_str(), &[1, 2][..])).collect();
         let mut group = Group::of(&[(1, partition_count), (2, partition_count)], &members);
-        group.assign(Assignor::Range);
+        group.assign(ServerAssignor::Range);
         group.assert_complete();
         for person in group.members.values() {
             prop_assert_eq!(person.target.of(id(1)), person.target.of(id(2)));

@@ -15,14 +15,14 @@ use std::collections::{BTreeSet, BinaryHeap};
 
 use types::PartitionIndex;
 
-use super::assignment::Assignment;
-use super::input::Input;
+use super::assignment::PartitionAssignment;
+use super::input::GroupSpec;
 use super::range::index;
 
 /// How often the levelling goes through all topics at most.
 const ROUND_COUNT_MAX: usize = 16;
 
-pub(super) fn assign(input: &Input<'_>) -> Vec<Assignment> {
+pub(super) fn assign(input: &GroupSpec<'_>) -> Vec<PartitionAssignment> {
     let mut plan = Plan::keeping(input);
     for topic in plan.hardest_first() {
         plan.fill(topic);
@@ -33,7 +33,7 @@ pub(super) fn assign(input: &Input<'_>) -> Vec<Assignment> {
 
 /// Members and topics are numbers here: positions in the input.
 struct Plan<'a> {
-    input: &'a Input<'a>,
+    input: &'a GroupSpec<'a>,
     /// Who subscribed each topic, ascending.
     subscribers: Vec<Vec<usize>>,
     /// Who has each partition of each topic.
@@ -45,7 +45,7 @@ struct Plan<'a> {
 }
 
 impl<'a> Plan<'a> {
-    fn keeping(input: &'a Input<'a>) -> Self {
+    fn keeping(input: &'a GroupSpec<'a>) -> Self {
         let topic_count = input.topics.len();
         let mut plan = Self {
             input,
@@ -290,8 +290,8 @@ impl<'a> Plan<'a> {
         }
     }
 
-    fn into_assignments(self) -> Vec<Assignment> {
-        let mut assignments = vec![Assignment::new(); self.input.members.len()];
+    fn into_assignments(self) -> Vec<PartitionAssignment> {
+        let mut assignments = vec![PartitionAssignment::new(); self.input.members.len()];
         let mut lists: Vec<Vec<PartitionIndex>> = vec![Vec::new(); self.input.members.len()];
         let mut touched = Vec::new();
         for (topic, owners) in self.input.topics.iter().zip(&self.owners) {

@@ -6,8 +6,8 @@ use protocol::messages::join_group::{JoinGroupResponse, JoinGroupResponseMember}
 use protocol::messages::sync_group::SyncGroupResponse;
 use types::ErrorCode;
 
-use super::members::Member;
-use super::state::Group;
+use super::members::ClassicGroupMember;
+use super::state::ClassicGroup;
 
 /// A `JoinGroup` that is not granted. The names are null where the version knows null.
 pub(super) fn join_refused(code: ErrorCode, member_id: &str) -> JoinGroupResponse {
@@ -20,7 +20,7 @@ pub(super) fn join_refused(code: ErrorCode, member_id: &str) -> JoinGroupRespons
 }
 
 /// The generation as a member sees it. The leader gets the metadata of all, since it assigns.
-pub(super) fn joined(group: &Group, member_id: &str) -> JoinGroupResponse {
+pub(super) fn joined(group: &ClassicGroup, member_id: &str) -> JoinGroupResponse {
     let members = if group.is_leader(member_id) {
         everybody(group)
     } else {
@@ -34,7 +34,7 @@ pub(super) fn joined(group: &Group, member_id: &str) -> JoinGroupResponse {
 
 /// The generation with another leader than the true one, and without the others' metadata.
 pub(super) fn joined_under(
-    group: &Group,
+    group: &ClassicGroup,
     member_id: &str,
     leader: Option<&str>,
 ) -> JoinGroupResponse {
@@ -48,9 +48,9 @@ pub(super) fn joined_under(
     }
 }
 
-fn everybody(group: &Group) -> Vec<JoinGroupResponseMember> {
+fn everybody(group: &ClassicGroup) -> Vec<JoinGroupResponseMember> {
     let protocol = group.protocol.as_deref().unwrap_or_default();
-    let entry = |member: &Member| JoinGroupResponseMember {
+    let entry = |member: &ClassicGroupMember| JoinGroupResponseMember {
         member_id: (*member.id).into(),
         group_instance_id: member.instance_id.as_deref().map(Str::from),
         metadata: member.metadata(protocol),
@@ -67,7 +67,7 @@ pub(super) fn sync_refused(code: ErrorCode) -> SyncGroupResponse {
 }
 
 /// What the member has from now on.
-pub(super) fn sync(group: &Group, assignment: Bytes) -> SyncGroupResponse {
+pub(super) fn sync(group: &ClassicGroup, assignment: Bytes) -> SyncGroupResponse {
     SyncGroupResponse {
         protocol_type: group.protocol_type.as_deref().map(Str::from),
         protocol_name: group.protocol.as_deref().map(Str::from),

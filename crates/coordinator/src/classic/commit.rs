@@ -2,10 +2,10 @@
 
 use types::ErrorCode;
 
-use super::state::{Group, State};
-use crate::env::Committer;
+use super::state::{ClassicGroup, ClassicGroupState};
+use crate::env::CommitterIdentity;
 
-impl Group {
+impl ClassicGroup {
     /// Whether the committer may write offsets now.
     ///
     /// While members join, those of the last generation still commit what they read in it. Once the next
@@ -13,9 +13,12 @@ impl Group {
     ///
     /// # Errors
     /// The code for the wire.
-    pub(crate) fn may_commit(&self, committer: &Committer<'_>) -> Result<(), ErrorCode> {
+    pub(crate) fn validate_offset_commit(
+        &self,
+        committer: &CommitterIdentity<'_>,
+    ) -> Result<(), ErrorCode> {
         let generation = committer.generation_or_epoch;
-        if generation < 0 && self.state == State::Empty {
+        if generation < 0 && self.state == ClassicGroupState::Empty {
             // A consumer that assigns itself, or an operator.
             return Ok(());
         }
@@ -30,7 +33,7 @@ impl Group {
             return Err(ErrorCode::IllegalGeneration);
         }
         // A producer could not retry that; the next owner waits for its transaction instead.
-        if self.state == State::Completing && !committer.is_transactional {
+        if self.state == ClassicGroupState::Completing && !committer.is_transactional {
             return Err(ErrorCode::RebalanceInProgress);
         }
         Ok(())

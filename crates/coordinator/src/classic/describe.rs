@@ -5,16 +5,16 @@ use protocol::messages::describe_groups::{DescribedGroup, DescribedGroupMember};
 use protocol::messages::list_groups::ListedGroup;
 use types::ErrorCode;
 
-use super::members::Member;
-use super::state::{Group, State};
-use crate::emptiness::Emptiness;
-use crate::env::Call;
+use super::members::ClassicGroupMember;
+use super::state::{ClassicGroup, ClassicGroupState};
+use crate::emptiness::GroupEmptiness;
+use crate::env::GroupCall;
 
 /// From this version on, a group that is not there is an error, and not a dead group (KIP-1043).
 const MISSING_IS_ERROR_VERSION: i16 = 6;
 
 /// The answer of `DescribeGroups` for a group that is not there, or is not classic.
-pub(crate) fn describe_missing(call: &Call<'_>) -> DescribedGroup {
+pub(crate) fn describe_missing(call: &GroupCall<'_>) -> DescribedGroup {
     let missing = DescribedGroup {
         group_id: (**call.id).into(),
         group_state: "Dead".into(),
@@ -30,11 +30,11 @@ pub(crate) fn describe_missing(call: &Call<'_>) -> DescribedGroup {
     }
 }
 
-impl Group {
+impl ClassicGroup {
     /// What members say to each other is shown only while it holds: in a stable group.
     pub(crate) fn describe(&self) -> DescribedGroup {
         let protocol = self.protocol.as_deref();
-        let protocol = protocol.filter(|_| self.state == State::Stable);
+        let protocol = protocol.filter(|_| self.state == ClassicGroupState::Stable);
         DescribedGroup {
             group_id: (*self.id).into(),
             group_state: self.state.name().into(),
@@ -59,42 +59,44 @@ impl Group {
     }
 
     /// The name of its state, and the number of its members.
-    pub(crate) fn standing(&self) -> (&'static str, usize) {
+    pub(crate) fn state_and_size(&self) -> (&'static str, usize) {
         (self.state.name(), self.members.len())
     }
 
     /// Whether it may be deleted: it has no members.
-    pub(crate) fn may_delete(&self) -> Result<(), ErrorCode> {
+    pub(crate) fn validate_delete_group(&self) -> Result<(), ErrorCode> {
         match self.state {
-            State::Empty => Ok(()),
-            State::Preparing(_) | State::Completing | State::Stable => {
-                Err(ErrorCode::NonEmptyGroup)
-            }
+            ClassicGroupState::Empty => Ok(()),
+            ClassicGroupState::Preparing(_)
+            | ClassicGroupState::Completing
+            | ClassicGroupState::Stable => Err(ErrorCode::NonEmptyGroup),
         }
     }
 
     /// Whether offsets of topics that it does not subscribe may be deleted: only consumers say which
     /// topics they subscribe.
-    pub(crate) fn may_delete_offsets(&self) -> Result<(), ErrorCode> {
+    pub(crate) fn validate_offset_delete(&self) -> Result<(), ErrorCode> {
         if self.is_of_consumers() {
             return Ok(());
         }
-        self.may_delete()
+        self.validate_delete_group()
     }
 
     /// From when on its offsets grow old.
-    pub(crate) fn empty_since(&self) -> Emptiness {
+    pub(crate) fn empty_since(&self) -> GroupEmptiness {
         match (self.state, &self.protocol_type, self.since) {
-            (State::Empty, Some(_), Some(since)) => Emptiness::Since(since),
+            (ClassicGroupState::Empty, Some(_), Some(since)) => GroupEmptiness::Since(since),
             // No member ever joined, or an old version of Kafka did not write the time down.
-            (State::Empty, _, _) => Emptiness::NoGroup,
-            (State::Preparing(_) | State::Completing, _, _) => Emptiness::Joining,
-            (State::Stable, _, _) => Emptiness::Occupied,
+            (ClassicGroupState::Empty, _, _) => GroupEmptiness::NoGroup,
+            (ClassicGroupState::Preparing(_) | ClassicGroupState::Completing, _, _) => {
+                GroupEmptiness::Joining
+            }
+            (ClassicGroupState::Stable, _, _) => GroupEmptiness::Occupied,
         }
     }
 }
 
-fn describe_member(member: &Member, protocol: Option<&str>) -> DescribedGroupMember {
+fn describe_member(member: &ClassicGroupMember, protocol: Option<&str>) -> DescribedGroupMember {
     DescribedGroupMember {
         member_id: (*member.id).into(),
         group_instance_id: member.instance_id.as_deref().map(Str::from),

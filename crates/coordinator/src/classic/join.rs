@@ -17,13 +17,13 @@ use protocol::messages::join_group::JoinGroupRequest;
 use types::ErrorCode;
 
 use super::answer;
-use super::members::{Member, MemberId, Waiting, from_ms};
-use super::state::{Group, State};
-use crate::env::{Call, Caller, Env};
-use crate::group::Group as Slot;
+use super::members::{AwaitedResponse, ClassicGroupMember, MemberId, from_ms};
+use super::state::{ClassicGroup, ClassicGroupState};
+use crate::env::{GroupCall, GroupCaller, GroupEnvironment};
+use crate::group::CoordinatedGroup;
 use crate::request::GroupResponse;
-use crate::settings::Settings;
-use crate::timers::{TimerKey, TimerKind};
+use crate::settings::GroupCoordinatorConfig;
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
 /// From this version on, a member joins only with an id that it was told before (KIP-394): a client that
 /// does not live to read the answer leaves no member behind.
@@ -48,11 +48,11 @@ enum Admission {
     Known(MemberId),
 }
 
-/// `JoinGroup`. `slot` is [`Slot::Absent`] or classic.
+/// `JoinGroup`. `slot` is [`CoordinatedGroup::Absent`] or classic.
 pub(crate) fn join(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &JoinGroupRequest,
 ) {
     if let Err((code, member_id)) = try_join(slot, call, env, request) {
@@ -63,29 +63,31 @@ pub(crate) fn join(
 
 /// An error comes with the member id that is answered.
 fn try_join<'a>(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &'a JoinGroupRequest,
 ) -> Result<(), (ErrorCode, &'a str)> {
     let member_id = &*request.member_id;
     check(env.settings, request).map_err(|code| (code, member_id))?;
     match slot {
-        Slot::Classic(group) => group.join(call, env, request),
-        Slot::Absent if !member_id.is_empty() => Err((ErrorCode::UnknownMemberId, member_id)),
-        Slot::Consumer(_) => Err((ErrorCode::InconsistentGroupProtocol, member_id)),
-        Slot::Absent => {
-            let mut group = Group::empty(call.id, env.now.wall_ms);
+        CoordinatedGroup::Classic(group) => group.join(call, env, request),
+        CoordinatedGroup::Absent if !member_id.is_empty() => {
+            Err((ErrorCode::UnknownMemberId, member_id))
+        }
+        CoordinatedGroup::Consumer(_) => Err((ErrorCode::InconsistentGroupProtocol, member_id)),
+        CoordinatedGroup::Absent => {
+            let mut group = ClassicGroup::empty(call.id, env.now.wall_ms);
             group.join(call, env, request)?;
             // Kafka writes it too: from now on the log knows that there is a group.
             env.out.record(group.newborn());
-            *slot = Slot::Classic(group);
+            *slot = CoordinatedGroup::Classic(group);
             Ok(())
         }
     }
 }
 
-fn check(settings: &Settings, request: &JoinGroupRequest) -> Result<(), ErrorCode> {
+fn check(settings: &GroupCoordinatorConfig, request: &JoinGroupRequest) -> Result<(), ErrorCode> {
     let session_timeout = u128::try_from(request.session_timeout_ms).unwrap_or_default();
     let allowed =
         settings.min_session_timeout.as_millis()..=settings.max_session_timeout.as_millis();
@@ -95,15 +97,15 @@ fn check(settings: &Settings, request: &JoinGroupRequest) -> Result<(), ErrorCod
     Ok(())
 }
 
-impl Group {
+impl ClassicGroup {
     fn join<'a>(
         &mut self,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &'a JoinGroupRequest,
     ) -> Result<(), (ErrorCode, &'a str)> {
         let member_id = &*request.member_id;
-        if !self.has_room_for(member_id, env.settings) {
+        if !self.has_capacity_for(member_id, env.settings) {
             self.turn_away(member_id, env);
             return Err((ErrorCode::GroupMaxSizeReached, ""));
         }
@@ -118,7 +120,11 @@ impl Group {
     }
 
     /// As what the request is taken; nothing changes yet.
-    fn admit(&self, call: &Call<'_>, request: &JoinGroupRequest) -> Result<Admission, ErrorCode> {
+    fn admit(
+        &self,
+        call: &GroupCall<'_>,
+        request: &JoinGroupRequest,
+    ) -> Result<Admission, ErrorCode> {
         if !self.speaks(request) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
@@ -150,7 +156,7 @@ impl Group {
 
     /// Whether the request has the group's protocol type, and a protocol that all members know.
     fn speaks(&self, request: &JoinGroupRequest) -> bool {
-        if self.state == State::Empty {
+        if self.state == ClassicGroupState::Empty {
             return !request.protocol_type.is_empty() && !request.protocols.is_empty();
         }
         self.protocol_type.as_deref() == Some(&*request.protocol_type)
@@ -161,15 +167,15 @@ impl Group {
     }
 
     /// While members join, those who came first stay, even in a group that has become too large.
-    fn has_room_for(&self, member_id: &str, settings: &Settings) -> bool {
+    fn has_capacity_for(&self, member_id: &str, settings: &GroupCoordinatorConfig) -> bool {
         let known = self.members.get(member_id);
         let has_room = match self.state {
-            State::Empty => true,
-            State::Preparing(_) => {
-                known.is_some_and(Member::waits_to_join)
+            ClassicGroupState::Empty => true,
+            ClassicGroupState::Preparing(_) => {
+                known.is_some_and(ClassicGroupMember::waits_to_join)
                     || self.members.waiting_joins() < settings.max_size
             }
-            State::Completing | State::Stable => {
+            ClassicGroupState::Completing | ClassicGroupState::Stable => {
                 known.is_some() || self.members.len() < settings.max_size
             }
         };
@@ -178,7 +184,7 @@ impl Group {
     }
 
     /// There is no room for it. Not even if it was a member.
-    fn turn_away(&mut self, member_id: &str, env: &mut Env<'_>) {
+    fn turn_away(&mut self, member_id: &str, env: &mut GroupEnvironment<'_>) {
         self.forget_pending(member_id, env);
         self.expel(member_id, ErrorCode::GroupMaxSizeReached, env);
         self.proceed(env);
@@ -187,11 +193,11 @@ impl Group {
     fn hand_out(
         &mut self,
         id: MemberId,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &JoinGroupRequest,
     ) {
-        let key = TimerKey::member(&self.id, &id, TimerKind::PendingMember);
+        let key = GroupTimerKey::member(&self.id, &id, GroupTimerKind::PendingMember);
         let session_timeout = from_ms(request.session_timeout_ms);
         env.timers.arm(key, env.now.monotonic + session_timeout);
         let answer = answer::join_refused(ErrorCode::MemberIdRequired, &id);
@@ -200,11 +206,15 @@ impl Group {
     }
 
     /// An id that was handed out is not valid any more. Returns whether it was.
-    pub(super) fn forget_pending(&mut self, member_id: &str, env: &mut Env<'_>) -> bool {
+    pub(super) fn forget_pending(
+        &mut self,
+        member_id: &str,
+        env: &mut GroupEnvironment<'_>,
+    ) -> bool {
         let Some(id) = self.pending.take(member_id) else {
             return false;
         };
-        let key = TimerKey::member(&self.id, &id, TimerKind::PendingMember);
+        let key = GroupTimerKey::member(&self.id, &id, GroupTimerKind::PendingMember);
         env.timers.disarm(&key);
         true
     }
@@ -212,23 +222,23 @@ impl Group {
     fn add(
         &mut self,
         id: MemberId,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &JoinGroupRequest,
     ) {
         self.forget_pending(&id, env);
         if self.members.is_empty() {
             self.protocol_type = Some(Arc::from(&*request.protocol_type));
         }
-        let member = Member::joining(Arc::clone(&id), call.caller, request);
+        let member = ClassicGroupMember::joining(Arc::clone(&id), call.caller, request);
         self.members.insert(member);
         self.leader.get_or_insert_with(|| Arc::clone(&id));
         self.note_newcomer();
         self.prepare(env);
-        self.wait(&id, Waiting::Join(call.token), env);
+        self.wait(&id, AwaitedResponse::Join(call.token), env);
         // It cannot heartbeat before it knows its id, and it may be gone: the client of an unanswered
         // request is not seen to leave. If it is still there then, it will ask again.
-        let key = TimerKey::member(&self.id, &id, TimerKind::Session);
+        let key = GroupTimerKey::member(&self.id, &id, GroupTimerKind::Session);
         env.timers.arm(key, env.now.monotonic + NEW_MEMBER_TIMEOUT);
         self.proceed(env);
     }
@@ -236,24 +246,24 @@ impl Group {
     fn join_again(
         &mut self,
         id: &MemberId,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &JoinGroupRequest,
     ) {
         let member = self.members.get(id);
         let is_unchanged = member.is_some_and(|it| it.offers(&request.protocols));
         let is_reason = match self.state {
-            State::Empty | State::Preparing(_) => true,
+            ClassicGroupState::Empty | ClassicGroupState::Preparing(_) => true,
             // Its answer was lost on the way: it gets another.
-            State::Completing => !is_unchanged,
+            ClassicGroupState::Completing => !is_unchanged,
             // The leader knows better: topics may have changed, which changes no member's metadata.
-            State::Stable => !is_unchanged || self.is_leader(id),
+            ClassicGroupState::Stable => !is_unchanged || self.is_leader(id),
         };
         self.hear(id, env);
         if is_reason {
             self.members.update(id, call.caller, request);
             self.prepare(env);
-            self.wait(id, Waiting::Join(call.token), env);
+            self.wait(id, AwaitedResponse::Join(call.token), env);
             self.proceed(env);
         } else {
             let answer = answer::joined(self, id);
@@ -266,26 +276,26 @@ impl Group {
         &mut self,
         old: &MemberId,
         new: &MemberId,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &JoinGroupRequest,
     ) {
         let leader = self.leader.clone();
         self.rename(old, new, env);
         self.members.update(new, call.caller, request);
         self.hear(new, env);
-        if self.state == State::Stable && self.keeps_protocol() {
+        if self.state == ClassicGroupState::Stable && self.keeps_protocol() {
             self.keep_stable(new, leader.as_deref(), call, env);
             return;
         }
         // While completing: the old id may be with the leader already, and would get what is the new one's.
         self.prepare(env);
-        self.wait(new, Waiting::Join(call.token), env);
+        self.wait(new, AwaitedResponse::Join(call.token), env);
         self.proceed(env);
     }
 }
 
-fn fresh_id(caller: &Caller, instance_id: Option<&str>) -> MemberId {
+fn fresh_id(caller: &GroupCaller, instance_id: Option<&str>) -> MemberId {
     let name = instance_id.unwrap_or(&caller.client_id);
     let end = name.floor_char_boundary(CLIENT_ID_BYTES_MAX);
     let name = name.get(..end).unwrap_or_default();

@@ -7,16 +7,16 @@ use protocol::messages::leave_group::{
 };
 use types::ErrorCode;
 
-use super::state::Group;
-use crate::env::{Call, Env};
-use crate::group::Group as Slot;
+use super::state::ClassicGroup;
+use crate::env::{GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
 use crate::request::GroupResponse;
 
-/// `LeaveGroup`; versions of one member say it as a batch of one. `slot` is [`Slot::Absent`] or classic.
+/// `LeaveGroup`; versions of one member say it as a batch of one. `slot` is [`CoordinatedGroup::Absent`] or classic.
 pub(crate) fn leave(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &LeaveGroupRequest,
 ) {
     let answer = LeaveGroupResponse {
@@ -29,16 +29,18 @@ pub(crate) fn leave(
 
 /// Each gets a code of its own, and its names back as it said them.
 fn leave_all(
-    slot: &mut Slot,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    env: &mut GroupEnvironment<'_>,
     leaving: &[MemberIdentity],
 ) -> Vec<MemberResponse> {
     let mut responses = Vec::with_capacity(leaving.len());
     let mut has_left = false;
     for member in leaving {
         let left = match slot {
-            Slot::Classic(group) => group.leave(member, env),
-            Slot::Absent | Slot::Consumer(_) => Err(ErrorCode::UnknownMemberId),
+            CoordinatedGroup::Classic(group) => group.leave(member, env),
+            CoordinatedGroup::Absent | CoordinatedGroup::Consumer(_) => {
+                Err(ErrorCode::UnknownMemberId)
+            }
         };
         has_left |= left == Ok(Left::Member);
         responses.push(MemberResponse {
@@ -47,7 +49,7 @@ fn leave_all(
             error_code: left.err().unwrap_or(ErrorCode::None).to_wire(),
         });
     }
-    if let Slot::Classic(group) = slot {
+    if let CoordinatedGroup::Classic(group) = slot {
         if has_left {
             group.on_departure(env);
         } else {
@@ -64,8 +66,12 @@ enum Left {
     Pending,
 }
 
-impl Group {
-    fn leave(&mut self, leaving: &MemberIdentity, env: &mut Env<'_>) -> Result<Left, ErrorCode> {
+impl ClassicGroup {
+    fn leave(
+        &mut self,
+        leaving: &MemberIdentity,
+        env: &mut GroupEnvironment<'_>,
+    ) -> Result<Left, ErrorCode> {
         let instance_id = leaving.group_instance_id.as_deref();
         let id = match instance_id {
             // An administrator knows the instance only.

@@ -1,45 +1,49 @@
 //! How a group passes to the other protocol and back (KIP-848): a portrait of the classic group, and the
 //! classic group that a portrait comes to life as.
 
-use super::members::{Member, Waiting};
-use super::portrait::Portrait;
-use super::state::{Group, State};
+use super::members::{AwaitedResponse, ClassicGroupMember};
+use super::snapshot::ClassicGroupSnapshot;
+use super::state::{ClassicGroup, ClassicGroupState};
 use super::subscription;
-use crate::env::Env;
+use crate::env::GroupEnvironment;
 use crate::record::GroupId;
-use crate::timers::{TimerKey, TimerKind};
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
-impl Group {
+impl ClassicGroup {
     /// Whether it has no members.
     pub(crate) fn is_empty(&self) -> bool {
-        self.state == State::Empty
+        self.state == ClassicGroupState::Empty
     }
 
     /// What the consumer protocol has to know of the group.
-    pub(crate) fn portrait(&self) -> Portrait {
-        Portrait {
+    pub(crate) fn portrait(&self) -> ClassicGroupSnapshot {
+        ClassicGroupSnapshot {
             generation: self.generation,
             protocol_type: self.protocol_type.clone(),
             protocol: self.protocol.clone(),
             leader: self.leader.clone(),
-            members: self.members.iter().map(Member::portrait).collect(),
+            members: self
+                .members
+                .iter()
+                .map(ClassicGroupMember::portrait)
+                .collect(),
         }
     }
 
     /// Ends the group in memory, not in the log: members that wait have to join again, and no timer of it fires
     /// any more. The caller puts something else in its place.
-    pub(crate) fn dissolve(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn dissolve(&mut self, env: &mut GroupEnvironment<'_>) {
         for id in self.members.ids() {
-            self.wait(&id, Waiting::Nothing, env);
-            let session = TimerKey::member(&self.id, &id, TimerKind::Session);
+            self.wait(&id, AwaitedResponse::Nothing, env);
+            let session = GroupTimerKey::member(&self.id, &id, GroupTimerKind::Session);
             env.timers.disarm(&session);
         }
         for id in std::mem::take(&mut self.pending) {
-            let unused = TimerKey::member(&self.id, &id, TimerKind::PendingMember);
+            let unused = GroupTimerKey::member(&self.id, &id, GroupTimerKind::PendingMember);
             env.timers.disarm(&unused);
         }
-        env.timers.disarm(&self.timer(TimerKind::Join));
-        env.timers.disarm(&self.timer(TimerKind::Sync));
+        env.timers.disarm(&self.timer(GroupTimerKind::Join));
+        env.timers.disarm(&self.timer(GroupTimerKind::Sync));
     }
 
     /// The group that the portrait shows: stable, written down, with members that have their whole session
@@ -47,19 +51,19 @@ impl Group {
     ///
     /// A protocol that is not given is voted for, a leader that is not given is chosen.
     pub(crate) fn from_portrait(
-        portrait: Portrait,
+        portrait: ClassicGroupSnapshot,
         id: &GroupId,
-        env: &mut Env<'_>,
+        env: &mut GroupEnvironment<'_>,
         rebalance: bool,
     ) -> Self {
         let mut group = Self::empty(id, env.now.wall_ms);
         group.generation = portrait.generation.max(0);
         group.protocol_type = portrait.protocol_type;
         for member in portrait.members {
-            group.members.insert(Member::from(member));
+            group.members.insert(ClassicGroupMember::from(member));
         }
         if !group.members.is_empty() {
-            group.state = State::Stable;
+            group.state = ClassicGroupState::Stable;
             let leader = portrait.leader.filter(|it| group.members.get(it).is_some());
             group.leader = leader.or_else(|| group.next_leader());
             let vote = || group.members.vote(group.leader.as_deref());

@@ -17,12 +17,12 @@ use protocol::data::group_metadata::{GroupMetadataValue, MemberMetadata};
 use protocol::{Message, Str};
 use types::TimestampMs;
 
-use super::members::{Member, Members, to_ms};
-use super::state::{Group, State};
+use super::members::{ClassicGroupMember, ClassicGroupMembers, to_ms};
+use super::state::{ClassicGroup, ClassicGroupState};
 use super::subscription;
-use crate::env::{Env, Out};
-use crate::group::Group as Slot;
-use crate::record::{GroupId, Mode, Record};
+use crate::env::{CoordinatorResult, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::{GroupId, GroupRecord, ReplayMode};
 
 /// Bytes that a batch needs besides the value of its only record.
 const BATCH_OVERHEAD_BYTES: usize = 1024;
@@ -30,36 +30,41 @@ const BATCH_OVERHEAD_BYTES: usize = 1024;
 /// The log says that the group is now `value`, `None` that it is no more. While live, the group in memory
 /// is its own authority: only a tombstone counts.
 pub(crate) fn replay(
-    slot: &mut Slot,
+    slot: &mut CoordinatedGroup,
     id: &GroupId,
     value: Option<&GroupMetadataValue>,
-    mode: Mode,
+    mode: ReplayMode,
 ) {
     match (value, mode) {
-        (Some(value), Mode::Loading) => *slot = Slot::Classic(Group::stored(id, value)),
-        (Some(_), Mode::Live) => {}
+        (Some(value), ReplayMode::Loading) => {
+            *slot = CoordinatedGroup::Classic(ClassicGroup::stored(id, value));
+        }
+        (Some(_), ReplayMode::Live) => {}
         // That a classic group ended says nothing about the consumer group it became.
         (None, _) => {
-            if matches!(slot, Slot::Classic(_)) {
-                *slot = Slot::Absent;
+            if matches!(slot, CoordinatedGroup::Classic(_)) {
+                *slot = CoordinatedGroup::Absent;
             }
         }
     }
 }
 
-impl Group {
+impl ClassicGroup {
     /// The group as the log has it. Whatever does not fit together there is put right.
     fn stored(id: &GroupId, value: &GroupMetadataValue) -> Self {
         let protocol = value.protocol.as_deref();
         let protocol = protocol.or_else(|| (!value.members.is_empty()).then_some(""));
-        let mut members = Members::default();
+        let mut members = ClassicGroupMembers::default();
         for stored in &value.members {
-            members.insert(Member::stored(stored, protocol.unwrap_or_default()));
+            members.insert(ClassicGroupMember::stored(
+                stored,
+                protocol.unwrap_or_default(),
+            ));
         }
         let state = if members.is_empty() {
-            State::Empty
+            ClassicGroupState::Empty
         } else {
-            State::Stable
+            ClassicGroupState::Stable
         };
         let since = value.current_state_timestamp;
         let leader = value.leader.as_deref();
@@ -81,7 +86,7 @@ impl Group {
     }
 
     /// The log was read to its end: members have their whole session timeout to be heard of.
-    pub(crate) fn on_loaded(&mut self, env: &mut Env<'_>) {
+    pub(crate) fn on_loaded(&mut self, env: &mut GroupEnvironment<'_>) {
         for id in self.members.ids() {
             self.hear(&id, env);
         }
@@ -95,25 +100,25 @@ impl Group {
     }
 
     /// Writes down what the group is now.
-    pub(super) fn write(&self, env: &mut Env<'_>) {
-        env.out.record(Record::ClassicGroup {
+    pub(super) fn write(&self, env: &mut GroupEnvironment<'_>) {
+        env.out.record(GroupRecord::ClassicGroup {
             group: Arc::clone(&self.id),
             value: Some(self.value()),
         });
     }
 
     /// The record of a group that has just come into being.
-    pub(super) fn newborn(&self) -> Record {
+    pub(super) fn newborn(&self) -> GroupRecord {
         let born = Self::empty(&self.id, self.since.unwrap_or(NO_TIMESTAMP));
-        Record::ClassicGroup {
+        GroupRecord::ClassicGroup {
             group: Arc::clone(&self.id),
             value: Some(born.value()),
         }
     }
 
     /// Writes the record that ends the group. Its offsets stay.
-    pub(crate) fn delete(&self, out: &mut Out) {
-        out.record(Record::ClassicGroup {
+    pub(crate) fn delete(&self, out: &mut CoordinatorResult) {
+        out.record(GroupRecord::ClassicGroup {
             group: Arc::clone(&self.id),
             value: None,
         });
@@ -143,7 +148,7 @@ impl Group {
 
 const NO_TIMESTAMP: TimestampMs = -1;
 
-fn stored_member(member: &Member, protocol: &str) -> MemberMetadata {
+fn stored_member(member: &ClassicGroupMember, protocol: &str) -> MemberMetadata {
     MemberMetadata {
         member_id: (*member.id).into(),
         group_instance_id: member.instance_id.as_deref().map(Str::from),

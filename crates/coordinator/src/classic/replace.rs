@@ -6,29 +6,34 @@ use std::sync::Arc;
 use types::ErrorCode;
 
 use super::answer;
-use super::members::{MemberId, Waiting};
-use super::state::Group;
+use super::members::{AwaitedResponse, MemberId};
+use super::state::ClassicGroup;
 use super::subscription;
-use crate::env::{Call, Env};
+use crate::env::{GroupCall, GroupEnvironment};
 use crate::request::GroupResponse;
-use crate::timers::{TimerKey, TimerKind};
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
 /// From this version on, a leader can be told not to assign (KIP-814).
 const SKIP_ASSIGNMENT_VERSION: i16 = 9;
 
-impl Group {
+impl ClassicGroup {
     /// The member `old` goes by `new` from now on. A client that still uses `old` is fenced.
-    pub(super) fn rename(&mut self, old: &MemberId, new: &MemberId, env: &mut Env<'_>) {
+    pub(super) fn rename(
+        &mut self,
+        old: &MemberId,
+        new: &MemberId,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         let Some(mut member) = self.members.remove(old) else {
             return;
         };
         self.refuse(member.waiting(), old, ErrorCode::FencedInstanceId, env);
-        let key = TimerKey::member(&self.id, old, TimerKind::Session);
+        let key = GroupTimerKey::member(&self.id, old, GroupTimerKind::Session);
         env.timers.disarm(&key);
         member.id = Arc::clone(new);
         member.is_new = false;
         self.members.insert(member);
-        self.members.wait(new, Waiting::Nothing);
+        self.members.wait(new, AwaitedResponse::Nothing);
         if self.is_leader(old) {
             self.leader = Some(Arc::clone(new));
         }
@@ -51,8 +56,8 @@ impl Group {
         &mut self,
         id: &MemberId,
         former_leader: Option<&str>,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
     ) {
         self.subscribed = subscription::of(self);
         self.write(env);

@@ -8,23 +8,23 @@ use bytes::Bytes;
 use types::{ErrorCode, TimestampMs};
 
 use super::answer;
-use super::members::{Member, MemberId, Members, Waiting};
-use crate::env::Env;
+use super::members::{AwaitedResponse, ClassicGroupMember, ClassicGroupMembers, MemberId};
+use crate::env::GroupEnvironment;
 use crate::record::GroupId;
 use crate::request::GroupResponse;
 use crate::runtime::RequestId;
-use crate::timers::{TimerKey, TimerKind};
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
 /// Protocol type of consumers, whose metadata names the topics that they subscribe.
 pub(super) const CONSUMER: &str = "consumer";
 
 /// What a group is doing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum ClassicGroupState {
     /// No members.
     Empty,
     /// All are to join, or to join again.
-    Preparing(Barrier),
+    Preparing(JoinBarrier),
     /// All joined; the leader assigns.
     Completing,
     /// All may know what they have.
@@ -33,7 +33,7 @@ pub(super) enum State {
 
 /// What the join phase waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Barrier {
+pub(super) enum JoinBarrier {
     /// For all members to join, or for the timer.
     Members,
     /// The group was empty: for a while, so that those who start together are not rebalanced one by one.
@@ -47,7 +47,7 @@ pub(super) enum Barrier {
     },
 }
 
-impl State {
+impl ClassicGroupState {
     /// As Kafka's tools print it.
     pub(super) const fn name(self) -> &'static str {
         match self {
@@ -65,9 +65,9 @@ impl State {
     unnameable_types,
     reason = "seen by others only through what `group::Group` asks"
 )]
-pub struct Group {
+pub struct ClassicGroup {
     pub(super) id: GroupId,
-    pub(super) state: State,
+    pub(super) state: ClassicGroupState,
     /// Wall clock, milliseconds; `None` if the log does not say.
     pub(super) since: Option<TimestampMs>,
     /// Counts completed join phases.
@@ -78,7 +78,7 @@ pub struct Group {
     pub(super) protocol: Option<Arc<str>>,
     /// Always a member.
     pub(super) leader: Option<MemberId>,
-    pub(super) members: Members,
+    pub(super) members: ClassicGroupMembers,
     /// Ids that were handed out and not used yet. The barrier waits for them.
     pub(super) pending: BTreeSet<MemberId>,
     /// Members that did not sync in this generation; none unless completing or stable.
@@ -87,25 +87,25 @@ pub struct Group {
     pub(super) subscribed: Option<BTreeSet<Arc<str>>>,
 }
 
-impl Group {
+impl ClassicGroup {
     /// A group without members.
     pub(super) fn empty(id: &GroupId, now: TimestampMs) -> Self {
         Self {
             id: Arc::clone(id),
-            state: State::Empty,
+            state: ClassicGroupState::Empty,
             since: Some(now),
             generation: 0,
             protocol_type: None,
             protocol: None,
             leader: None,
-            members: Members::default(),
+            members: ClassicGroupMembers::default(),
             pending: BTreeSet::new(),
             unsynced: BTreeSet::new(),
             subscribed: None,
         }
     }
 
-    pub(super) fn enter(&mut self, state: State, env: &Env<'_>) {
+    pub(super) fn enter(&mut self, state: ClassicGroupState, env: &GroupEnvironment<'_>) {
         self.state = state;
         self.since = Some(env.now.wall_ms);
     }
@@ -140,20 +140,25 @@ impl Group {
     }
 
     /// The member was heard of: it is expected again within its session timeout.
-    pub(super) fn hear(&self, member_id: &MemberId, env: &mut Env<'_>) {
+    pub(super) fn hear(&self, member_id: &MemberId, env: &mut GroupEnvironment<'_>) {
         if let Some(member) = self.members.get(member_id) {
-            let key = TimerKey::member(&self.id, member_id, TimerKind::Session);
+            let key = GroupTimerKey::member(&self.id, member_id, GroupTimerKind::Session);
             env.timers
                 .arm(key, env.now.monotonic + member.session_timeout);
         }
     }
 
     /// Takes a member out and answers what it waits for with `code`. The caller sees to the others.
-    pub(super) fn expel(&mut self, member_id: &str, code: ErrorCode, env: &mut Env<'_>) {
+    pub(super) fn expel(
+        &mut self,
+        member_id: &str,
+        code: ErrorCode,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         let Some(member) = self.members.remove(member_id) else {
             return;
         };
-        let key = TimerKey::member(&self.id, &member.id, TimerKind::Session);
+        let key = GroupTimerKey::member(&self.id, &member.id, GroupTimerKind::Session);
         env.timers.disarm(&key);
         self.refuse(member.waiting(), "", code, env);
         self.unsynced.remove(member_id);
@@ -171,7 +176,12 @@ impl Group {
 
     /// The member now waits for another answer. What it waited for before is refused: it asks anew over
     /// another connection, and does not read the old one any more.
-    pub(super) fn wait(&mut self, member_id: &MemberId, waiting: Waiting, env: &mut Env<'_>) {
+    pub(super) fn wait(
+        &mut self,
+        member_id: &MemberId,
+        waiting: AwaitedResponse,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         let before = self.members.wait(member_id, waiting);
         self.refuse(before, member_id, ErrorCode::RebalanceInProgress, env);
     }
@@ -179,54 +189,66 @@ impl Group {
     /// Answers a request that waits, if one does, with an error.
     pub(super) fn refuse(
         &self,
-        waiting: Waiting,
+        waiting: AwaitedResponse,
         member_id: &str,
         code: ErrorCode,
-        env: &mut Env<'_>,
+        env: &mut GroupEnvironment<'_>,
     ) {
         match waiting {
-            Waiting::Nothing => {}
-            Waiting::Join(token) => {
+            AwaitedResponse::Nothing => {}
+            AwaitedResponse::Join(token) => {
                 let answer = answer::join_refused(code, member_id);
                 self.answer(token, GroupResponse::Join(answer), env);
             }
-            Waiting::Sync(token) => {
+            AwaitedResponse::Sync(token) => {
                 let answer = answer::sync_refused(code);
                 self.answer(token, GroupResponse::Sync(answer), env);
             }
         }
     }
 
-    pub(super) fn answer(&self, token: RequestId, answer: GroupResponse, env: &mut Env<'_>) {
+    pub(super) fn answer(
+        &self,
+        token: RequestId,
+        answer: GroupResponse,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         env.out.answer(&self.id, token, answer);
     }
 
     /// Answers all who wait to sync: with their assignments, or with the error. They are expected to be
     /// heard of from now on.
-    pub(super) fn answer_syncs(&mut self, code: ErrorCode, env: &mut Env<'_>) {
+    pub(super) fn answer_syncs(&mut self, code: ErrorCode, env: &mut GroupEnvironment<'_>) {
         for id in self.members.ids() {
-            let Some(Waiting::Sync(token)) = self.members.get(&id).map(Member::waiting) else {
+            let Some(AwaitedResponse::Sync(token)) =
+                self.members.get(&id).map(ClassicGroupMember::waiting)
+            else {
                 continue;
             };
-            self.members.wait(&id, Waiting::Nothing);
+            self.members.wait(&id, AwaitedResponse::Nothing);
             match code {
                 ErrorCode::None => self.answer_sync(token, &id, env),
-                code => self.refuse(Waiting::Sync(token), &id, code, env),
+                code => self.refuse(AwaitedResponse::Sync(token), &id, code, env),
             }
             self.hear(&id, env);
         }
     }
 
     /// The member's assignment.
-    pub(super) fn answer_sync(&self, token: RequestId, member_id: &str, env: &mut Env<'_>) {
+    pub(super) fn answer_sync(
+        &self,
+        token: RequestId,
+        member_id: &str,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         let member = self.members.get(member_id);
         let assignment = member.map_or_else(Bytes::new, |it| it.assignment.clone());
         let answer = answer::sync(self, assignment);
         self.answer(token, GroupResponse::Sync(answer), env);
     }
 
-    pub(super) fn timer(&self, kind: TimerKind) -> TimerKey {
-        TimerKey::group(&self.id, kind)
+    pub(super) fn timer(&self, kind: GroupTimerKind) -> GroupTimerKey {
+        GroupTimerKey::group(&self.id, kind)
     }
 
     /// Panics unless what is always true is true now.
@@ -254,16 +276,16 @@ impl Group {
         }
         for member in self.members.iter() {
             let may = match member.waiting() {
-                Waiting::Nothing => true,
-                Waiting::Join(_) => matches!(self.state, State::Preparing(_)),
-                Waiting::Sync(_) => self.state == State::Completing,
+                AwaitedResponse::Nothing => true,
+                AwaitedResponse::Join(_) => matches!(self.state, ClassicGroupState::Preparing(_)),
+                AwaitedResponse::Sync(_) => self.state == ClassicGroupState::Completing,
             };
             assert!(may, "{member:?} waits while {:?}", self.state);
         }
         match self.state {
-            State::Empty => assert!(self.members.is_empty() && self.protocol.is_none()),
-            State::Preparing(_) => assert!(self.unsynced.is_empty()),
-            State::Completing | State::Stable => {
+            ClassicGroupState::Empty => assert!(self.members.is_empty() && self.protocol.is_none()),
+            ClassicGroupState::Preparing(_) => assert!(self.unsynced.is_empty()),
+            ClassicGroupState::Completing | ClassicGroupState::Stable => {
                 assert!(!self.members.is_empty() && self.protocol.is_some());
             }
         }

@@ -8,11 +8,11 @@ use protocol::Message;
 use protocol::data::consumer_protocol_subscription::ConsumerProtocolSubscription;
 use protocol::wire::Reader;
 
-use super::state::Group;
+use super::state::ClassicGroup;
 
 /// All topics that the group's members subscribe in this generation. `None` if that cannot be told: other
 /// protocol types, or metadata that no consumer writes.
-pub(super) fn of(group: &Group) -> Option<BTreeSet<Arc<str>>> {
+pub(super) fn of(group: &ClassicGroup) -> Option<BTreeSet<Arc<str>>> {
     if !group.is_of_consumers() {
         return None;
     }
@@ -35,7 +35,7 @@ fn parse(mut metadata: Bytes) -> Option<Vec<Arc<str>>> {
     Some(topics.map(|topic| Arc::from(&**topic)).collect())
 }
 
-impl Group {
+impl ClassicGroup {
     /// Whether members read the topic. One that cannot tell says that they do, so that nothing is taken
     /// from them.
     pub(crate) fn is_subscribed(&self, topic: &str) -> bool {

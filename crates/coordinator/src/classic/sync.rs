@@ -10,21 +10,21 @@ use protocol::messages::sync_group::SyncGroupRequest;
 use types::ErrorCode;
 
 use super::answer;
-use super::members::{MemberId, Waiting};
-use super::state::{Group, State};
-use crate::env::{Call, Env};
-use crate::group::Group as Slot;
+use super::members::{AwaitedResponse, MemberId};
+use super::state::{ClassicGroup, ClassicGroupState};
+use crate::env::{GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
 use crate::request::GroupResponse;
-use crate::timers::TimerKind;
+use crate::timers::GroupTimerKind;
 
 /// From this version on, requests name the protocol that they mean (KIP-559).
 const NAMED_PROTOCOL_VERSION: i16 = 5;
 
-/// `SyncGroup`. `slot` is [`Slot::Absent`] or classic.
+/// `SyncGroup`. `slot` is [`CoordinatedGroup::Absent`] or classic.
 pub(crate) fn sync(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &SyncGroupRequest,
 ) {
     if let Err(code) = try_sync(slot, call, env, request) {
@@ -34,16 +34,16 @@ pub(crate) fn sync(
 }
 
 fn try_sync(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &SyncGroupRequest,
 ) -> Result<(), ErrorCode> {
     let is_named = request.protocol_type.is_some() && request.protocol_name.is_some();
     if call.caller.version >= NAMED_PROTOCOL_VERSION && !is_named {
         return Err(ErrorCode::InconsistentGroupProtocol);
     }
-    let Slot::Classic(group) = slot else {
+    let CoordinatedGroup::Classic(group) = slot else {
         return Err(ErrorCode::UnknownMemberId);
     };
     let member_id = group.may_sync(request)?;
@@ -51,7 +51,7 @@ fn try_sync(
     Ok(())
 }
 
-impl Group {
+impl ClassicGroup {
     fn may_sync(&self, request: &SyncGroupRequest) -> Result<MemberId, ErrorCode> {
         let id = self.identify(&request.member_id, request.group_instance_id.as_deref())?;
         if request.generation_id != self.generation {
@@ -69,27 +69,29 @@ impl Group {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
         match self.state {
-            State::Preparing(_) => Err(ErrorCode::RebalanceInProgress),
-            State::Empty | State::Completing | State::Stable => Ok(id),
+            ClassicGroupState::Preparing(_) => Err(ErrorCode::RebalanceInProgress),
+            ClassicGroupState::Empty
+            | ClassicGroupState::Completing
+            | ClassicGroupState::Stable => Ok(id),
         }
     }
 
     fn sync(
         &mut self,
         id: &MemberId,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &SyncGroupRequest,
     ) {
         self.hear(id, env);
         self.unsynced.remove(id);
         if self.unsynced.is_empty() {
-            env.timers.disarm(&self.timer(TimerKind::Sync));
+            env.timers.disarm(&self.timer(GroupTimerKind::Sync));
         }
-        if self.state == State::Stable {
+        if self.state == ClassicGroupState::Stable {
             return self.answer_sync(call.token, id, env);
         }
-        self.wait(id, Waiting::Sync(call.token), env);
+        self.wait(id, AwaitedResponse::Sync(call.token), env);
         if self.is_leader(id) {
             self.assign(request, env);
         }
@@ -97,7 +99,7 @@ impl Group {
 
     /// The leader has assigned. Members that it forgot get nothing, in so many words: clients parse what
     /// they get, and an assignment that is absent is not one without partitions.
-    fn assign(&mut self, request: &SyncGroupRequest, env: &mut Env<'_>) {
+    fn assign(&mut self, request: &SyncGroupRequest, env: &mut GroupEnvironment<'_>) {
         let given = request.assignments.iter();
         let given: HashMap<&str, &Bytes> = given
             .map(|entry| (&*entry.member_id, &entry.assignment))
@@ -111,13 +113,13 @@ impl Group {
             self.prepare_because(ErrorCode::UnknownServerError, env);
             return self.proceed(env);
         }
-        self.enter(State::Stable, env);
+        self.enter(ClassicGroupState::Stable, env);
         self.write(env);
         self.answer_syncs(ErrorCode::None, env);
     }
 
     /// Members that joined and did not ask for their assignment are gone.
-    pub(super) fn on_sync_timer(&mut self, env: &mut Env<'_>) {
+    pub(super) fn on_sync_timer(&mut self, env: &mut GroupEnvironment<'_>) {
         if self.unsynced.is_empty() {
             return;
         }

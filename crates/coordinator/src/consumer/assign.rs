@@ -9,20 +9,20 @@ use protocol::data::consumer_group_target_assignment_member::{
 };
 use types::TopicId;
 
-use super::member::About;
-use super::state::Group;
-use crate::assignor::{Assignment, Assignor, Input, Member, Topic};
+use super::member::ConsumerMemberMetadata;
+use super::state::ConsumerGroup;
+use crate::assignor::{AssignorTopic, GroupSpec, MemberSpec, PartitionAssignment, ServerAssignor};
 
 /// What each member of the group should have, in the order of member ids. Only topics that exist.
 pub(crate) fn compute(
-    group: &Group,
-    assignor: Assignor,
+    group: &ConsumerGroup,
+    assignor: ServerAssignor,
     image: &MetadataImage,
-) -> Vec<(Arc<str>, Assignment)> {
-    let nothing = Assignment::new();
+) -> Vec<(Arc<str>, PartitionAssignment)> {
+    let nothing = PartitionAssignment::new();
     let wants_racks = group.members.values().any(|m| m.about.rack_id.is_some());
     let (topics, places) = topics(group, image, wants_racks);
-    let mut shared: Option<(&About, Arc<[usize]>)> = None;
+    let mut shared: Option<(&ConsumerMemberMetadata, Arc<[usize]>)> = None;
     let mut members = Vec::with_capacity(group.members.len());
     for (id, member) in &group.members {
         let about = &*member.about;
@@ -32,7 +32,7 @@ pub(crate) fn compute(
             _ => subscription(group, about, &places),
         };
         shared = Some((about, Arc::clone(&list)));
-        members.push(Member {
+        members.push(MemberSpec {
             id,
             instance_id: about.instance_id.as_deref(),
             rack_id: about.rack_id.as_deref(),
@@ -40,12 +40,12 @@ pub(crate) fn compute(
             target: group.targets.get(id).map_or(&nothing, |target| target),
         });
     }
-    let assigned = assignor.assign(&Input { members, topics });
+    let assigned = assignor.assign(&GroupSpec { members, topics });
     group.members.keys().cloned().zip(assigned).collect()
 }
 
 /// The assignor that most members ask for, the broker's first if none asks.
-pub(crate) fn preferred(group: &Group, configured: &[String]) -> Assignor {
+pub(crate) fn preferred(group: &ConsumerGroup, configured: &[String]) -> ServerAssignor {
     let mut votes: BTreeMap<usize, usize> = BTreeMap::new();
     for member in group.members.values() {
         let asked = member.about.server_assignor.as_deref();
@@ -60,12 +60,12 @@ pub(crate) fn preferred(group: &Group, configured: &[String]) -> Assignor {
     let place = winner.map_or(0, |(place, _)| *place);
     configured
         .get(place)
-        .and_then(|name| Assignor::from_name(name))
+        .and_then(|name| ServerAssignor::from_name(name))
         .unwrap_or_default()
 }
 
 /// An assignment as the log has it.
-pub(crate) fn to_record(target: &Assignment) -> ConsumerGroupTargetAssignmentMemberValue {
+pub(crate) fn to_record(target: &PartitionAssignment) -> ConsumerGroupTargetAssignmentMemberValue {
     let topics = target.topics().map(|(topic, partitions)| TopicPartition {
         topic_id: topic.0,
         partitions: partitions.to_vec(),
@@ -77,10 +77,10 @@ pub(crate) fn to_record(target: &Assignment) -> ConsumerGroupTargetAssignmentMem
 
 /// The topics that exist, in the order of their ids, and where each name stands among them.
 fn topics<'a>(
-    group: &'a Group,
+    group: &'a ConsumerGroup,
     image: &MetadataImage,
     wants_racks: bool,
-) -> (Vec<Topic>, BTreeMap<&'a str, usize>) {
+) -> (Vec<AssignorTopic>, BTreeMap<&'a str, usize>) {
     let mut found: BTreeMap<TopicId, (&str, &metadata::TopicImage)> = BTreeMap::new();
     for name in group.subscribed() {
         if let Some(topic) = image.topic(name) {
@@ -91,7 +91,7 @@ fn topics<'a>(
     let places = places.collect();
     let topics = found
         .values()
-        .map(|(_, topic)| Topic {
+        .map(|(_, topic)| AssignorTopic {
             id: topic.id(),
             partition_count: topic.partition_count(),
             racks: match wants_racks {
@@ -110,11 +110,15 @@ fn racks(partition: &PartitionRegistration, image: &MetadataImage) -> Vec<Arc<st
         .collect()
 }
 
-fn has_same_subscription(a: &About, b: &About) -> bool {
+fn has_same_subscription(a: &ConsumerMemberMetadata, b: &ConsumerMemberMetadata) -> bool {
     a.topic_names == b.topic_names && a.regex() == b.regex()
 }
 
-fn subscription(group: &Group, about: &About, places: &BTreeMap<&str, usize>) -> Arc<[usize]> {
+fn subscription(
+    group: &ConsumerGroup,
+    about: &ConsumerMemberMetadata,
+    places: &BTreeMap<&str, usize>,
+) -> Arc<[usize]> {
     let matched = about.regex().and_then(|regex| group.matched.get(regex));
     let matched = matched.into_iter().flat_map(|matched| &matched.topics);
     let names = about.topic_names.iter().chain(matched);

@@ -14,28 +14,30 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use types::ErrorCode;
 
 use super::embedded::CONSUMER;
-use super::heartbeat::Place;
-use super::member::{About, Classic, Member, millis, own, word};
-use super::state::Group;
-use super::work::Work;
+use super::heartbeat::MemberLookup;
+use super::member::{
+    ClassicMemberInfo, ConsumerGroupMember, ConsumerMemberMetadata, millis, own, word,
+};
+use super::state::ConsumerGroup;
+use super::update::ConsumerGroupUpdate;
 use super::{downgrade, embedded};
 use crate::classic;
-use crate::env::{Call, Env};
-use crate::group::Group as Slot;
+use crate::env::{GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
 use crate::request::GroupResponse;
-use crate::timers::TimerKind;
+use crate::timers::GroupTimerKind;
 
 /// From this version on, a member without an id gets one and has to join again with it (KIP-394).
 const ID_REQUIRED_VERSION: i16 = 4;
 
 /// `JoinGroup`.
 pub(crate) fn join(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &JoinGroupRequest,
 ) {
-    if matches!(slot, Slot::Consumer(group) if group.members.is_empty()) {
+    if matches!(slot, CoordinatedGroup::Consumer(group) if group.members.is_empty()) {
         downgrade::clear(slot, call.id, env);
         return classic::join(slot, call, env, request);
     }
@@ -69,18 +71,18 @@ enum Joined {
 }
 
 fn try_join(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &JoinGroupRequest,
 ) -> Result<Joined, ErrorCode> {
-    let Slot::Consumer(group) = &*slot else {
+    let CoordinatedGroup::Consumer(group) = &*slot else {
         return Err(ErrorCode::UnknownMemberId);
     };
     check_join(group, call, env, request)?;
-    let place = place(group, call, request)?;
+    let place = look_up_member(group, call, request)?;
     let (name, subscription) = preferred(request)?;
-    if let Place::Successor { of, .. } = &place {
+    if let MemberLookup::Successor { of, .. } = &place {
         // The last one of the consumer protocol gives way to a classic member.
         let leaving = BTreeSet::from([Arc::clone(of)]);
         if is_last_of_consumers(group, of) && env.settings.consumer_migration.downgrade {
@@ -88,11 +90,11 @@ fn try_join(
             return Ok(Joined::Elsewhere);
         }
     }
-    let Slot::Consumer(group) = slot else {
+    let CoordinatedGroup::Consumer(group) = slot else {
         return Err(ErrorCode::UnknownMemberId);
     };
     let id = call.id;
-    let mut work = Work { id, group, env };
+    let mut work = ConsumerGroupUpdate { id, group, env };
     let epoch = work.classic_joined(call, &place, request, &subscription)?;
     let member_id = place.id();
     Ok(Joined::Here(JoinGroupResponse {
@@ -105,9 +107,9 @@ fn try_join(
 }
 
 fn check_join(
-    group: &Group,
-    call: &Call<'_>,
-    env: &Env<'_>,
+    group: &ConsumerGroup,
+    call: &GroupCall<'_>,
+    env: &GroupEnvironment<'_>,
     request: &JoinGroupRequest,
 ) -> Result<(), ErrorCode> {
     let session_timeout = millis(request.session_timeout_ms);
@@ -141,17 +143,17 @@ fn check_join(
 }
 
 /// Whether the member offers a protocol that all other classic members know.
-fn is_supported(group: &Group, request: &JoinGroupRequest) -> bool {
+fn is_supported(group: &ConsumerGroup, request: &JoinGroupRequest) -> bool {
     if *request.protocol_type != *CONSUMER {
         return false;
     }
-    let classic: Vec<&Classic> = group
+    let classic: Vec<&ClassicMemberInfo> = group
         .members
         .values()
         .filter_map(|member| member.about.classic.as_ref())
         .collect();
     request.protocols.iter().any(|offered| {
-        let knows = |member: &&Classic| {
+        let knows = |member: &&ClassicMemberInfo| {
             let mut names = member.protocols.iter();
             names.any(|(name, _)| **name == *offered.name)
         };
@@ -159,7 +161,11 @@ fn is_supported(group: &Group, request: &JoinGroupRequest) -> bool {
     })
 }
 
-fn place(group: &Group, call: &Call<'_>, request: &JoinGroupRequest) -> Result<Place, ErrorCode> {
+fn look_up_member(
+    group: &ConsumerGroup,
+    call: &GroupCall<'_>,
+    request: &JoinGroupRequest,
+) -> Result<MemberLookup, ErrorCode> {
     let has_id = !request.member_id.is_empty();
     let id: Arc<str> = match has_id {
         true => Arc::from(&*request.member_id),
@@ -170,14 +176,14 @@ fn place(group: &Group, call: &Call<'_>, request: &JoinGroupRequest) -> Result<P
         .as_ref()
         .map(|instance| group.static_member(instance).map(|(owner, _)| owner));
     match owner {
-        Some(Some(owner)) if !has_id => Ok(Place::Successor {
+        Some(Some(owner)) if !has_id => Ok(MemberLookup::Successor {
             of: Arc::clone(owner),
             id,
         }),
         Some(Some(owner)) if *owner != id => Err(ErrorCode::FencedInstanceId),
         Some(None) if has_id => Err(ErrorCode::UnknownMemberId),
-        _ if group.members.contains_key(&id) => Ok(Place::Member(id)),
-        _ => Ok(Place::Newcomer(id)),
+        _ if group.members.contains_key(&id) => Ok(MemberLookup::Member(id)),
+        _ => Ok(MemberLookup::Newcomer(id)),
     }
 }
 
@@ -190,8 +196,8 @@ fn preferred(
     Ok((own(&first.name), subscription))
 }
 
-fn is_last_of_consumers(group: &Group, member: &str) -> bool {
-    let is_consumer = |member: &Member| !member.about.is_classic();
+fn is_last_of_consumers(group: &ConsumerGroup, member: &str) -> bool {
+    let is_consumer = |member: &ConsumerGroupMember| !member.about.is_classic();
     let others = group.members.iter().filter(|(id, _)| ***id != *member);
     group.members.get(member).is_some_and(is_consumer)
         && others
@@ -199,18 +205,18 @@ fn is_last_of_consumers(group: &Group, member: &str) -> bool {
             .all(|other| !is_consumer(other))
 }
 
-impl Work<'_, '_> {
+impl ConsumerGroupUpdate<'_, '_> {
     fn classic_joined(
         &mut self,
-        call: &Call<'_>,
-        place: &Place,
+        call: &GroupCall<'_>,
+        place: &MemberLookup,
         request: &JoinGroupRequest,
         subscription: &ConsumerProtocolSubscription,
     ) -> Result<i32, ErrorCode> {
         let id = place.id();
         let before = self.group.members.get(match place {
-            Place::Successor { of, .. } => of,
-            Place::Member(id) | Place::Newcomer(id) => id,
+            MemberLookup::Successor { of, .. } => of,
+            MemberLookup::Member(id) | MemberLookup::Newcomer(id) => id,
         });
         let before = before
             .map(|member| Arc::clone(&member.about))
@@ -221,7 +227,7 @@ impl Work<'_, '_> {
             .as_ref()
             .filter(|rack| !rack.is_empty());
         let instance = request.group_instance_id.as_ref();
-        let after = About {
+        let after = ConsumerMemberMetadata {
             instance_id: instance.map(own).or_else(|| before.instance_id.clone()),
             rack_id: rack.map(own).or_else(|| before.rack_id.clone()),
             client_id: own(&call.caller.client_id),
@@ -233,7 +239,7 @@ impl Work<'_, '_> {
                 timeout_ms => timeout_ms,
             },
             server_assignor: before.server_assignor.clone(),
-            classic: Some(Classic {
+            classic: Some(ClassicMemberInfo {
                 session_timeout_ms: request.session_timeout_ms,
                 protocols: protocols
                     .map(|p| (own(&p.name), Bytes::copy_from_slice(&p.metadata)))
@@ -246,9 +252,9 @@ impl Work<'_, '_> {
         self.assign_when_due();
         let claimed = self.claimed(subscription);
         self.reconcile(id, Some(&claimed), has_new_subscription);
-        self.disarm(id, TimerKind::Join);
+        self.disarm(id, GroupTimerKind::Join);
         self.restart_session(id);
-        self.arm(id, TimerKind::Sync, rebalance_timeout);
+        self.arm(id, GroupTimerKind::Sync, rebalance_timeout);
         let member = self
             .group
             .members

@@ -12,24 +12,24 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use types::ErrorCode;
 
 use super::embedded::CONSUMER;
-use super::member::{Classic, Member, State};
-use super::work::Work;
+use super::member::{ClassicMemberInfo, ConsumerGroupMember, ConsumerMemberState};
+use super::update::ConsumerGroupUpdate;
 use super::{downgrade, embedded, leave};
-use crate::assignor::Assignment;
-use crate::env::{Call, Env};
-use crate::group::Group as Slot;
+use crate::assignor::PartitionAssignment;
+use crate::env::{GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
 use crate::record::GroupId;
 use crate::request::GroupResponse;
-use crate::timers::{TimerKey, TimerKind};
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
 /// From this version on, requests name the protocol that they mean (KIP-559).
 const NAMED_PROTOCOL_VERSION: i16 = 5;
 
 /// `SyncGroup`.
 pub(crate) fn sync(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &SyncGroupRequest,
 ) {
     let answer = try_sync(slot, call, env, request).unwrap_or_else(|code| SyncGroupResponse {
@@ -41,9 +41,9 @@ pub(crate) fn sync(
 }
 
 fn try_sync(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &SyncGroupRequest,
 ) -> Result<SyncGroupResponse, ErrorCode> {
     let is_named = request.protocol_type.is_some() && request.protocol_name.is_some();
@@ -66,13 +66,13 @@ fn try_sync(
     }
     // One that is about to give something up joins again by itself, when it has.
     let is_behind = work.group.target_epoch > member.current.epoch;
-    if is_behind && member.current.state != State::Unrevoked {
+    if is_behind && member.current.state != ConsumerMemberState::Unrevoked {
         work.expect_join(&id, &member);
         return Err(ErrorCode::RebalanceInProgress);
     }
-    let assigned: Assignment = member.current.assigned.topics().collect();
+    let assigned: PartitionAssignment = member.current.assigned.topics().collect();
     let topics = downgrade::named(&assigned, work.env.image);
-    work.disarm(&id, TimerKind::Sync);
+    work.disarm(&id, GroupTimerKind::Sync);
     work.restart_session(&id);
     Ok(SyncGroupResponse {
         protocol_type: request.protocol_type.clone(),
@@ -84,9 +84,9 @@ fn try_sync(
 
 /// `Heartbeat`. The code of its answer.
 pub(crate) fn heartbeat(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &HeartbeatRequest,
 ) -> Result<(), ErrorCode> {
     let instance = request.group_instance_id.as_deref();
@@ -95,9 +95,9 @@ pub(crate) fn heartbeat(
     work.restart_session(&id);
     let has_to_join = match member.current.state {
         _ if member.current.epoch < work.group.target_epoch => true,
-        State::Unrevoked => true,
-        State::Unreleased => !work.waits_for_others(&id, &member),
-        State::Stable | State::Unknown => false,
+        ConsumerMemberState::Unrevoked => true,
+        ConsumerMemberState::Unreleased => !work.waits_for_others(&id, &member),
+        ConsumerMemberState::Stable | ConsumerMemberState::Unknown => false,
     };
     if has_to_join {
         work.expect_join(&id, &member);
@@ -108,21 +108,25 @@ pub(crate) fn heartbeat(
 
 /// Who speaks, checked by its ids.
 fn speaker<'a, 'e>(
-    slot: &'a mut Slot,
+    slot: &'a mut CoordinatedGroup,
     id: &'a GroupId,
-    env: &'a mut Env<'e>,
+    env: &'a mut GroupEnvironment<'e>,
     member_id: &str,
     instance: Option<&str>,
-) -> Result<(Work<'a, 'e>, Arc<str>), ErrorCode> {
-    let Slot::Consumer(group) = slot else {
+) -> Result<(ConsumerGroupUpdate<'a, 'e>, Arc<str>), ErrorCode> {
+    let CoordinatedGroup::Consumer(group) = slot else {
         return Err(ErrorCode::UnknownMemberId);
     };
-    let member = leave::find(group, member_id, instance).map_err(|refusal| refusal.code)?;
-    Ok((Work { id, group, env }, member))
+    let member = leave::find(group, member_id, instance).map_err(|error| error.code)?;
+    Ok((ConsumerGroupUpdate { id, group, env }, member))
 }
 
-impl Work<'_, '_> {
-    fn classic_member(&self, id: &str, generation: i32) -> Result<(Member, Classic), ErrorCode> {
+impl ConsumerGroupUpdate<'_, '_> {
+    fn classic_member(
+        &self,
+        id: &str,
+        generation: i32,
+    ) -> Result<(ConsumerGroupMember, ClassicMemberInfo), ErrorCode> {
         let member = self
             .group
             .members
@@ -137,15 +141,15 @@ impl Work<'_, '_> {
     }
 
     /// The member was told to join again. It has its rebalance timeout to do so.
-    fn expect_join(&mut self, id: &Arc<str>, member: &Member) {
-        let key = TimerKey::member(self.id, id, TimerKind::Join);
+    fn expect_join(&mut self, id: &Arc<str>, member: &ConsumerGroupMember) {
+        let key = GroupTimerKey::member(self.id, id, GroupTimerKind::Join);
         if self.env.timers.deadline(&key).is_none() {
-            self.arm(id, TimerKind::Join, member.about.rebalance_timeout());
+            self.arm(id, GroupTimerKind::Join, member.about.rebalance_timeout());
         }
     }
 
     /// Whether something that the member is to get is not free yet.
-    fn waits_for_others(&self, id: &str, member: &Member) -> bool {
+    fn waits_for_others(&self, id: &str, member: &ConsumerGroupMember) -> bool {
         let target = self.group.target_of(id);
         let mut missing = target
             .partitions()
@@ -156,9 +160,9 @@ impl Work<'_, '_> {
 
 /// `LeaveGroup`: each member gets a code of its own.
 pub(crate) fn leave(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &LeaveGroupRequest,
 ) -> Vec<MemberResponse> {
     let mut gone = BTreeSet::new();
@@ -181,8 +185,8 @@ pub(crate) fn leave(
     responses
 }
 
-fn find_leaving(slot: &Slot, member: &MemberIdentity) -> Result<Arc<str>, ErrorCode> {
-    let Slot::Consumer(group) = slot else {
+fn find_leaving(slot: &CoordinatedGroup, member: &MemberIdentity) -> Result<Arc<str>, ErrorCode> {
+    let CoordinatedGroup::Consumer(group) = slot else {
         return Err(ErrorCode::UnknownMemberId);
     };
     match &member.group_instance_id {
@@ -191,7 +195,8 @@ fn find_leaving(slot: &Slot, member: &MemberIdentity) -> Result<Arc<str>, ErrorC
             .static_member(instance)
             .map(|(owner, _)| Arc::clone(owner))
             .ok_or(ErrorCode::UnknownMemberId),
-        instance => leave::find(group, &member.member_id, instance.as_deref())
-            .map_err(|refusal| refusal.code),
+        instance => {
+            leave::find(group, &member.member_id, instance.as_deref()).map_err(|error| error.code)
+        }
     }
 }

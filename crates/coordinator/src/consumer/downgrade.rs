@@ -9,19 +9,23 @@ use protocol::data::consumer_protocol_assignment::TopicPartition;
 
 use super::embedded;
 use super::embedded::CONSUMER;
-use super::member::{Member, word};
-use super::state::Group;
-use super::work::MEMBER_TIMERS;
-use crate::assignor::Assignment;
-use crate::classic::{Group as ClassicGroup, Portrait, PortraitMember};
-use crate::env::Env;
-use crate::group::Group as Slot;
-use crate::record::{ConsumerPart, GroupId, Record};
-use crate::settings::Settings;
-use crate::timers::{TimerKey, TimerKind};
+use super::member::{ConsumerGroupMember, word};
+use super::state::ConsumerGroup;
+use super::update::MEMBER_TIMERS;
+use crate::assignor::PartitionAssignment;
+use crate::classic::{ClassicGroup, ClassicGroupSnapshot, ClassicMemberSnapshot};
+use crate::env::GroupEnvironment;
+use crate::group::CoordinatedGroup;
+use crate::record::{ConsumerGroupPart, GroupId, GroupRecord};
+use crate::settings::GroupCoordinatorConfig;
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
 /// Whether only classic members are left without those that are `leaving`.
-pub(crate) fn is_due(group: &Group, leaving: &BTreeSet<Arc<str>>, settings: &Settings) -> bool {
+pub(crate) fn is_due(
+    group: &ConsumerGroup,
+    leaving: &BTreeSet<Arc<str>>,
+    settings: &GroupCoordinatorConfig,
+) -> bool {
     let mut staying = group
         .members
         .iter()
@@ -35,9 +39,9 @@ pub(crate) fn is_due(group: &Group, leaving: &BTreeSet<Arc<str>>, settings: &Set
 
 /// Replaces the group in the slot by a classic one of those who are not `leaving`. They rebalance.
 pub(crate) fn carry_out(
-    slot: &mut Slot,
+    slot: &mut CoordinatedGroup,
     id: &GroupId,
-    env: &mut Env<'_>,
+    env: &mut GroupEnvironment<'_>,
     leaving: &BTreeSet<Arc<str>>,
 ) {
     let Some(group) = clear(slot, id, env) else {
@@ -47,7 +51,7 @@ pub(crate) fn carry_out(
         .members
         .iter()
         .filter(|(id, _)| !leaving.contains(*id));
-    let portrait = Portrait {
+    let portrait = ClassicGroupSnapshot {
         generation: group.epoch,
         protocol_type: Some(Arc::from(CONSUMER)),
         protocol: None,
@@ -56,70 +60,78 @@ pub(crate) fn carry_out(
             .map(|(id, member)| member_of(id, member, env.image))
             .collect(),
     };
-    *slot = Slot::Classic(ClassicGroup::from_portrait(portrait, id, env, true));
+    *slot = CoordinatedGroup::Classic(ClassicGroup::from_portrait(portrait, id, env, true));
 }
 
 /// Ends the consumer group in the slot, in the log as well, and gives what it was.
-pub(crate) fn clear(slot: &mut Slot, id: &GroupId, env: &mut Env<'_>) -> Option<Group> {
+pub(crate) fn clear(
+    slot: &mut CoordinatedGroup,
+    id: &GroupId,
+    env: &mut GroupEnvironment<'_>,
+) -> Option<ConsumerGroup> {
     if !slot.is_consumer() {
         return None;
     }
-    let Slot::Consumer(group) = std::mem::take(slot) else {
+    let CoordinatedGroup::Consumer(group) = std::mem::take(slot) else {
         return None;
     };
     for member in group.members.keys() {
         for kind in MEMBER_TIMERS {
-            env.timers.disarm(&TimerKey::member(id, member, kind));
+            env.timers.disarm(&GroupTimerKey::member(id, member, kind));
         }
     }
-    for kind in [TimerKind::Assignment, TimerKind::Regex] {
-        env.timers.disarm(&TimerKey::group(id, kind));
+    for kind in [GroupTimerKind::Assignment, GroupTimerKind::Regex] {
+        env.timers.disarm(&GroupTimerKey::group(id, kind));
     }
     for part in tombstones(&group) {
         let group = Arc::clone(id);
-        env.out.record(Record::ConsumerGroup { group, part });
+        env.out.record(GroupRecord::ConsumerGroup { group, part });
     }
     Some(group)
 }
 
 /// The records that end a consumer group.
-pub(crate) fn tombstones(group: &Group) -> Vec<ConsumerPart> {
+pub(crate) fn tombstones(group: &ConsumerGroup) -> Vec<ConsumerGroupPart> {
     let members = group.members.keys();
     let targets = group.targets.keys();
     let current = members
         .clone()
-        .map(|id| ConsumerPart::Current(Arc::clone(id), None));
-    let target = targets.map(|id| ConsumerPart::Target(Arc::clone(id), None));
-    let member = members.map(|id| ConsumerPart::Member(Arc::clone(id), None));
+        .map(|id| ConsumerGroupPart::Current(Arc::clone(id), None));
+    let target = targets.map(|id| ConsumerGroupPart::Target(Arc::clone(id), None));
+    let member = members.map(|id| ConsumerGroupPart::Member(Arc::clone(id), None));
     let regexes = group.matched.keys();
-    let regexes = regexes.map(|regex| ConsumerPart::Regex(Arc::clone(regex), None));
+    let regexes = regexes.map(|regex| ConsumerGroupPart::Regex(Arc::clone(regex), None));
     current
         .chain(target)
-        .chain([ConsumerPart::TargetMetadata(None)])
+        .chain([ConsumerGroupPart::TargetMetadata(None)])
         .chain(member)
         .chain(regexes)
         .chain([
-            ConsumerPart::PartitionMetadata,
-            ConsumerPart::Metadata(None),
+            ConsumerGroupPart::PartitionMetadata,
+            ConsumerGroupPart::Metadata(None),
         ])
         .collect()
 }
 
 /// The member with what it holds, also what it was to give up and may not have heard of: should the group become a
 /// consumer group again before it has joined, no other member may have that.
-fn member_of(id: &Arc<str>, member: &Member, image: &MetadataImage) -> PortraitMember {
+fn member_of(
+    id: &Arc<str>,
+    member: &ConsumerGroupMember,
+    image: &MetadataImage,
+) -> ClassicMemberSnapshot {
     let about = &*member.about;
     let classic = about.classic.as_ref();
     let protocols = classic
         .map(|classic| classic.protocols.clone())
         .unwrap_or_default();
     let subscribed = protocols.first().map(|(_, metadata)| metadata.clone());
-    let mut held = Assignment::new();
+    let mut held = PartitionAssignment::new();
     for (topic, partition, _) in member.current.held() {
         held.insert(topic, [partition]);
     }
     let topics = named(&held, image);
-    PortraitMember {
+    ClassicMemberSnapshot {
         id: Arc::clone(id),
         instance_id: about.instance_id.clone(),
         client_id: Arc::clone(&about.client_id),
@@ -132,7 +144,7 @@ fn member_of(id: &Arc<str>, member: &Member, image: &MetadataImage) -> PortraitM
 }
 
 /// Partitions by name, of topics that exist.
-pub(crate) fn named(target: &Assignment, image: &MetadataImage) -> Vec<TopicPartition> {
+pub(crate) fn named(target: &PartitionAssignment, image: &MetadataImage) -> Vec<TopicPartition> {
     let topics = target.topics().filter_map(|(topic, partitions)| {
         let topic = image.topic_by_id(topic)?;
         Some(TopicPartition {

@@ -17,22 +17,24 @@ use protocol::messages::consumer_group_heartbeat::{
 };
 use types::ErrorCode;
 
-use super::member::{About, LEFT, LEFT_FOR_NOW, Member, State, word};
-use super::refusal::Refusal;
-use super::state::Group;
-use super::upgrade::Upgrade;
-use super::work::Work;
-use super::{assign, chosen, leave, remembered, request as said};
-use crate::env::{Call, Env};
-use crate::group::Group as Slot;
-use crate::record::ConsumerPart;
+use super::error::ConsumerGroupError;
+use super::member::{
+    ConsumerGroupMember, ConsumerMemberMetadata, ConsumerMemberState, LEFT, LEFT_FOR_NOW, word,
+};
+use super::state::ConsumerGroup;
+use super::update::ConsumerGroupUpdate;
+use super::upgrade::GroupUpgrade;
+use super::{assign, group_config, leave, request as said, topic_cache};
+use crate::env::{GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::ConsumerGroupPart;
 
 /// How soon a member comes back that waits for a target, or for partitions others have still to give
 /// up. Kafka lets it wait for a whole heartbeat interval.
 const UNSETTLED_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How the member of a request stands to the group.
-pub(crate) enum Place {
+pub(crate) enum MemberLookup {
     /// It is there.
     Member(Arc<str>),
     /// It joins.
@@ -41,7 +43,7 @@ pub(crate) enum Place {
     Successor { of: Arc<str>, id: Arc<str> },
 }
 
-impl Place {
+impl MemberLookup {
     pub(crate) const fn id(&self) -> &Arc<str> {
         match self {
             Self::Member(id) | Self::Newcomer(id) | Self::Successor { id, .. } => id,
@@ -51,34 +53,36 @@ impl Place {
 
 /// Decides a heartbeat.
 pub(crate) fn decide(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &ConsumerGroupHeartbeatRequest,
-) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
+) -> Result<ConsumerGroupHeartbeatResponse, ConsumerGroupError> {
     said::check(request, call.caller.version, env.settings)?;
     if matches!(request.member_epoch, LEFT | LEFT_FOR_NOW) {
         return leave::decide(slot, call, env, request);
     }
     let is_joining = request.member_epoch == 0;
     let mut upgrade = match slot {
-        Slot::Consumer(_) => None,
-        Slot::Absent if is_joining => Some(Upgrade::from_nothing()),
-        Slot::Classic(classic) if is_joining => {
-            Some(Upgrade::of(classic, call.id, env.image, env.settings)?)
+        CoordinatedGroup::Consumer(_) => None,
+        CoordinatedGroup::Absent if is_joining => Some(GroupUpgrade::from_nothing()),
+        CoordinatedGroup::Classic(classic) if is_joining => {
+            Some(GroupUpgrade::of(classic, call.id, env.image, env.settings)?)
         }
-        Slot::Absent | Slot::Classic(_) => return Err(Refusal::no_group(call.id)),
+        CoordinatedGroup::Absent | CoordinatedGroup::Classic(_) => {
+            return Err(ConsumerGroupError::no_group(call.id));
+        }
     };
     let group = match (&*slot, &upgrade) {
         (_, Some(upgrade)) => &upgrade.group,
-        (Slot::Consumer(group), None) => group,
-        _ => return Err(Refusal::no_group(call.id)),
+        (CoordinatedGroup::Consumer(group), None) => group,
+        _ => return Err(ConsumerGroupError::no_group(call.id)),
     };
     check_size(group, request, env.settings.consumer_max_size)?;
-    let place = place(group, call, request)?;
+    let place = look_up_member(group, call, request)?;
     let before = group.members.get(match &place {
-        Place::Successor { of, .. } => of,
-        Place::Member(id) | Place::Newcomer(id) => id,
+        MemberLookup::Successor { of, .. } => of,
+        MemberLookup::Member(id) | MemberLookup::Newcomer(id) => id,
     });
     let before = before
         .map(|member| Arc::clone(&member.about))
@@ -89,11 +93,11 @@ pub(crate) fn decide(
     if let Some(upgrade) = upgrade.take() {
         upgrade.carry_out(slot, call.id, env);
     }
-    let Slot::Consumer(group) = slot else {
-        return Err(Refusal::no_group(call.id));
+    let CoordinatedGroup::Consumer(group) = slot else {
+        return Err(ConsumerGroupError::no_group(call.id));
     };
     let id = call.id;
-    let mut work = Work { id, group, env };
+    let mut work = ConsumerGroupUpdate { id, group, env };
     if let Some((expression, filter)) = news
         .as_ref()
         .unwrap_or(&before)
@@ -112,15 +116,15 @@ pub(crate) fn decide(
     work.member_said(&place, &before, news, compiled, request)
 }
 
-impl Work<'_, '_> {
+impl ConsumerGroupUpdate<'_, '_> {
     fn member_said(
         &mut self,
-        place: &Place,
-        before: &Arc<About>,
-        news: Option<About>,
+        place: &MemberLookup,
+        before: &Arc<ConsumerMemberMetadata>,
+        news: Option<ConsumerMemberMetadata>,
         compiled: Option<CompiledPattern>,
         request: &ConsumerGroupHeartbeatRequest,
-    ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
+    ) -> Result<ConsumerGroupHeartbeatResponse, ConsumerGroupError> {
         let id = place.id();
         let claimed = request.topic_partitions.as_deref();
         let had = self
@@ -142,7 +146,7 @@ impl Work<'_, '_> {
         self.restart_session(id);
 
         let Some(member) = self.group.members.get(id) else {
-            return Err(Refusal::unknown_member(id));
+            return Err(ConsumerGroupError::unknown_member(id));
         };
         let assigned = &member.current.assigned;
         let is_news = had.as_ref() != Some(assigned);
@@ -161,17 +165,17 @@ impl Work<'_, '_> {
     /// `compiled` is the expression of `after`, if the caller has compiled it already.
     pub(crate) fn take_in(
         &mut self,
-        place: &Place,
-        before: &Arc<About>,
-        after: &Arc<About>,
+        place: &MemberLookup,
+        before: &Arc<ConsumerMemberMetadata>,
+        after: &Arc<ConsumerMemberMetadata>,
         compiled: Option<CompiledPattern>,
     ) -> bool {
         let id = place.id();
-        if let Place::Successor { of, id } = place {
+        if let MemberLookup::Successor { of, id } = place {
             self.succeed(of, id, after);
         } else if before != after || !self.group.members.contains_key(id) {
             let value = after.to_record();
-            self.write(ConsumerPart::Member(Arc::clone(id), Some(value)));
+            self.write(ConsumerGroupPart::Member(Arc::clone(id), Some(value)));
         }
         let mut has_new_topics = before.topic_names != after.topic_names;
         if before.regex() != after.regex() {
@@ -191,31 +195,31 @@ impl Work<'_, '_> {
     }
 
     /// The topics that the member's expression matches.
-    fn matched_by(&self, about: &About) -> BTreeSet<Arc<str>> {
+    fn matched_by(&self, about: &ConsumerMemberMetadata) -> BTreeSet<Arc<str>> {
         let matched = about.regex().and_then(|it| self.group.matched.get(it));
         matched.map(|it| it.topics.clone()).unwrap_or_default()
     }
 
     /// A static member comes back under another id: it gets what the old one had.
-    fn succeed(&mut self, old: &Arc<str>, new: &Arc<str>, about: &About) {
+    fn succeed(&mut self, old: &Arc<str>, new: &Arc<str>, about: &ConsumerMemberMetadata) {
         let Some(member) = self.group.members.get(old).cloned() else {
             return;
         };
         let target = self.group.target_of(old);
         self.bury(old);
-        for kind in super::work::MEMBER_TIMERS {
+        for kind in super::update::MEMBER_TIMERS {
             self.disarm(old, kind);
         }
         let mut current = member.current;
         current.epoch = 0;
         current.previous_epoch = 0;
         let target = assign::to_record(&target);
-        self.write(ConsumerPart::Member(
+        self.write(ConsumerGroupPart::Member(
             Arc::clone(new),
             Some(about.to_record()),
         ));
-        self.write(ConsumerPart::Target(Arc::clone(new), Some(target)));
-        self.write(ConsumerPart::Current(
+        self.write(ConsumerGroupPart::Target(Arc::clone(new), Some(target)));
+        self.write(ConsumerGroupPart::Current(
             Arc::clone(new),
             Some(current.to_record()),
         ));
@@ -228,12 +232,12 @@ impl Work<'_, '_> {
         }
     }
 
-    fn next_heartbeat_ms(&self, member: &Member) -> i32 {
-        let interval = chosen::heartbeat_interval(self.id, self.env);
+    fn next_heartbeat_ms(&self, member: &ConsumerGroupMember) -> i32 {
+        let interval = group_config::heartbeat_interval(self.id, self.env);
         let current = &member.current;
         let waits_for_target = self.group.target_epoch < self.group.epoch;
         // One that has to give up partitions says so as soon as it did.
-        let interval = if waits_for_target || current.state == State::Unreleased {
+        let interval = if waits_for_target || current.state == ConsumerMemberState::Unreleased {
             interval.min(UNSETTLED_INTERVAL)
         } else {
             interval
@@ -243,10 +247,10 @@ impl Work<'_, '_> {
 }
 
 fn check_size(
-    group: &Group,
+    group: &ConsumerGroup,
     request: &ConsumerGroupHeartbeatRequest,
     max: usize,
-) -> Result<(), Refusal> {
+) -> Result<(), ConsumerGroupError> {
     let is_static = request.instance_id.as_ref();
     let is_known = group.members.contains_key(&*request.member_id)
         || is_static.is_some_and(|instance| group.static_members.contains_key(&**instance));
@@ -254,14 +258,17 @@ fn check_size(
         return Ok(());
     }
     let message = format!("The consumer group has reached its maximum capacity of {max} members.");
-    Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message))
+    Err(ConsumerGroupError::new(
+        ErrorCode::GroupMaxSizeReached,
+        message,
+    ))
 }
 
-fn place(
-    group: &Group,
-    call: &Call<'_>,
+fn look_up_member(
+    group: &ConsumerGroup,
+    call: &GroupCall<'_>,
     request: &ConsumerGroupHeartbeatRequest,
-) -> Result<Place, Refusal> {
+) -> Result<MemberLookup, ConsumerGroupError> {
     let is_joining = request.member_epoch == 0;
     let id: Arc<str> = match request.member_id.is_empty() {
         true => Arc::from(call.caller.fresh_id.to_string()),
@@ -271,46 +278,55 @@ fn place(
         return match group.members.get(&id) {
             Some(member) => {
                 check_epoch(member, request)?;
-                Ok(Place::Member(id))
+                Ok(MemberLookup::Member(id))
             }
-            None if is_joining => Ok(Place::Newcomer(id)),
-            None => Err(Refusal::unknown_member(&id)),
+            None if is_joining => Ok(MemberLookup::Newcomer(id)),
+            None => Err(ConsumerGroupError::unknown_member(&id)),
         };
     };
     let Some((owner, member)) = group.static_member(instance) else {
         if !is_joining {
-            return Err(Refusal::unknown_member(instance));
+            return Err(ConsumerGroupError::unknown_member(instance));
         }
         return Ok(match group.members.contains_key(&id) {
-            true => Place::Member(id),
-            false => Place::Newcomer(id),
+            true => MemberLookup::Member(id),
+            false => MemberLookup::Newcomer(id),
         });
     };
     if is_joining {
         if member.current.epoch != LEFT_FOR_NOW && !member.about.is_classic() {
             let message = format!("The instance id {instance} is owned by member {owner}.");
-            return Err(Refusal::new(ErrorCode::UnreleasedInstanceId, message));
+            return Err(ConsumerGroupError::new(
+                ErrorCode::UnreleasedInstanceId,
+                message,
+            ));
         }
         let of = Arc::clone(owner);
-        return Ok(Place::Successor { of, id });
+        return Ok(MemberLookup::Successor { of, id });
     }
     if *owner != id {
         let message = format!("The instance id {instance} is owned by member {owner}.");
-        return Err(Refusal::new(ErrorCode::FencedInstanceId, message));
+        return Err(ConsumerGroupError::new(
+            ErrorCode::FencedInstanceId,
+            message,
+        ));
     }
     check_epoch(member, request)?;
-    Ok(Place::Member(id))
+    Ok(MemberLookup::Member(id))
 }
 
 /// A member is believed if it knows its epoch, or the one before and has nothing that the answer it
 /// missed may have taken away.
-fn check_epoch(member: &Member, request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
+fn check_epoch(
+    member: &ConsumerGroupMember,
+    request: &ConsumerGroupHeartbeatRequest,
+) -> Result<(), ConsumerGroupError> {
     let (said, known) = (request.member_epoch, member.current.epoch);
     if said == 0 {
         return Ok(());
     }
-    if member.current.state == State::Unknown {
-        return Err(Refusal::fenced(
+    if member.current.state == ConsumerMemberState::Unknown {
+        return Err(ConsumerGroupError::fenced(
             "The member is in a state that is not known.",
         ));
     }
@@ -319,7 +335,7 @@ fn check_epoch(member: &Member, request: &ConsumerGroupHeartbeatRequest) -> Resu
     }
     if said > known {
         let why = format!("The member has a greater epoch ({said}) than the one known ({known}).");
-        return Err(Refusal::fenced(&why));
+        return Err(ConsumerGroupError::fenced(&why));
     }
     let covers = |claimed: &[TopicPartitions]| member.current.assigned.covers(claimed);
     let owns_no_more = request.topic_partitions.as_deref().is_some_and(covers);
@@ -327,25 +343,25 @@ fn check_epoch(member: &Member, request: &ConsumerGroupHeartbeatRequest) -> Resu
         return Ok(());
     }
     let why = format!("The member has a smaller epoch ({said}) than the one known ({known}).");
-    Err(Refusal::fenced(&why))
+    Err(ConsumerGroupError::fenced(&why))
 }
 
 /// Compiles the member's expression if the group does not know it yet, so that an invalid one is rejected.
 fn compile_new_regex(
-    group: &Group,
-    before: &About,
-    after: Option<&About>,
-) -> Result<Option<CompiledPattern>, Refusal> {
-    match after.and_then(About::regex) {
+    group: &ConsumerGroup,
+    before: &ConsumerMemberMetadata,
+    after: Option<&ConsumerMemberMetadata>,
+) -> Result<Option<CompiledPattern>, ConsumerGroupError> {
+    match after.and_then(ConsumerMemberMetadata::regex) {
         Some(expression)
             if before.regex() != Some(expression) && !group.matched.contains_key(expression) =>
         {
-            let compiled = remembered::compile(expression, &mut PatternBudget::for_request());
+            let compiled = topic_cache::compile(expression, &mut PatternBudget::for_request());
             compiled.map(Some).map_err(|error| {
                 let message = format!(
                     "SubscribedTopicRegex `{expression}` is not a valid regular expression: {error}."
                 );
-                Refusal::new(ErrorCode::InvalidRegularExpression, message)
+                ConsumerGroupError::new(ErrorCode::InvalidRegularExpression, message)
             })
         }
         _ => Ok(None),

@@ -9,31 +9,31 @@ use protocol::messages::consumer_group_heartbeat::{
 use types::ErrorCode;
 
 use super::downgrade;
-use super::member::{Current, LEFT_FOR_NOW, word};
-use super::owned::Owned;
-use super::refusal::Refusal;
-use super::state::Group;
-use super::work::Work;
-use crate::env::{Call, Env};
-use crate::group::Group as Slot;
-use crate::record::{ConsumerPart, GroupId};
-use crate::timers::TimerKind;
+use super::error::ConsumerGroupError;
+use super::member::{CurrentAssignment, LEFT_FOR_NOW, word};
+use super::owned_partitions::OwnedPartitions;
+use super::state::ConsumerGroup;
+use super::update::ConsumerGroupUpdate;
+use crate::env::{GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::{ConsumerGroupPart, GroupId};
+use crate::timers::GroupTimerKind;
 
 /// A heartbeat with a negative epoch.
 pub(crate) fn decide(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &ConsumerGroupHeartbeatRequest,
-) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
-    let Slot::Consumer(group) = slot else {
-        return Err(Refusal::no_group(call.id));
+) -> Result<ConsumerGroupHeartbeatResponse, ConsumerGroupError> {
+    let CoordinatedGroup::Consumer(group) = slot else {
+        return Err(ConsumerGroupError::no_group(call.id));
     };
     let instance = request.instance_id.as_deref();
     let member = find(group, &request.member_id, instance)?;
     if request.member_epoch == LEFT_FOR_NOW {
         let id = call.id;
-        Work { id, group, env }.leave_for_now(&member);
+        ConsumerGroupUpdate { id, group, env }.leave_for_now(&member);
     } else {
         fence(slot, call.id, env, &BTreeSet::from([Arc::clone(&member)]));
     }
@@ -46,34 +46,37 @@ pub(crate) fn decide(
 
 /// The member of that id, which for a static one has to be the current holder of the instance id.
 pub(crate) fn find(
-    group: &Group,
+    group: &ConsumerGroup,
     member_id: &str,
     instance: Option<&str>,
-) -> Result<Arc<str>, Refusal> {
+) -> Result<Arc<str>, ConsumerGroupError> {
     let Some(instance) = instance else {
         return match group.members.get_key_value(member_id) {
             Some((id, _)) => Ok(Arc::clone(id)),
-            None => Err(Refusal::unknown_member(member_id)),
+            None => Err(ConsumerGroupError::unknown_member(member_id)),
         };
     };
     match group.static_member(instance) {
-        None => Err(Refusal::unknown_member(instance)),
+        None => Err(ConsumerGroupError::unknown_member(instance)),
         Some((owner, _)) if **owner == *member_id => Ok(Arc::clone(owner)),
         Some((owner, _)) => {
             let message = format!("The instance id {instance} is owned by member {owner}.");
-            Err(Refusal::new(ErrorCode::FencedInstanceId, message))
+            Err(ConsumerGroupError::new(
+                ErrorCode::FencedInstanceId,
+                message,
+            ))
         }
     }
 }
 
 /// Removes members for good. If only classic members are left, the group becomes a classic one.
 pub(crate) fn fence(
-    slot: &mut Slot,
+    slot: &mut CoordinatedGroup,
     id: &GroupId,
-    env: &mut Env<'_>,
+    env: &mut GroupEnvironment<'_>,
     members: &BTreeSet<Arc<str>>,
 ) {
-    let Slot::Consumer(group) = slot else {
+    let CoordinatedGroup::Consumer(group) = slot else {
         return;
     };
     if members.is_empty() {
@@ -82,25 +85,25 @@ pub(crate) fn fence(
     if downgrade::is_due(group, members, env.settings) {
         downgrade::carry_out(slot, id, env, members);
     } else {
-        Work { id, group, env }.remove(members);
+        ConsumerGroupUpdate { id, group, env }.remove(members);
     }
 }
 
-impl Work<'_, '_> {
+impl ConsumerGroupUpdate<'_, '_> {
     /// A static member goes and will be back: it keeps its partitions until its session ends.
     fn leave_for_now(&mut self, id: &Arc<str>) {
         let Some(member) = self.group.members.get(id) else {
             return;
         };
-        let current = Current {
+        let current = CurrentAssignment {
             epoch: LEFT_FOR_NOW,
             // A member that comes back under this name has had them from the beginning.
             assigned: member.current.assigned.since_all(0),
-            revoking: Owned::default(),
+            revoking: OwnedPartitions::default(),
             ..member.current.clone()
         };
         let value = current.to_record();
-        self.write(ConsumerPart::Current(Arc::clone(id), Some(value)));
-        self.disarm(id, TimerKind::Rebalance);
+        self.write(ConsumerGroupPart::Current(Arc::clone(id), Some(value)));
+        self.disarm(id, GroupTimerKind::Rebalance);
     }
 }

@@ -12,7 +12,7 @@ use protocol::data::consumer_group_member_metadata::{
 };
 use types::{PartitionIndex, TopicId};
 
-use super::owned::Owned;
+use super::owned_partitions::OwnedPartitions;
 
 /// The epoch of a static member that left and is expected back.
 pub(crate) const LEFT_FOR_NOW: i32 = -2;
@@ -21,31 +21,31 @@ pub(crate) const LEFT: i32 = -1;
 
 /// A member of a consumer group. Hard state: exactly what the log says.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Member {
+pub(crate) struct ConsumerGroupMember {
     /// Changes seldom; shared so that a changed epoch does not copy it.
-    pub(crate) about: Arc<About>,
-    pub(crate) current: Current,
+    pub(crate) about: Arc<ConsumerMemberMetadata>,
+    pub(crate) current: CurrentAssignment,
 }
 
 /// What a member said of itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct About {
+pub(crate) struct ConsumerMemberMetadata {
     pub(crate) instance_id: Option<Arc<str>>,
     pub(crate) rack_id: Option<Arc<str>>,
     pub(crate) client_id: Arc<str>,
     pub(crate) client_host: Arc<str>,
     pub(crate) topic_names: BTreeSet<Arc<str>>,
-    /// As it was given; use [`About::regex`] to know whether there is one.
+    /// As it was given; use [`ConsumerMemberMetadata::regex`] to know whether there is one.
     pub(crate) topic_regex: Option<Arc<str>>,
     pub(crate) rebalance_timeout_ms: i32,
     pub(crate) server_assignor: Option<Arc<str>>,
     /// Of a member that speaks the classic protocol in a consumer group.
-    pub(crate) classic: Option<Classic>,
+    pub(crate) classic: Option<ClassicMemberInfo>,
 }
 
 /// What a classic member said when it joined.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Classic {
+pub(crate) struct ClassicMemberInfo {
     pub(crate) session_timeout_ms: i32,
     /// Names with the embedded subscriptions, the preferred one first.
     pub(crate) protocols: Vec<(Arc<str>, Bytes)>,
@@ -53,16 +53,16 @@ pub(crate) struct Classic {
 
 /// How far a member's partitions have come towards its target.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Current {
+pub(crate) struct CurrentAssignment {
     /// What its next heartbeat is expected to say.
     pub(crate) epoch: i32,
     /// What it may say if it never heard of `epoch`.
     pub(crate) previous_epoch: i32,
-    pub(crate) state: State,
+    pub(crate) state: ConsumerMemberState,
     /// What it may read.
-    pub(crate) assigned: Owned,
+    pub(crate) assigned: OwnedPartitions,
     /// What it had, and has to say that it gave up.
-    pub(crate) revoking: Owned,
+    pub(crate) revoking: OwnedPartitions,
 }
 
 /// Where a member stands, under Kafka's numbers.
@@ -75,7 +75,7 @@ pub(crate) struct Current {
 ///             must give up    others have not given up yet what it is to get
 /// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum State {
+pub(crate) enum ConsumerMemberState {
     /// It has what it is to have at its epoch.
     #[default]
     Stable,
@@ -87,7 +87,7 @@ pub(crate) enum State {
     Unknown,
 }
 
-impl State {
+impl ConsumerMemberState {
     pub(crate) const fn to_wire(self) -> i8 {
         match self {
             Self::Stable => 0,
@@ -107,7 +107,7 @@ impl State {
     }
 }
 
-impl Default for About {
+impl Default for ConsumerMemberMetadata {
     fn default() -> Self {
         Self {
             instance_id: None,
@@ -123,7 +123,7 @@ impl Default for About {
     }
 }
 
-impl About {
+impl ConsumerMemberMetadata {
     /// The regular expression it subscribed, if any.
     pub(crate) fn regex(&self) -> Option<&Arc<str>> {
         self.topic_regex.as_ref().filter(|regex| !regex.is_empty())
@@ -150,7 +150,7 @@ impl About {
             classic: value
                 .classic_member_metadata
                 .as_ref()
-                .map(Classic::from_record),
+                .map(ClassicMemberInfo::from_record),
         }
     }
 
@@ -164,12 +164,12 @@ impl About {
             subscribed_topic_regex: self.topic_regex.as_ref().map(word),
             rebalance_timeout_ms: self.rebalance_timeout_ms,
             server_assignor: self.server_assignor.as_ref().map(word),
-            classic_member_metadata: self.classic.as_ref().map(Classic::to_record),
+            classic_member_metadata: self.classic.as_ref().map(ClassicMemberInfo::to_record),
         }
     }
 }
 
-impl Classic {
+impl ClassicMemberInfo {
     pub(crate) fn session_timeout(&self) -> Duration {
         millis(self.session_timeout_ms)
     }
@@ -199,7 +199,7 @@ impl Classic {
     }
 }
 
-impl Current {
+impl CurrentAssignment {
     /// What no other member may have: what the member may read, and what it has not given up yet.
     pub(crate) fn held(&self) -> impl Iterator<Item = (TopicId, PartitionIndex, i32)> {
         self.assigned.iter().chain(self.revoking.iter())
@@ -207,15 +207,15 @@ impl Current {
 
     /// Whether there is nothing left to do until the target moves on.
     pub(crate) fn is_reconciled_to(&self, target_epoch: i32) -> bool {
-        self.state == State::Stable && self.epoch == target_epoch
+        self.state == ConsumerMemberState::Stable && self.epoch == target_epoch
     }
 
     pub(crate) fn from_record(value: &ConsumerGroupCurrentMemberAssignmentValue) -> Self {
-        let owned = |topics| Owned::from_record(topics, value.member_epoch);
+        let owned = |topics| OwnedPartitions::from_record(topics, value.member_epoch);
         Self {
             epoch: value.member_epoch,
             previous_epoch: value.previous_member_epoch,
-            state: State::from_wire(value.state),
+            state: ConsumerMemberState::from_wire(value.state),
             assigned: owned(&value.assigned_partitions),
             revoking: owned(&value.partitions_pending_revocation),
         }

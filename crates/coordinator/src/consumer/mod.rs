@@ -17,24 +17,24 @@
 //! - A quiet group reaches its target: what has to wait for time has a timer.
 
 mod assign;
-mod chosen;
 mod classic_join;
 mod classic_member;
 mod downgrade;
 mod embedded;
+mod error;
+mod group_config;
 mod hash;
 mod heartbeat;
 mod leave;
 mod member;
-mod owned;
+mod owned_partitions;
 mod query;
 mod reconcile;
-mod refusal;
-mod remembered;
 mod request;
 mod state;
+mod topic_cache;
+mod update;
 mod upgrade;
-mod work;
 
 #[cfg(test)]
 mod tests;
@@ -42,24 +42,24 @@ mod tests;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use metadata::{Change, Delta};
+use metadata::{ChangeKind, MetadataDelta};
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use types::ErrorCode;
 
-use self::member::State;
-use self::work::{MEMBER_TIMERS, Work};
-use crate::env::{Call, Env, Out};
-use crate::group::Group as Slot;
-use crate::record::{ConsumerPart, GroupId, Mode, Record};
+use self::member::ConsumerMemberState;
+use self::update::{ConsumerGroupUpdate, MEMBER_TIMERS};
+use crate::env::{CoordinatorResult, GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::{ConsumerGroupPart, GroupId, GroupRecord, ReplayMode};
 use crate::request::GroupResponse;
-use crate::timers::{TimerKey, TimerKind};
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
 pub(crate) use self::classic_join::join as classic_join;
 pub(crate) use self::classic_member::sync as classic_sync;
 pub(crate) use self::query::describe_missing;
-pub(crate) use self::state::Group;
+pub(crate) use self::state::ConsumerGroup;
 
 /// Names of topics that one step writes down for expressions.
 const MATCH_STEP_BYTES: usize = 4 * 1024 * 1024;
@@ -68,13 +68,13 @@ const MATCH_STEP_COST: usize = 100_000;
 
 /// `ConsumerGroupHeartbeat`, whatever stands in the slot: a classic group may be upgraded.
 pub(crate) fn heartbeat(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &ConsumerGroupHeartbeatRequest,
 ) {
     let answer = heartbeat::decide(slot, call, env, request);
-    let answer = answer.unwrap_or_else(|refusal| refusal.to_heartbeat());
+    let answer = answer.unwrap_or_else(|error| error.to_heartbeat());
     env.out.answer(
         call.id,
         call.token,
@@ -84,9 +84,9 @@ pub(crate) fn heartbeat(
 
 /// `Heartbeat` of a classic member.
 pub(crate) fn classic_heartbeat(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &HeartbeatRequest,
 ) {
     let said = classic_member::heartbeat(slot, call, env, request);
@@ -100,9 +100,9 @@ pub(crate) fn classic_heartbeat(
 
 /// `LeaveGroup` of classic members, or of any static one by an administrator.
 pub(crate) fn classic_leave(
-    slot: &mut Slot,
-    call: &Call<'_>,
-    env: &mut Env<'_>,
+    slot: &mut CoordinatedGroup,
+    call: &GroupCall<'_>,
+    env: &mut GroupEnvironment<'_>,
     request: &LeaveGroupRequest,
 ) {
     let members = classic_member::leave(slot, call, env, request);
@@ -115,8 +115,12 @@ pub(crate) fn classic_leave(
 }
 
 /// A timer of the group fired.
-pub(crate) fn on_time(slot: &mut Slot, key: &TimerKey, env: &mut Env<'_>) {
-    let Slot::Consumer(group) = slot else {
+pub(crate) fn on_time(
+    slot: &mut CoordinatedGroup,
+    key: &GroupTimerKey,
+    env: &mut GroupEnvironment<'_>,
+) {
+    let CoordinatedGroup::Consumer(group) = slot else {
         return;
     };
     let id = &key.group;
@@ -125,9 +129,9 @@ pub(crate) fn on_time(slot: &mut Slot, key: &TimerKey, env: &mut Env<'_>) {
             let gone = BTreeSet::from([Arc::clone(&key.member)]);
             leave::fence(slot, id, env, &gone);
         }
-        TimerKind::Regex => {
+        GroupTimerKind::Regex => {
             let expressions: Vec<Arc<str>> = group.expressions.keys().cloned().collect();
-            let mut work = Work { id, group, env };
+            let mut work = ConsumerGroupUpdate { id, group, env };
             let (mut written_bytes, mut cost, mut has_first_topics) = (0, 0, false);
             let first = work.group.remembered.next_expression_index;
             let in_turn = expressions.iter().enumerate().cycle().skip(first);
@@ -154,8 +158,8 @@ pub(crate) fn on_time(slot: &mut Slot, key: &TimerKey, env: &mut Env<'_>) {
             work.assign_when_due();
             work.keep_matching();
         }
-        TimerKind::Assignment => {
-            let mut work = Work { id, group, env };
+        GroupTimerKind::Assignment => {
+            let mut work = ConsumerGroupUpdate { id, group, env };
             work.raise_epoch(false);
             work.assign_when_due();
         }
@@ -170,11 +174,11 @@ pub(crate) struct ChangedTopics<'a> {
 }
 
 impl<'a> ChangedTopics<'a> {
-    pub(crate) fn of(delta: &'a Delta) -> Self {
+    pub(crate) fn of(delta: &'a MetadataDelta) -> Self {
         let topics = || delta.topics.values();
         Self {
             names: topics().map(|topic| &*topic.name).collect(),
-            has_come_or_gone: topics().any(|topic| topic.change != Change::Changed),
+            has_come_or_gone: topics().any(|topic| topic.change != ChangeKind::Changed),
         }
     }
 }
@@ -182,12 +186,12 @@ impl<'a> ChangedTopics<'a> {
 /// Topics changed. A group that reads one of them is looked at soon, each by itself: a change that
 /// concerns a thousand groups should not be one step.
 pub(crate) fn on_topics(
-    slot: &mut Slot,
+    slot: &mut CoordinatedGroup,
     id: &GroupId,
-    env: &mut Env<'_>,
+    env: &mut GroupEnvironment<'_>,
     changed: &ChangedTopics<'_>,
 ) {
-    let Slot::Consumer(group) = slot else {
+    let CoordinatedGroup::Consumer(group) = slot else {
         return;
     };
     if group.members.is_empty() {
@@ -195,7 +199,7 @@ pub(crate) fn on_topics(
     }
     let reads_any = group.is_subscribed_to_any(&changed.names);
     let may_match = !group.expressions.is_empty() && changed.has_come_or_gone;
-    let mut work = Work { id, group, env };
+    let mut work = ConsumerGroupUpdate { id, group, env };
     if reads_any {
         work.assign_soon();
     }
@@ -206,48 +210,57 @@ pub(crate) fn on_topics(
 
 /// The log says what a part of the group is now. Live, the group is as its own decision left it, so
 /// the same again changes nothing; one that has become classic in the meantime takes no notice.
-pub(crate) fn replay(slot: &mut Slot, id: &GroupId, part: &ConsumerPart, mode: Mode) {
+pub(crate) fn replay(
+    slot: &mut CoordinatedGroup,
+    id: &GroupId,
+    part: &ConsumerGroupPart,
+    mode: ReplayMode,
+) {
     let _ = id;
     match slot {
-        Slot::Consumer(_) => {}
-        Slot::Classic(_) if mode == Mode::Live => return,
-        Slot::Absent | Slot::Classic(_) if is_tombstone(part) => return,
-        Slot::Absent | Slot::Classic(_) => *slot = Slot::Consumer(Group::default()),
+        CoordinatedGroup::Consumer(_) => {}
+        CoordinatedGroup::Classic(_) if mode == ReplayMode::Live => return,
+        CoordinatedGroup::Absent | CoordinatedGroup::Classic(_) if is_tombstone(part) => return,
+        CoordinatedGroup::Absent | CoordinatedGroup::Classic(_) => {
+            *slot = CoordinatedGroup::Consumer(ConsumerGroup::default());
+        }
     }
     match (slot, part) {
-        (slot, ConsumerPart::Metadata(None)) => *slot = Slot::Absent,
-        (Slot::Consumer(group), part) => group.apply(part),
+        (slot, ConsumerGroupPart::Metadata(None)) => *slot = CoordinatedGroup::Absent,
+        (CoordinatedGroup::Consumer(group), part) => group.apply(part),
         _ => {}
     }
 }
 
-const fn is_tombstone(part: &ConsumerPart) -> bool {
+const fn is_tombstone(part: &ConsumerGroupPart) -> bool {
     matches!(
         part,
-        ConsumerPart::PartitionMetadata
-            | ConsumerPart::Metadata(None)
-            | ConsumerPart::TargetMetadata(None)
-            | ConsumerPart::Member(_, None)
-            | ConsumerPart::Target(_, None)
-            | ConsumerPart::Current(_, None)
-            | ConsumerPart::Regex(_, None)
+        ConsumerGroupPart::PartitionMetadata
+            | ConsumerGroupPart::Metadata(None)
+            | ConsumerGroupPart::TargetMetadata(None)
+            | ConsumerGroupPart::Member(_, None)
+            | ConsumerGroupPart::Target(_, None)
+            | ConsumerGroupPart::Current(_, None)
+            | ConsumerGroupPart::Regex(_, None)
     )
 }
 
-impl Group {
+impl ConsumerGroup {
     /// The log was read to its end: every member has its whole session timeout, and what topics did in
     /// the meantime is looked at.
-    pub(crate) fn on_loaded(&mut self, id: &GroupId, env: &mut Env<'_>) {
+    pub(crate) fn on_loaded(&mut self, id: &GroupId, env: &mut GroupEnvironment<'_>) {
         self.recount_owners();
         let members: Vec<Arc<str>> = self.members.keys().cloned().collect();
         let unrevoked: Vec<(Arc<str>, std::time::Duration)> = self
             .members
             .iter()
-            .filter(|(_, m)| m.current.state == State::Unrevoked && !m.about.is_classic())
+            .filter(|(_, m)| {
+                m.current.state == ConsumerMemberState::Unrevoked && !m.about.is_classic()
+            })
             .map(|(id, member)| (Arc::clone(id), member.about.rebalance_timeout()))
             .collect();
         let has_expressions = !self.expressions.is_empty();
-        let mut work = Work {
+        let mut work = ConsumerGroupUpdate {
             id,
             group: self,
             env,
@@ -256,7 +269,7 @@ impl Group {
             work.restart_session(member);
         }
         for (member, timeout) in unrevoked {
-            work.arm(&member, TimerKind::Rebalance, timeout);
+            work.arm(&member, GroupTimerKind::Rebalance, timeout);
         }
         if !members.is_empty() {
             work.assign_soon();
@@ -267,13 +280,18 @@ impl Group {
     }
 
     /// A classic member committed offsets: it lives.
-    pub(crate) fn on_heard(&mut self, call: &Call<'_>, member_id: &str, env: &mut Env<'_>) {
+    pub(crate) fn on_heard(
+        &mut self,
+        call: &GroupCall<'_>,
+        member_id: &str,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         let known = self.members.get_key_value(member_id);
         let id = known
             .filter(|(_, member)| member.about.is_classic())
             .map(|(id, _)| Arc::clone(id));
         if let Some(id) = id {
-            let mut work = Work {
+            let mut work = ConsumerGroupUpdate {
                 id: call.id,
                 group: self,
                 env,
@@ -283,10 +301,10 @@ impl Group {
     }
 
     /// Writes the records that end the group.
-    pub(crate) fn delete(&self, id: &GroupId, out: &mut Out) {
+    pub(crate) fn delete(&self, id: &GroupId, out: &mut CoordinatorResult) {
         for part in downgrade::tombstones(self) {
             let group = Arc::clone(id);
-            out.record(Record::ConsumerGroup { group, part });
+            out.record(GroupRecord::ConsumerGroup { group, part });
         }
     }
 }

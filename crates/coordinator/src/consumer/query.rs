@@ -8,18 +8,18 @@ use types::{ErrorCode, PartitionIndex, TopicId};
 
 use super::assign;
 use super::embedded::CONSUMER;
-use super::member::{About, Current, Member, word};
-use super::state::Group;
-use crate::assignor::Assignment;
-use crate::emptiness::Emptiness;
-use crate::env::{Call, Committer, Env};
+use super::member::{ConsumerGroupMember, ConsumerMemberMetadata, CurrentAssignment, word};
+use super::state::ConsumerGroup;
+use crate::assignor::PartitionAssignment;
+use crate::emptiness::GroupEmptiness;
+use crate::env::{CommitterIdentity, GroupCall, GroupEnvironment};
 
 /// From this version on, a description says which protocol a member speaks.
 const MEMBER_TYPE_VERSION: i16 = 1;
 /// From this version on, `OffsetCommit` knows member epochs.
 const COMMITS_BY_EPOCH_VERSION: i16 = 9;
 
-impl Group {
+impl ConsumerGroup {
     fn state_name(&self) -> &'static str {
         if self.members.is_empty() {
             "Empty"
@@ -32,7 +32,11 @@ impl Group {
         }
     }
 
-    pub(crate) fn describe(&self, call: &Call<'_>, env: &Env<'_>) -> DescribedGroup {
+    pub(crate) fn describe(
+        &self,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
+    ) -> DescribedGroup {
         let members = self.members.iter();
         DescribedGroup {
             group_id: word(call.id),
@@ -63,13 +67,16 @@ impl Group {
     }
 
     /// The name of its state, and the number of its members.
-    pub(crate) fn standing(&self) -> (&'static str, usize) {
+    pub(crate) fn state_and_size(&self) -> (&'static str, usize) {
         (self.state_name(), self.members.len())
     }
 
     /// Whether the committer is a member, and at an epoch at which it may commit at least some of what
-    /// it has: see [`Group::may_commit_partition`].
-    pub(crate) fn may_commit(&self, committer: &Committer<'_>) -> Result<(), ErrorCode> {
+    /// it has: see [`ConsumerGroup::validate_partition_commit`].
+    pub(crate) fn validate_offset_commit(
+        &self,
+        committer: &CommitterIdentity<'_>,
+    ) -> Result<(), ErrorCode> {
         let epoch = committer.generation_or_epoch;
         if epoch < 0 && self.members.is_empty() {
             return Ok(());
@@ -92,9 +99,9 @@ impl Group {
 
     /// Whether the committer may commit for that partition. An older epoch is good for what the member
     /// has had since then (KIP-1251).
-    pub(crate) fn may_commit_partition(
+    pub(crate) fn validate_partition_commit(
         &self,
-        committer: &Committer<'_>,
+        committer: &CommitterIdentity<'_>,
         topic: TopicId,
         partition: PartitionIndex,
     ) -> Result<(), ErrorCode> {
@@ -114,7 +121,7 @@ impl Group {
         }
     }
 
-    pub(crate) fn may_fetch(
+    pub(crate) fn validate_offset_fetch(
         &self,
         member_id: Option<&str>,
         member_epoch: i32,
@@ -134,7 +141,7 @@ impl Group {
         self.is_subscribed_to(topic)
     }
 
-    pub(crate) fn may_delete(&self) -> Result<(), ErrorCode> {
+    pub(crate) fn validate_delete_group(&self) -> Result<(), ErrorCode> {
         match self.members.is_empty() {
             true => Ok(()),
             false => Err(ErrorCode::NonEmptyGroup),
@@ -142,15 +149,15 @@ impl Group {
     }
 
     /// An empty consumer group does not say since when: each offset counts from its own commit.
-    pub(crate) fn empty_since(&self) -> Emptiness {
+    pub(crate) fn empty_since(&self) -> GroupEmptiness {
         match self.members.is_empty() {
-            true => Emptiness::NoGroup,
-            false => Emptiness::Occupied,
+            true => GroupEmptiness::NoGroup,
+            false => GroupEmptiness::Occupied,
         }
     }
 }
 
-fn stale(about: &About) -> ErrorCode {
+fn stale(about: &ConsumerMemberMetadata) -> ErrorCode {
     match about.is_classic() {
         true => ErrorCode::IllegalGeneration,
         false => ErrorCode::StaleMemberEpoch,
@@ -158,7 +165,7 @@ fn stale(about: &About) -> ErrorCode {
 }
 
 /// The answer of `ConsumerGroupDescribe` for a group that is not there, or is classic.
-pub(crate) fn describe_missing(call: &Call<'_>) -> DescribedGroup {
+pub(crate) fn describe_missing(call: &GroupCall<'_>) -> DescribedGroup {
     DescribedGroup {
         error_code: ErrorCode::GroupIdNotFound.to_wire(),
         error_message: Some(format!("Group {} not found.", call.id).into()),
@@ -167,7 +174,11 @@ pub(crate) fn describe_missing(call: &Call<'_>) -> DescribedGroup {
     }
 }
 
-fn describe_member(member: &Member, version: i16, env: &Env<'_>) -> DescribedMember {
+fn describe_member(
+    member: &ConsumerGroupMember,
+    version: i16,
+    env: &GroupEnvironment<'_>,
+) -> DescribedMember {
     let about = &*member.about;
     DescribedMember {
         instance_id: about.instance_id.as_ref().map(word),
@@ -188,8 +199,8 @@ fn describe_member(member: &Member, version: i16, env: &Env<'_>) -> DescribedMem
 }
 
 /// What a member has, and what it has not yet said it gave up.
-fn held(current: &Current) -> Assignment {
-    let mut held: Assignment = current.assigned.topics().collect();
+fn held(current: &CurrentAssignment) -> PartitionAssignment {
+    let mut held: PartitionAssignment = current.assigned.topics().collect();
     for (topic, partitions) in current.revoking.topics() {
         held.insert(topic, partitions);
     }
@@ -197,7 +208,7 @@ fn held(current: &Current) -> Assignment {
 }
 
 /// Partitions of topics that exist, by name.
-fn described(assignment: &Assignment, env: &Env<'_>) -> DescribedAssignment {
+fn described(assignment: &PartitionAssignment, env: &GroupEnvironment<'_>) -> DescribedAssignment {
     let topics = assignment.topics().filter_map(|(id, partitions)| {
         let topic = env.image.topic_by_id(id)?;
         Some(TopicPartitions {

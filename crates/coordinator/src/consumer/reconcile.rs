@@ -7,16 +7,16 @@
 use protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use types::{PartitionIndex, TopicId};
 
-use super::member::{Current, State};
-use super::owned::Owned;
-use crate::assignor::Assignment;
+use super::member::{ConsumerMemberState, CurrentAssignment};
+use super::owned_partitions::OwnedPartitions;
+use crate::assignor::PartitionAssignment;
 
 /// What a step depends on.
-pub(crate) struct Step<'a> {
+pub(crate) struct ReconciliationInput<'a> {
     /// The epoch of the target assignment.
     pub(crate) target_epoch: i32,
     /// What the member is to have.
-    pub(crate) target: &'a Assignment,
+    pub(crate) target: &'a PartitionAssignment,
     /// What the member says it has; `None` if it does not say.
     pub(crate) claimed: Option<&'a [TopicPartitions]>,
     /// Whether this very heartbeat changed its subscription, perhaps before the target knows of it.
@@ -27,25 +27,35 @@ pub(crate) struct Step<'a> {
     pub(crate) is_held: &'a dyn Fn(TopicId, PartitionIndex) -> bool,
 }
 
-impl Step<'_> {
+impl ReconciliationInput<'_> {
     /// Where the member stands after the step; perhaps where it stood.
-    pub(crate) fn take(&self, current: &Current) -> Current {
+    pub(crate) fn take(&self, current: &CurrentAssignment) -> CurrentAssignment {
         match current.state {
-            State::Stable if current.epoch != self.target_epoch => self.advance(current),
-            State::Stable if self.has_new_subscription => self.drop_unsubscribed(current),
-            State::Stable => current.clone(),
-            State::Unrevoked if !self.still_has(&current.revoking) => self.advance(current),
-            State::Unrevoked if self.has_new_subscription => self.drop_unsubscribed(current),
-            State::Unrevoked => current.clone(),
-            State::Unreleased => self.advance(current),
+            ConsumerMemberState::Stable if current.epoch != self.target_epoch => {
+                self.advance(current)
+            }
+            ConsumerMemberState::Stable if self.has_new_subscription => {
+                self.drop_unsubscribed(current)
+            }
+            ConsumerMemberState::Stable => current.clone(),
+            ConsumerMemberState::Unrevoked if !self.still_has(&current.revoking) => {
+                self.advance(current)
+            }
+            ConsumerMemberState::Unrevoked if self.has_new_subscription => {
+                self.drop_unsubscribed(current)
+            }
+            ConsumerMemberState::Unrevoked => current.clone(),
+            ConsumerMemberState::Unreleased => self.advance(current),
             // Begins anew, with nothing in its hands.
-            State::Unknown if self.claimed.is_some_and(<[_]>::is_empty) => self.advance(current),
-            State::Unknown => current.clone(),
+            ConsumerMemberState::Unknown if self.claimed.is_some_and(<[_]>::is_empty) => {
+                self.advance(current)
+            }
+            ConsumerMemberState::Unknown => current.clone(),
         }
     }
 
     /// Whether the member may still read any of these. Unless it says otherwise, it may.
-    fn still_has(&self, partitions: &Owned) -> bool {
+    fn still_has(&self, partitions: &OwnedPartitions) -> bool {
         !partitions.is_empty()
             && self
                 .claimed
@@ -56,9 +66,9 @@ impl Step<'_> {
         self.target.contains(topic, partition) && (self.is_subscribed)(topic)
     }
 
-    fn advance(&self, current: &Current) -> Current {
-        let mut assigned = Owned::default();
-        let mut revoking = Owned::default();
+    fn advance(&self, current: &CurrentAssignment) -> CurrentAssignment {
+        let mut assigned = OwnedPartitions::default();
+        let mut revoking = OwnedPartitions::default();
         for (topic, partition, since) in current.assigned.iter() {
             let list = match self.wants(topic, partition) {
                 true => &mut assigned,
@@ -67,15 +77,15 @@ impl Step<'_> {
             list.insert(topic, partition, since);
         }
         if self.still_has(&revoking) {
-            return Current {
+            return CurrentAssignment {
                 epoch: current.epoch,
                 previous_epoch: current.epoch,
-                state: State::Unrevoked,
+                state: ConsumerMemberState::Unrevoked,
                 assigned,
                 revoking,
             };
         }
-        let mut state = State::Stable;
+        let mut state = ConsumerMemberState::Stable;
         for (topic, partition) in self.target.partitions() {
             if current.assigned.contains(topic, partition) || !(self.is_subscribed)(topic) {
                 continue;
@@ -83,24 +93,24 @@ impl Step<'_> {
             let is_own = current.revoking.contains(topic, partition);
             let is_held = (self.is_held)(topic, partition);
             if is_held && !is_own {
-                state = State::Unreleased;
+                state = ConsumerMemberState::Unreleased;
             } else {
                 assigned.insert(topic, partition, self.target_epoch);
             }
         }
-        Current {
+        CurrentAssignment {
             epoch: self.target_epoch,
             previous_epoch: current.epoch,
             state,
             assigned,
-            revoking: Owned::default(),
+            revoking: OwnedPartitions::default(),
         }
     }
 
     /// Takes topics away that the member no longer subscribes, without waiting for the next target.
-    fn drop_unsubscribed(&self, current: &Current) -> Current {
+    fn drop_unsubscribed(&self, current: &CurrentAssignment) -> CurrentAssignment {
         let mut next = current.clone();
-        next.assigned = Owned::default();
+        next.assigned = OwnedPartitions::default();
         let mut has_dropped = false;
         for (topic, partition, since) in current.assigned.iter() {
             let is_subscribed = (self.is_subscribed)(topic);
@@ -116,9 +126,9 @@ impl Step<'_> {
         }
         next.previous_epoch = current.epoch;
         if self.still_has(&next.revoking) {
-            next.state = State::Unrevoked;
+            next.state = ConsumerMemberState::Unrevoked;
         } else {
-            next.revoking = Owned::default();
+            next.revoking = OwnedPartitions::default();
         }
         next
     }

@@ -7,10 +7,10 @@ use protocol::Str;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use types::ErrorCode;
 
-use super::member::{About, LEFT, LEFT_FOR_NOW, own};
-use super::refusal::Refusal;
-use crate::env::Caller;
-use crate::settings::Settings;
+use super::error::ConsumerGroupError;
+use super::member::{ConsumerMemberMetadata, LEFT, LEFT_FOR_NOW, own};
+use crate::env::GroupCaller;
+use crate::settings::GroupCoordinatorConfig;
 
 /// From this version on, members choose their ids themselves.
 const CHOOSES_ITS_ID: i16 = 1;
@@ -19,24 +19,26 @@ const CHOOSES_ITS_ID: i16 = 1;
 pub(crate) fn check(
     request: &ConsumerGroupHeartbeatRequest,
     version: i16,
-    settings: &Settings,
-) -> Result<(), Refusal> {
+    settings: &GroupCoordinatorConfig,
+) -> Result<(), ConsumerGroupError> {
     let epoch = request.member_epoch;
     let needs_id = version >= CHOOSES_ITS_ID || epoch > 0 || epoch == LEFT;
     if needs_id && request.member_id.is_empty() {
-        return Err(Refusal::invalid("MemberId can't be empty."));
+        return Err(ConsumerGroupError::invalid("MemberId can't be empty."));
     }
     if request.group_id.is_empty() {
-        return Err(Refusal::invalid("GroupId can't be empty."));
+        return Err(ConsumerGroupError::invalid("GroupId can't be empty."));
     }
     not_empty(request.instance_id.as_ref(), "InstanceId can't be empty.")?;
     not_empty(request.rack_id.as_ref(), "RackId can't be empty.")?;
     match epoch {
         0 => check_join(request)?,
         LEFT_FOR_NOW if request.instance_id.is_none() => {
-            return Err(Refusal::invalid("InstanceId can't be null."));
+            return Err(ConsumerGroupError::invalid("InstanceId can't be null."));
         }
-        _ if epoch < LEFT_FOR_NOW => return Err(Refusal::invalid("MemberEpoch is invalid.")),
+        _ if epoch < LEFT_FOR_NOW => {
+            return Err(ConsumerGroupError::invalid("MemberEpoch is invalid."));
+        }
         _ => {}
     }
     match &request.server_assignor {
@@ -44,16 +46,19 @@ pub(crate) fn check(
             let known = settings.consumer_assignors.join(", ");
             let message =
                 format!("ServerAssignor {name} is not supported. Supported assignors: {known}.");
-            Err(Refusal::new(ErrorCode::UnsupportedAssignor, message))
+            Err(ConsumerGroupError::new(
+                ErrorCode::UnsupportedAssignor,
+                message,
+            ))
         }
         _ => Ok(()),
     }
 }
 
-fn check_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
+fn check_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), ConsumerGroupError> {
     if request.rebalance_timeout_ms == -1 {
         let message = "RebalanceTimeoutMs must be provided in first request.";
-        return Err(Refusal::invalid(message));
+        return Err(ConsumerGroupError::invalid(message));
     }
     if request
         .topic_partitions
@@ -61,18 +66,18 @@ fn check_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
         .is_none_or(|owned| !owned.is_empty())
     {
         let message = "TopicPartitions must be empty when (re-)joining.";
-        return Err(Refusal::invalid(message));
+        return Err(ConsumerGroupError::invalid(message));
     }
     if request.subscribed_topic_names.is_none() && request.subscribed_topic_regex.is_none() {
         let message = "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.";
-        return Err(Refusal::invalid(message));
+        return Err(ConsumerGroupError::invalid(message));
     }
     Ok(())
 }
 
-fn not_empty(field: Option<&Str>, message: &str) -> Result<(), Refusal> {
+fn not_empty(field: Option<&Str>, message: &str) -> Result<(), ConsumerGroupError> {
     match field {
-        Some(value) if value.is_empty() => Err(Refusal::invalid(message)),
+        Some(value) if value.is_empty() => Err(ConsumerGroupError::invalid(message)),
         _ => Ok(()),
     }
 }
@@ -89,10 +94,10 @@ pub(crate) fn is_full(request: &ConsumerGroupHeartbeatRequest) -> bool {
 
 /// What the member is after the heartbeat; `None` if it said nothing new. What it leaves out stays.
 pub(crate) fn merge(
-    about: &About,
+    about: &ConsumerMemberMetadata,
     request: &ConsumerGroupHeartbeatRequest,
-    caller: &Caller,
-) -> Option<About> {
+    caller: &GroupCaller,
+) -> Option<ConsumerMemberMetadata> {
     let is_same = |old: Option<&Arc<str>>, new: Option<&Str>| {
         new.is_none_or(|new| old.is_some_and(|old| **old == **new))
     };
@@ -117,7 +122,7 @@ pub(crate) fn merge(
         return None;
     }
     let newer = |old: &Option<Arc<str>>, new: Option<&Str>| new.map(own).or_else(|| old.clone());
-    Some(About {
+    Some(ConsumerMemberMetadata {
         instance_id: newer(&about.instance_id, request.instance_id.as_ref()),
         rack_id: newer(&about.rack_id, request.rack_id.as_ref()),
         client_id: own(&caller.client_id),

@@ -15,10 +15,10 @@ use std::sync::Arc;
 use protocol::data::consumer_group_target_assignment_member::ConsumerGroupTargetAssignmentMemberValue;
 use types::{PartitionIndex, TimestampMs, TopicId};
 
-use super::member::{About, Current, Member, own};
-use super::remembered::Remembered;
-use crate::assignor::Assignment;
-use crate::record::ConsumerPart;
+use super::member::{ConsumerGroupMember, ConsumerMemberMetadata, CurrentAssignment, own};
+use super::topic_cache::SubscribedTopicCache;
+use crate::assignor::PartitionAssignment;
+use crate::record::ConsumerGroupPart;
 
 /// A consumer group.
 ///
@@ -29,7 +29,7 @@ use crate::record::ConsumerPart;
     reason = "only a variant of what a shard keeps names it"
 )]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Group {
+pub struct ConsumerGroup {
     /// Grows whenever subscriptions, members or topics change.
     pub(crate) epoch: i32,
     /// What [`super::hash`] said when the epoch was written.
@@ -38,9 +38,9 @@ pub struct Group {
     pub(crate) target_epoch: i32,
     /// When it was computed, 0 if never. Wall clock.
     pub(crate) target_computed_ms: TimestampMs,
-    pub(crate) members: BTreeMap<Arc<str>, Member>,
-    pub(crate) targets: BTreeMap<Arc<str>, Arc<Assignment>>,
-    pub(crate) matched: BTreeMap<Arc<str>, Matched>,
+    pub(crate) members: BTreeMap<Arc<str>, ConsumerGroupMember>,
+    pub(crate) targets: BTreeMap<Arc<str>, Arc<PartitionAssignment>>,
+    pub(crate) matched: BTreeMap<Arc<str>, ResolvedRegex>,
     // From here on, all follows from the above.
     /// Member ids of static members, by instance id.
     pub(crate) static_members: BTreeMap<Arc<str>, Arc<str>>,
@@ -50,12 +50,12 @@ pub struct Group {
     pub(crate) expressions: BTreeMap<Arc<str>, usize>,
     /// Who has each partition, or is still giving it up.
     owners: HashMap<(TopicId, PartitionIndex), Arc<str>>,
-    pub(crate) remembered: Remembered,
+    pub(crate) remembered: SubscribedTopicCache,
 }
 
 /// What a regular expression matched.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Matched {
+pub(crate) struct ResolvedRegex {
     pub(crate) topics: BTreeSet<Arc<str>>,
     /// The metadata offset it was matched at.
     pub(crate) version: i64,
@@ -63,7 +63,7 @@ pub(crate) struct Matched {
     pub(crate) at_ms: TimestampMs,
 }
 
-impl Default for Group {
+impl Default for ConsumerGroup {
     fn default() -> Self {
         Self {
             epoch: 1,
@@ -77,21 +77,24 @@ impl Default for Group {
             names: BTreeMap::new(),
             expressions: BTreeMap::new(),
             owners: HashMap::new(),
-            remembered: Remembered::default(),
+            remembered: SubscribedTopicCache::default(),
         }
     }
 }
 
 /// What is asked of the state.
-impl Group {
+impl ConsumerGroup {
     /// The static member of that instance id.
-    pub(crate) fn static_member(&self, instance: &str) -> Option<(&Arc<str>, &Member)> {
+    pub(crate) fn static_member(
+        &self,
+        instance: &str,
+    ) -> Option<(&Arc<str>, &ConsumerGroupMember)> {
         let owner = self.static_members.get(instance)?;
         Some((owner, self.members.get(owner)?))
     }
 
     /// What the member is to have.
-    pub(crate) fn target_of(&self, member: &str) -> Arc<Assignment> {
+    pub(crate) fn target_of(&self, member: &str) -> Arc<PartitionAssignment> {
         self.targets.get(member).cloned().unwrap_or_default()
     }
 
@@ -133,7 +136,7 @@ impl Group {
     }
 
     /// Whether the member subscribed the topic.
-    pub(crate) fn is_member_subscribed(&self, about: &About, topic: &str) -> bool {
+    pub(crate) fn is_member_subscribed(&self, about: &ConsumerMemberMetadata, topic: &str) -> bool {
         let matched = about.regex().and_then(|regex| self.matched.get(regex));
         about.topic_names.contains(topic)
             || matched.is_some_and(|matched| matched.topics.contains(topic))
@@ -147,48 +150,48 @@ impl Group {
 }
 
 /// Replay.
-impl Group {
+impl ConsumerGroup {
     /// Takes in one record. The tombstone of the group itself is the caller's.
-    pub(crate) fn apply(&mut self, part: &ConsumerPart) {
+    pub(crate) fn apply(&mut self, part: &ConsumerGroupPart) {
         match part {
-            ConsumerPart::Metadata(value) => {
+            ConsumerGroupPart::Metadata(value) => {
                 if let Some(value) = value {
                     self.epoch = value.epoch;
                     self.metadata_hash = value.metadata_hash;
                 }
             }
-            ConsumerPart::PartitionMetadata => {}
-            ConsumerPart::TargetMetadata(value) => {
+            ConsumerGroupPart::PartitionMetadata => {}
+            ConsumerGroupPart::TargetMetadata(value) => {
                 self.target_epoch = value.as_ref().map_or(-1, |value| value.assignment_epoch);
                 self.target_computed_ms =
                     value.as_ref().map_or(0, |value| value.assignment_timestamp);
             }
-            ConsumerPart::Target(member, None) => {
+            ConsumerGroupPart::Target(member, None) => {
                 self.targets.remove(member);
             }
-            ConsumerPart::Target(member, Some(value)) => {
+            ConsumerGroupPart::Target(member, Some(value)) => {
                 let target = Arc::new(assignment(value));
                 self.targets.insert(Arc::clone(member), target);
             }
-            ConsumerPart::Member(id, None) => self.set_member(id, None),
-            ConsumerPart::Member(id, Some(value)) => {
+            ConsumerGroupPart::Member(id, None) => self.set_member(id, None),
+            ConsumerGroupPart::Member(id, Some(value)) => {
                 let mut member = self.members.get(id).cloned().unwrap_or_default();
-                member.about = Arc::new(About::from_record(value));
+                member.about = Arc::new(ConsumerMemberMetadata::from_record(value));
                 self.set_member(id, Some(member));
             }
-            ConsumerPart::Current(id, value) => {
+            ConsumerGroupPart::Current(id, value) => {
                 let Some(value) = value else {
                     return self.reset_current(id);
                 };
                 let mut member = self.members.get(id).cloned().unwrap_or_default();
-                member.current = Current::from_record(value);
+                member.current = CurrentAssignment::from_record(value);
                 self.set_member(id, Some(member));
             }
-            ConsumerPart::Regex(expression, None) => {
+            ConsumerGroupPart::Regex(expression, None) => {
                 self.matched.remove(expression);
             }
-            ConsumerPart::Regex(expression, Some(value)) => {
-                let matched = Matched {
+            ConsumerGroupPart::Regex(expression, Some(value)) => {
+                let matched = ResolvedRegex {
                     topics: value.topics.iter().map(own).collect(),
                     version: value.version,
                     at_ms: value.timestamp,
@@ -213,15 +216,15 @@ impl Group {
         let Some(mut member) = self.members.get(id).cloned() else {
             return;
         };
-        member.current = Current {
+        member.current = CurrentAssignment {
             epoch: super::member::LEFT,
             previous_epoch: super::member::LEFT,
-            ..Current::default()
+            ..CurrentAssignment::default()
         };
         self.set_member(id, Some(member));
     }
 
-    fn set_member(&mut self, id: &Arc<str>, newer: Option<Member>) {
+    fn set_member(&mut self, id: &Arc<str>, newer: Option<ConsumerGroupMember>) {
         let older = self.members.remove(id);
         let abouts = (older.as_ref(), newer.as_ref());
         let is_same = matches!(abouts, (Some(a), Some(b)) if Arc::ptr_eq(&a.about, &b.about));
@@ -241,7 +244,7 @@ impl Group {
         self.members.insert(Arc::clone(id), newer);
     }
 
-    fn disown(&mut self, id: &Arc<str>, current: &Current) {
+    fn disown(&mut self, id: &Arc<str>, current: &CurrentAssignment) {
         for (topic, partition, _) in current.held() {
             if self.owners.get(&(topic, partition)) == Some(id) {
                 self.owners.remove(&(topic, partition));
@@ -249,7 +252,7 @@ impl Group {
         }
     }
 
-    fn learn(&mut self, id: &Arc<str>, about: &About) {
+    fn learn(&mut self, id: &Arc<str>, about: &ConsumerMemberMetadata) {
         if let Some(instance) = &about.instance_id {
             self.static_members
                 .insert(Arc::clone(instance), Arc::clone(id));
@@ -262,7 +265,7 @@ impl Group {
         }
     }
 
-    fn forget(&mut self, id: &Arc<str>, about: &About) {
+    fn forget(&mut self, id: &Arc<str>, about: &ConsumerMemberMetadata) {
         if let Some(instance) = &about.instance_id
             && self.static_members.get(instance) == Some(id)
         {
@@ -286,7 +289,7 @@ fn count_down(counts: &mut BTreeMap<Arc<str>, usize>, name: &Arc<str>) {
     }
 }
 
-fn assignment(value: &ConsumerGroupTargetAssignmentMemberValue) -> Assignment {
+fn assignment(value: &ConsumerGroupTargetAssignmentMemberValue) -> PartitionAssignment {
     let topics = value.topic_partitions.iter();
     topics
         .map(|topic| (topic.topic_id.into(), topic.partitions.clone()))

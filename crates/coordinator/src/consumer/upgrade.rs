@@ -15,31 +15,33 @@ use protocol::data::consumer_group_target_assignment_metadata::ConsumerGroupTarg
 use types::{ErrorCode, PartitionIndex, TopicId};
 
 use super::embedded::CONSUMER;
-use super::member::{About, Classic, Current, State, own};
-use super::owned::Owned;
-use super::refusal::Refusal;
-use super::state::Group;
-use super::work::Work;
+use super::error::ConsumerGroupError;
+use super::member::{
+    ClassicMemberInfo, ConsumerMemberMetadata, ConsumerMemberState, CurrentAssignment, own,
+};
+use super::owned_partitions::OwnedPartitions;
+use super::state::ConsumerGroup;
+use super::update::ConsumerGroupUpdate;
 use super::{assign, embedded, hash};
-use crate::assignor::Assignment;
-use crate::classic::{Group as ClassicGroup, Portrait, PortraitMember};
-use crate::env::Env;
-use crate::group::Group as Slot;
-use crate::record::{ConsumerPart, GroupId, Record};
-use crate::settings::Settings;
+use crate::assignor::PartitionAssignment;
+use crate::classic::{ClassicGroup, ClassicGroupSnapshot, ClassicMemberSnapshot};
+use crate::env::GroupEnvironment;
+use crate::group::CoordinatedGroup;
+use crate::record::{ConsumerGroupPart, GroupId, GroupRecord};
+use crate::settings::GroupCoordinatorConfig;
 
 /// A consumer group that takes another one's place, with the records that say so.
-pub(crate) struct Upgrade {
-    pub(crate) group: Group,
-    parts: Vec<ConsumerPart>,
+pub(crate) struct GroupUpgrade {
+    pub(crate) group: ConsumerGroup,
+    parts: Vec<ConsumerGroupPart>,
     is_from_classic: bool,
 }
 
-impl Upgrade {
+impl GroupUpgrade {
     /// A new group.
     pub(crate) fn from_nothing() -> Self {
         Self {
-            group: Group::default(),
+            group: ConsumerGroup::default(),
             parts: Vec::new(),
             is_from_classic: false,
         }
@@ -50,8 +52,8 @@ impl Upgrade {
         classic: &ClassicGroup,
         id: &GroupId,
         image: &MetadataImage,
-        settings: &Settings,
-    ) -> Result<Self, Refusal> {
+        settings: &GroupCoordinatorConfig,
+    ) -> Result<Self, ConsumerGroupError> {
         let mut upgrade = Self {
             is_from_classic: true,
             ..Self::from_nothing()
@@ -63,7 +65,7 @@ impl Upgrade {
         let refuse = |why: &str| {
             let message =
                 format!("Cannot upgrade classic group {id} to consumer group because {why}.");
-            Refusal::new(ErrorCode::GroupIdNotFound, message)
+            ConsumerGroupError::new(ErrorCode::GroupIdNotFound, message)
         };
         if !settings.consumer_migration.upgrade {
             return Err(refuse("online upgrade is disabled"));
@@ -88,7 +90,11 @@ impl Upgrade {
         }
     }
 
-    fn take_over(&mut self, portrait: &Portrait, image: &MetadataImage) -> Result<(), Unreadable> {
+    fn take_over(
+        &mut self,
+        portrait: &ClassicGroupSnapshot,
+        image: &MetadataImage,
+    ) -> Result<(), Unreadable> {
         // Epoch 0 is what a member says that joins.
         let epoch = portrait.generation.max(1);
         let mut taken = BTreeSet::new();
@@ -98,18 +104,20 @@ impl Upgrade {
             let target = assigned(&member.assignment, image, &mut taken)?;
             let id = Arc::clone(&member.id);
             targets.insert(Arc::clone(&id), target);
-            self.push(ConsumerPart::Member(id, Some(about.to_record())));
+            self.push(ConsumerGroupPart::Member(id, Some(about.to_record())));
         }
         let metadata_hash = hash::of_topics(self.group.subscribed(), image);
-        self.push(ConsumerPart::Metadata(Some(ConsumerGroupMetadataValue {
-            epoch,
-            metadata_hash,
-        })));
+        self.push(ConsumerGroupPart::Metadata(Some(
+            ConsumerGroupMetadataValue {
+                epoch,
+                metadata_hash,
+            },
+        )));
         for (id, target) in &targets {
             let value = assign::to_record(target);
-            self.push(ConsumerPart::Target(Arc::clone(id), Some(value)));
+            self.push(ConsumerGroupPart::Target(Arc::clone(id), Some(value)));
         }
-        self.push(ConsumerPart::TargetMetadata(Some(
+        self.push(ConsumerGroupPart::TargetMetadata(Some(
             ConsumerGroupTargetAssignmentMetadataValue {
                 assignment_epoch: epoch,
                 assignment_timestamp: 0,
@@ -117,41 +125,46 @@ impl Upgrade {
         )));
         for (id, target) in targets {
             let partitions = target.partitions();
-            let current = Current {
+            let current = CurrentAssignment {
                 epoch,
                 previous_epoch: epoch,
-                state: State::Stable,
+                state: ConsumerMemberState::Stable,
                 assigned: partitions.map(|(t, p)| (t, p, epoch)).collect(),
-                revoking: Owned::default(),
+                revoking: OwnedPartitions::default(),
             };
-            self.push(ConsumerPart::Current(id, Some(current.to_record())));
+            self.push(ConsumerGroupPart::Current(id, Some(current.to_record())));
         }
         Ok(())
     }
 
-    fn push(&mut self, part: ConsumerPart) {
+    fn push(&mut self, part: ConsumerGroupPart) {
         self.group.apply(&part);
         self.parts.push(part);
     }
 
     /// Puts the group into the slot and writes it down. Members that wait in the classic group join again.
-    pub(crate) fn carry_out(self, slot: &mut Slot, id: &GroupId, env: &mut Env<'_>) {
-        if let Slot::Classic(classic) = slot {
+    pub(crate) fn carry_out(
+        self,
+        slot: &mut CoordinatedGroup,
+        id: &GroupId,
+        env: &mut GroupEnvironment<'_>,
+    ) {
+        if let CoordinatedGroup::Classic(classic) = slot {
             classic.dissolve(env);
         }
         if self.is_from_classic {
-            env.out.record(Record::ClassicGroup {
+            env.out.record(GroupRecord::ClassicGroup {
                 group: Arc::clone(id),
                 value: None,
             });
         }
         for part in self.parts {
             let group = Arc::clone(id);
-            env.out.record(Record::ConsumerGroup { group, part });
+            env.out.record(GroupRecord::ConsumerGroup { group, part });
         }
         let mut group = self.group;
         let members: Vec<Arc<str>> = group.members.keys().cloned().collect();
-        let mut work = Work {
+        let mut work = ConsumerGroupUpdate {
             id,
             group: &mut group,
             env,
@@ -159,7 +172,7 @@ impl Upgrade {
         for member in &members {
             work.restart_session(member);
         }
-        *slot = Slot::Consumer(group);
+        *slot = CoordinatedGroup::Consumer(group);
     }
 }
 
@@ -168,13 +181,16 @@ enum Unreadable {
     UserData,
 }
 
-fn about(member: &PortraitMember, protocol: Option<&str>) -> Result<About, Unreadable> {
+fn about(
+    member: &ClassicMemberSnapshot,
+    protocol: Option<&str>,
+) -> Result<ConsumerMemberMetadata, Unreadable> {
     let protocols = &member.protocols;
     let chosen = protocols.iter().find(|(name, _)| Some(&**name) == protocol);
     // Without a choice yet, whatever the member likes best.
     let (_, metadata) = chosen.or(protocols.first()).ok_or(Unreadable::Bytes)?;
     let subscription = embedded::subscription(metadata).ok_or(Unreadable::Bytes)?;
-    Ok(About {
+    Ok(ConsumerMemberMetadata {
         instance_id: member.instance_id.clone(),
         rack_id: subscription
             .rack_id
@@ -185,11 +201,11 @@ fn about(member: &PortraitMember, protocol: Option<&str>) -> Result<About, Unrea
         client_host: Arc::clone(&member.client_host),
         topic_names: subscription.topics.iter().map(own).collect(),
         rebalance_timeout_ms: member.rebalance_timeout_ms,
-        classic: Some(Classic {
+        classic: Some(ClassicMemberInfo {
             session_timeout_ms: member.session_timeout_ms,
             protocols: protocols.clone(),
         }),
-        ..About::default()
+        ..ConsumerMemberMetadata::default()
     })
 }
 
@@ -199,12 +215,12 @@ fn assigned(
     bytes: &Bytes,
     image: &MetadataImage,
     taken: &mut BTreeSet<(TopicId, PartitionIndex)>,
-) -> Result<Assignment, Unreadable> {
+) -> Result<PartitionAssignment, Unreadable> {
     let assignment = embedded::assignment(bytes).ok_or(Unreadable::Bytes)?;
     if assignment.user_data.is_some_and(|data| !data.is_empty()) {
         return Err(Unreadable::UserData);
     }
-    let mut target = Assignment::new();
+    let mut target = PartitionAssignment::new();
     for topic in &assignment.assigned_partitions {
         let Some(known) = image.topic(&topic.topic) else {
             continue;

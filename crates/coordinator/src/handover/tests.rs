@@ -17,7 +17,9 @@ use types::{Offset, PartitionIndex, Uuid};
 use super::*;
 use crate::runtime::testing::{TestPartition, TestRuntime};
 use crate::runtime::{CoordinatorShard, CoordinatorTime, ShardContext, ShardRuntime};
-use crate::{Caller, GroupResponse, GroupShard, OFFSETS_TOPIC, Request, Settings};
+use crate::{
+    GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard, OFFSETS_TOPIC,
+};
 
 const PARTITIONS: i32 = 5;
 const BATCH_BYTES: usize = 400;
@@ -74,7 +76,7 @@ struct Partition {
     /// What its leader knows of the cluster.
     image: MetadataImage,
     /// Batches still to be appended, since the leader asked for them.
-    copies: Vec<Vec<KeyAndValue>>,
+    copies: Vec<Vec<EncodedKeyValue>>,
     /// Questions for offsets, whose tokens count down. Those of commits count up.
     fetches: u64,
     mistake: Option<Mistake>,
@@ -152,10 +154,10 @@ impl Partition {
         event: impl FnOnce(
             &mut ShardRuntime<GroupShard, u64>,
             &mut TestPartition<GroupShard>,
-            &ShardContext<'_, Settings>,
+            &ShardContext<'_, GroupCoordinatorConfig>,
         ) -> T,
     ) -> T {
-        let settings = Settings::default();
+        let settings = GroupCoordinatorConfig::default();
         let at = ShardContext {
             now: CoordinatorTime {
                 monotonic: Duration::ZERO,
@@ -168,8 +170,8 @@ impl Partition {
     }
 
     /// The leader decides and appends. The answer may leave later.
-    fn ask(&mut self, token: u64, request: &Request) {
-        let caller = Caller {
+    fn ask(&mut self, token: u64, request: &GroupRequest) {
+        let caller = GroupCaller {
             client_id: "c".into(),
             client_host: "/h".into(),
             version: 8,
@@ -197,7 +199,7 @@ impl Partition {
 
     /// The offset of the group; `None` if the answer has to wait.
     fn fetch(&mut self, group: &str) -> Option<Offset> {
-        let request = Request::OffsetFetch {
+        let request = GroupRequest::OffsetFetch {
             group: OffsetFetchRequestGroup {
                 group_id: group.into(),
                 topics: None,
@@ -293,7 +295,7 @@ impl World {
                 let partition = self.partition(index);
                 let committed = partition.committed();
                 let tail = partition.owner.partition.log.split_off(committed);
-                let mut kept: Vec<KeyAndValue> = Vec::new();
+                let mut kept: Vec<EncodedKeyValue> = Vec::new();
                 for (key, value) in partition.owner.partition.log.drain(..).rev() {
                     if !kept.iter().any(|(other, _)| *other == key) {
                         kept.push((key, value));
@@ -320,7 +322,7 @@ impl World {
         else {
             return;
         };
-        let request = Request::OffsetCommit(OffsetCommitRequest {
+        let request = GroupRequest::OffsetCommit(OffsetCommitRequest {
             group_id: id.as_str().into(),
             topics: vec![OffsetCommitRequestTopic {
                 name: "t".into(),
@@ -371,13 +373,13 @@ impl World {
             if !giving.may_give() {
                 return;
             }
-            let mut moved = Moved::new(partitioner, index);
+            let mut moved = MovedGroupsCollector::new(partitioner, index);
             for (key, value) in &giving.owner.partition.log {
                 moved.read(ReplayEntry::Record(key, value.as_ref()));
             }
             let mut batches = batches(moved.into_records(), former, BATCH_BYTES);
             if giving.makes(Mistake::CompleteFirst) {
-                batches.insert(0, vec![Complete { former }.encode()]);
+                batches.insert(0, vec![HandoverCompleteRecord { former }.encode()]);
             }
             self.partition(index).copies = batches;
             return;
@@ -456,7 +458,10 @@ fn no_batch_is_larger_than_asked_unless_one_record_is() {
         assert!(size <= 1_000 || batch.len() == 1, "{size} bytes");
     }
     let mut together = all.concat();
-    assert_eq!(together.pop(), Some(Complete { former: 3 }.encode()));
+    assert_eq!(
+        together.pop(),
+        Some(HandoverCompleteRecord { former: 3 }.encode())
+    );
     assert_eq!(together, records);
 }
 

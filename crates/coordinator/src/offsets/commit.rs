@@ -9,11 +9,11 @@ use protocol::messages::offset_commit::{
 };
 use types::{ErrorCode, TopicId};
 
-use super::Offsets;
-use crate::env::{Call, Committer, Env};
-use crate::group::Group;
-use crate::record::Record;
-use crate::request::{GroupResponse, Request};
+use super::OffsetMetadataManager;
+use crate::env::{CommitterIdentity, GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::GroupRecord;
+use crate::request::{GroupRequest, GroupResponse};
 
 /// From this version on, a consumer that claims a generation learns that there is no such group.
 const NO_GROUP_VERSION: i16 = 9;
@@ -24,25 +24,25 @@ pub(super) const RECORD_OVERHEAD_BYTES: usize = 100;
 /// A value that says nothing.
 const NONE: i64 = -1;
 
-impl Offsets {
+impl OffsetMetadataManager {
     /// `OffsetCommit`. Topics and partitions exist, and topics have a name and an id, as far as the caller
     /// knows; versions 2 to 4 may say for how long the offsets are of use.
     pub(crate) fn commit(
         &self,
-        group: &mut Group,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        group: &mut CoordinatedGroup,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &OffsetCommitRequest,
     ) {
         self.commit_as(&committer(call, request, false), group, call, env, request);
     }
 
-    /// `TxnOffsetCommit`, as [`Offsets::commit`].
+    /// `TxnOffsetCommit`, as [`OffsetMetadataManager::commit`].
     pub(crate) fn commit_in_transaction(
         &self,
-        group: &mut Group,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        group: &mut CoordinatedGroup,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &OffsetCommitRequest,
     ) {
         self.commit_as(&committer(call, request, true), group, call, env, request);
@@ -50,10 +50,10 @@ impl Offsets {
 
     fn commit_as(
         &self,
-        committer: &Committer<'_>,
-        group: &mut Group,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        committer: &CommitterIdentity<'_>,
+        group: &mut CoordinatedGroup,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &OffsetCommitRequest,
     ) {
         if let Err(code) = self.may_commit(group, call, env, request, committer) {
@@ -62,7 +62,7 @@ impl Offsets {
                 ErrorCode::StaleMemberEpoch if is_old => ErrorCode::IllegalGeneration,
                 code => code,
             };
-            let request = Request::OffsetCommit(request.clone());
+            let request = GroupRequest::OffsetCommit(request.clone());
             env.out.answer(call.id, call.token, request.refused(code));
             return;
         }
@@ -101,13 +101,13 @@ impl Offsets {
     /// Whether anything of the request may be written.
     fn may_commit(
         &self,
-        group: &Group,
-        call: &Call<'_>,
-        env: &Env<'_>,
+        group: &CoordinatedGroup,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
         request: &OffsetCommitRequest,
-        committer: &Committer<'_>,
+        committer: &CommitterIdentity<'_>,
     ) -> Result<(), ErrorCode> {
-        if matches!(group, Group::Absent) && committer.generation_or_epoch >= 0 {
+        if matches!(group, CoordinatedGroup::Absent) && committer.generation_or_epoch >= 0 {
             return Err(match committer.version {
                 // A group without members, which Kafka asks for its members.
                 _ if self.has_any(call.id) => ErrorCode::UnknownMemberId,
@@ -116,13 +116,13 @@ impl Offsets {
                 _ => ErrorCode::IllegalGeneration,
             });
         }
-        group.may_commit(committer)?;
+        group.validate_offset_commit(committer)?;
         if committer.is_transactional {
             // What the member has lost it must not commit, and its transaction must not commit the rest.
             for topic in &request.topics {
                 let id = Topic::new(topic, env).id;
                 for partition in &topic.partitions {
-                    group.may_commit_partition(committer, id, partition.partition_index)?;
+                    group.validate_partition_commit(committer, id, partition.partition_index)?;
                 }
             }
         }
@@ -134,11 +134,11 @@ impl Offsets {
 }
 
 fn committer<'a>(
-    call: &Call<'_>,
+    call: &GroupCall<'_>,
     request: &'a OffsetCommitRequest,
     is_transactional: bool,
-) -> Committer<'a> {
-    Committer {
+) -> CommitterIdentity<'a> {
+    CommitterIdentity {
         member_id: &request.member_id,
         generation_or_epoch: request.generation_id_or_member_epoch,
         instance_id: request.group_instance_id.as_deref(),
@@ -169,7 +169,7 @@ struct Topic<'a> {
 }
 
 impl<'a> Topic<'a> {
-    fn new(request: &'a OffsetCommitRequestTopic, env: &Env<'_>) -> Self {
+    fn new(request: &'a OffsetCommitRequestTopic, env: &GroupEnvironment<'_>) -> Self {
         // A request by name is for the topic that has the name now.
         match env.image.topic(&request.name) {
             Some(topic) if request.topic_id.is_zero() => Self {
@@ -188,9 +188,9 @@ impl<'a> Topic<'a> {
     fn check(
         &self,
         partition: &OffsetCommitRequestPartition,
-        group: &Group,
-        committer: &Committer<'_>,
-        env: &Env<'_>,
+        group: &CoordinatedGroup,
+        committer: &CommitterIdentity<'_>,
+        env: &GroupEnvironment<'_>,
     ) -> Result<(), ErrorCode> {
         let newer = env.image.topic(&self.name);
         if newer.is_some_and(|topic| topic.id() != self.id) {
@@ -202,14 +202,14 @@ impl<'a> Topic<'a> {
         if is_too_large(metadata, env.settings.offset_metadata_max_bytes) {
             return Err(ErrorCode::OffsetMetadataTooLarge);
         }
-        group.may_commit_partition(committer, self.id, partition.partition_index)
+        group.validate_partition_commit(committer, self.id, partition.partition_index)
     }
 
     fn value(
         &self,
         partition: &OffsetCommitRequestPartition,
         request: &OffsetCommitRequest,
-        env: &Env<'_>,
+        env: &GroupEnvironment<'_>,
     ) -> OffsetCommitValue {
         let now = env.now.wall_ms;
         let expire_timestamp = match request.retention_time_ms {
@@ -231,10 +231,10 @@ impl<'a> Topic<'a> {
         &self,
         partition: &OffsetCommitRequestPartition,
         value: OffsetCommitValue,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
     ) {
-        env.out.record(Record::OffsetCommit {
+        env.out.record(GroupRecord::OffsetCommit {
             group: Arc::clone(call.id),
             topic: Arc::clone(&self.name),
             partition: partition.partition_index,

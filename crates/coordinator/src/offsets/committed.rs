@@ -8,7 +8,7 @@ const NONE: i64 = -1;
 
 /// What a consumer committed for one partition, as it said it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Committed {
+pub(crate) struct OffsetAndMetadata {
     /// The next record to read.
     pub(crate) offset: Offset,
     /// Of the last record that was read; -1 if the consumer did not say.
@@ -25,14 +25,14 @@ pub(crate) struct Committed {
     pub(crate) is_orphaned: bool,
 }
 
-impl Committed {
+impl OffsetAndMetadata {
     /// Whether it was committed for this creation of the topic, as far as can be told.
     pub(crate) fn belongs_to(&self, topic_id: TopicId) -> bool {
         self.topic_id == TopicId::ZERO || self.topic_id == topic_id
     }
 }
 
-impl From<&OffsetCommitValue> for Committed {
+impl From<&OffsetCommitValue> for OffsetAndMetadata {
     fn from(value: &OffsetCommitValue) -> Self {
         let expires = value.expire_timestamp != NONE;
         Self {

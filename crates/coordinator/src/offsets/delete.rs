@@ -8,25 +8,25 @@ use protocol::messages::offset_delete::{
 };
 use types::{ErrorCode, PartitionIndex};
 
-use super::Offsets;
+use super::OffsetMetadataManager;
 use super::commit::RECORD_OVERHEAD_BYTES;
-use crate::env::{Call, Env, Out};
-use crate::group::Group;
-use crate::record::{GroupId, Record};
+use crate::env::{CoordinatorResult, GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::{GroupId, GroupRecord};
 use crate::request::GroupResponse;
 
-impl Offsets {
+impl OffsetMetadataManager {
     /// `OffsetDelete`. Offsets of topics that members read stay.
     pub(crate) fn delete(
         &self,
-        group: &Group,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        group: &CoordinatedGroup,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &OffsetDeleteRequest,
     ) {
         let allowed = self
             .exists(group, call)
-            .and_then(|()| group.may_delete_offsets())
+            .and_then(|()| group.validate_offset_delete())
             .and_then(|()| fits_into_a_batch(request, env));
         let mut answer = OffsetDeleteResponse::default();
         match allowed {
@@ -43,9 +43,9 @@ impl Offsets {
 
     fn delete_topic(
         &self,
-        group: &Group,
-        call: &Call<'_>,
-        out: &mut Out,
+        group: &CoordinatedGroup,
+        call: &GroupCall<'_>,
+        out: &mut CoordinatorResult,
         topic: &OffsetDeleteRequestTopic,
     ) -> OffsetDeleteResponseTopic {
         let is_subscribed = group.is_subscribed(&topic.name);
@@ -75,13 +75,23 @@ impl Offsets {
 
     /// `DeleteGroups` for one group: the group and all its offsets. If those do not fit into a batch, some
     /// of them, and the client is told to ask again.
-    pub(crate) fn delete_group(&self, group: &Group, call: &Call<'_>, env: &mut Env<'_>) {
-        let allowed = self.exists(group, call).and_then(|()| group.may_delete());
+    pub(crate) fn delete_group(
+        &self,
+        group: &CoordinatedGroup,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
+    ) {
+        let allowed = self
+            .exists(group, call)
+            .and_then(|()| group.validate_delete_group());
         let deleted = allowed.and_then(|()| {
             let mut room = env.settings.batch_bytes_max;
             let topics = self.groups.get(call.id).into_iter().flatten();
             let committed = topics.flat_map(|(topic, all)| all.keys().map(move |it| (topic, *it)));
-            let pending = self.pending.places(call.id).map(|(topic, it)| (topic, *it));
+            let pending = self
+                .pending
+                .partitions(call.id)
+                .map(|(topic, it)| (topic, *it));
             let pending = pending.filter(|(topic, it)| self.get(call.id, topic, *it).is_none());
             for (topic, partition) in committed.chain(pending) {
                 room = room
@@ -98,8 +108,8 @@ impl Offsets {
     }
 
     /// Offsets alone are a group to those who look from outside.
-    fn exists(&self, group: &Group, call: &Call<'_>) -> Result<(), ErrorCode> {
-        if matches!(group, Group::Absent) && !self.has_any(call.id) {
+    fn exists(&self, group: &CoordinatedGroup, call: &GroupCall<'_>) -> Result<(), ErrorCode> {
+        if matches!(group, CoordinatedGroup::Absent) && !self.has_any(call.id) {
             return Err(ErrorCode::GroupIdNotFound);
         }
         Ok(())
@@ -107,7 +117,10 @@ impl Offsets {
 }
 
 /// Whether the records of a request can be written at once.
-fn fits_into_a_batch(request: &OffsetDeleteRequest, env: &Env<'_>) -> Result<(), ErrorCode> {
+fn fits_into_a_batch(
+    request: &OffsetDeleteRequest,
+    env: &GroupEnvironment<'_>,
+) -> Result<(), ErrorCode> {
     let bytes: usize = request
         .topics
         .iter()
@@ -129,9 +142,9 @@ pub(super) fn tombstone(
     group: &GroupId,
     topic: &Arc<str>,
     partition: PartitionIndex,
-    out: &mut Out,
+    out: &mut CoordinatorResult,
 ) {
-    out.record(Record::OffsetCommit {
+    out.record(GroupRecord::OffsetCommit {
         group: Arc::clone(group),
         topic: Arc::clone(topic),
         partition,

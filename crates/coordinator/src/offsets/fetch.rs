@@ -7,26 +7,27 @@ use protocol::messages::offset_fetch::{
 };
 use types::{ErrorCode, PartitionIndex, TopicId};
 
-use super::{Committed, Offsets, Topic};
-use crate::env::{Call, Env};
-use crate::group::Group;
+use super::{OffsetAndMetadata, OffsetMetadataManager, Topic};
+use crate::env::{GroupCall, GroupEnvironment};
+use crate::group::CoordinatedGroup;
 use crate::request::GroupResponse;
 
 /// No offset, no leader epoch.
 const NONE: i32 = -1;
 
-impl Offsets {
+impl OffsetMetadataManager {
     /// `OffsetFetch` for one group. An offset that was never committed is no error. With `require_stable`, one that an
     /// open transaction may still replace is: the consumer asks again.
     pub(crate) fn fetch(
         &self,
-        group: &Group,
-        call: &Call<'_>,
-        env: &mut Env<'_>,
+        group: &CoordinatedGroup,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
         request: &OffsetFetchRequestGroup,
         require_stable: bool,
     ) {
-        let allowed = group.may_fetch(request.member_id.as_deref(), request.member_epoch);
+        let allowed =
+            group.validate_offset_fetch(request.member_id.as_deref(), request.member_epoch);
         let mut topics = match (&allowed, &request.topics) {
             (Err(_), _) => Vec::new(),
             (Ok(()), Some(topics)) => {
@@ -49,7 +50,7 @@ impl Offsets {
             .answer(call.id, call.token, GroupResponse::OffsetFetch(answer));
     }
 
-    fn hide_unstable(&self, call: &Call<'_>, topic: &mut OffsetFetchResponseTopics) {
+    fn hide_unstable(&self, call: &GroupCall<'_>, topic: &mut OffsetFetchResponseTopics) {
         for fetched in &mut topic.partitions {
             if self
                 .pending
@@ -63,8 +64,8 @@ impl Offsets {
 
     fn fetch_topic(
         &self,
-        call: &Call<'_>,
-        env: &Env<'_>,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
         topic: &OffsetFetchRequestTopics,
     ) -> OffsetFetchResponseTopics {
         let of_partition = |index: &PartitionIndex| {
@@ -82,7 +83,11 @@ impl Offsets {
         }
     }
 
-    fn fetch_all(&self, call: &Call<'_>, env: &Env<'_>) -> Vec<OffsetFetchResponseTopics> {
+    fn fetch_all(
+        &self,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
+    ) -> Vec<OffsetFetchResponseTopics> {
         let mut fetched = Vec::new();
         for (name, partitions) in self.groups.get(call.id).into_iter().flatten() {
             let current = partitions
@@ -106,7 +111,7 @@ impl Offsets {
 
 fn partition(
     index: PartitionIndex,
-    committed: Option<&Committed>,
+    committed: Option<&OffsetAndMetadata>,
 ) -> OffsetFetchResponsePartitions {
     let metadata = committed.map_or("", |it| &*it.metadata);
     OffsetFetchResponsePartitions {

@@ -35,14 +35,14 @@ use protocol::messages::list_groups::ListedGroup;
 use protocol::records::Outcome;
 use types::{Offset, PartitionIndex, ProducerId, TopicId};
 
-pub(crate) use self::committed::Committed;
-use self::pending::Pending;
+pub(crate) use self::committed::OffsetAndMetadata;
+use self::pending::PendingTxnOffsets;
 pub(crate) use self::sweep::timer as sweep_timer;
-use crate::record::{GroupId, Record};
+use crate::record::{GroupId, GroupRecord};
 
 /// One committed offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct GroupOffsetPosition {
     /// The topic's name.
     pub topic: Arc<str>,
     /// The topic's id.
@@ -54,22 +54,22 @@ pub struct Position {
 }
 
 /// The offsets of one topic.
-type Partitions = BTreeMap<PartitionIndex, Committed>;
+type Partitions = BTreeMap<PartitionIndex, OffsetAndMetadata>;
 
 /// The offsets of one group.
 type Topics = BTreeMap<Arc<str>, Partitions>;
 
 /// Offsets by group, topic and partition. Changed by replay alone.
 #[derive(Debug, Default)]
-pub struct Offsets {
+pub struct OffsetMetadataManager {
     /// Without empty maps inside.
     groups: BTreeMap<GroupId, Topics>,
-    pending: Pending,
+    pending: PendingTxnOffsets,
     /// Where the sweep that is under way goes on: with the first group after this one. Soft state.
     swept: Option<GroupId>,
 }
 
-impl Offsets {
+impl OffsetMetadataManager {
     /// Whether any offset is kept for the group, be it of an open transaction.
     #[must_use]
     pub fn has_any(&self, group: &str) -> bool {
@@ -87,22 +87,22 @@ impl Offsets {
         group: &str,
         topic: &str,
         partition: PartitionIndex,
-    ) -> Option<&Committed> {
+    ) -> Option<&OffsetAndMetadata> {
         self.groups.get(group)?.get(topic)?.get(&partition)
     }
 
-    /// See [`Standing::positions`](crate::Standing::positions).
+    /// See [`GroupSummary::positions`](crate::GroupSummary::positions).
     pub(crate) fn positions<'a>(
         &'a self,
         group: &str,
         image: &'a MetadataImage,
-    ) -> impl Iterator<Item = Position> + use<'a> {
+    ) -> impl Iterator<Item = GroupOffsetPosition> + use<'a> {
         let topics = self.groups.get(group).into_iter().flatten();
         let topics = topics.filter_map(|(name, partitions)| Some((image.topic(name)?, partitions)));
         topics.flat_map(|(topic, partitions)| {
             let partitions = partitions.iter();
             let known = partitions.filter(|(_, it)| it.offset >= 0 && it.belongs_to(topic.id()));
-            known.map(|(partition, committed)| Position {
+            known.map(|(partition, committed)| GroupOffsetPosition {
                 topic: Arc::clone(topic.name()),
                 topic_id: topic.id(),
                 partition: *partition,
@@ -122,14 +122,14 @@ impl Offsets {
         self.pending
             .on_later(group, topic, partition, value.is_none());
         match value {
-            Some(value) => self.insert(group, topic, partition, Committed::from(value)),
+            Some(value) => self.insert(group, topic, partition, OffsetAndMetadata::from(value)),
             None => self.forget(group, topic, partition),
         }
     }
 
     /// The log says what a producer has committed in its transaction.
-    pub(crate) fn replay_pending(&mut self, producer: ProducerId, record: &Record) {
-        if let Record::OffsetCommit {
+    pub(crate) fn replay_pending(&mut self, producer: ProducerId, record: &GroupRecord) {
+        if let GroupRecord::OffsetCommit {
             group,
             topic,
             partition,
@@ -138,7 +138,7 @@ impl Offsets {
         {
             let place = (Arc::clone(topic), *partition);
             self.pending
-                .insert(producer, group, place, Committed::from(value));
+                .insert(producer, group, place, OffsetAndMetadata::from(value));
         }
     }
 
@@ -160,7 +160,7 @@ impl Offsets {
         group: &GroupId,
         topic: &Arc<str>,
         partition: PartitionIndex,
-        offset: Committed,
+        offset: OffsetAndMetadata,
     ) {
         let topics = self.groups.entry(Arc::clone(group)).or_default();
         let partitions = topics.entry(Arc::clone(topic)).or_default();
@@ -218,7 +218,7 @@ enum Topic {
 }
 
 impl Topic {
-    fn of(committed: &Committed, name: &str, image: &MetadataImage) -> Self {
+    fn of(committed: &OffsetAndMetadata, name: &str, image: &MetadataImage) -> Self {
         match image.topic(name) {
             None => Self::Gone,
             Some(topic) if committed.belongs_to(topic.id()) && !committed.is_orphaned => Self::Same,

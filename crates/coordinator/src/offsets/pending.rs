@@ -9,29 +9,29 @@ use std::sync::Arc;
 use protocol::records::Outcome;
 use types::{PartitionIndex, ProducerId};
 
-use super::Committed;
+use super::OffsetAndMetadata;
 use crate::record::GroupId;
 
 /// A topic and one of its partitions.
-pub(super) type Place = (Arc<str>, PartitionIndex);
+pub(super) type PendingPartition = (Arc<str>, PartitionIndex);
 
 /// The offsets of open transactions.
 #[derive(Debug, Default)]
-pub(super) struct Pending {
+pub(super) struct PendingTxnOffsets {
     /// In the order of the log, one for each producer. Without empty maps or lists inside.
-    groups: BTreeMap<GroupId, BTreeMap<Place, Vec<Written>>>,
+    groups: BTreeMap<GroupId, BTreeMap<PendingPartition, Vec<Written>>>,
     /// Where each producer has written, so that a marker costs as much as its transaction.
-    producers: HashMap<ProducerId, BTreeSet<(GroupId, Place)>>,
+    producers: HashMap<ProducerId, BTreeSet<(GroupId, PendingPartition)>>,
 }
 
 #[derive(Debug)]
 struct Written {
     producer: ProducerId,
     /// `None` once a later offset counts.
-    offset: Option<Committed>,
+    offset: Option<OffsetAndMetadata>,
 }
 
-impl Pending {
+impl PendingTxnOffsets {
     pub(super) fn has_any(&self, group: &str) -> bool {
         self.groups.contains_key(group)
     }
@@ -43,7 +43,10 @@ impl Pending {
     }
 
     /// The partitions for which open transactions have offsets of the group.
-    pub(super) fn places(&self, group: &str) -> impl Iterator<Item = &Place> + use<'_> {
+    pub(super) fn partitions(
+        &self,
+        group: &str,
+    ) -> impl Iterator<Item = &PendingPartition> + use<'_> {
         self.groups.get(group).into_iter().flat_map(BTreeMap::keys)
     }
 
@@ -51,8 +54,8 @@ impl Pending {
         &mut self,
         producer: ProducerId,
         group: &GroupId,
-        place: Place,
-        offset: Committed,
+        place: PendingPartition,
+        offset: OffsetAndMetadata,
     ) {
         let of_producer = self.producers.entry(producer).or_default();
         of_producer.insert((Arc::clone(group), place.clone()));
@@ -90,9 +93,9 @@ impl Pending {
         &mut self,
         producer: ProducerId,
         outcome: Outcome,
-    ) -> Vec<(GroupId, Place, Option<Committed>)> {
+    ) -> Vec<(GroupId, PendingPartition, Option<OffsetAndMetadata>)> {
         let places = self.producers.remove(&producer).unwrap_or_default();
-        let end = |(group, place): (GroupId, Place)| {
+        let end = |(group, place): (GroupId, PendingPartition)| {
             let offset = self.change(&group, &place, |written| take(written, producer, outcome));
             (group, place, offset.flatten())
         };
@@ -102,7 +105,7 @@ impl Pending {
     fn change<T>(
         &mut self,
         group: &str,
-        place: &Place,
+        place: &PendingPartition,
         change: impl FnOnce(&mut Vec<Written>) -> T,
     ) -> Option<T> {
         let places = self.groups.get_mut(group)?;
@@ -119,7 +122,11 @@ impl Pending {
 }
 
 /// Removes the producer's offset, and returns it if it counts.
-fn take(written: &mut Vec<Written>, producer: ProducerId, outcome: Outcome) -> Option<Committed> {
+fn take(
+    written: &mut Vec<Written>,
+    producer: ProducerId,
+    outcome: Outcome,
+) -> Option<OffsetAndMetadata> {
     let position = written.iter().position(|it| it.producer == producer)?;
     let offset = written.remove(position).offset;
     if outcome == Outcome::Abort {

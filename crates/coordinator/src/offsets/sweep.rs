@@ -21,17 +21,17 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Change, Delta, MetadataImage};
+use metadata::{ChangeKind, MetadataDelta, MetadataImage};
 use types::TimestampMs;
 
 use super::delete::{tombstone, tombstone_bytes};
-use super::pending::Pending;
-use super::{Committed, Offsets, Topic, Topics};
-use crate::emptiness::Emptiness;
-use crate::env::Env;
-use crate::group::Group;
+use super::pending::PendingTxnOffsets;
+use super::{OffsetAndMetadata, OffsetMetadataManager, Topic, Topics};
+use crate::emptiness::GroupEmptiness;
+use crate::env::GroupEnvironment;
+use crate::group::CoordinatedGroup;
 use crate::record::GroupId;
-use crate::timers::{TimerKey, TimerKind};
+use crate::timers::{GroupTimerKey, GroupTimerKind};
 
 /// Offsets looked at in one step, beyond which no further group is begun.
 const LOOKED_AT_MAX: usize = 4096;
@@ -40,9 +40,13 @@ const PAUSE: Duration = Duration::from_millis(1);
 /// Records written in one step, beyond which the rest of a group is left for the next sweep.
 const TOMBSTONES_MAX: usize = 4096;
 
-impl Offsets {
+impl OffsetMetadataManager {
     /// Sweeps a part of the groups and arms its timer again: at once if there is more.
-    pub(crate) fn sweep(&mut self, groups: &BTreeMap<GroupId, Group>, env: &mut Env<'_>) {
+    pub(crate) fn sweep(
+        &mut self,
+        groups: &BTreeMap<GroupId, CoordinatedGroup>,
+        env: &mut GroupEnvironment<'_>,
+    ) {
         let mut looked_at = 0;
         let mut room = Room::of_a_step(env);
         let is_more = loop {
@@ -54,7 +58,7 @@ impl Offsets {
                 break true;
             }
             let topics = self.groups.get(&id);
-            let group = groups.get(&id).unwrap_or(&Group::Absent);
+            let group = groups.get(&id).unwrap_or(&CoordinatedGroup::Absent);
             looked_at += 1 + topics.map_or(0, |topics| topics.values().map(BTreeMap::len).sum());
             sweep_group(&id, group, topics, &self.pending, &mut room, env);
             self.swept = Some(id);
@@ -87,16 +91,16 @@ impl Offsets {
     }
 
     /// Topics changed: offsets of those that are gone go too, in a sweep that begins now.
-    pub(crate) fn on_topics(&mut self, delta: &Delta, env: &mut Env<'_>) {
+    pub(crate) fn on_topics(&mut self, delta: &MetadataDelta, env: &mut GroupEnvironment<'_>) {
         let mut changes = delta.topics.values();
-        if changes.any(|topic| topic.change == Change::Removed) {
+        if changes.any(|topic| topic.change == ChangeKind::Removed) {
             self.swept = None;
             env.timers.arm(timer(), env.now.monotonic);
         }
     }
 
     /// The next group or group id with offsets.
-    fn next_after(&self, groups: &BTreeMap<GroupId, Group>) -> Option<GroupId> {
+    fn next_after(&self, groups: &BTreeMap<GroupId, CoordinatedGroup>) -> Option<GroupId> {
         let from = match &self.swept {
             Some(id) => Bound::Excluded(id),
             None => Bound::Unbounded,
@@ -110,8 +114,8 @@ impl Offsets {
 }
 
 /// The timer of the sweep, which is no group's.
-pub(crate) fn timer() -> TimerKey {
-    TimerKey::group(&Arc::from(""), TimerKind::Expiration)
+pub(crate) fn timer() -> GroupTimerKey {
+    GroupTimerKey::group(&Arc::from(""), GroupTimerKind::Expiration)
 }
 
 /// What a step may still write: no batch becomes large, neither by many records nor by long names.
@@ -123,7 +127,7 @@ struct Room {
 }
 
 impl Room {
-    fn of_a_step(env: &Env<'_>) -> Self {
+    fn of_a_step(env: &GroupEnvironment<'_>) -> Self {
         Self {
             records: TOMBSTONES_MAX.saturating_sub(env.out.records.len()),
             bytes: env.settings.batch_bytes_max,
@@ -143,11 +147,11 @@ impl Room {
 
 fn sweep_group(
     id: &GroupId,
-    group: &Group,
+    group: &CoordinatedGroup,
     topics: Option<&Topics>,
-    pending: &Pending,
+    pending: &PendingTxnOffsets,
     room: &mut Room,
-    env: &mut Env<'_>,
+    env: &mut GroupEnvironment<'_>,
 ) {
     let emptiness = group.empty_since();
     let mut is_any_left = pending.has_any(id);
@@ -167,17 +171,21 @@ fn sweep_group(
             }
         }
     }
-    if !is_any_left && group.may_delete().is_ok() {
+    if !is_any_left && group.validate_delete_group().is_ok() {
         group.delete(id, env.out);
     }
 }
 
-fn is_expired(committed: &Committed, emptiness: Emptiness, env: &Env<'_>) -> bool {
+fn is_expired(
+    committed: &OffsetAndMetadata,
+    emptiness: GroupEmptiness,
+    env: &GroupEnvironment<'_>,
+) -> bool {
     let since: TimestampMs = match emptiness {
-        Emptiness::Joining => return false,
+        GroupEmptiness::Joining => return false,
         // A commit from outside an empty group does not make it younger, as in Kafka.
-        Emptiness::Since(since) => since,
-        Emptiness::Occupied | Emptiness::NoGroup => committed.commit_timestamp,
+        GroupEmptiness::Since(since) => since,
+        GroupEmptiness::Occupied | GroupEmptiness::NoGroup => committed.commit_timestamp,
     };
     let now = env.now.wall_ms;
     if let Some(expire_timestamp) = committed.expire_timestamp {

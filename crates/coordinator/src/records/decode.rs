@@ -19,17 +19,20 @@ use protocol::data::offset_commit::OffsetCommitKey;
 use protocol::wire::Reader;
 use protocol::{Message, Str};
 
-use super::RecordError;
-use crate::record::{ConsumerPart, Record};
+use super::CoordinatorRecordError;
+use crate::record::{ConsumerGroupPart, GroupRecord};
 
-impl Record {
+impl GroupRecord {
     /// Reads key and value. `None`: a record of a type that is none of ours, such as those of share
     /// groups.
     ///
     /// # Errors
     /// If the bytes are not what they say they are, or of an unknown version.
-    pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Option<Self>, RecordError> {
-        let fields = Fields::new(key, value)?;
+    pub fn decode(
+        key: &Bytes,
+        value: Option<&Bytes>,
+    ) -> Result<Option<Self>, CoordinatorRecordError> {
+        let fields = RawRecordFields::new(key, value)?;
         let record = match fields.record_type {
             // A value for the old key is laid out as version 0 of the new one.
             LegacyOffsetCommitKey::RECORD_TYPE | OffsetCommitKey::RECORD_TYPE => {
@@ -63,20 +66,23 @@ fn owned(name: &str) -> Arc<str> {
     Arc::from(name)
 }
 
-pub(crate) struct Fields<'a> {
+pub(crate) struct RawRecordFields<'a> {
     pub(crate) record_type: i16,
     /// After the type.
     key: Reader,
     value: Option<&'a Bytes>,
 }
 
-impl<'a> Fields<'a> {
-    pub(crate) fn new(key: &Bytes, value: Option<&'a Bytes>) -> Result<Self, RecordError> {
+impl<'a> RawRecordFields<'a> {
+    pub(crate) fn new(
+        key: &Bytes,
+        value: Option<&'a Bytes>,
+    ) -> Result<Self, CoordinatorRecordError> {
         let length = key.len();
         let mut key = Reader::new(key.clone());
         let record_type = key
             .i16()
-            .map_err(|_too_short| RecordError::NoType { length })?;
+            .map_err(|_too_short| CoordinatorRecordError::NoType { length })?;
         Ok(Self {
             record_type,
             key,
@@ -85,47 +91,49 @@ impl<'a> Fields<'a> {
     }
 
     /// A part of a consumer group, and the group's name.
-    fn consumer_part(self) -> Result<Option<(Str, ConsumerPart)>, RecordError> {
+    fn consumer_part(self) -> Result<Option<(Str, ConsumerGroupPart)>, CoordinatorRecordError> {
         Ok(Some(match self.record_type {
             MetadataKey::RECORD_TYPE => {
                 let (key, value) = self.read::<MetadataKey, _>()?;
-                (key.group_id, ConsumerPart::Metadata(value))
+                (key.group_id, ConsumerGroupPart::Metadata(value))
             }
             PartitionMetadataKey::RECORD_TYPE => {
                 let (key, _) = self.read::<PartitionMetadataKey, PartitionMetadataValue>()?;
-                (key.group_id, ConsumerPart::PartitionMetadata)
+                (key.group_id, ConsumerGroupPart::PartitionMetadata)
             }
             MemberKey::RECORD_TYPE => {
                 let (key, value) = self.read::<MemberKey, _>()?;
                 let member = owned(&key.member_id);
-                (key.group_id, ConsumerPart::Member(member, value))
+                (key.group_id, ConsumerGroupPart::Member(member, value))
             }
             TargetMetadataKey::RECORD_TYPE => {
                 let (key, value) = self.read::<TargetMetadataKey, _>()?;
-                (key.group_id, ConsumerPart::TargetMetadata(value))
+                (key.group_id, ConsumerGroupPart::TargetMetadata(value))
             }
             TargetKey::RECORD_TYPE => {
                 let (key, value) = self.read::<TargetKey, _>()?;
                 let member = owned(&key.member_id);
-                (key.group_id, ConsumerPart::Target(member, value))
+                (key.group_id, ConsumerGroupPart::Target(member, value))
             }
             CurrentKey::RECORD_TYPE => {
                 let (key, value) = self.read::<CurrentKey, _>()?;
                 let member = owned(&key.member_id);
-                (key.group_id, ConsumerPart::Current(member, value))
+                (key.group_id, ConsumerGroupPart::Current(member, value))
             }
             RegexKey::RECORD_TYPE => {
                 let (key, value) = self.read::<RegexKey, _>()?;
                 let regex = owned(&key.regular_expression);
-                (key.group_id, ConsumerPart::Regex(regex, value))
+                (key.group_id, ConsumerGroupPart::Regex(regex, value))
             }
             _ => return Ok(None),
         }))
     }
 
-    pub(crate) fn read<K: Message, V: Message>(mut self) -> Result<(K, Option<V>), RecordError> {
+    pub(crate) fn read<K: Message, V: Message>(
+        mut self,
+    ) -> Result<(K, Option<V>), CoordinatorRecordError> {
         let record_type = self.record_type;
-        let key = K::decode(&mut self.key, 0).map_err(|source| RecordError::Key {
+        let key = K::decode(&mut self.key, 0).map_err(|source| CoordinatorRecordError::Key {
             record_type,
             source,
         })?;
@@ -134,11 +142,13 @@ impl<'a> Fields<'a> {
         };
         // A copy, for the same reason: what the value holds are slices of it.
         let mut r = Reader::new(Bytes::copy_from_slice(value));
-        let version = r.i16().map_err(|_too_short| RecordError::NoVersion {
-            record_type,
-            length: value.len(),
-        })?;
-        let value = V::decode(&mut r, version).map_err(|source| RecordError::Value {
+        let version = r
+            .i16()
+            .map_err(|_too_short| CoordinatorRecordError::NoVersion {
+                record_type,
+                length: value.len(),
+            })?;
+        let value = V::decode(&mut r, version).map_err(|source| CoordinatorRecordError::Value {
             record_type,
             version,
             source,

@@ -13,8 +13,8 @@ use protocol::data::offset_commit::{OffsetCommitKey, OffsetCommitValue};
 use protocol::wire::Writer;
 use protocol::{EncodeError, Message, Str};
 
-use super::RecordError;
-use crate::record::{ConsumerPart, Record};
+use super::CoordinatorRecordError;
+use crate::record::{ConsumerGroupPart, GroupRecord};
 
 /// Keys have one version.
 const KEY_VERSION: i16 = 0;
@@ -30,12 +30,12 @@ const CONSUMER_GROUP_VERSION: i16 = 0;
 /// An offset that expires with its group.
 const NO_EXPIRY: i64 = -1;
 
-impl Record {
+impl GroupRecord {
     /// Key and value; a tombstone has no value.
     ///
     /// # Errors
-    /// [`RecordError::Unwritable`] if a name is longer than 32,767 bytes.
-    pub fn encode(&self) -> Result<(Bytes, Option<Bytes>), RecordError> {
+    /// [`CoordinatorRecordError::Unwritable`] if a name is longer than 32,767 bytes.
+    pub fn encode(&self) -> Result<(Bytes, Option<Bytes>), CoordinatorRecordError> {
         match self {
             Self::OffsetCommit {
                 group,
@@ -74,19 +74,22 @@ fn version_of(value: &OffsetCommitValue) -> i16 {
     }
 }
 
-fn encode_part(group_id: Str, part: &ConsumerPart) -> Result<(Bytes, Option<Bytes>), RecordError> {
+fn encode_part(
+    group_id: Str,
+    part: &ConsumerGroupPart,
+) -> Result<(Bytes, Option<Bytes>), CoordinatorRecordError> {
     let version = CONSUMER_GROUP_VERSION;
     match part {
-        ConsumerPart::Metadata(value) => {
+        ConsumerGroupPart::Metadata(value) => {
             let key = MetadataKey { group_id };
             pair(MetadataKey::RECORD_TYPE, &key, version, value.as_ref())
         }
-        ConsumerPart::PartitionMetadata => {
+        ConsumerGroupPart::PartitionMetadata => {
             let key = PartitionMetadataKey { group_id };
             let record_type = PartitionMetadataKey::RECORD_TYPE;
             Ok((encode_key(record_type, &key)?, None))
         }
-        ConsumerPart::Member(member, value) => {
+        ConsumerGroupPart::Member(member, value) => {
             let member_id = text(member);
             let key = MemberKey {
                 group_id,
@@ -94,7 +97,7 @@ fn encode_part(group_id: Str, part: &ConsumerPart) -> Result<(Bytes, Option<Byte
             };
             pair(MemberKey::RECORD_TYPE, &key, version, value.as_ref())
         }
-        ConsumerPart::TargetMetadata(value) => {
+        ConsumerGroupPart::TargetMetadata(value) => {
             let key = TargetMetadataKey { group_id };
             pair(
                 TargetMetadataKey::RECORD_TYPE,
@@ -103,7 +106,7 @@ fn encode_part(group_id: Str, part: &ConsumerPart) -> Result<(Bytes, Option<Byte
                 value.as_ref(),
             )
         }
-        ConsumerPart::Target(member, value) => {
+        ConsumerGroupPart::Target(member, value) => {
             let member_id = text(member);
             let key = TargetKey {
                 group_id,
@@ -111,7 +114,7 @@ fn encode_part(group_id: Str, part: &ConsumerPart) -> Result<(Bytes, Option<Byte
             };
             pair(TargetKey::RECORD_TYPE, &key, version, value.as_ref())
         }
-        ConsumerPart::Current(member, value) => {
+        ConsumerGroupPart::Current(member, value) => {
             let member_id = text(member);
             let key = CurrentKey {
                 group_id,
@@ -119,7 +122,7 @@ fn encode_part(group_id: Str, part: &ConsumerPart) -> Result<(Bytes, Option<Byte
             };
             pair(CurrentKey::RECORD_TYPE, &key, version, value.as_ref())
         }
-        ConsumerPart::Regex(regex, value) => {
+        ConsumerGroupPart::Regex(regex, value) => {
             let regular_expression = text(regex);
             let key = RegexKey {
                 group_id,
@@ -139,14 +142,14 @@ pub(crate) fn pair<K: Message, V: Message>(
     key: &K,
     version: i16,
     value: Option<&V>,
-) -> Result<(Bytes, Option<Bytes>), RecordError> {
+) -> Result<(Bytes, Option<Bytes>), CoordinatorRecordError> {
     let key = encode_key(record_type, key)?;
     let value = value.map(|value| prefixed(version, value, version));
     let value = value.transpose().map_err(unwritable(record_type))?;
     Ok((key, value))
 }
 
-fn encode_key<K: Message>(record_type: i16, key: &K) -> Result<Bytes, RecordError> {
+fn encode_key<K: Message>(record_type: i16, key: &K) -> Result<Bytes, CoordinatorRecordError> {
     prefixed(record_type, key, KEY_VERSION).map_err(unwritable(record_type))
 }
 
@@ -157,8 +160,8 @@ fn prefixed<M: Message>(prefix: i16, message: &M, version: i16) -> Result<Bytes,
     Ok(w.finish().to_bytes())
 }
 
-fn unwritable(record_type: i16) -> impl Fn(EncodeError) -> RecordError {
-    move |source| RecordError::Unwritable {
+fn unwritable(record_type: i16) -> impl Fn(EncodeError) -> CoordinatorRecordError {
+    move |source| CoordinatorRecordError::Unwritable {
         record_type,
         source,
     }

@@ -14,7 +14,7 @@ mod tests;
 
 use protocol::{DecodeError, EncodeError};
 
-pub(crate) use self::decode::Fields;
+pub(crate) use self::decode::RawRecordFields;
 pub(crate) use self::encode::pair;
 
 /// The longest string that a record can hold.
@@ -22,7 +22,7 @@ pub(crate) const NAME_BYTES_MAX: usize = 32_767;
 
 /// Why bytes are not a record, or a record cannot become bytes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
+pub enum CoordinatorRecordError {
     /// There is no room for a type, or there is no key.
     #[error("key of {length} bytes says nothing")]
     NoType {

@@ -13,8 +13,8 @@ use protocol::data::group_metadata::{GroupMetadataValue, MemberMetadata};
 use protocol::data::offset_commit::OffsetCommitValue;
 use types::Uuid;
 
-use super::RecordError;
-use crate::record::{ConsumerPart, Record};
+use super::CoordinatorRecordError;
+use crate::record::{ConsumerGroupPart, GroupRecord};
 
 fn bytes_of(hex: &str) -> Bytes {
     let byte = |i| u8::from_str_radix(&hex[i..i + 2], 16).expect("hex");
@@ -34,9 +34,9 @@ fn kafka_log() -> Vec<(Bytes, Option<Bytes>)> {
     lines.map(record).collect()
 }
 
-fn decode(index: usize) -> Record {
+fn decode(index: usize) -> GroupRecord {
     let (key, value) = kafka_log().swap_remove(index);
-    let record = Record::decode(&key, value.as_ref()).expect("Kafka wrote it");
+    let record = GroupRecord::decode(&key, value.as_ref()).expect("Kafka wrote it");
     record.expect("of a known type")
 }
 
@@ -45,7 +45,7 @@ fn what_kafka_writes_is_read_and_written_back_byte_for_byte() {
     let log = kafka_log();
     assert_eq!(log.len(), 75);
     for (offset, (key, value)) in log.into_iter().enumerate() {
-        let record = Record::decode(&key, value.as_ref());
+        let record = GroupRecord::decode(&key, value.as_ref());
         let record = record.unwrap_or_else(|error| panic!("{offset}: {error}"));
         let record = record.expect("of a known type");
         assert_eq!(record.encode(), Ok((key, value)), "{offset}: {record:?}");
@@ -54,7 +54,7 @@ fn what_kafka_writes_is_read_and_written_back_byte_for_byte() {
 
 #[test]
 fn a_commit_of_kafka_says_what_was_committed() {
-    let Record::OffsetCommit {
+    let GroupRecord::OffsetCommit {
         group,
         topic,
         partition,
@@ -69,7 +69,7 @@ fn a_commit_of_kafka_says_what_was_committed() {
     assert_eq!(value.expire_timestamp, -1);
     assert!(!value.topic_id.is_zero());
     let (group, topic) = (Arc::from("simple"), Arc::from("t"));
-    let tombstone = Record::OffsetCommit {
+    let tombstone = GroupRecord::OffsetCommit {
         group,
         topic,
         partition: 0,
@@ -80,7 +80,7 @@ fn a_commit_of_kafka_says_what_was_committed() {
 
 #[test]
 fn a_classic_group_of_kafka_says_who_was_in_it() {
-    let Record::ClassicGroup {
+    let GroupRecord::ClassicGroup {
         group,
         value: Some(value),
     } = decode(3)
@@ -100,9 +100,9 @@ fn a_classic_group_of_kafka_says_who_was_in_it() {
 
 #[test]
 fn a_member_that_speaks_the_classic_protocol_in_a_consumer_group_keeps_what_it_said() {
-    let Record::ConsumerGroup {
+    let GroupRecord::ConsumerGroup {
         group,
-        part: ConsumerPart::Member(_, Some(member)),
+        part: ConsumerGroupPart::Member(_, Some(member)),
     } = decode(41)
     else {
         panic!("not a member");
@@ -121,7 +121,7 @@ fn offsets_that_expire_are_written_in_the_version_that_can_say_so() {
         expire_timestamp: 2_000,
         ..OffsetCommitValue::default()
     };
-    let record = Record::OffsetCommit {
+    let record = GroupRecord::OffsetCommit {
         group: Arc::from("g"),
         topic: Arc::from("t"),
         partition: 3,
@@ -130,18 +130,18 @@ fn offsets_that_expire_are_written_in_the_version_that_can_say_so() {
     let (key, bytes) = record.encode().expect("short names");
     let bytes = bytes.expect("a value");
     assert_eq!(bytes[..2], [0, 1]);
-    assert_eq!(Record::decode(&key, Some(&bytes)), Ok(Some(record)));
+    assert_eq!(GroupRecord::decode(&key, Some(&bytes)), Ok(Some(record)));
 }
 
 #[test]
 fn keys_of_old_times_are_read() {
     let key = bytes_of("00000001670001740000000a");
     let value = bytes_of("0000000000000000002a00016d0000000000000064");
-    let Ok(Some(Record::OffsetCommit {
+    let Ok(Some(GroupRecord::OffsetCommit {
         partition: 10,
         value: Some(value),
         ..
-    })) = Record::decode(&key, Some(&value))
+    })) = GroupRecord::decode(&key, Some(&value))
     else {
         panic!("not read");
     };
@@ -152,18 +152,20 @@ fn keys_of_old_times_are_read() {
 #[test]
 fn records_of_other_groups_are_passed_over_and_unknown_versions_are_not() {
     let share = bytes_of("000b00016700");
-    assert_eq!(Record::decode(&share, Some(&share)), Ok(None));
+    assert_eq!(GroupRecord::decode(&share, Some(&share)), Ok(None));
     let (key, _) = kafka_log().swap_remove(0);
     let newer = bytes_of("000500000000");
-    let Err(RecordError::Value { version: 5, .. }) = Record::decode(&key, Some(&newer)) else {
+    let Err(CoordinatorRecordError::Value { version: 5, .. }) =
+        GroupRecord::decode(&key, Some(&newer))
+    else {
         panic!("read");
     };
     for short in [&b""[..], b"\x01"] {
         let key = Bytes::from_static(short);
         let length = short.len();
         assert_eq!(
-            Record::decode(&key, None),
-            Err(RecordError::NoType { length })
+            GroupRecord::decode(&key, None),
+            Err(CoordinatorRecordError::NoType { length })
         );
     }
 }
@@ -171,8 +173,8 @@ fn records_of_other_groups_are_passed_over_and_unknown_versions_are_not() {
 #[test]
 fn names_too_long_for_a_key_are_refused() {
     let group: Arc<str> = Arc::from("g".repeat(32_768));
-    let record = Record::ClassicGroup { group, value: None };
-    let Err(RecordError::Unwritable { record_type: 2, .. }) = record.encode() else {
+    let record = GroupRecord::ClassicGroup { group, value: None };
+    let Err(CoordinatorRecordError::Unwritable { record_type: 2, .. }) = record.encode() else {
         panic!("written");
     };
 }
@@ -181,7 +183,7 @@ fn name() -> impl Strategy<Value = String> {
     "[a-zA-Z0-9._-]{0,20}"
 }
 
-fn commit() -> impl Strategy<Value = Record> {
+fn commit() -> impl Strategy<Value = GroupRecord> {
     let value = (
         any::<i64>(),
         any::<i32>(),
@@ -200,7 +202,7 @@ fn commit() -> impl Strategy<Value = Record> {
         },
     );
     (name(), name(), any::<i32>(), proptest::option::of(value)).prop_map(
-        |(group, topic, partition, value)| Record::OffsetCommit {
+        |(group, topic, partition, value)| GroupRecord::OffsetCommit {
             group: group.into(),
             topic: topic.into(),
             partition,
@@ -209,7 +211,7 @@ fn commit() -> impl Strategy<Value = Record> {
     )
 }
 
-fn classic_group() -> impl Strategy<Value = Record> {
+fn classic_group() -> impl Strategy<Value = GroupRecord> {
     let bytes = || vec(any::<u8>(), 0..40).prop_map(Bytes::from);
     let member = (
         name(),
@@ -244,13 +246,13 @@ fn classic_group() -> impl Strategy<Value = Record> {
         current_state_timestamp: at,
         members,
     });
-    (name(), proptest::option::of(value)).prop_map(|(group, value)| Record::ClassicGroup {
+    (name(), proptest::option::of(value)).prop_map(|(group, value)| GroupRecord::ClassicGroup {
         group: group.into(),
         value,
     })
 }
 
-fn member() -> impl Strategy<Value = Record> {
+fn member() -> impl Strategy<Value = GroupRecord> {
     let classic = (any::<i32>(), name(), vec(any::<u8>(), 0..40));
     let classic = classic.prop_map(
         |(session_timeout_ms, name, metadata)| ClassicMemberMetadata {
@@ -278,9 +280,9 @@ fn member() -> impl Strategy<Value = Record> {
         }
     });
     (name(), name(), proptest::option::of(value)).prop_map(|(group, id, value)| {
-        let part = ConsumerPart::Member(id.into(), value);
+        let part = ConsumerGroupPart::Member(id.into(), value);
         let group = group.into();
-        Record::ConsumerGroup { group, part }
+        GroupRecord::ConsumerGroup { group, part }
     })
 }
 
@@ -314,12 +316,12 @@ proptest! {
     #[test]
     fn records_survive_being_written_down(record in prop_oneof![commit(), classic_group(), member()]) {
         let (key, value) = record.encode().expect("short names");
-        prop_assert_eq!(Record::decode(&key, value.as_ref()), Ok(Some(record)));
+        prop_assert_eq!(GroupRecord::decode(&key, value.as_ref()), Ok(Some(record)));
     }
 
     #[test]
     fn damage_never_panics((key, value) in damaged()) {
-        if let Ok(Some(record)) = Record::decode(&key, value.as_ref()) {
+        if let Ok(Some(record)) = GroupRecord::decode(&key, value.as_ref()) {
             prop_assert!(record.encode().is_ok());
         }
     }
@@ -329,6 +331,6 @@ proptest! {
         let mut key = record_type.to_be_bytes().to_vec();
         key.extend(&noise);
         let (key, value) = (Bytes::from(key), Bytes::from(noise));
-        drop(Record::decode(&key, Some(&value)));
+        drop(GroupRecord::decode(&key, Some(&value)));
     }
 }

@@ -25,14 +25,14 @@ pub(crate) mod testing;
 use std::collections::HashMap;
 use std::time::Duration;
 
-use metadata::Delta;
+use metadata::MetadataDelta;
 use types::{ErrorCode, LeaderEpoch, Offset};
 
 use self::deferred::DeferredResponses;
 pub use self::replay::{ReplayEntry, read_entries};
 pub use self::shard::{
-    AppendFailed, CoordinatorShard, CoordinatorTime, EncodedRecords, KeyAndValue, PartitionWriter,
-    RequestId, ShardContext, ShardStep,
+    AppendFailed, CoordinatorShard, CoordinatorTime, EncodedKeyValue, EncodedRecords,
+    PartitionWriter, RequestId, ShardContext, ShardStep,
 };
 pub(crate) use self::shard::{java_hash, kafka_partition};
 
@@ -147,7 +147,7 @@ impl<S: CoordinatorShard, C> ShardRuntime<S, C> {
         &mut self,
         writer: &mut dyn PartitionWriter<S>,
         cx: &ShardContext<'_, S::Settings>,
-        delta: &Delta,
+        delta: &MetadataDelta,
     ) {
         if (self.loaded_shard()).is_some_and(|shard| shard.needs_reload(cx.image)) {
             return self.reload(writer);

@@ -5,18 +5,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metadata::{Delta, MetadataImage};
+use metadata::{MetadataDelta, MetadataImage};
 use types::{ErrorCode, LeaderEpoch, Offset, PartitionIndex, ProducerIdAndEpoch, TimestampMs};
 
 use super::deferred::DeferredResponses;
 use super::replay::ReplayEntry;
-use crate::records::RecordError;
+use crate::records::CoordinatorRecordError;
 
 /// An encoded record. A value of `None` is a tombstone.
-pub type KeyAndValue = (Bytes, Option<Bytes>);
+pub type EncodedKeyValue = (Bytes, Option<Bytes>);
 
 /// The records of one batch. They are encoded while the batch is built, which saves a list.
-pub type EncodedRecords<'a> = &'a mut dyn Iterator<Item = Result<KeyAndValue, RecordError>>;
+pub type EncodedRecords<'a> =
+    &'a mut dyn Iterator<Item = Result<EncodedKeyValue, CoordinatorRecordError>>;
 
 /// Identifies a request until it has its response. Unique within one runtime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -82,7 +83,7 @@ pub trait CoordinatorShard: Debug + Sized + 'static {
     ///
     /// # Errors
     /// The entry cannot be decoded. The load skips it.
-    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), RecordError>;
+    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), CoordinatorRecordError>;
 
     /// Follows the last [`CoordinatorShard::replay`]. The image is not older than this broker's election.
     fn finish_replay(&mut self, _image: &MetadataImage) {}
@@ -124,7 +125,7 @@ pub trait CoordinatorShard: Debug + Sized + 'static {
     fn on_metadata(
         &mut self,
         _step: &mut ShardStep<'_, Self>,
-        _delta: &Delta,
+        _delta: &MetadataDelta,
     ) -> Result<(), AppendFailed> {
         Ok(())
     }
@@ -225,7 +226,7 @@ impl<S: CoordinatorShard> ShardStep<'_, S> {
     pub fn append<'k>(
         &mut self,
         keys: impl IntoIterator<Item = &'k Arc<str>>,
-        mut records: impl Iterator<Item = Result<KeyAndValue, RecordError>>,
+        mut records: impl Iterator<Item = Result<EncodedKeyValue, CoordinatorRecordError>>,
     ) -> Result<Offset, AppendFailed> {
         let end_offset = self.writer.append(&mut records, self.now.wall_ms)?;
         for key in keys {

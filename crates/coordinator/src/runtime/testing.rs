@@ -9,7 +9,7 @@ use types::{
 };
 
 use super::{
-    AppendFailed, CoordinatorShard, EncodedRecords, KeyAndValue, PartitionWriter, ReplayEntry,
+    AppendFailed, CoordinatorShard, EncodedKeyValue, EncodedRecords, PartitionWriter, ReplayEntry,
     ShardContext, ShardRuntime,
 };
 
@@ -20,7 +20,7 @@ pub(crate) type TestActionHandler<S> = Box<dyn FnMut(<S as CoordinatorShard>::Ac
 
 /// A partition in which every record and every marker takes one offset.
 pub(crate) struct TestPartition<S: CoordinatorShard> {
-    pub(crate) log: Vec<KeyAndValue>,
+    pub(crate) log: Vec<EncodedKeyValue>,
     /// The indexes in `log` of the records that were written in a transaction.
     transactional: Vec<(usize, ProducerId)>,
     /// Each marker with the length of `log` before it.

@@ -15,26 +15,26 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Delta, MetadataImage};
+use metadata::{MetadataDelta, MetadataImage};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
-use protocol::records::Marker;
+use protocol::records::TxnMarkerEntry;
 use types::{ErrorCode, Offset, PartitionIndex, ProducerIdAndEpoch};
 
-use crate::env::{Call, Caller, Env, Out};
-use crate::group::Group;
-use crate::handover::Complete;
-use crate::offsets::{self, Offsets};
+use crate::env::{CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::handover::HandoverCompleteRecord;
+use crate::offsets::{self, OffsetMetadataManager};
 use crate::partitioner::{GroupPartitioner, OFFSETS_TOPIC};
-use crate::record::{GroupId, Mode, Record};
-use crate::records::RecordError;
-use crate::request::{GroupResponse, Request};
+use crate::record::{GroupId, GroupRecord, ReplayMode};
+use crate::records::CoordinatorRecordError;
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::{
     AppendFailed, CoordinatorShard, PartitionWriter, ReplayEntry, RequestId, ShardContext,
     ShardStep,
 };
-use crate::settings::Settings;
-use crate::standing::Standing;
-use crate::timers::{TimerKey, TimerKind, Timers};
+use crate::settings::GroupCoordinatorConfig;
+use crate::summary::GroupSummary;
+use crate::timers::{GroupTimerKey, GroupTimerKind, GroupTimers};
 use crate::{classic, consumer};
 
 /// The most timers that one step runs. The rest are left for the next step, which is due at once.
@@ -44,18 +44,18 @@ const TIMERS_PER_STEP: usize = 64;
 #[derive(Debug)]
 pub struct GroupShard {
     partition: PartitionIndex,
-    groups: BTreeMap<GroupId, Group>,
-    offsets: Offsets,
-    timers: Timers,
+    groups: BTreeMap<GroupId, CoordinatedGroup>,
+    offsets: OffsetMetadataManager,
+    timers: GroupTimers,
     pause: Option<TimerPause>,
     /// Topic changes that arrived while the partition was not writable.
-    postponed: Option<Delta>,
+    postponed: Option<MetadataDelta>,
     /// The partitioner at the time of the load, if it has moved groups between partitions: see [`crate::handover`].
     moved_by: Option<GroupPartitioner>,
     /// The partition whose moved groups have not been copied here completely.
     pub(crate) awaited: Option<PartitionIndex>,
-    /// Copied records during a load. They take effect only if [`Complete`] follows.
-    copied: Vec<Record>,
+    /// Copied records during a load. They take effect only if [`HandoverCompleteRecord`] follows.
+    copied: Vec<GroupRecord>,
 }
 
 /// Timers are paused while the partition is not writable, because members cannot be served then. Times are monotonic.
@@ -70,16 +70,16 @@ struct TimerPause {
 impl CoordinatorShard for GroupShard {
     const TOPIC: &'static str = OFFSETS_TOPIC;
 
-    type Request<'a> = (&'a Caller, &'a Request);
+    type Request<'a> = (&'a GroupCaller, &'a GroupRequest);
     type Response = GroupResponse;
     type Action<'a> = Infallible;
-    type Settings = Settings;
+    type Settings = GroupCoordinatorConfig;
 
     fn partition_for(image: &MetadataImage, group_id: &str) -> Option<PartitionIndex> {
         Some(GroupPartitioner::of(image)?.partition_of(group_id))
     }
 
-    fn commit_timeout(settings: &Settings) -> Duration {
+    fn commit_timeout(settings: &GroupCoordinatorConfig) -> Duration {
         settings.commit_timeout
     }
 
@@ -92,8 +92,8 @@ impl CoordinatorShard for GroupShard {
         Self {
             partition,
             groups: BTreeMap::new(),
-            offsets: Offsets::default(),
-            timers: Timers::default(),
+            offsets: OffsetMetadataManager::default(),
+            timers: GroupTimers::default(),
             pause: None,
             postponed: None,
             moved_by,
@@ -102,22 +102,22 @@ impl CoordinatorShard for GroupShard {
         }
     }
 
-    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), RecordError> {
+    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), CoordinatorRecordError> {
         match entry {
-            ReplayEntry::Record(key, _) if Complete::is_key(key) => {
+            ReplayEntry::Record(key, _) if HandoverCompleteRecord::is_key(key) => {
                 self.awaited = None;
                 for record in std::mem::take(&mut self.copied) {
-                    self.apply(&record, Mode::Loading);
+                    self.apply(&record, ReplayMode::Loading);
                 }
             }
-            ReplayEntry::Record(key, value) => match Record::decode(key, value)? {
+            ReplayEntry::Record(key, value) => match GroupRecord::decode(key, value)? {
                 Some(record) if !self.owns(record.group()) => {}
                 Some(record) if self.awaits(record.group()) => self.copied.push(record),
-                Some(record) => self.apply(&record, Mode::Loading),
+                Some(record) => self.apply(&record, ReplayMode::Loading),
                 None => {}
             },
             ReplayEntry::Pending(producer, key, value) => {
-                let record = Record::decode(key, value)?;
+                let record = GroupRecord::decode(key, value)?;
                 if let Some(record) = record.filter(|record| self.owns(record.group())) {
                     self.offsets.replay_pending(producer, &record);
                 }
@@ -157,12 +157,12 @@ impl CoordinatorShard for GroupShard {
     fn validate(
         active: Option<&Self>,
         writer: &mut dyn PartitionWriter<Self>,
-        cx: &ShardContext<'_, Settings>,
+        cx: &ShardContext<'_, GroupCoordinatorConfig>,
         (_, request): &Self::Request<'_>,
     ) -> Result<(), ErrorCode> {
         // A replaced leader would return stale offsets. Its commits need no lease, because the followers reject them.
         // Without a controller, running members therefore carry on, and only new ones have to wait.
-        if matches!(request, Request::OffsetFetch { .. }) && !writer.has_leader_lease() {
+        if matches!(request, GroupRequest::OffsetFetch { .. }) && !writer.has_leader_lease() {
             return Err(ErrorCode::NotCoordinator);
         }
         if request.needs_group_id() && request.group_id().is_empty() {
@@ -190,10 +190,10 @@ impl CoordinatorShard for GroupShard {
         }
         let out = self.decide(step, |state, env| {
             let id = &state.group_id(request.group_id());
-            state.dispatch(&Call { id, caller, token }, env, request);
+            state.dispatch(&GroupCall { id, caller, token }, env, request);
         });
         match request {
-            Request::TxnOffsetCommit { producer, .. } if !out.records.is_empty() => {
+            GroupRequest::TxnOffsetCommit { producer, .. } if !out.records.is_empty() => {
                 self.write_in_transaction(step, *producer, out);
                 Ok(())
             }
@@ -204,7 +204,7 @@ impl CoordinatorShard for GroupShard {
     fn on_metadata(
         &mut self,
         step: &mut ShardStep<'_, Self>,
-        delta: &Delta,
+        delta: &MetadataDelta,
     ) -> Result<(), AppendFailed> {
         if self.postponed.is_none() && step.writer.check_writable().is_ok() {
             return self.on_topics(step, delta);
@@ -239,7 +239,7 @@ impl CoordinatorShard for GroupShard {
                 };
                 state.on_timer(&key, env);
                 // Matching one group's regular expressions may use up the time of a step.
-                if key.kind == TimerKind::Regex {
+                if key.kind == GroupTimerKind::Regex {
                     break;
                 }
             }
@@ -262,10 +262,10 @@ impl GroupShard {
     fn decide(
         &mut self,
         step: &ShardStep<'_, Self>,
-        decide: impl FnOnce(&mut GroupState<'_>, &mut Env<'_>),
-    ) -> Out {
-        let mut out = Out::default();
-        let mut env = Env {
+        decide: impl FnOnce(&mut GroupState<'_>, &mut GroupEnvironment<'_>),
+    ) -> CoordinatorResult {
+        let mut out = CoordinatorResult::default();
+        let mut env = GroupEnvironment {
             now: step.now,
             image: step.image,
             settings: step.settings,
@@ -281,15 +281,19 @@ impl GroupShard {
     }
 
     /// Appends a decision's records as one batch, applies them, and responds once they are committed.
-    fn write(&mut self, step: &mut ShardStep<'_, Self>, out: Out) -> Result<(), AppendFailed> {
+    fn write(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        out: CoordinatorResult,
+    ) -> Result<(), AppendFailed> {
         let records = out.records.iter();
         if !out.records.is_empty() {
             step.append(
-                records.clone().map(Record::group),
-                records.clone().map(Record::encode),
+                records.clone().map(GroupRecord::group),
+                records.clone().map(GroupRecord::encode),
             )?;
         }
-        records.for_each(|record| self.apply(record, Mode::Live));
+        records.for_each(|record| self.apply(record, ReplayMode::Live));
         for (group, id, response) in out.answers {
             step.respond(&group, id, response);
         }
@@ -301,9 +305,9 @@ impl GroupShard {
         &mut self,
         step: &mut ShardStep<'_, Self>,
         producer: ProducerIdAndEpoch,
-        out: Out,
+        out: CoordinatorResult,
     ) {
-        let mut records = out.records.iter().map(Record::encode);
+        let mut records = out.records.iter().map(GroupRecord::encode);
         let appended =
             (step.writer).append_in_transaction(&mut records, producer, step.now.wall_ms);
         if let Ok(end_offset) = appended {
@@ -325,7 +329,7 @@ impl GroupShard {
     pub fn on_marker(
         &mut self,
         step: &mut ShardStep<'_, Self>,
-        marker: Marker,
+        marker: TxnMarkerEntry,
         end_offset: Offset,
     ) {
         for group in self
@@ -339,7 +343,7 @@ impl GroupShard {
     fn on_topics(
         &mut self,
         step: &mut ShardStep<'_, Self>,
-        delta: &Delta,
+        delta: &MetadataDelta,
     ) -> Result<(), AppendFailed> {
         if !step.is_active || delta.topics.is_empty() {
             return Ok(());
@@ -354,9 +358,9 @@ impl GroupShard {
         self.write(step, out)
     }
 
-    fn apply(&mut self, record: &Record, mode: Mode) {
+    fn apply(&mut self, record: &GroupRecord, mode: ReplayMode) {
         match record {
-            Record::OffsetCommit {
+            GroupRecord::OffsetCommit {
                 group,
                 topic,
                 partition,
@@ -364,12 +368,12 @@ impl GroupShard {
             } => self
                 .offsets
                 .replay(group, topic, *partition, value.as_ref()),
-            Record::ClassicGroup { group, value } => {
+            GroupRecord::ClassicGroup { group, value } => {
                 with_group(&mut self.groups, group, |slot| {
                     classic::replay(slot, group, value.as_ref(), mode);
                 });
             }
-            Record::ConsumerGroup { group, part } => {
+            GroupRecord::ConsumerGroup { group, part } => {
                 with_group(&mut self.groups, group, |slot| {
                     consumer::replay(slot, group, part, mode);
                 });
@@ -448,13 +452,13 @@ impl GroupShard {
     }
 
     /// The state and offsets of the groups in [`GroupShard::list`], for metrics.
-    pub fn standings(&self) -> impl Iterator<Item = Standing<'_>> {
+    pub fn standings(&self) -> impl Iterator<Item = GroupSummary<'_>> {
         let groups = self.groups.iter();
-        let groups = groups.filter_map(|(id, group)| Some((id, group.standing()?)));
+        let groups = groups.filter_map(|(id, group)| Some((id, group.state_and_size()?)));
         let ids = self.offsets.group_ids();
         let without_group = ids.filter(|id| !self.groups.contains_key(*id));
         let all = groups.chain(without_group.map(|id| (id, (offsets::EMPTY, 0))));
-        all.map(|(id, (state, member_count))| Standing {
+        all.map(|(id, (state, member_count))| GroupSummary {
             id,
             state,
             member_count,
@@ -470,8 +474,8 @@ fn moving_partitioner(image: &MetadataImage) -> Option<GroupPartitioner> {
 /// What a decision may change besides timers: the groups, and the progress of offset expiration. Committed offsets
 /// change only by replay.
 struct GroupState<'a> {
-    groups: &'a mut BTreeMap<GroupId, Group>,
-    offsets: &'a mut Offsets,
+    groups: &'a mut BTreeMap<GroupId, CoordinatedGroup>,
+    offsets: &'a mut OffsetMetadataManager,
 }
 
 impl GroupState<'_> {
@@ -482,46 +486,54 @@ impl GroupState<'_> {
         }
     }
 
-    fn dispatch(&mut self, call: &Call<'_>, env: &mut Env<'_>, request: &Request) {
+    fn dispatch(
+        &mut self,
+        call: &GroupCall<'_>,
+        env: &mut GroupEnvironment<'_>,
+        request: &GroupRequest,
+    ) {
         let offsets = &*self.offsets;
         with_group(self.groups, call.id, |group| match request {
-            Request::Join(request) if group.is_consumer() => {
+            GroupRequest::Join(request) if group.is_consumer() => {
                 consumer::classic_join(group, call, env, request);
             }
-            Request::Join(request) => classic::join(group, call, env, request),
-            Request::Sync(request) if group.is_consumer() => {
+            GroupRequest::Join(request) => classic::join(group, call, env, request),
+            GroupRequest::Sync(request) if group.is_consumer() => {
                 consumer::classic_sync(group, call, env, request);
             }
-            Request::Sync(request) => classic::sync(group, call, env, request),
-            Request::Heartbeat(request) if group.is_consumer() => {
+            GroupRequest::Sync(request) => classic::sync(group, call, env, request),
+            GroupRequest::Heartbeat(request) if group.is_consumer() => {
                 consumer::classic_heartbeat(group, call, env, request);
             }
-            Request::Heartbeat(request) => classic::heartbeat(group, call, env, request),
-            Request::Leave(request) if group.is_consumer() => {
+            GroupRequest::Heartbeat(request) => classic::heartbeat(group, call, env, request),
+            GroupRequest::Leave(request) if group.is_consumer() => {
                 consumer::classic_leave(group, call, env, request);
             }
-            Request::Leave(request) => classic::leave(group, call, env, request),
-            Request::ConsumerHeartbeat(request) => consumer::heartbeat(group, call, env, request),
-            Request::OffsetCommit(request) => offsets.commit(group, call, env, request),
-            Request::TxnOffsetCommit { commit, .. } => {
+            GroupRequest::Leave(request) => classic::leave(group, call, env, request),
+            GroupRequest::ConsumerHeartbeat(request) => {
+                consumer::heartbeat(group, call, env, request);
+            }
+            GroupRequest::OffsetCommit(request) => offsets.commit(group, call, env, request),
+            GroupRequest::TxnOffsetCommit { commit, .. } => {
                 offsets.commit_in_transaction(group, call, env, commit);
             }
-            Request::OffsetFetch {
+            GroupRequest::OffsetFetch {
                 group: request,
                 require_stable,
             } => offsets.fetch(group, call, env, request, *require_stable),
-            Request::OffsetDelete(request) => offsets.delete(group, call, env, request),
-            Request::Delete(_) => offsets.delete_group(group, call, env),
-            Request::Describe(_) => {
-                let response = if matches!(group, Group::Absent) && offsets.has_any(call.id) {
-                    offsets::describe_without_group(call.id)
-                } else {
-                    group.describe(call)
-                };
+            GroupRequest::OffsetDelete(request) => offsets.delete(group, call, env, request),
+            GroupRequest::Delete(_) => offsets.delete_group(group, call, env),
+            GroupRequest::Describe(_) => {
+                let response =
+                    if matches!(group, CoordinatedGroup::Absent) && offsets.has_any(call.id) {
+                        offsets::describe_without_group(call.id)
+                    } else {
+                        group.describe(call)
+                    };
                 env.out
                     .answer(call.id, call.token, GroupResponse::Describe(response));
             }
-            Request::ConsumerDescribe(_) => {
+            GroupRequest::ConsumerDescribe(_) => {
                 let response = group.consumer_describe(call, env);
                 let response = GroupResponse::ConsumerDescribe(response);
                 env.out.answer(call.id, call.token, response);
@@ -529,30 +541,34 @@ impl GroupState<'_> {
         });
     }
 
-    fn on_timer(&mut self, key: &TimerKey, env: &mut Env<'_>) {
-        if key.kind == TimerKind::Expiration {
+    fn on_timer(&mut self, key: &GroupTimerKey, env: &mut GroupEnvironment<'_>) {
+        if key.kind == GroupTimerKind::Expiration {
             return self.offsets.sweep(self.groups, env);
         }
         with_group(self.groups, &key.group, |group| match group {
-            Group::Absent => {}
-            Group::Classic(_) => classic::on_time(group, key, env),
-            Group::Consumer(_) => consumer::on_time(group, key, env),
+            CoordinatedGroup::Absent => {}
+            CoordinatedGroup::Classic(_) => classic::on_time(group, key, env),
+            CoordinatedGroup::Consumer(_) => consumer::on_time(group, key, env),
         });
     }
 }
 
 /// Calls `act` with the group, which may be absent, and removes the group if it is absent afterwards.
-fn with_group(groups: &mut BTreeMap<GroupId, Group>, id: &GroupId, act: impl FnOnce(&mut Group)) {
+fn with_group(
+    groups: &mut BTreeMap<GroupId, CoordinatedGroup>,
+    id: &GroupId,
+    act: impl FnOnce(&mut CoordinatedGroup),
+) {
     if let Some(group) = groups.get_mut(id) {
         act(group);
-        if matches!(group, Group::Absent) {
+        if matches!(group, CoordinatedGroup::Absent) {
             groups.remove(id);
         }
         return;
     }
-    let mut group = Group::Absent;
+    let mut group = CoordinatedGroup::Absent;
     act(&mut group);
-    if !matches!(group, Group::Absent) {
+    if !matches!(group, CoordinatedGroup::Absent) {
         groups.insert(Arc::clone(id), group);
     }
 }

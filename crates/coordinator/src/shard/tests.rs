@@ -49,7 +49,7 @@ impl Scene {
         event: impl FnOnce(
             &mut ShardRuntime<GroupShard, u64>,
             &mut TestPartition<GroupShard>,
-            &ShardContext<'_, Settings>,
+            &ShardContext<'_, GroupCoordinatorConfig>,
         ) -> T,
     ) -> T {
         let cx = ShardContext {
@@ -58,7 +58,7 @@ impl Scene {
                 wall_ms: 1,
             },
             image: &self.image,
-            settings: &Settings::default(),
+            settings: &GroupCoordinatorConfig::default(),
         };
         self.owner.run(&cx, event)
     }
@@ -108,8 +108,8 @@ impl Scene {
         }
     }
 
-    fn ask(&mut self, client: u64, request: &Request) -> Result<(), ErrorCode> {
-        let caller = Caller {
+    fn ask(&mut self, client: u64, request: &GroupRequest) -> Result<(), ErrorCode> {
+        let caller = GroupCaller {
             client_id: "c".into(),
             client_host: "/h".into(),
             version: 1,
@@ -132,8 +132,8 @@ impl Scene {
     }
 }
 
-fn commit() -> Request {
-    Request::OffsetCommit(OffsetCommitRequest {
+fn commit() -> GroupRequest {
+    GroupRequest::OffsetCommit(OffsetCommitRequest {
         group_id: "g".into(),
         generation_id_or_member_epoch: -1,
         topics: vec![OffsetCommitRequestTopic {
@@ -148,8 +148,8 @@ fn commit() -> Request {
     })
 }
 
-fn fetch() -> Request {
-    Request::OffsetFetch {
+fn fetch() -> GroupRequest {
+    GroupRequest::OffsetFetch {
         group: OffsetFetchRequestGroup {
             group_id: "g".into(),
             topics: None,
@@ -160,8 +160,8 @@ fn fetch() -> Request {
 }
 
 /// A member of a consumer group joins.
-fn join() -> Request {
-    Request::ConsumerHeartbeat(ConsumerGroupHeartbeatRequest {
+fn join() -> GroupRequest {
+    GroupRequest::ConsumerHeartbeat(ConsumerGroupHeartbeatRequest {
         group_id: "members".into(),
         member_id: "m".into(),
         rebalance_timeout_ms: 10_000,
@@ -188,11 +188,11 @@ fn while_the_log_is_read_members_go_on_and_others_wait() {
     let codes = [
         (commit(), ErrorCode::CoordinatorLoadInProgress),
         (
-            Request::Heartbeat(HeartbeatRequest::default()),
+            GroupRequest::Heartbeat(HeartbeatRequest::default()),
             ErrorCode::None,
         ),
         (
-            Request::Sync(SyncGroupRequest::default()),
+            GroupRequest::Sync(SyncGroupRequest::default()),
             ErrorCode::RebalanceInProgress,
         ),
     ];

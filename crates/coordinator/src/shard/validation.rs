@@ -3,9 +3,9 @@
 use types::ErrorCode;
 
 use crate::records::NAME_BYTES_MAX;
-use crate::request::{GroupResponse, Request};
+use crate::request::{GroupRequest, GroupResponse};
 
-impl Request {
+impl GroupRequest {
     /// Checks that every string in the request fits into a record.
     ///
     /// # Errors

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::MetadataImage;
-use protocol::records::{EndTxnMarker, Marker, Outcome};
+use protocol::records::{EndTxnMarker, Outcome, TxnMarkerEntry};
 use types::{ErrorCode, LeaderEpoch, NodeId, ProducerIdAndEpoch, TopicPartition};
 
-use super::state::{Transaction, TransactionVersion, TransactionalId};
+use super::state::{TransactionMetadata, TransactionVersion, TransactionalId};
 
 /// Between two attempts for one transaction. A new leader is tried at once.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
@@ -21,13 +21,13 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// One transaction's marker for the partitions of one leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Markers {
+pub struct TxnMarkerBatch {
     /// Whose transaction it ends.
     pub id: TransactionalId,
     /// Where it goes.
     pub leader: NodeId,
     /// What is written.
-    pub marker: Marker,
+    pub marker: TxnMarkerEntry,
     /// To which partitions, in order.
     pub partitions: Vec<TopicPartition>,
     /// Tells this sending from all others of the same shard.
@@ -36,7 +36,7 @@ pub struct Markers {
 
 /// The transactions whose markers are not all written.
 #[derive(Debug)]
-pub(super) struct Deliveries {
+pub(super) struct PendingTxnMarkers {
     by_id: BTreeMap<TransactionalId, Delivery>,
     next_number: u64,
     /// No delivery wants to be tried again earlier. Monotonic.
@@ -60,7 +60,7 @@ struct Sent {
     number: u64,
 }
 
-impl Deliveries {
+impl PendingTxnMarkers {
     pub(super) const fn new(next_number: u64) -> Self {
         Self {
             by_id: BTreeMap::new(),
@@ -69,11 +69,11 @@ impl Deliveries {
         }
     }
 
-    /// The transaction's outcome is committed. [`Deliveries::send`] follows.
+    /// The transaction's outcome is committed. [`PendingTxnMarkers::send`] follows.
     pub(super) fn begin(
         &mut self,
         id: &TransactionalId,
-        transaction: &Transaction,
+        transaction: &TransactionMetadata,
         outcome: Outcome,
     ) {
         let partitions = transaction.partitions.iter();
@@ -97,12 +97,12 @@ impl Deliveries {
         id: &TransactionalId,
         image: &MetadataImage,
         coordinator_epoch: LeaderEpoch,
-    ) -> Vec<Markers> {
+    ) -> Vec<TxnMarkerBatch> {
         let Some(delivery) = self.by_id.get_mut(id) else {
             return Vec::new();
         };
         delivery.retry_at = None;
-        let marker = Marker {
+        let marker = TxnMarkerEntry {
             producer: delivery.producer,
             end: EndTxnMarker {
                 outcome: delivery.outcome,
@@ -110,7 +110,7 @@ impl Deliveries {
             },
             bumps_epoch: delivery.protocol == TransactionVersion::V2,
         };
-        let mut by_leader: BTreeMap<NodeId, Markers> = BTreeMap::new();
+        let mut by_leader: BTreeMap<NodeId, TxnMarkerBatch> = BTreeMap::new();
         delivery.lacking.retain(|partition, sent| {
             let topic = image.topic(&partition.topic);
             let Some(registration) = topic.and_then(|it| it.partition(partition.partition)) else {
@@ -120,7 +120,7 @@ impl Deliveries {
             if let Some(leader) = registration.leader.filter(is_new) {
                 let markers = by_leader.entry(leader).or_insert_with(|| {
                     self.next_number += 1;
-                    Markers {
+                    TxnMarkerBatch {
                         id: Arc::clone(id),
                         leader,
                         marker,
@@ -138,7 +138,12 @@ impl Deliveries {
     }
 
     /// The leader has answered with a code for each partition. Those without one have failed.
-    pub(super) fn on_answer(&mut self, markers: &Markers, codes: &[ErrorCode], now: Duration) {
+    pub(super) fn on_answer(
+        &mut self,
+        markers: &TxnMarkerBatch,
+        codes: &[ErrorCode],
+        now: Duration,
+    ) {
         let Some(delivery) = self.by_id.get_mut(&markers.id) else {
             return;
         };
@@ -175,7 +180,7 @@ impl Deliveries {
         self.by_id.keys().cloned().collect()
     }
 
-    /// The transactions whose pause is over. [`Deliveries::send`] follows for each.
+    /// The transactions whose pause is over. [`PendingTxnMarkers::send`] follows for each.
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<TransactionalId> {
         if self.retry_at.is_none_or(|at| at > now) {
             return Vec::new();
@@ -193,7 +198,7 @@ impl Deliveries {
         due
     }
 
-    /// When [`Deliveries::take_due`] has something, or earlier.
+    /// When [`PendingTxnMarkers::take_due`] has something, or earlier.
     pub(super) const fn next_deadline(&self) -> Option<Duration> {
         self.retry_at
     }

@@ -31,12 +31,12 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-pub use markers::Markers;
-pub use record::Record;
-pub use request::{Request, TransactionResponse};
+pub use markers::TxnMarkerBatch;
+pub use record::TransactionRecord;
+pub use request::{TransactionRequest, TransactionResponse};
 pub use shard::{TransactionAction, TransactionSettings, TransactionShard};
-pub use state::{Phase, Transaction, TransactionVersion, TransactionalId};
-pub use table::{Filter, Table};
+pub use state::{TransactionMetadata, TransactionPhase, TransactionVersion, TransactionalId};
+pub use table::{ListTransactionsFilter, TransactionTable};
 
 pub use types::TRANSACTIONS_TOPIC;
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::request::Request;
+use super::request::TransactionRequest;
 use super::state::TransactionalId;
 use crate::runtime::RequestId;
 
@@ -24,7 +24,7 @@ const REQUESTS_MAX: usize = 256;
 pub(super) struct UndecidedRequest {
     pub(super) id: TransactionalId,
     pub(super) request_id: RequestId,
-    pub(super) request: Request,
+    pub(super) request: TransactionRequest,
     /// The monotonic time after which it is not parked again.
     pub(super) until: Duration,
 }

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use protocol::data::transaction_log::{PartitionsSchema, TransactionLogKey, TransactionLogValue};
 use types::{ProducerId, ProducerIdAndEpoch, TopicPartition};
 
-use super::state::{Phase, Transaction, TransactionVersion, TransactionalId};
-use crate::records::{Fields, RecordError, pair};
-use crate::runtime::KeyAndValue;
+use super::state::{TransactionMetadata, TransactionPhase, TransactionVersion, TransactionalId};
+use crate::records::{CoordinatorRecordError, RawRecordFields, pair};
+use crate::runtime::EncodedKeyValue;
 
 /// Kafka's state of an id that expires. It writes a tombstone instead, but the format has it.
 const DEAD: i8 = 6;
@@ -18,20 +18,20 @@ const PREPARE_EPOCH_FENCE: i8 = 7;
 
 /// One record: an id and all that is known of it. `None` is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Record {
+pub struct TransactionRecord {
     /// The transactional id.
     pub id: TransactionalId,
     /// Its producer and transaction.
-    pub transaction: Option<Transaction>,
+    pub transaction: Option<TransactionMetadata>,
 }
 
-impl Record {
+impl TransactionRecord {
     /// Key and value, at that level of `transaction.version`. Level 0 has the plain form, which has neither a former
     /// epoch nor what protocol v2 needs: such records are written in the flexible form at any level.
     ///
     /// # Errors
-    /// [`RecordError::Unwritable`] if the id is longer than 32,767 bytes.
-    pub fn encode(&self, level: i16) -> Result<KeyAndValue, RecordError> {
+    /// [`CoordinatorRecordError::Unwritable`] if the id is longer than 32,767 bytes.
+    pub fn encode(&self, level: i16) -> Result<EncodedKeyValue, CoordinatorRecordError> {
         let key = TransactionLogKey {
             transactional_id: (*self.id).into(),
         };
@@ -53,8 +53,11 @@ impl Record {
     ///
     /// # Errors
     /// If the bytes are not what they say they are, or of an unknown version.
-    pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Option<Self>, RecordError> {
-        let fields = Fields::new(key, value)?;
+    pub fn decode(
+        key: &Bytes,
+        value: Option<&Bytes>,
+    ) -> Result<Option<Self>, CoordinatorRecordError> {
+        let fields = RawRecordFields::new(key, value)?;
         if fields.record_type != TransactionLogKey::RECORD_TYPE {
             return Ok(None);
         }
@@ -71,11 +74,11 @@ impl Record {
     }
 }
 
-fn value_of(transaction: &Transaction, is_flexible: bool) -> TransactionLogValue {
+fn value_of(transaction: &TransactionMetadata, is_flexible: bool) -> TransactionLogValue {
     let status = (0..)
-        .zip(Phase::ALL)
+        .zip(TransactionPhase::ALL)
         .find(|(_, it)| *it == transaction.phase);
-    let has_partitions = transaction.phase != Phase::Empty;
+    let has_partitions = transaction.phase != TransactionPhase::Empty;
     let mut value = TransactionLogValue {
         producer_id: transaction.producer.id.0,
         producer_epoch: transaction.producer.epoch.0,
@@ -105,23 +108,28 @@ fn by_topic(partitions: &BTreeSet<TopicPartition>) -> Vec<PartitionsSchema> {
     topics.collect()
 }
 
-fn phase_of(status: i8) -> Option<Phase> {
+fn phase_of(status: i8) -> Option<TransactionPhase> {
     match status {
-        PREPARE_EPOCH_FENCE => Some(Phase::Ongoing),
-        _ => Phase::ALL.get(usize::try_from(status).ok()?).copied(),
+        PREPARE_EPOCH_FENCE => Some(TransactionPhase::Ongoing),
+        _ => TransactionPhase::ALL
+            .get(usize::try_from(status).ok()?)
+            .copied(),
     }
 }
 
-fn transaction_of(value: &TransactionLogValue, phase: Phase) -> Transaction {
+fn transaction_of(value: &TransactionLogValue, phase: TransactionPhase) -> TransactionMetadata {
     let mut partitions = BTreeSet::new();
-    if matches!(phase, Phase::Ongoing | Phase::Prepare(_)) {
+    if matches!(
+        phase,
+        TransactionPhase::Ongoing | TransactionPhase::Prepare(_)
+    ) {
         for topic in value.transaction_partitions.iter().flatten() {
             let name: Arc<str> = Arc::from(&*topic.topic);
             let indexes = topic.partition_ids.iter();
             partitions.extend(indexes.map(|index| TopicPartition::new(Arc::clone(&name), *index)));
         }
     }
-    Transaction {
+    TransactionMetadata {
         producer: ProducerIdAndEpoch::new(value.producer_id, value.producer_epoch),
         former: former_of(value, phase),
         next_id: Some(ProducerId(value.next_producer_id)).filter(|id| id.is_known()),
@@ -136,11 +144,14 @@ fn transaction_of(value: &TransactionLogValue, phase: Phase) -> Transaction {
 
 /// Kafka does not write the former epoch. After an `EndTxn` of protocol v2 it is the one before, which for epoch 0
 /// is the last one of the previous id.
-fn former_of(value: &TransactionLogValue, phase: Phase) -> Option<ProducerIdAndEpoch> {
+fn former_of(value: &TransactionLogValue, phase: TransactionPhase) -> Option<ProducerIdAndEpoch> {
     if !ProducerId(value.previous_producer_id).is_known() {
         return None;
     }
-    let has_ended = matches!(phase, Phase::Prepare(_) | Phase::Complete(_));
+    let has_ended = matches!(
+        phase,
+        TransactionPhase::Prepare(_) | TransactionPhase::Complete(_)
+    );
     let is_second =
         TransactionVersion::of_level(value.client_transaction_version) == TransactionVersion::V2;
     let epoch = match value.last_producer_epoch {

@@ -3,11 +3,11 @@
 use protocol::records::Outcome;
 use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition};
 
-use super::state::{Transaction, TransactionVersion};
+use super::state::{TransactionMetadata, TransactionVersion};
 
 /// A question about one transactional id.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Request {
+pub enum TransactionRequest {
     /// `InitProducerId`. Answered with [`TransactionResponse::Producer`].
     Init {
         /// How long the producer's transactions may stay open.
@@ -44,7 +44,7 @@ pub enum Request {
     Describe,
 }
 
-/// The answer to a [`Request`].
+/// The answer to a [`TransactionRequest`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionResponse {
     /// What the producer is from now on.
@@ -54,7 +54,7 @@ pub enum TransactionResponse {
     /// For each partition, whether it belongs to the open transaction.
     Verified(Vec<bool>),
     /// What is known of the id.
-    Described(Box<Transaction>),
+    Described(Box<TransactionMetadata>),
     /// Why not, in the code of the request's newest version.
     Refused(ErrorCode),
 }

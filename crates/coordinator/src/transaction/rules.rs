@@ -15,51 +15,55 @@ use std::collections::BTreeSet;
 use protocol::records::Outcome;
 use types::{ErrorCode, ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 
-use super::request::{Request, TransactionResponse};
-use super::state::{Phase, Transaction, TransactionVersion};
+use super::request::{TransactionRequest, TransactionResponse};
+use super::state::{TransactionMetadata, TransactionPhase, TransactionVersion};
 
 /// The highest epoch that a producer gets. The one above is kept for the markers that end or fence it.
 const EPOCH_MAX: i16 = i16::MAX - 1;
 
 /// What follows from a request.
 #[derive(Debug)]
-pub(super) enum Decision {
+pub(super) enum TransactionDecision {
     /// Nothing changes.
     Respond(TransactionResponse),
     /// This is written, and then answered.
-    Change(Transaction, TransactionResponse),
+    Change(TransactionMetadata, TransactionResponse),
     /// This abort is written, and the request is decided again when it is complete.
-    AbortFirst(Transaction),
+    AbortFirst(TransactionMetadata),
     /// The broker has no producer id at hand.
     NeedsProducerId,
 }
 
 /// What the rules may look at besides the transaction.
-pub(super) struct Rules<'a> {
+pub(super) struct TransactionRules<'a> {
     pub(super) now_ms: TimestampMs,
     /// The cluster's, by which transactions are aborted in their producer's place.
     pub(super) protocol: TransactionVersion,
     pub(super) new_producer_id: &'a mut dyn FnMut() -> Option<ProducerId>,
 }
 
-impl Rules<'_> {
-    /// A prepared transaction must be shown as complete, except to [`Request::Describe`].
-    pub(super) fn decide(&mut self, known: Option<&Transaction>, request: &Request) -> Decision {
+impl TransactionRules<'_> {
+    /// A prepared transaction must be shown as complete, except to [`TransactionRequest::Describe`].
+    pub(super) fn decide(
+        &mut self,
+        known: Option<&TransactionMetadata>,
+        request: &TransactionRequest,
+    ) -> TransactionDecision {
         let decided = match (request, known) {
             (
-                Request::Init {
+                TransactionRequest::Init {
                     timeout_ms,
                     current,
                 },
                 _,
             ) => self.init(known, *timeout_ms, *current),
-            (Request::Describe, None) => Err(ErrorCode::TransactionalIdNotFound),
-            (Request::Describe, Some(known)) => Ok(Decision::Respond(
+            (TransactionRequest::Describe, None) => Err(ErrorCode::TransactionalIdNotFound),
+            (TransactionRequest::Describe, Some(known)) => Ok(TransactionDecision::Respond(
                 TransactionResponse::Described(Box::new(known.clone())),
             )),
             (_, None) => Err(ErrorCode::InvalidProducerIdMapping),
             (
-                Request::Add {
+                TransactionRequest::Add {
                     producer,
                     partitions,
                     protocol,
@@ -67,14 +71,14 @@ impl Rules<'_> {
                 Some(known),
             ) => check(known, *producer).map(|()| self.add(known, partitions, *protocol)),
             (
-                Request::Verify {
+                TransactionRequest::Verify {
                     producer,
                     partitions,
                 },
                 Some(known),
             ) => check(known, *producer).map(|()| verify(known, partitions)),
             (
-                Request::End {
+                TransactionRequest::End {
                     producer,
                     outcome,
                     protocol,
@@ -85,11 +89,12 @@ impl Rules<'_> {
                 TransactionVersion::V2 => self.end_with_epoch(known, *producer, *outcome),
             },
         };
-        decided.unwrap_or_else(|code| Decision::Respond(TransactionResponse::Refused(code)))
+        decided
+            .unwrap_or_else(|code| TransactionDecision::Respond(TransactionResponse::Refused(code)))
     }
 
     /// The open transaction has passed its timeout. As in Kafka, only protocol v2 lets its producer go on.
-    pub(super) fn time_out(&mut self, open: &Transaction) -> Transaction {
+    pub(super) fn time_out(&mut self, open: &TransactionMetadata) -> TransactionMetadata {
         let may_go_on = self.protocol == TransactionVersion::V2;
         let mut aborted = self.abort_in_place(open, may_go_on);
         if may_go_on && open.producer.epoch.0 >= EPOCH_MAX {
@@ -101,10 +106,10 @@ impl Rules<'_> {
 
     fn init(
         &mut self,
-        known: Option<&Transaction>,
+        known: Option<&TransactionMetadata>,
         timeout_ms: i32,
         current: Option<ProducerIdAndEpoch>,
-    ) -> Result<Decision, ErrorCode> {
+    ) -> Result<TransactionDecision, ErrorCode> {
         let is_again = known.is_some_and(|known| current.is_some() && known.former == current);
         if let (Some(known), Some(current)) = (known, current)
             && current != known.producer
@@ -113,8 +118,8 @@ impl Rules<'_> {
             return Err(ErrorCode::ProducerFenced);
         }
         let producer = match known {
-            Some(open) if open.phase == Phase::Ongoing => {
-                return Ok(Decision::AbortFirst(
+            Some(open) if open.phase == TransactionPhase::Ongoing => {
+                return Ok(TransactionDecision::AbortFirst(
                     self.abort_in_place(open, current.is_some()),
                 ));
             }
@@ -122,21 +127,21 @@ impl Rules<'_> {
             Some(known) if known.producer.epoch.0 < EPOCH_MAX => raised(known.producer),
             _ => match (self.new_producer_id)() {
                 Some(id) => ProducerIdAndEpoch::new(id.0, 0),
-                None => return Ok(Decision::NeedsProducerId),
+                None => return Ok(TransactionDecision::NeedsProducerId),
             },
         };
-        let next = Transaction {
+        let next = TransactionMetadata {
             producer,
             former: current,
             next_id: None,
             timeout_ms,
-            phase: Phase::Empty,
+            phase: TransactionPhase::Empty,
             partitions: BTreeSet::new(),
             started_ms: -1,
             updated_ms: self.now_ms,
             protocol: known.map_or(TransactionVersion::V1, |known| known.protocol),
         };
-        Ok(Decision::Change(
+        Ok(TransactionDecision::Change(
             next,
             TransactionResponse::Producer(producer),
         ))
@@ -144,17 +149,17 @@ impl Rules<'_> {
 
     fn add(
         &self,
-        known: &Transaction,
+        known: &TransactionMetadata,
         partitions: &[TopicPartition],
         protocol: TransactionVersion,
-    ) -> Decision {
-        let is_open = known.phase == Phase::Ongoing;
+    ) -> TransactionDecision {
+        let is_open = known.phase == TransactionPhase::Ongoing;
         if is_open && partitions.iter().all(|it| known.partitions.contains(it)) {
-            return Decision::Respond(TransactionResponse::Added);
+            return TransactionDecision::Respond(TransactionResponse::Added);
         }
-        let mut next = Transaction {
+        let mut next = TransactionMetadata {
             former: None,
-            phase: Phase::Ongoing,
+            phase: TransactionPhase::Ongoing,
             started_ms: if is_open {
                 known.started_ms
             } else {
@@ -165,24 +170,26 @@ impl Rules<'_> {
             ..known.clone()
         };
         next.partitions.extend(partitions.iter().cloned());
-        Decision::Change(next, TransactionResponse::Added)
+        TransactionDecision::Change(next, TransactionResponse::Added)
     }
 
     /// `EndTxn` of protocol v1: the epoch stays.
     fn end_in_epoch(
         &self,
-        known: &Transaction,
+        known: &TransactionMetadata,
         producer: ProducerIdAndEpoch,
         outcome: Outcome,
-    ) -> Result<Decision, ErrorCode> {
+    ) -> Result<TransactionDecision, ErrorCode> {
         check(known, producer)?;
         let answer = TransactionResponse::Producer(producer);
         match known.phase {
-            Phase::Ongoing => Ok(Decision::Change(
+            TransactionPhase::Ongoing => Ok(TransactionDecision::Change(
                 self.prepared(known, outcome, TransactionVersion::V1),
                 answer,
             )),
-            Phase::Complete(earlier) if earlier == outcome => Ok(Decision::Respond(answer)),
+            TransactionPhase::Complete(earlier) if earlier == outcome => {
+                Ok(TransactionDecision::Respond(answer))
+            }
             _ => Err(ErrorCode::InvalidTxnState),
         }
     }
@@ -190,28 +197,28 @@ impl Rules<'_> {
     /// `EndTxn` of protocol v2: the markers and the next transaction have the next epoch.
     fn end_with_epoch(
         &mut self,
-        known: &Transaction,
+        known: &TransactionMetadata,
         producer: ProducerIdAndEpoch,
         outcome: Outcome,
-    ) -> Result<Decision, ErrorCode> {
-        if let Phase::Complete(earlier) = known.phase
+    ) -> Result<TransactionDecision, ErrorCode> {
+        if let TransactionPhase::Complete(earlier) = known.phase
             && known.former == Some(producer)
             && known.producer.epoch.0 <= EPOCH_MAX
         {
             return match earlier == outcome {
-                true => Ok(Decision::Respond(TransactionResponse::Producer(
+                true => Ok(TransactionDecision::Respond(TransactionResponse::Producer(
                     known.producer,
                 ))),
                 false => Err(ErrorCode::InvalidTxnState),
             };
         }
         check(known, producer)?;
-        let is_open = known.phase == Phase::Ongoing;
+        let is_open = known.phase == TransactionPhase::Ongoing;
         // A producer cannot know whether a leader has added a partition for it, so it may always abort.
         if !is_open && outcome == Outcome::Commit {
             return Err(ErrorCode::InvalidTxnState);
         }
-        let mut next = Transaction {
+        let mut next = TransactionMetadata {
             producer: raised(producer),
             former: Some(producer),
             started_ms: if is_open {
@@ -224,20 +231,20 @@ impl Rules<'_> {
         let mut answer = next.producer;
         if producer.epoch.0 >= EPOCH_MAX {
             let Some(id) = (self.new_producer_id)() else {
-                return Ok(Decision::NeedsProducerId);
+                return Ok(TransactionDecision::NeedsProducerId);
             };
             next.next_id = Some(id);
             answer = ProducerIdAndEpoch::new(id.0, 0);
         }
-        Ok(Decision::Change(
+        Ok(TransactionDecision::Change(
             next,
             TransactionResponse::Producer(answer),
         ))
     }
 
     /// Aborts without the producer's `EndTxn`. It may still be writing, so the markers have a higher epoch.
-    fn abort_in_place(&self, open: &Transaction, may_go_on: bool) -> Transaction {
-        Transaction {
+    fn abort_in_place(&self, open: &TransactionMetadata, may_go_on: bool) -> TransactionMetadata {
+        TransactionMetadata {
             producer: raised(open.producer),
             former: may_go_on.then_some(open.producer),
             ..self.prepared(open, Outcome::Abort, self.protocol)
@@ -246,12 +253,12 @@ impl Rules<'_> {
 
     fn prepared(
         &self,
-        known: &Transaction,
+        known: &TransactionMetadata,
         outcome: Outcome,
         protocol: TransactionVersion,
-    ) -> Transaction {
-        Transaction {
-            phase: Phase::Prepare(outcome),
+    ) -> TransactionMetadata {
+        TransactionMetadata {
+            phase: TransactionPhase::Prepare(outcome),
             updated_ms: self.now_ms,
             protocol,
             ..known.clone()
@@ -260,7 +267,7 @@ impl Rules<'_> {
 }
 
 /// Whether that is the producer that may write.
-fn check(known: &Transaction, producer: ProducerIdAndEpoch) -> Result<(), ErrorCode> {
+fn check(known: &TransactionMetadata, producer: ProducerIdAndEpoch) -> Result<(), ErrorCode> {
     if producer.id != known.producer.id {
         return Err(ErrorCode::InvalidProducerIdMapping);
     }
@@ -270,9 +277,9 @@ fn check(known: &Transaction, producer: ProducerIdAndEpoch) -> Result<(), ErrorC
     Ok(())
 }
 
-fn verify(known: &Transaction, partitions: &[TopicPartition]) -> Decision {
+fn verify(known: &TransactionMetadata, partitions: &[TopicPartition]) -> TransactionDecision {
     let belongs = partitions.iter().map(|it| known.partitions.contains(it));
-    Decision::Respond(TransactionResponse::Verified(belongs.collect()))
+    TransactionDecision::Respond(TransactionResponse::Verified(belongs.collect()))
 }
 
 const fn raised(producer: ProducerIdAndEpoch) -> ProducerIdAndEpoch {

@@ -15,18 +15,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metadata::feature::TRANSACTION_VERSION;
-use metadata::{Delta, MetadataImage};
+use metadata::{MetadataDelta, MetadataImage};
 use types::{ErrorCode, Offset, PartitionIndex, ProducerId};
 
 use super::TRANSACTIONS_TOPIC;
-use super::markers::{Deliveries, Markers};
+use super::markers::{PendingTxnMarkers, TxnMarkerBatch};
 use super::parked::{PARK_MAX, ParkedRequests, RETRY_MIN, UndecidedRequest};
-use super::record::Record;
-use super::request::{Request, TransactionResponse};
-use super::rules::{Decision, Rules};
-use super::state::{Phase, Transaction, TransactionVersion, TransactionalId};
-use super::table::Table;
-use crate::records::{NAME_BYTES_MAX, RecordError};
+use super::record::TransactionRecord;
+use super::request::{TransactionRequest, TransactionResponse};
+use super::rules::{TransactionDecision, TransactionRules};
+use super::state::{TransactionMetadata, TransactionPhase, TransactionVersion, TransactionalId};
+use super::table::TransactionTable;
+use crate::records::{CoordinatorRecordError, NAME_BYTES_MAX};
 use crate::runtime::{
     AppendFailed, CoordinatorShard, PartitionWriter, ReplayEntry, RequestId, ShardContext,
     ShardStep,
@@ -40,7 +40,7 @@ const WRITABLE_POLL: Duration = Duration::from_millis(200);
 const DEADLINES_PER_STEP: usize = 64;
 /// Half of the smallest segment. A larger record gets a batch of its own.
 const BATCH_BYTES_MAX: usize = 512 * 1024;
-/// Each load numbers its [`Markers`] from another range, so that a late response to a discarded shard is ignored.
+/// Each load numbers its [`TxnMarkerBatch`] from another range, so that a late response to a discarded shard is ignored.
 const MARKER_NUMBER_BITS: u32 = 40;
 
 type TransactionStep<'a> = ShardStep<'a, TransactionShard>;
@@ -63,17 +63,17 @@ pub enum TransactionAction<'a> {
     AllocateProducerId(&'a mut Option<ProducerId>),
     /// Send the markers to their leader, in the order of these actions. [`TransactionShard::on_markers_written`] must
     /// follow later, also after a failure.
-    SendMarkers(Markers),
+    SendMarkers(TxnMarkerBatch),
     /// Report that this id's transaction has timed out and is being aborted.
-    ReportTimeout(&'a str, &'a Transaction),
+    ReportTimeout(&'a str, &'a TransactionMetadata),
 }
 
 /// The transactional ids of one partition.
 #[derive(Debug)]
 pub struct TransactionShard {
-    table: Table,
+    table: TransactionTable,
     /// Records that are in the table but not in the log yet.
-    batch: Vec<Record>,
+    batch: Vec<TransactionRecord>,
     /// The monotonic time by which the batch must be appended.
     batch_due: Option<Duration>,
     /// The responses of this step. They are passed on after the append.
@@ -83,7 +83,7 @@ pub struct TransactionShard {
     /// Prepared ids, with the high watermark that commits each.
     prepared: VecDeque<(Offset, TransactionalId)>,
     parked: ParkedRequests,
-    deliveries: Deliveries,
+    deliveries: PendingTxnMarkers,
     /// Timeouts and expirations wait until this monotonic time, because the partition was not writable.
     paused_until: Duration,
 }
@@ -92,7 +92,7 @@ impl CoordinatorShard for TransactionShard {
     const TOPIC: &'static str = TRANSACTIONS_TOPIC;
 
     /// The transactional id and the request.
-    type Request<'a> = (&'a str, Request);
+    type Request<'a> = (&'a str, TransactionRequest);
     type Response = TransactionResponse;
     type Action<'a> = TransactionAction<'a>;
     type Settings = TransactionSettings;
@@ -107,19 +107,19 @@ impl CoordinatorShard for TransactionShard {
 
     fn new(_partition: PartitionIndex, _image: &MetadataImage) -> Self {
         Self {
-            table: Table::default(),
+            table: TransactionTable::default(),
             batch: Vec::new(),
             batch_due: None,
             responses: Vec::new(),
             newly_prepared: Vec::new(),
             prepared: VecDeque::new(),
             parked: ParkedRequests::default(),
-            deliveries: Deliveries::new(0),
+            deliveries: PendingTxnMarkers::new(0),
             paused_until: Duration::ZERO,
         }
     }
 
-    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), RecordError> {
+    fn replay(&mut self, entry: ReplayEntry<'_>) -> Result<(), CoordinatorRecordError> {
         match entry {
             ReplayEntry::Record(key, value) => self.table.replay(key, value),
             ReplayEntry::Pending(..) | ReplayEntry::Marker(..) => Ok(()),
@@ -128,10 +128,10 @@ impl CoordinatorShard for TransactionShard {
 
     /// Resumes the transactions that the previous coordinator had prepared.
     fn on_active(&mut self, step: &mut TransactionStep<'_>) {
-        self.deliveries = Deliveries::new(step.reload_count << MARKER_NUMBER_BITS);
+        self.deliveries = PendingTxnMarkers::new(step.reload_count << MARKER_NUMBER_BITS);
         self.table.begin(step.now, step.settings.id_expiration);
         let all = self.table.iter();
-        let prepared = all.filter(|(_, known)| matches!(known.phase, Phase::Prepare(_)));
+        let prepared = all.filter(|(_, known)| matches!(known.phase, TransactionPhase::Prepare(_)));
         let mut prepared: Vec<_> = prepared.map(|(id, _)| (0, Arc::clone(id))).collect();
         // The simulator needs an order that does not depend on hashing.
         prepared.sort_unstable();
@@ -148,7 +148,7 @@ impl CoordinatorShard for TransactionShard {
             return Err(ErrorCode::InvalidRequest);
         }
         let allowed = 1..=cx.settings.timeout_max.as_millis();
-        if let Request::Init { timeout_ms, .. } = request
+        if let TransactionRequest::Init { timeout_ms, .. } = request
             && !u128::try_from(*timeout_ms).is_ok_and(|ms| allowed.contains(&ms))
         {
             return Err(ErrorCode::InvalidTransactionTimeout);
@@ -175,7 +175,7 @@ impl CoordinatorShard for TransactionShard {
     fn on_metadata(
         &mut self,
         step: &mut TransactionStep<'_>,
-        delta: &Delta,
+        delta: &MetadataDelta,
     ) -> Result<(), AppendFailed> {
         if delta.topics.is_empty() {
             return Ok(());
@@ -199,7 +199,7 @@ impl CoordinatorShard for TransactionShard {
                 .pop_front_if(|(end, _)| *end <= high_watermark)
             {
                 if let Some(transaction) = shard.table.get(&id)
-                    && let Phase::Prepare(outcome) = transaction.phase
+                    && let TransactionPhase::Prepare(outcome) = transaction.phase
                 {
                     shard.deliveries.begin(&id, transaction, outcome);
                     shard.send_markers(step, &id);
@@ -237,7 +237,7 @@ impl CoordinatorShard for TransactionShard {
 impl TransactionShard {
     /// The transactional ids, including changes that are not committed yet.
     #[must_use]
-    pub const fn table(&self) -> &Table {
+    pub const fn table(&self) -> &TransactionTable {
         &self.table
     }
 
@@ -248,7 +248,7 @@ impl TransactionShard {
     pub fn on_markers_written(
         &mut self,
         step: &mut ShardStep<'_, Self>,
-        markers: &Markers,
+        markers: &TxnMarkerBatch,
         codes: &[ErrorCode],
     ) -> Result<(), AppendFailed> {
         // A shard of an earlier election sent these markers, and its numbers may equal this one's.
@@ -311,7 +311,7 @@ impl TransactionShard {
     fn decide(&mut self, step: &mut TransactionStep<'_>, undecided: UndecidedRequest) {
         let UndecidedRequest { id, request, .. } = &undecided;
         let known = self.table.get(id);
-        let is_describe = *request == Request::Describe;
+        let is_describe = *request == TransactionRequest::Describe;
         // The outcome of a prepared transaction is final, so requests see it as the complete one that it will become.
         let completed = known.filter(|_| !is_describe);
         let completed = completed.and_then(|known| known.completed(step.now.wall_ms));
@@ -319,22 +319,22 @@ impl TransactionShard {
             rules.decide(completed.as_ref().or(known), request)
         });
         let response = match decision {
-            Decision::Respond(response) if step.writer.has_leader_lease() => response,
-            Decision::Respond(_) if is_describe => {
+            TransactionDecision::Respond(response) if step.writer.has_leader_lease() => response,
+            TransactionDecision::Respond(_) if is_describe => {
                 TransactionResponse::Refused(ErrorCode::CoordinatorNotAvailable)
             }
-            Decision::Respond(response) => self.prove_leadership(step, id, response),
+            TransactionDecision::Respond(response) => self.prove_leadership(step, id, response),
             _ if completed.is_some() => return self.park_until_complete(step, undecided),
-            Decision::NeedsProducerId => {
+            TransactionDecision::NeedsProducerId => {
                 let code = ErrorCode::CoordinatorLoadInProgress;
                 return self.park(step, undecided, Duration::ZERO, code);
             }
             _ if let Err(code) = step.writer.check_writable() => TransactionResponse::Refused(code),
-            Decision::Change(next, response) => {
+            TransactionDecision::Change(next, response) => {
                 self.change(step, id, Some(next));
                 response
             }
-            Decision::AbortFirst(aborted) => {
+            TransactionDecision::AbortFirst(aborted) => {
                 self.change(step, id, Some(aborted));
                 return self.park_until_complete(step, undecided);
             }
@@ -354,7 +354,7 @@ impl TransactionShard {
         if let Err(code) = step.writer.check_writable() {
             return TransactionResponse::Refused(code);
         }
-        let record = Record {
+        let record = TransactionRecord {
             id: Arc::clone(id),
             transaction: self.table.get(id).cloned(),
         };
@@ -399,24 +399,25 @@ impl TransactionShard {
         &mut self,
         step: &TransactionStep<'_>,
         id: &TransactionalId,
-        transaction: Option<Transaction>,
+        transaction: Option<TransactionMetadata>,
     ) {
         let linger = match transaction.as_ref().map(|next| next.phase) {
-            Some(Phase::Prepare(_)) => {
+            Some(TransactionPhase::Prepare(_)) => {
                 self.newly_prepared.push(Arc::clone(id));
                 Duration::ZERO
             }
-            Some(Phase::Complete(_)) => COMPLETE_LINGER,
+            Some(TransactionPhase::Complete(_)) => COMPLETE_LINGER,
             _ => Duration::ZERO,
         };
         let id = Arc::clone(id);
-        let record = Record { id, transaction };
+        let record = TransactionRecord { id, transaction };
         (self.table).apply(record.clone(), step.now, step.settings.id_expiration);
         self.push(record, step.now.monotonic + linger);
     }
 
-    fn push(&mut self, record: Record, due: Duration) {
-        let phase = |record: &Record| record.transaction.as_ref().map(|known| known.phase);
+    fn push(&mut self, record: TransactionRecord, due: Duration) {
+        let phase =
+            |record: &TransactionRecord| record.transaction.as_ref().map(|known| known.phase);
         // Leaders that waited for the same transaction add their partitions with one record.
         (self.batch).pop_if(|last| last.id == record.id && phase(last) == phase(&record));
         self.batch.push(record);
@@ -461,7 +462,7 @@ impl TransactionShard {
             let open = self
                 .table
                 .get(&id)
-                .filter(|known| known.phase == Phase::Ongoing);
+                .filter(|known| known.phase == TransactionPhase::Ongoing);
             let aborted = open.map(|open| with_rules(step, |rules| rules.time_out(open)));
             if let Some(aborted) = &aborted {
                 (step.writer).perform(TransactionAction::ReportTimeout(&id, aborted));
@@ -471,8 +472,11 @@ impl TransactionShard {
     }
 }
 
-fn with_rules<T>(step: &mut TransactionStep<'_>, decide: impl FnOnce(&mut Rules<'_>) -> T) -> T {
-    decide(&mut Rules {
+fn with_rules<T>(
+    step: &mut TransactionStep<'_>,
+    decide: impl FnOnce(&mut TransactionRules<'_>) -> T,
+) -> T {
+    decide(&mut TransactionRules {
         now_ms: step.now.wall_ms,
         protocol: TransactionVersion::of_level(step.image.feature_level(TRANSACTION_VERSION)),
         new_producer_id: &mut || {

@@ -11,7 +11,7 @@ pub type TransactionalId = Arc<str>;
 
 /// Where a transaction stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub enum TransactionPhase {
     /// The producer has not begun one yet.
     Empty,
     /// It is open.
@@ -22,7 +22,7 @@ pub enum Phase {
     Complete(Outcome),
 }
 
-impl Phase {
+impl TransactionPhase {
     /// All of them, in the order of their numbers in the log.
     pub const ALL: [Self; 6] = [
         Self::Empty,
@@ -78,7 +78,7 @@ impl TransactionVersion {
 
 /// A transactional id's producer, and its newest transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Transaction {
+pub struct TransactionMetadata {
     /// The one producer that may write.
     pub producer: ProducerIdAndEpoch,
     /// What the producer was before its epoch was last raised, until it uses the new one: its answer may have been lost,
@@ -89,10 +89,10 @@ pub struct Transaction {
     /// How long a transaction may stay open.
     pub timeout_ms: i32,
     /// Where it stands.
-    pub phase: Phase,
+    pub phase: TransactionPhase,
     /// Where it may have records. Empty unless it is open or prepared.
     pub partitions: BTreeSet<TopicPartition>,
-    /// When it began, -1 while [`Phase::Empty`]. Wall clock.
+    /// When it began, -1 while [`TransactionPhase::Empty`]. Wall clock.
     pub started_ms: TimestampMs,
     /// When it last changed. Wall clock.
     pub updated_ms: TimestampMs,
@@ -100,17 +100,17 @@ pub struct Transaction {
     pub protocol: TransactionVersion,
 }
 
-impl Transaction {
+impl TransactionMetadata {
     /// What a prepared transaction becomes when all its markers are written. `None` for one that is not prepared.
     pub(super) fn completed(&self, now_ms: TimestampMs) -> Option<Self> {
-        let Phase::Prepare(outcome) = self.phase else {
+        let TransactionPhase::Prepare(outcome) = self.phase else {
             return None;
         };
         let next = self.next_id.map(|id| ProducerIdAndEpoch::new(id.0, 0));
         Some(Self {
             producer: next.unwrap_or(self.producer),
             next_id: None,
-            phase: Phase::Complete(outcome),
+            phase: TransactionPhase::Complete(outcome),
             partitions: BTreeSet::new(),
             updated_ms: now_ms,
             ..*self

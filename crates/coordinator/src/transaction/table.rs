@@ -9,14 +9,14 @@ use protocol::Str;
 use protocol::messages::list_transactions::ListTransactionsRequest;
 use types::{ProducerId, TimestampMs};
 
-use super::record::Record;
-use super::state::{Phase, Transaction, TransactionalId};
-use crate::records::RecordError;
+use super::record::TransactionRecord;
+use super::state::{TransactionMetadata, TransactionPhase, TransactionalId};
+use crate::records::CoordinatorRecordError;
 use crate::runtime::CoordinatorTime;
 
 /// What the log of a partition says. An id costs nothing until it is asked about or its deadline has come.
 #[derive(Debug, Default)]
-pub struct Table {
+pub struct TransactionTable {
     entries: HashMap<TransactionalId, Entry>,
     /// Monotonic.
     deadlines: BTreeSet<(Duration, TransactionalId)>,
@@ -24,18 +24,22 @@ pub struct Table {
 
 #[derive(Debug)]
 struct Entry {
-    transaction: Transaction,
+    transaction: TransactionMetadata,
     /// Its place in `deadlines`.
     deadline: Option<Duration>,
 }
 
-impl Table {
+impl TransactionTable {
     /// The next record of the log, while it is being loaded.
     ///
     /// # Errors
     /// If it cannot be read. It is passed over.
-    pub fn replay(&mut self, key: &Bytes, value: Option<&Bytes>) -> Result<(), RecordError> {
-        if let Some(record) = Record::decode(key, value)? {
+    pub fn replay(
+        &mut self,
+        key: &Bytes,
+        value: Option<&Bytes>,
+    ) -> Result<(), CoordinatorRecordError> {
+        if let Some(record) = TransactionRecord::decode(key, value)? {
             self.set(record, None);
         }
         Ok(())
@@ -43,12 +47,12 @@ impl Table {
 
     /// What is known of the id.
     #[must_use]
-    pub fn get(&self, id: &str) -> Option<&Transaction> {
+    pub fn get(&self, id: &str) -> Option<&TransactionMetadata> {
         self.entries.get(id).map(|entry| &entry.transaction)
     }
 
     /// All ids, in no order.
-    pub fn iter(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&TransactionalId, &TransactionMetadata)> {
         let entries = self.entries.iter();
         entries.map(|(id, entry)| (id, &entry.transaction))
     }
@@ -69,11 +73,17 @@ impl Table {
     }
 
     /// A record was decided.
-    pub(super) fn apply(&mut self, record: Record, now: CoordinatorTime, expiration: Duration) {
+    pub(super) fn apply(
+        &mut self,
+        record: TransactionRecord,
+        now: CoordinatorTime,
+        expiration: Duration,
+    ) {
         let deadline = match (self.entries.get(&record.id), &record.transaction) {
             // The wall clock may have jumped since it began.
             (Some(known), Some(next))
-                if known.transaction.phase == Phase::Ongoing && next.phase == Phase::Ongoing =>
+                if known.transaction.phase == TransactionPhase::Ongoing
+                    && next.phase == TransactionPhase::Ongoing =>
             {
                 known.deadline
             }
@@ -83,7 +93,11 @@ impl Table {
         self.set(record, deadline);
     }
 
-    fn set(&mut self, Record { id, transaction }: Record, deadline: Option<Duration>) {
+    fn set(
+        &mut self,
+        TransactionRecord { id, transaction }: TransactionRecord,
+        deadline: Option<Duration>,
+    ) {
         let before = match transaction {
             Some(transaction) => self.entries.insert(
                 Arc::clone(&id),
@@ -112,18 +126,20 @@ impl Table {
 
 /// A clock that was ahead when the record was written does not make the time longer.
 fn deadline_of(
-    transaction: &Transaction,
+    transaction: &TransactionMetadata,
     now: CoordinatorTime,
     expiration: Duration,
 ) -> Option<Duration> {
     let millis = |ms: i64| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
     let (since_ms, time) = match transaction.phase {
-        Phase::Ongoing => (
+        TransactionPhase::Ongoing => (
             transaction.started_ms,
             millis(transaction.timeout_ms.into()),
         ),
-        Phase::Empty | Phase::Complete(_) => (transaction.updated_ms, expiration),
-        Phase::Prepare(_) => return None,
+        TransactionPhase::Empty | TransactionPhase::Complete(_) => {
+            (transaction.updated_ms, expiration)
+        }
+        TransactionPhase::Prepare(_) => return None,
     };
     let passed = millis(now.wall_ms.saturating_sub(since_ms));
     Some(now.monotonic + time.saturating_sub(passed))
@@ -131,24 +147,25 @@ fn deadline_of(
 
 /// Which transactions a `ListTransactions` asks for, apart from the names of their ids.
 #[derive(Debug)]
-pub struct Filter {
+pub struct ListTransactionsFilter {
     /// `None` for all.
-    phases: Option<Vec<Phase>>,
+    phases: Option<Vec<TransactionPhase>>,
     /// Empty for all.
     producer_ids: BTreeSet<ProducerId>,
     /// Transactions that began before that.
     started_before_ms: Option<TimestampMs>,
 }
 
-impl Filter {
+impl ListTransactionsFilter {
     /// That of a request which is answered at `now_ms`.
     #[must_use]
     pub fn new(request: &ListTransactionsRequest, now_ms: TimestampMs) -> Self {
         let names = &request.state_filters;
-        let is_named = |phase: &Phase| names.iter().any(|name| **name == *phase.name());
+        let is_named = |phase: &TransactionPhase| names.iter().any(|name| **name == *phase.name());
         let duration_ms = request.duration_filter;
         Self {
-            phases: (!names.is_empty()).then(|| Phase::ALL.into_iter().filter(is_named).collect()),
+            phases: (!names.is_empty())
+                .then(|| TransactionPhase::ALL.into_iter().filter(is_named).collect()),
             producer_ids: request
                 .producer_id_filters
                 .iter()
@@ -162,14 +179,14 @@ impl Filter {
     /// Whether Kafka has a state of that name. Two of them are never shown.
     #[must_use]
     pub fn knows_state(name: &Str) -> bool {
-        let mut shown = Phase::ALL.iter();
+        let mut shown = TransactionPhase::ALL.iter();
         shown.any(|phase| **name == *phase.name())
             || ["Dead", "PrepareEpochFence"].contains(&&**name)
     }
 
     /// Whether the transaction is asked for.
     #[must_use]
-    pub fn passes(&self, transaction: &Transaction) -> bool {
+    pub fn passes(&self, transaction: &TransactionMetadata) -> bool {
         let (phases, ids) = (self.phases.as_ref(), &self.producer_ids);
         phases.is_none_or(|phases| phases.contains(&transaction.phase))
             && (ids.is_empty() || ids.contains(&transaction.producer.id))

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metadata::feature::TRANSACTION_VERSION;
-use metadata::{Delta, MetadataImage, MetadataRecord, replay, v1};
+use metadata::{MetadataDelta, MetadataImage, MetadataRecord, replay, v1};
 use protocol::records::Outcome::{self, Abort, Commit};
 use types::{ErrorCode, ProducerId, ProducerIdAndEpoch, TopicPartition};
 
@@ -31,7 +31,7 @@ const ID: &str = "id";
 struct Broker {
     lacks_ids: bool,
     last_id: i64,
-    sent: Vec<Markers>,
+    sent: Vec<TxnMarkerBatch>,
     timed_out: Vec<String>,
 }
 
@@ -67,7 +67,7 @@ fn partition(index: i32, leader: Option<i32>) -> v1::Partition {
     }
 }
 
-fn image(level: i32, leaders: &[Option<i32>]) -> (MetadataImage, Delta) {
+fn image(level: i32, leaders: &[Option<i32>]) -> (MetadataImage, MetadataDelta) {
     let name = TRANSACTION_VERSION.to_owned();
     let topic = v1::Topic {
         name: "t".to_owned(),
@@ -92,8 +92,8 @@ const fn is(id: i64, epoch: i16) -> TransactionResponse {
     TransactionResponse::Producer(producer(id, epoch))
 }
 
-const fn init(current: Option<ProducerIdAndEpoch>) -> Request {
-    Request::Init {
+const fn init(current: Option<ProducerIdAndEpoch>) -> TransactionRequest {
+    TransactionRequest::Init {
         timeout_ms: TIMEOUT_MS,
         current,
     }
@@ -106,17 +106,17 @@ fn partitions(indexes: &[i32]) -> Vec<TopicPartition> {
         .collect()
 }
 
-fn add(producer: ProducerIdAndEpoch, indexes: &[i32]) -> Request {
+fn add(producer: ProducerIdAndEpoch, indexes: &[i32]) -> TransactionRequest {
     let (partitions, protocol) = (partitions(indexes), TransactionVersion::V2);
-    Request::Add {
+    TransactionRequest::Add {
         producer,
         partitions,
         protocol,
     }
 }
 
-const fn end(producer: ProducerIdAndEpoch, outcome: Outcome) -> Request {
-    Request::End {
+const fn end(producer: ProducerIdAndEpoch, outcome: Outcome) -> TransactionRequest {
+    TransactionRequest::End {
         producer,
         outcome,
         protocol: TransactionVersion::V2,
@@ -172,7 +172,7 @@ impl Scene {
         self.owner.run(&cx, event)
     }
 
-    fn table(&self) -> &Table {
+    fn table(&self) -> &TransactionTable {
         self.owner.runtime.active_shard().expect("loaded").table()
     }
 
@@ -199,7 +199,7 @@ impl Scene {
         self.run(|runtime, log, cx| runtime.on_metadata(log, cx, &delta));
     }
 
-    fn ask(&mut self, request: Request) {
+    fn ask(&mut self, request: TransactionRequest) {
         if let Err(code) = self.run(|runtime, log, cx| runtime.handle(log, cx, (ID, request), 0)) {
             (self.owner.responses).push((0, Some(TransactionResponse::Refused(code))));
         }
@@ -211,7 +211,7 @@ impl Scene {
         }
     }
 
-    fn answer_markers(&mut self, markers: &Markers, code: ErrorCode) {
+    fn answer_markers(&mut self, markers: &TxnMarkerBatch, code: ErrorCode) {
         let codes = vec![code; markers.partitions.len()];
         self.run(|runtime, log, cx| {
             runtime.execute(log, cx, |shard, step| {
@@ -221,7 +221,7 @@ impl Scene {
     }
 
     /// Followers and leaders do all that they were asked for. Returns the markers.
-    fn settle(&mut self) -> Vec<Markers> {
+    fn settle(&mut self) -> Vec<TxnMarkerBatch> {
         self.commit_all();
         let sent = std::mem::take(&mut self.broker().sent);
         sent.iter()
@@ -238,7 +238,7 @@ impl Scene {
             .collect()
     }
 
-    fn call(&mut self, request: Request) -> TransactionResponse {
+    fn call(&mut self, request: TransactionRequest) -> TransactionResponse {
         self.ask(request);
         self.settle();
         let [answer] = self.answers().try_into().expect("one answer");
@@ -255,7 +255,7 @@ impl Scene {
     fn logged(&self) -> Vec<&'static str> {
         let records = self.owner.partition.log.iter();
         let records = records.map(|(key, value)| {
-            Record::decode(key, value.as_ref())
+            TransactionRecord::decode(key, value.as_ref())
                 .expect("whole")
                 .expect("known")
         });

@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use metadata::MetadataImage;
 use security::acl::Acl;
 use security::quota::Limit;
-use security::sasl::{Hash, Mechanism};
-use security::token::Token;
+use security::sasl::{Hash, SaslMechanism};
+use security::token::TokenInformation;
 use serde_json::json;
 
-use super::decision::Decision;
-use super::told::{Told, from_to};
-use crate::{Code, Subject};
+use super::decision::ControllerDecision;
+use super::derived_events::{DerivedEvents, from_to};
+use crate::{EventCode, EventSubject};
 
-pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
-    let Decision {
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
+    let ControllerDecision {
         before,
         after,
         delta,
@@ -22,10 +22,10 @@ pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
     } = decision;
     if delta.acls {
         for acl in before.acls().iter().filter(|it| !after.acls().contains(it)) {
-            rule(Code::AclDeleted, "removed", acl, told);
+            acl_event(EventCode::AclDeleted, "removed", acl, told);
         }
         for acl in after.acls().iter().filter(|it| !before.acls().contains(it)) {
-            rule(Code::AclCreated, "added", acl, told);
+            acl_event(EventCode::AclCreated, "added", acl, told);
         }
     }
     for name in &delta.scram_users {
@@ -39,35 +39,41 @@ pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
     }
 }
 
-fn rule(code: Code, what: &str, acl: &Acl, told: &mut Told) {
-    told.add(code, Subject::Other("acl", acl.principal.as_str()), || {
-        let details = json!({
-            "principal": acl.principal.as_str(),
-            "host": acl.host.as_str(),
-            "permission": acl.permission.word(),
-            "operation": acl.operation.word(),
-            "resourceType": acl.resource.word(),
-            "patternType": acl.pattern.word(),
-            "resourceName": &*acl.name,
-        });
-        (format!("{what}: {acl}"), details)
-    });
+fn acl_event(code: EventCode, what: &str, acl: &Acl, told: &mut DerivedEvents) {
+    told.add(
+        code,
+        EventSubject::Other("acl", acl.principal.as_str()),
+        || {
+            let details = json!({
+                "principal": acl.principal.as_str(),
+                "host": acl.host.as_str(),
+                "permission": acl.permission.word(),
+                "operation": acl.operation.word(),
+                "resourceType": acl.resource.word(),
+                "patternType": acl.pattern.word(),
+                "resourceName": &*acl.name,
+            });
+            (format!("{what}: {acl}"), details)
+        },
+    );
 }
 
-fn user(before: &MetadataImage, after: &MetadataImage, name: &str, told: &mut Told) {
+fn user(before: &MetadataImage, after: &MetadataImage, name: &str, told: &mut DerivedEvents) {
     for hash in [Hash::Sha256, Hash::Sha512] {
         let credentials = (
             before.scram_credential(hash, name),
             after.scram_credential(hash, name),
         );
         let (code, what) = match credentials {
-            (None, Some(_)) => (Code::UserCreated, "credential created for"),
-            (Some(_), None) => (Code::UserDeleted, "credential deleted for"),
-            (before, after) if before != after => (Code::UserChanged, "credential changed for"),
+            (None, Some(_)) => (EventCode::UserCreated, "credential created for"),
+            (Some(_), None) => (EventCode::UserDeleted, "credential deleted for"),
+            (before, after) if before != after => {
+                (EventCode::UserChanged, "credential changed for")
+            }
             _ => continue,
         };
-        let mechanism = Mechanism::Scram(hash).name();
-        told.add(code, Subject::Other("user", name), || {
+        let mechanism = SaslMechanism::Scram(hash).name();
+        told.add(code, EventSubject::Other("user", name), || {
             (
                 format!("{what} {mechanism}"),
                 json!({ "mechanism": mechanism }),
@@ -76,7 +82,7 @@ fn user(before: &MetadataImage, after: &MetadataImage, name: &str, told: &mut To
     }
 }
 
-fn quotas(before: &MetadataImage, after: &MetadataImage, told: &mut Told) {
+fn quotas(before: &MetadataImage, after: &MetadataImage, told: &mut DerivedEvents) {
     let both = before.quotas().iter().chain(after.quotas().iter());
     let both: BTreeSet<_> = both.map(|(clients, kind, _)| (clients, kind)).collect();
     for (clients, kind) in both {
@@ -88,31 +94,36 @@ fn quotas(before: &MetadataImage, after: &MetadataImage, told: &mut Told) {
         let parts =
             parts.map(|(word, whom)| format!("{word}={}", whom.name().unwrap_or("<default>")));
         let name = parts.collect::<Vec<_>>().join(",");
-        told.add(Code::QuotaChanged, Subject::Other("quota", &name), || {
-            let (before, after) = (limit(before).map(Limit::get), limit(after).map(Limit::get));
-            let details = json!({ "name": kind.key(), "before": before, "after": after });
-            (from_to(kind.key(), before, after), details)
-        });
+        told.add(
+            EventCode::QuotaChanged,
+            EventSubject::Other("quota", &name),
+            || {
+                let (before, after) = (limit(before).map(Limit::get), limit(after).map(Limit::get));
+                let details = json!({ "name": kind.key(), "before": before, "after": after });
+                (from_to(kind.key(), before, after), details)
+            },
+        );
     }
 }
 
-fn tokens(before: &MetadataImage, after: &MetadataImage, told: &mut Told) {
-    let mut add = |code, what: &str, token: &Token, former: Option<&Token>| {
-        told.add(code, Subject::Other("token", &token.id), || {
-            let details = json!({
-                "owner": token.owner.as_str(),
-                "expiresAt": token.expires_ms,
-                "formerExpiresAt": former.map(|it| it.expires_ms),
+fn tokens(before: &MetadataImage, after: &MetadataImage, told: &mut DerivedEvents) {
+    let mut add =
+        |code, what: &str, token: &TokenInformation, former: Option<&TokenInformation>| {
+            told.add(code, EventSubject::Other("token", &token.id), || {
+                let details = json!({
+                    "owner": token.owner.as_str(),
+                    "expiresAt": token.expires_ms,
+                    "formerExpiresAt": former.map(|it| it.expires_ms),
+                });
+                (
+                    format!("a delegation token of {} {what}", token.owner),
+                    details,
+                )
             });
-            (
-                format!("a delegation token of {} {what}", token.owner),
-                details,
-            )
-        });
-    };
+        };
     for token in before.tokens().filter(|it| after.token(&it.id).is_none()) {
         add(
-            Code::TokenDeleted,
+            EventCode::TokenDeleted,
             "was revoked or has expired",
             token,
             None,
@@ -120,10 +131,10 @@ fn tokens(before: &MetadataImage, after: &MetadataImage, told: &mut Told) {
     }
     for token in after.tokens() {
         match before.token(&token.id) {
-            None => add(Code::TokenCreated, "was created", token, None),
+            None => add(EventCode::TokenCreated, "was created", token, None),
             Some(former) if former != token => {
                 add(
-                    Code::TokenRenewed,
+                    EventCode::TokenRenewed,
                     "has a new expiry time",
                     token,
                     Some(former),

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use metadata::{BrokerRegistration, Kind, v1};
 use serde_json::json;
 
-use super::decision::Decision;
-use super::told::{Told, from_to};
-use crate::{Code, Subject};
+use super::decision::ControllerDecision;
+use super::derived_events::{DerivedEvents, from_to};
+use crate::{EventCode, EventSubject};
 
-pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
     controller(decision, told);
     for record in decision.records {
         if let Some(Kind::VoterChange(change)) = &record.kind {
@@ -26,16 +26,20 @@ pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
             }
             (before, Some(after)) => registered(decision, before.map(|it| &**it), after, told),
             (_, None) => {
-                told.add(Code::BrokerUnregistered, Subject::Broker(id.0), || {
-                    let message = format!("broker {id} was removed from the cluster");
-                    (message, json!({ "broker": id.0 }))
-                });
+                told.add(
+                    EventCode::BrokerUnregistered,
+                    EventSubject::Broker(id.0),
+                    || {
+                        let message = format!("broker {id} was removed from the cluster");
+                        (message, json!({ "broker": id.0 }))
+                    },
+                );
             }
         }
     }
 }
 
-fn controller(decision: &Decision<'_>, told: &mut Told) {
+fn controller(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
     let elected = decision.after.controller();
     let Some(elected) = elected.filter(|_| decision.delta.controller) else {
         return;
@@ -44,8 +48,8 @@ fn controller(decision: &Decision<'_>, told: &mut Told) {
     let former = decision.before.controller().map(|it| it.node_id.0);
     let name = id.to_string();
     told.add(
-        Code::ControllerElected,
-        Subject::Other("controller", &name),
+        EventCode::ControllerElected,
+        EventSubject::Other("controller", &name),
         || {
             let details =
                 json!({ "controller": id.0, "formerController": former, "epoch": elected.epoch });
@@ -54,7 +58,7 @@ fn controller(decision: &Decision<'_>, told: &mut Told) {
     );
 }
 
-fn voter(change: &v1::VoterChange, told: &mut Told) {
+fn voter(change: &v1::VoterChange, told: &mut DerivedEvents) {
     let word = |role| match role {
         v1::QuorumRole::None => "none",
         v1::QuorumRole::Observer => "observer",
@@ -63,8 +67,8 @@ fn voter(change: &v1::VoterChange, told: &mut Told) {
     let (before, after) = (word(change.before()), word(change.after()));
     let name = change.node_id.to_string();
     told.add(
-        Code::VoterChanged,
-        Subject::Other("controller", &name),
+        EventCode::VoterChanged,
+        EventSubject::Other("controller", &name),
         || {
             let message = from_to("role in the quorum", Some(before), Some(after));
             (message, json!({ "before": before, "after": after }))
@@ -72,15 +76,15 @@ fn voter(change: &v1::VoterChange, told: &mut Told) {
     );
 }
 
-fn features(decision: &Decision<'_>, told: &mut Told) {
+fn features(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
     let both = decision.before.features().chain(decision.after.features());
     for name in both.map(|(name, _)| name).collect::<BTreeSet<_>>() {
         let before = decision.before.feature_level(name);
         let after = decision.after.feature_level(name);
         if before != after {
             told.add(
-                Code::FeatureChanged,
-                Subject::Other("feature", name),
+                EventCode::FeatureChanged,
+                EventSubject::Other("feature", name),
                 || {
                     let details = json!({ "name": name, "before": before, "after": after });
                     (from_to(name, Some(before), Some(after)), details)
@@ -92,10 +96,10 @@ fn features(decision: &Decision<'_>, told: &mut Told) {
 
 /// Another process has taken the broker's id.
 fn registered(
-    decision: &Decision<'_>,
+    decision: &ControllerDecision<'_>,
     former: Option<&BrokerRegistration>,
     broker: &BrokerRegistration,
-    told: &mut Told,
+    told: &mut DerivedEvents,
 ) {
     let id = broker.id;
     if let Some(former) = former.filter(|it| !it.fenced) {
@@ -121,26 +125,31 @@ fn registered(
             ", and may lack records that were not flushed",
         ),
     };
-    told.add(Code::BrokerRegistered, Subject::Broker(id.0), || {
-        let details = json!({ "broker": id.0, "brokerEpoch": broker.epoch.0, "restart": restart });
-        (format!("broker {id} has started{after}"), details)
-    });
+    told.add(
+        EventCode::BrokerRegistered,
+        EventSubject::Broker(id.0),
+        || {
+            let details =
+                json!({ "broker": id.0, "brokerEpoch": broker.epoch.0, "restart": restart });
+            (format!("broker {id} has started{after}"), details)
+        },
+    );
 }
 
 fn changed(
-    decision: &Decision<'_>,
+    decision: &ControllerDecision<'_>,
     before: &BrokerRegistration,
     after: &BrokerRegistration,
-    told: &mut Told,
+    told: &mut DerivedEvents,
 ) {
-    let (id, about) = (after.id, Subject::Broker(after.id.0));
+    let (id, about) = (after.id, EventSubject::Broker(after.id.0));
     let say = |what: &str| (format!("broker {id} {what}"), json!({ "broker": id.0 }));
     for directory in before
         .log_dirs
         .iter()
         .filter(|it| !after.log_dirs.contains(it))
     {
-        told.add(Code::DiskFailed, about, || {
+        told.add(EventCode::DiskFailed, about, || {
             let message = format!("log directory {directory} of broker {id} is offline");
             (
                 message,
@@ -149,17 +158,17 @@ fn changed(
         });
     }
     if after.in_controlled_shutdown && !before.in_controlled_shutdown {
-        told.add(Code::BrokerStopping, about, || {
+        told.add(EventCode::BrokerStopping, about, || {
             say("began a controlled shutdown")
         });
     }
     if before.fenced && !after.fenced {
-        told.add(Code::BrokerUnfenced, about, || say("is in service"));
+        told.add(EventCode::BrokerUnfenced, about, || say("is in service"));
     }
     if after.fenced && !before.fenced {
         let lost_at = decision.cause.and_then(|cause| cause.lost_at_ms);
         if let Some(lost_at) = lost_at.filter(|_| !before.in_controlled_shutdown)
-            && let Some(event) = told.add(Code::BrokerLost, about, || {
+            && let Some(event) = told.add(EventCode::BrokerLost, about, || {
                 say("lost contact with the controller")
             })
         {
@@ -169,16 +178,16 @@ fn changed(
     }
 }
 
-fn fenced(before: &BrokerRegistration, reason: Option<&str>, told: &mut Told) {
-    let (id, about) = (before.id, Subject::Broker(before.id.0));
+fn fenced(before: &BrokerRegistration, reason: Option<&str>, told: &mut DerivedEvents) {
+    let (id, about) = (before.id, EventSubject::Broker(before.id.0));
     if before.in_controlled_shutdown {
         let message = format!("broker {id} has stopped");
-        told.add(Code::BrokerStopped, about, || {
+        told.add(EventCode::BrokerStopped, about, || {
             (message, json!({ "broker": id.0 }))
         });
         return;
     }
-    told.add(Code::BrokerFenced, about, || {
+    told.add(EventCode::BrokerFenced, about, || {
         let why = reason.map(|it| format!(": {it}")).unwrap_or_default();
         let details = json!({ "broker": id.0, "reason": reason });
         (format!("broker {id} is fenced{why}"), details)

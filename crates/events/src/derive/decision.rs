@@ -1,21 +1,21 @@
 //! What events are derived from.
 
-use metadata::{Delta, MetadataImage, MetadataRecord, v1};
+use metadata::{MetadataDelta, MetadataImage, MetadataRecord, v1};
 use types::TimestampMs;
 
 use crate::Author;
 
 /// One decision of the active controller.
-pub(super) struct Decision<'a> {
+pub(super) struct ControllerDecision<'a> {
     pub(super) before: &'a MetadataImage,
     pub(super) after: &'a MetadataImage,
-    pub(super) delta: &'a Delta,
+    pub(super) delta: &'a MetadataDelta,
     pub(super) records: &'a [MetadataRecord],
     pub(super) cause: Option<&'a v1::Cause>,
     pub(super) at: TimestampMs,
 }
 
-impl Decision<'_> {
+impl ControllerDecision<'_> {
     pub(super) fn author(&self) -> Option<Author> {
         let cause = self.cause.filter(|cause| !cause.principal.is_empty())?;
         let unless_empty = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());

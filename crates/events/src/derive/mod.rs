@@ -11,28 +11,28 @@
 mod access;
 mod brokers;
 mod decision;
+mod derived_events;
 mod partitions;
 #[cfg(test)]
 mod tests;
-mod told;
 mod topics;
 
-use metadata::{Delta, Kind, MetadataImage, MetadataRecord, replay, replay_more, v1};
+use metadata::{Kind, MetadataDelta, MetadataImage, MetadataRecord, replay, replay_more, v1};
 use types::{NodeId, TimestampMs};
 
-use self::decision::Decision;
-use self::told::Told;
+use self::decision::ControllerDecision;
+use self::derived_events::DerivedEvents;
 use crate::Event;
 
 /// An entry of the metadata log with the images around it.
 #[derive(Debug)]
-pub(crate) struct Entry {
+pub(crate) struct ReplayedEntry {
     pub(crate) before: MetadataImage,
     pub(crate) after: MetadataImage,
     pub(crate) records: Vec<MetadataRecord>,
 }
 
-impl Entry {
+impl ReplayedEntry {
     /// When its last decision was made, if the log tells.
     pub(crate) fn decided_at(&self) -> Option<TimestampMs> {
         cause_of(&self.records).map(|cause| cause.at_ms)
@@ -40,8 +40,8 @@ impl Entry {
 
     /// Its events as `node` tells them, and what differs between its images. `now` is the time of decisions without a
     /// cause.
-    pub(crate) fn events(&self, node: NodeId, now: TimestampMs) -> (Vec<Event>, Delta) {
-        let (mut events, mut whole) = (Vec::new(), Delta::default());
+    pub(crate) fn events(&self, node: NodeId, now: TimestampMs) -> (Vec<Event>, MetadataDelta) {
+        let (mut events, mut whole) = (Vec::new(), MetadataDelta::default());
         let mut before = self.before.clone();
         let is_cause = |record: &MetadataRecord| matches!(record.kind, Some(Kind::Cause(_)));
         let mut decisions = self.records.split_inclusive(is_cause).peekable();
@@ -50,9 +50,9 @@ impl Entry {
                 Some(_) => self.replay(&before, records),
                 None => self.after.clone(),
             };
-            let delta = Delta::between(&before, &after);
+            let delta = MetadataDelta::between(&before, &after);
             let cause = cause_of(records);
-            let decision = Decision {
+            let decision = ControllerDecision {
                 before: &before,
                 after: &after,
                 delta: &delta,
@@ -90,12 +90,12 @@ fn cause_of(records: &[MetadataRecord]) -> Option<&v1::Cause> {
 }
 
 /// In the order in which they read best: causes before their effects.
-fn events_of(decision: &Decision<'_>) -> Vec<Event> {
-    let mut told = Told::default();
-    brokers::tell(decision, &mut told);
-    topics::tell(decision, &mut told);
-    partitions::tell(decision, &mut told);
-    access::tell(decision, &mut told);
+fn events_of(decision: &ControllerDecision<'_>) -> Vec<Event> {
+    let mut told = DerivedEvents::default();
+    brokers::derive_events(decision, &mut told);
+    topics::derive_events(decision, &mut told);
+    partitions::derive_events(decision, &mut told);
+    access::derive_events(decision, &mut told);
     let by = decision.author();
     let mut events = told.finish();
     for event in &mut events {

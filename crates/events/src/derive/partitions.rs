@@ -7,19 +7,19 @@ use metadata::{MetadataImage, PartitionRegistration};
 use serde_json::json;
 use types::NodeId;
 
-use super::decision::Decision;
-use super::told::{Told, list};
+use super::decision::ControllerDecision;
+use super::derived_events::{DerivedEvents, list};
 use crate::topic::ids;
-use crate::{Code, Severity, Subject};
+use crate::{EventCode, EventSubject, Severity};
 
 /// A partition that a decision has changed.
 struct Changed<'a> {
-    about: Subject<'a>,
+    about: EventSubject<'a>,
     before: &'a PartitionRegistration,
     after: &'a PartitionRegistration,
 }
 
-pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
     let mut caught_up = BTreeSet::new();
     for (id, topic) in &decision.delta.topics {
         let topics = (
@@ -34,15 +34,15 @@ pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
             else {
                 continue;
             };
-            let about = Subject::Partition(&topic.name, *index);
+            let about = EventSubject::Partition(&topic.name, *index);
             let changed = Changed {
                 about,
                 before,
                 after,
             };
-            changed.tell_replicas(decision.reason(), told);
-            changed.tell_leader(decision.reason(), told);
-            changed.tell_isr(told);
+            changed.derive_replica_events(decision.reason(), told);
+            changed.derive_leader_events(decision.reason(), told);
+            changed.derive_isr_events(told);
             // A replica that a move has added was never missed.
             let added = without(&after.isr, &before.isr);
             caught_up.extend(added.filter(|it| !before.adding_replicas.contains(it)));
@@ -50,7 +50,7 @@ pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
     }
     for id in caught_up {
         if is_in_sync(decision.after, id) {
-            told.add(Code::BrokerInSync, Subject::Broker(id.0), || {
+            told.add(EventCode::BrokerInSync, EventSubject::Broker(id.0), || {
                 let message = format!("all replicas of broker {id} are in sync");
                 (message, json!({ "broker": id.0 }))
             });
@@ -59,7 +59,7 @@ pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
 }
 
 impl Changed<'_> {
-    fn tell_leader(&self, reason: Option<&str>, told: &mut Told) {
+    fn derive_leader_events(&self, reason: Option<&str>, told: &mut DerivedEvents) {
         let Self { before, after, .. } = self;
         let former = before.leader.map(|it| it.0);
         match after.leader {
@@ -71,14 +71,14 @@ impl Changed<'_> {
                         json!({ "formerLeader": former }),
                     )
                 };
-                told.add(Code::LeaderLost, self.about, make);
+                told.add(EventCode::LeaderLost, self.about, make);
             }
             Some(leader) => {
                 let is_unclean = !before.isr.contains(&leader)
                     && !before.elr.contains(&leader)
                     && !before.adding_replicas.contains(&leader)
                     && reason != Some(LOSSLESS_REASON);
-                let event = told.add(Code::LeaderElected, self.about, || {
+                let event = told.add(EventCode::LeaderElected, self.about, || {
                     let instead = former
                         .map(|id| format!(" instead of {id}"))
                         .unwrap_or_default();
@@ -110,14 +110,14 @@ impl Changed<'_> {
         }
     }
 
-    fn tell_isr(&self, told: &mut Told) {
+    fn derive_isr_events(&self, told: &mut DerivedEvents) {
         let Self { before, after, .. } = self;
         let isr = &after.isr;
         // A replica that a move has taken away is not out of sync.
         let removed = without(&before.isr, isr).filter(|it| after.replicas.contains(it));
         let removed: Vec<_> = removed.collect();
         if !removed.is_empty() {
-            told.add(Code::IsrShrunk, self.about, || {
+            told.add(EventCode::IsrShrunk, self.about, || {
                 let message = format!("left the ISR: {}; ISR: {}", list(&removed), list(isr));
                 (
                     message,
@@ -127,14 +127,14 @@ impl Changed<'_> {
         }
         let added: Vec<_> = without(isr, &before.isr).collect();
         if !added.is_empty() {
-            told.add(Code::IsrExpanded, self.about, || {
+            told.add(EventCode::IsrExpanded, self.about, || {
                 let message = format!("joined the ISR: {}; ISR: {}", list(&added), list(isr));
                 (message, json!({ "isr": ids(isr), "added": ids(&added) }))
             });
         }
     }
 
-    fn tell_replicas(&self, reason: Option<&str>, told: &mut Told) {
+    fn derive_replica_events(&self, reason: Option<&str>, told: &mut DerivedEvents) {
         let Self { before, after, .. } = self;
         let is_same = before.replicas == after.replicas
             && before.adding_replicas == after.adding_replicas
@@ -143,8 +143,8 @@ impl Changed<'_> {
             return;
         }
         let (code, what) = match after.is_reassigning() {
-            true => (Code::ReassignmentStarted, "reassignment started"),
-            false => (Code::ReplicasChanged, "replicas"),
+            true => (EventCode::ReassignmentStarted, "reassignment started"),
+            false => (EventCode::ReplicasChanged, "replicas"),
         };
         told.add(code, self.about, || {
             let from: Vec<_> = without(&before.replicas, &before.adding_replicas).collect();

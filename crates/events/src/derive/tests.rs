@@ -1,18 +1,18 @@
 use security::Principal;
-use security::acl::{Caller, Guard, Policy};
+use security::acl::{AuthorizationContext, Authorizer, AuthorizerConfig};
 use security::sasl::Hash;
-use security::sasl::scram::Credential;
+use security::sasl::scram::StoredScramCredential;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::testing::{Log, cause, config, fence, remove_topic, topic};
 use crate::{Severity, as_seen_by};
 
-fn events(entry: &Entry) -> Vec<Event> {
+fn events(entry: &ReplayedEntry) -> Vec<Event> {
     entry.events(NodeId(3), 7).0
 }
 
-fn lines(entry: &Entry) -> Vec<String> {
+fn lines(entry: &ReplayedEntry) -> Vec<String> {
     let line = |it: Event| format!("{} {}: {}", it.code, it.about, it.message);
     events(entry).into_iter().map(line).collect()
 }
@@ -187,7 +187,7 @@ fn a_large_failover_is_summarised() {
 
 #[test]
 fn changes_of_access_are_told_without_any_secret() {
-    let credential = Credential::new(Hash::Sha256, "hunter2", b"hunter2".to_vec(), 4096);
+    let credential = StoredScramCredential::new(Hash::Sha256, "hunter2", b"hunter2".to_vec(), 4096);
     let token = v1::DelegationToken {
         id: "T".to_owned(),
         owner: "User:ana".to_owned(),
@@ -242,14 +242,14 @@ fn a_user_sees_events_about_what_that_user_may_describe() {
     ]);
     let mut told = events(&log.decide("User:root", records));
     told.extend(events(&log.decide("", vec![fence(1, true)])));
-    let policy = Policy {
+    let policy = AuthorizerConfig {
         super_users: [Principal::user("root")].into(),
         allows_without_acl: false,
     };
     let seen = |user| {
         let principal = Principal::user(user);
         let host = [127, 0, 0, 1].into();
-        let guard = Guard::of(Caller {
+        let guard = Authorizer::of(AuthorizationContext {
             acls: log.image.acls(),
             policy: &policy,
             principal: &principal,

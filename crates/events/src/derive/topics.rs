@@ -1,31 +1,35 @@
 //! Events about topics, and about configs of any resource.
 
-use config::Scope;
-use metadata::{Change, ConfigResource, MetadataImage, ResourceKind, TopicImage};
+use config::ConfigKeyScope;
+use metadata::{ChangeKind, ConfigResource, ConfigResourceType, MetadataImage, TopicImage};
 use serde_json::json;
 
-use super::decision::Decision;
-use super::told::{Told, from_to};
-use crate::{Code, Subject};
+use super::decision::ControllerDecision;
+use super::derived_events::{DerivedEvents, from_to};
+use crate::{EventCode, EventSubject};
 
 /// Longer values are cut, such as the throttled replicas of a large topic.
 const VALUE_BYTES_MAX: usize = 1024;
 /// Stands for a value that `DescribeConfigs` does not show either.
 const HIDDEN: &str = "[hidden]";
 
-pub(super) fn tell(decision: &Decision<'_>, told: &mut Told) {
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
     for (id, change) in &decision.delta.topics {
-        let about = Subject::Topic(&change.name);
+        let about = EventSubject::Topic(&change.name);
         let topics = (
             decision.before.topic_by_id(*id),
             decision.after.topic_by_id(*id),
         );
         match topics {
-            (None, Some(topic)) => told.add(Code::TopicCreated, about, || whole("created", topic)),
-            (Some(topic), None) => told.add(Code::TopicDeleted, about, || whole("deleted", topic)),
+            (None, Some(topic)) => {
+                told.add(EventCode::TopicCreated, about, || whole("created", topic))
+            }
+            (Some(topic), None) => {
+                told.add(EventCode::TopicDeleted, about, || whole("deleted", topic))
+            }
             (Some(before), Some(after)) if before.partition_count() != after.partition_count() => {
                 let (before, after) = (before.partition_count(), after.partition_count());
-                told.add(Code::PartitionsAdded, about, || {
+                told.add(EventCode::PartitionsAdded, about, || {
                     let message = from_to("partitions", Some(before), Some(after));
                     (message, json!({ "before": before, "after": after }))
                 })
@@ -55,27 +59,35 @@ fn whole(what: &str, topic: &TopicImage) -> (String, serde_json::Value) {
 }
 
 /// Its configs go with it, which is no news.
-fn is_of_deleted_topic(decision: &Decision<'_>, resource: &ConfigResource) -> bool {
+fn is_of_deleted_topic(decision: &ControllerDecision<'_>, resource: &ConfigResource) -> bool {
     let topic = decision.before.topic(&resource.name);
     let change = topic.and_then(|topic| decision.delta.topics.get(&topic.id()));
-    resource.kind == ResourceKind::Topic && change.is_some_and(|it| it.change == Change::Removed)
+    resource.kind == ConfigResourceType::Topic
+        && change.is_some_and(|it| it.change == ChangeKind::Removed)
 }
 
-fn config(decision: &Decision<'_>, resource: &ConfigResource, key: &str, told: &mut Told) {
+fn config(
+    decision: &ControllerDecision<'_>,
+    resource: &ConfigResource,
+    key: &str,
+    told: &mut DerivedEvents,
+) {
     let name = &*resource.name;
     let (about, scope) = match resource.kind {
-        ResourceKind::Topic => (Subject::Topic(name), Scope::Topic),
-        ResourceKind::Broker if name.is_empty() => {
-            (Subject::Other("broker", "default"), Scope::Broker)
-        }
-        ResourceKind::Broker => (Subject::Other("broker", name), Scope::Broker),
-        ResourceKind::Group => (Subject::Other("group", name), Scope::Group),
-        ResourceKind::ClientMetrics => {
-            (Subject::Other("client-metrics", name), Scope::ClientMetrics)
-        }
+        ConfigResourceType::Topic => (EventSubject::Topic(name), ConfigKeyScope::Topic),
+        ConfigResourceType::Broker if name.is_empty() => (
+            EventSubject::Other("broker", "default"),
+            ConfigKeyScope::Broker,
+        ),
+        ConfigResourceType::Broker => (EventSubject::Other("broker", name), ConfigKeyScope::Broker),
+        ConfigResourceType::Group => (EventSubject::Other("group", name), ConfigKeyScope::Group),
+        ConfigResourceType::ClientMetrics => (
+            EventSubject::Other("client-metrics", name),
+            ConfigKeyScope::ClientMetrics,
+        ),
     };
     // An unknown key may hold a secret.
-    let is_hidden = config::key(scope, key).is_none_or(config::Key::is_sensitive);
+    let is_hidden = config::key(scope, key).is_none_or(config::ConfigKey::is_sensitive);
     let value = |image: &MetadataImage| {
         let value = image.config(resource.kind, name, key)?;
         Some(match value.floor_char_boundary(VALUE_BYTES_MAX) {
@@ -84,7 +96,7 @@ fn config(decision: &Decision<'_>, resource: &ConfigResource, key: &str, told: &
             _ => value.to_owned(),
         })
     };
-    told.add(Code::ConfigChanged, about, || {
+    told.add(EventCode::ConfigChanged, about, || {
         let (before, after) = (value(decision.before), value(decision.after));
         let message = from_to(key, before.as_ref(), after.as_ref());
         (

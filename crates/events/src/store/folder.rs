@@ -14,7 +14,7 @@ use rustix::io::Errno;
 use storage::disk::{Disk as _, RealDisk};
 
 use super::error::{Error, guarded};
-use crate::Settings;
+use crate::EventStoreConfig;
 
 const NAME: &str = "events";
 const SUSPECT: &str = "suspect";
@@ -23,7 +23,7 @@ const ATTEMPTS_MAX: usize = 2;
 
 /// Beyond what the node keeps from records. Those need the room more, and sled does not recover from a write that has failed. A larger store keeps half of its
 /// bound free, for the copy that removes old events.
-const ROOM_BYTES_MIN: u64 = 32 << 20;
+const FREE_BYTES_MIN: u64 = 32 << 20;
 const CACHE_BYTES: u64 = 1 << 20;
 /// Also the size of sled's buffer for writes.
 const SEGMENT_BYTES: usize = 128 << 10;
@@ -31,28 +31,28 @@ const SEGMENT_BYTES: usize = 128 << 10;
 /// By how much the timers of sled's threads may be late: a day, in nanoseconds.
 const TIMER_SLACK: Option<NonZeroU64> = NonZeroU64::new(86_400_000_000_000);
 
-pub(super) struct Folder {
+pub(super) struct EventStoreDir {
     path: PathBuf,
     /// The number of the database in use.
     number: u64,
-    room_bytes_min: u64,
+    free_bytes_min: u64,
 }
 
-impl Folder {
-    pub(super) fn new(settings: &Settings) -> Result<Self, Error> {
+impl EventStoreDir {
+    pub(super) fn new(settings: &EventStoreConfig) -> Result<Self, Error> {
         let log_dir = &settings.log_dir;
         // Without this file the directory's disk is gone, and the path may be on another one.
         fs::metadata(log_dir.join("meta.properties"))?;
         let folder = Self {
             path: log_dir.join(NAME),
             number: 0,
-            room_bytes_min: ROOM_BYTES_MIN.max(settings.retention_bytes / 2),
+            free_bytes_min: FREE_BYTES_MIN.max(settings.retention_bytes / 2),
         };
         if fs::symlink_metadata(&folder.path).is_ok_and(|it| it.is_file()) {
             fs::remove_file(&folder.path)?;
         }
         fs::create_dir_all(&folder.path)?;
-        folder.check_room()?;
+        folder.check_free_space()?;
         Ok(folder)
     }
 
@@ -129,10 +129,10 @@ impl Folder {
     }
 
     /// Checks that the store may grow.
-    pub(super) fn check_room(&self) -> Result<(), Error> {
+    pub(super) fn check_free_space(&self) -> Result<(), Error> {
         let space = RealDisk.space(&self.path)?;
         // Some network file systems do not tell their size.
-        match space.total_bytes > 0 && space.usable_bytes < space.kept_bytes() + self.room_bytes_min
+        match space.total_bytes > 0 && space.usable_bytes < space.kept_bytes() + self.free_bytes_min
         {
             true => Err(Error::NoRoom(space.usable_bytes)),
             false => Ok(()),

@@ -16,14 +16,14 @@ mod folder;
 mod prune;
 mod topics;
 
-use metadata::{Delta, MetadataImage, MetadataOffset};
+use metadata::{MetadataDelta, MetadataImage, MetadataOffset};
 use serde::{Deserialize, Serialize};
 use types::TimestampMs;
 
-use crate::derive::Entry;
-use crate::{Event, Settings};
+use crate::derive::ReplayedEntry;
+use crate::{Event, EventStoreConfig};
 pub(crate) use error::{Error, guarded};
-use folder::Folder;
+use folder::EventStoreDir;
 
 const MARK: &[u8] = b"m";
 const EVENT: u8 = b'e';
@@ -52,22 +52,22 @@ struct Mark {
 }
 
 /// The open store. It belongs to the keeper's thread.
-pub(crate) struct Store {
-    settings: Settings,
-    folder: Folder,
+pub(crate) struct EventStore {
+    settings: EventStoreConfig,
+    folder: EventStoreDir,
     db: sled::Db,
     mark: Mark,
     /// Bytes of keys and values since the size on disk was looked at.
     written_bytes: usize,
 }
 
-impl Store {
+impl EventStore {
     /// Opens the store, or begins a new one. Also returns why a former one was discarded.
     pub(crate) fn open(
-        settings: &Settings,
+        settings: &EventStoreConfig,
         now: TimestampMs,
     ) -> Result<(Self, Option<Error>), Error> {
-        let mut folder = Folder::new(settings)?;
+        let mut folder = EventStoreDir::new(settings)?;
         let (opened, discarded) = folder.open(|db| read_mark(db, settings))?;
         let is_new = opened.is_none();
         let (db, mark) = match opened {
@@ -100,37 +100,38 @@ impl Store {
     }
 
     /// Passes over an entry without records, unless others before it are missing.
-    pub(crate) const fn skip(&mut self, entry: &Entry) {
+    pub(crate) const fn skip(&mut self, entry: &ReplayedEntry) {
         if entry.before.offset() == self.mark.offset {
             self.mark.offset = entry.after.offset();
         }
     }
 
-    /// Adds the next entry. Nothing is durable before [`Store::flush`].
+    /// Adds the next entry. Nothing is durable before [`EventStore::flush`].
     pub(crate) fn add_entry(
         &mut self,
-        entry: &Entry,
-        delta: &Delta,
+        entry: &ReplayedEntry,
+        delta: &MetadataDelta,
         events: &[Event],
         at: TimestampMs,
     ) -> Result<(), Error> {
-        self.folder.check_room()?;
+        self.folder.check_free_space()?;
         let mut batch = Batch::of_events(events)?;
         let at = self.mark.advance(entry.after.offset(), at);
         if self.keeps_topics() {
-            topics::Writer::new(&self.db, &mut batch, &entry.after, at).on_delta(delta)?;
+            topics::TopicHistoryWriter::new(&self.db, &mut batch, &entry.after, at)
+                .on_delta(delta)?;
         }
         self.write(batch)
     }
 
     /// Goes on at an image whose entries are missing.
     pub(crate) fn jump_to(&mut self, image: &MetadataImage, at: TimestampMs) -> Result<(), Error> {
-        self.folder.check_room()?;
+        self.folder.check_free_space()?;
         let mut batch = Batch::default();
         let last_at = self.mark.last_at;
         let at = self.mark.advance(image.offset(), at);
         if self.keeps_topics() {
-            topics::Writer::new(&self.db, &mut batch, image, at).on_gap(last_at)?;
+            topics::TopicHistoryWriter::new(&self.db, &mut batch, image, at).on_gap(last_at)?;
         }
         self.write(batch)
     }
@@ -140,7 +141,7 @@ impl Store {
         &mut self,
         events: impl IntoIterator<Item = &'a Event>,
     ) -> Result<(), Error> {
-        self.folder.check_room()?;
+        self.folder.check_free_space()?;
         self.write(Batch::of_events(events)?)
     }
 
@@ -174,8 +175,8 @@ impl Store {
     }
 
     /// Whether the disk has room for more.
-    pub(crate) fn has_room(&self) -> bool {
-        self.folder.check_room().is_ok()
+    pub(crate) fn has_free_space(&self) -> bool {
+        self.folder.check_free_space().is_ok()
     }
 
     /// Has the store begun anew when it is opened next.
@@ -195,7 +196,7 @@ impl Store {
 }
 
 impl Mark {
-    fn new(settings: &Settings, now: TimestampMs) -> Self {
+    fn new(settings: &EventStoreConfig, now: TimestampMs) -> Self {
         Self {
             format: FORMAT,
             cluster_id: settings.cluster_id.clone(),
@@ -216,7 +217,7 @@ impl Mark {
     }
 }
 
-fn read_mark(db: &sled::Db, settings: &Settings) -> Result<Mark, Error> {
+fn read_mark(db: &sled::Db, settings: &EventStoreConfig) -> Result<Mark, Error> {
     let unfit = |why: &str| Err(Error::Damaged(why.to_owned()));
     // sled opens an emptied or overwritten file as a new database.
     let Some(mark) = db.get(MARK)? else {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tracing::warn;
 use types::TimestampMs;
 
-use super::{EVENT, Error, MARK, Store, TOPIC, UNDO, after, time_of};
+use super::{EVENT, Error, EventStore, MARK, TOPIC, UNDO, after, time_of};
 
 /// Old events are removed four times within the retention, and once an hour at most. Answers leave them out before.
 const INTERVAL_MIN: Duration = Duration::from_hours(1);
@@ -17,7 +17,7 @@ const PAGES_SHARE: u64 = 16;
 /// The size on disk is looked at after this share of the bound was written.
 const WRITTEN_SHARE: u64 = 64;
 
-impl Store {
+impl EventStore {
     /// How long it is until old events are to be removed.
     pub(crate) fn until_pruning(&self, now: TimestampMs) -> Duration {
         let interval = (self.settings.retention / 4).max(INTERVAL_MIN);
@@ -37,8 +37,8 @@ impl Store {
         let bytes_max = self.settings.retention_bytes / 8 * 5;
         let horizon = self.settings.horizon(now);
         if self.folder.size_bytes(&self.db)? > bytes_max {
-            let of_events = horizon.max(self.last_without_room(EVENT, EVENTS_SHARE)?);
-            let of_pages = horizon.max(self.last_without_room(UNDO, PAGES_SHARE)?);
+            let of_events = horizon.max(self.last_over_capacity(EVENT, EVENTS_SHARE)?);
+            let of_pages = horizon.max(self.last_over_capacity(UNDO, PAGES_SHARE)?);
             self.rewrite((of_events, of_pages), now)?;
             if self.folder.size_bytes(&self.db)? > bytes_max / 4 * 3 && self.keeps_topics() {
                 warn!(
@@ -56,7 +56,7 @@ impl Store {
     }
 
     /// The time of the newest key of that kind for which the later ones leave no room in this share of the bound.
-    fn last_without_room(&self, kind: u8, share: u64) -> Result<TimestampMs, Error> {
+    fn last_over_capacity(&self, kind: u8, share: u64) -> Result<TimestampMs, Error> {
         let mut room = self.settings.retention_bytes / share;
         for pair in self.db.scan_prefix([kind]).rev() {
             let (key, value) = pair?;
@@ -76,7 +76,7 @@ impl Store {
     ) -> Result<(), Error> {
         // First, so that a lack of room is not met again at once.
         self.mark.pruned_at = now;
-        self.folder.check_room()?;
+        self.folder.check_free_space()?;
         let next = self.folder.begin()?;
         let later = |kind: u8, time| self.db.range(after(kind, time)..vec![kind + 1]);
         let topics = self.db.scan_prefix([TOPIC]).chain(later(UNDO, of_pages));

@@ -6,18 +6,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use metadata::{Delta, MetadataImage, ResourceKind, TopicImage};
+use metadata::{ConfigResourceType, MetadataDelta, MetadataImage, TopicImage};
 use types::TimestampMs;
 
-use super::{Batch, Error, Store, TOPIC, UNDO, after, key_at};
-use crate::{PastPartition, PastTopic, TopicAt, TopicQuestion};
+use super::{Batch, Error, EventStore, TOPIC, UNDO, after, key_at};
+use crate::{PastPartition, PastTopic, TopicHistoryQuery, TopicHistoryResult};
 
 const PAGE_PARTITIONS: u32 = 16;
 /// Kind, time and offset at the beginning of the key of a replaced page.
 const UNDO_PREFIX_BYTES: usize = 17;
 
 /// Adds to a batch what differs between the stored topics and an image.
-pub(super) struct Writer<'a> {
+pub(super) struct TopicHistoryWriter<'a> {
     db: &'a sled::Db,
     batch: &'a mut Batch,
     image: &'a MetadataImage,
@@ -26,7 +26,7 @@ pub(super) struct Writer<'a> {
     keeps_replaced: bool,
 }
 
-impl<'a> Writer<'a> {
+impl<'a> TopicHistoryWriter<'a> {
     pub(super) fn new(
         db: &'a sled::Db,
         batch: &'a mut Batch,
@@ -44,7 +44,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    pub(super) fn on_delta(mut self, delta: &Delta) -> Result<(), Error> {
+    pub(super) fn on_delta(mut self, delta: &MetadataDelta) -> Result<(), Error> {
         let image = self.image;
         let mut pages = BTreeMap::<&str, BTreeSet<u32>>::new();
         for (id, topic) in &delta.topics {
@@ -65,8 +65,8 @@ impl<'a> Writer<'a> {
         for resource in delta.configs.keys() {
             // The cluster's `min.insync.replicas` holds for all topics without one of their own.
             let concerned = match resource.kind {
-                ResourceKind::Topic => vec![&*resource.name],
-                ResourceKind::Broker if resource.name.is_empty() => {
+                ConfigResourceType::Topic => vec![&*resource.name],
+                ConfigResourceType::Broker if resource.name.is_empty() => {
                     image.topics().map(|it| &**it.name()).collect()
                 }
                 _ => continue,
@@ -134,17 +134,17 @@ impl<'a> Writer<'a> {
     }
 }
 
-impl Store {
+impl EventStore {
     /// What a topic looked like.
     pub(crate) fn topic_at(
         &self,
-        question: &TopicQuestion,
+        question: &TopicHistoryQuery,
         now: TimestampMs,
-    ) -> Result<TopicAt, Error> {
+    ) -> Result<TopicHistoryResult, Error> {
         let since = self.mark.since.filter(|_| self.keeps_topics());
         let since = since.map(|since| since.max(self.settings.horizon(now)));
         if since.is_none_or(|since| question.at < since) {
-            return Ok(TopicAt::Nothing { since });
+            return Ok(TopicHistoryResult::Nothing { since });
         }
         let mut pages = BTreeMap::new();
         let mut gap_since = None;
@@ -170,16 +170,18 @@ impl Store {
         }
         let topic = decode(pages)?;
         Ok(match gap_since {
-            Some(as_of) if as_of < question.at => TopicAt::Earlier { topic, as_of },
-            _ => TopicAt::Exactly { topic },
+            Some(as_of) if as_of < question.at => TopicHistoryResult::Earlier { topic, as_of },
+            _ => TopicHistoryResult::Exactly { topic },
         })
     }
 }
 
 fn encode(image: &MetadataImage, topic: &TopicImage, page: u32) -> serde_json::Result<Vec<u8>> {
     if page == 0 {
-        let configs = image.configs_of(ResourceKind::Topic, topic.name());
-        let configs = configs.into_iter().flat_map(metadata::Configs::iter);
+        let configs = image.configs_of(ConfigResourceType::Topic, topic.name());
+        let configs = configs
+            .into_iter()
+            .flat_map(metadata::ResourceConfigs::iter);
         return serde_json::to_vec(&PastTopic {
             id: topic.id().to_string(),
             min_isr: Some(image.min_insync_replicas(topic.name(), topic.replication_factor())),

@@ -28,7 +28,7 @@ pub use transaction::decode_transaction;
 
 /// A decoded record.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Decoded {
+pub struct DecodedInternalRecord {
     /// The key's fields, `type` first.
     pub key: Value,
     /// The value's fields; null for a tombstone.
@@ -39,7 +39,7 @@ pub struct Decoded {
 ///
 /// # Errors
 /// A sentence, if the bytes do not match their type and version.
-pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Option<Decoded>, String> {
+pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Option<DecodedInternalRecord>, String> {
     let mut reader = Reader::new(key.clone());
     let record_type = reader.i16().map_err(|error| format!("key: {error}"))?;
     let raw = Raw { reader, value };
@@ -150,7 +150,7 @@ impl Raw<'_> {
         name: &str,
         of_key: impl Fn(K) -> Value,
         of_value: impl Fn(V) -> Value,
-    ) -> Result<Decoded, String> {
+    ) -> Result<DecodedInternalRecord, String> {
         let key = K::decode(&mut self.reader, 0).map_err(|e| format!("key of {name}: {e}"))?;
         let mut fields = Map::from_iter([("type".to_owned(), json!(name))]);
         if let Value::Object(of_key) = of_key(key) {
@@ -162,7 +162,7 @@ impl Raw<'_> {
                 of_value(versioned(bytes).map_err(|error| format!("value of {name}: {error}"))?)
             }
         };
-        Ok(Decoded {
+        Ok(DecodedInternalRecord {
             key: Value::Object(fields),
             value,
         })

@@ -11,7 +11,7 @@ fn bytes(hex: &str) -> Bytes {
         .into()
 }
 
-fn decoded(key: &str, value: &str) -> Decoded {
+fn decoded(key: &str, value: &str) -> DecodedInternalRecord {
     let value = (!value.is_empty()).then(|| bytes(value));
     let read = decode(&bytes(key), value.as_ref()).expect("it can be read");
     read.expect("its type is known")

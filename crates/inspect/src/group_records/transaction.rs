@@ -5,7 +5,7 @@ use protocol::data::transaction_log::{TransactionLogKey, TransactionLogValue};
 use protocol::wire::Reader;
 use serde_json::{Value, json};
 
-use super::{Decoded, Raw, time};
+use super::{DecodedInternalRecord, Raw, time};
 
 /// Kafka's names of the states, by their numbers in the log.
 const STATES: [&str; 8] = [
@@ -23,7 +23,10 @@ const STATES: [&str; 8] = [
 ///
 /// # Errors
 /// A sentence, if the bytes do not match their type and version.
-pub fn decode_transaction(key: &Bytes, value: Option<&Bytes>) -> Result<Option<Decoded>, String> {
+pub fn decode_transaction(
+    key: &Bytes,
+    value: Option<&Bytes>,
+) -> Result<Option<DecodedInternalRecord>, String> {
     let mut reader = Reader::new(key.clone());
     let record_type = reader.i16().map_err(|error| format!("key: {error}"))?;
     if record_type != TransactionLogKey::RECORD_TYPE {

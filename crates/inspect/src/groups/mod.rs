@@ -1,13 +1,13 @@
 //! Groups: how far they have read, and where a reset puts them.
 
+mod lag;
 mod reset;
-mod standing;
 mod survey;
 mod target;
 
-pub use reset::{Change, ResetFacts};
-pub use standing::{Committed, Progress, Standing, TotalLag, committed, standings};
-pub use target::Target;
+pub use lag::{GroupLag, OffsetsByPartition, PartitionProgress, TotalLag, committed, group_lags};
+pub use reset::{OffsetChange, ResetFacts};
+pub use target::ResetTarget;
 
 /// The host of a member: Kafka writes it with a slash in front.
 pub fn host(client_host: &str) -> &str {

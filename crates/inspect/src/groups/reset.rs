@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use types::{Offset, TopicPartition};
 
-use super::Target;
-use crate::offsets::Offsets;
+use super::ResetTarget;
+use crate::offsets::OffsetLookupResults;
 
 /// What coordinators and leaders have told for a reset.
 #[derive(Debug)]
@@ -15,11 +15,11 @@ pub struct ResetFacts {
     /// The offsets of another group or of a file, if that is the target.
     pub elsewhere: BTreeMap<TopicPartition, Offset>,
     /// The start offsets of the logs.
-    pub starts: Offsets,
+    pub starts: OffsetLookupResults,
     /// The end offsets of the logs.
-    pub ends: Offsets,
+    pub ends: OffsetLookupResults,
     /// The offsets for a time, if that is the target.
-    pub by_time: Option<Offsets>,
+    pub by_time: Option<OffsetLookupResults>,
 }
 
 impl ResetFacts {
@@ -27,7 +27,11 @@ impl ResetFacts {
     ///
     /// # Errors
     /// A sentence, if no offset is known.
-    pub fn plan(&self, partition: &TopicPartition, target: &Target) -> Result<Change, String> {
+    pub fn plan(
+        &self,
+        partition: &TopicPartition,
+        target: &ResetTarget,
+    ) -> Result<OffsetChange, String> {
         let found = match &self.by_time {
             Some(by_time) => Some(answered(by_time, partition)?),
             None => self.elsewhere.get(partition).copied(),
@@ -43,7 +47,7 @@ impl ResetFacts {
 }
 
 /// The offset that the partition's leader returned.
-fn answered(offsets: &Offsets, partition: &TopicPartition) -> Result<Offset, String> {
+fn answered(offsets: &OffsetLookupResults, partition: &TopicPartition) -> Result<Offset, String> {
     match offsets.get(partition) {
         Some(Ok(offset)) => Ok(*offset),
         Some(Err(error)) => Err(format!("the offset of {partition} was not reset: {error}")),
@@ -53,7 +57,7 @@ fn answered(offsets: &Offsets, partition: &TopicPartition) -> Result<Offset, Str
 
 /// A partition with its committed offset before and after the reset.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Change {
+pub struct OffsetChange {
     /// The partition.
     pub partition: TopicPartition,
     /// What is committed now.
@@ -85,14 +89,18 @@ struct Known {
 ///
 /// # Errors
 /// A sentence, if no offset is known.
-fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<Change, String> {
+fn decide(
+    partition: &TopicPartition,
+    target: &ResetTarget,
+    known: Known,
+) -> Result<OffsetChange, String> {
     let found = known.found.filter(|offset| *offset >= 0);
     let wanted = match target {
-        Target::Start => known.log_start,
-        Target::End => known.log_end,
-        Target::Current => known.before.unwrap_or(known.log_end),
+        ResetTarget::Start => known.log_start,
+        ResetTarget::End => known.log_end,
+        ResetTarget::Current => known.before.unwrap_or(known.log_end),
         // Only if the log itself says that no record is that recent, everything is skipped.
-        Target::Time(_) => match known.found {
+        ResetTarget::Time(_) => match known.found {
             Some(_) => found.unwrap_or(known.log_end),
             None => {
                 return Err(format!(
@@ -100,8 +108,8 @@ fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<C
                 ));
             }
         },
-        Target::Offset(offset) => *offset,
-        Target::Shift(count) => match known.before {
+        ResetTarget::Offset(offset) => *offset,
+        ResetTarget::Shift(count) => match known.before {
             Some(before) => before.saturating_add(*count),
             None => {
                 return Err(format!(
@@ -109,7 +117,7 @@ fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<C
                 ));
             }
         },
-        Target::Group(other) => match found {
+        ResetTarget::Group(other) => match found {
             Some(offset) => offset,
             None => {
                 return Err(format!(
@@ -117,13 +125,13 @@ fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<C
                 ));
             }
         },
-        Target::File(path) => match found {
+        ResetTarget::File(path) => match found {
             Some(offset) => offset,
             None => return Err(format!("{partition}: not listed in {}", path.display())),
         },
     };
     let after = wanted.clamp(known.log_start, known.log_end.max(known.log_start));
-    Ok(Change {
+    Ok(OffsetChange {
         partition: partition.clone(),
         before: known.before,
         after,
@@ -132,7 +140,7 @@ fn decide(partition: &TopicPartition, target: &Target, known: Known) -> Result<C
     })
 }
 
-impl Change {
+impl OffsetChange {
     /// Whether anything changes.
     pub fn is_change(&self) -> bool {
         self.before != Some(self.after)
@@ -161,7 +169,7 @@ impl Change {
 mod tests {
     use super::*;
 
-    fn after(target: &Target, before: Option<i64>, found: Option<i64>) -> Result<i64, String> {
+    fn after(target: &ResetTarget, before: Option<i64>, found: Option<i64>) -> Result<i64, String> {
         let known = Known {
             before,
             found,
@@ -174,32 +182,32 @@ mod tests {
 
     #[test]
     fn each_target_has_its_offset() {
-        let other = Target::Group("b".to_owned());
+        let other = ResetTarget::Group("b".to_owned());
         for (target, before, found, expected) in [
-            (Target::Start, Some(15), None, 10),
-            (Target::End, Some(15), None, 20),
-            (Target::Current, Some(15), None, 15),
-            (Target::Current, None, None, 20),
-            (Target::Time(1), Some(15), Some(12), 12),
-            (Target::Time(1), Some(15), Some(-1), 20),
-            (Target::Shift(-2), Some(15), None, 13),
-            (Target::Offset(17), None, None, 17),
+            (ResetTarget::Start, Some(15), None, 10),
+            (ResetTarget::End, Some(15), None, 20),
+            (ResetTarget::Current, Some(15), None, 15),
+            (ResetTarget::Current, None, None, 20),
+            (ResetTarget::Time(1), Some(15), Some(12), 12),
+            (ResetTarget::Time(1), Some(15), Some(-1), 20),
+            (ResetTarget::Shift(-2), Some(15), None, 13),
+            (ResetTarget::Offset(17), None, None, 17),
             (other.clone(), Some(15), Some(11), 11),
         ] {
             assert_eq!(after(&target, before, found), Ok(expected), "{target:?}");
         }
-        assert!(after(&Target::Shift(1), None, None).is_err());
-        assert!(after(&Target::Time(1), Some(15), None).is_err());
+        assert!(after(&ResetTarget::Shift(1), None, None).is_err());
+        assert!(after(&ResetTarget::Time(1), Some(15), None).is_err());
         assert!(after(&other, Some(15), None).is_err());
     }
 
     #[test]
     fn new_offsets_are_always_within_the_log() {
         for (target, expected) in [
-            (Target::Shift(-100), 10),
-            (Target::Shift(i64::MAX), 20),
-            (Target::Offset(3), 10),
-            (Target::Offset(30), 20),
+            (ResetTarget::Shift(-100), 10),
+            (ResetTarget::Shift(i64::MAX), 20),
+            (ResetTarget::Offset(3), 10),
+            (ResetTarget::Offset(30), 20),
         ] {
             assert_eq!(after(&target, Some(15), None), Ok(expected), "{target:?}");
         }
@@ -209,7 +217,11 @@ mod tests {
             log_start: 10,
             log_end: 20,
         };
-        let change = decide(&TopicPartition::new("t", 0), &Target::Offset(30), known);
+        let change = decide(
+            &TopicPartition::new("t", 0),
+            &ResetTarget::Offset(30),
+            known,
+        );
         let change = change.expect("a change");
         assert_eq!(change.remark(), "30 is out of range: the log ends at 20");
     }

@@ -1,4 +1,4 @@
-//! The steps of a [`Survey`] that are about groups.
+//! The steps of a [`ClusterSurvey`] that are about groups.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,12 @@ use client::{IsolationLevel, OffsetSpec, Result};
 use futures_util::future::{join, join_all};
 use types::{OFFSETS_TOPIC, TopicPartition};
 
-use super::standing::{Committed, Standing, committed, read, standing, uncommitted};
-use crate::survey::{ANSWER_WITHIN, Survey};
+use super::lag::{GroupLag, OffsetsByPartition, committed, group_lag, read, uncommitted};
+use crate::survey::{ANSWER_WITHIN, ClusterSurvey};
 
 type ByGroup<T> = BTreeMap<String, Result<T>>;
 
-impl Survey {
+impl ClusterSurvey {
     /// The groups of all brokers that answer, by id.
     pub async fn groups(&self) -> Vec<ListedGroup> {
         // The groups of a partition without a leader are in no broker's list.
@@ -39,7 +39,7 @@ impl Survey {
     }
 
     /// The progress of groups, or the error for each. Only partitions of the survey's topics have an end offset.
-    pub async fn standings(&self, groups: &[ListedGroup]) -> ByGroup<Standing> {
+    pub async fn group_lags(&self, groups: &[ListedGroup]) -> ByGroup<GroupLag> {
         let mut by_coordinator = BTreeMap::<_, Vec<_>>::new();
         for group in groups {
             let names = by_coordinator.entry(group.coordinator).or_default();
@@ -64,7 +64,7 @@ impl Survey {
             let Some(offsets) = offsets.remove(&name) else {
                 continue;
             };
-            let found = group.and_then(|group| Ok(standing(group, offsets?, &ends, &starts)));
+            let found = group.and_then(|group| Ok(group_lag(group, offsets?, &ends, &starts)));
             standings.insert(name, found);
             tokio::task::coop::consume_budget().await;
         }
@@ -75,7 +75,7 @@ impl Survey {
         &self,
         node_id: i32,
         names: &[&str],
-    ) -> (ByGroup<GroupDescription>, ByGroup<Committed>) {
+    ) -> (ByGroup<GroupDescription>, ByGroup<OffsetsByPartition>) {
         let admin = self.admin();
         let (described, offsets) = join(
             self.ask(

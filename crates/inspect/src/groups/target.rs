@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use types::TimestampMs;
 
-use crate::{numbers, when};
+use crate::{numbers, time_spec};
 
 /// The new position of a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Target {
+pub enum ResetTarget {
     /// The log start offset.
     Start,
     /// The log end offset.
@@ -27,7 +27,7 @@ pub enum Target {
     File(PathBuf),
 }
 
-impl Target {
+impl ResetTarget {
     /// Reads the word of `kcli group reset --to`.
     ///
     /// # Errors
@@ -51,7 +51,7 @@ impl Target {
             _ => {}
         }
         if let Some(time) = text.strip_prefix('@') {
-            return when::parse(time, now_ms).map(Self::Time);
+            return time_spec::parse(time, now_ms).map(Self::Time);
         }
         let number = |digits: &str| numbers::natural::<i64>(digits).ok_or_else(error);
         match text.split_at_checked(1) {
@@ -71,22 +71,22 @@ mod tests {
     #[test]
     fn one_word_says_where_to() {
         for (text, target) in [
-            ("start", Target::Start),
-            ("end", Target::End),
-            ("current", Target::Current),
-            ("@1700000000", Target::Time(NOW)),
-            ("@-90m", Target::Time(NOW - 90 * 60_000)),
-            ("+10", Target::Shift(10)),
-            ("-10", Target::Shift(-10)),
-            ("-5000000000", Target::Shift(-5_000_000_000)),
-            ("42", Target::Offset(42)),
-            ("group:b", Target::Group("b".to_owned())),
-            ("file:a.csv", Target::File("a.csv".into())),
+            ("start", ResetTarget::Start),
+            ("end", ResetTarget::End),
+            ("current", ResetTarget::Current),
+            ("@1700000000", ResetTarget::Time(NOW)),
+            ("@-90m", ResetTarget::Time(NOW - 90 * 60_000)),
+            ("+10", ResetTarget::Shift(10)),
+            ("-10", ResetTarget::Shift(-10)),
+            ("-5000000000", ResetTarget::Shift(-5_000_000_000)),
+            ("42", ResetTarget::Offset(42)),
+            ("group:b", ResetTarget::Group("b".to_owned())),
+            ("file:a.csv", ResetTarget::File("a.csv".into())),
         ] {
-            assert_eq!(Target::parse(text, NOW), Ok(target), "{text}");
+            assert_eq!(ResetTarget::parse(text, NOW), Ok(target), "{text}");
         }
         for text in ["", "group:", "file:", "x", "--1", "1.5", "@later"] {
-            assert!(Target::parse(text, NOW).is_err(), "{text}");
+            assert!(ResetTarget::parse(text, NOW).is_err(), "{text}");
         }
     }
 }

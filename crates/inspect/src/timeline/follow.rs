@@ -7,14 +7,14 @@ use std::time::Duration;
 use client::admin::AskError;
 use client::metadata::Broker;
 use client::{Admin, Config};
-use events::{EVENTS, Event, Found, LIMIT_MAX, Question};
+use events::{EVENTS, Event, EventPage, EventQuery, LIMIT_MAX};
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep_until, timeout};
 use types::TimestampMs;
 
-use super::{ANSWER_MAX, Unheard, brokers, within};
+use super::{ANSWER_MAX, UnheardBroker, brokers, within};
 
 /// How long a broker without news holds a question back.
 const WAIT: Duration = Duration::from_secs(10);
@@ -26,20 +26,20 @@ const SEEN_MAX: usize = 5 * LIMIT_MAX;
 
 /// What one broker has told, or what became of asking it.
 #[derive(Clone, Debug, Default)]
-pub struct News {
+pub struct EventUpdate {
     /// Those that were not returned before, oldest first. Often none.
     pub events: Vec<Event>,
     /// Whether the broker had more than one answer holds.
     pub is_cut: bool,
     /// The brokers that are not heard now.
-    pub unheard: Vec<Unheard>,
+    pub unheard: Vec<UnheardBroker>,
 }
 
 /// Follows the events of all brokers. Dropping it closes its connections.
-pub struct Follower {
+pub struct EventFollower {
     admin: Admin,
-    question: Question,
-    asking: FuturesUnordered<BoxFuture<'static, (Source, Result<Found, AskError>)>>,
+    question: EventQuery,
+    asking: FuturesUnordered<BoxFuture<'static, (Source, Result<EventPage, AskError>)>>,
     /// The brokers in `asking`.
     asked: BTreeSet<i32>,
     /// From when on each broker's events are wanted if its cursor is of no use.
@@ -57,14 +57,14 @@ struct Source {
     cursor: Option<u64>,
 }
 
-impl Follower {
+impl EventFollower {
     /// An event may reach a broker this much later than its time, so a follower that goes on after a break begins this
     /// much earlier.
     pub const OVERLAP_MS: TimestampMs = 5000;
 
     /// Follows the events that the question wants, from its `since` on.
     #[must_use]
-    pub fn new(admin: Admin, question: Question) -> Self {
+    pub fn new(admin: Admin, question: EventQuery) -> Self {
         Self {
             admin,
             question,
@@ -96,15 +96,15 @@ impl Follower {
     ///
     /// # Cancel safety
     /// Cancel-safe.
-    pub async fn next(&mut self) -> News {
-        let mut news = News::default();
+    pub async fn next(&mut self) -> EventUpdate {
+        let mut news = EventUpdate::default();
         tokio::select! {
             Some((source, answer)) = self.asking.next() => self.on_answer(source, answer, &mut news),
             () = sleep_until(self.list_at) => self.list().await,
         }
         let unheard = self.unheard.iter();
         news.unheard = unheard
-            .map(|(node, why)| Unheard {
+            .map(|(node, why)| UnheardBroker {
                 node: *node,
                 why: why.clone(),
             })
@@ -112,7 +112,12 @@ impl Follower {
         news
     }
 
-    fn on_answer(&mut self, mut source: Source, answer: Result<Found, AskError>, news: &mut News) {
+    fn on_answer(
+        &mut self,
+        mut source: Source,
+        answer: Result<EventPage, AskError>,
+        news: &mut EventUpdate,
+    ) {
         let id = source.broker.id;
         match answer {
             Ok(mut found) => {
@@ -160,7 +165,7 @@ impl Follower {
 
     fn ask(&mut self, mut source: Source) {
         let wait = WAIT.min(self.admin.client().config().request_timeout / 2);
-        let question = Question {
+        let question = EventQuery {
             since: self
                 .since
                 .get(&source.broker.id)
@@ -185,7 +190,7 @@ impl Follower {
 }
 
 impl Source {
-    async fn ask(&mut self, admin: &Admin, question: &Question) -> Result<Found, AskError> {
+    async fn ask(&mut self, admin: &Admin, question: &EventQuery) -> Result<EventPage, AskError> {
         let own = match &self.own {
             Some(own) => own,
             None => {
@@ -201,9 +206,9 @@ impl Source {
     }
 }
 
-impl fmt::Debug for Follower {
+impl fmt::Debug for EventFollower {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Follower")
+        f.debug_struct("EventFollower")
             .field("asked", &self.asked)
             .finish_non_exhaustive()
     }

@@ -11,22 +11,25 @@ use std::time::Duration;
 use client::admin::AskError;
 use client::metadata::Broker;
 use client::{Admin, Error};
-pub use events::{Author, Code, Event, LIMIT_MAX, PastTopic, Question, Severity, Subject, TopicAt};
-use events::{EVENTS, Found, HISTORY, TopicQuestion};
+pub use events::{
+    Author, Event, EventCode, EventQuery, EventSubject, LIMIT_MAX, PastTopic, Severity,
+    TopicHistoryResult,
+};
+use events::{EVENTS, EventPage, HISTORY, TopicHistoryQuery};
 use futures_util::future::join_all;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 use types::TimestampMs;
 
-pub use follow::{Follower, News};
+pub use follow::{EventFollower, EventUpdate};
 
 /// A broker that hangs does not hold up the answer of the others for longer.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 /// A broker whose own events are missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unheard {
+pub struct UnheardBroker {
     /// Its id.
     pub node: i32,
     /// What came of asking it.
@@ -35,13 +38,13 @@ pub struct Unheard {
 
 /// The events of all brokers that have answered.
 #[derive(Clone, Debug, Default)]
-pub struct Timeline {
+pub struct EventTimeline {
     /// Oldest first, each once.
     pub events: Vec<Event>,
     /// Whether older ones were left out.
     pub more: bool,
     /// The other brokers.
-    pub unheard: Vec<Unheard>,
+    pub unheard: Vec<UnheardBroker>,
 }
 
 /// The newest events that the question wants.
@@ -51,9 +54,9 @@ pub struct Timeline {
 ///
 /// # Cancel safety
 /// Cancel-safe.
-pub async fn find(admin: &Admin, question: &Question) -> Result<Timeline, AskError> {
-    let (answers, unheard) = ask_all::<Found>(admin, EVENTS, question).await?;
-    Ok(Timeline {
+pub async fn find(admin: &Admin, question: &EventQuery) -> Result<EventTimeline, AskError> {
+    let (answers, unheard) = ask_all::<EventPage>(admin, EVENTS, question).await?;
+    Ok(EventTimeline {
         unheard,
         ..merge(answers, question.limit)
     })
@@ -66,18 +69,22 @@ pub async fn find(admin: &Admin, question: &Question) -> Result<Timeline, AskErr
 ///
 /// # Cancel safety
 /// Cancel-safe.
-pub async fn topic_at(admin: &Admin, topic: &str, at: TimestampMs) -> Result<TopicAt, AskError> {
+pub async fn topic_at(
+    admin: &Admin,
+    topic: &str,
+    at: TimestampMs,
+) -> Result<TopicHistoryResult, AskError> {
     let topic = topic.to_owned();
-    let (answers, _) = ask_all(admin, HISTORY, &TopicQuestion { topic, at }).await?;
+    let (answers, _) = ask_all(admin, HISTORY, &TopicHistoryQuery { topic, at }).await?;
     let best = answers.into_iter().max_by_key(|known| match known {
-        TopicAt::Exactly { .. } => (2, None),
-        TopicAt::Earlier { as_of, .. } => (1, Some(*as_of)),
-        TopicAt::Nothing { since } => (0, since.map(TimestampMs::saturating_neg)),
+        TopicHistoryResult::Exactly { .. } => (2, None),
+        TopicHistoryResult::Earlier { as_of, .. } => (1, Some(*as_of)),
+        TopicHistoryResult::Nothing { since } => (0, since.map(TimestampMs::saturating_neg)),
     });
-    Ok(best.unwrap_or(TopicAt::Nothing { since: None }))
+    Ok(best.unwrap_or(TopicHistoryResult::Nothing { since: None }))
 }
 
-fn merge(answers: Vec<Found>, limit: usize) -> Timeline {
+fn merge(answers: Vec<EventPage>, limit: usize) -> EventTimeline {
     let more = answers.iter().any(|found| found.more);
     let mut events: Vec<_> = answers.into_iter().flat_map(|found| found.events).collect();
     events.sort_by(|a, b| a.order().cmp(&b.order()));
@@ -86,7 +93,7 @@ fn merge(answers: Vec<Found>, limit: usize) -> Timeline {
     events.retain(|event| ids.insert(event.id.clone()));
     let left_out = events.len().saturating_sub(limit);
     events.drain(..left_out);
-    Timeline {
+    EventTimeline {
         events,
         more: more || left_out > 0,
         unheard: Vec::new(),
@@ -97,7 +104,7 @@ async fn ask_all<A: DeserializeOwned>(
     admin: &Admin,
     subject: &str,
     question: &(impl Serialize + Sync),
-) -> Result<(Vec<A>, Vec<Unheard>), AskError> {
+) -> Result<(Vec<A>, Vec<UnheardBroker>), AskError> {
     let (live, mut unheard) = brokers(admin).await?;
     let ask = |broker: &Broker| {
         within(
@@ -112,7 +119,7 @@ async fn ask_all<A: DeserializeOwned>(
             Ok(answer) => answers.push(answer),
             Err(error) => {
                 let (node, why) = (broker.id, error.to_string());
-                unheard.push(Unheard { node, why });
+                unheard.push(UnheardBroker { node, why });
                 // A refusal says more than a broken connection.
                 let is_refusal = matches!(&error, AskError::Failed(it) if it.refusal().is_some());
                 if is_refusal || first_error.is_none() {
@@ -129,10 +136,10 @@ async fn ask_all<A: DeserializeOwned>(
 }
 
 /// The brokers that can be asked, and the fenced ones.
-async fn brokers(admin: &Admin) -> Result<(Vec<Broker>, Vec<Unheard>), Error> {
+async fn brokers(admin: &Admin) -> Result<(Vec<Broker>, Vec<UnheardBroker>), Error> {
     let all = admin.describe_cluster().await?.brokers.into_iter();
     let (fenced, live): (Vec<_>, Vec<_>) = all.partition(|it| it.is_fenced == Some(true));
-    let fenced = fenced.iter().map(|it| Unheard {
+    let fenced = fenced.iter().map(|it| UnheardBroker {
         node: it.broker.id,
         why: "it is fenced".to_owned(),
     });
@@ -164,20 +171,20 @@ mod tests {
 
     use super::*;
 
-    fn found(events: &[(&str, TimestampMs)]) -> Found {
+    fn found(events: &[(&str, TimestampMs)]) -> EventPage {
         let event = |(id, at): &(&str, TimestampMs)| Event {
             id: (*id).to_owned(),
             at: *at,
             ..Event::new(
-                Code::TopicCreated,
-                Subject::Topic("t"),
+                EventCode::TopicCreated,
+                EventSubject::Topic("t"),
                 String::new(),
                 json!({}),
             )
         };
-        Found {
+        EventPage {
             events: events.iter().map(event).collect(),
-            ..Found::default()
+            ..EventPage::default()
         }
     }
 

@@ -1,7 +1,7 @@
 //! `kcli generate`: completions and man pages, from the command tree; dashboards and alert rules.
 
 mod alerts;
-mod boards;
+mod dashboards;
 mod grafana;
 mod monitoring;
 
@@ -14,7 +14,7 @@ use clap_complete::{Shell, generate};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::write_stdout;
 
 /// zsh reads a file `_kcli` when the first Tab is pressed, and takes it for the function that completes. The file only
@@ -121,8 +121,9 @@ fn completions(shell: ShellName, is_static: bool, mut tree: clap::Command) -> Re
     } else {
         let shells = Shells::builtins();
         let completer = shells.completer(shell.name());
-        let completer = completer
-            .ok_or_else(|| Failure::failed("completions are not available for this shell"))?;
+        let completer = completer.ok_or_else(|| {
+            CommandFailure::failed("completions are not available for this shell")
+        })?;
         completer.write_registration("COMPLETE", "kcli", "kcli", "kcli", &mut script)?;
         if matches!(shell, ShellName::Zsh) {
             script.extend_from_slice(ZSH_FIRST_TAB);

@@ -2,25 +2,25 @@
 
 use clap::Args;
 
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
 use crate::output::write_stdout;
 use crate::{offset_spec, template};
 
 /// Show the help of a command, or a help page: exit-codes, format or offsets.
 #[derive(Debug, Args)]
-pub(crate) struct Help {
+pub(crate) struct HelpArgs {
     /// A help page, or a command such as `topic create`
     #[arg(value_name = "PAGE | COMMAND")]
     words: Vec<String>,
 }
 
 /// Prints the help.
-pub(crate) fn run(help: &Help, tree: clap::Command) -> Result {
+pub(crate) fn run(help: &HelpArgs, tree: clap::Command) -> Result {
     let words: Vec<&str> = help.words.iter().map(String::as_str).collect();
     let page = match words.as_slice() {
-        ["exit-codes"] => Exit::PAGE,
+        ["exit-codes"] => ExitReason::PAGE,
         ["format"] => template::PAGE,
         ["offsets"] => offset_spec::PAGE,
         words => return write_stdout(command_help(words, tree)?.as_bytes()),
@@ -39,7 +39,7 @@ fn command_help(words: &[&str], mut tree: clap::Command) -> Result<String> {
         command = found.ok_or_else(|| {
             let pages = ["exit-codes", "format", "offsets"];
             let known = known.iter().map(String::as_str).chain(pages);
-            Failure::usage(format!("there is no command or help page {word:?}"))
+            CommandFailure::usage(format!("there is no command or help page {word:?}"))
                 .hint_if(did_you_mean(word, known))
         })?;
     }

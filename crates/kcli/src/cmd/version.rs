@@ -2,16 +2,16 @@
 
 use serde_json::json;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::Report;
+use crate::output::CommandReport;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Prints the version.
-pub(crate) fn run(context: &Context) -> Result {
+pub(crate) fn run(context: &CommandContext) -> Result {
     let page = format!("kcli {VERSION}\n");
     context
         .output
-        .print(&Report::new(&json!({ "version": VERSION }), page))
+        .print(&CommandReport::new(&json!({ "version": VERSION }), page))
 }

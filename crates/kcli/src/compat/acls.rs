@@ -10,12 +10,12 @@ use security::Principal;
 use security::acl::{ANY, Acl, CLUSTER, Host, Operation, PatternKind, Permission, ResourceKind};
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::Cluster;
-use super::message::{refused_with_class as refused, told_on_stdout};
+use super::cluster::CompatConnectionArgs;
+use super::message::{refused_with_class as refused, report_on_stdout};
 use super::options;
-use crate::ask;
 use crate::cmd::acl::check;
-use crate::failure::{Failure, Result};
+use crate::confirmation;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
 
 /// List, add and remove ACLs.
@@ -23,7 +23,7 @@ use crate::output::{note, print_text};
 #[command(name = "kafka-acls")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     #[command(flatten)]
     action: Action,
     #[command(flatten)]
@@ -127,7 +127,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         .work(async |admin| options.carry_out(admin).await);
     // Kafka's tool tells failures on standard output.
     match outcome {
-        Err(failure) if failure.kafka.is_some() => Err(told_on_stdout("ACL command:", &failure)?),
+        Err(failure) if failure.kafka.is_some() => Err(report_on_stdout("ACL command:", &failure)?),
         outcome => outcome,
     }
 }
@@ -144,11 +144,11 @@ impl Options {
     async fn list(&self, admin: &Admin) -> Result {
         if self.principal.is_empty() {
             let rules = self.found(None, admin).await?;
-            return print_text(&told("Current ACLs", &rules));
+            return print_text(&format_acls("Current ACLs", &rules));
         }
         for name in &self.principal {
             let rules = self.found(Some(principal(name)?), admin).await?;
-            let text = told("Current ACLs", &rules);
+            let text = format_acls("Current ACLs", &rules);
             print_text(&format!("ACLs for principal `{name}`\n{text}"))?;
         }
         Ok(())
@@ -175,11 +175,11 @@ impl Options {
     async fn add(&self, admin: &Admin) -> Result {
         let rules = self.rules()?;
         if rules.is_empty() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.",
             ));
         }
-        print_text(&told("Adding ACLs", &rules))?;
+        print_text(&format_acls("Adding ACLs", &rules))?;
         let created = admin.create_acls(&rules).await.map_err(refused)?;
         created
             .into_iter()
@@ -194,8 +194,8 @@ impl Options {
         if !self.force {
             rules.iter().for_each(|rule| note(&rule.to_string()));
             let what = format!("remove {} ACLs", rules.len());
-            let asked = ask::confirm(&what, &CancellationToken::new()).await;
-            asked.map_err(|failure| Failure {
+            let asked = confirmation::confirm(&what, &CancellationToken::new()).await;
+            asked.map_err(|failure| CommandFailure {
                 hints: vec!["--force removes them without confirmation".to_owned()],
                 ..failure
             })?;
@@ -213,7 +213,7 @@ impl Options {
     fn rules(&self) -> Result<Vec<Acl>> {
         let Matching::Name(Some(pattern)) = self.resources.matching()? else {
             return match self.action.add || !self.whose.is_empty() {
-                true => Err(Failure::usage(
+                true => Err(CommandFailure::usage(
                     "--resource-pattern-type: an ACL must be literal or prefixed",
                 )),
                 false => Ok(Vec::new()),
@@ -246,14 +246,15 @@ impl Options {
     fn rights(&self) -> Result<Vec<(Resource, Vec<Operation>)>> {
         let resources = self.resources.all();
         if resources.is_empty() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "no resource specified: add --topic, --group, --cluster or another resource",
             ));
         }
         if !self.producer && !self.consumer {
             let parse = |word: &String| {
-                Operation::parse(word)
-                    .ok_or_else(|| Failure::usage(format!("--operation {word}: no such operation")))
+                Operation::parse(word).ok_or_else(|| {
+                    CommandFailure::usage(format!("--operation {word}: no such operation"))
+                })
             };
             let operations = self
                 .operation
@@ -289,7 +290,7 @@ impl Options {
                     "--producer and --consumer imply no operations on a {}",
                     kind.word().to_lowercase()
                 );
-                return Err(Failure::usage(message)
+                return Err(CommandFailure::usage(message)
                     .hint("add its ACLs in a separate command, with --operation"));
             }
             rights.push(((kind, name), operations));
@@ -328,7 +329,7 @@ impl Resources {
             "match" => Ok(Matching::Effect),
             other => match PatternKind::parse(other) {
                 Some(pattern) => Ok(Matching::Name(Some(pattern))),
-                None => Err(Failure::usage(format!(
+                None => Err(CommandFailure::usage(format!(
                     "--resource-pattern-type {other}: expected literal, prefixed, any or match"
                 ))),
             },
@@ -384,12 +385,12 @@ fn principal(text: &str) -> Result<Principal> {
     Principal::parse(text).ok_or_else(|| {
         let message =
             format!("expected a string in format principalType:principalName but got {text}");
-        Failure::usage(message).hint(format!("specify User:{text}"))
+        CommandFailure::usage(message).hint(format!("specify User:{text}"))
     })
 }
 
 /// Rules by what they are about, in Kafka's layout.
-fn told(title: &str, rules: &[Acl]) -> String {
+fn format_acls(title: &str, rules: &[Acl]) -> String {
     let mut by_resource: BTreeMap<_, Vec<&Acl>> = BTreeMap::new();
     for rule in rules {
         by_resource

@@ -7,7 +7,7 @@ use clap::Parser;
 use client::Admin;
 use protocol::ApiKey;
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::{node, options};
 use crate::failure::Result;
 use crate::output::print_text;
@@ -17,7 +17,7 @@ use crate::output::print_text;
 #[command(name = "kafka-broker-api-versions")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
 }
 
 /// Runs the tool.

@@ -7,8 +7,8 @@ use clap::{Args, Parser};
 use client::{Security, Settings};
 use config::security_keys::{is_about_security, may_be_ignored};
 
-use crate::failure::{Failure, Result};
-use crate::flags::Global;
+use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::local_system::client_properties;
 use crate::output::note;
 use crate::topics::property;
@@ -19,8 +19,9 @@ use crate::topics::property;
 /// # Errors
 /// A setting without `=`.
 pub(super) fn words(typed: &[String], options: &[(&str, Option<String>)]) -> Result<Vec<OsString>> {
-    let pair =
-        |pair: &String| property(pair).map_err(|error| Failure::usage(format!("{pair}: {error}")));
+    let pair = |pair: &String| {
+        property(pair).map_err(|error| CommandFailure::usage(format!("{pair}: {error}")))
+    };
     let mut settings = typed.iter().map(pair).collect::<Result<Vec<_>>>()?;
     // Later ones hold.
     settings.extend(
@@ -77,7 +78,10 @@ fn is_inert(key: &str, value: &str) -> bool {
 }
 
 /// The words by which kcli's own commands are told where the cluster is.
-pub(super) fn place(bootstrap_server: &str, command_config: Option<&PathBuf>) -> Vec<OsString> {
+pub(super) fn connection_args(
+    bootstrap_server: &str,
+    command_config: Option<&PathBuf>,
+) -> Vec<OsString> {
     let mut words = vec![
         format!("--bootstrap-server={bootstrap_server}").into(),
         "--output=table".into(),
@@ -90,9 +94,9 @@ pub(super) fn place(bootstrap_server: &str, command_config: Option<&PathBuf>) ->
 
 /// A kcli command together with the global options.
 #[derive(Debug, Parser)]
-pub(super) struct Own<T: Args> {
+pub(super) struct NativeCommandArgs<T: Args> {
     #[command(flatten)]
-    pub(super) global: Global,
+    pub(super) global: GlobalArgs,
     #[command(flatten)]
     pub(super) command: T,
 }
@@ -101,11 +105,11 @@ pub(super) struct Own<T: Args> {
 ///
 /// # Errors
 /// A value that the command refuses.
-pub(super) fn own<T: Args>(words: Vec<OsString>) -> Result<Own<T>> {
+pub(super) fn own<T: Args>(words: Vec<OsString>) -> Result<NativeCommandArgs<T>> {
     let words = [OsString::from("kcli")].into_iter().chain(words);
-    Own::try_parse_from(words).map_err(|error| {
+    NativeCommandArgs::try_parse_from(words).map_err(|error| {
         let text = error.render().to_string();
         let message = text.lines().next().unwrap_or_default();
-        Failure::usage(message.trim_start_matches("error: "))
+        CommandFailure::usage(message.trim_start_matches("error: "))
     })
 }

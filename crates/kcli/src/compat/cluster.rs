@@ -7,10 +7,10 @@ use clap::Args;
 use client::{Admin, LocalRoute};
 use tokio::time::Instant;
 
-use crate::context::Context;
-use crate::exit::Exit;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
 use crate::failure::Result;
-use crate::flags::Global;
+use crate::flags::GlobalArgs;
 use crate::session::with_context;
 
 /// How long Kafka's tools wait for brokers that are not there yet, unless default.api.timeout.ms says otherwise. Compose
@@ -18,11 +18,11 @@ use crate::session::with_context;
 const READY_WITHIN: Duration = Duration::from_secs(60);
 const TRY_EVERY: Duration = Duration::from_millis(200);
 /// Waiting that takes longer is told.
-const TOLD_AFTER: Duration = Duration::from_secs(3);
+const NOTICE_DELAY: Duration = Duration::from_secs(3);
 
 /// The connection options that the tools share.
 #[derive(Debug, Args)]
-pub(super) struct Cluster {
+pub(super) struct CompatConnectionArgs {
     /// The bootstrap servers, separated by commas
     #[arg(long, value_name = "HOST:PORT", required = true)]
     pub(super) bootstrap_server: String,
@@ -31,7 +31,7 @@ pub(super) struct Cluster {
     pub(super) command_config: Option<PathBuf>,
 }
 
-impl Cluster {
+impl CompatConnectionArgs {
     /// Does something with an admin client.
     pub(super) fn work(&self, work: impl AsyncFnOnce(&Admin) -> Result) -> Result {
         self.work_within(None, work)
@@ -43,19 +43,19 @@ impl Cluster {
         limit: Option<Duration>,
         work: impl AsyncFnOnce(&Admin) -> Result,
     ) -> Result {
-        let global = Global {
+        let global = GlobalArgs {
             bootstrap_server: Some(self.bootstrap_server.clone()),
             command_config: self.command_config.clone(),
             timeout: Some(limit.unwrap_or(READY_WITHIN)),
-            ..Global::default()
+            ..GlobalArgs::default()
         };
         with_admin(&global, work)
     }
 }
 
-/// As [`Cluster`], for the tools that can talk to the controllers while no broker is up.
+/// As [`CompatConnectionArgs`], for the tools that can talk to the controllers while no broker is up.
 #[derive(Debug, Args)]
-pub(super) struct BrokersOrControllers {
+pub(super) struct CompatBootstrapArgs {
     /// The bootstrap servers, separated by commas
     #[arg(
         long,
@@ -71,7 +71,7 @@ pub(super) struct BrokersOrControllers {
     command_config: Option<PathBuf>,
 }
 
-impl BrokersOrControllers {
+impl CompatBootstrapArgs {
     /// Whether `--bootstrap-controller` was given.
     pub(super) fn is_to_controllers(&self) -> bool {
         self.bootstrap_controller.is_some()
@@ -80,18 +80,18 @@ impl BrokersOrControllers {
     /// Does something with an admin client.
     pub(super) fn work(&self, work: impl AsyncFnOnce(&Admin) -> Result) -> Result {
         let controllers = self.bootstrap_controller.clone();
-        let global = Global {
+        let global = GlobalArgs {
             is_to_controllers: controllers.is_some(),
             bootstrap_server: controllers.or_else(|| self.bootstrap_server.clone()),
             command_config: self.command_config.clone(),
             timeout: Some(READY_WITHIN),
-            ..Global::default()
+            ..GlobalArgs::default()
         };
         with_admin(&global, work)
     }
 }
 
-fn with_admin(global: &Global, work: impl AsyncFnOnce(&Admin) -> Result) -> Result {
+fn with_admin(global: &GlobalArgs, work: impl AsyncFnOnce(&Admin) -> Result) -> Result {
     with_context(global, async |context| {
         let admin = admin(context, context.settings.client.api_timeout).await?;
         work(&admin).await
@@ -102,7 +102,7 @@ fn with_admin(global: &Global, work: impl AsyncFnOnce(&Admin) -> Result) -> Resu
 ///
 /// # Errors
 /// None does in time, or none of the names resolves.
-pub(super) async fn admin(context: &Context, within: Duration) -> Result<Admin> {
+pub(super) async fn admin(context: &CommandContext, within: Duration) -> Result<Admin> {
     let begun = Instant::now();
     let mut is_told = false;
     loop {
@@ -111,10 +111,13 @@ pub(super) async fn admin(context: &Context, within: Duration) -> Result<Admin> 
             Err(failure) => failure,
         };
         let waited = begun.elapsed();
-        if failure.exit != Exit::Unreachable || waited >= within || !is_resolved(context).await {
+        if failure.exit != ExitReason::Unreachable
+            || waited >= within
+            || !is_resolved(context).await
+        {
             return Err(failure);
         }
-        if waited >= TOLD_AFTER && !std::mem::replace(&mut is_told, true) {
+        if waited >= NOTICE_DELAY && !std::mem::replace(&mut is_told, true) {
             context.remark(&format!("still trying: {failure}"));
         }
         tokio::time::sleep(TRY_EVERY).await;
@@ -123,7 +126,7 @@ pub(super) async fn admin(context: &Context, within: Duration) -> Result<Admin> 
 
 /// Connects again if the bootstrap broker is on this machine, which cannot reach its advertised address. Students who
 /// advertise a VM's public address can then use the tools on that VM too.
-async fn with_local_route(admin: Admin, context: &Context) -> Result<Admin> {
+async fn with_local_route(admin: Admin, context: &CommandContext) -> Result<Admin> {
     let find = || LocalRoute::to_bootstrap_broker(admin.client());
     let Some(route) = context.local_route.get_or_init(find).await else {
         return Ok(admin);
@@ -138,7 +141,7 @@ async fn with_local_route(admin: Admin, context: &Context) -> Result<Admin> {
 }
 
 /// Whether one of the names is known. A mistyped one is not waited for.
-async fn is_resolved(context: &Context) -> bool {
+async fn is_resolved(context: &CommandContext) -> bool {
     for address in &context.settings.client.bootstrap {
         if tokio::net::lookup_host((&*address.host, address.port))
             .await

@@ -7,7 +7,7 @@ use client::admin::DescribedBroker;
 use client::{Admin, Error};
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
 
-use super::cluster::BrokersOrControllers;
+use super::cluster::CompatBootstrapArgs;
 use super::{broker_api_versions, options};
 use crate::failure::Result;
 use crate::output::print_text;
@@ -41,7 +41,7 @@ enum Command {
 #[command(mut_arg("command_config", |arg| arg.short('c').visible_alias("config")))]
 struct ConnectionOptions {
     #[command(flatten)]
-    cluster: BrokersOrControllers,
+    cluster: CompatBootstrapArgs,
 }
 
 #[derive(Debug, Args)]

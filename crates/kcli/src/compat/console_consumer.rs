@@ -11,8 +11,8 @@ use tokio::time::Instant;
 use types::ErrorCode;
 
 use super::{client_settings, cluster, options};
-use crate::cmd::consume::{self, Consume, FORMATTER_KEYS};
-use crate::failure::{Failure, Result};
+use crate::cmd::consume::{self, ConsumeArgs, FORMATTER_KEYS};
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 use crate::session::{until_interrupted, with_context};
 
@@ -91,7 +91,7 @@ struct Options {
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
     let words = options.to_words()?;
-    let named = client_settings::own::<Consume>(words.clone())?;
+    let named = client_settings::own::<ConsumeArgs>(words.clone())?;
     let idle_max = Duration::from_millis(options.idle_max_ms());
     with_context(&named.global, async |context| {
         let admin = cluster::admin(context, idle_max).await?;
@@ -108,7 +108,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
             Vec::new()
         };
         own.extend(words);
-        let own = client_settings::own::<Consume>(own)?;
+        let own = client_settings::own::<ConsumeArgs>(own)?;
         let run = async || consume::run(own.command, context).await;
         until_interrupted(run, true, context).await
     })
@@ -172,11 +172,11 @@ impl Options {
             .filter(|class| !FORMATTERS.contains(class))
         {
             let failure =
-                Failure::usage(format!("--formatter {class}: kcli cannot run Java classes"));
+                CommandFailure::usage(format!("--formatter {class}: kcli cannot run Java classes"));
             return Err(failure.hint("`kcli consume __consumer_offsets --decode offsets` shows what groups have committed"));
         }
         let mut words =
-            client_settings::place(&self.bootstrap_server, self.command_config.as_ref());
+            client_settings::connection_args(&self.bootstrap_server, self.command_config.as_ref());
         let group_id = [("group.id", self.group.clone())];
         words.extend(client_settings::words(&self.command_property, &group_id)?);
         let mut add = |name: &str, value: Option<String>| {
@@ -254,7 +254,7 @@ fn offset(text: &str) -> Result<String> {
         "earliest" => Ok("start".to_owned()),
         "latest" => Ok("end".to_owned()),
         number if is_number => Ok(number.to_owned()),
-        _ => Err(Failure::usage(format!(
+        _ => Err(CommandFailure::usage(format!(
             "The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long."
         ))),
     }

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use clap::Parser;
 
 use super::{client_settings, cluster, options};
-use crate::cmd::produce::{self, Produce, READER_KEYS};
-use crate::failure::{Failure, Result};
+use crate::cmd::produce::{self, ProduceArgs, READER_KEYS};
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 use crate::session::{until_interrupted, with_context};
 
@@ -87,7 +87,7 @@ struct Options {
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
-    let own = client_settings::own::<Produce>(options.into_words()?)?;
+    let own = client_settings::own::<ProduceArgs>(options.into_words()?)?;
     with_context(&own.global, async |context| {
         cluster::admin(context, context.settings.producer.block_max).await?;
         let run = async || produce::run(own.command, context).await;
@@ -102,7 +102,7 @@ impl Options {
             .line_reader
             .filter(|class| !LINE_READERS.contains(&class.as_str()))
         {
-            let failure = Failure::usage(format!(
+            let failure = CommandFailure::usage(format!(
                 "--line-reader {class}: kcli cannot run Java classes"
             ));
             return Err(failure.hint("`kcli produce --json-lines` takes whole records as JSON"));
@@ -125,7 +125,7 @@ impl Options {
             ("max.in.flight.requests.per.connection", max_in_flight),
         ];
         let mut words = vec!["--quiet".into()];
-        words.extend(client_settings::place(
+        words.extend(client_settings::connection_args(
             &self.bootstrap_server,
             self.command_config.as_ref(),
         ));

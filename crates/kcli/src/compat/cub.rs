@@ -7,10 +7,10 @@ use std::time::Duration;
 use clap::{Parser, Subcommand};
 use tokio::time::Instant;
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::options;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 
 /// How often to count brokers.
 const COUNT_EVERY: Duration = Duration::from_millis(200);
@@ -60,13 +60,13 @@ struct Others {
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse_plain(words)?;
     let Command::KafkaReady(ready) = options.command else {
-        return Err(
-            Failure::usage("cub zk-ready is not supported: Raudal does not use ZooKeeper")
-                .hint("wait for the brokers: cub kafka-ready -b HOST:PORT N SECONDS"),
-        );
+        return Err(CommandFailure::usage(
+            "cub zk-ready is not supported: Raudal does not use ZooKeeper",
+        )
+        .hint("wait for the brokers: cub kafka-ready -b HOST:PORT N SECONDS"));
     };
     let within = Duration::from_secs(ready.seconds);
-    let cluster = Cluster {
+    let cluster = CompatConnectionArgs {
         bootstrap_server: ready.bootstrap,
         command_config: ready.config,
     };
@@ -86,7 +86,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
                     "only {count} of {} brokers are available after {} s",
                     ready.count, ready.seconds
                 );
-                return Err(Failure::new(Exit::Unreachable, message));
+                return Err(CommandFailure::new(ExitReason::Unreachable, message));
             }
             tokio::time::sleep(COUNT_EVERY).await;
         }

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use clap::Parser;
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::{message, options, partition_file};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// Delete the records of partitions before an offset.
@@ -15,7 +15,7 @@ use crate::output::print_text;
 #[command(name = "kafka-delete-records")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     /// A JSON file: {"partitions": [{"topic": "cities", "partition": 0, "offset": 10}], "version":
     /// 1}; offset -1 deletes all records
     #[arg(long, value_name = "FILE")]
@@ -28,7 +28,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     let below = partition_file::read(&options.offset_json_file)?.into_iter();
     let below = below.map(|(partition, offset)| {
         let missing = || {
-            Failure::failed(format!(
+            CommandFailure::failed(format!(
                 "{}: no offset for {partition}",
                 options.offset_json_file.display()
             ))

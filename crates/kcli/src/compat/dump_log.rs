@@ -9,8 +9,8 @@ use inspect::group_records;
 use protocol::records::{Batch, ControlRecord, Record};
 
 use super::options;
-use crate::cmd::debug::dump_segment::{Placed, Segment, read_records};
-use crate::failure::{Failure, Result};
+use crate::cmd::debug::dump_segment::{PositionedBatch, SegmentDumpReader, read_records};
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text, write_stdout};
 
 /// The size of an entry of `.index` and of `.timeindex`.
@@ -57,9 +57,9 @@ pub(super) fn run(words: &[OsString]) -> Result {
             Some("index") => options.dump_index(path, OFFSET_ENTRY_BYTES),
             Some("timeindex") => options.dump_index(path, TIME_ENTRY_BYTES),
             Some("txnindex") => dump_aborts(path),
-            Some(kind @ ("snapshot" | "checkpoint")) => {
-                Err(Failure::failed(format!(".{kind} files are not supported")))
-            }
+            Some(kind @ ("snapshot" | "checkpoint")) => Err(CommandFailure::failed(format!(
+                ".{kind} files are not supported"
+            ))),
             _ => {
                 note(&format!("Ignoring unknown file {}", path.display()));
                 Ok(())
@@ -77,7 +77,7 @@ impl Options {
 
     fn dump_segment(&self, path: &Path) -> Result {
         print_text(&format!("Log starting offset: {}\n", base_offset(path)?))?;
-        let mut segment = Segment::open(path)?;
+        let mut segment = SegmentDumpReader::open(path)?;
         let mut valid_bytes = 0;
         while let Some(next) = segment.next_batch() {
             let placed = match next {
@@ -93,7 +93,7 @@ impl Options {
             }
             print_text(&batch_line(&placed))?;
             if self.deep_iteration || self.prints_data() {
-                let records = read_records(&placed.batch).map_err(Failure::failed)?;
+                let records = read_records(&placed.batch).map_err(CommandFailure::failed)?;
                 let lines = records
                     .iter()
                     .map(|record| self.record_line(&placed.batch, record));
@@ -163,7 +163,7 @@ impl Options {
         if self.index_sanity_check {
             let is_sorted = entries.is_sorted_by(|a, b| a.0 <= b.0 && a.1 <= b.1);
             if !bytes.len().is_multiple_of(entry_bytes) || !is_sorted {
-                return Err(Failure::failed(
+                return Err(CommandFailure::failed(
                     "the index is corrupt: an entry is incomplete or out of order",
                 ));
             }
@@ -204,7 +204,7 @@ fn base_offset(path: &Path) -> Result<i64> {
     digits
         .and_then(|digits| digits.parse().ok())
         .ok_or_else(|| {
-            Failure::failed("the file's name is not a base offset")
+            CommandFailure::failed("the file's name is not a base offset")
                 .hint("`kcli debug dump-log` reads segments of any name")
         })
 }
@@ -222,14 +222,14 @@ fn dump_aborts(path: &Path) -> Result {
     });
     print_text(&lines.collect::<String>())?;
     if rest_bytes > 0 {
-        return Err(Failure::failed(format!(
+        return Err(CommandFailure::failed(format!(
             "the last {rest_bytes} bytes are not valid entries"
         )));
     }
     Ok(())
 }
 
-fn batch_line(Placed { position, batch }: &Placed) -> String {
+fn batch_line(PositionedBatch { position, batch }: &PositionedBatch) -> String {
     let header = &batch.header;
     let horizon = header.delete_horizon_ms();
     format!(

@@ -1,6 +1,6 @@
 //! The names of the levels of `metadata.version`, and the feature levels of each Kafka release.
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The feature whose levels have names.
 pub(super) const METADATA_VERSION: &str = "metadata.version";
@@ -48,7 +48,7 @@ pub(super) fn metadata_level(version: &str) -> Result<i16> {
         .zip(NAMES)
         .filter(|(_, name)| is_meant(name));
     levels.map(|(level, _)| level).max().ok_or_else(|| {
-        Failure::failed(format!(
+        CommandFailure::failed(format!(
             "Unknown metadata.version '{version}'. Supported metadata.version are: {}",
             NAMES.join(", ")
         ))

@@ -8,10 +8,10 @@ use client::{Admin, Error};
 use protocol::Str;
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
-use super::cluster::BrokersOrControllers;
+use super::cluster::CompatBootstrapArgs;
 use super::feature_levels::{self, METADATA_VERSION};
 use super::{message, options};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// The upgrade types of `UpdateFeatures`.
@@ -24,7 +24,7 @@ const UNSAFE_DOWNGRADE: i8 = 3;
 #[command(name = "kafka-features")]
 struct Options {
     #[command(flatten)]
-    bootstrap: BrokersOrControllers,
+    bootstrap: CompatBootstrapArgs,
     #[command(subcommand)]
     command: Command,
 }
@@ -166,7 +166,7 @@ impl TargetLevels {
                 Some((name.trim().to_owned(), level.trim().parse().ok()?))
             });
             levels.push(parsed.ok_or_else(|| {
-                Failure::usage(format!(
+                CommandFailure::usage(format!(
                     "--feature {pair}: expected NAME=LEVEL, such as transaction.version=2"
                 ))
             })?);
@@ -194,13 +194,13 @@ impl FeatureChange {
         let mut levels = BTreeMap::new();
         for (name, level) in named {
             if levels.insert(name.clone(), level).is_some() {
-                return Err(Failure::usage(format!(
+                return Err(CommandFailure::usage(format!(
                     "Feature {name} was specified more than once."
                 )));
             }
         }
         if levels.is_empty() {
-            return Err(Failure::usage(format!(
+            return Err(CommandFailure::usage(format!(
                 "You must specify at least one feature to {verb}"
             )));
         }
@@ -241,7 +241,7 @@ impl FeatureChange {
             print_text(&self.line(name, *level, outcome.err().as_ref()))?;
         }
         if failed > 0 {
-            return Err(Failure::failed(format!(
+            return Err(CommandFailure::failed(format!(
                 "{failed} out of {} operation(s) failed.",
                 self.levels.len()
             )));

@@ -7,10 +7,10 @@ use clap::Parser;
 use client::{Admin, IsolationLevel, OffsetSpec};
 use types::TopicPartition;
 
-use super::cluster::Cluster;
-use super::topic_filter::TopicFilter;
+use super::cluster::CompatConnectionArgs;
+use super::topic_filter::TopicRegexFilter;
 use super::{message, options};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
 
 /// Show an offset of each partition, by default the latest.
@@ -18,7 +18,7 @@ use crate::output::{note, print_text};
 #[command(name = "kafka-get-offsets")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     /// A regular expression for topics, or topic names separated by commas
     #[arg(long)]
     topic: Option<String>,
@@ -42,7 +42,7 @@ struct Options {
 /// Topics with the partitions that are meant: from one up to, but not including, another.
 #[derive(Debug)]
 struct Rule {
-    topics: TopicFilter,
+    topics: TopicRegexFilter,
     from: i32,
     to: i32,
 }
@@ -50,7 +50,7 @@ struct Rule {
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
-    let Some(place) = place(&options.time)? else {
+    let Some(place) = parse_offset_spec(&options.time)? else {
         note("note: tiered storage holds no records, so it has no offsets");
         return Ok(());
     };
@@ -63,7 +63,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
             .map(|it| (it, place))
             .collect();
         if asked.is_empty() {
-            return Err(Failure::failed(
+            return Err(CommandFailure::failed(
                 "Could not match any topic-partitions with the specified filters",
             ));
         }
@@ -95,7 +95,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
 }
 
 /// The offsets that are asked for. `None` for those in tiered storage.
-fn place(text: &str) -> Result<Option<OffsetSpec>> {
+fn parse_offset_spec(text: &str) -> Result<Option<OffsetSpec>> {
     Ok(Some(match text {
         "latest" | "-1" => OffsetSpec::Latest,
         "earliest" | "-2" | "earliest-local" | "-4" => OffsetSpec::Earliest,
@@ -104,8 +104,10 @@ fn place(text: &str) -> Result<Option<OffsetSpec>> {
         _ => match text.parse() {
             Ok(ms) => OffsetSpec::Timestamp(ms),
             Err(_) => {
-                return Err(Failure::usage(format!("Malformed time argument {text}."))
-                    .hint("expected latest, earliest, max-timestamp or a time in milliseconds"));
+                return Err(
+                    CommandFailure::usage(format!("Malformed time argument {text}."))
+                        .hint("expected latest, earliest, max-timestamp or a time in milliseconds"),
+                );
             }
         },
     }))
@@ -116,7 +118,7 @@ impl Options {
         if let Some(patterns) = &self.topic_partitions {
             return patterns.split(',').map(rule).collect();
         }
-        let topics = || TopicFilter::parse(self.topic.as_deref().unwrap_or(".*"));
+        let topics = || TopicRegexFilter::parse(self.topic.as_deref().unwrap_or(".*"));
         if self.partitions.is_empty() {
             return Ok(vec![Rule {
                 topics: topics()?,
@@ -165,14 +167,14 @@ fn rule(text: &str) -> Result<Rule> {
         "" => Ok(none),
         _ => digits
             .parse()
-            .map_err(|_e| Failure::usage(format!("Invalid rule specification: {text}"))),
+            .map_err(|_e| CommandFailure::usage(format!("Invalid rule specification: {text}"))),
     };
     let (from, to) = match range.split_once('-') {
         Some((from, to)) => (number(from, 0)?, number(to, i32::MAX)?),
         None if range.is_empty() => (0, i32::MAX),
         None => (number(range, 0)?, number(range, 0)?.saturating_add(1)),
     };
-    let topics = TopicFilter::parse(if topic.is_empty() { ".*" } else { topic })?;
+    let topics = TopicRegexFilter::parse(if topic.is_empty() { ".*" } else { topic })?;
     Ok(Rule { topics, from, to })
 }
 

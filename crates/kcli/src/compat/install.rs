@@ -9,14 +9,14 @@ use clap::Args;
 
 use super::names::SUFFIX;
 use super::run_class;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 /// Create symbolic links named after Kafka's command-line tools, with and without .sh.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  kcli compat install --dir ~/.local/bin")]
-pub(crate) struct Install {
+pub(crate) struct CompatInstallArgs {
     /// The directory for the links; it should be on the PATH
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
@@ -27,13 +27,14 @@ pub(crate) struct Install {
 
 /// Makes them.
 pub(super) fn run(
-    install: &Install,
+    install: &CompatInstallArgs,
     tools: impl Iterator<Item = &'static str>,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result {
     let own = std::env::current_exe()?;
-    let at_folder =
-        |error: std::io::Error| Failure::failed(format!("{}: {error}", install.dir.display()));
+    let at_folder = |error: std::io::Error| {
+        CommandFailure::failed(format!("{}: {error}", install.dir.display()))
+    };
     if !context.is_dry_run {
         fs::create_dir_all(&install.dir).map_err(at_folder)?;
     }
@@ -44,18 +45,18 @@ pub(super) fn run(
     let items = names.map(|name| {
         let path = install.dir.join(&name);
         match install.link(&own, &path, context.is_dry_run) {
-            Ok(result) => Item::done(name, result),
-            Err(failure) => Item::failed(name, failure.at(&path.display())),
+            Ok(result) => ItemResult::done(name, result),
+            Err(failure) => ItemResult::failed(name, failure.at(&path.display())),
         }
     });
     items::finish(context, "TOOL", &items.collect::<Vec<_>>())
 }
 
-impl Install {
+impl CompatInstallArgs {
     fn link(&self, own: &Path, path: &Path, is_dry_run: bool) -> Result<&'static str> {
         let is_there = match fs::symlink_metadata(path) {
             Ok(found) if found.is_dir() => {
-                return Err(Failure::failed("a directory with this name exists"));
+                return Err(CommandFailure::failed("a directory with this name exists"));
             }
             Ok(_) => true,
             Err(error) if error.kind() == ErrorKind::NotFound => false,
@@ -69,8 +70,10 @@ impl Install {
             return Ok("kept");
         }
         if is_there && !self.force {
-            return Err(Failure::failed("a different file with this name exists")
-                .hint("--force replaces it with the link"));
+            return Err(
+                CommandFailure::failed("a different file with this name exists")
+                    .hint("--force replaces it with the link"),
+            );
         }
         if is_dry_run {
             return Ok("would be made");
@@ -107,7 +110,7 @@ mod tests {
         let (own, elsewhere) = (folder.join("kcli"), folder.join("bin"));
         fs::write(&own, "").expect("written");
         fs::create_dir(&elsewhere).expect("made");
-        let install = |force| Install {
+        let install = |force| CompatInstallArgs {
             dir: elsewhere.clone(),
             force,
         };

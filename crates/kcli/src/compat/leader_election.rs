@@ -7,9 +7,9 @@ use clap::{Args, Parser};
 use client::admin::Election;
 use types::{ErrorCode, TopicPartition};
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::{message, options, partition_file};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// Run a preferred or an unclean leader election.
@@ -17,7 +17,7 @@ use crate::output::print_text;
 #[command(name = "kafka-leader-election")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     /// The same as --command-config
     #[arg(
         long = "admin.config",
@@ -59,7 +59,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         "PREFERRED" => ("PREFERRED", Election::Preferred),
         "UNCLEAN" => ("UNCLEAN", Election::Unclean),
         _ => {
-            return Err(Failure::usage(format!(
+            return Err(CommandFailure::usage(format!(
                 "{}: expected preferred or unclean",
                 options.election_type
             )));
@@ -116,7 +116,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         print_text(&text)?;
         match failed.len() {
             0 => Ok(()),
-            count => Err(Failure::failed(format!(
+            count => Err(CommandFailure::failed(format!(
                 "{count} replica(s) could not be elected"
             ))),
         }

@@ -7,10 +7,10 @@ use clap::Parser;
 use client::admin::LogDir;
 use serde_json::{Value, json};
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::options;
 use crate::cmd::partition::throttle;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// The class that Kafka's tool prints for an offline directory.
@@ -21,7 +21,7 @@ const STORAGE_EXCEPTION: &str = "org.apache.kafka.common.errors.KafkaStorageExce
 #[command(name = "kafka-log-dirs")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     /// Describe the log directories
     #[arg(long, required = true)]
     describe: bool,
@@ -39,11 +39,11 @@ pub(super) fn run(words: &[OsString]) -> Result {
     let topics: BTreeSet<_> = items(&options.topic_list).collect();
     let named = items(&options.broker_list).map(options::broker_id);
     let named = named.collect::<Result<BTreeSet<_>, _>>();
-    let named = named.map_err(|error| Failure::usage(format!("--broker-list: {error}")))?;
+    let named = named.map_err(|error| CommandFailure::usage(format!("--broker-list: {error}")))?;
     options.cluster.work(async |admin| {
         let live = throttle::up(admin).await?;
         if !named.is_subset(&live) {
-            return Err(Failure::failed(format!(
+            return Err(CommandFailure::failed(format!(
                 "The given brokers do not exist from --broker-list: {}. Current existent brokers: {}",
                 listed(&(&named - &live)),
                 listed(&live)

@@ -3,8 +3,8 @@
 use client::Error;
 use types::ErrorCode;
 
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note_hints, print_text};
 
 /// The errors that tools show with the class of Java's exception, since brokers send no words for them: code, class and
@@ -97,20 +97,20 @@ pub(super) fn with_class(error: &Error) -> String {
 }
 
 /// The failure in the words of [`of`].
-pub(super) fn refused(error: Error) -> Failure {
+pub(super) fn refused(error: Error) -> CommandFailure {
     let message = of(&error);
-    Failure {
+    CommandFailure {
         message,
-        ..Failure::from(error)
+        ..CommandFailure::from(error)
     }
 }
 
 /// The failure in the words of [`with_class`].
-pub(super) fn refused_with_class(error: Error) -> Failure {
+pub(super) fn refused_with_class(error: Error) -> CommandFailure {
     let message = with_class(&error);
-    Failure {
+    CommandFailure {
         message,
-        ..Failure::from(error)
+        ..CommandFailure::from(error)
     }
 }
 
@@ -124,10 +124,10 @@ fn known(code: ErrorCode) -> Option<&'static (ErrorCode, &'static str, &'static 
 }
 
 /// Tells a failure on standard output, where some of Kafka's tools do. `command` is what they call themselves there.
-pub(super) fn told_on_stdout(command: &str, failure: &Failure) -> Result<Failure> {
+pub(super) fn report_on_stdout(command: &str, failure: &CommandFailure) -> Result<CommandFailure> {
     print_text(&format!("Error while executing {command} {failure}\n"))?;
     note_hints(failure);
-    Ok(Failure::reported(Exit::Failed))
+    Ok(CommandFailure::reported(ExitReason::Failed))
 }
 
 #[cfg(test)]

@@ -7,9 +7,9 @@ use client::Admin;
 use client::admin::{QuorumDescription, QuorumReplica};
 use types::{Clock as _, SystemClock};
 
-use super::cluster::BrokersOrControllers;
+use super::cluster::CompatBootstrapArgs;
 use super::{columns, options};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// Describe the KRaft metadata quorum.
@@ -17,7 +17,7 @@ use crate::output::print_text;
 #[command(name = "kafka-metadata-quorum")]
 struct Options {
     #[command(flatten)]
-    cluster: BrokersOrControllers,
+    cluster: CompatBootstrapArgs,
     #[command(subcommand)]
     command: Command,
 }
@@ -56,7 +56,7 @@ struct Others {
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse_plain(words)?;
     let instead = |verb: &str, of_kcli: &str| {
-        Failure::usage(format!("kafka-metadata-quorum {verb}: not supported"))
+        CommandFailure::usage(format!("kafka-metadata-quorum {verb}: not supported"))
             .hint(format!("see `kcli quorum {of_kcli}`"))
     };
     let describe = match options.command {
@@ -111,7 +111,7 @@ fn leader(quorum: &QuorumDescription) -> Result<&QuorumReplica> {
         .iter()
         .find(|voter| voter.node_id == quorum.leader_id);
     leader.ok_or_else(|| {
-        Failure::failed("the quorum has no leader").hint("see `kcli cluster health`")
+        CommandFailure::failed("the quorum has no leader").hint("see `kcli cluster health`")
     })
 }
 

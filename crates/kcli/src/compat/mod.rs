@@ -50,11 +50,11 @@ use std::process;
 
 use clap::{Args, Subcommand};
 
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
-use crate::output::{Format, Output};
+use crate::output::{OutputFormat, OutputOptions};
 use crate::session::start_log;
 use names::SUFFIX;
 
@@ -172,9 +172,9 @@ const TOOLS: &[Tool] = &[
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Create symbolic links named after Kafka's command-line tools, such as kafka-topics.sh
-    Install(install::Install),
+    Install(install::CompatInstallArgs),
     /// Run the replacement for a Kafka command-line tool without installing a link
-    Run(Run),
+    Run(CompatRunArgs),
 }
 
 /// Run the replacement for a Kafka command-line tool without installing a link.
@@ -182,7 +182,7 @@ pub(crate) enum Command {
 #[command(
     after_help = "Example:\n  kcli compat run kafka-topics --bootstrap-server localhost:9092 --list"
 )]
-pub(crate) struct Run {
+pub(crate) struct CompatRunArgs {
     /// The name of the tool, followed by its options
     #[arg(
         required = true,
@@ -194,7 +194,7 @@ pub(crate) struct Run {
 }
 
 /// Runs a verb.
-pub(crate) fn run(command: &Command, context: &Context) -> Result {
+pub(crate) fn run(command: &Command, context: &CommandContext) -> Result {
     match command {
         Command::Install(install) => {
             install::run(install, TOOLS.iter().map(|tool| tool.name), context)
@@ -203,13 +203,13 @@ pub(crate) fn run(command: &Command, context: &Context) -> Result {
     }
 }
 
-impl Run {
+impl CompatRunArgs {
     /// Runs kcli again, under the tool's name: a tool sees to its cluster, signals and exit codes by itself.
     fn become_tool(&self) -> Result {
         let (name, words) = self
             .words
             .split_first()
-            .ok_or_else(|| Failure::usage("no tool specified"))?;
+            .ok_or_else(|| CommandFailure::usage("no tool specified"))?;
         let tool = find(name).ok_or_else(|| unknown(name))?;
         let own = std::env::current_exe()?;
         Err(process::Command::new(own)
@@ -221,7 +221,7 @@ impl Run {
 }
 
 /// Runs the tool by whose name kcli was called, if it was.
-pub(crate) fn called_by_name(arguments: &[OsString]) -> Option<Exit> {
+pub(crate) fn called_by_name(arguments: &[OsString]) -> Option<ExitReason> {
     let (name, words) = arguments.split_first()?;
     Some(call(find(name)?, words))
 }
@@ -239,10 +239,10 @@ fn find(name: &OsStr) -> Option<&'static Tool> {
     TOOLS.iter().find(|tool| tool.name == name)
 }
 
-fn unknown(name: &OsStr) -> Failure {
+fn unknown(name: &OsStr) -> CommandFailure {
     let name = name.to_string_lossy();
     let known = || TOOLS.iter().map(|tool| tool.name);
-    Failure::usage(format!(
+    CommandFailure::usage(format!(
         "{name}: kcli has no replacement for this Kafka tool"
     ))
     .hint_if(did_you_mean(&name, known()))
@@ -253,21 +253,21 @@ fn unknown(name: &OsStr) -> Failure {
 }
 
 /// Runs a tool. Kafka's have one exit code for all failures.
-fn call(tool: &Tool, words: &[OsString]) -> Exit {
+fn call(tool: &Tool, words: &[OsString]) -> ExitReason {
     start_log(0);
     match exit_of((tool.run)(words)) {
-        exit @ (Exit::Ok | Exit::Interrupted) => exit,
-        _ => Exit::Failed,
+        exit @ (ExitReason::Ok | ExitReason::Interrupted) => exit,
+        _ => ExitReason::Failed,
     }
 }
 
 /// Tells a failure on standard error.
-fn exit_of(outcome: Result) -> Exit {
+fn exit_of(outcome: Result) -> ExitReason {
     let Err(failure) = outcome else {
-        return Exit::Ok;
+        return ExitReason::Ok;
     };
-    let output = Output {
-        format: Format::Table,
+    let output = OutputOptions {
+        format: OutputFormat::Table,
         columns: None,
         has_header: true,
         is_colored: false,

@@ -10,8 +10,8 @@ use clap::error::ErrorKind;
 use clap::{Arg, Command, Parser};
 
 use super::names::KAFKA_VERSION;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
 use crate::removed_options;
 
@@ -33,7 +33,7 @@ pub(super) fn parse<T: Parser>(words: &[OsString]) -> Result<T> {
             ErrorKind::DisplayHelp => note(error.render().to_string().trim_end()),
             _ => drop(error.print()),
         }
-        Failure::reported(Exit::Failed)
+        CommandFailure::reported(ExitReason::Failed)
     })
 }
 
@@ -45,10 +45,10 @@ pub(super) fn parse_plain<T: Parser>(words: &[OsString]) -> Result<T> {
     let name = OsString::from(T::command().get_name());
     T::try_parse_from([name].iter().chain(words)).map_err(|error| {
         drop(error.print());
-        Failure::reported(if error.use_stderr() {
-            Exit::Failed
+        CommandFailure::reported(if error.use_stderr() {
+            ExitReason::Failed
         } else {
-            Exit::Ok
+            ExitReason::Ok
         })
     })
 }
@@ -102,10 +102,10 @@ fn option(word: &OsStr) -> Result<Option<(&str, Option<&str>)>> {
     };
     if let Some(rest) = text.strip_prefix(TYPESET_DASHES) {
         let rest = rest.trim_start_matches(|c| c == '-' || TYPESET_DASHES.contains(&c));
-        return Err(
-            Failure::usage(format!("{text}: the option begins with a typographic dash"))
-                .hint(format!("type --{rest} with two hyphens")),
-        );
+        return Err(CommandFailure::usage(format!(
+            "{text}: the option begins with a typographic dash"
+        ))
+        .hint(format!("type --{rest} with two hyphens")));
     }
     let name = text.strip_prefix("--").or_else(|| text.strip_prefix('-'));
     let name = name.filter(|name| !name.is_empty());
@@ -132,9 +132,9 @@ fn current_name<'a>(command: &Command, name: &'a str) -> Result<&'a str> {
         _ if is_known => Ok(name),
         "version" => {
             print_text(&format!("{KAFKA_VERSION}\n"))?;
-            Err(Failure::reported(Exit::Ok))
+            Err(CommandFailure::reported(ExitReason::Ok))
         }
-        "zookeeper" | "authorizer-properties" | "zk-tls-config-file" => Err(Failure {
+        "zookeeper" | "authorizer-properties" | "zk-tls-config-file" => Err(CommandFailure {
             message: format!("--{name} is not supported: Kafka's tools no longer use ZooKeeper"),
             ..removed_options::zookeeper()
         }),
@@ -190,7 +190,7 @@ mod tests {
             "--zookeeper a:1",
             "\u{2014}list",
         ] {
-            assert_ne!(parsed(line).expect_err(line).exit, Exit::Ok, "{line}");
+            assert_ne!(parsed(line).expect_err(line).exit, ExitReason::Ok, "{line}");
         }
     }
 

@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use types::TopicPartition;
 
-use crate::failure::{Failure, Result};
-use crate::text_file::{self, NotUnicode};
+use crate::failure::{CommandFailure, Result};
+use crate::text_file::{self, NonUnicodePolicy};
 
 #[derive(Debug, Deserialize)]
 struct File {
@@ -28,7 +28,7 @@ struct Entry {
 /// # Errors
 /// The file cannot be read, or names a partition twice.
 pub(super) fn read(path: &Path) -> Result<Vec<(TopicPartition, Option<i64>)>> {
-    let refused = |reason: String| Failure::failed(format!("{}: {reason}", path.display()));
+    let refused = |reason: String| CommandFailure::failed(format!("{}: {reason}", path.display()));
     let file: File = read_json(path)?;
     let entries = file.partitions.into_iter();
     let partitions: Vec<_> = entries
@@ -54,7 +54,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<(TopicPartition, Option<i64>)>> {
 /// # Errors
 /// The file cannot be read, or its document is no `T`.
 pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
-    let text = text_file::read(path, NotUnicode::Refuse).map_err(Failure::failed)?;
+    let text = text_file::read(path, NonUnicodePolicy::Refuse).map_err(CommandFailure::failed)?;
     parse_json(&text).map_err(|failure| failure.at(&path.display()))
 }
 
@@ -66,13 +66,13 @@ fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T> {
     let mut documents = serde_json::Deserializer::from_str(text).into_iter();
     let first = documents
         .next()
-        .ok_or_else(|| Failure::failed("the file is empty"))?;
+        .ok_or_else(|| CommandFailure::failed("the file is empty"))?;
     let first = first.map_err(|error| {
         let has_heading = !text.trim_start().starts_with('{');
-        Failure::failed(error.to_string()).hint_if(has_heading.then(|| HINT.to_owned()))
+        CommandFailure::failed(error.to_string()).hint_if(has_heading.then(|| HINT.to_owned()))
     })?;
     if text[documents.byte_offset()..].contains('{') {
-        return Err(Failure::failed("the file has more than one JSON document").hint(HINT));
+        return Err(CommandFailure::failed("the file has more than one JSON document").hint(HINT));
     }
     Ok(first)
 }

@@ -17,11 +17,11 @@ use tokio::time::Instant;
 
 use super::{client_settings, cluster, options};
 use crate::cmd::perf::load::{self, LoadProducer, SentRecord};
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 use crate::session::with_context;
-use crate::text_file::{self, NotUnicode};
+use crate::text_file::{self, NonUnicodePolicy};
 
 const TRANSACTIONAL_ID: &str = "transactional.id";
 const TRANSACTION_TIMEOUT: &str = "transaction.timeout.ms";
@@ -123,7 +123,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     let mut properties = client_settings::of_file(options.command_config.as_deref())?;
     properties.extend(options.command_property.iter().cloned());
     if options.bootstrap_server.is_none() && property(&properties, "bootstrap.servers").is_none() {
-        return Err(Failure::usage(
+        return Err(CommandFailure::usage(
             "no cluster specified: add --bootstrap-server, or set bootstrap.servers",
         ));
     }
@@ -167,7 +167,7 @@ impl Options {
         } else {
             return Ok(());
         };
-        Err(Failure::usage(problem))
+        Err(CommandFailure::usage(problem))
     }
 
     /// The global options of kcli that configure the same client.
@@ -202,7 +202,8 @@ impl Options {
         };
         let mut config = TransactionConfig::new(id);
         if let Some(text) = property(properties, TRANSACTION_TIMEOUT) {
-            let invalid = |error| Failure::usage(format!("{TRANSACTION_TIMEOUT}={text}: {error}"));
+            let invalid =
+                |error| CommandFailure::usage(format!("{TRANSACTION_TIMEOUT}={text}: {error}"));
             config.timeout = Duration::from_millis(text.trim().parse::<u64>().map_err(invalid)?);
         }
         Ok(Some(config))
@@ -211,7 +212,7 @@ impl Options {
     async fn producer(
         &self,
         transactions: Option<TransactionConfig>,
-        context: &Context,
+        context: &CommandContext,
     ) -> Result<LoadProducer> {
         let config = context.settings.producer.clone();
         let client = cluster::admin(context, config.block_max)
@@ -301,7 +302,7 @@ impl Options {
             print_text(&steady.summary(" steady state", now))?;
         }
         if failed > 0 {
-            return Err(Failure::failed(format!(
+            return Err(CommandFailure::failed(format!(
                 "{failed} of {} records were not written",
                 self.num_records
             )));
@@ -312,19 +313,19 @@ impl Options {
 
 fn read_payloads(path: &Path, delimiter: &str) -> Result<Vec<Bytes>> {
     let delimiter = Regex::new(delimiter)
-        .map_err(|error| Failure::usage(format!("--payload-delimiter: {error}")))?;
+        .map_err(|error| CommandFailure::usage(format!("--payload-delimiter: {error}")))?;
     print_text(&format!(
         "Reading payloads from: {}\n",
         std::path::absolute(path)?.display()
     ))?;
-    let text = text_file::read(path, NotUnicode::Refuse).map_err(Failure::failed)?;
+    let text = text_file::read(path, NonUnicodePolicy::Refuse).map_err(CommandFailure::failed)?;
     let mut payloads: Vec<_> = delimiter
         .split(&text)
         .map(|payload| Bytes::from(payload.to_owned()))
         .collect();
     while payloads.pop_if(|payload| payload.is_empty()).is_some() {}
     if payloads.is_empty() {
-        return Err(Failure::failed(format!(
+        return Err(CommandFailure::failed(format!(
             "{}: the file has no payloads",
             path.display()
         )));

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The tool's name.
 pub(super) const NAME: &str = "kafka-run-class";
@@ -37,7 +37,7 @@ const CLASSES: &[(&str, &str)] = &[
 pub(super) fn tool(words: &[OsString]) -> Result<(&'static str, &[OsString])> {
     let (class, words) = words
         .split_first()
-        .ok_or_else(|| Failure::usage(format!("usage: {NAME} CLASS [OPTIONS]")))?;
+        .ok_or_else(|| CommandFailure::usage(format!("usage: {NAME} CLASS [OPTIONS]")))?;
     let class = class.to_string_lossy();
     let of_kafka = class
         .strip_prefix("org.apache.")
@@ -47,7 +47,7 @@ pub(super) fn tool(words: &[OsString]) -> Result<(&'static str, &[OsString])> {
     let found = CLASSES.iter().find(|(known, _)| Some(*known) == name);
     found.map(|(_, tool)| (*tool, words)).ok_or_else(|| {
         let known: Vec<_> = CLASSES.iter().map(|(known, _)| *known).collect();
-        Failure::usage(format!("{class}: kcli cannot run Java classes")).hint(format!(
+        CommandFailure::usage(format!("{class}: kcli cannot run Java classes")).hint(format!(
             "kcli has replacements for Kafka's {}",
             known.join(", ")
         ))

@@ -11,11 +11,11 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::names::KAFKA_VERSION;
 use super::zookeeper::{self, ZooKeeperTranslation};
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
 use crate::server_binary::{exec, program};
-use crate::text_file::{self, NotUnicode};
+use crate::text_file::{self, NonUnicodePolicy};
 
 /// Words after which the program is no server.
 const NO_SERVER: [&[u8]; 3] = [b"format", b"check-config", b"help"];
@@ -71,7 +71,7 @@ fn start_server(kind: &ServerKind, words: &[OsString]) -> Result {
                 "USAGE: {}-server-start [-daemon] {}",
                 kind.name, kind.arguments
             ));
-            return Err(Failure::reported(Exit::Failed));
+            return Err(CommandFailure::reported(ExitReason::Failed));
         }
         Some("--version") => return print_text(&format!("{KAFKA_VERSION}\n")),
         Some(_) => {}
@@ -125,7 +125,7 @@ fn set_overrides(properties: &mut Properties, words: &[OsString]) {
 
 fn controller_command(words: &[OsString]) -> Result<Command> {
     let [path] = words else {
-        return Err(Failure::usage(
+        return Err(CommandFailure::usage(
             "zookeeper-server-start takes one file and no options",
         ));
     };
@@ -150,8 +150,10 @@ fn controller_command(words: &[OsString]) -> Result<Command> {
 }
 
 fn read_properties(path: &Path) -> Result<Properties> {
-    let text = text_file::read(path, NotUnicode::ReadAsLatin1).map_err(Failure::failed)?;
-    Properties::parse(&text).map_err(|error| Failure::failed(error.to_string()).at(&path.display()))
+    let text =
+        text_file::read(path, NonUnicodePolicy::ReadAsLatin1).map_err(CommandFailure::failed)?;
+    Properties::parse(&text)
+        .map_err(|error| CommandFailure::failed(error.to_string()).at(&path.display()))
 }
 
 fn apply(translation: &ZooKeeperTranslation, command: &mut Command) {
@@ -165,7 +167,7 @@ fn in_background(mut command: Command, log_file: &str) -> Result {
     let folder = std::env::var_os("LOG_DIR").filter(|dir| !dir.is_empty());
     let folder = folder.map_or_else(|| PathBuf::from("logs"), PathBuf::from);
     let path = folder.join(log_file);
-    let at = |error: std::io::Error| Failure::failed(format!("{}: {error}", path.display()));
+    let at = |error: std::io::Error| CommandFailure::failed(format!("{}: {error}", path.display()));
     fs::create_dir_all(&folder).map_err(at)?;
     #[expect(
         clippy::disallowed_methods,
@@ -183,7 +185,7 @@ fn in_background(mut command: Command, log_file: &str) -> Result {
     // A group of its own: Ctrl-C in this terminal is not for the server.
     let child = command.process_group(0).spawn();
     let program = command.get_program().display();
-    let child = child.map_err(|error| Failure::failed(format!("{program}: {error}")))?;
+    let child = child.map_err(|error| CommandFailure::failed(format!("{program}: {error}")))?;
     note(&format!(
         "process {} is starting; its log is {}",
         child.id(),
@@ -206,7 +208,7 @@ pub(super) fn stop_zookeeper(words: &[OsString]) -> Result {
 fn stop_servers(kind: &ServerKind, words: &[OsString]) -> Result {
     if let Some(word) = words.first() {
         return Err(
-            Failure::usage(format!("{}: not supported", word.display())).hint(
+            CommandFailure::usage(format!("{}: not supported", word.display())).hint(
                 "to stop a single server, use kill PID, `kcli dev stop ID` or systemctl stop \
                  raudal",
             ),
@@ -215,11 +217,11 @@ fn stop_servers(kind: &ServerKind, words: &[OsString]) -> Result {
     let servers = servers(Path::new("/proc"), kind)?;
     if servers.is_empty() {
         print_text(&format!("No {} server to stop\n", kind.name))?;
-        return Err(Failure::reported(Exit::Failed));
+        return Err(CommandFailure::reported(ExitReason::Failed));
     }
     for server in servers {
         let asked = kill_process(server, Signal::TERM);
-        asked.map_err(|error| Failure::failed(format!("process {server}: {error}")))?;
+        asked.map_err(|error| CommandFailure::failed(format!("process {server}: {error}")))?;
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 use types::Uuid;
 
 use super::options;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
 use crate::server_binary;
 
@@ -89,7 +89,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
             "`kcli cluster features` shows the feature levels of a cluster",
         ),
     };
-    Err(Failure::usage(format!("kafka-storage {verb}: not supported")).hint(instead))
+    Err(CommandFailure::usage(format!("kafka-storage {verb}: not supported")).hint(instead))
 }
 
 fn random() -> Uuid {

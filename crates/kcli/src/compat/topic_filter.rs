@@ -2,13 +2,13 @@
 
 use regex::Regex;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// Which topics are meant.
 #[derive(Debug)]
-pub(super) struct TopicFilter(Regex);
+pub(super) struct TopicRegexFilter(Regex);
 
-impl TopicFilter {
+impl TopicRegexFilter {
     /// Parses it as Kafka's tools do: a comma is an "or", blanks and quotes around it do not count.
     ///
     /// # Errors
@@ -17,8 +17,8 @@ impl TopicFilter {
         let text = text.replace(',', "|").replace(' ', "");
         let text = text.trim_matches(['"', '\'']);
         let regex = Regex::new(&format!("^(?:{text})$"));
-        let regex =
-            regex.map_err(|_of_rust| Failure::failed(format!("{text} is an invalid regex.")))?;
+        let regex = regex
+            .map_err(|_of_rust| CommandFailure::failed(format!("{text} is an invalid regex.")))?;
         Ok(Self(regex))
     }
 
@@ -34,7 +34,7 @@ mod tests {
 
     #[test]
     fn a_filter_is_about_whole_names() {
-        let filter = |text| TopicFilter::parse(text).expect(text);
+        let filter = |text| TopicRegexFilter::parse(text).expect(text);
         for (text, matching, other) in [
             ("a", "a", "aa"),
             ("a , b", "b", "ab"),
@@ -44,7 +44,7 @@ mod tests {
             assert!(filter(text).matches(matching), "{text}");
             assert!(!filter(text).matches(other), "{text}");
         }
-        let failure = TopicFilter::parse("x[").expect_err("no regular expression");
+        let failure = TopicRegexFilter::parse("x[").expect_err("no regular expression");
         assert_eq!(failure.message, "x[ is an invalid regex.");
     }
 }

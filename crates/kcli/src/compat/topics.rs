@@ -13,12 +13,12 @@ use client::admin::{
 use client::metadata::Topic;
 use types::{ErrorCode, TopicPartition, Uuid};
 
-use super::cluster::Cluster;
-use super::message::{refused, told_on_stdout};
-use super::topic_filter::TopicFilter;
+use super::cluster::CompatConnectionArgs;
+use super::message::{refused, report_on_stdout};
+use super::topic_filter::TopicRegexFilter;
 use super::{node, options};
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 use crate::topics::{key_value, wait_until};
 
@@ -27,7 +27,7 @@ use crate::topics::{key_value, wait_until};
 #[command(name = "kafka-topics")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     #[command(flatten)]
     action: Action,
     /// The topic name; except with --create, a regular expression or names separated by commas
@@ -113,8 +113,8 @@ pub(super) fn run(words: &[OsString]) -> Result {
         .work(async |admin| options.carry_out(admin).await);
     // Kafka's tool tells failures on standard output, where scripts look for them.
     match outcome {
-        Err(failure) if !failure.is_reported && failure.exit != Exit::Usage => {
-            Err(told_on_stdout("topic command :", &failure)?)
+        Err(failure) if !failure.is_reported && failure.exit != ExitReason::Usage => {
+            Err(report_on_stdout("topic command :", &failure)?)
         }
         outcome => outcome,
     }
@@ -173,21 +173,23 @@ impl Options {
 
     fn new_topic(&self) -> Result<NewTopic> {
         if self.partitions.is_some_and(|count| count < 1) {
-            return Err(Failure::failed("The partitions must be greater than 0"));
+            return Err(CommandFailure::failed(
+                "The partitions must be greater than 0",
+            ));
         }
         let factor = self.replication_factor.map(i16::try_from).transpose();
         let factor = factor
             .ok()
             .filter(|factor| factor.is_none_or(|factor| factor >= 1));
         let factor = factor.ok_or_else(|| {
-            Failure::failed(format!(
+            CommandFailure::failed(format!(
                 "The replication factor must be between 1 and {} inclusive",
                 i16::MAX
             ))
         })?;
         let configs = self.config.iter().map(|pair| {
             key_value(pair).map_err(|_of_kcli| {
-                Failure::failed(
+                CommandFailure::failed(
                     "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".",
                 )
             })
@@ -208,7 +210,11 @@ impl Options {
 
     /// The names of the topics that the options are about, in order.
     async fn chosen(&self, admin: &Admin) -> Result<Vec<String>> {
-        let filter = self.topic.as_deref().map(TopicFilter::parse).transpose()?;
+        let filter = self
+            .topic
+            .as_deref()
+            .map(TopicRegexFilter::parse)
+            .transpose()?;
         let cluster = admin.client().all_topics().await.map_err(refused)?;
         let topics = cluster.topics.values().filter(|topic| {
             let is_named = filter
@@ -226,7 +232,7 @@ impl Options {
         let names = self.chosen(admin).await?;
         match &self.topic {
             Some(name) if names.is_empty() && !name.is_empty() && !self.if_exists => Err(
-                Failure::failed(format!("Topic '{name}' does not exist as expected")),
+                CommandFailure::failed(format!("Topic '{name}' does not exist as expected")),
             ),
             _ => Ok(names),
         }
@@ -310,7 +316,7 @@ impl Options {
         }) {
             Some(topic) => Ok(vec![topic.name.to_string()]),
             None if self.if_exists => Ok(Vec::new()),
-            None => Err(Failure::failed(format!(
+            None => Err(CommandFailure::failed(format!(
                 "TopicId '{id}' does not exist as expected"
             ))),
         }
@@ -328,7 +334,7 @@ fn assignment(text: &str) -> Result<Vec<Vec<i32>>> {
         let id = |id: &str| {
             id.trim()
                 .parse()
-                .map_err(|_e| Failure::failed(format!("{id:?} is not a broker id")))
+                .map_err(|_e| CommandFailure::failed(format!("{id:?} is not a broker id")))
         };
         let ids = part.split(':').map(id).collect::<Result<Vec<i32>>>()?;
         let twice: BTreeSet<_> = ids
@@ -341,14 +347,14 @@ fn assignment(text: &str) -> Result<Vec<Vec<i32>>> {
                 "Partition replica lists may not contain duplicate entries: {}",
                 twice.join(",")
             );
-            return Err(Failure::failed(message));
+            return Err(CommandFailure::failed(message));
         }
         if partitions
             .first()
             .is_some_and(|first| first.len() != ids.len())
         {
             let message = format!("Partition {index} has different replication factor: {ids:?}");
-            return Err(Failure::failed(message));
+            return Err(CommandFailure::failed(message));
         }
         partitions.push(ids);
     }

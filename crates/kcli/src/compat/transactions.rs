@@ -6,12 +6,12 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 use client::Admin;
 use client::admin::{ActiveProducer, TransactionFilter};
-use inspect::transactions::{Search, abort_in};
+use inspect::transactions::{OpenTransactionSearch, abort_in};
 use types::{Clock as _, Offset, ProducerIdAndEpoch, SystemClock, TopicPartition};
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::{columns, options};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 use crate::topics;
 
@@ -20,7 +20,7 @@ use crate::topics;
 #[command(name = "kafka-transactions")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     #[command(subcommand)]
     command: Command,
 }
@@ -158,7 +158,7 @@ async fn list(admin: &Admin, options: List) -> Result {
 
 async fn describe(admin: &Admin, id: &str) -> Result {
     let described = admin.describe_transactions(&[id]).await?.remove(id);
-    let it = described.ok_or_else(|| Failure::failed(format!("no response for {id}")))??;
+    let it = described.ok_or_else(|| CommandFailure::failed(format!("no response for {id}")))??;
     let now_ms = SystemClock::new().wall_ms();
     let partitions: Vec<_> = it.partitions.iter().map(ToString::to_string).collect();
     let row = vec![
@@ -221,7 +221,7 @@ async fn abort(admin: &Admin, options: &Abort) -> Result {
         .iter()
         .find(|it| it.transaction_start_offset == Some(offset));
     let state = found.ok_or_else(|| {
-        Failure::failed(format!(
+        CommandFailure::failed(format!(
             "no open transaction begins at offset {offset} of {partition}"
         ))
     })?;
@@ -248,7 +248,7 @@ async fn find_hanging(admin: &Admin, options: &FindHanging) -> Result {
         options.max_transaction_timeout,
         SystemClock::new().wall_ms(),
     );
-    let search = Search {
+    let search = OpenTransactionSearch {
         partitions: &partitions,
         node_id: options.broker_id,
         timeout_max: Duration::from_secs(u64::from(minutes) * 60),

@@ -13,10 +13,10 @@ mod probe;
 use std::path::Path;
 use std::time::Duration;
 
-use config::server::{Endpoint, quorum_lines};
-use config::{Properties, Scope};
+use config::server::{HostAndPort, quorum_lines};
+use config::{ConfigKeyScope, Properties};
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The controller's `node.id`. ZooKeeper mode reserves the ids above 1000, so no file gives it to a broker.
 const CONTROLLER_ID: u16 = 2181;
@@ -77,10 +77,11 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<ZooKeeper
         return Err(needs_kraft(reason, &Properties::new()));
     }
     let data_dir = value(file, "dataDir").ok_or_else(|| {
-        Failure::failed("dataDir is not set").hint("set, for example, dataDir=/tmp/zookeeper")
+        CommandFailure::failed("dataDir is not set")
+            .hint("set, for example, dataDir=/tmp/zookeeper")
     })?;
     if Path::new(data_dir).join("version-2").is_dir() {
-        let failure = Failure::failed(format!(
+        let failure = CommandFailure::failed(format!(
             "dataDir={data_dir}: the directory contains Apache ZooKeeper data"
         ));
         return Err(failure.hint(
@@ -92,20 +93,20 @@ pub(super) fn controller(file: &Properties, host_name: &str) -> Result<ZooKeeper
     let host = value(file, "clientPortAddress")
         .unwrap_or_default()
         .to_owned();
-    let bind = Endpoint { host, port };
+    let bind = HostAndPort { host, port };
     let host = if bind.is_wildcard() {
         host_name
     } else {
         &bind.host
     }
     .to_owned();
-    let advertised = Endpoint { host, port };
+    let advertised = HostAndPort { host, port };
     let mut translation = ZooKeeperTranslation::default();
     // The broker on the same machine needs the console's port.
     translation.overrides.push("http.listeners=".to_owned());
     let mut ignored = Vec::new();
     for (name, text) in file.iter() {
-        match config::key(Scope::Broker, name) {
+        match config::key(ConfigKeyScope::Broker, name) {
             Some(key) if !key.is_sensitive() => {
                 translation.overrides.push(format!("{name}={text}"));
             }
@@ -167,7 +168,7 @@ pub(super) fn connect_broker(file: &Properties) -> Result<ZooKeeperTranslation> 
 }
 
 /// The controller's address, and the translation of a broker's file.
-fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTranslation)> {
+fn broker(file: &Properties, connect: &str) -> Result<(HostAndPort, ZooKeeperTranslation)> {
     if let Some(key) = [
         "process.roles",
         "controller.quorum.voters",
@@ -176,13 +177,15 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTransl
     .into_iter()
     .find(|key| value(file, key).is_some())
     {
-        let failure = Failure::failed(format!("{CONNECT} and {key} are both set"));
+        let failure = CommandFailure::failed(format!("{CONNECT} and {key} are both set"));
         return Err(
             failure.hint("remove the zookeeper.* keys from a file that is written for KRaft")
         );
     }
     if let Some(mistake) = config::server::likely_mistake(connect) {
-        return Err(Failure::failed(format!("{CONNECT}={connect}: {mistake}")));
+        return Err(CommandFailure::failed(format!(
+            "{CONNECT}={connect}: {mistake}"
+        )));
     }
     let endpoint = endpoint(connect)
         .map_err(|why| needs_kraft(format!("{CONNECT}={connect}: {why}"), file))?;
@@ -194,7 +197,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTransl
     }
     let id = number::<i32>(file, "broker.id")?.or(number(file, "node.id")?);
     if id.is_none_or(|id| id < 0 || id == i32::from(CONTROLLER_ID)) {
-        let failure = Failure::failed(
+        let failure = CommandFailure::failed(
             "broker.id: Raudal does not generate broker ids, and 2181 is the controller's",
         );
         return Err(
@@ -205,7 +208,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTransl
         .into_iter()
         .find(|key| is_changed(file, key))
     {
-        let failure = Failure::failed(format!(
+        let failure = CommandFailure::failed(format!(
             "{key}: this is a setting of the controller, not of the broker"
         ));
         return Err(failure.hint(match key {
@@ -246,7 +249,7 @@ fn broker(file: &Properties, connect: &str) -> Result<(Endpoint, ZooKeeperTransl
 }
 
 /// The single server that `zookeeper.connect` names, or why it does not.
-fn endpoint(connect: &str) -> Result<Endpoint, &'static str> {
+fn endpoint(connect: &str) -> Result<HostAndPort, &'static str> {
     let servers = connect.strip_suffix('/').unwrap_or(connect);
     if servers.contains(',') {
         return Err("Raudal cannot use or replace a ZooKeeper ensemble");
@@ -254,8 +257,8 @@ fn endpoint(connect: &str) -> Result<Endpoint, &'static str> {
     if servers.contains('/') {
         return Err("a controller serves one cluster, so there is no chroot path");
     }
-    let endpoint =
-        Endpoint::parse(servers).or_else(|| Endpoint::parse(&format!("{servers}:{DEFAULT_PORT}")));
+    let endpoint = HostAndPort::parse(servers)
+        .or_else(|| HostAndPort::parse(&format!("{servers}:{DEFAULT_PORT}")));
     let endpoint = endpoint.filter(|found| !found.host.is_empty());
     endpoint.ok_or("expected host:port")
 }
@@ -281,15 +284,15 @@ fn security_key(file: &Properties) -> Option<&'static str> {
         .or(has_secured_listener.then_some("listeners"))
 }
 
-fn quorum_overrides(controller: &Endpoint) -> [String; 2] {
+fn quorum_overrides(controller: &HostAndPort) -> [String; 2] {
     [
         format!("controller.listener.names={LISTENER}"),
         format!("controller.quorum.voters={CONTROLLER_ID}@{controller}"),
     ]
 }
 
-fn needs_kraft(reason: String, file: &Properties) -> Failure {
-    Failure::failed(reason).hint(format!(
+fn needs_kraft(reason: String, file: &Properties) -> CommandFailure {
+    CommandFailure::failed(reason).hint(format!(
         "to run without ZooKeeper, remove the zookeeper.* keys from server.properties and write these lines on three \
          nodes, each with its own node.id:{}",
         quorum_lines(file)
@@ -308,7 +311,7 @@ fn number<T: std::str::FromStr>(file: &Properties, key: &str) -> Result<Option<T
     let parse = |text: &str| {
         let mistake = config::server::likely_mistake(text).map(str::to_owned);
         let invalid =
-            || Failure::failed(format!("{key}={text}: not a valid number")).hint_if(mistake);
+            || CommandFailure::failed(format!("{key}={text}: not a valid number")).hint_if(mistake);
         text.parse().ok().ok_or_else(invalid)
     };
     value(file, key).map(parse).transpose()
@@ -316,7 +319,8 @@ fn number<T: std::str::FromStr>(file: &Properties, key: &str) -> Result<Option<T
 
 /// Whether the file sets a broker key to something other than its default.
 fn is_changed(file: &Properties, name: &str) -> bool {
-    let default = config::key(Scope::Broker, name).and_then(config::Key::default_text);
+    let default =
+        config::key(ConfigKeyScope::Broker, name).and_then(config::ConfigKey::default_text);
     value(file, name)
         .is_some_and(|text| !default.is_some_and(|default| default.eq_ignore_ascii_case(text)))
 }

@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use super::words;
-use crate::ask::typed_line;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use super::remote_command;
+use crate::confirmation::typed_line;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 
 /// Runs a command to its end, and returns what it printed.
 ///
 /// # Errors
 /// It cannot be run, fails, or takes longer than `patience`. Then it goes on by itself.
-pub(crate) async fn run(words: &[String], patience: Duration) -> Result<String> {
-    let shown = words::shown(words);
+pub(crate) async fn run(words: &[String], timeout: Duration) -> Result<String> {
+    let shown = remote_command::shown(words);
     let (program, rest) = words
         .split_first()
-        .ok_or_else(|| Failure::usage("the command is empty"))?;
+        .ok_or_else(|| CommandFailure::usage("the command is empty"))?;
     let mut command = Command::new(program);
     command
         .args(rest)
@@ -28,16 +28,16 @@ pub(crate) async fn run(words: &[String], patience: Duration) -> Result<String> 
         // A Ctrl-C is for kcli, which may have to see this through.
         .process_group(0);
     let ran = tokio::task::spawn_blocking(move || command.output());
-    let output = match tokio::time::timeout(patience, ran).await {
+    let output = match tokio::time::timeout(timeout, ran).await {
         Err(_elapsed) => Err(format!(
             "the command did not finish within {} s",
-            patience.as_secs()
+            timeout.as_secs()
         )),
         Ok(Err(error)) => Err(error.to_string()),
         Ok(Ok(Err(error))) => Err(error.to_string()),
         Ok(Ok(Ok(output))) => Ok(output),
     };
-    let failure = |why: String| Failure::failed(format!("{shown}: {why}"));
+    let failure = |why: String| CommandFailure::failed(format!("{shown}: {why}"));
     let output = output.map_err(failure)?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
@@ -52,7 +52,7 @@ pub(crate) async fn ask_person(what: &str, interrupt: &CancellationToken) -> Res
     match typed_line(interrupt).await? {
         Some(line) if line.is_empty() => {
             let message = "Enter was not pressed";
-            Err(Failure::new(Exit::NotConfirmed, message))
+            Err(CommandFailure::new(ExitReason::NotConfirmed, message))
         }
         answer => Ok(answer.is_some()),
     }

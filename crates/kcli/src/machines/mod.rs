@@ -1,7 +1,7 @@
 //! The machines that nodes run on: which one, how it is reached, and commands that are run there.
 
 mod command;
-pub(crate) mod words;
+pub(crate) mod remote_command;
 mod zones;
 
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ pub(crate) use command::{ask_person, run};
 pub(crate) use zones::NodeLocation;
 
 use crate::dev_cluster;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The default name of the service.
 pub(crate) const SERVICE: &str = "raudal";
@@ -22,7 +22,7 @@ pub(crate) const SERVICE: &str = "raudal";
 #[derive(Debug, Clone, Args)]
 pub(crate) struct MachineArgs {
     #[command(flatten)]
-    pub(crate) place: dev_cluster::Place,
+    pub(crate) node_host: dev_cluster::DevClusterDir,
     /// The SSH host, in which {id} and {host} are substituted [default: the broker's advertised host]
     #[arg(long, value_name = "[USER@]HOST")]
     pub(crate) host: Option<String>,
@@ -49,7 +49,7 @@ pub(crate) struct MachineArgs {
 
 /// What goes to other machines: ssh itself, or gcloud's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Carrier {
+pub(crate) enum SshTransport {
     /// `ssh` and `scp`.
     Ssh,
     /// `gcloud compute ssh` and `scp`.
@@ -58,14 +58,14 @@ pub(crate) enum Carrier {
 
 /// The machines of a cluster's nodes.
 #[derive(Debug, Clone)]
-pub(crate) struct Machines {
+pub(crate) struct NodeMachines {
     args: MachineArgs,
-    places: BTreeMap<i32, Place>,
+    node_hosts: BTreeMap<i32, NodeHost>,
 }
 
 /// Where a node runs.
 #[derive(Debug, Clone)]
-pub(crate) struct Place {
+pub(crate) struct NodeHost {
     /// The host that the cluster knows it by.
     pub(crate) host: String,
     /// The port that it listens on there.
@@ -80,7 +80,7 @@ pub(crate) struct Place {
     rack: Option<String>,
 }
 
-impl Machines {
+impl NodeMachines {
     /// The machines of these nodes, given the addresses by which the cluster knows them, and the racks of brokers.
     ///
     /// # Errors
@@ -90,10 +90,10 @@ impl Machines {
         nodes: &BTreeMap<i32, Address>,
         racks: &BTreeMap<i32, String>,
     ) -> Result<Self> {
-        let is_odd = |host: &str| !host.is_empty() && !words::is_host(host);
+        let is_odd = |host: &str| !host.is_empty() && !remote_command::is_host(host);
         if let Some((id, address)) = nodes.iter().find(|(_, address)| is_odd(&address.host)) {
             let message = format!("node {id} advertises the invalid host {:?}", address.host);
-            return Err(Failure::failed(message).hint("correct its advertised.listeners"));
+            return Err(CommandFailure::failed(message).hint("correct its advertised.listeners"));
         }
         // A service name or host with `{id}` says that each node has its own. That overrides what the advertised
         // addresses suggest.
@@ -105,18 +105,18 @@ impl Machines {
             let has_same_host =
                 |(other, at): (&i32, &Address)| other != id && at.host == address.host;
             let has_neighbours = nodes.iter().any(has_same_host);
-            let place = Place {
+            let place = NodeHost {
                 host: address.host.clone(),
                 port: address.port,
-                service: words::filled(service, *id, &address.host),
+                service: remote_command::filled(service, *id, &address.host),
                 has_neighbours: !is_told && has_neighbours,
                 is_alone: has_own_machines || !has_neighbours,
                 rack: racks.get(id).cloned(),
             };
             (*id, place)
         });
-        let places = places.collect();
-        Ok(Self { args, places })
+        let node_hosts = places.collect();
+        Ok(Self { args, node_hosts })
     }
 
     /// The options that were given.
@@ -125,13 +125,13 @@ impl Machines {
     }
 
     /// Where this node runs, if the cluster knows its address.
-    pub(crate) fn place(&self, id: i32) -> Option<&Place> {
-        self.places.get(&id)
+    pub(crate) fn node_host(&self, id: i32) -> Option<&NodeHost> {
+        self.node_hosts.get(&id)
     }
 
     /// The host of a node.
     pub(crate) fn host(&self, id: i32) -> String {
-        let place = self.place(id);
+        let place = self.node_host(id);
         place.map_or_else(|| format!("node-{id}"), |place| place.host.clone())
     }
 
@@ -148,25 +148,27 @@ impl Machines {
     }
 
     /// The words that run a command on a node's machine.
-    pub(crate) fn words(&self, carrier: Carrier, id: i32, command: &str) -> Vec<String> {
+    pub(crate) fn words(&self, carrier: SshTransport, id: i32, command: &str) -> Vec<String> {
         match carrier {
-            Carrier::Ssh => words::ssh(&self.login(id), command),
-            Carrier::Gcloud => words::gcloud(&self.instance(id), &self.gcloud_options(id), command),
+            SshTransport::Ssh => remote_command::ssh(&self.login(id), command),
+            SshTransport::Gcloud => {
+                remote_command::gcloud(&self.instance(id), &self.gcloud_options(id), command)
+            }
         }
     }
 
     /// The words that copy a file into the home folder on a node's machine.
-    pub(crate) fn copy_words(&self, carrier: Carrier, id: i32, file: &str) -> Vec<String> {
+    pub(crate) fn copy_words(&self, carrier: SshTransport, id: i32, file: &str) -> Vec<String> {
         match carrier {
-            Carrier::Ssh => words::scp(file, &self.login(id)),
-            Carrier::Gcloud => {
-                words::gcloud_scp(file, &self.instance(id), &self.gcloud_options(id))
+            SshTransport::Ssh => remote_command::scp(file, &self.login(id)),
+            SshTransport::Gcloud => {
+                remote_command::gcloud_scp(file, &self.instance(id), &self.gcloud_options(id))
             }
         }
     }
 
     fn rack(&self, id: i32) -> Option<&str> {
-        self.place(id)?.rack.as_deref()
+        self.node_host(id)?.rack.as_deref()
     }
 
     /// Where gcloud finds the machine.
@@ -181,12 +183,12 @@ impl Machines {
 
     fn login(&self, id: i32) -> String {
         let whom = self.args.host.as_deref().unwrap_or("{host}");
-        words::filled(whom, id, &self.host(id))
+        remote_command::filled(whom, id, &self.host(id))
     }
 
     fn instance(&self, id: i32) -> String {
         let instance = self.args.instance.as_deref().unwrap_or("{host}");
-        words::filled(instance, id, &self.host(id))
+        remote_command::filled(instance, id, &self.host(id))
     }
 }
 
@@ -196,7 +198,7 @@ mod tests {
 
     pub(super) fn gcloud_args(zone: Option<&str>) -> MachineArgs {
         MachineArgs {
-            place: dev_cluster::Place::default(),
+            node_host: dev_cluster::DevClusterDir::default(),
             host: None,
             instance: Some("raudal-{id}".to_owned()),
             zone: zone.map(str::to_owned),
@@ -213,8 +215,8 @@ mod tests {
         args.listed_zones.insert(101, "europe-west1-c".to_owned());
         let nodes = [1, 101].map(|id| (id, Address::new(format!("k{id}"), 9092)));
         let racks = [(1, "europe-west1-b".to_owned())];
-        let machines = Machines::new(args, &nodes.into(), &racks.into()).expect("plain hosts");
-        let line = |id| words::shown(&machines.words(Carrier::Gcloud, id, "x"));
+        let machines = NodeMachines::new(args, &nodes.into(), &racks.into()).expect("plain hosts");
+        let line = |id| remote_command::shown(&machines.words(SshTransport::Gcloud, id, "x"));
         assert_eq!(
             line(1),
             "gcloud compute ssh raudal-1 --quiet --zone=europe-west1-b --tunnel-through-iap --command x"

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{MachineArgs, run, words};
+use super::{MachineArgs, remote_command, run};
 use crate::output::note;
 
 /// The timeout for listing the instances.
@@ -37,7 +37,7 @@ impl MachineArgs {
             return;
         }
         let names: Vec<&str> = instances.values().map(String::as_str).collect();
-        let command = words::gcloud_list(&names, self.project.as_deref());
+        let command = remote_command::gcloud_list(&names, self.project.as_deref());
         let listing = match run(&command, LIST_TIMEOUT).await {
             Ok(listing) => listing,
             Err(failure) => {
@@ -64,7 +64,7 @@ impl MachineArgs {
         nodes
             .iter()
             .filter(|node| self.zone_of(node.id, node.rack).is_none())
-            .map(|node| (node.id, words::filled(pattern, node.id, node.host)))
+            .map(|node| (node.id, remote_command::filled(pattern, node.id, node.host)))
             .collect()
     }
 }

@@ -29,7 +29,7 @@ impl ColorChoice {
 
 /// What a colour means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Tone {
+pub(crate) enum ColorTone {
     /// No colour.
     #[default]
     Plain,
@@ -42,12 +42,12 @@ pub(crate) enum Tone {
 }
 
 /// Text in the colour of its tone.
-pub(super) fn paint(text: &str, tone: Tone, is_colored: bool) -> String {
+pub(super) fn paint(text: &str, tone: ColorTone, is_colored: bool) -> String {
     let code = match tone {
-        Tone::Plain => return text.to_owned(),
-        Tone::Good => 32,
-        Tone::Warn => 33,
-        Tone::Bad => 31,
+        ColorTone::Plain => return text.to_owned(),
+        ColorTone::Good => 32,
+        ColorTone::Warn => 33,
+        ColorTone::Bad => 31,
     };
     escaped(text, code, is_colored)
 }

@@ -1,10 +1,10 @@
 //! Comma-separated values as in RFC 4180.
 
 use super::escape::inert_field;
-use super::{Page, Table};
+use super::{ReportPage, TextTable};
 
 /// A table with or without its header line.
-pub(super) fn text(table: &Table, has_header: bool) -> String {
+pub(super) fn text(table: &TextTable, has_header: bool) -> String {
     let mut text = String::new();
     if has_header {
         push_line(table.columns.iter().map(|column| column.header), &mut text);
@@ -16,7 +16,7 @@ pub(super) fn text(table: &Table, has_header: bool) -> String {
 }
 
 /// Labels and values, a pair a line, for pages without a table.
-pub(super) fn facts(page: &Page) -> String {
+pub(super) fn facts(page: &ReportPage) -> String {
     let mut text = String::new();
     for (label, cell) in page.all_facts() {
         push_line([*label, &cell.text].into_iter(), &mut text);

@@ -2,7 +2,7 @@
 
 /// `-o`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Format {
+pub(crate) enum OutputFormat {
     /// Columns for people.
     Table,
     /// More columns.
@@ -19,7 +19,7 @@ pub(crate) enum Format {
     Name,
 }
 
-impl Format {
+impl OutputFormat {
     /// Whether programs read it.
     pub(crate) fn is_json(self) -> bool {
         matches!(self, Self::Json | Self::Jsonl)
@@ -28,9 +28,9 @@ impl Format {
 
 /// How results are printed, from the global flags.
 #[derive(Debug, Clone)]
-pub(crate) struct Output {
+pub(crate) struct OutputOptions {
     /// `-o`.
-    pub(crate) format: Format,
+    pub(crate) format: OutputFormat,
     /// `--columns`, lower case.
     pub(crate) columns: Option<Vec<String>>,
     /// `--no-header`.

@@ -1,13 +1,13 @@
 //! Prints results: tables for people, JSON and other formats for programs.
 //!
-//! A command makes a [`Report`], and `-o` decides how it is printed. Standard output carries data and nothing else.
+//! A command makes a [`CommandReport`], and `-o` decides how it is printed. Standard output carries data and nothing else.
 //! Hints, progress and errors of single items go to standard error.
 
 mod color;
 mod csv;
 mod escape;
-mod facts;
 mod format;
+mod object_fields;
 mod page;
 mod report;
 mod rows;
@@ -20,40 +20,40 @@ use std::io::{self, Write};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::{Value, json};
 
-pub(crate) use color::{ColorChoice, Tone};
+pub(crate) use color::{ColorChoice, ColorTone};
 pub(crate) use escape::printable;
-pub(crate) use facts::Facts;
-pub(crate) use format::{Format, Output};
-pub(crate) use page::Page;
-pub(crate) use report::Report;
-pub(crate) use rows::{Fact, Rows, fact};
-pub(crate) use table::{Cell, Column, Table};
+pub(crate) use format::{OutputFormat, OutputOptions};
+pub(crate) use object_fields::ObjectFields;
+pub(crate) use page::ReportPage;
+pub(crate) use report::CommandReport;
+pub(crate) use rows::{FieldValue, RowFields, fact};
+pub(crate) use table::{TableCell, TableColumn, TextTable};
 pub(crate) use wrap::padded;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
-impl Output {
+impl OutputOptions {
     /// Prints a report to standard output.
     ///
     /// # Errors
     /// `--columns` names a column that is not there, or standard output is closed.
-    pub(crate) fn print(&self, report: &Report) -> Result {
+    pub(crate) fn print(&self, report: &CommandReport) -> Result {
         let text = self.text(report)?;
         write_stdout(text.as_bytes())
     }
 
     /// The text that is printed for a report.
-    fn text(&self, report: &Report) -> Result<String> {
+    fn text(&self, report: &CommandReport) -> Result<String> {
         match self.format {
-            Format::Json => Ok(format!("{:#}\n", report.json)),
-            Format::Jsonl => Ok(lines_of(&report.json)),
-            Format::Yaml => Ok(yaml::text(&report.json)),
-            Format::Table | Format::Wide => report.page.text(self),
-            Format::Csv => match report.page.main_table() {
+            OutputFormat::Json => Ok(format!("{:#}\n", report.json)),
+            OutputFormat::Jsonl => Ok(lines_of(&report.json)),
+            OutputFormat::Yaml => Ok(yaml::text(&report.json)),
+            OutputFormat::Table | OutputFormat::Wide => report.page.text(self),
+            OutputFormat::Csv => match report.page.main_table() {
                 Some(table) => Ok(csv::text(&table.selected(self)?, self.has_header)),
                 None => Ok(csv::facts(&report.page)),
             },
-            Format::Name => match report.page.main_table() {
+            OutputFormat::Name => match report.page.main_table() {
                 Some(table) => Ok(table.names()),
                 None => Ok(String::new()),
             },
@@ -62,14 +62,14 @@ impl Output {
 
     /// Prints a failure: a sentence with hints to standard error, and with `-o json` an object to standard output, so
     /// that it is always valid JSON.
-    pub(crate) fn print_failure(&self, failure: &Failure) {
+    pub(crate) fn print_failure(&self, failure: &CommandFailure) {
         if failure.is_reported {
             return;
         }
         if self.format.is_json() {
             let error = json!({ "error": failure.to_json() });
             let text = match self.format {
-                Format::Json => format!("{error:#}\n"),
+                OutputFormat::Json => format!("{error:#}\n"),
                 _ => format!("{error}\n"),
             };
             // If the pipe is closed, there is no reader for the failure either.
@@ -109,10 +109,10 @@ pub(crate) fn print_text(text: &str) -> Result {
 
 /// The failure for an error of standard output. A closed pipe ends the program with exit code 0: the reader, such as
 /// `head`, needs no more.
-pub(crate) fn closed_pipe(error: &io::Error) -> Failure {
+pub(crate) fn closed_pipe(error: &io::Error) -> CommandFailure {
     match error.kind() {
-        io::ErrorKind::BrokenPipe => Failure::reported(crate::exit::Exit::Ok),
-        _ => Failure::failed(format!("standard output: {error}")),
+        io::ErrorKind::BrokenPipe => CommandFailure::reported(crate::exit::ExitReason::Ok),
+        _ => CommandFailure::failed(format!("standard output: {error}")),
     }
 }
 
@@ -143,7 +143,7 @@ pub(crate) fn note(line: &str) {
 }
 
 /// Prints what can be done about a failure, below the failure itself.
-pub(crate) fn note_hints(failure: &Failure) {
+pub(crate) fn note_hints(failure: &CommandFailure) {
     for hint in &failure.hints {
         note(&format!("  hint: {hint}"));
     }
@@ -153,8 +153,8 @@ pub(crate) fn note_hints(failure: &Failure) {
 mod tests {
     use super::*;
 
-    fn output(format: Format) -> Output {
-        Output {
+    fn output(format: OutputFormat) -> OutputOptions {
+        OutputOptions {
             format,
             columns: None,
             has_header: true,
@@ -163,21 +163,27 @@ mod tests {
         }
     }
 
-    fn report() -> Report {
-        let mut table = Table::new(vec![Column::new("TOPIC"), Column::wide("ID")]);
-        table.push("cities", vec![Cell::from("cities"), Cell::from("x,y")]);
-        Report::new(&json!([{"name": "cities", "id": "x,y"}]), table)
+    fn report() -> CommandReport {
+        let mut table = TextTable::new(vec![TableColumn::new("TOPIC"), TableColumn::wide("ID")]);
+        table.push(
+            "cities",
+            vec![TableCell::from("cities"), TableCell::from("x,y")],
+        );
+        CommandReport::new(&json!([{"name": "cities", "id": "x,y"}]), table)
     }
 
     #[test]
     fn every_format_shows_the_same_facts() {
         for (format, expected) in [
-            (Format::Table, "TOPIC\ncities\n"),
-            (Format::Wide, "TOPIC   ID\ncities  x,y\n"),
-            (Format::Jsonl, "{\"name\":\"cities\",\"id\":\"x,y\"}\n"),
-            (Format::Csv, "TOPIC,ID\ncities,\"x,y\"\n"),
-            (Format::Name, "cities\n"),
-            (Format::Yaml, "- name: cities\n  id: \"x,y\"\n"),
+            (OutputFormat::Table, "TOPIC\ncities\n"),
+            (OutputFormat::Wide, "TOPIC   ID\ncities  x,y\n"),
+            (
+                OutputFormat::Jsonl,
+                "{\"name\":\"cities\",\"id\":\"x,y\"}\n",
+            ),
+            (OutputFormat::Csv, "TOPIC,ID\ncities,\"x,y\"\n"),
+            (OutputFormat::Name, "cities\n"),
+            (OutputFormat::Yaml, "- name: cities\n  id: \"x,y\"\n"),
         ] {
             let text = output(format).text(&report()).expect("prints");
             assert_eq!(text, expected, "{format:?}");
@@ -186,7 +192,7 @@ mod tests {
 
     #[test]
     fn columns_are_chosen_by_name() {
-        let mut output = output(Format::Table);
+        let mut output = output(OutputFormat::Table);
         output.columns = Some(vec!["id".to_owned()]);
         assert_eq!(output.text(&report()).expect("prints"), "ID\nx,y\n");
         output.columns = Some(vec!["idd".to_owned()]);

@@ -1,31 +1,31 @@
 //! The output for people: facts and tables under titles.
 
 use super::escape::printable;
-use super::{Cell, Output, Table, color};
+use super::{OutputOptions, TableCell, TextTable, color};
 use crate::failure::Result;
 
 /// The sections of a report for people.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Page {
-    sections: Vec<Section>,
+pub(crate) struct ReportPage {
+    sections: Vec<ReportSection>,
 }
 
 /// A section of a page.
 #[derive(Debug, Clone)]
-pub(crate) enum Section {
+pub(crate) enum ReportSection {
     /// Lines with a label and a value.
-    Facts(Vec<(&'static str, Cell)>),
+    Facts(Vec<(&'static str, TableCell)>),
     /// A table.
-    Table(Table),
+    Table(TextTable),
     /// A title above what follows.
     Title(String),
     /// Text that is printed unchanged.
     Text(String),
 }
 
-impl Page {
+impl ReportPage {
     /// The page for a table. Empty on a terminal if the table has no rows: a remark says so there.
-    pub(crate) fn unless_empty(table: Table, output: &Output) -> Self {
+    pub(crate) fn unless_empty(table: TextTable, output: &OutputOptions) -> Self {
         match table.rows.is_empty() && output.width.is_some() {
             true => Self::default(),
             false => table.into(),
@@ -34,7 +34,7 @@ impl Page {
 
     /// Adds a part.
     #[must_use]
-    pub(crate) fn with(mut self, section: Section) -> Self {
+    pub(crate) fn with(mut self, section: ReportSection) -> Self {
         self.sections.push(section);
         self
     }
@@ -42,19 +42,19 @@ impl Page {
     /// Adds a title.
     #[must_use]
     pub(crate) fn title(self, title: impl Into<String>) -> Self {
-        self.with(Section::Title(title.into()))
+        self.with(ReportSection::Title(title.into()))
     }
 
     /// Adds labels and values.
     #[must_use]
-    pub(crate) fn facts(self, facts: Vec<(&'static str, Cell)>) -> Self {
-        self.with(Section::Facts(facts))
+    pub(crate) fn facts(self, facts: Vec<(&'static str, TableCell)>) -> Self {
+        self.with(ReportSection::Facts(facts))
     }
 
     /// Adds a table.
     #[must_use]
-    pub(crate) fn table(self, table: Table) -> Self {
-        self.with(Section::Table(table))
+    pub(crate) fn table(self, table: TextTable) -> Self {
+        self.with(ReportSection::Table(table))
     }
 
     /// Appends the parts of another page.
@@ -65,9 +65,9 @@ impl Page {
     }
 
     /// The tables that have the same columns as the first one, joined: what CSV and `-o name` print.
-    pub(super) fn main_table(&self) -> Option<Table> {
+    pub(super) fn main_table(&self) -> Option<TextTable> {
         let mut tables = self.sections.iter().filter_map(|section| match section {
-            Section::Table(table) => Some(table),
+            ReportSection::Table(table) => Some(table),
             _ => None,
         });
         let mut main = tables.next()?.clone();
@@ -82,37 +82,37 @@ impl Page {
     }
 
     /// All labels and values.
-    pub(super) fn all_facts(&self) -> impl Iterator<Item = &(&'static str, Cell)> {
+    pub(super) fn all_facts(&self) -> impl Iterator<Item = &(&'static str, TableCell)> {
         self.sections.iter().flat_map(|section| match section {
-            Section::Facts(facts) => facts.as_slice(),
+            ReportSection::Facts(facts) => facts.as_slice(),
             _ => &[],
         })
     }
 
     /// The page as text.
-    pub(super) fn text(&self, output: &Output) -> Result<String> {
+    pub(super) fn text(&self, output: &OutputOptions) -> Result<String> {
         let mut text = String::new();
         let mut is_after_title = true;
         for section in &self.sections {
             if !is_after_title {
                 text.push('\n');
             }
-            is_after_title = matches!(section, Section::Title(_));
+            is_after_title = matches!(section, ReportSection::Title(_));
             match section {
-                Section::Facts(facts) => push_facts(facts, output, &mut text),
-                Section::Table(table) => text.push_str(&table.text(output)?),
-                Section::Title(title) => {
+                ReportSection::Facts(facts) => push_facts(facts, output, &mut text),
+                ReportSection::Table(table) => text.push_str(&table.text(output)?),
+                ReportSection::Title(title) => {
                     text.push_str(&color::bold(&printable(title, &[]), output.is_colored));
                     text.push('\n');
                 }
-                Section::Text(plain) => text.push_str(plain),
+                ReportSection::Text(plain) => text.push_str(plain),
             }
         }
         Ok(text)
     }
 }
 
-fn push_facts(facts: &[(&'static str, Cell)], output: &Output, text: &mut String) {
+fn push_facts(facts: &[(&'static str, TableCell)], output: &OutputOptions, text: &mut String) {
     let width = facts
         .iter()
         .map(|(label, _)| label.len())
@@ -125,14 +125,14 @@ fn push_facts(facts: &[(&'static str, Cell)], output: &Output, text: &mut String
     }
 }
 
-impl From<Table> for Page {
-    fn from(table: Table) -> Self {
+impl From<TextTable> for ReportPage {
+    fn from(table: TextTable) -> Self {
         Self::default().table(table)
     }
 }
 
-impl From<String> for Page {
+impl From<String> for ReportPage {
     fn from(text: String) -> Self {
-        Self::default().with(Section::Text(text))
+        Self::default().with(ReportSection::Text(text))
     }
 }

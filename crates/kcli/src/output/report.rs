@@ -3,20 +3,20 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::page::Page;
+use super::page::ReportPage;
 
 /// The result of a command, for people and for programs.
 #[derive(Debug, Clone)]
-pub(crate) struct Report {
+pub(crate) struct CommandReport {
     /// For programs.
     pub(crate) json: Value,
     /// For people.
-    pub(crate) page: Page,
+    pub(crate) page: ReportPage,
 }
 
-impl Report {
+impl CommandReport {
     /// A report with both forms.
-    pub(crate) fn new(json: &impl Serialize, page: impl Into<Page>) -> Self {
+    pub(crate) fn new(json: &impl Serialize, page: impl Into<ReportPage>) -> Self {
         Self {
             json: to_json(json),
             page: page.into(),
@@ -24,7 +24,7 @@ impl Report {
     }
 
     /// A report with one JSON object for each row.
-    pub(crate) fn of_rows(json: Vec<Value>, page: impl Into<Page>) -> Self {
+    pub(crate) fn of_rows(json: Vec<Value>, page: impl Into<ReportPage>) -> Self {
         Self {
             json: Value::Array(json),
             page: page.into(),

@@ -3,32 +3,32 @@
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::color::Tone;
-use super::report::{Report, to_json};
-use super::table::{Cell, Column, Table};
+use super::color::ColorTone;
+use super::report::{CommandReport, to_json};
+use super::table::{TableCell, TableColumn, TextTable};
 
 /// The value of a field, as JSON and as a table cell.
 #[derive(Debug, Clone)]
-pub(crate) struct Fact {
+pub(crate) struct FieldValue {
     json: Value,
     /// `None` if tables show the JSON value.
-    shown: Option<Cell>,
-    tone: Option<Tone>,
+    shown: Option<TableCell>,
+    tone: Option<ColorTone>,
 }
 
 /// A field's value. Tables show lists with commas, and `-` for null and for empty lists.
-pub(crate) fn fact(value: impl Serialize) -> Fact {
-    Fact {
+pub(crate) fn fact(value: impl Serialize) -> FieldValue {
+    FieldValue {
         json: to_json(&value),
         shown: None,
         tone: None,
     }
 }
 
-impl Fact {
+impl FieldValue {
     /// Sets a different text for tables.
     #[must_use]
-    pub(crate) fn shown(self, cell: impl Into<Cell>) -> Self {
+    pub(crate) fn shown(self, cell: impl Into<TableCell>) -> Self {
         Self {
             shown: Some(cell.into()),
             ..self
@@ -37,28 +37,31 @@ impl Fact {
 
     /// Sets the colour in tables.
     #[must_use]
-    pub(crate) fn toned(self, tone: Tone) -> Self {
+    pub(crate) fn toned(self, tone: ColorTone) -> Self {
         Self {
             tone: Some(tone),
             ..self
         }
     }
 
-    fn cell(&mut self) -> Cell {
-        let mut cell = self.shown.take().unwrap_or_else(|| Cell::of(&self.json));
+    fn cell(&mut self) -> TableCell {
+        let mut cell = self
+            .shown
+            .take()
+            .unwrap_or_else(|| TableCell::of(&self.json));
         cell.tone = self.tone.unwrap_or(cell.tone);
         cell
     }
 
     /// The JSON value, and the cell.
-    pub(super) fn into_parts(mut self) -> (Value, Cell) {
+    pub(super) fn into_parts(mut self) -> (Value, TableCell) {
         let cell = self.cell();
         (self.json, cell)
     }
 }
 
 /// The fields of rows about values of type `T`, in the order of the columns.
-pub(crate) struct Rows<'a, T> {
+pub(crate) struct RowFields<'a, T> {
     /// The name of a row, which `-o name` prints.
     name: Box<dyn Fn(&T) -> String + 'a>,
     fields: Vec<Field<'a, T>>,
@@ -66,13 +69,13 @@ pub(crate) struct Rows<'a, T> {
 
 struct Field<'a, T> {
     /// `None` if the field is in JSON only.
-    column: Option<Column>,
+    column: Option<TableColumn>,
     /// `None` if the field is in tables only.
     key: Option<&'static str>,
-    fact: Box<dyn Fn(&T) -> Fact + 'a>,
+    fact: Box<dyn Fn(&T) -> FieldValue + 'a>,
 }
 
-impl<'a, T> Rows<'a, T> {
+impl<'a, T> RowFields<'a, T> {
     /// Rows without fields yet. `name` is what `-o name` prints for a row.
     pub(crate) fn new(name: impl Fn(&T) -> String + 'a) -> Self {
         Self {
@@ -85,9 +88,9 @@ impl<'a, T> Rows<'a, T> {
     #[must_use]
     pub(crate) fn field(
         mut self,
-        column: Column,
+        column: TableColumn,
         key: &'static str,
-        fact: impl Fn(&T) -> Fact + 'a,
+        fact: impl Fn(&T) -> FieldValue + 'a,
     ) -> Self {
         self.fields.push(Field {
             column: Some(column),
@@ -103,9 +106,9 @@ impl<'a, T> Rows<'a, T> {
         self,
         title: &'static str,
         key: &'static str,
-        fact: impl Fn(&T) -> Fact + 'a,
+        fact: impl Fn(&T) -> FieldValue + 'a,
     ) -> Self {
-        self.field(Column::new(title), key, fact)
+        self.field(TableColumn::new(title), key, fact)
     }
 
     /// Adds a field whose column is aligned to the right.
@@ -114,9 +117,9 @@ impl<'a, T> Rows<'a, T> {
         self,
         title: &'static str,
         key: &'static str,
-        fact: impl Fn(&T) -> Fact + 'a,
+        fact: impl Fn(&T) -> FieldValue + 'a,
     ) -> Self {
-        self.field(Column::number(title), key, fact)
+        self.field(TableColumn::number(title), key, fact)
     }
 
     /// Adds a field whose column is shown with `-o wide`.
@@ -125,14 +128,18 @@ impl<'a, T> Rows<'a, T> {
         self,
         title: &'static str,
         key: &'static str,
-        fact: impl Fn(&T) -> Fact + 'a,
+        fact: impl Fn(&T) -> FieldValue + 'a,
     ) -> Self {
-        self.field(Column::wide(title), key, fact)
+        self.field(TableColumn::wide(title), key, fact)
     }
 
     /// Adds a field that is in JSON only.
     #[must_use]
-    pub(crate) fn json_only(mut self, key: &'static str, fact: impl Fn(&T) -> Fact + 'a) -> Self {
+    pub(crate) fn json_only(
+        mut self,
+        key: &'static str,
+        fact: impl Fn(&T) -> FieldValue + 'a,
+    ) -> Self {
         self.fields.push(Field {
             column: None,
             key: Some(key),
@@ -143,7 +150,11 @@ impl<'a, T> Rows<'a, T> {
 
     /// Adds a column that is in tables only, as other fields have its content in JSON.
     #[must_use]
-    pub(crate) fn column_only(mut self, column: Column, cell: impl Fn(&T) -> Cell + 'a) -> Self {
+    pub(crate) fn column_only(
+        mut self,
+        column: TableColumn,
+        cell: impl Fn(&T) -> TableCell + 'a,
+    ) -> Self {
         self.fields.push(Field {
             column: Some(column),
             key: None,
@@ -153,12 +164,12 @@ impl<'a, T> Rows<'a, T> {
     }
 
     /// The table for these values.
-    pub(crate) fn table<'r>(&self, rows: impl IntoIterator<Item = &'r T>) -> Table
+    pub(crate) fn table<'r>(&self, rows: impl IntoIterator<Item = &'r T>) -> TextTable
     where
         T: 'r,
     {
         let columns = self.fields.iter().filter_map(|field| field.column.clone());
-        let mut table = Table::new(columns.collect());
+        let mut table = TextTable::new(columns.collect());
         for row in rows {
             let shown = self.fields.iter().filter(|field| field.column.is_some());
             let cells = shown.map(|field| (field.fact)(row).cell());
@@ -185,7 +196,7 @@ impl<'a, T> Rows<'a, T> {
     }
 
     /// Appends a row to a table and to a list of JSON objects. Each field is computed once.
-    pub(crate) fn push(&self, row: &T, table: &mut Table, json: &mut Vec<Value>) {
+    pub(crate) fn push(&self, row: &T, table: &mut TextTable, json: &mut Vec<Value>) {
         let (mut cells, mut object) = (Vec::with_capacity(self.fields.len()), Map::new());
         for field in &self.fields {
             let mut fact = (field.fact)(row);
@@ -201,10 +212,10 @@ impl<'a, T> Rows<'a, T> {
     }
 
     /// The report with table and JSON objects.
-    pub(crate) fn report(&self, rows: &[T]) -> Report {
+    pub(crate) fn report(&self, rows: &[T]) -> CommandReport {
         let (mut table, mut json) = (self.table([]), Vec::with_capacity(rows.len()));
         rows.iter()
             .for_each(|row| self.push(row, &mut table, &mut json));
-        Report::of_rows(json, table)
+        CommandReport::of_rows(json, table)
     }
 }

@@ -5,17 +5,17 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::color::{Tone, paint};
+use super::color::{ColorTone, paint};
 use super::escape::printable;
-use super::format::{Format, Output};
-use super::wrap::{self, Widths, length, longest_word};
-use crate::failure::{Failure, Result};
+use super::format::{OutputFormat, OutputOptions};
+use super::wrap::{self, ColumnWidths, length, longest_word};
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
 use crate::quantity;
 
 /// A column.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Column {
+pub(crate) struct TableColumn {
     /// Its title, in capitals.
     pub(crate) header: &'static str,
     /// Whether it is shown with `-o wide` only.
@@ -24,7 +24,7 @@ pub(crate) struct Column {
     pub(crate) is_right_aligned: bool,
 }
 
-impl Column {
+impl TableColumn {
     /// A column of text.
     pub(crate) fn new(header: &'static str) -> Self {
         Self {
@@ -53,18 +53,18 @@ impl Column {
 
 /// A cell of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Cell {
+pub(crate) struct TableCell {
     /// Its text, as scripts get it.
     pub(crate) text: String,
     /// Its colour.
-    pub(crate) tone: Tone,
+    pub(crate) tone: ColorTone,
     /// The text that terminals show instead, if the plain text is hard to read.
     readable: Option<String>,
 }
 
-impl Cell {
+impl TableCell {
     /// A cell with a colour.
-    pub(crate) fn toned(text: impl Into<String>, tone: Tone) -> Self {
+    pub(crate) fn toned(text: impl Into<String>, tone: ColorTone) -> Self {
         Self {
             text: text.into(),
             tone,
@@ -99,7 +99,7 @@ impl Cell {
     }
 
     /// The text to show: the readable one on terminals.
-    pub(super) fn shown(&self, output: &Output) -> Cow<'_, str> {
+    pub(super) fn shown(&self, output: &OutputOptions) -> Cow<'_, str> {
         let readable = self.readable.as_deref().filter(|_| output.width.is_some());
         printable(readable.unwrap_or(&self.text), &[])
     }
@@ -132,23 +132,23 @@ impl Cell {
     }
 }
 
-impl<T: Into<String>> From<T> for Cell {
+impl<T: Into<String>> From<T> for TableCell {
     fn from(text: T) -> Self {
-        Self::toned(text, Tone::Plain)
+        Self::toned(text, ColorTone::Plain)
     }
 }
 
 /// A table. Each row has a name, for `-o name`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Table {
-    pub(crate) columns: Vec<Column>,
-    pub(crate) rows: Vec<Vec<Cell>>,
+pub(crate) struct TextTable {
+    pub(crate) columns: Vec<TableColumn>,
+    pub(crate) rows: Vec<Vec<TableCell>>,
     names: Vec<String>,
 }
 
-impl Table {
+impl TextTable {
     /// A table without rows.
-    pub(crate) fn new(columns: Vec<Column>) -> Self {
+    pub(crate) fn new(columns: Vec<TableColumn>) -> Self {
         Self {
             columns,
             ..Self::default()
@@ -156,7 +156,7 @@ impl Table {
     }
 
     /// Adds a row: as many cells as there are columns.
-    pub(crate) fn push(&mut self, name: impl Into<String>, row: Vec<Cell>) {
+    pub(crate) fn push(&mut self, name: impl Into<String>, row: Vec<TableCell>) {
         debug_assert_eq!(row.len(), self.columns.len(), "one cell for each column");
         self.names.push(name.into());
         self.rows.push(row);
@@ -180,17 +180,18 @@ impl Table {
     }
 
     /// The columns that `--columns` names, or those of the format.
-    pub(crate) fn selected(&self, output: &Output) -> Result<Self> {
+    pub(crate) fn selected(&self, output: &OutputOptions) -> Result<Self> {
         let shown: Vec<usize> = match &output.columns {
             Some(wanted) => wanted
                 .iter()
                 .map(|name| self.column(name))
                 .collect::<Result<_>>()?,
             None => (0..self.columns.len())
-                .filter(|i| output.format != Format::Table || !self.columns[*i].is_wide)
+                .filter(|i| output.format != OutputFormat::Table || !self.columns[*i].is_wide)
                 .collect(),
         };
-        let pick = |row: &Vec<Cell>| shown.iter().filter_map(|i| row.get(*i).cloned()).collect();
+        let pick =
+            |row: &Vec<TableCell>| shown.iter().filter_map(|i| row.get(*i).cloned()).collect();
         Ok(Self {
             columns: shown.iter().map(|i| self.columns[*i].clone()).collect(),
             rows: self.rows.iter().map(pick).collect(),
@@ -203,7 +204,7 @@ impl Table {
         let found = headers.clone().position(|h| h.eq_ignore_ascii_case(name));
         found.ok_or_else(|| {
             let all: Vec<_> = headers.clone().map(str::to_lowercase).collect();
-            Failure::usage(format!(
+            CommandFailure::usage(format!(
                 "--columns: no column {name:?}; available: {}",
                 all.join(", ")
             ))
@@ -212,12 +213,16 @@ impl Table {
     }
 
     /// The table as text, with two blanks between columns and no wider than the terminal.
-    pub(crate) fn text(&self, output: &Output) -> Result<String> {
+    pub(crate) fn text(&self, output: &OutputOptions) -> Result<String> {
         let table = self.selected(output)?;
         let widths = table.widths(output);
         let mut text = String::new();
         if output.has_header {
-            let header: Vec<_> = table.columns.iter().map(|c| Cell::from(c.header)).collect();
+            let header: Vec<_> = table
+                .columns
+                .iter()
+                .map(|c| TableCell::from(c.header))
+                .collect();
             table.push_row(&header, &widths, output, &mut text);
         }
         for row in &table.rows {
@@ -226,8 +231,8 @@ impl Table {
         Ok(text)
     }
 
-    fn widths(&self, output: &Output) -> Vec<usize> {
-        let of_column = |(i, column): (usize, &Column)| {
+    fn widths(&self, output: &OutputOptions) -> Vec<usize> {
+        let of_column = |(i, column): (usize, &TableColumn)| {
             let header = match output.has_header {
                 true => column.header.len(),
                 false => 0,
@@ -235,21 +240,27 @@ impl Table {
             let cells = || self.rows.iter().filter_map(|row| row.get(i));
             let natural = cells().map(|cell| length(&cell.shown(output))).max();
             let least = cells().map(|cell| longest_word(&cell.shown(output))).max();
-            Widths {
+            ColumnWidths {
                 natural: natural.unwrap_or(0).max(header),
                 least: least.unwrap_or(0).max(header),
                 header,
                 is_wrapped: !column.is_right_aligned,
             }
         };
-        let columns: Vec<Widths> = self.columns.iter().enumerate().map(of_column).collect();
+        let columns: Vec<ColumnWidths> = self.columns.iter().enumerate().map(of_column).collect();
         let between = 2 * columns.len().saturating_sub(1);
         let room = output.width.map_or(usize::MAX, usize::from);
         wrap::fit(&columns, room.saturating_sub(between))
     }
 
     /// Appends a row, on as many lines as its longest cell needs.
-    fn push_row(&self, row: &[Cell], widths: &[usize], output: &Output, text: &mut String) {
+    fn push_row(
+        &self,
+        row: &[TableCell],
+        widths: &[usize],
+        output: &OutputOptions,
+        text: &mut String,
+    ) {
         let cells = row.iter().zip(widths);
         let cells = cells.map(
             |(cell, width)| match length(&cell.shown(output)) <= *width {
@@ -269,9 +280,9 @@ impl Table {
 
     fn push_line<'a>(
         &self,
-        parts: impl Iterator<Item = (&'a str, Tone)>,
+        parts: impl Iterator<Item = (&'a str, ColorTone)>,
         widths: &[usize],
-        output: &Output,
+        output: &OutputOptions,
         text: &mut String,
     ) {
         let last = widths.len().saturating_sub(1);
@@ -300,15 +311,15 @@ impl Table {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::output::Report;
+    use crate::output::CommandReport;
 
     #[test]
     fn numbers_stand_on_the_right_and_lines_end_without_blanks() {
-        let mut table = Table::new(vec![Column::number("N"), Column::new("NAME")]);
-        table.push("a", vec![Cell::from("7"), Cell::from("a")]);
-        table.push("b", vec![Cell::from("1234"), Cell::from("")]);
-        let output = Output {
-            format: Format::Table,
+        let mut table = TextTable::new(vec![TableColumn::number("N"), TableColumn::new("NAME")]);
+        table.push("a", vec![TableCell::from("7"), TableCell::from("a")]);
+        table.push("b", vec![TableCell::from("1234"), TableCell::from("")]);
+        let output = OutputOptions {
+            format: OutputFormat::Table,
             columns: None,
             has_header: true,
             is_colored: false,
@@ -320,15 +331,15 @@ mod tests {
 
     #[test]
     fn a_narrow_terminal_gets_every_word() {
-        let mut table = Table::new(vec![
-            Column::new("VERDICT"),
-            Column::new("FINDING"),
-            Column::new("REMEDY"),
+        let mut table = TextTable::new(vec![
+            TableColumn::new("VERDICT"),
+            TableColumn::new("FINDING"),
+            TableColumn::new("REMEDY"),
         ]);
         let row = ["WARN", "cities has one replica", "kcli partition rebalance"];
-        table.push("a", row.map(Cell::from).to_vec());
-        let output = Output {
-            format: Format::Table,
+        table.push("a", row.map(TableCell::from).to_vec());
+        let output = OutputOptions {
+            format: OutputFormat::Table,
             columns: None,
             has_header: true,
             is_colored: false,
@@ -346,10 +357,10 @@ WARN     cities has    kcli
 
     #[test]
     fn terminals_show_sizes_and_scripts_get_numbers() {
-        let mut table = Table::new(vec![Column::number("BYTES")]);
-        table.push("a", vec![Cell::bytes(Some(80_472_195_072))]);
-        let mut output = Output {
-            format: Format::Table,
+        let mut table = TextTable::new(vec![TableColumn::number("BYTES")]);
+        table.push("a", vec![TableCell::bytes(Some(80_472_195_072))]);
+        let mut output = OutputOptions {
+            format: OutputFormat::Table,
             columns: None,
             has_header: false,
             is_colored: false,
@@ -358,8 +369,8 @@ WARN     cities has    kcli
         assert_eq!(table.text(&output).expect("prints"), "74.9GiB\n");
         output.width = None;
         assert_eq!(table.text(&output).expect("prints"), "80472195072\n");
-        output.format = Format::Csv;
-        let report = Report::new(&(), table);
+        output.format = OutputFormat::Csv;
+        let report = CommandReport::new(&(), table);
         assert_eq!(output.text(&report).expect("prints"), "80472195072\n");
     }
 }

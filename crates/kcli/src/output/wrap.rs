@@ -7,7 +7,7 @@ const WIDTH_MIN: usize = 8;
 
 /// The widths that a column may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Widths {
+pub(super) struct ColumnWidths {
     /// The width without wrapping.
     pub(super) natural: usize,
     /// The width at which no word is broken.
@@ -20,10 +20,10 @@ pub(super) struct Widths {
 
 /// Narrows the widest columns until all fit into `room`. Words are broken only if that is not enough. If the table is
 /// too wide even then, the terminal wraps it.
-pub(super) fn fit(columns: &[Widths], room: usize) -> Vec<usize> {
+pub(super) fn fit(columns: &[ColumnWidths], room: usize) -> Vec<usize> {
     let mut widths: Vec<usize> = columns.iter().map(|column| column.natural).collect();
     for breaks_words in [false, true] {
-        let least = |column: &Widths| match (column.is_wrapped, breaks_words) {
+        let least = |column: &ColumnWidths| match (column.is_wrapped, breaks_words) {
             (false, _) => column.natural,
             (true, false) => column.least,
             (true, true) => column.least.min(column.header.max(WIDTH_MIN)),
@@ -96,8 +96,8 @@ fn break_of(word: &str, width: usize) -> usize {
 mod tests {
     use super::*;
 
-    fn column(natural: usize, least: usize, is_wrapped: bool) -> Widths {
-        Widths {
+    fn column(natural: usize, least: usize, is_wrapped: bool) -> ColumnWidths {
+        ColumnWidths {
             natural,
             least,
             header: 4,

@@ -11,7 +11,7 @@ pub(crate) use parse::literal;
 
 /// A parsed template.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Template {
+pub(crate) struct RecordTemplate {
     segments: Vec<Segment>,
 }
 
@@ -21,7 +21,7 @@ enum Segment {
     Text(Text, Encoding),
     Number(Number, NumberForm),
     Time(TimeForm),
-    Headers(Template),
+    Headers(RecordTemplate),
 }
 
 /// A field of bytes.
@@ -81,7 +81,7 @@ enum TimeForm {
 
 /// The fields of a record, borrowed.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Fields<'a> {
+pub(crate) struct TemplateFields<'a> {
     pub(crate) topic: &'a str,
     pub(crate) partition: i32,
     pub(crate) offset: i64,

@@ -1,7 +1,7 @@
 //! Parses template text into segments.
 
-use super::{Encoding, Number, NumberForm, Segment, Template, Text, TimeForm};
-use crate::when;
+use super::{Encoding, Number, NumberForm, RecordTemplate, Segment, Text, TimeForm};
+use crate::time_spec;
 
 /// Where a field may be used: headers nest once, so `%h{}` has no header fields inside.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -10,7 +10,7 @@ enum Scope {
     Header,
 }
 
-impl Template {
+impl RecordTemplate {
     /// Parses a template.
     ///
     /// # Errors
@@ -37,7 +37,7 @@ pub(crate) fn literal(text: &str) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
-fn parse(text: &str, scope: Scope) -> Result<Template, String> {
+fn parse(text: &str, scope: Scope) -> Result<RecordTemplate, String> {
     let mut segments = Vec::new();
     let mut literal = Vec::new();
     let mut rest = text;
@@ -60,7 +60,7 @@ fn parse(text: &str, scope: Scope) -> Result<Template, String> {
         }
     }
     flush(&mut literal, &mut segments);
-    Ok(Template { segments })
+    Ok(RecordTemplate { segments })
 }
 
 fn flush(literal: &mut Vec<u8>, segments: &mut Vec<Segment>) {
@@ -206,7 +206,7 @@ fn time_form(option: Option<&str>) -> Result<TimeForm, String> {
                     "%d{{{format}}}: expected ms, s, rfc3339 or a strftime format"
                 ));
             }
-            when::check_strftime(inner).map_err(|error| format!("%d{{{format}}}: {error}"))?;
+            time_spec::check_strftime(inner).map_err(|error| format!("%d{{{format}}}: {error}"))?;
             Ok(TimeForm::Strftime(inner.to_owned()))
         }
     }

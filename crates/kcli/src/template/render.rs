@@ -2,13 +2,15 @@
 
 use std::fmt::Write as _;
 
-use super::{Encoding, Fields, Number, NumberForm, Segment, Template, Text, TimeForm};
+use super::{
+    Encoding, Number, NumberForm, RecordTemplate, Segment, TemplateFields, Text, TimeForm,
+};
 use crate::bytes_text;
-use crate::when;
+use crate::time_spec;
 
-impl Template {
+impl RecordTemplate {
     /// Appends one record to `out`.
-    pub(crate) fn render(&self, fields: &Fields<'_>, out: &mut Vec<u8>) {
+    pub(crate) fn render(&self, fields: &TemplateFields<'_>, out: &mut Vec<u8>) {
         for segment in &self.segments {
             match segment {
                 Segment::Literal(bytes) => out.extend_from_slice(bytes),
@@ -21,7 +23,7 @@ impl Template {
     }
 }
 
-impl<'a> Fields<'a> {
+impl<'a> TemplateFields<'a> {
     fn text(&self, field: Text) -> Option<&'a [u8]> {
         match field {
             Text::Topic => Some(self.topic.as_bytes()),
@@ -52,12 +54,12 @@ fn length(bytes: Option<&[u8]>) -> Option<i64> {
     bytes.map(|b| i64::try_from(b.len()).unwrap_or(i64::MAX))
 }
 
-fn headers(inner: &Template, fields: &Fields<'_>, out: &mut Vec<u8>) {
+fn headers(inner: &RecordTemplate, fields: &TemplateFields<'_>, out: &mut Vec<u8>) {
     for (name, value) in &fields.headers {
-        let header = Fields {
+        let header = TemplateFields {
             key: Some(name.as_bytes()),
             value: *value,
-            ..Fields::default()
+            ..TemplateFields::default()
         };
         inner.render(&header, out);
     }
@@ -98,8 +100,8 @@ fn time(timestamp_ms: i64, form: &TimeForm) -> String {
     match form {
         TimeForm::Millis => timestamp_ms.to_string(),
         TimeForm::Seconds => timestamp_ms.div_euclid(1000).to_string(),
-        TimeForm::Rfc3339 => when::display(timestamp_ms),
-        TimeForm::Strftime(format) => when::strftime(timestamp_ms, format),
+        TimeForm::Rfc3339 => time_spec::display(timestamp_ms),
+        TimeForm::Strftime(format) => time_spec::strftime(timestamp_ms, format),
     }
 }
 
@@ -109,8 +111,8 @@ mod tests {
 
     use super::*;
 
-    fn fields() -> Fields<'static> {
-        Fields {
+    fn fields() -> TemplateFields<'static> {
+        TemplateFields {
             topic: "cities",
             partition: 3,
             offset: 258,
@@ -126,7 +128,7 @@ mod tests {
     }
 
     fn shown(template: &str) -> String {
-        let template = Template::parse(template).expect(template);
+        let template = RecordTemplate::parse(template).expect(template);
         let mut out = Vec::new();
         template.render(&fields(), &mut out);
         String::from_utf8(out).expect("text")
@@ -188,7 +190,7 @@ mod tests {
             (r"\q", r"\q"),
             (r"\xZZ", "hexadecimal"),
         ] {
-            let error = Template::parse(template).expect_err(template);
+            let error = RecordTemplate::parse(template).expect_err(template);
             assert!(error.contains(part), "{template}: {error}");
         }
     }
@@ -198,7 +200,7 @@ mod tests {
 
         #[test]
         fn any_text_parses_or_is_refused_and_never_panics(text in ".{0,40}") {
-            if let Ok(template) = Template::parse(&text) {
+            if let Ok(template) = RecordTemplate::parse(&text) {
                 template.render(&fields(), &mut Vec::new());
             }
         }

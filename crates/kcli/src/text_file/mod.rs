@@ -1,25 +1,25 @@
 //! Text that people saved, whatever wrote it: the one place that opens and decodes it.
 //!
 //! Notepad and spreadsheets put a byte-order mark in front, `>` in PowerShell writes UTF-16, and lines end
-//! in three ways. [`read`] gives the whole text of a small file, [`Decoded`] the bytes of one of any size.
+//! in three ways. [`read`] gives the whole text of a small file, [`DecodingReader`] the bytes of one of any size.
 
-mod decoded;
-pub(crate) mod table;
+mod decoder;
 #[cfg(test)]
-pub(crate) mod typed;
+pub(crate) mod fake_terminal;
+pub(crate) mod table;
 
 use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-pub(crate) use decoded::Decoded;
+pub(crate) use decoder::DecodingReader;
 
 /// The largest settings or offsets file.
 const FILE_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// How to handle text that is not Unicode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NotUnicode {
+pub(crate) enum NonUnicodePolicy {
     /// Fail, and name the line.
     Refuse,
     /// Read it as Latin-1, as Java does with properties files.
@@ -39,7 +39,7 @@ pub(crate) fn open(path: &Path) -> std::io::Result<File> {
 ///
 /// # Errors
 /// A sentence that begins with the file's name.
-pub(crate) fn read(path: &Path, not_unicode: NotUnicode) -> Result<String, String> {
+pub(crate) fn read(path: &Path, not_unicode: NonUnicodePolicy) -> Result<String, String> {
     let named = |reason: String| format!("{}: {reason}", path.display());
     let bytes = read_within(path, FILE_BYTES_MAX).map_err(|error| named(error.to_string()))?;
     let bytes =
@@ -55,10 +55,10 @@ pub(crate) fn read_within(path: &Path, bytes_max: u64) -> std::io::Result<Option
 }
 
 /// Decodes bytes to text, with `\n` as line breaks.
-pub(crate) fn decode(bytes: &[u8], not_unicode: NotUnicode) -> Result<String, String> {
+pub(crate) fn decode(bytes: &[u8], not_unicode: NonUnicodePolicy) -> Result<String, String> {
     let text = config::text::decode(bytes).map_err(|error| error.to_string())?;
     if let Err(error) = std::str::from_utf8(bytes)
-        && not_unicode == NotUnicode::Refuse
+        && not_unicode == NonUnicodePolicy::Refuse
         // Only in Latin-1 each byte is a character; what is no UTF-8 either way is UTF-16.
         && text.chars().count() == bytes.len()
     {
@@ -93,25 +93,25 @@ mod tests {
             ("Windows", TEXT.replace('\n', "\r\n").into_bytes()),
             ("an old Mac", TEXT.replace('\n', "\r").into_bytes()),
         ] {
-            let text = decode(&bytes, NotUnicode::Refuse);
+            let text = decode(&bytes, NonUnicodePolicy::Refuse);
             assert_eq!(text.as_deref(), Ok(TEXT), "{what}");
         }
-        assert_eq!(decode(b"", NotUnicode::Refuse).as_deref(), Ok(""));
+        assert_eq!(decode(b"", NonUnicodePolicy::Refuse).as_deref(), Ok(""));
     }
 
     #[test]
     fn other_encodings_are_named_with_their_line_or_read_as_java_does() {
         let bytes = b"a=b\n# contrase\xf1a\n";
-        let refused = decode(bytes, NotUnicode::Refuse).expect_err("no UTF-8");
+        let refused = decode(bytes, NonUnicodePolicy::Refuse).expect_err("no UTF-8");
         assert!(
             refused.starts_with("line 2 is not valid UTF-8"),
             "{refused}"
         );
-        let text = decode(bytes, NotUnicode::ReadAsLatin1);
+        let text = decode(bytes, NonUnicodePolicy::ReadAsLatin1);
         assert_eq!(text.as_deref(), Ok("a=b\n# contraseña\n"));
-        let half = decode(&[0xff, 0xfe, b'a'], NotUnicode::Refuse);
+        let half = decode(&[0xff, 0xfe, b'a'], NonUnicodePolicy::Refuse);
         assert!(half.expect_err("a half").contains("UTF-16"));
-        let binary = decode(b"\xfe\xed\0\x02", NotUnicode::ReadAsLatin1);
+        let binary = decode(b"\xfe\xed\0\x02", NonUnicodePolicy::ReadAsLatin1);
         assert!(binary.expect_err("a key store").contains("zero byte"));
     }
 }

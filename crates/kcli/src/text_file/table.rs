@@ -3,7 +3,7 @@
 
 /// A row that is not empty.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Row {
+pub(crate) struct InputTableRow {
     /// The line number, from 1.
     pub(crate) line: usize,
     /// The fields, without surrounding blanks and quotes, and without empty fields at the end.
@@ -11,10 +11,10 @@ pub(crate) struct Row {
 }
 
 /// The rows of a text, without empty rows, comments after `#`, and the line `sep=;` of spreadsheets.
-pub(crate) fn rows(text: &str) -> impl Iterator<Item = Row> {
+pub(crate) fn rows(text: &str) -> impl Iterator<Item = InputTableRow> {
     let lines = (1..).zip(text.lines());
     let rows = lines.filter(|(_, text)| !text.trim_start().starts_with(['#']));
-    rows.map(|(line, text)| Row {
+    rows.map(|(line, text)| InputTableRow {
         line,
         fields: fields(text),
     })

@@ -14,14 +14,15 @@ use std::sync::Arc;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 
-use target::{Kind, Target};
+use target::{ServerSoftware, Target};
 
 /// Of a series. Members of groups wait for most of their time, and every test has topics of its own.
 const THREADS: usize = 4;
 
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
-    let targets = [Kind::ApacheKafka, Kind::Raudal].map(|kind| Arc::new(Target::new(kind)));
+    let targets = [ServerSoftware::ApacheKafka, ServerSoftware::Raudal]
+        .map(|kind| Arc::new(Target::new(kind)));
     let series = targets.iter().flat_map(series);
     // nextest gives each test a process of its own. A cluster lives as long as its process, so there a series is one test.
     let trials = match std::env::var_os("NEXTEST") {

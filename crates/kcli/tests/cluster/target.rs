@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 
-pub(crate) use lab::cluster::Kind;
-use lab::cluster::{HOST, Layout, Target as Software};
-use lab::ports::Port;
+pub(crate) use lab::cluster::ServerSoftware;
+use lab::cluster::{ClusterLayout, HOST, ServerInstallation};
+use lab::ports::ReservedPort;
 use parking_lot::Mutex;
 use serde_json::Value;
 
@@ -49,8 +49,8 @@ pub(crate) static RUNTIME: LazyLock<tokio::runtime::Runtime> = LazyLock::new(|| 
 /// A cluster that may be started.
 #[derive(Debug)]
 pub(crate) struct Target {
-    kind: Kind,
-    software: Result<Software, &'static str>,
+    kind: ServerSoftware,
+    software: Result<ServerInstallation, &'static str>,
     cluster: OnceLock<Result<Cluster, String>>,
     /// Three nodes, for one test at a time.
     three: Mutex<Option<Result<Cluster, String>>>,
@@ -58,16 +58,16 @@ pub(crate) struct Target {
 
 impl Target {
     /// Looks for what it needs; starts nothing.
-    pub(crate) fn new(kind: Kind) -> Self {
+    pub(crate) fn new(kind: ServerSoftware) -> Self {
         Self {
             kind,
-            software: Software::find(kind),
+            software: ServerInstallation::find(kind),
             cluster: OnceLock::new(),
             three: Mutex::new(None),
         }
     }
 
-    pub(crate) fn kind(&self) -> Kind {
+    pub(crate) fn kind(&self) -> ServerSoftware {
         self.kind
     }
 
@@ -76,7 +76,7 @@ impl Target {
         self.software.as_ref().err().copied()
     }
 
-    fn software(&self) -> Result<&Software, String> {
+    fn software(&self) -> Result<&ServerInstallation, String> {
         let software = self.software.as_ref();
         software.map_err(|missing| (*missing).to_owned())
     }
@@ -112,16 +112,16 @@ impl Target {
 #[derive(Debug)]
 pub(crate) struct Cluster {
     /// Whose it is.
-    pub(crate) kind: Kind,
+    pub(crate) kind: ServerSoftware,
     /// Where it listens.
     pub(crate) bootstrap: String,
     /// Where the logs of its first node are.
     pub(crate) data_dir: PathBuf,
-    nodes: lab::cluster::Cluster,
+    nodes: lab::cluster::LabCluster,
     /// The nodes that a test has killed.
     killed: BTreeSet<i32>,
     /// The port where users log in, if there is one.
-    logins: Option<Port>,
+    logins: Option<ReservedPort>,
 }
 
 impl Cluster {
@@ -156,7 +156,7 @@ impl Cluster {
     /// Starts its node again with another listener, where these users log in with the password `secret`. Returns the
     /// listener's port.
     pub(crate) fn ask_for_logins(&mut self, users: &[&str]) -> u16 {
-        let port = self.logins.insert(Port::reserve()).number();
+        let port = self.logins.insert(ReservedPort::reserve()).number();
         let (client, controller) = (self.address(1), self.controller_address(1));
         let of_clients = format!("PLAINTEXT://{client},LOGINS://{HOST}:{port}");
         let users = users.iter().map(|user| format!(" user_{user}=\"secret\""));
@@ -204,15 +204,15 @@ impl Cluster {
         self.nodes.controller_address(id).to_string()
     }
 
-    fn start(software: &Software, count: i32) -> Result<Self, String> {
+    fn start(software: &ServerInstallation, count: i32) -> Result<Self, String> {
         let properties = PROPERTIES.map(|(key, value)| (key.to_owned(), value.to_owned()));
-        let layout = Layout {
+        let layout = ClusterLayout {
             broker_count: count,
             has_racks: true,
             properties: properties.into(),
-            ..Layout::default()
+            ..ClusterLayout::default()
         };
-        let started = RUNTIME.block_on(lab::cluster::Cluster::start(software, layout));
+        let started = RUNTIME.block_on(lab::cluster::LabCluster::start(software, layout));
         let nodes = started.map_err(|error| format!("{}: {error:#}", software.kind.name()))?;
         let addresses = nodes.bootstrap();
         let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();

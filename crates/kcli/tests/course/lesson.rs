@@ -5,7 +5,7 @@ use std::fs;
 use std::process::Command;
 use std::sync::Arc;
 
-use lab::ports::Port;
+use lab::ports::ReservedPort;
 use parking_lot::Mutex;
 use tempfile::TempDir;
 
@@ -144,7 +144,7 @@ const SERVICE_PORTS: [(&str, u16); 3] = [("9644", 300), ("8081", 350), ("8082", 
 
 /// The ports of the page and the free ones that stand for them.
 #[derive(Debug, Clone, Default)]
-struct Ports(Arc<Mutex<BTreeMap<String, Vec<Port>>>>);
+struct Ports(Arc<Mutex<BTreeMap<String, Vec<ReservedPort>>>>);
 
 impl Ports {
     /// A text of the page with ports that are free.
@@ -170,9 +170,9 @@ impl Ports {
         let reserve = || {
             if BASE_PORTS.contains(&page) {
                 // `kcli dev start` takes rows of up to six ports, at multiples of 50 up to 350 above the base port.
-                Port::reserve_rows(8, 6, 50)
+                ReservedPort::reserve_rows(8, 6, 50)
             } else {
-                vec![Port::reserve()]
+                vec![ReservedPort::reserve()]
             }
         };
         self.0.lock().entry(page.to_owned()).or_insert_with(reserve)[0].number()

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use lab::cluster::{Kind, Target};
+use lab::cluster::{ServerInstallation, ServerSoftware};
 
 const CLUSTER_ID: &str = "J7s9e8PPTKOO47PxzI39VA";
 const TOOLS: &[(&str, &str)] = &[
@@ -64,7 +64,7 @@ pub(crate) struct Programs {
 impl Programs {
     /// Looks for them.
     pub(crate) fn find() -> Self {
-        let raudal = Target::find(Kind::Raudal).ok();
+        let raudal = ServerInstallation::find(ServerSoftware::Raudal).ok();
         Self {
             raudal: raudal.map(|raudal| raudal.program().to_owned()),
             kafka_libs: lab::cluster::java_libs(),

@@ -49,11 +49,11 @@ impl Screen {
     }
 
     /// Waits until the lines are as wanted. `false` if that does not happen in time.
-    pub(crate) fn wait_until(&self, patience: Duration, is_so: impl Fn(&Lines) -> bool) -> bool {
+    pub(crate) fn wait_until(&self, timeout: Duration, is_so: impl Fn(&Lines) -> bool) -> bool {
         let mut lines = self.lines.lock();
         let waited = self
             .more
-            .wait_while_for(&mut lines, |lines| !is_so(lines), patience);
+            .wait_while_for(&mut lines, |lines| !is_so(lines), timeout);
         !waited.timed_out()
     }
 

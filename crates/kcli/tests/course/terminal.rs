@@ -9,9 +9,9 @@ use std::time::Duration;
 use crate::screen::{Lines, Screen};
 
 /// How long a command may take, and how long what it shall print may be waited for.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// How long the streams of a command that has ended may stay open.
-const STREAMS_PATIENCE: Duration = Duration::from_secs(10);
+const STREAMS_TIMEOUT: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// A command that was started.
@@ -79,7 +79,7 @@ impl Running {
     pub(crate) fn shows(&mut self, expected: &[String]) {
         let first = self.shown;
         let is_there = |lines: &Lines| lines.shown(expected, first).is_some();
-        let in_time = self.screen.wait_until(PATIENCE, is_there);
+        let in_time = self.screen.wait_until(TIMEOUT, is_there);
         let lines = self.screen.lines();
         assert!(in_time, "{}", self.complaint(expected, &lines));
         self.shown += lines.shown(expected, first).unwrap_or_default();
@@ -90,7 +90,7 @@ impl Running {
     pub(crate) fn ends(&mut self, expected: &[String]) {
         let status = self.wait();
         // What it left running in the background may hold the streams open.
-        self.screen.wait_until(STREAMS_PATIENCE, Lines::is_complete);
+        self.screen.wait_until(STREAMS_TIMEOUT, Lines::is_complete);
         let lines = self.screen.lines();
         let is_free = expected.is_empty() && !self.was_interrupted;
         let rest = lines.stdout.len().saturating_sub(self.shown);
@@ -101,7 +101,7 @@ impl Running {
     }
 
     fn wait(&mut self) -> ExitStatus {
-        let mut looks = PATIENCE.as_millis() / LOOK_EVERY.as_millis();
+        let mut looks = TIMEOUT.as_millis() / LOOK_EVERY.as_millis();
         loop {
             if let Some(status) = self.child.try_wait().expect("it can be waited for") {
                 return status;

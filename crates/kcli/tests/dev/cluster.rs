@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use lab::cluster::{Kind, Target};
-use lab::ports::Port;
+use lab::cluster::{ServerInstallation, ServerSoftware};
+use lab::ports::ReservedPort;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -13,7 +13,7 @@ const ROWS_APART: u16 = 50;
 
 /// The server's binary, if there is one.
 pub(crate) fn binary() -> Option<PathBuf> {
-    let raudal = Target::find(Kind::Raudal).ok()?;
+    let raudal = ServerInstallation::find(ServerSoftware::Raudal).ok()?;
     Some(raudal.program().to_owned())
 }
 
@@ -21,7 +21,7 @@ pub(crate) fn binary() -> Option<PathBuf> {
 pub(crate) struct Cluster {
     dir: TempDir,
     /// One row for each kind of listener, with two ports for each broker: a registry and a REST proxy share a row.
-    ports: Vec<Port>,
+    ports: Vec<ReservedPort>,
     count: u16,
 }
 
@@ -37,7 +37,7 @@ impl Cluster {
     pub(crate) fn new(count: u16) -> Self {
         Self {
             dir: tempfile::tempdir().expect("a folder"),
-            ports: Port::reserve_rows(8, 2 * count, ROWS_APART),
+            ports: ReservedPort::reserve_rows(8, 2 * count, ROWS_APART),
             count,
         }
     }

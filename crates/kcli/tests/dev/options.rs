@@ -4,7 +4,7 @@ use std::fs;
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 
-use lab::ports::Port;
+use lab::ports::ReservedPort;
 
 use crate::cluster::{Cluster, Outcome};
 
@@ -15,7 +15,7 @@ pub(crate) fn change_a_running_cluster(binary: &Path) {
     let cluster = Cluster::new(1);
     let start = cluster.start_line(binary);
     // The server accepts this key, and then cannot bind the port.
-    let port = Port::reserve();
+    let port = ReservedPort::reserve();
     let _occupied = TcpListener::bind(port.address()).expect("a reserved port");
     let unusable = format!("-c http.listeners=HTTP://{}", port.address());
     cluster.kcli(&format!("{start} {unusable}")).exits(1);

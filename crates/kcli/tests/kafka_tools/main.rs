@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 
-use lab::cluster::{Cluster, Kind, Layout, Target};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation, ServerSoftware};
 use libtest_mimic::{Arguments, Failed, Trial};
 
 use real::RealTools;
@@ -27,7 +27,7 @@ const READY_WITHIN: Duration = Duration::from_secs(90);
 
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
-    let target = Target::find(Kind::Raudal);
+    let target = ServerInstallation::find(ServerSoftware::Raudal);
     let missing = target.as_ref().err().copied();
     let trial = Trial::test("tools_print_what_kafkas_print", move || play(&target?));
     let trial = match missing {
@@ -43,12 +43,12 @@ fn folder() -> PathBuf {
 }
 
 /// Plays all calls against a new broker: by Kafka's tools to record what they say, otherwise by kcli to compare.
-fn play(target: &Target) -> Result<(), Failed> {
+fn play(target: &ServerInstallation) -> Result<(), Failed> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()
         .build()?;
-    let cluster = runtime.block_on(Cluster::start(target, layout()));
+    let cluster = runtime.block_on(LabCluster::start(target, layout()));
     let mut cluster = cluster.map_err(|error| format!("{error:#}"))?;
     let ready = runtime.block_on(cluster.wait_for(&[], READY_WITHIN));
     ready.map_err(|error| format!("{error:#}"))?;
@@ -78,7 +78,7 @@ fn play(target: &Target) -> Result<(), Failed> {
 }
 
 /// One broker that makes topics when they are used, and keeps rules.
-fn layout() -> Layout {
+fn layout() -> ClusterLayout {
     let properties = [
         ("auto.create.topics.enable", "true"),
         ("group.initial.rebalance.delay.ms", "100"),
@@ -93,12 +93,12 @@ fn layout() -> Layout {
         ),
         ("super.users", "User:ANONYMOUS"),
     ];
-    Layout {
+    ClusterLayout {
         broker_count: 1,
         properties: properties
             .map(|(key, value)| (key.to_owned(), value.to_owned()))
             .into(),
-        ..Layout::default()
+        ..ClusterLayout::default()
     }
 }
 

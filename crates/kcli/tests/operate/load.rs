@@ -2,9 +2,9 @@
 
 use client::{Address, Admin, Client, Config};
 use lab::check::check;
-use lab::history::Recorder;
+use lab::history::HistoryRecorder;
 use lab::load::scan::scan;
-use lab::load::{Load, LoadSpec};
+use lab::load::{LoadSpec, RunningLoad};
 use tokio::runtime::Runtime;
 
 use crate::cluster::Cluster;
@@ -14,8 +14,8 @@ const PARTITIONS: i32 = 3;
 /// A producer and a reader of topic `t`.
 pub(crate) struct Traffic {
     runtime: Runtime,
-    load: Load,
-    recorder: Recorder,
+    load: RunningLoad,
+    recorder: HistoryRecorder,
     bootstrap: Vec<Address>,
 }
 
@@ -26,13 +26,13 @@ impl Traffic {
         let ports = (cluster.base_port()..).take(3);
         let bootstrap: Vec<Address> = ports.map(|port| Address::new("127.0.0.1", port)).collect();
         let runtime = Runtime::new().expect("a runtime");
-        let recorder = Recorder::new();
+        let recorder = HistoryRecorder::new();
         let spec = LoadSpec {
             producer_count: 1,
             reader_count: 1,
             ..LoadSpec::new("t", PARTITIONS)
         };
-        let load = runtime.block_on(async { Load::start(spec, &bootstrap, &recorder) });
+        let load = runtime.block_on(async { RunningLoad::start(spec, &bootstrap, &recorder) });
         let traffic = Self {
             runtime,
             load,

@@ -5,17 +5,19 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use super::Anomaly;
-use crate::history::{Event, Phase, Seen, Tp, Value, What};
+use super::AnomalyKind;
+use crate::history::{
+    HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, ObservedRecord, OperationPhase,
+};
 
-type Found = BTreeSet<(Anomaly, String)>;
+type Found = BTreeSet<(AnomalyKind, String)>;
 
 #[derive(Debug, Clone)]
 struct Sent {
-    value: Value,
+    value: HistoryValue,
     client: u32,
     begins: u64,
-    ends: Option<(u64, Phase, Option<i64>)>,
+    ends: Option<(u64, OperationPhase, Option<i64>)>,
 }
 
 /// The parts of a history, gathered with plain loops.
@@ -23,16 +25,16 @@ struct Sent {
 struct All {
     sends: Vec<Sent>,
     /// For each run its reader, its start offset and the records that the reader got.
-    runs: Vec<(u32, i64, Vec<Seen>)>,
-    scans: Vec<(i32, i64, i64, Vec<Seen>)>,
+    runs: Vec<(u32, i64, Vec<ObservedRecord>)>,
+    scans: Vec<(i32, i64, i64, Vec<ObservedRecord>)>,
 }
 
-fn gather(history: &[Event]) -> All {
+fn gather(history: &[HistoryEvent]) -> All {
     let mut all = All::default();
     for event in history {
         match &event.what {
-            What::Send {
-                phase: Phase::Invoke,
+            HistoryEventKind::Send {
+                phase: OperationPhase::Invoke,
                 value,
                 ..
             } => all.sends.push(Sent {
@@ -41,7 +43,7 @@ fn gather(history: &[Event]) -> All {
                 begins: event.t_ns,
                 ends: None,
             }),
-            What::Send {
+            HistoryEventKind::Send {
                 phase,
                 value,
                 offset,
@@ -53,14 +55,16 @@ fn gather(history: &[Event]) -> All {
                     }
                 }
             }
-            What::Assign { offset, .. } => all.runs.push((event.client, *offset, Vec::new())),
-            What::Poll { records, .. } => {
+            HistoryEventKind::Assign { offset, .. } => {
+                all.runs.push((event.client, *offset, Vec::new()));
+            }
+            HistoryEventKind::Poll { records, .. } => {
                 let mut mine = all.runs.iter_mut().rev();
                 if let Some(run) = mine.find(|run| run.0 == event.client) {
                     run.2.extend(records);
                 }
             }
-            What::Scan {
+            HistoryEventKind::Scan {
                 replica,
                 from,
                 to,
@@ -76,45 +80,46 @@ fn gather(history: &[Event]) -> All {
 }
 
 impl All {
-    fn seen(&self) -> Vec<Seen> {
-        let mut seen: Vec<Seen> = self.runs.iter().flat_map(|run| run.2.clone()).collect();
+    fn seen(&self) -> Vec<ObservedRecord> {
+        let mut seen: Vec<ObservedRecord> =
+            self.runs.iter().flat_map(|run| run.2.clone()).collect();
         seen.extend(self.scans.iter().flat_map(|scan| scan.3.clone()));
         seen
     }
 
-    fn acked(&self) -> Vec<(Value, u32, u64, u64, Option<i64>)> {
+    fn acked(&self) -> Vec<(HistoryValue, u32, u64, u64, Option<i64>)> {
         let acked = |s: &Sent| match s.ends {
-            Some((t, Phase::Ok, offset)) => Some((s.value, s.client, s.begins, t, offset)),
+            Some((t, OperationPhase::Ok, offset)) => Some((s.value, s.client, s.begins, t, offset)),
             _ => None,
         };
         self.sends.iter().filter_map(acked).collect()
     }
 
-    fn placed(&self) -> Vec<(i64, Value)> {
+    fn placed(&self) -> Vec<(i64, HistoryValue)> {
         let mut placed: Vec<_> = self.seen().iter().map(|s| (s.offset, s.value)).collect();
         placed.extend(self.acked().iter().filter_map(|a| Some((a.4?, a.0))));
         placed
     }
 }
 
-fn brute(history: &[Event]) -> Found {
+fn brute(history: &[HistoryEvent]) -> Found {
     let all = gather(history);
     let mut found = Found::new();
     for (offset, value) in all.placed() {
         for (other_offset, other) in all.placed() {
             if offset == other_offset && value != other {
-                found.insert((Anomaly::Conflicting, offset.to_string()));
+                found.insert((AnomalyKind::Conflicting, offset.to_string()));
             }
             if offset != other_offset && value == other {
-                found.insert((Anomaly::Duplicated, value.to_string()));
+                found.insert((AnomalyKind::Duplicated, value.to_string()));
             }
         }
     }
     for seen in all.seen() {
         let send = all.sends.iter().find(|send| send.value == seen.value);
-        let phase = send.map(|send| send.ends.map_or(Phase::Info, |end| end.1));
-        if matches!(phase, None | Some(Phase::Fail)) {
-            found.insert((Anomaly::Invented, seen.value.to_string()));
+        let phase = send.map(|send| send.ends.map_or(OperationPhase::Info, |end| end.1));
+        if matches!(phase, None | Some(OperationPhase::Fail)) {
+            found.insert((AnomalyKind::Invented, seen.value.to_string()));
         }
     }
     lost(&all, &mut found);
@@ -126,20 +131,20 @@ fn brute(history: &[Event]) -> Found {
 fn lost(all: &All, found: &mut Found) {
     for (value, _, _, _, offset) in all.acked() {
         let is_read = all.seen().iter().any(|seen| seen.value == value);
-        let of_run = |run: &(u32, i64, Vec<Seen>), at: i64| {
+        let of_run = |run: &(u32, i64, Vec<ObservedRecord>), at: i64| {
             at >= run.1 && run.2.iter().any(|seen| seen.offset >= at)
         };
         if let Some(at) = offset {
             let by_run = all.runs.iter().any(|run| of_run(run, at));
             let by_scan = all.scans.iter().any(|scan| at >= scan.1 && at < scan.2);
             if !is_read && (by_run || by_scan) {
-                found.insert((Anomaly::PassedOver, value.to_string()));
+                found.insert((AnomalyKind::PassedOver, value.to_string()));
             }
         }
         for (replica, from, _, records) in &all.scans {
             let expected = offset.map_or(*from == 0, |offset| offset >= *from);
             if expected && !records.iter().any(|seen| seen.value == value) {
-                found.insert((Anomaly::Lost, format!("{value} in {replica}")));
+                found.insert((AnomalyKind::Lost, format!("{value} in {replica}")));
             }
         }
     }
@@ -154,16 +159,19 @@ fn read_in_order(all: &All, found: &mut Found) {
                 .iter()
                 .any(|other| other.offset >= expected && other.offset < one.offset);
             if one.offset < expected || passed {
-                found.insert((Anomaly::Skipped, format!("{client} at {}", one.offset)));
+                found.insert((AnomalyKind::Skipped, format!("{client} at {}", one.offset)));
             }
             expected = one.offset + 1;
         }
         for (replica, from, _, records) in &all.scans {
             for one in seen.iter().filter(|one| one.offset >= *from) {
                 let is_there =
-                    |other: &Seen| other.offset == one.offset && other.value == one.value;
+                    |other: &ObservedRecord| other.offset == one.offset && other.value == one.value;
                 if !records.iter().any(is_there) {
-                    found.insert((Anomaly::Vanished, format!("{} in {replica}", one.offset)));
+                    found.insert((
+                        AnomalyKind::Vanished,
+                        format!("{} in {replica}", one.offset),
+                    ));
                 }
             }
         }
@@ -179,12 +187,13 @@ fn written_in_order(all: &All, found: &mut Found) {
     for (at, later) in acked.iter().enumerate() {
         let before = acked[..at].iter().rev().find(|before| before.1 == later.1);
         if before.is_some_and(|before| before.4 >= later.4) {
-            found.insert((Anomaly::OutOfOrder, later.0.to_string()));
+            found.insert((AnomalyKind::OutOfOrder, later.0.to_string()));
         }
-        let is_wrong =
-            |earlier: &&(Value, u32, u64, u64, i64)| earlier.3 < later.2 && earlier.4 >= later.4;
+        let is_wrong = |earlier: &&(HistoryValue, u32, u64, u64, i64)| {
+            earlier.3 < later.2 && earlier.4 >= later.4
+        };
         if acked.iter().any(|earlier| is_wrong(&earlier)) {
-            found.insert((Anomaly::Overtaken, later.0.to_string()));
+            found.insert((AnomalyKind::Overtaken, later.0.to_string()));
         }
     }
 }
@@ -198,24 +207,24 @@ fn step() -> impl Strategy<Value = Step> {
     (0_u8..9, 1_u32..4, 0_u8..4, 0_i64..6, records)
 }
 
-fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<Event> {
-    let tp: Tp = "p-0".into();
-    let mut open: Vec<(u32, Value)> = Vec::new();
+fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<HistoryEvent> {
+    let tp: HistoryPartition = "p-0".into();
+    let mut open: Vec<(u32, HistoryValue)> = Vec::new();
     let mut events = Vec::new();
     let mut next_value = 1;
     for (at, (kind, client, phase, offset, records)) in steps.into_iter().enumerate() {
         let t_ns = u64::try_from(at).expect("small") / 2;
-        let mut seen: Vec<Seen> = Vec::new();
+        let mut seen: Vec<ObservedRecord> = Vec::new();
         for (offset, value) in records {
             if seen.iter().all(|other| other.offset != offset) {
-                seen.push(Seen {
+                seen.push(ObservedRecord {
                     offset,
                     epoch: 0,
                     value,
                 });
             }
         }
-        let tp = Tp::clone(&tp);
+        let tp = HistoryPartition::clone(&tp);
         let (client, what) = match kind {
             0..=2 => {
                 let value = next_value;
@@ -223,8 +232,8 @@ fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<Event> {
                 open.push((client, value));
                 (
                     client,
-                    What::Send {
-                        phase: Phase::Invoke,
+                    HistoryEventKind::Send {
+                        phase: OperationPhase::Invoke,
                         tp,
                         value,
                         offset: None,
@@ -233,11 +242,17 @@ fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<Event> {
             }
             3..=5 if !open.is_empty() => {
                 let (client, value) = open.remove(picks[at % picks.len()].index(open.len()));
-                let phase = [Phase::Ok, Phase::Ok, Phase::Fail, Phase::Info][usize::from(phase)];
-                let offset = (phase == Phase::Ok && records_known(offset)).then_some(offset);
+                let phase = [
+                    OperationPhase::Ok,
+                    OperationPhase::Ok,
+                    OperationPhase::Fail,
+                    OperationPhase::Info,
+                ][usize::from(phase)];
+                let offset =
+                    (phase == OperationPhase::Ok && records_known(offset)).then_some(offset);
                 (
                     client,
-                    What::Send {
+                    HistoryEventKind::Send {
                         phase,
                         tp,
                         value,
@@ -247,19 +262,19 @@ fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<Event> {
             }
             6 => (
                 client + 10,
-                What::Assign {
+                HistoryEventKind::Assign {
                     tp,
                     offset: offset / 3,
                 },
             ),
-            7 => (client + 10, What::Poll { tp, records: seen }),
+            7 => (client + 10, HistoryEventKind::Poll { tp, records: seen }),
             _ => {
                 let (from, to) = (offset / 4, 6);
                 seen.retain(|one| one.offset >= from);
                 let replica = i32::try_from(at).expect("small");
                 (
                     0,
-                    What::Scan {
+                    HistoryEventKind::Scan {
                         tp,
                         replica,
                         from,
@@ -269,7 +284,7 @@ fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<Event> {
                 )
             }
         };
-        events.push(Event { t_ns, client, what });
+        events.push(HistoryEvent { t_ns, client, what });
     }
     events
 }

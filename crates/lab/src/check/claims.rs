@@ -18,11 +18,11 @@ use types::{Offset, PartitionIndex};
 const SAMPLES_MAX: usize = 20;
 
 /// A record that was read: offset and sequence number.
-pub type Numbered = (Offset, u64);
+pub type NumberedRecord = (Offset, u64);
 
 /// What must be true of one partition.
 #[derive(Debug, Clone, Default)]
-pub struct Claims {
+pub struct PartitionClaims {
     /// The partition.
     pub partition: PartitionIndex,
     /// Sequence numbers of acknowledged records, as ranges with both ends inclusive.
@@ -30,14 +30,14 @@ pub struct Claims {
     /// The offsets in the acknowledgements, by sequence number, where they are known.
     pub offsets: HashMap<u64, Offset>,
     /// Records that a reader received meanwhile.
-    pub seen: Vec<Numbered>,
+    pub seen: Vec<NumberedRecord>,
 }
 
 /// The result of the comparison. `lost`, `duplicated`, `out_of_order`, `moved` and `vanished` must be zero, as far as
 /// the topic's settings promise it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Verdict {
+pub struct ClaimsVerdict {
     /// Records acknowledged.
     pub acknowledged: u64,
     /// Records of this producer that are in the topic.
@@ -58,7 +58,7 @@ pub struct Verdict {
     pub samples: Vec<String>,
 }
 
-impl Verdict {
+impl ClaimsVerdict {
     /// Whether there is no failure.
     #[must_use]
     pub fn is_clean(&self) -> bool {
@@ -88,8 +88,8 @@ impl Verdict {
 
 /// Compares the claims about one partition with the records read back, which are in order of offset.
 #[must_use]
-pub fn judge(claims: &Claims, read_back: &[Numbered]) -> Verdict {
-    let mut verdict = Verdict::default();
+pub fn judge(claims: &PartitionClaims, read_back: &[NumberedRecord]) -> ClaimsVerdict {
+    let mut verdict = ClaimsVerdict::default();
     let partition = claims.partition;
     let mut places: HashMap<u64, Offset> = HashMap::with_capacity(read_back.len());
     let mut highest: Option<u64> = None;
@@ -159,10 +159,10 @@ pub fn judge(claims: &Claims, read_back: &[Numbered]) -> Verdict {
 mod tests {
     use super::*;
 
-    fn claims(acked: &[(u64, u64)]) -> Claims {
-        Claims {
+    fn claims(acked: &[(u64, u64)]) -> PartitionClaims {
+        PartitionClaims {
             acked: acked.to_vec(),
-            ..Claims::default()
+            ..PartitionClaims::default()
         }
     }
 

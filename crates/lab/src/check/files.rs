@@ -7,13 +7,13 @@ use bytes::Bytes;
 use protocol::records::{Batch, split_batches};
 use rpc::audit::BatchSummary;
 
-use super::finding::{Anomaly, Finding};
+use super::finding::{AnomalyFinding, AnomalyKind};
 use super::replicas::first;
-use crate::history::Tp;
+use crate::history::HistoryPartition;
 
 /// The folder of a partition on one broker.
 #[derive(Debug)]
-pub struct Replica {
+pub struct ReplicaFolder {
     /// The broker.
     pub node: i32,
     /// `<log.dir>/<topic>-<partition>`.
@@ -24,14 +24,18 @@ pub struct Replica {
 ///
 /// # Errors
 /// A folder or file cannot be read. Differences are no error but findings.
-pub fn compare(tp: &Tp, replicas: &[Replica], below: i64) -> Result<Vec<Finding>> {
+pub fn compare(
+    tp: &HistoryPartition,
+    replicas: &[ReplicaFolder],
+    below: i64,
+) -> Result<Vec<AnomalyFinding>> {
     let mut findings = Vec::new();
     let mut all = Vec::new();
     for replica in replicas {
         let log = read(&replica.dir, below).with_context(|| replica.dir.display().to_string())?;
         findings.extend(log.damage.iter().map(|damage| {
             let detail = format!("replica {}: {damage}", replica.node);
-            Finding::new(Anomaly::ReplicasDiffer, tp, damage, detail)
+            AnomalyFinding::new(AnomalyKind::ReplicasDiffer, tp, damage, detail)
         }));
         findings.extend(epochs(tp, replica.node, &log));
         all.push((replica.node, log));
@@ -105,14 +109,14 @@ fn summary(batch: &Batch) -> BatchSummary {
 }
 
 /// `LedTwice` in files: epochs never decrease.
-fn epochs(tp: &Tp, node: i32, log: &Log) -> Option<Finding> {
+fn epochs(tp: &HistoryPartition, node: i32, log: &Log) -> Option<AnomalyFinding> {
     let mut highest = i32::MIN;
     for batch in &log.batches {
         let (at, epoch) = (batch.base_offset, batch.leader_epoch.0);
         if epoch < highest {
             let detail = format!("replica {node}: epoch {epoch} at {at} follows epoch {highest}");
-            return Some(Finding::new(
-                Anomaly::LedTwice,
+            return Some(AnomalyFinding::new(
+                AnomalyKind::LedTwice,
                 tp,
                 format!("{at} in {node}"),
                 detail,
@@ -124,7 +128,12 @@ fn epochs(tp: &Tp, node: i32, log: &Log) -> Option<Finding> {
 }
 
 /// The first difference between two replicas. Their logs may start at different offsets.
-fn difference(tp: &Tp, a: &(i32, Log), b: &(i32, Log), below: i64) -> Option<Finding> {
+fn difference(
+    tp: &HistoryPartition,
+    a: &(i32, Log),
+    b: &(i32, Log),
+    below: i64,
+) -> Option<AnomalyFinding> {
     let start = |log: &Log| log.batches.first().map_or(below, |first| first.base_offset);
     let from = start(&a.1).max(start(&b.1));
     let compared = |(node, log): &(i32, Log)| {
@@ -138,7 +147,12 @@ fn difference(tp: &Tp, a: &(i32, Log), b: &(i32, Log), below: i64) -> Option<Fin
     }
     let at = difference.offset;
     let detail = format!("replicas {} and {} differ at offset {at}", a.0, b.0);
-    Some(Finding::new(Anomaly::ReplicasDiffer, tp, at, detail))
+    Some(AnomalyFinding::new(
+        AnomalyKind::ReplicasDiffer,
+        tp,
+        at,
+        detail,
+    ))
 }
 
 #[cfg(test)]
@@ -165,7 +179,7 @@ mod tests {
             std::fs::create_dir(&dir).expect("made");
             let file = dir.join("00000000000000000000.log");
             std::fs::write(file, batches.concat()).expect("written");
-            replicas.push(Replica { node, dir });
+            replicas.push(ReplicaFolder { node, dir });
         }
         let findings = compare(&"t-0".into(), &replicas, below).expect("readable");
         findings.iter().map(ToString::to_string).collect()

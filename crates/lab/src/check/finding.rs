@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use crate::history::Tp;
+use crate::history::HistoryPartition;
 
 /// Kinds of anomalies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Anomaly {
+pub enum AnomalyKind {
     /// Two values at one offset.
     Conflicting,
     /// One value at two offsets.
@@ -57,34 +57,34 @@ pub enum Anomaly {
 
 /// An anomaly in a partition or topic.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Finding {
+pub struct AnomalyFinding {
     /// What is wrong.
-    pub anomaly: Anomaly,
+    pub anomaly: AnomalyKind,
     /// The partition or topic.
-    pub tp: Tp,
+    pub tp: HistoryPartition,
     /// The offset, value or epoch concerned.
     pub subject: String,
     /// The description.
     pub detail: String,
 }
 
-impl Finding {
+impl AnomalyFinding {
     pub(crate) fn new(
-        anomaly: Anomaly,
-        tp: &Tp,
+        anomaly: AnomalyKind,
+        tp: &HistoryPartition,
         subject: impl fmt::Display,
         detail: impl Into<String>,
     ) -> Self {
         Self {
             anomaly,
-            tp: Tp::clone(tp),
+            tp: HistoryPartition::clone(tp),
             subject: subject.to_string(),
             detail: detail.into(),
         }
     }
 }
 
-impl fmt::Display for Finding {
+impl fmt::Display for AnomalyFinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?} {}: {}", self.anomaly, self.tp, self.detail)
     }

@@ -9,44 +9,48 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::finding::{Anomaly, Finding};
-use super::log::Logs;
-use crate::history::{Event, Phase, Tp, What};
+use super::finding::{AnomalyFinding, AnomalyKind};
+use super::log::PartitionHistories;
+use crate::history::{HistoryEvent, HistoryEventKind, HistoryPartition, OperationPhase};
 
 /// A group and a partition.
-type Key = (Tp, Tp);
+type Key = (HistoryPartition, HistoryPartition);
 
-pub(super) fn check(history: &[Event], logs: &Logs, findings: &mut Vec<Finding>) {
+pub(super) fn check(
+    history: &[HistoryEvent],
+    logs: &PartitionHistories,
+    findings: &mut Vec<AnomalyFinding>,
+) {
     let places = Places::new(history, findings);
     owners(history, findings);
     at_least_once(history, &places, logs, findings);
 }
 
 #[derive(Debug, Default)]
-struct Place {
+struct CommitHistory {
     /// All offsets that a member tried to commit.
     attempts: BTreeSet<i64>,
     /// The highest acknowledged offset so far.
     acked: Option<i64>,
     /// The highest offset so far in a response to a request for committed offsets.
-    told: Option<i64>,
+    fetched: Option<i64>,
 }
 
 #[derive(Debug, Default)]
 struct Places {
-    places: BTreeMap<Key, Place>,
+    places: BTreeMap<Key, CommitHistory>,
 }
 
 impl Places {
     /// Goes through all commits and requests for committed offsets: `CommitLost`.
-    fn new(history: &[Event], findings: &mut Vec<Finding>) -> Self {
+    fn new(history: &[HistoryEvent], findings: &mut Vec<AnomalyFinding>) -> Self {
         let mut places = Self::default();
         // The highest offset that was certain when a commit or request began.
         let mut begun: HashMap<(u32, bool, Key), Option<i64>> = HashMap::new();
         let mut answers = Vec::new();
         for event in history {
             let (is_commit, phase, key, offset) = match &event.what {
-                What::Commit {
+                HistoryEventKind::Commit {
                     phase,
                     group,
                     tp,
@@ -54,28 +58,33 @@ impl Places {
                 } => (
                     true,
                     *phase,
-                    (Tp::clone(group), Tp::clone(tp)),
+                    (HistoryPartition::clone(group), HistoryPartition::clone(tp)),
                     Some(*offset),
                 ),
-                What::Committed {
+                HistoryEventKind::Committed {
                     phase,
                     group,
                     tp,
                     offset,
-                } => (false, *phase, (Tp::clone(group), Tp::clone(tp)), *offset),
+                } => (
+                    false,
+                    *phase,
+                    (HistoryPartition::clone(group), HistoryPartition::clone(tp)),
+                    *offset,
+                ),
                 _ => continue,
             };
             let place = places.places.entry(key.clone()).or_default();
             let who = (event.client, is_commit, key.clone());
-            if phase == Phase::Invoke {
+            if phase == OperationPhase::Invoke {
                 if let Some(offset) = offset.filter(|_| is_commit) {
                     place.attempts.insert(offset);
                 }
-                begun.insert(who, place.acked.max(place.told));
+                begun.insert(who, place.acked.max(place.fetched));
                 continue;
             }
             let certain = begun.remove(&who).flatten();
-            if phase != Phase::Ok {
+            if phase != OperationPhase::Ok {
                 continue;
             }
             if offset < certain {
@@ -83,7 +92,7 @@ impl Places {
             }
             match is_commit {
                 true => place.acked = place.acked.max(offset),
-                false => place.told = place.told.max(offset),
+                false => place.fetched = place.fetched.max(offset),
             }
             if let Some(offset) = offset.filter(|_| !is_commit) {
                 answers.push((key, offset));
@@ -96,14 +105,24 @@ impl Places {
                     "group {} is at {offset}, which no member has committed",
                     key.0
                 );
-                findings.push(Finding::new(Anomaly::CommitLost, &key.1, offset, detail));
+                findings.push(AnomalyFinding::new(
+                    AnomalyKind::CommitLost,
+                    &key.1,
+                    offset,
+                    detail,
+                ));
             }
         }
         places
     }
 }
 
-fn went_back(key: &Key, is_commit: bool, offset: Option<i64>, certain: Option<i64>) -> Finding {
+fn went_back(
+    key: &Key,
+    is_commit: bool,
+    offset: Option<i64>,
+    certain: Option<i64>,
+) -> AnomalyFinding {
     let (group, tp) = key;
     let said = |place: Option<i64>| place.map_or("nowhere".to_owned(), |place| place.to_string());
     let did = match is_commit {
@@ -112,8 +131,8 @@ fn went_back(key: &Key, is_commit: bool, offset: Option<i64>, certain: Option<i6
     };
     let (now, before) = (said(offset), said(certain));
     let detail = format!("group {group} was at {before} and {did} {now}");
-    Finding::new(
-        Anomaly::CommitLost,
+    AnomalyFinding::new(
+        AnomalyKind::CommitLost,
         tp,
         format!("{group} {now} {before}"),
         detail,
@@ -121,12 +140,12 @@ fn went_back(key: &Key, is_commit: bool, offset: Option<i64>, certain: Option<i6
 }
 
 /// `OwnedTwice`.
-fn owners(history: &[Event], findings: &mut Vec<Finding>) {
-    let mut owner: HashMap<(&Tp, i32, &Tp), u32> = HashMap::new();
-    let mut reached: HashMap<(&Tp, u32), i32> = HashMap::new();
+fn owners(history: &[HistoryEvent], findings: &mut Vec<AnomalyFinding>) {
+    let mut owner: HashMap<(&HistoryPartition, i32, &HistoryPartition), u32> = HashMap::new();
+    let mut reached: HashMap<(&HistoryPartition, u32), i32> = HashMap::new();
     for event in history {
         match &event.what {
-            What::Owns {
+            HistoryEventKind::Owns {
                 group,
                 generation: Some(generation),
                 tps,
@@ -136,7 +155,12 @@ fn owners(history: &[Event], findings: &mut Vec<Finding>) {
                     let member = event.client;
                     let detail = format!("member {member} went from {last:?} to {generation}");
                     let subject = format!("{member} {generation}");
-                    findings.push(Finding::new(Anomaly::OwnedTwice, group, subject, detail));
+                    findings.push(AnomalyFinding::new(
+                        AnomalyKind::OwnedTwice,
+                        group,
+                        subject,
+                        detail,
+                    ));
                 }
                 for tp in tps {
                     let first = *owner
@@ -148,19 +172,29 @@ fn owners(history: &[Event], findings: &mut Vec<Finding>) {
                             "generation {generation} gives {tp} to members {first} and {second}"
                         );
                         let subject = format!("{tp} {generation}");
-                        findings.push(Finding::new(Anomaly::OwnedTwice, group, subject, detail));
+                        findings.push(AnomalyFinding::new(
+                            AnomalyKind::OwnedTwice,
+                            group,
+                            subject,
+                            detail,
+                        ));
                     }
                 }
             }
-            What::Owners { group, members } => {
-                let mut seen: HashSet<&Tp> = HashSet::new();
+            HistoryEventKind::Owners { group, members } => {
+                let mut seen: HashSet<&HistoryPartition> = HashSet::new();
                 for (member, tp) in members
                     .iter()
                     .flat_map(|(m, tps)| tps.iter().map(move |t| (m, t)))
                 {
                     if !seen.insert(tp) {
                         let detail = format!("{tp} belongs to {member} and to another member");
-                        findings.push(Finding::new(Anomaly::OwnedTwice, group, tp, detail));
+                        findings.push(AnomalyFinding::new(
+                            AnomalyKind::OwnedTwice,
+                            group,
+                            tp,
+                            detail,
+                        ));
                     }
                 }
             }
@@ -170,15 +204,22 @@ fn owners(history: &[Event], findings: &mut Vec<Finding>) {
 }
 
 /// `LeftOut`: all records below a group's committed offset were delivered to one of its members.
-fn at_least_once(history: &[Event], places: &Places, logs: &Logs, findings: &mut Vec<Finding>) {
-    let mut group_of: HashMap<u32, &Tp> = HashMap::new();
+fn at_least_once(
+    history: &[HistoryEvent],
+    places: &Places,
+    logs: &PartitionHistories,
+    findings: &mut Vec<AnomalyFinding>,
+) {
+    let mut group_of: HashMap<u32, &HistoryPartition> = HashMap::new();
     let mut given: HashMap<Key, BTreeSet<i64>> = HashMap::new();
     for event in history {
         match &event.what {
-            What::Member { group } => drop(group_of.insert(event.client, group)),
-            What::Poll { tp, records } => {
+            HistoryEventKind::Member { group } => drop(group_of.insert(event.client, group)),
+            HistoryEventKind::Poll { tp, records } => {
                 if let Some(group) = group_of.get(&event.client) {
-                    let given = given.entry((Tp::clone(group), Tp::clone(tp))).or_default();
+                    let given = given
+                        .entry((HistoryPartition::clone(group), HistoryPartition::clone(tp)))
+                        .or_default();
                     given.extend(records.iter().map(|seen| seen.offset));
                 }
             }
@@ -187,7 +228,7 @@ fn at_least_once(history: &[Event], places: &Places, logs: &Logs, findings: &mut
     }
     let none = BTreeSet::new();
     for (key, place) in &places.places {
-        let Some(end) = place.acked.max(place.told) else {
+        let Some(end) = place.acked.max(place.fetched) else {
             continue;
         };
         let given = given.get(key).unwrap_or(&none);
@@ -201,8 +242,8 @@ fn at_least_once(history: &[Event], places: &Places, logs: &Logs, findings: &mut
         {
             let group = &key.0;
             let detail = format!("group {group} is at {end} and was never given {offset}");
-            findings.push(Finding::new(
-                Anomaly::LeftOut,
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::LeftOut,
                 &key.1,
                 format!("{group} {offset}"),
                 detail,

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::Anomaly;
-use super::Anomaly::{
+use super::AnomalyKind;
+use super::AnomalyKind::{
     CommitLost, Conflicting, Duplicated, Invented, LedTwice, LeftOut, Lost, OutOfOrder, Overtaken,
     OwnedTwice, PassedOver, Skipped, TopicConfused, Vanished,
 };
 use super::script::history;
 
 #[track_caller]
-pub(super) fn finds(script: &str, expected: &[Anomaly]) {
+pub(super) fn finds(script: &str, expected: &[AnomalyKind]) {
     let findings = super::check(&history(script));
-    let found: BTreeSet<Anomaly> = findings.iter().map(|f| f.anomaly).collect();
-    let expected: BTreeSet<Anomaly> = expected.iter().copied().collect();
+    let found: BTreeSet<AnomalyKind> = findings.iter().map(|f| f.anomaly).collect();
+    let expected: BTreeSet<AnomalyKind> = expected.iter().copied().collect();
     assert_eq!(found, expected, "{findings:#?}");
 }
 

@@ -2,80 +2,83 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use crate::history::{Event, Phase, Seen, Tp, Txn, Value, What};
+use crate::history::{
+    HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, ObservedRecord, OperationPhase,
+    TransactionEvent,
+};
 
 /// All partitions of a history.
 #[derive(Debug, Default)]
-pub(super) struct Logs {
-    pub(super) logs: BTreeMap<Tp, Log>,
+pub(super) struct PartitionHistories {
+    pub(super) logs: BTreeMap<HistoryPartition, PartitionHistory>,
 }
 
 /// All that is known about one partition.
 #[derive(Debug)]
-pub(super) struct Log {
-    pub(super) tp: Tp,
+pub(super) struct PartitionHistory {
+    pub(super) tp: HistoryPartition,
     /// Sends in the order in which they began.
-    pub(super) sends: Vec<Send>,
-    pub(super) runs: Vec<Run>,
-    pub(super) scans: Vec<Scan>,
+    pub(super) sends: Vec<SendOperation>,
+    pub(super) runs: Vec<ReaderRun>,
+    pub(super) scans: Vec<ReplicaScan>,
     /// The records of all scans with `read_committed`.
-    shown: Vec<Seen>,
+    shown: Vec<ObservedRecord>,
     /// Offsets that were out of range for a reader.
     pub(super) out_of_range: Vec<i64>,
-    pub(super) ends: Vec<End>,
-    pub(super) leaders: Vec<Leadership>,
+    pub(super) ends: Vec<EndOffsetObservation>,
+    pub(super) leaders: Vec<LeaderObservation>,
     /// The values at each offset, according to readers, scans and acknowledgements.
-    pub(super) placed: BTreeMap<i64, BTreeSet<Value>>,
+    pub(super) placed: BTreeMap<i64, BTreeSet<HistoryValue>>,
     /// The values at each offset, according to readers and scans.
-    pub(super) read: BTreeMap<i64, BTreeSet<Value>>,
+    pub(super) read: BTreeMap<i64, BTreeSet<HistoryValue>>,
 }
 
 #[derive(Debug)]
-pub(super) struct Send {
+pub(super) struct SendOperation {
     pub(super) client: u32,
-    pub(super) value: Value,
+    pub(super) value: HistoryValue,
     pub(super) invoked_ns: u64,
     /// The outcome. `Info` for sends without an end.
-    pub(super) phase: Phase,
+    pub(super) phase: OperationPhase,
     pub(super) ended_ns: u64,
     pub(super) offset: Option<i64>,
 }
 
 /// The records that a reader got between two assignments.
 #[derive(Debug)]
-pub(super) struct Run {
+pub(super) struct ReaderRun {
     pub(super) client: u32,
     pub(super) is_read_committed: bool,
     pub(super) start: i64,
-    pub(super) seen: Vec<Seen>,
+    pub(super) seen: Vec<ObservedRecord>,
 }
 
 #[derive(Debug)]
-pub(super) struct Scan {
+pub(super) struct ReplicaScan {
     pub(super) replica: i32,
     pub(super) from: i64,
     pub(super) to: i64,
-    pub(super) records: BTreeMap<i64, Seen>,
+    pub(super) records: BTreeMap<i64, ObservedRecord>,
 }
 
 /// A response to a request for the end offset.
 #[derive(Debug)]
-pub(super) struct End {
+pub(super) struct EndOffsetObservation {
     pub(super) invoked_ns: u64,
     pub(super) offset: i64,
 }
 
 #[derive(Debug)]
-pub(super) struct Leadership {
+pub(super) struct LeaderObservation {
     pub(super) epoch: i32,
     pub(super) leader: i32,
     pub(super) isr: Vec<i32>,
 }
 
-impl Send {
+impl SendOperation {
     /// Whether the record was acknowledged.
     pub(super) fn is_ok(&self) -> bool {
-        self.phase == Phase::Ok
+        self.phase == OperationPhase::Ok
     }
 
     /// The offset of an acknowledged record, if known.
@@ -84,8 +87,8 @@ impl Send {
     }
 }
 
-impl Log {
-    fn new(tp: Tp) -> Self {
+impl PartitionHistory {
+    fn new(tp: HistoryPartition) -> Self {
         Self {
             tp,
             sends: Vec::new(),
@@ -101,19 +104,19 @@ impl Log {
     }
 
     /// All values that readers or scans got.
-    pub(super) fn read_values(&self) -> BTreeSet<Value> {
+    pub(super) fn read_values(&self) -> BTreeSet<HistoryValue> {
         self.read.values().flatten().copied().collect()
     }
 
     /// All records that readers and scans got.
-    pub(super) fn all_seen(&self) -> impl Iterator<Item = &Seen> {
+    pub(super) fn all_seen(&self) -> impl Iterator<Item = &ObservedRecord> {
         let polled = self.runs.iter().flat_map(|run| &run.seen);
         let scanned = self.scans.iter().flat_map(|scan| scan.records.values());
         polled.chain(scanned).chain(&self.shown)
     }
 
-    fn place(&mut self) {
-        let seen: Vec<Seen> = self.all_seen().copied().collect();
+    fn index_by_offset(&mut self) {
+        let seen: Vec<ObservedRecord> = self.all_seen().copied().collect();
         for seen in seen {
             self.read.entry(seen.offset).or_default().insert(seen.value);
         }
@@ -130,124 +133,138 @@ impl Log {
 #[derive(Debug, Default)]
 struct Open {
     /// The index of a value's send, by partition.
-    sends: HashMap<(Tp, Value), usize>,
+    sends: HashMap<(HistoryPartition, HistoryValue), usize>,
     /// The index of a reader's current run.
-    runs: HashMap<(Tp, u32), usize>,
+    runs: HashMap<(HistoryPartition, u32), usize>,
     /// When a client requested the end offset.
-    ends: HashMap<(Tp, u32), u64>,
+    ends: HashMap<(HistoryPartition, u32), u64>,
     /// The readers with `read_committed`.
     isolated: HashSet<u32>,
 }
 
-impl Logs {
+impl PartitionHistories {
     /// Reads a history.
-    pub(super) fn new(history: &[Event]) -> Self {
+    pub(super) fn new(history: &[HistoryEvent]) -> Self {
         let mut logs = Self::default();
         let mut open = Open::default();
         for event in history {
             logs.take(event, &mut open);
         }
-        logs.logs.values_mut().for_each(Log::place);
+        logs.logs
+            .values_mut()
+            .for_each(PartitionHistory::index_by_offset);
         logs
     }
 
-    fn log(&mut self, tp: &Tp) -> &mut Log {
-        let new = || Log::new(Tp::clone(tp));
-        self.logs.entry(Tp::clone(tp)).or_insert_with(new)
+    fn log(&mut self, tp: &HistoryPartition) -> &mut PartitionHistory {
+        let new = || PartitionHistory::new(HistoryPartition::clone(tp));
+        self.logs
+            .entry(HistoryPartition::clone(tp))
+            .or_insert_with(new)
     }
 
-    fn take(&mut self, event: &Event, open: &mut Open) {
+    fn take(&mut self, event: &HistoryEvent, open: &mut Open) {
         match &event.what {
-            What::Send {
+            HistoryEventKind::Send {
                 phase,
                 tp,
                 value,
                 offset,
             } => self.take_send(event, *phase, tp, *value, *offset, open),
-            What::Assign { tp, offset } => {
+            HistoryEventKind::Assign { tp, offset } => {
                 let runs = &mut self.log(tp).runs;
-                open.runs.insert((Tp::clone(tp), event.client), runs.len());
-                runs.push(Run {
+                open.runs
+                    .insert((HistoryPartition::clone(tp), event.client), runs.len());
+                runs.push(ReaderRun {
                     client: event.client,
                     is_read_committed: open.isolated.contains(&event.client),
                     start: *offset,
                     seen: Vec::new(),
                 });
             }
-            What::Poll { tp, records } => {
-                let run = open.runs.get(&(Tp::clone(tp), event.client)).copied();
+            HistoryEventKind::Poll { tp, records } => {
+                let run = open
+                    .runs
+                    .get(&(HistoryPartition::clone(tp), event.client))
+                    .copied();
                 let runs = &mut self.log(tp).runs;
                 if let Some(run) = run.and_then(|at| runs.get_mut(at)) {
                     run.seen.extend(records);
                 }
             }
-            What::OutOfRange { tp, offset } => self.log(tp).out_of_range.push(*offset),
-            What::EndOffset { phase, tp, offset } => {
-                let key = (Tp::clone(tp), event.client);
+            HistoryEventKind::OutOfRange { tp, offset } => self.log(tp).out_of_range.push(*offset),
+            HistoryEventKind::EndOffset { phase, tp, offset } => {
+                let key = (HistoryPartition::clone(tp), event.client);
                 match (phase, offset) {
-                    (Phase::Invoke, _) => drop(open.ends.insert(key, event.t_ns)),
-                    (Phase::Ok, Some(offset)) => {
+                    (OperationPhase::Invoke, _) => drop(open.ends.insert(key, event.t_ns)),
+                    (OperationPhase::Ok, Some(offset)) => {
                         let invoked_ns = open.ends.remove(&key).unwrap_or(event.t_ns);
                         let offset = *offset;
-                        self.log(tp).ends.push(End { invoked_ns, offset });
+                        self.log(tp)
+                            .ends
+                            .push(EndOffsetObservation { invoked_ns, offset });
                     }
                     _ => drop(open.ends.remove(&key)),
                 }
             }
-            What::Scan {
+            HistoryEventKind::Scan {
                 tp,
                 replica,
                 from,
                 to,
                 records,
-            } => self.log(tp).scans.push(Scan {
+            } => self.log(tp).scans.push(ReplicaScan {
                 replica: *replica,
                 from: *from,
                 to: *to,
                 records: records.iter().map(|seen| (seen.offset, *seen)).collect(),
             }),
-            What::Leader {
+            HistoryEventKind::Leader {
                 tp,
                 epoch,
                 leader,
                 isr,
-            } => self.log(tp).leaders.push(Leadership {
+            } => self.log(tp).leaders.push(LeaderObservation {
                 epoch: *epoch,
                 leader: *leader,
                 isr: isr.clone(),
             }),
-            What::Txn(Txn::ReadsCommitted) => drop(open.isolated.insert(event.client)),
-            What::Txn(Txn::Scan { tp, records, .. }) => self.log(tp).shown.extend(records),
-            What::Topic { .. }
-            | What::Txn(_)
-            | What::Error { .. }
-            | What::Fault { .. }
-            | What::Member { .. }
-            | What::Owns { .. }
-            | What::Commit { .. }
-            | What::Committed { .. }
-            | What::Owners { .. } => {}
+            HistoryEventKind::Txn(TransactionEvent::ReadsCommitted) => {
+                open.isolated.insert(event.client);
+            }
+            HistoryEventKind::Txn(TransactionEvent::Scan { tp, records, .. }) => {
+                self.log(tp).shown.extend(records);
+            }
+            HistoryEventKind::Topic { .. }
+            | HistoryEventKind::Txn(_)
+            | HistoryEventKind::Error { .. }
+            | HistoryEventKind::Fault { .. }
+            | HistoryEventKind::Member { .. }
+            | HistoryEventKind::Owns { .. }
+            | HistoryEventKind::Commit { .. }
+            | HistoryEventKind::Committed { .. }
+            | HistoryEventKind::Owners { .. } => {}
         }
     }
 
     fn take_send(
         &mut self,
-        event: &Event,
-        phase: Phase,
-        tp: &Tp,
-        value: Value,
+        event: &HistoryEvent,
+        phase: OperationPhase,
+        tp: &HistoryPartition,
+        value: HistoryValue,
         offset: Option<i64>,
         open: &mut Open,
     ) {
-        let key = (Tp::clone(tp), value);
+        let key = (HistoryPartition::clone(tp), value);
         let sends = &mut self.log(tp).sends;
-        if phase == Phase::Invoke {
+        if phase == OperationPhase::Invoke {
             open.sends.insert(key, sends.len());
-            sends.push(Send {
+            sends.push(SendOperation {
                 client: event.client,
                 value,
                 invoked_ns: event.t_ns,
-                phase: Phase::Info,
+                phase: OperationPhase::Info,
                 ended_ns: u64::MAX,
                 offset: None,
             });

@@ -29,18 +29,18 @@
 //!
 //! [`claims`] counts the same of one producer's numbered records: lost, duplicated, out of order, moved (a duplicate of
 //! which one copy is gone) and vanished. [`replicas`] compares replicas while they work and [`files`] those of stopped
-//! brokers or below the high watermark. [`figures`] finds the longest gaps.
+//! brokers or below the high watermark. [`statistics`] finds the longest gaps.
 
 pub mod claims;
-pub mod figures;
 pub mod files;
 mod finding;
 mod groups;
 mod log;
+mod offsets;
 mod order;
-mod places;
 mod reads;
 pub mod replicas;
+pub mod statistics;
 mod topics;
 mod transactions;
 
@@ -51,19 +51,19 @@ mod histories;
 #[cfg(test)]
 mod script;
 
-pub use finding::{Anomaly, Finding};
-pub use transactions::TransactionFigures;
+pub use finding::{AnomalyFinding, AnomalyKind};
+pub use transactions::TransactionStatistics;
 
-use crate::history::Event;
-use log::Logs;
+use crate::history::HistoryEvent;
+use log::PartitionHistories;
 
 /// All anomalies in a history.
 #[must_use]
-pub fn check(history: &[Event]) -> Vec<Finding> {
-    let logs = Logs::new(history);
+pub fn check(history: &[HistoryEvent]) -> Vec<AnomalyFinding> {
+    let logs = PartitionHistories::new(history);
     let mut findings = Vec::new();
     for log in logs.logs.values() {
-        places::check(log, &mut findings);
+        offsets::check(log, &mut findings);
         reads::check(log, &mut findings);
         order::check(log, &mut findings);
     }

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use super::finding::{Anomaly, Finding};
-use super::log::{Log, Send};
+use super::finding::{AnomalyFinding, AnomalyKind};
+use super::log::{PartitionHistory, SendOperation};
 
-pub(super) fn check(log: &Log, findings: &mut Vec<Finding>) {
+pub(super) fn check(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
     by_producer(log, findings);
     let acked = Acked::new(log);
     for later in &log.sends {
@@ -20,8 +20,8 @@ pub(super) fn check(log: &Log, findings: &mut Vec<Finding>) {
                 "{:x}, sent after {value:x} had been acknowledged at {earlier}, is at {offset}",
                 later.value
             );
-            findings.push(Finding::new(
-                Anomaly::Overtaken,
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::Overtaken,
                 &log.tp,
                 later.value,
                 detail,
@@ -34,8 +34,8 @@ pub(super) fn check(log: &Log, findings: &mut Vec<Finding>) {
         {
             let end = end.offset;
             let detail = format!("the end was {end} after {value:x} was acknowledged at {highest}");
-            findings.push(Finding::new(
-                Anomaly::Overtaken,
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::Overtaken,
                 &log.tp,
                 format!("end {end}"),
                 detail,
@@ -45,8 +45,8 @@ pub(super) fn check(log: &Log, findings: &mut Vec<Finding>) {
 }
 
 /// `OutOfOrder`: a producer's acknowledged records are in the order in which it sent them.
-fn by_producer(log: &Log, findings: &mut Vec<Finding>) {
-    let mut last: HashMap<u32, &Send> = HashMap::new();
+fn by_producer(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
+    let mut last: HashMap<u32, &SendOperation> = HashMap::new();
     for send in &log.sends {
         let Some(offset) = send.acked_offset() else {
             continue;
@@ -58,8 +58,8 @@ fn by_producer(log: &Log, findings: &mut Vec<Finding>) {
                 "producer {} sent {:x} before {:x}, but they are at {:?} and {offset}",
                 send.client, before.value, send.value, before.offset
             );
-            findings.push(Finding::new(
-                Anomaly::OutOfOrder,
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::OutOfOrder,
                 &log.tp,
                 send.value,
                 detail,
@@ -74,8 +74,8 @@ struct Acked {
 }
 
 impl Acked {
-    fn new(log: &Log) -> Self {
-        let acked = |send: &Send| Some((send.ended_ns, send.acked_offset()?, send.value));
+    fn new(log: &PartitionHistory) -> Self {
+        let acked = |send: &SendOperation| Some((send.ended_ns, send.acked_offset()?, send.value));
         let mut by_time: Vec<_> = log.sends.iter().filter_map(acked).collect();
         by_time.sort_unstable();
         let mut highest = (i64::MIN, 0);

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use super::finding::{Anomaly, Finding};
-use super::log::{Log, Run};
-use crate::history::Value;
+use super::finding::{AnomalyFinding, AnomalyKind};
+use super::log::{PartitionHistory, ReaderRun};
+use crate::history::HistoryValue;
 
-pub(super) fn check(log: &Log, findings: &mut Vec<Finding>) {
+pub(super) fn check(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
     let read = log.read_values();
     passed_over(log, &read, findings);
     missing_at_the_end(log, findings);
@@ -18,7 +18,11 @@ pub(super) fn check(log: &Log, findings: &mut Vec<Finding>) {
 }
 
 /// `PassedOver`: a reader got records beyond an acknowledged record, and no reader ever got that one.
-fn passed_over(log: &Log, read: &BTreeSet<Value>, findings: &mut Vec<Finding>) {
+fn passed_over(
+    log: &PartitionHistory,
+    read: &BTreeSet<HistoryValue>,
+    findings: &mut Vec<AnomalyFinding>,
+) {
     let ranges = covered(log);
     for send in &log.sends {
         let Some(offset) = send.acked_offset() else {
@@ -31,8 +35,8 @@ fn passed_over(log: &Log, read: &BTreeSet<Value>, findings: &mut Vec<Finding>) {
                 "{:x}, acknowledged at {offset}, was passed over",
                 send.value
             );
-            findings.push(Finding::new(
-                Anomaly::PassedOver,
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::PassedOver,
                 &log.tp,
                 send.value,
                 detail,
@@ -42,8 +46,8 @@ fn passed_over(log: &Log, read: &BTreeSet<Value>, findings: &mut Vec<Finding>) {
 }
 
 /// The offsets that readers and scans have passed, as disjoint ranges: start to exclusive end.
-fn covered(log: &Log) -> std::collections::BTreeMap<i64, i64> {
-    let of_run = |run: &Run| {
+fn covered(log: &PartitionHistory) -> std::collections::BTreeMap<i64, i64> {
+    let of_run = |run: &ReaderRun| {
         let last = run.seen.iter().map(|seen| seen.offset).max()?;
         Some((run.start, last + 1))
     };
@@ -61,9 +65,9 @@ fn covered(log: &Log) -> std::collections::BTreeMap<i64, i64> {
 }
 
 /// `Lost`: every replica that was read at the end has all acknowledged records.
-fn missing_at_the_end(log: &Log, findings: &mut Vec<Finding>) {
+fn missing_at_the_end(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
     for scan in &log.scans {
-        let there: BTreeSet<Value> = scan.records.values().map(|seen| seen.value).collect();
+        let there: BTreeSet<HistoryValue> = scan.records.values().map(|seen| seen.value).collect();
         for send in log.sends.iter().filter(|send| send.is_ok()) {
             // Records below the log start may be deleted.
             let is_expected = match send.offset {
@@ -78,14 +82,19 @@ fn missing_at_the_end(log: &Log, findings: &mut Vec<Finding>) {
                 let detail =
                     format!("{value:x}, acknowledged at {at}, is lost in replica {replica}");
                 let subject = format!("{value} in {replica}");
-                findings.push(Finding::new(Anomaly::Lost, &log.tp, subject, detail));
+                findings.push(AnomalyFinding::new(
+                    AnomalyKind::Lost,
+                    &log.tp,
+                    subject,
+                    detail,
+                ));
             }
         }
     }
 }
 
 /// `Vanished`: a record that a reader got is still at the same offset.
-fn vanished(log: &Log, findings: &mut Vec<Finding>) {
+fn vanished(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
     for scan in &log.scans {
         for run in &log.runs {
             for seen in run.seen.iter().filter(|seen| seen.offset >= scan.from) {
@@ -97,7 +106,12 @@ fn vanished(log: &Log, findings: &mut Vec<Finding>) {
                         seen.value
                     );
                     let subject = format!("{offset} in {replica}");
-                    findings.push(Finding::new(Anomaly::Vanished, &log.tp, subject, detail));
+                    findings.push(AnomalyFinding::new(
+                        AnomalyKind::Vanished,
+                        &log.tp,
+                        subject,
+                        detail,
+                    ));
                 }
             }
         }
@@ -105,20 +119,30 @@ fn vanished(log: &Log, findings: &mut Vec<Finding>) {
     for offset in &log.out_of_range {
         let detail = format!("a reader at {offset} was told that this is out of range");
         let subject = format!("{offset} out of range");
-        findings.push(Finding::new(Anomaly::Vanished, &log.tp, subject, detail));
+        findings.push(AnomalyFinding::new(
+            AnomalyKind::Vanished,
+            &log.tp,
+            subject,
+            detail,
+        ));
     }
 }
 
 /// `Skipped`: a reader skips no record that others got, and never goes back. What a reader with `read_committed` may
 /// skip is checked with the transactions.
-fn skips_and_returns(log: &Log, run: &Run, findings: &mut Vec<Finding>) {
+fn skips_and_returns(log: &PartitionHistory, run: &ReaderRun, findings: &mut Vec<AnomalyFinding>) {
     let mut next = run.start;
     for seen in &run.seen {
         let (client, offset) = (run.client, seen.offset);
         let subject = format!("{client} at {offset}");
         if offset < next {
             let detail = format!("reader {client} expected {next} and was sent back to {offset}");
-            findings.push(Finding::new(Anomaly::Skipped, &log.tp, subject, detail));
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::Skipped,
+                &log.tp,
+                subject,
+                detail,
+            ));
         } else if !run.is_read_committed
             && let Some((between, _)) = log
                 .read
@@ -126,7 +150,12 @@ fn skips_and_returns(log: &Log, run: &Run, findings: &mut Vec<Finding>) {
                 .next()
         {
             let detail = format!("reader {client} went to {offset} past {between}");
-            findings.push(Finding::new(Anomaly::Skipped, &log.tp, subject, detail));
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::Skipped,
+                &log.tp,
+                subject,
+                detail,
+            ));
         }
         next = offset + 1;
     }

@@ -13,12 +13,15 @@
 
 use std::collections::HashMap;
 
-use crate::history::{Event, Phase, Seen, TopicAct, Tp, Txn, Value, What};
+use crate::history::{
+    HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, ObservedRecord, OperationPhase,
+    TopicAction, TransactionEvent,
+};
 
 const MS: u64 = 1_000_000;
 
 /// Reads a script.
-pub(super) fn history(script: &str) -> Vec<Event> {
+pub(super) fn history(script: &str) -> Vec<HistoryEvent> {
     let mut reader = Reader::default();
     let lines = script.split(['\n', ';']).map(str::trim);
     for line in lines.filter(|line| !line.is_empty()) {
@@ -30,8 +33,8 @@ pub(super) fn history(script: &str) -> Vec<Event> {
 #[derive(Default)]
 struct Reader {
     t_ns: u64,
-    events: Vec<Event>,
-    sent: HashMap<Value, (u32, Tp)>,
+    events: Vec<HistoryEvent>,
+    sent: HashMap<HistoryValue, (u32, HistoryPartition)>,
 }
 
 impl Reader {
@@ -40,41 +43,45 @@ impl Reader {
         let number = |at: usize| words[at].parse::<i64>().expect("a number");
         let node = |at: usize| words[at].parse::<i32>().expect("a node");
         let client = |at: usize| words[at].parse::<u32>().expect("a client");
-        let tp = |at: usize| Tp::from(words[at]);
+        let tp = |at: usize| HistoryPartition::from(words[at]);
         let all = |from: usize| words[from..].iter().map(|word| seen(word)).collect();
         match words[0] {
             "send" => {
                 let value = value(words[3]);
                 self.sent.insert(value, (client(1), tp(2)));
-                self.send(Phase::Invoke, value, None);
+                self.send(OperationPhase::Invoke, value, None);
             }
-            "ok" => self.send(Phase::Ok, value(words[1]), words.get(2).map(|_| number(2))),
-            "fail" => self.send(Phase::Fail, value(words[1]), None),
-            "info" => self.send(Phase::Info, value(words[1]), None),
+            "ok" => self.send(
+                OperationPhase::Ok,
+                value(words[1]),
+                words.get(2).map(|_| number(2)),
+            ),
+            "fail" => self.send(OperationPhase::Fail, value(words[1]), None),
+            "info" => self.send(OperationPhase::Info, value(words[1]), None),
             "assign" => self.push(
                 client(1),
-                What::Assign {
+                HistoryEventKind::Assign {
                     tp: tp(2),
                     offset: number(3),
                 },
             ),
             "poll" => self.push(
                 client(1),
-                What::Poll {
+                HistoryEventKind::Poll {
                     tp: tp(2),
                     records: all(3),
                 },
             ),
             "range" => self.push(
                 client(1),
-                What::OutOfRange {
+                HistoryEventKind::OutOfRange {
                     tp: tp(2),
                     offset: number(3),
                 },
             ),
             "scan" => {
                 let (from, to) = range(words[3]);
-                let what = What::Scan {
+                let what = HistoryEventKind::Scan {
                     tp: tp(2),
                     replica: node(1),
                     from,
@@ -83,11 +90,11 @@ impl Reader {
                 };
                 self.push(0, what);
             }
-            "ask" => self.push(client(1), end(Phase::Invoke, tp(2), None)),
-            "end" => self.push(client(1), end(Phase::Ok, tp(2), Some(number(3)))),
+            "ask" => self.push(client(1), end(OperationPhase::Invoke, tp(2), None)),
+            "end" => self.push(client(1), end(OperationPhase::Ok, tp(2), Some(number(3)))),
             "leader" => {
                 let isr = words[4].split(',').map(|n| n.parse().expect("a node"));
-                let what = What::Leader {
+                let what = HistoryEventKind::Leader {
                     tp: tp(1),
                     epoch: node(2),
                     leader: node(3),
@@ -95,10 +102,13 @@ impl Reader {
                 };
                 self.push(0, what);
             }
-            "member" => self.push(client(1), What::Member { group: tp(2) }),
+            "member" => self.push(client(1), HistoryEventKind::Member { group: tp(2) }),
             "owns" => {
-                let tps = words[4..].iter().flat_map(|w| w.split(',')).map(Tp::from);
-                let what = What::Owns {
+                let tps = words[4..]
+                    .iter()
+                    .flat_map(|w| w.split(','))
+                    .map(HistoryPartition::from);
+                let what = HistoryEventKind::Owns {
                     group: tp(2),
                     generation: Some(node(3)).filter(|generation| *generation >= 0),
                     tps: tps.collect(),
@@ -108,9 +118,12 @@ impl Reader {
             "owners" => {
                 let members = words[2..].iter().map(|word| {
                     let (member, tps) = word.split_once(':').expect("member:tp");
-                    (member.to_owned(), tps.split(',').map(Tp::from).collect())
+                    (
+                        member.to_owned(),
+                        tps.split(',').map(HistoryPartition::from).collect(),
+                    )
                 });
-                let what = What::Owners {
+                let what = HistoryEventKind::Owners {
                     group: tp(1),
                     members: members.collect(),
                 };
@@ -118,11 +131,11 @@ impl Reader {
             }
             "commit" | "committed" | "refused" => {
                 let phase = match words[0] {
-                    "commit" => Phase::Invoke,
-                    "committed" => Phase::Ok,
-                    _ => Phase::Info,
+                    "commit" => OperationPhase::Invoke,
+                    "committed" => OperationPhase::Ok,
+                    _ => OperationPhase::Info,
                 };
-                let what = What::Commit {
+                let what = HistoryEventKind::Commit {
                     phase,
                     group: tp(2),
                     tp: tp(3),
@@ -131,11 +144,11 @@ impl Reader {
                 self.push(client(1), what);
             }
             "fetch" | "fetched" => {
-                let what = What::Committed {
+                let what = HistoryEventKind::Committed {
                     phase: if words[0] == "fetch" {
-                        Phase::Invoke
+                        OperationPhase::Invoke
                     } else {
-                        Phase::Ok
+                        OperationPhase::Ok
                     },
                     group: tp(2),
                     tp: tp(3),
@@ -143,18 +156,18 @@ impl Reader {
                 };
                 self.push(client(1), what);
             }
-            "created" => self.topic(TopicAct::Created, tp(1), tp(2)),
-            "deleted" => self.topic(TopicAct::Deleted, tp(1), tp(2)),
-            "listed" => self.topic(TopicAct::Listed, tp(1), tp(2)),
+            "created" => self.topic(TopicAction::Created, tp(1), tp(2)),
+            "deleted" => self.topic(TopicAction::Deleted, tp(1), tp(2)),
+            "listed" => self.topic(TopicAction::Listed, tp(1), tp(2)),
             "wait" => self.t_ns += words[1].parse::<u64>().expect("ms") * MS,
-            "drained" => self.push(0, What::Txn(transaction(&words))),
-            _ => self.push(client(1), What::Txn(transaction(&words))),
+            "drained" => self.push(0, HistoryEventKind::Txn(transaction(&words))),
+            _ => self.push(client(1), HistoryEventKind::Txn(transaction(&words))),
         }
     }
 
-    fn send(&mut self, phase: Phase, value: Value, offset: Option<i64>) {
+    fn send(&mut self, phase: OperationPhase, value: HistoryValue, offset: Option<i64>) {
         let (client, tp) = self.sent[&value].clone();
-        let what = What::Send {
+        let what = HistoryEventKind::Send {
             phase,
             tp,
             value,
@@ -163,49 +176,49 @@ impl Reader {
         self.push(client, what);
     }
 
-    fn topic(&mut self, act: TopicAct, name: Tp, id: Tp) {
-        self.push(0, What::Topic { act, name, id });
+    fn topic(&mut self, act: TopicAction, name: HistoryPartition, id: HistoryPartition) {
+        self.push(0, HistoryEventKind::Topic { act, name, id });
     }
 
-    fn push(&mut self, client: u32, what: What) {
+    fn push(&mut self, client: u32, what: HistoryEventKind) {
         let t_ns = self.t_ns;
-        self.events.push(Event { t_ns, client, what });
+        self.events.push(HistoryEvent { t_ns, client, what });
         self.t_ns += MS;
     }
 }
 
-fn transaction(words: &[&str]) -> Txn {
+fn transaction(words: &[&str]) -> TransactionEvent {
     let number = |at: usize| words[at].parse::<i64>().expect("a number");
     let replica = || words[1].parse().expect("a node");
-    let init = |phase| Txn::Init {
+    let init = |phase| TransactionEvent::Init {
         phase,
         id: words[2].into(),
     };
-    let end = |phase| Txn::End {
+    let end = |phase| TransactionEvent::End {
         phase,
         is_commit: words[2] == "commit",
     };
     match words[0] {
-        "init" => init(Phase::Invoke),
-        "inited" => init(Phase::Ok),
-        "begin" => Txn::Begin,
-        "finish" => end(Phase::Invoke),
+        "init" => init(OperationPhase::Invoke),
+        "inited" => init(OperationPhase::Ok),
+        "begin" => TransactionEvent::Begin,
+        "finish" => end(OperationPhase::Invoke),
         "finished" => end(serde_json::from_value(words[3].into()).expect("a phase")),
-        "isolated" => Txn::ReadsCommitted,
-        "derived" => Txn::Derived {
+        "isolated" => TransactionEvent::ReadsCommitted,
+        "derived" => TransactionEvent::Derived {
             input: value(words[2]),
             output: value(words[3]),
         },
-        "drained" => Txn::Drained {
+        "drained" => TransactionEvent::Drained {
             inputs: vec![words[1].into()],
         },
-        "settled" => Txn::Settled {
+        "settled" => TransactionEvent::Settled {
             tp: words[2].into(),
             replica: replica(),
             last_stable_offset: number(3),
             high_watermark: number(4),
         },
-        "shown" => Txn::Scan {
+        "shown" => TransactionEvent::Scan {
             tp: words[2].into(),
             replica: replica(),
             from: range(words[3]).0,
@@ -221,19 +234,20 @@ fn range(word: &str) -> (i64, i64) {
     (from.parse().expect("from"), to.parse().expect("to"))
 }
 
-fn end(phase: Phase, tp: Tp, offset: Option<i64>) -> What {
-    What::EndOffset { phase, tp, offset }
+fn end(phase: OperationPhase, tp: HistoryPartition, offset: Option<i64>) -> HistoryEventKind {
+    HistoryEventKind::EndOffset { phase, tp, offset }
 }
 
 /// A short word as a number.
-fn value(word: &str) -> Value {
-    word.bytes().fold(0, |n, byte| n << 8 | Value::from(byte))
+fn value(word: &str) -> HistoryValue {
+    word.bytes()
+        .fold(0, |n, byte| n << 8 | HistoryValue::from(byte))
 }
 
-fn seen(word: &str) -> Seen {
+fn seen(word: &str) -> ObservedRecord {
     let (offset, rest) = word.split_once(':').expect("offset:value");
     let (name, epoch) = rest.split_once('@').unwrap_or((rest, "0"));
-    Seen {
+    ObservedRecord {
         offset: offset.parse().expect("an offset"),
         epoch: epoch.parse().expect("an epoch"),
         value: value(name),

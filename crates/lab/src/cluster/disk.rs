@@ -14,7 +14,7 @@ pub struct SmallDisk {
 
 /// Whether this process may mount.
 #[must_use]
-pub fn may_mount() -> bool {
+pub fn can_mount() -> bool {
     rustix::process::geteuid().is_root()
 }
 

@@ -75,12 +75,12 @@ pub enum Error {
         pid: i32,
     },
     /// The node was asked to stop and still runs.
-    #[error("node {node} has not stopped within {} s", patience.as_secs())]
+    #[error("node {node} has not stopped within {} s", timeout.as_secs())]
     StillUp {
         /// The node.
         node: i32,
         /// How long it had.
-        patience: Duration,
+        timeout: Duration,
     },
     /// Another program uses a port of a node that was to start again.
     #[error("node {node} cannot restart: port {port} is in use")]

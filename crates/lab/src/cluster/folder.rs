@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 /// Deleted when it is dropped, unless it is to be kept.
 #[derive(Debug)]
-pub(super) struct Folder {
+pub(super) struct ClusterFolder {
     path: PathBuf,
     is_kept: bool,
 }
 
-impl Folder {
+impl ClusterFolder {
     /// Makes a folder that no other program uses.
     pub(super) fn make() -> io::Result<Self> {
         let name = format!("raudal-cluster-{:016x}", rand::random::<u64>());
@@ -31,7 +31,7 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for ClusterFolder {
     fn drop(&mut self) {
         if !self.is_kept {
             // What cannot be deleted stays among the temporary files.
@@ -46,12 +46,12 @@ mod tests {
 
     #[test]
     fn a_folder_goes_with_its_owner_unless_it_is_kept() {
-        let folder = Folder::make().expect("made");
+        let folder = ClusterFolder::make().expect("made");
         let path = folder.path().to_owned();
         std::fs::write(path.join("file"), "text").expect("written");
         drop(folder);
         assert!(!path.try_exists().expect("known"));
-        let mut folder = Folder::make().expect("made");
+        let mut folder = ClusterFolder::make().expect("made");
         folder.keep();
         let path = folder.path().to_owned();
         drop(folder);

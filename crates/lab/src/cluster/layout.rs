@@ -1,9 +1,9 @@
-//! The layout of a [`Cluster`](super::Cluster), and the `server.properties` of its nodes.
+//! The layout of a [`LabCluster`](super::LabCluster), and the `server.properties` of its nodes.
 
 use std::path::Path;
 
-use super::node::{HOST, Node};
-use super::role::Role;
+use super::node::{HOST, LabNode};
+use super::role::LabNodeRole;
 use super::settings::properties;
 
 /// The properties of a layout of three brokers.
@@ -17,7 +17,7 @@ const PROTOCOLS: &str = "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAIN
 
 /// The layout of a cluster.
 #[derive(Debug, Clone)]
-pub struct Layout {
+pub struct ClusterLayout {
     /// The number of brokers. Their ids start at 1.
     pub broker_count: i32,
     /// The number of separate controllers, whose ids follow the brokers'. With 0, every broker is a controller, too.
@@ -36,7 +36,7 @@ pub struct Layout {
     pub properties: Vec<(String, String)>,
 }
 
-impl Default for Layout {
+impl Default for ClusterLayout {
     fn default() -> Self {
         Self {
             broker_count: 3,
@@ -53,7 +53,7 @@ impl Default for Layout {
     }
 }
 
-impl Layout {
+impl ClusterLayout {
     /// The same layout, with all connections between nodes through the fault proxy.
     #[must_use]
     pub fn proxied(self) -> Self {
@@ -105,11 +105,11 @@ impl Layout {
 
     /// The roles of a node.
     #[must_use]
-    pub fn role(&self, id: i32) -> Role {
+    pub fn role(&self, id: i32) -> LabNodeRole {
         match self.controller_count {
-            0 => Role::Combined,
-            _ if id <= self.broker_count => Role::Broker,
-            _ => Role::Controller,
+            0 => LabNodeRole::Combined,
+            _ if id <= self.broker_count => LabNodeRole::Broker,
+            _ => LabNodeRole::Controller,
         }
     }
 }
@@ -122,12 +122,12 @@ pub fn rack(id: i32) -> String {
 
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-impl Layout {
+impl ClusterLayout {
     /// The configuration of a node. `internal` is its own listener for other brokers, if it has one: the port that it
     /// listens on, and the one that others are told.
     pub(super) fn properties(
         &self,
-        node: &Node,
+        node: &LabNode,
         internal: Option<(u16, u16)>,
         voters: &str,
         data: &Path,
@@ -157,17 +157,17 @@ impl Layout {
 mod tests {
     use super::*;
 
-    fn text(layout: &Layout, id: i32, internal: Option<(u16, u16)>) -> String {
+    fn text(layout: &ClusterLayout, id: i32, internal: Option<(u16, u16)>) -> String {
         let role = layout.role(id);
         let client = role.is_broker().then_some(1);
         let controller = role.is_voter().then_some(3);
-        let node = Node::new(id, role, client, controller, Path::new("/d"));
+        let node = LabNode::new(id, role, client, controller, Path::new("/d"));
         layout.properties(&node, internal, "", &node.data())
     }
 
     #[test]
     fn others_are_told_the_way_through_the_proxy() {
-        let layout = Layout::default().proxied();
+        let layout = ClusterLayout::default().proxied();
         let text = text(&layout, 2, Some((2, 20)));
         assert!(text.contains("process.roles=broker,controller\n"));
         assert!(
@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn controllers_of_their_own_come_after_the_brokers() {
-        let layout = Layout::default().with_controllers();
+        let layout = ClusterLayout::default().with_controllers();
         assert_eq!(layout.node_ids().collect::<Vec<_>>(), [1, 2, 3, 4, 5, 6]);
         assert!(!layout.role(3).is_voter() && !layout.role(4).is_broker());
         let text = text(&layout, 4, None);

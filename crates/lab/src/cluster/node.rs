@@ -9,26 +9,26 @@ use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 
 use super::error::{Error, Result};
-use super::process::{Life, Process};
-use super::role::Role;
+use super::installation::ServerInstallation;
+use super::process::{ProcessIdentity, ProcessState};
+use super::role::LabNodeRole;
 use super::tail::last_lines;
-use super::target::Target;
 
 /// The address that all listeners use.
 pub const HOST: &str = "127.0.0.1";
 /// How long a signal may take to act on a process.
-const SIGNAL_PATIENCE: Duration = Duration::from_secs(10);
+const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The number of lines that are quoted from the log of a node that failed.
 const LOG_LINES: usize = 5;
 
 /// A node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Node {
+pub struct LabNode {
     /// `node.id`.
     pub id: i32,
     /// Its roles.
-    pub role: Role,
+    pub role: LabNodeRole,
     /// The port for clients, if the node is a broker.
     pub port: Option<u16>,
     /// The controller's port, if the node is a voter.
@@ -50,15 +50,15 @@ pub struct Node {
     /// Its log file.
     pub log: PathBuf,
     /// Its latest process, if it was ever started.
-    pub process: Option<Process>,
+    pub process: Option<ProcessIdentity>,
 }
 
-impl Node {
+impl LabNode {
     /// A node whose files will be in the folder `home`. Writes nothing.
     #[must_use]
     pub fn new(
         id: i32,
-        role: Role,
+        role: LabNodeRole,
         port: Option<u16>,
         controller_port: Option<u16>,
         home: &Path,
@@ -140,7 +140,7 @@ impl Node {
     ///
     /// # Errors
     /// The program cannot be run, or fails.
-    pub fn format(&self, target: &Target, cluster_id: &str) -> Result<()> {
+    pub fn format(&self, target: &ServerInstallation, cluster_id: &str) -> Result<()> {
         let output = target.format(&self.config, cluster_id).output();
         let output = output.map_err(|why| cannot_run(target, why))?;
         if output.status.success() {
@@ -157,7 +157,11 @@ impl Node {
     ///
     /// # Errors
     /// The program cannot be run, or ends at once.
-    pub fn start(&mut self, target: &Target, adapt: impl FnOnce(&mut Command)) -> Result<Child> {
+    pub fn start(
+        &mut self,
+        target: &ServerInstallation,
+        adapt: impl FnOnce(&mut Command),
+    ) -> Result<Child> {
         #[expect(
             clippy::disallowed_methods,
             reason = "a process's output, no log segment"
@@ -176,23 +180,23 @@ impl Node {
             .stderr(log);
         adapt(&mut command);
         let child = command.spawn().map_err(|why| cannot_run(target, why))?;
-        let process = Process::identify(child.id());
+        let process = ProcessIdentity::identify(child.id());
         self.process = Some(process.ok_or_else(|| self.ended())?);
         Ok(child)
     }
 
     /// The state of its process.
     #[must_use]
-    pub fn life(&self) -> Life {
+    pub fn life(&self) -> ProcessState {
         let process = self.process.as_ref();
-        process.map_or(Life::Gone, |process| process.life(&self.config))
+        process.map_or(ProcessState::Gone, |process| process.life(&self.config))
     }
 
     /// Sends a signal to its process.
     ///
     /// # Errors
     /// The process has ended, or the system refuses.
-    pub fn signal(&self, signal: Signal) -> Result<&Process> {
+    pub fn signal(&self, signal: Signal) -> Result<&ProcessIdentity> {
         let down = || Error::Down { node: self.id };
         let process = self.process.as_ref().ok_or_else(down)?;
         match process.signal(&self.config, signal) {
@@ -212,12 +216,12 @@ impl Node {
     pub async fn send(&self, signal: Signal) -> Result<()> {
         let process = self.signal(signal)?;
         let awaited = match signal {
-            Signal::KILL => Life::Gone,
-            Signal::STOP => Life::Paused,
-            Signal::CONT => Life::Up,
+            Signal::KILL => ProcessState::Gone,
+            Signal::STOP => ProcessState::Paused,
+            Signal::CONT => ProcessState::Up,
             _ => return Ok(()),
         };
-        match self.wait_for(awaited, SIGNAL_PATIENCE).await {
+        match self.wait_for(awaited, SIGNAL_TIMEOUT).await {
             true => Ok(()),
             false => Err(Error::Disobeyed {
                 node: self.id,
@@ -227,17 +231,21 @@ impl Node {
     }
 
     /// Waits for a state of its process. `false` if time is up first.
-    pub async fn wait_for(&self, life: Life, patience: Duration) -> bool {
+    pub async fn wait_for(&self, life: ProcessState, timeout: Duration) -> bool {
         match &self.process {
-            Some(process) => process.wait_for(life, &self.config, patience).await,
-            None => life == Life::Gone,
+            Some(process) => process.wait_for(life, &self.config, timeout).await,
+            None => life == ProcessState::Gone,
         }
     }
 
     /// Waits until its process is gone, if that is exiting. Until then the node neither serves nor can be started.
     pub async fn wait_if_exiting(&self) {
-        if self.process.as_ref().is_some_and(Process::is_exiting) {
-            self.wait_for(Life::Gone, SIGNAL_PATIENCE).await;
+        if self
+            .process
+            .as_ref()
+            .is_some_and(ProcessIdentity::is_exiting)
+        {
+            self.wait_for(ProcessState::Gone, SIGNAL_TIMEOUT).await;
         }
     }
 
@@ -287,7 +295,7 @@ fn is_taken(port: u16) -> bool {
     std::net::TcpListener::bind((HOST, port)).is_err()
 }
 
-fn cannot_run(target: &Target, why: io::Error) -> Error {
+fn cannot_run(target: &ServerInstallation, why: io::Error) -> Error {
     Error::Run {
         program: target.program().to_owned(),
         why,
@@ -303,11 +311,11 @@ mod tests {
     use super::*;
 
     /// A node whose program is a shell, and whose configuration is a script that sleeps.
-    fn sleeper(dir: &Path) -> (Node, Child) {
-        let mut node = Node::new(1, Role::Combined, None, None, dir);
+    fn sleeper(dir: &Path) -> (LabNode, Child) {
+        let mut node = LabNode::new(1, LabNodeRole::Combined, None, None, dir);
         let script = "while :; do sleep 0.1; done";
         node.configure(script).expect("written");
-        let shell = Target::raudal("/bin/sh".into());
+        let shell = ServerInstallation::raudal("/bin/sh".into());
         let child = node.start(&shell, |_command| {}).expect("starts");
         (node, child)
     }
@@ -317,10 +325,10 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let taken = std::net::TcpListener::bind((HOST, 0)).expect("a port");
         let port = taken.local_addr().expect("bound").port();
-        let mut node = Node::new(1, Role::Combined, None, None, dir.path());
+        let mut node = LabNode::new(1, LabNodeRole::Combined, None, None, dir.path());
         node.http_port = Some(port);
         let file =
-            |node: &Node| format!("a=1\nhttp.listeners={}\n", node.console().expect("a port"));
+            |node: &LabNode| format!("a=1\nhttp.listeners={}\n", node.console().expect("a port"));
         node.configure(&file(&node)).expect("written");
         node.find_http_port(&[port + 1]).expect("changed");
         assert!(node.http_port > Some(port + 1));
@@ -349,11 +357,13 @@ mod tests {
         let (node, mut child) = sleeper(dir.path());
         node.send(Signal::STOP).await.expect("paused");
         node.send(Signal::TERM).await.expect("sent");
-        let is_gone = node.wait_for(Life::Gone, Duration::from_millis(200)).await;
+        let is_gone = node
+            .wait_for(ProcessState::Gone, Duration::from_millis(200))
+            .await;
         assert!(!is_gone, "a stopped process does not act on a signal");
         // It goes on and acts on the other signal, so it may end before it is seen to run.
         node.signal(Signal::CONT).expect("sent");
-        assert!(node.wait_for(Life::Gone, SIGNAL_PATIENCE).await);
+        assert!(node.wait_for(ProcessState::Gone, SIGNAL_TIMEOUT).await);
         child.wait().expect("it has ended");
     }
 }

@@ -18,7 +18,7 @@ const SIGKILL_BIT: u64 = 1 << 8;
 /// A process, identified by id and start time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Process {
+pub struct ProcessIdentity {
     /// The process id.
     pub pid: i32,
     /// The start time in clock ticks, and the boot id that the ticks count from.
@@ -27,7 +27,7 @@ pub struct Process {
 
 /// The state of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Life {
+pub enum ProcessState {
     /// It runs.
     Up,
     /// It is stopped by a signal and can be continued.
@@ -36,7 +36,7 @@ pub enum Life {
     Gone,
 }
 
-impl Life {
+impl ProcessState {
     /// For people.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -48,7 +48,7 @@ impl Life {
     }
 }
 
-impl Process {
+impl ProcessIdentity {
     /// The running process with this id.
     #[must_use]
     pub fn identify(pid: u32) -> Option<Self> {
@@ -62,10 +62,10 @@ impl Process {
 
     /// The state of the process, if it still is the one that was started with this config file.
     #[must_use]
-    pub fn life(&self, config: &Path) -> Life {
+    pub fn life(&self, config: &Path) -> ProcessState {
         match facts(self.pid) {
             Some(facts) if facts.started == self.started && facts.mentions(config) => facts.life,
-            _ => Life::Gone,
+            _ => ProcessState::Gone,
         }
     }
 
@@ -73,13 +73,14 @@ impl Process {
     #[must_use]
     pub fn is_exiting(&self) -> bool {
         let facts = facts(self.pid).filter(|facts| facts.started == self.started);
-        facts.is_some_and(|facts| facts.is_exiting && facts.life != Life::Gone)
+        facts.is_some_and(|facts| facts.is_exiting && facts.life != ProcessState::Gone)
     }
 
     /// Waits until the process is gone, whatever its command line is. Returns `false` on a timeout.
     pub async fn wait_for_exit(&self, timeout: Duration) -> bool {
         // Every command line contains the empty path.
-        self.wait_for(Life::Gone, Path::new(""), timeout).await
+        self.wait_for(ProcessState::Gone, Path::new(""), timeout)
+            .await
     }
 
     /// Sends a signal to the process, if it still is the one that was started with this config file.
@@ -88,14 +89,14 @@ impl Process {
     /// The process has ended (`NotFound`), or the system refuses.
     pub fn signal(&self, config: &Path, signal: Signal) -> io::Result<()> {
         let pid = Pid::from_raw(self.pid).filter(|_| self.pid > 1);
-        let pid = pid.filter(|_| self.life(config) != Life::Gone);
+        let pid = pid.filter(|_| self.life(config) != ProcessState::Gone);
         let pid = pid.ok_or(io::ErrorKind::NotFound)?;
         Ok(kill_process(pid, signal)?)
     }
 
     /// Waits for a state. `false` if time is up first.
-    pub async fn wait_for(&self, life: Life, config: &Path, patience: Duration) -> bool {
-        let until = Instant::now() + patience;
+    pub async fn wait_for(&self, life: ProcessState, config: &Path, timeout: Duration) -> bool {
+        let until = Instant::now() + timeout;
         while self.life(config) != life {
             if Instant::now() >= until {
                 return false;
@@ -109,7 +110,7 @@ impl Process {
 #[derive(Debug)]
 struct Facts {
     started: String,
-    life: Life,
+    life: ProcessState,
     is_exiting: bool,
     command: String,
 }
@@ -141,7 +142,7 @@ fn facts(pid: i32) -> Option<Facts> {
 /// The fields of /proc/PID/stat that identify a process and give its state.
 #[derive(Debug, PartialEq, Eq)]
 struct Stat {
-    life: Life,
+    life: ProcessState,
     is_exiting: bool,
     start_ticks: u64,
 }
@@ -161,9 +162,9 @@ impl Stat {
         let life = match *fields.first()? {
             // The state is that of the main thread, which can be a zombie while other threads are still exiting. The
             // kernel closes the sockets and files of a process only with its last thread.
-            "Z" | "X" | "x" if thread_count <= 1 => Life::Gone,
-            "T" | "t" => Life::Paused,
-            _ => Life::Up,
+            "Z" | "X" | "x" if thread_count <= 1 => ProcessState::Gone,
+            "T" | "t" => ProcessState::Paused,
+            _ => ProcessState::Up,
         };
         Some(Self {
             life,
@@ -195,9 +196,9 @@ fn facts(pid: i32) -> Option<Facts> {
         Some(text.trim().to_owned()).filter(|text| !text.is_empty())
     };
     let life = match ask("stat=")?.chars().next()? {
-        'Z' => Life::Gone,
-        'T' => Life::Paused,
-        _ => Life::Up,
+        'Z' => ProcessState::Gone,
+        'T' => ProcessState::Paused,
+        _ => ProcessState::Up,
     };
     Some(Facts {
         started: ask("lstart=")?,
@@ -215,7 +216,7 @@ mod tests {
     fn state_and_start_time_are_found_behind_any_name() {
         let stat = "42 (a) b (c) T 1 42 42 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 98765 1 1 1";
         let expected = Stat {
-            life: Life::Paused,
+            life: ProcessState::Paused,
             is_exiting: false,
             start_ticks: 98_765,
         };
@@ -245,21 +246,21 @@ mod tests {
         let mut compiler = Command::new("cc");
         compiler.args(["-pthread", "-o"]).args([&program, &source]);
         assert!(compiler.status().expect("a C compiler").success());
-        let port = crate::ports::Port::reserve();
+        let port = crate::ports::ReservedPort::reserve();
         let listener = TcpListener::bind(port.address()).expect("a reserved port");
         let mut child = Command::new(&program)
             .stdin(Stdio::piped())
             .stdout(std::os::fd::OwnedFd::from(listener))
             .spawn()
             .expect("it starts");
-        let process = Process::identify(child.id()).expect("it runs");
+        let process = ProcessIdentity::identify(child.id()).expect("it runs");
         let stat = format!("/proc/{}/stat", child.id());
         let read_stat = || std::fs::read_to_string(&stat).expect("it is not reaped");
         while !read_stat().contains(") Z ") {
             tokio::time::sleep(LOOK_EVERY).await;
         }
         assert!(TcpListener::bind(port.address()).is_err());
-        assert_eq!(process.life(&program), Life::Up);
+        assert_eq!(process.life(&program), ProcessState::Up);
         assert!(process.is_exiting());
 
         drop(child.stdin.take());
@@ -275,10 +276,11 @@ mod tests {
         for _ in 0..20 {
             let child = std::process::Command::new("sleep").arg("60").spawn();
             let mut child = child.expect("it is on every machine");
-            let process = Process::identify(child.id()).expect("it runs");
+            let process = ProcessIdentity::identify(child.id()).expect("it runs");
             let was_exiting = process.is_exiting();
             child.kill().expect("it runs");
-            let is_noticed = process.is_exiting() || process.life(Path::new("60")) == Life::Gone;
+            let is_noticed =
+                process.is_exiting() || process.life(Path::new("60")) == ProcessState::Gone;
             child.wait().expect("it exits");
             assert!(!was_exiting && is_noticed);
         }
@@ -292,29 +294,29 @@ mod tests {
                 .arg("60")
                 .spawn()
                 .expect("it is on every machine");
-            let process = Process::identify(child.id());
+            let process = ProcessIdentity::identify(child.id());
             let life = process.map(|process| process.life(Path::new("60")));
             child.kill().expect("it runs");
             child.wait().expect("it ends");
-            assert_eq!(life, Some(Life::Up));
+            assert_eq!(life, Some(ProcessState::Up));
         }
     }
 
     #[test]
     fn a_process_with_another_start_time_is_not_ours() {
-        let own = Process::identify(std::process::id()).expect("it runs");
+        let own = ProcessIdentity::identify(std::process::id()).expect("it runs");
         let binary = std::env::current_exe().expect("known");
         let name = Path::new(binary.file_name().expect("a file"));
-        assert_eq!(own.life(name), Life::Up);
+        assert_eq!(own.life(name), ProcessState::Up);
         assert_eq!(
             own.life(Path::new("/another/server.properties")),
-            Life::Gone
+            ProcessState::Gone
         );
-        let other = Process {
+        let other = ProcessIdentity {
             started: "1@then".to_owned(),
             ..own
         };
-        assert_eq!(other.life(name), Life::Gone);
+        assert_eq!(other.life(name), ProcessState::Gone);
         assert!(other.signal(name, Signal::TERM).is_err());
     }
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// The roles of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Role {
+pub enum LabNodeRole {
     /// A broker only.
     Broker,
     /// A controller only.
@@ -14,7 +14,7 @@ pub enum Role {
     Combined,
 }
 
-impl Role {
+impl LabNodeRole {
     /// `process.roles`.
     #[must_use]
     pub fn name(self) -> &'static str {

@@ -1,6 +1,6 @@
 //! The `server.properties` of nodes.
 
-use super::node::{HOST, Node};
+use super::node::{HOST, LabNode};
 
 /// `controller.quorum.voters`, from the ids and controllers' ports of the voters.
 pub(super) fn voters(voters: impl IntoIterator<Item = (i32, u16)>) -> String {
@@ -10,7 +10,7 @@ pub(super) fn voters(voters: impl IntoIterator<Item = (i32, u16)>) -> String {
 }
 
 /// A node's `server.properties`. Keys in `extra` override the others.
-pub(super) fn properties(node: &Node, voters: &str, extra: &[(String, String)]) -> String {
+pub(super) fn properties(node: &LabNode, voters: &str, extra: &[(String, String)]) -> String {
     let client = node.port.map(|port| format!("PLAINTEXT://{HOST}:{port}"));
     let controller = node.controller_port;
     let controller = controller.map(|port| format!("CONTROLLER://{HOST}:{port}"));
@@ -46,14 +46,14 @@ pub(super) fn properties(node: &Node, voters: &str, extra: &[(String, String)]) 
 mod tests {
     use std::path::Path;
 
-    use super::super::Role;
+    use super::super::LabNodeRole;
     use super::*;
 
     #[test]
     fn what_the_user_sets_wins() {
-        let node = Node::new(
+        let node = LabNode::new(
             1,
-            Role::Combined,
+            LabNodeRole::Combined,
             Some(9092),
             Some(9192),
             Path::new("/home"),
@@ -74,7 +74,7 @@ mod tests {
 
     #[test]
     fn a_controller_alone_advertises_nothing() {
-        let node = Node::new(4, Role::Controller, None, Some(3), Path::new("/d"));
+        let node = LabNode::new(4, LabNodeRole::Controller, None, Some(3), Path::new("/d"));
         let text = properties(&node, "", &[]);
         assert!(text.contains("process.roles=controller\n"), "{text}");
         assert!(!text.contains("advertised"), "{text}");

@@ -8,9 +8,9 @@ use hdrhistogram::Histogram;
 use serde::Serialize;
 use types::PartitionIndex;
 
-use super::event::{Event, What};
-use crate::history::{Ledger, PartitionLedger};
-use crate::load::numbered::{Delivered, Live};
+use super::event::{DrillEvent, DrillEventKind};
+use crate::history::{PartitionSendLedger, SendLedger};
+use crate::load::numbered::{DeliveredRecord, LiveReads};
 
 /// Latencies up to ten minutes, with three significant digits.
 const LATENCY_US_MAX: u64 = 600_000_000;
@@ -22,7 +22,7 @@ const BUCKET_MIN: Duration = Duration::from_millis(100);
 
 /// A strike against one node.
 #[derive(Debug, Clone)]
-pub struct Strike {
+pub struct InjectedFault {
     /// The node.
     pub node: i32,
     /// In a word: killed, paused.
@@ -35,7 +35,7 @@ pub struct Strike {
 
 /// A time without an acknowledgement, or without a record for the reader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Gap {
+pub struct DrillGap {
     /// When it began.
     pub start: Duration,
     /// When it ended, or the drill.
@@ -44,7 +44,7 @@ pub struct Gap {
     pub is_open: bool,
 }
 
-impl Gap {
+impl DrillGap {
     /// The length of the gap.
     #[must_use]
     pub fn length(&self) -> Duration {
@@ -54,7 +54,7 @@ impl Gap {
 
 /// One partition's figures.
 #[derive(Debug, Clone)]
-pub struct PartitionFigures {
+pub struct PartitionStatistics {
     /// The partition.
     pub partition: PartitionIndex,
     /// Who led it before the first strike; -1 for none.
@@ -70,17 +70,17 @@ pub struct PartitionFigures {
     /// Those that were acknowledged.
     pub acked: u64,
     /// The longest gap caused by a strike.
-    pub failover_gap: Option<Gap>,
+    pub failover_gap: Option<DrillGap>,
     /// The longest gap that ended after the first strike.
-    pub longest_gap: Option<Gap>,
+    pub longest_gap: Option<DrillGap>,
     /// The same for the reader.
-    pub longest_read_gap: Option<Gap>,
+    pub longest_read_gap: Option<DrillGap>,
 }
 
 /// Percentiles in milliseconds.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Latency {
+pub struct LatencyPercentiles {
     /// How many there were.
     pub count: u64,
     /// Half of them were shorter.
@@ -94,19 +94,19 @@ pub struct Latency {
 /// Latencies in three phases: until the first strike, until all partitions acknowledge again, and after that.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Phases {
+pub struct PhaseLatencies {
     /// Until the first strike.
-    pub before: Latency,
+    pub before: LatencyPercentiles,
     /// Until all partitions acknowledged again.
-    pub during: Latency,
+    pub during: LatencyPercentiles,
     /// After that.
-    pub after: Latency,
+    pub after: LatencyPercentiles,
 }
 
 /// A bar of the chart.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Bucket {
+pub struct ChartBucket {
     /// When it begins, in milliseconds.
     pub at_ms: f64,
     /// Records sent in it.
@@ -119,44 +119,44 @@ pub struct Bucket {
 
 /// All figures.
 #[derive(Debug, Clone)]
-pub struct Analysis {
+pub struct DrillAnalysis {
     /// The figures of each partition.
-    pub partitions: Vec<PartitionFigures>,
+    pub partitions: Vec<PartitionStatistics>,
     /// All events, in order of time.
-    pub timeline: Vec<Event>,
+    pub timeline: Vec<DrillEvent>,
     /// When all partitions acknowledged records again.
     pub recovered_at: Option<Duration>,
     /// Times from sending a record to its acknowledgement.
-    pub acks: Phases,
+    pub acks: PhaseLatencies,
     /// Times from sending a record to its arrival at the reader.
-    pub reads: Phases,
+    pub reads: PhaseLatencies,
     /// The chart.
-    pub buckets: Vec<Bucket>,
+    pub buckets: Vec<ChartBucket>,
 }
 
 /// The input of the analysis.
 #[derive(Debug)]
-pub struct Recorded<'a> {
+pub struct DrillRecording<'a> {
     /// What was sent and acknowledged.
-    pub ledger: &'a Ledger,
+    pub ledger: &'a SendLedger,
     /// What was read meanwhile.
-    pub live: &'a Live,
+    pub live: &'a LiveReads,
     /// What was observed of the cluster.
-    pub events: Vec<Event>,
+    pub events: Vec<DrillEvent>,
     /// The producer's errors.
     pub troubles: &'a [(Duration, String)],
     /// What was done to nodes, in order.
-    pub strikes: &'a [Strike],
+    pub strikes: &'a [InjectedFault],
     /// The leaders before the first strike.
     pub leaders: &'a BTreeMap<PartitionIndex, i32>,
     /// When the last record was sent.
     pub ended: Duration,
 }
 
-impl Recorded<'_> {
+impl DrillRecording<'_> {
     /// Computes all figures.
     #[must_use]
-    pub fn analyse(mut self) -> Analysis {
+    pub fn analyse(mut self) -> DrillAnalysis {
         self.events.sort_by_key(|event| event.at);
         let first_strike = self.strikes.first().map(|strike| strike.at);
         let partitions: Vec<_> = self
@@ -172,7 +172,7 @@ impl Recorded<'_> {
             window,
         );
         let buckets = self.buckets();
-        Analysis {
+        DrillAnalysis {
             timeline: self.timeline(&partitions),
             partitions,
             recovered_at,
@@ -183,13 +183,13 @@ impl Recorded<'_> {
     }
 
     /// The longest gap of a partition after each strike.
-    fn gaps_after_strikes(&self, ledger: &PartitionLedger) -> Vec<Gap> {
+    fn gaps_after_strikes(&self, ledger: &PartitionSendLedger) -> Vec<DrillGap> {
         let gaps = gaps(&ledger.ack_times(), self.ended);
         let torn = self.strikes.iter().filter_map(|strike| {
             let felt_until = strike.at + GAP_BEGINS_WITHIN;
             let torn = gaps.iter().copied();
             let torn = torn.filter(|gap| gap.end >= strike.at && gap.start <= felt_until);
-            torn.max_by_key(Gap::length)
+            torn.max_by_key(DrillGap::length)
         });
         torn.collect()
     }
@@ -200,10 +200,10 @@ impl Recorded<'_> {
             .ledger
             .values()
             .flat_map(|ledger| self.gaps_after_strikes(ledger));
-        let torn: Vec<Gap> = torn.collect();
+        let torn: Vec<DrillGap> = torn.collect();
         // Partitions without a failover have short gaps, too: the times between two acknowledgements. So only gaps of
         // at least half the length of the longest one count.
-        let longest = torn.iter().map(Gap::length).max()?;
+        let longest = torn.iter().map(DrillGap::length).max()?;
         let ends = torn.iter().filter(|gap| gap.length() >= longest / 2);
         ends.map(|gap| gap.end).max()
     }
@@ -211,12 +211,12 @@ impl Recorded<'_> {
     fn figures(
         &self,
         partition: PartitionIndex,
-        ledger: &PartitionLedger,
+        ledger: &PartitionSendLedger,
         first_strike: Option<Duration>,
-    ) -> PartitionFigures {
+    ) -> PartitionStatistics {
         let leader_before = self.leaders.get(&partition).copied().unwrap_or(-1);
         let changes = self.events.iter().filter_map(|event| match &event.what {
-            What::Leader {
+            DrillEventKind::Leader {
                 partition: p, to, ..
             } if *p == partition && *to >= 0 => Some((event.at, *to)),
             _ => None,
@@ -232,7 +232,7 @@ impl Recorded<'_> {
             .strikes
             .iter()
             .any(|strike| strike.node == leader_before);
-        PartitionFigures {
+        PartitionStatistics {
             partition,
             leader_before,
             leader_after: changes.last().map_or(leader_before, |(_, to)| *to),
@@ -243,19 +243,19 @@ impl Recorded<'_> {
             failover_gap: self
                 .gaps_after_strikes(ledger)
                 .into_iter()
-                .max_by_key(Gap::length),
+                .max_by_key(DrillGap::length),
             longest_gap: longest_gap(&ledger.ack_times(), from, self.ended),
             longest_read_gap: longest_gap(&reads.unwrap_or_default(), from, self.ended),
         }
     }
 
     /// All events: those that were observed, and those that follow from the figures.
-    fn timeline(&self, partitions: &[PartitionFigures]) -> Vec<Event> {
+    fn timeline(&self, partitions: &[PartitionStatistics]) -> Vec<DrillEvent> {
         let mut all = self.events.clone();
         let errors = self.live.errors.iter();
-        all.extend(errors.map(|(at, text)| Event {
+        all.extend(errors.map(|(at, text)| DrillEvent {
             at: *at,
-            what: What::Reader { text: text.clone() },
+            what: DrillEventKind::Reader { text: text.clone() },
         }));
         for strike in self.strikes {
             let first = self
@@ -264,8 +264,8 @@ impl Recorded<'_> {
                 .filter(|(at, _)| *at >= strike.at)
                 .min();
             if let Some((at, text)) = first {
-                let what = What::FirstError { text: text.clone() };
-                let event = Event { at: *at, what };
+                let what = DrillEventKind::FirstError { text: text.clone() };
+                let event = DrillEvent { at: *at, what };
                 if !all.contains(&event) {
                     all.push(event);
                 }
@@ -274,14 +274,14 @@ impl Recorded<'_> {
         let gap = longest(partitions, |it| it.failover_gap);
         let gap = gap.or_else(|| longest(partitions, |it| it.longest_gap));
         if let Some((partition, gap)) = gap {
-            all.push(Event {
+            all.push(DrillEvent {
                 at: gap.start,
-                what: What::LastAck { partition },
+                what: DrillEventKind::LastAck { partition },
             });
             if !gap.is_open {
-                all.push(Event {
+                all.push(DrillEvent {
                     at: gap.end,
-                    what: What::FirstAck { partition },
+                    what: DrillEventKind::FirstAck { partition },
                 });
             }
         }
@@ -289,7 +289,7 @@ impl Recorded<'_> {
         all
     }
 
-    fn buckets(&self) -> Vec<Bucket> {
+    fn buckets(&self) -> Vec<ChartBucket> {
         let last_ack = self
             .ledger
             .values()
@@ -297,13 +297,13 @@ impl Recorded<'_> {
                 ledger
                     .entries
                     .iter()
-                    .filter_map(crate::history::Entry::acked_at)
+                    .filter_map(crate::history::SendLedgerEntry::acked_at)
             })
             .max();
         let total = self.ended.max(last_ack.unwrap_or_default());
         let width = BUCKET_MIN.max(total / BUCKETS_MAX);
         let place = |at: Duration| usize::try_from(at.as_micros() / width.as_micros()).unwrap_or(0);
-        let mut buckets = vec![Bucket::default(); place(total) + 1];
+        let mut buckets = vec![ChartBucket::default(); place(total) + 1];
         for (i, bucket) in (0u32..).zip(&mut buckets) {
             bucket.at_ms = ms(width * i);
         }
@@ -328,9 +328,9 @@ impl Recorded<'_> {
 /// The longest gap that `gap` selects, and its partition.
 #[must_use]
 pub fn longest(
-    partitions: &[PartitionFigures],
-    of: impl Fn(&PartitionFigures) -> Option<Gap>,
-) -> Option<(PartitionIndex, Gap)> {
+    partitions: &[PartitionStatistics],
+    of: impl Fn(&PartitionStatistics) -> Option<DrillGap>,
+) -> Option<(PartitionIndex, DrillGap)> {
     let gaps = partitions
         .iter()
         .filter_map(|it| Some((it.partition, of(it)?)));
@@ -344,22 +344,23 @@ pub fn ms(duration: Duration) -> f64 {
 }
 
 /// The longest gap that ends at or after `from`.
-fn longest_gap(times: &[Duration], from: Duration, until: Duration) -> Option<Gap> {
+fn longest_gap(times: &[Duration], from: Duration, until: Duration) -> Option<DrillGap> {
     let gaps = gaps(times, until).into_iter();
-    gaps.filter(|gap| gap.end >= from).max_by_key(Gap::length)
+    gaps.filter(|gap| gap.end >= from)
+        .max_by_key(DrillGap::length)
 }
 
 /// The gaps between times. The last gap is open and lasts until `until`.
-fn gaps(times: &[Duration], until: Duration) -> Vec<Gap> {
+fn gaps(times: &[Duration], until: Duration) -> Vec<DrillGap> {
     let mut times = times.to_vec();
     times.sort_unstable();
-    let closed = times.windows(2).map(|pair| Gap {
+    let closed = times.windows(2).map(|pair| DrillGap {
         start: pair[0],
         end: pair[1],
         is_open: false,
     });
     let last = times.last().copied().filter(|last| *last < until);
-    let open = last.map(|start| Gap {
+    let open = last.map(|start| DrillGap {
         start,
         end: until,
         is_open: true,
@@ -370,16 +371,19 @@ fn gaps(times: &[Duration], until: Duration) -> Vec<Gap> {
 /// When a record was sent, and when it was acknowledged or read.
 type Span = (Duration, Duration);
 
-fn acked(ledger: &PartitionLedger) -> impl Iterator<Item = Span> {
+fn acked(ledger: &PartitionSendLedger) -> impl Iterator<Item = Span> {
     let entries = ledger.entries.iter();
     entries.filter_map(|entry| Some((entry.sent, entry.acked_at()?)))
 }
 
-fn read(delivered: &[Delivered]) -> impl Iterator<Item = Span> {
+fn read(delivered: &[DeliveredRecord]) -> impl Iterator<Item = Span> {
     delivered.iter().map(|it| (it.sent, it.at))
 }
 
-fn phases(spans: impl Iterator<Item = Span>, window: Option<(Duration, Duration)>) -> Phases {
+fn phases(
+    spans: impl Iterator<Item = Span>,
+    window: Option<(Duration, Duration)>,
+) -> PhaseLatencies {
     let (mut before, mut during, mut after) = (histogram(), histogram(), histogram());
     for (sent, answered) in spans {
         let histogram = match window {
@@ -394,7 +398,7 @@ fn phases(spans: impl Iterator<Item = Span>, window: Option<(Duration, Duration)
             histogram.saturating_record(micros.clamp(1, LATENCY_US_MAX));
         }
     }
-    Phases {
+    PhaseLatencies {
         before: latency(before),
         during: latency(during),
         after: latency(after),
@@ -406,12 +410,12 @@ fn histogram() -> Option<Histogram<u64>> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "milliseconds for people")]
-fn latency(histogram: Option<Histogram<u64>>) -> Latency {
+fn latency(histogram: Option<Histogram<u64>>) -> LatencyPercentiles {
     let Some(histogram) = histogram.filter(|histogram| !histogram.is_empty()) else {
-        return Latency::default();
+        return LatencyPercentiles::default();
     };
     let at = |percentile| histogram.value_at_percentile(percentile) as f64 / 1000.0;
-    Latency {
+    LatencyPercentiles {
         count: histogram.len(),
         p50: at(50.0),
         p99: at(99.0),

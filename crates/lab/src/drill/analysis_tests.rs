@@ -1,6 +1,6 @@
 //! The figures of a made-up failover.
 
-use crate::history::{Answer, Entry};
+use crate::history::{SendLedgerEntry, SendOutcome};
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn at(ms: u64) -> Duration {
 }
 
 /// A record every 10 ms, acknowledged after 2 ms. Acknowledgements due during the outage come at its end.
-fn ledger(total_ms: u64, outage: std::ops::Range<u64>) -> PartitionLedger {
+fn ledger(total_ms: u64, outage: std::ops::Range<u64>) -> PartitionSendLedger {
     let entries = (0..total_ms / 10).map(|i| {
         let sent = i * 10;
         let due = sent + 2;
@@ -18,31 +18,31 @@ fn ledger(total_ms: u64, outage: std::ops::Range<u64>) -> PartitionLedger {
         } else {
             due
         };
-        Entry {
+        SendLedgerEntry {
             sent: at(sent),
-            answer: Answer::Acked {
+            answer: SendOutcome::Acked {
                 offset: i64::try_from(i).expect("small"),
                 at: at(answered),
             },
         }
     });
-    PartitionLedger {
+    PartitionSendLedger {
         start_offset: 0,
         entries: entries.collect(),
     }
 }
 
-fn analyse(ledger: &Ledger, events: Vec<Event>, struck_at: u64) -> Analysis {
-    let strikes = [Strike {
+fn analyse(ledger: &SendLedger, events: Vec<DrillEvent>, struck_at: u64) -> DrillAnalysis {
+    let strikes = [InjectedFault {
         node: 1,
         how: "killed",
         at: at(struck_at),
         restored_at: None,
     }];
     let leaders = BTreeMap::from([(0, 1), (1, 2)]);
-    let recorded = Recorded {
+    let recorded = DrillRecording {
         ledger,
-        live: &Live::default(),
+        live: &LiveReads::default(),
         events,
         troubles: &[
             (at(100), "before".to_owned()),
@@ -55,19 +55,19 @@ fn analyse(ledger: &Ledger, events: Vec<Event>, struck_at: u64) -> Analysis {
     recorded.analyse()
 }
 
-fn leader(ms: u64, to: i32) -> Event {
-    let what = What::Leader {
+fn leader(ms: u64, to: i32) -> DrillEvent {
+    let what = DrillEventKind::Leader {
         partition: 0,
         from: 1,
         to,
         epoch: 2,
     };
-    Event { at: at(ms), what }
+    DrillEvent { at: at(ms), what }
 }
 
 #[test]
 fn the_outage_is_the_longest_gap_of_the_struck_partition() {
-    let ledger = Ledger::from([(0, ledger(3000, 1001..1300)), (1, ledger(3000, 0..0))]);
+    let ledger = SendLedger::from([(0, ledger(3000, 1001..1300)), (1, ledger(3000, 0..0))]);
     let analysis = analyse(&ledger, vec![leader(1200, -1), leader(1250, 3)], 1000);
     let struck = &analysis.partitions[0];
     assert!(struck.is_struck);
@@ -88,7 +88,7 @@ fn the_outage_is_the_longest_gap_of_the_struck_partition() {
 
 #[test]
 fn phases_part_at_the_blow_and_at_the_recovery() {
-    let ledger = Ledger::from([(0, ledger(3000, 1001..1300))]);
+    let ledger = SendLedger::from([(0, ledger(3000, 1001..1300))]);
     let analysis = analyse(&ledger, vec![], 1000);
     let phases = analysis.acks;
     assert_eq!(phases.before.count, 100);
@@ -101,7 +101,7 @@ fn phases_part_at_the_blow_and_at_the_recovery() {
 
 #[test]
 fn the_timeline_names_first_error_and_the_borders_of_the_gap() {
-    let ledger = Ledger::from([(0, ledger(3000, 1001..1300))]);
+    let ledger = SendLedger::from([(0, ledger(3000, 1001..1300))]);
     let analysis = analyse(&ledger, vec![leader(1250, 3)], 1000);
     let kinds: Vec<_> = analysis
         .timeline
@@ -116,10 +116,10 @@ fn a_partition_that_never_answers_again_has_an_open_gap() {
     let mut dead = ledger(3000, 0..0);
     for entry in &mut dead.entries {
         if entry.sent >= at(1000) {
-            entry.answer = Answer::None;
+            entry.answer = SendOutcome::None;
         }
     }
-    let analysis = analyse(&Ledger::from([(0, dead)]), vec![], 1000);
+    let analysis = analyse(&SendLedger::from([(0, dead)]), vec![], 1000);
     let gap = analysis.partitions[0].longest_gap.expect("a gap");
     assert_eq!((gap.start, gap.end, gap.is_open), (at(992), at(3000), true));
     assert!(
@@ -132,9 +132,9 @@ fn a_partition_that_never_answers_again_has_an_open_gap() {
 
 #[test]
 fn the_chart_counts_every_record_once() {
-    let ledger = Ledger::from([(0, ledger(3000, 1001..1300))]);
+    let ledger = SendLedger::from([(0, ledger(3000, 1001..1300))]);
     let analysis = analyse(&ledger, vec![], 1000);
-    let sum = |of: fn(&Bucket) -> u64| analysis.buckets.iter().map(of).sum::<u64>();
+    let sum = |of: fn(&ChartBucket) -> u64| analysis.buckets.iter().map(of).sum::<u64>();
     assert_eq!((sum(|it| it.sent), sum(|it| it.acked)), (300, 300));
     assert!(analysis.buckets.len() <= 31, "{}", analysis.buckets.len());
 }

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 /// An event and its time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Event {
+pub struct DrillEvent {
     /// Time since the drill began.
     pub at: Duration,
     /// What happened.
-    pub what: What,
+    pub what: DrillEventKind,
 }
 
 /// The kinds of events.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum What {
+pub enum DrillEventKind {
     /// A node was struck.
     Struck {
         /// The node.
@@ -86,7 +86,7 @@ pub enum What {
     },
 }
 
-impl What {
+impl DrillEventKind {
     /// The kind as one word, for JSON.
     #[must_use]
     pub fn kind(&self) -> &'static str {
@@ -133,7 +133,7 @@ impl What {
     }
 }
 
-impl fmt::Display for What {
+impl fmt::Display for DrillEventKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Struck { node, how } => write!(f, "node {node} {how}"),
@@ -184,7 +184,7 @@ impl fmt::Display for What {
     }
 }
 
-impl fmt::Display for Event {
+impl fmt::Display for DrillEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:>9.3} s  {}", self.at.as_secs_f64(), self.what)
     }
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn events_read_as_sentences() {
-        let leader = |from, to| What::Leader {
+        let leader = |from, to| DrillEventKind::Leader {
             partition: 2,
             from,
             to,
@@ -206,13 +206,13 @@ mod tests {
             (leader(1, 3), "partition 2: leader 1 → 3 (epoch 7)"),
             (leader(1, -1), "partition 2 has no leader"),
             (leader(-1, 3), "partition 2: leader 3 (epoch 7)"),
-            (What::Fenced { node: 1 }, "broker 1 is fenced"),
+            (DrillEventKind::Fenced { node: 1 }, "broker 1 is fenced"),
         ] {
             assert_eq!(what.to_string(), expected);
         }
-        let event = Event {
+        let event = DrillEvent {
             at: Duration::from_millis(5012),
-            what: What::Whole,
+            what: DrillEventKind::Whole,
         };
         assert_eq!(event.to_string(), "    5.012 s  all replicas in sync again");
     }

@@ -5,6 +5,7 @@ mod analysis;
 mod event;
 
 pub use analysis::{
-    Analysis, Bucket, Gap, Latency, PartitionFigures, Phases, Recorded, Strike, longest, ms,
+    ChartBucket, DrillAnalysis, DrillGap, DrillRecording, InjectedFault, LatencyPercentiles,
+    PartitionStatistics, PhaseLatencies, longest, ms,
 };
-pub use event::{Event, What};
+pub use event::{DrillEvent, DrillEventKind};

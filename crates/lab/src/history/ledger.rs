@@ -11,7 +11,7 @@ pub const RECORDS_MAX: usize = 20_000_000;
 
 /// The producer's answer for a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Answer {
+pub enum SendOutcome {
     /// No answer yet.
     None,
     /// The record was acknowledged at this time, with this offset (-1 if the broker did not return one).
@@ -30,19 +30,19 @@ pub enum Answer {
 
 /// One record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Entry {
+pub struct SendLedgerEntry {
     /// When it was sent.
     pub sent: Duration,
     /// Its answer.
-    pub answer: Answer,
+    pub answer: SendOutcome,
 }
 
-impl Entry {
+impl SendLedgerEntry {
     /// When it was acknowledged.
     #[must_use]
     pub fn acked_at(&self) -> Option<Duration> {
         match self.answer {
-            Answer::Acked { at, .. } => Some(at),
+            SendOutcome::Acked { at, .. } => Some(at),
             _ => None,
         }
     }
@@ -50,14 +50,14 @@ impl Entry {
 
 /// The records of one partition, by sequence number.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PartitionLedger {
+pub struct PartitionSendLedger {
     /// The end offset of the log before the first record.
     pub start_offset: Offset,
     /// The records.
-    pub entries: Vec<Entry>,
+    pub entries: Vec<SendLedgerEntry>,
 }
 
-impl PartitionLedger {
+impl PartitionSendLedger {
     /// The sequence number of the next record.
     #[must_use]
     pub fn next_sequence(&self) -> u64 {
@@ -67,7 +67,11 @@ impl PartitionLedger {
     /// The times of all acknowledgements, in order.
     #[must_use]
     pub fn ack_times(&self) -> Vec<Duration> {
-        let mut times: Vec<_> = self.entries.iter().filter_map(Entry::acked_at).collect();
+        let mut times: Vec<_> = self
+            .entries
+            .iter()
+            .filter_map(SendLedgerEntry::acked_at)
+            .collect();
         times.sort_unstable();
         times
     }
@@ -99,7 +103,7 @@ impl PartitionLedger {
 }
 
 /// All partitions.
-pub type Ledger = BTreeMap<PartitionIndex, PartitionLedger>;
+pub type SendLedger = BTreeMap<PartitionIndex, PartitionSendLedger>;
 
 #[cfg(test)]
 mod tests {
@@ -107,17 +111,17 @@ mod tests {
 
     #[test]
     fn acknowledged_numbers_become_ranges() {
-        let acked = Answer::Acked {
+        let acked = SendOutcome::Acked {
             offset: 7,
             at: Duration::ZERO,
         };
-        let failed = Answer::Failed { at: Duration::ZERO };
-        let answers = [acked, acked, failed, acked, Answer::None, acked];
-        let entries = answers.map(|answer| Entry {
+        let failed = SendOutcome::Failed { at: Duration::ZERO };
+        let answers = [acked, acked, failed, acked, SendOutcome::None, acked];
+        let entries = answers.map(|answer| SendLedgerEntry {
             sent: Duration::ZERO,
             answer,
         });
-        let ledger = PartitionLedger {
+        let ledger = PartitionSendLedger {
             start_offset: 0,
             entries: entries.into(),
         };

@@ -5,10 +5,10 @@
 //! assign ─▶ poll, poll, poll …        the records that a reader got, in order
 //! scan                                after the recovery: all records of a replica
 //! member ─▶ owns ─▶ poll ─▶ commit    a reader that is a member of a group
-//! init ─▶ begin ─▶ send ─▶ end        a transactional producer: `Txn`
+//! init ─▶ begin ─▶ send ─▶ end        a transactional producer: `TransactionEvent`
 //! ```
 //!
-//! Of a single producer's numbered records a [`Ledger`] is enough, which takes far less memory.
+//! Of a single producer's numbered records a [`SendLedger`] is enough, which takes far less memory.
 //!
 //! `fail` is recorded only if the error proves that nothing was appended. A wrong `fail` would blame a correct
 //! broker, and a wrong `ok` would hide a loss.
@@ -21,32 +21,32 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use ledger::{Answer, Entry, Ledger, PartitionLedger, RECORDS_MAX};
-pub use recorder::Recorder;
-pub use transaction::Txn;
+pub use ledger::{PartitionSendLedger, RECORDS_MAX, SendLedger, SendLedgerEntry, SendOutcome};
+pub use recorder::HistoryRecorder;
+pub use transaction::TransactionEvent;
 
 /// A partition by name, such as `t-0`. If a topic is deleted and created again, its partitions get a new name here.
-pub type Tp = Arc<str>;
+pub type HistoryPartition = Arc<str>;
 
 /// A record's value. Unique in a run.
-pub type Value = u64;
+pub type HistoryValue = u64;
 
 /// One event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Event {
+pub struct HistoryEvent {
     /// Nanoseconds since the start of the run.
     pub t_ns: u64,
     /// The client. Unique in a run.
     pub client: u32,
     /// The operation or observation.
     #[serde(flatten)]
-    pub what: What,
+    pub what: HistoryEventKind,
 }
 
 /// The state of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Phase {
+pub enum OperationPhase {
     /// The operation starts.
     Invoke,
     /// The operation succeeded.
@@ -59,49 +59,49 @@ pub enum Phase {
 
 /// A record as a reader got it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct ObservedRecord {
     /// The record's offset.
     pub offset: i64,
     /// The epoch of the leader that appended the record.
     pub epoch: i32,
     /// The record's value.
-    pub value: Value,
+    pub value: HistoryValue,
 }
 
 /// An operation or observation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "f", rename_all = "snake_case")]
-pub enum What {
+pub enum HistoryEventKind {
     /// A record is sent. Its value links the start and the end.
     Send {
         /// The start or the end.
         #[serde(rename = "type")]
-        phase: Phase,
+        phase: OperationPhase,
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The record's value.
-        value: Value,
+        value: HistoryValue,
         /// The record's offset; `None` if the broker did not tell it.
         offset: Option<i64>,
     },
     /// A reader continues from this offset.
     Assign {
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The next offset.
         offset: i64,
     },
     /// A reader got records.
     Poll {
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The records in the order in which they were returned.
-        records: Vec<Seen>,
+        records: Vec<ObservedRecord>,
     },
     /// The position of a reader is out of range.
     OutOfRange {
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The reader's next offset.
         offset: i64,
     },
@@ -109,16 +109,16 @@ pub enum What {
     EndOffset {
         /// The start or the end.
         #[serde(rename = "type")]
-        phase: Phase,
+        phase: OperationPhase,
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The end offset, exclusive.
         offset: Option<i64>,
     },
     /// A replica was read after the recovery.
     Scan {
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The broker that was read from.
         replica: i32,
         /// The log start offset.
@@ -126,12 +126,12 @@ pub enum What {
         /// Exclusive end.
         to: i64,
         /// All records in this range.
-        records: Vec<Seen>,
+        records: Vec<ObservedRecord>,
     },
     /// A broker named a partition's leader.
     Leader {
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The leader's epoch.
         epoch: i32,
         /// The leader's node id.
@@ -142,40 +142,40 @@ pub enum What {
     /// A topic was created, deleted or listed.
     Topic {
         /// What happened to the topic.
-        act: TopicAct,
+        act: TopicAction,
         /// The topic's name.
-        name: Tp,
+        name: HistoryPartition,
         /// The topic's id.
-        id: Tp,
+        id: HistoryPartition,
     },
     /// A record was not acknowledged. This is the last error that its producer got.
     Error {
         /// The client's error message.
-        text: Tp,
+        text: HistoryPartition,
     },
     /// A client is a member of a group from now on.
     Member {
         /// The group.
-        group: Tp,
+        group: HistoryPartition,
     },
     /// A member got its assignment.
     Owns {
         /// The group.
-        group: Tp,
+        group: HistoryPartition,
         /// The group's generation or the member's epoch, if the client tells it.
         generation: Option<i32>,
         /// All partitions of the member.
-        tps: Vec<Tp>,
+        tps: Vec<HistoryPartition>,
     },
     /// A member commits an offset.
     Commit {
         /// The start or the end.
         #[serde(rename = "type")]
-        phase: Phase,
+        phase: OperationPhase,
         /// The group.
-        group: Tp,
+        group: HistoryPartition,
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The committed offset.
         offset: i64,
     },
@@ -183,27 +183,27 @@ pub enum What {
     Committed {
         /// The start or the end.
         #[serde(rename = "type")]
-        phase: Phase,
+        phase: OperationPhase,
         /// The group.
-        group: Tp,
+        group: HistoryPartition,
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The committed offset; `None` if there is none.
         offset: Option<i64>,
     },
     /// The coordinator described the assignment of all members, in one response.
     Owners {
         /// The group.
-        group: Tp,
+        group: HistoryPartition,
         /// The members with their partitions, by member id.
-        members: Vec<(String, Vec<Tp>)>,
+        members: Vec<(String, Vec<HistoryPartition>)>,
     },
     /// An event of transactions.
-    Txn(Txn),
+    Txn(TransactionEvent),
     /// A fault started or ended.
     Fault {
         /// The name of the fault.
-        name: Tp,
+        name: HistoryPartition,
         /// Whether the fault ended.
         is_over: bool,
     },
@@ -212,7 +212,7 @@ pub enum What {
 /// What happened to a topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum TopicAct {
+pub enum TopicAction {
     /// Its creation was acknowledged.
     Created,
     /// Its deletion was acknowledged.

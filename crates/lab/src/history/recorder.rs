@@ -9,14 +9,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::{Event, Phase, Tp, What};
+use super::{HistoryEvent, HistoryEventKind, HistoryPartition, OperationPhase};
 
 /// The largest number of events in a run of one or two minutes. With more, the run fails.
 const EVENTS_MAX: usize = 20_000_000;
 
 /// Takes events from all clients of a run. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Recorder {
+pub struct HistoryRecorder {
     inner: Arc<Inner>,
 }
 
@@ -30,20 +30,20 @@ struct Inner {
 
 #[derive(Debug, Default)]
 struct Kept {
-    events: Vec<Event>,
+    events: Vec<HistoryEvent>,
     /// The time of each partition's last acknowledgement.
-    acked: HashMap<Tp, u64>,
+    acked: HashMap<HistoryPartition, u64>,
     /// The time of each group's last acknowledged commit in a partition.
-    committed: HashMap<(Tp, Tp), u64>,
+    committed: HashMap<(HistoryPartition, HistoryPartition), u64>,
 }
 
-impl Default for Recorder {
+impl Default for HistoryRecorder {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl Recorder {
+impl HistoryRecorder {
     /// Starts the clock of a run.
     #[must_use]
     pub fn new() -> Self {
@@ -76,7 +76,7 @@ impl Recorder {
     }
 
     /// Records an event with the current time. Events are kept in the order of these calls.
-    pub fn record(&self, client: u32, what: What) {
+    pub fn record(&self, client: u32, what: HistoryEventKind) {
         let mut kept = self.inner.kept.lock();
         assert!(
             kept.events.len() < EVENTS_MAX,
@@ -84,47 +84,51 @@ impl Recorder {
         );
         let t_ns = self.now_ns();
         match &what {
-            What::Send {
-                phase: Phase::Ok,
+            HistoryEventKind::Send {
+                phase: OperationPhase::Ok,
                 tp,
                 ..
-            } => drop(kept.acked.insert(Tp::clone(tp), t_ns)),
-            What::Commit {
-                phase: Phase::Ok,
+            } => drop(kept.acked.insert(HistoryPartition::clone(tp), t_ns)),
+            HistoryEventKind::Commit {
+                phase: OperationPhase::Ok,
                 group,
                 tp,
                 ..
             } => {
-                let key = (Tp::clone(group), Tp::clone(tp));
+                let key = (HistoryPartition::clone(group), HistoryPartition::clone(tp));
                 kept.committed.insert(key, t_ns);
             }
             _ => {}
         }
-        kept.events.push(Event { t_ns, client, what });
+        kept.events.push(HistoryEvent { t_ns, client, what });
     }
 
     /// Records an event that happened earlier.
-    pub fn record_at(&self, t_ns: u64, client: u32, what: What) {
+    pub fn record_at(&self, t_ns: u64, client: u32, what: HistoryEventKind) {
         let mut kept = self.inner.kept.lock();
-        kept.events.push(Event { t_ns, client, what });
+        kept.events.push(HistoryEvent { t_ns, client, what });
     }
 
     /// When a record of this partition was last acknowledged.
     #[must_use]
-    pub fn last_acked_ns(&self, tp: &Tp) -> Option<u64> {
+    pub fn last_acked_ns(&self, tp: &HistoryPartition) -> Option<u64> {
         self.inner.kept.lock().acked.get(tp).copied()
     }
 
     /// When a commit of this group in this partition was last acknowledged.
     #[must_use]
-    pub fn last_committed_ns(&self, group: &Tp, tp: &Tp) -> Option<u64> {
-        let key = (Tp::clone(group), Tp::clone(tp));
+    pub fn last_committed_ns(
+        &self,
+        group: &HistoryPartition,
+        tp: &HistoryPartition,
+    ) -> Option<u64> {
+        let key = (HistoryPartition::clone(group), HistoryPartition::clone(tp));
         self.inner.kept.lock().committed.get(&key).copied()
     }
 
     /// All events so far.
     #[must_use]
-    pub fn events(&self) -> Vec<Event> {
+    pub fn events(&self) -> Vec<HistoryEvent> {
         self.inner.kept.lock().events.clone()
     }
 
@@ -144,34 +148,34 @@ impl Recorder {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Seen;
+    use super::super::ObservedRecord;
     use super::*;
 
     #[test]
     fn a_history_is_read_back_as_it_was_written() {
-        let recorder = Recorder::new();
+        let recorder = HistoryRecorder::new();
         let client = recorder.new_client();
         let tp: Arc<str> = "t-0".into();
         recorder.record(
             client,
-            What::Send {
-                phase: Phase::Ok,
+            HistoryEventKind::Send {
+                phase: OperationPhase::Ok,
                 tp: Arc::clone(&tp),
                 value: 7,
                 offset: Some(3),
             },
         );
-        let records = vec![Seen {
+        let records = vec![ObservedRecord {
             offset: 3,
             epoch: 1,
             value: 7,
         }];
-        recorder.record(client, What::Poll { tp, records });
+        recorder.record(client, HistoryEventKind::Poll { tp, records });
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("history.jsonl");
         recorder.write(&path).expect("written");
         let text = std::fs::read_to_string(&path).expect("read");
-        let read: Vec<Event> = text
+        let read: Vec<HistoryEvent> = text
             .lines()
             .map(|line| serde_json::from_str(line).expect("an event"))
             .collect();

@@ -11,19 +11,19 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Phase, Seen, Tp, Value};
+use super::{HistoryPartition, HistoryValue, ObservedRecord, OperationPhase};
 
 /// An operation or observation that concerns transactions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "act", rename_all = "snake_case")]
-pub enum Txn {
+pub enum TransactionEvent {
     /// A client takes a transactional id, which fences all that took it before.
     Init {
         /// The start or the end.
         #[serde(rename = "type")]
-        phase: Phase,
+        phase: OperationPhase,
         /// The transactional id.
-        id: Tp,
+        id: HistoryPartition,
     },
     /// The client's sends belong to a new transaction from now on.
     Begin,
@@ -31,28 +31,28 @@ pub enum Txn {
     End {
         /// The start or the end. `Fail` of a commit says that no attempt has committed the transaction.
         #[serde(rename = "type")]
-        phase: Phase,
+        phase: OperationPhase,
         /// Commit or abort.
         is_commit: bool,
     },
     /// A member of the chain has read a record, and will send another one for it.
     Derived {
         /// The value that was read.
-        input: Value,
+        input: HistoryValue,
         /// The value that will be sent.
-        output: Value,
+        output: HistoryValue,
     },
     /// The chain has had the time to work off these partitions.
     Drained {
         /// The partitions that the chain reads.
-        inputs: Vec<Tp>,
+        inputs: Vec<HistoryPartition>,
     },
     /// The client is a reader with `read_committed`.
     ReadsCommitted,
     /// A replica's offsets after the recovery, when the timeouts of all transactions have passed.
     Settled {
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The broker that was asked.
         replica: i32,
         /// Its last stable offset.
@@ -63,7 +63,7 @@ pub enum Txn {
     /// A replica was read with `read_committed` after the recovery.
     Scan {
         /// The partition.
-        tp: Tp,
+        tp: HistoryPartition,
         /// The broker that was read from.
         replica: i32,
         /// The log start offset.
@@ -71,6 +71,6 @@ pub enum Txn {
         /// Exclusive end.
         to: i64,
         /// All records in this range that the broker does not name as aborted.
-        records: Vec<Seen>,
+        records: Vec<ObservedRecord>,
     },
 }

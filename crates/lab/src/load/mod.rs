@@ -6,9 +6,9 @@
 //! watcher:   asks every broker for the leaders and the topics
 //! ```
 
-mod answers;
 pub mod numbered;
 mod pace;
+mod pending_sends;
 mod producer;
 mod reader;
 mod replica;
@@ -26,17 +26,17 @@ use client::Address;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-pub use answers::Answers;
-pub use pace::Pace;
+pub use pace::SendPacer;
+pub use pending_sends::PendingSends;
 pub use spec::LoadSpec;
 pub use value::{from_bytes, of_java, to_bytes};
 
 use crate::cluster::rack;
-use crate::history::Recorder;
+use crate::history::HistoryRecorder;
 
 /// The running clients.
 #[derive(Debug)]
-pub struct Load {
+pub struct RunningLoad {
     spec: LoadSpec,
     producers: JoinSet<Result<()>>,
     others: JoinSet<Result<()>>,
@@ -44,10 +44,10 @@ pub struct Load {
     stop_others: CancellationToken,
 }
 
-impl Load {
+impl RunningLoad {
     /// Starts the clients. Each has its own connections.
     #[must_use]
-    pub fn start(spec: LoadSpec, bootstrap: &[Address], recorder: &Recorder) -> Self {
+    pub fn start(spec: LoadSpec, bootstrap: &[Address], recorder: &HistoryRecorder) -> Self {
         let (stop_producers, stop_others) = (CancellationToken::new(), CancellationToken::new());
         let (mut producers, mut others) = (JoinSet::new(), JoinSet::new());
         let shared = Arc::new(spec.clone());

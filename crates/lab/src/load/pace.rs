@@ -9,12 +9,12 @@ const BURST: Duration = Duration::from_millis(20);
 
 /// Computes when the next record may be sent.
 #[derive(Debug)]
-pub struct Pace {
+pub struct SendPacer {
     interval: Option<Duration>,
     next: Instant,
 }
 
-impl Pace {
+impl SendPacer {
     /// A limit of records per second, or none.
     #[must_use]
     pub fn new(per_second: Option<f64>) -> Self {
@@ -45,7 +45,7 @@ mod tests {
     #[tokio::test]
     async fn events_keep_their_distance() {
         let start = Instant::now();
-        let mut pace = Pace::new(Some(1000.0));
+        let mut pace = SendPacer::new(Some(1000.0));
         for _ in 0..60 {
             pace.wait().await;
         }
@@ -58,7 +58,7 @@ mod tests {
 
     #[tokio::test]
     async fn without_a_rate_nothing_waits() {
-        let mut pace = Pace::new(None);
+        let mut pace = SendPacer::new(None);
         pace.wait().await;
         assert!(pace.interval.is_none());
     }

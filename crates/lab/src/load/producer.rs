@@ -9,11 +9,13 @@ use client::{Address, Producer, ProducerConfig};
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use super::answers::Answers;
+use super::pending_sends::PendingSends;
 use super::spec::LoadSpec;
 use super::value::to_bytes;
 use crate::clients::connect;
-use crate::history::{Phase, Recorder, Tp, Value, What};
+use crate::history::{
+    HistoryEventKind, HistoryPartition, HistoryRecorder, HistoryValue, OperationPhase,
+};
 
 /// The largest number of records without an outcome. Beyond it the producer pauses, as a real program would.
 const UNANSWERED_MAX: usize = 2000;
@@ -25,7 +27,7 @@ const LINGER: Duration = Duration::from_millis(2);
 pub(super) async fn run(
     spec: Arc<LoadSpec>,
     bootstrap: Vec<Address>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     stop: CancellationToken,
 ) -> Result<()> {
     let id = recorder.new_client();
@@ -50,11 +52,11 @@ pub(super) async fn run(
 }
 
 /// A record's partition and value.
-type Sent = (Tp, Value);
+type Sent = (HistoryPartition, HistoryValue);
 
 struct Writer {
     spec: Arc<LoadSpec>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     producer: Producer,
     id: u32,
     count: u32,
@@ -64,7 +66,7 @@ impl Writer {
     async fn run(&mut self, stop: CancellationToken) {
         let mut turns = interval(Duration::from_secs(1) * BURST / self.spec.rate.max(1));
         turns.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        let mut answers = Answers::default();
+        let mut answers = PendingSends::default();
         loop {
             tokio::select! {
                 () = stop.cancelled() => break,
@@ -92,7 +94,7 @@ impl Writer {
             self.count += 1;
             let value = u64::from(self.id) << 32 | u64::from(self.count);
             let tp = self.spec.tp(index);
-            self.record(Phase::Invoke, &tp, value, None);
+            self.record(OperationPhase::Invoke, &tp, value, None);
             let record = Record {
                 topic: self.spec.topic.as_str().into(),
                 partition: Some(index),
@@ -102,7 +104,7 @@ impl Writer {
             match self.producer.send(&record).await {
                 Ok(delivery) => sent.push(((tp, value), delivery)),
                 // The record was not queued, so it was certainly not sent.
-                Err(_error) => self.record(Phase::Fail, &tp, value, None),
+                Err(_error) => self.record(OperationPhase::Fail, &tp, value, None),
             }
         }
         (index, sent)
@@ -113,19 +115,26 @@ impl Writer {
         match answer {
             Ok(receipt) => {
                 let offset = (receipt.offset >= 0).then_some(receipt.offset);
-                self.record(Phase::Ok, tp, *value, offset);
+                self.record(OperationPhase::Ok, tp, *value, offset);
             }
             Err(error) => {
-                self.record(Phase::Info, tp, *value, None);
+                self.record(OperationPhase::Info, tp, *value, None);
                 let text = error.to_string().into();
-                self.recorder.record(self.id, What::Error { text });
+                self.recorder
+                    .record(self.id, HistoryEventKind::Error { text });
             }
         }
     }
 
-    fn record(&self, phase: Phase, tp: &Tp, value: Value, offset: Option<i64>) {
-        let tp = Tp::clone(tp);
-        let what = What::Send {
+    fn record(
+        &self,
+        phase: OperationPhase,
+        tp: &HistoryPartition,
+        value: HistoryValue,
+        offset: Option<i64>,
+    ) {
+        let tp = HistoryPartition::clone(tp);
+        let what = HistoryEventKind::Send {
             phase,
             tp,
             value,

@@ -12,7 +12,7 @@ use types::ErrorCode;
 use super::spec::LoadSpec;
 use super::value::from_bytes;
 use crate::clients::connect;
-use crate::history::{Recorder, Seen, Txn, What};
+use crate::history::{HistoryEventKind, HistoryRecorder, ObservedRecord, TransactionEvent};
 
 const POLL: Duration = Duration::from_millis(200);
 /// The pause after an error that the consumer does not retry.
@@ -23,7 +23,7 @@ pub(super) async fn run(
     spec: Arc<LoadSpec>,
     rack: String,
     bootstrap: Vec<Address>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     stop: CancellationToken,
 ) -> Result<()> {
     let id = recorder.new_client();
@@ -37,7 +37,7 @@ pub(super) async fn run(
     };
     if spec.is_read_committed {
         config.isolation_level = IsolationLevel::ReadCommitted;
-        recorder.record(id, What::Txn(Txn::ReadsCommitted));
+        recorder.record(id, HistoryEventKind::Txn(TransactionEvent::ReadsCommitted));
     }
     let mut reader = Reader {
         spec,
@@ -65,7 +65,7 @@ pub(super) async fn run(
 
 struct Reader {
     spec: Arc<LoadSpec>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     consumer: Consumer,
     id: u32,
 }
@@ -73,14 +73,15 @@ struct Reader {
 impl Reader {
     fn assign(&mut self, index: i32, offset: i64) {
         let tp = self.spec.tp(index);
-        self.recorder.record(self.id, What::Assign { tp, offset });
+        self.recorder
+            .record(self.id, HistoryEventKind::Assign { tp, offset });
         self.consumer.assign(self.spec.partition(index), offset);
     }
 
     fn on_records(&self, records: &[client::consumer::ConsumerRecord]) {
-        let mut by_partition: BTreeMap<i32, Vec<Seen>> = BTreeMap::new();
+        let mut by_partition: BTreeMap<i32, Vec<ObservedRecord>> = BTreeMap::new();
         for record in records {
-            let seen = Seen {
+            let seen = ObservedRecord {
                 offset: record.offset,
                 epoch: record.leader_epoch,
                 value: from_bytes(record.value.as_deref()),
@@ -89,7 +90,8 @@ impl Reader {
         }
         for (index, records) in by_partition {
             let tp = self.spec.tp(index);
-            self.recorder.record(self.id, What::Poll { tp, records });
+            self.recorder
+                .record(self.id, HistoryEventKind::Poll { tp, records });
         }
     }
 
@@ -107,7 +109,7 @@ impl Reader {
             if error.to_string().contains(&named) {
                 let tp = self.spec.tp(index);
                 self.recorder
-                    .record(self.id, What::OutOfRange { tp, offset });
+                    .record(self.id, HistoryEventKind::OutOfRange { tp, offset });
                 self.assign(index, 0);
             }
         }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use types::{TopicPartition, Uuid};
 
 use super::value::from_bytes;
-use crate::history::Seen;
+use crate::history::ObservedRecord;
 
 const FETCH_BYTES: i32 = 4 << 20;
 const DECOMPRESSED_BYTES_MAX: usize = 64 << 20;
@@ -31,7 +31,7 @@ pub(super) struct ReplicaReader<'a> {
 
 impl ReplicaReader<'_> {
     /// The records in this range, and the offset that was reached. That is below `to` if the replica gives no more.
-    pub(super) async fn read(&self, from: i64, to: i64) -> Result<(Vec<Seen>, i64)> {
+    pub(super) async fn read(&self, from: i64, to: i64) -> Result<(Vec<ObservedRecord>, i64)> {
         let what = || format!("{} from broker {}", self.key, self.replica);
         let mut all = Vec::new();
         let mut next = from;
@@ -95,7 +95,7 @@ impl ReplicaReader<'_> {
 }
 
 /// The records of a response that it does not name as aborted, and the offset behind its last batch.
-fn seen_in(data: PartitionData) -> Result<(Vec<Seen>, i64)> {
+fn seen_in(data: PartitionData) -> Result<(Vec<ObservedRecord>, i64)> {
     let bytes = data.records.map(|records| records.to_bytes());
     let mut listed = data.aborted_transactions.unwrap_or_default();
     let mut aborting = HashSet::new();
@@ -119,7 +119,7 @@ fn seen_in(data: PartitionData) -> Result<(Vec<Seen>, i64)> {
         }
         for record in batch.records(DECOMPRESSED_BYTES_MAX)? {
             let record = record?;
-            all.push(Seen {
+            all.push(ObservedRecord {
                 offset: header.base_offset + i64::from(record.offset_delta),
                 epoch: header.partition_leader_epoch.0,
                 value: from_bytes(record.value.as_deref()),

@@ -7,13 +7,13 @@ use types::TopicPartition;
 
 use super::replica::ReplicaReader;
 use super::spec::LoadSpec;
-use crate::history::{Recorder, What};
+use crate::history::{HistoryEventKind, HistoryRecorder};
 
 /// Reads all replicas and records their contents.
 ///
 /// # Errors
 /// A replica cannot be read, or does not reach its leader's end offset.
-pub async fn scan(admin: &Admin, spec: &LoadSpec, recorder: &Recorder) -> Result<()> {
+pub async fn scan(admin: &Admin, spec: &LoadSpec, recorder: &HistoryRecorder) -> Result<()> {
     let topic = admin.client().all_topics().await?;
     let topic = topic
         .topics
@@ -37,7 +37,7 @@ pub async fn scan(admin: &Admin, spec: &LoadSpec, recorder: &Recorder) -> Result
                 "reading {key} from broker {replica} is stuck at offset {reached}; the end offset \
                  is {to}"
             );
-            let what = What::Scan {
+            let what = HistoryEventKind::Scan {
                 tp: spec.tp(partition.index),
                 replica: *replica,
                 from,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use types::TopicPartition;
 
-use crate::history::Tp;
+use crate::history::HistoryPartition;
 
 /// The load on a cluster.
 #[derive(Debug, Clone)]
@@ -51,13 +51,13 @@ impl LoadSpec {
 
     /// The name of a partition in the history.
     #[must_use]
-    pub fn tp(&self, partition: i32) -> Tp {
+    pub fn tp(&self, partition: i32) -> HistoryPartition {
         format!("{}-{partition}", self.label).into()
     }
 
     /// The names of all partitions in the history, in order.
     #[must_use]
-    pub fn tps(&self) -> Vec<Tp> {
+    pub fn tps(&self) -> Vec<HistoryPartition> {
         (0..self.partition_count)
             .map(|index| self.tp(index))
             .collect()

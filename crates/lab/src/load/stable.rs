@@ -11,7 +11,7 @@ use types::TopicPartition;
 use super::replica::ReplicaReader;
 use super::scan::bounds;
 use super::spec::LoadSpec;
-use crate::history::{Recorder, Tp, Txn, What};
+use crate::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, TransactionEvent};
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -24,7 +24,7 @@ pub async fn settle(
     admin: &Admin,
     topic: &str,
     deadline: Instant,
-    recorder: &Recorder,
+    recorder: &HistoryRecorder,
 ) -> Result<BTreeMap<TopicPartition, i64>> {
     let cluster = admin.client().all_topics().await?;
     let found = cluster.topics.get(topic);
@@ -47,13 +47,13 @@ pub async fn settle(
     };
     for partition in partitions {
         let key = key(partition.index);
-        let settled = Txn::Settled {
+        let settled = TransactionEvent::Settled {
             tp: key.to_string().into(),
             replica: partition.leader,
             last_stable_offset: *stable.get(&key).context("no response")?,
             high_watermark: *ends.get(&key).context("no response")?,
         };
-        recorder.record(0, What::Txn(settled));
+        recorder.record(0, HistoryEventKind::Txn(settled));
     }
     Ok(stable)
 }
@@ -67,7 +67,7 @@ pub async fn scan(
     admin: &Admin,
     spec: &LoadSpec,
     deadline: Instant,
-    recorder: &Recorder,
+    recorder: &HistoryRecorder,
 ) -> Result<BTreeMap<TopicPartition, i64>> {
     let stable = settle(admin, &spec.topic, deadline, recorder).await?;
     let cluster = admin.client().all_topics().await?;
@@ -88,21 +88,21 @@ pub async fn scan(
             };
             let (records, reached) = reader.read(from, to).await?;
             ends.extend(records.last().map(|last| (key.clone(), last.offset + 1)));
-            let settled = Txn::Settled {
-                tp: Tp::clone(&tp),
+            let settled = TransactionEvent::Settled {
+                tp: HistoryPartition::clone(&tp),
                 replica,
                 last_stable_offset: reached,
                 high_watermark: to,
             };
-            recorder.record(0, What::Txn(settled));
-            let scan = Txn::Scan {
-                tp: Tp::clone(&tp),
+            recorder.record(0, HistoryEventKind::Txn(settled));
+            let scan = TransactionEvent::Scan {
+                tp: HistoryPartition::clone(&tp),
                 replica,
                 from,
                 to: reached,
                 records,
             };
-            recorder.record(0, What::Txn(scan));
+            recorder.record(0, HistoryEventKind::Txn(scan));
         }
     }
     Ok(ends)

@@ -1,10 +1,10 @@
 //! Values of records, as numbers and as text.
 
-use crate::history::Value;
+use crate::history::HistoryValue;
 
 /// The text of a value: sixteen hexadecimal digits, then padding.
 #[must_use]
-pub fn to_bytes(value: Value, len: usize) -> bytes::Bytes {
+pub fn to_bytes(value: HistoryValue, len: usize) -> bytes::Bytes {
     let mut text = format!("{value:016x}");
     text.extend(std::iter::repeat_n('.', len.saturating_sub(text.len())));
     text.into_bytes().into()
@@ -12,7 +12,7 @@ pub fn to_bytes(value: Value, len: usize) -> bytes::Bytes {
 
 /// Reads a value back. Text of another form gives a value that was never sent.
 #[must_use]
-pub fn from_bytes(bytes: Option<&[u8]>) -> Value {
+pub fn from_bytes(bytes: Option<&[u8]>) -> HistoryValue {
     let text = bytes.and_then(|bytes| std::str::from_utf8(bytes).ok());
     let ours = |text: &str| u64::from_str_radix(text.get(..16)?, 16).ok();
     text.and_then(|text| of_java(text).or_else(|| ours(text)))
@@ -21,7 +21,7 @@ pub fn from_bytes(bytes: Option<&[u8]>) -> Value {
 
 /// A value that Apache Kafka's `VerifiableProducer` writes, `PREFIX.COUNT`, as a number.
 #[must_use]
-pub fn of_java(text: &str) -> Option<Value> {
+pub fn of_java(text: &str) -> Option<HistoryValue> {
     let (prefix, count) = text.split_once('.')?;
     let (prefix, count): (u32, u32) = (prefix.parse().ok()?, count.parse().ok()?);
     Some(u64::from(prefix) << 32 | u64::from(count))

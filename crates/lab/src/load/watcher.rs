@@ -11,10 +11,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::spec::LoadSpec;
 use crate::clients::connect;
-use crate::history::{Recorder, TopicAct, Tp, What};
+use crate::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, TopicAction};
 
 const EVERY: Duration = Duration::from_millis(100);
-const PATIENCE: Duration = Duration::from_millis(500);
+const METADATA_TIMEOUT: Duration = Duration::from_millis(500);
 /// How often an unchanged topic is recorded again.
 const LISTED_EVERY: Duration = Duration::from_secs(1);
 
@@ -22,7 +22,7 @@ const LISTED_EVERY: Duration = Duration::from_secs(1);
 pub(super) async fn run(
     spec: Arc<LoadSpec>,
     bootstrap: Vec<Address>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     stop: CancellationToken,
 ) -> Result<()> {
     let mut watcher = Watcher {
@@ -47,11 +47,11 @@ pub(super) async fn run(
 
 struct Watcher {
     spec: Arc<LoadSpec>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     id: u32,
     clients: HashMap<Address, Client>,
     known: HashSet<(i32, i32, i32, Vec<i32>)>,
-    listed: HashMap<Tp, Instant>,
+    listed: HashMap<HistoryPartition, Instant>,
 }
 
 impl Watcher {
@@ -59,7 +59,7 @@ impl Watcher {
     async fn look(&mut self, address: &Address) {
         if !self.clients.contains_key(address) {
             let connecting = connect(vec![address.clone()], "watcher");
-            let Ok(Ok(client)) = timeout(PATIENCE, connecting).await else {
+            let Ok(Ok(client)) = timeout(METADATA_TIMEOUT, connecting).await else {
                 return;
             };
             self.clients.insert(address.clone(), client);
@@ -67,7 +67,7 @@ impl Watcher {
         let Some(client) = self.clients.get(address) else {
             return;
         };
-        match timeout(PATIENCE, client.all_topics()).await {
+        match timeout(METADATA_TIMEOUT, client.all_topics()).await {
             Ok(Ok(cluster)) => {
                 if let Some(topic) = cluster.topics.get(self.spec.topic.as_str()) {
                     self.on_topic(topic);
@@ -78,13 +78,14 @@ impl Watcher {
     }
 
     fn on_topic(&mut self, topic: &client::metadata::Topic) {
-        let id: Tp = topic.id.to_string().into();
+        let id: HistoryPartition = topic.id.to_string().into();
         let now = Instant::now();
         let last = self.listed.get(&id);
         if last.is_none_or(|at| now.duration_since(*at) >= LISTED_EVERY) {
-            self.listed.insert(Tp::clone(&id), now);
-            let (act, name) = (TopicAct::Listed, self.spec.topic.as_str().into());
-            self.recorder.record(self.id, What::Topic { act, name, id });
+            self.listed.insert(HistoryPartition::clone(&id), now);
+            let (act, name) = (TopicAction::Listed, self.spec.topic.as_str().into());
+            self.recorder
+                .record(self.id, HistoryEventKind::Topic { act, name, id });
         }
         for partition in &topic.partitions {
             let (epoch, leader) = (partition.leader_epoch, partition.leader);
@@ -94,7 +95,7 @@ impl Watcher {
                 .insert((partition.index, epoch, leader, isr.clone()))
             {
                 let tp = self.spec.tp(partition.index);
-                let what = What::Leader {
+                let what = HistoryEventKind::Leader {
                     tp,
                     epoch,
                     leader,

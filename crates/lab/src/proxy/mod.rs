@@ -14,11 +14,11 @@
 //! through a cut but does not forward them: the node that connects gets no response, where a real network gives a
 //! connect timeout. A gate listens only while its node does, so a dead node refuses connections.
 
-mod gate;
+mod listener;
 mod owner;
 mod pipe;
 mod rules;
-mod shared;
+mod state;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -26,29 +26,29 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-pub use rules::{Flow, Plane, Rule, Rules};
-pub use shared::OUTSIDE;
+pub use rules::{TrafficFlow, TrafficPlane, TrafficRule, TrafficRules};
+pub use state::OUTSIDE;
 
-use crate::ports::Port;
-use gate::Gate;
-use shared::Shared;
+use crate::ports::ReservedPort;
+use listener::ProxyListener;
+use state::ProxyState;
 
 /// All gates of a cluster. Dropping it closes all connections through it.
 #[derive(Debug)]
-pub struct Proxy {
-    shared: Arc<Shared>,
-    gates: HashMap<(i32, Plane), GateHandle>,
+pub struct FaultProxy {
+    shared: Arc<ProxyState>,
+    gates: HashMap<(i32, TrafficPlane), GateHandle>,
     _tasks: JoinSet<()>,
     stop: CancellationToken,
 }
 
 #[derive(Debug)]
 struct GateHandle {
-    port: Port,
+    port: ReservedPort,
     is_up: tokio::sync::watch::Sender<bool>,
 }
 
-impl Default for Proxy {
+impl Default for FaultProxy {
     fn default() -> Self {
         Self {
             shared: Arc::default(),
@@ -59,13 +59,13 @@ impl Default for Proxy {
     }
 }
 
-impl Proxy {
+impl FaultProxy {
     /// Adds a gate in front of a node's port, and returns the gate's port. It is closed at first.
-    pub fn add_gate(&mut self, node: i32, plane: Plane, upstream: u16) -> u16 {
-        let port = Port::reserve();
+    pub fn add_gate(&mut self, node: i32, plane: TrafficPlane, upstream: u16) -> u16 {
+        let port = ReservedPort::reserve();
         let number = port.number();
         let (is_up, up) = tokio::sync::watch::channel(false);
-        let gate = Gate {
+        let gate = ProxyListener {
             shared: Arc::clone(&self.shared),
             node,
             plane,
@@ -80,7 +80,7 @@ impl Proxy {
 
     /// The port of a gate.
     #[must_use]
-    pub fn port(&self, node: i32, plane: Plane) -> Option<u16> {
+    pub fn port(&self, node: i32, plane: TrafficPlane) -> Option<u16> {
         Some(self.gates.get(&(node, plane))?.port.number())
     }
 
@@ -100,7 +100,7 @@ impl Proxy {
 
     /// The rules for all flows.
     #[must_use]
-    pub fn rules(&self) -> &Rules {
+    pub fn rules(&self) -> &TrafficRules {
         &self.shared.rules
     }
 
@@ -112,7 +112,7 @@ impl Proxy {
     }
 }
 
-impl Drop for Proxy {
+impl Drop for FaultProxy {
     fn drop(&mut self) {
         self.stop.cancel();
     }

@@ -12,8 +12,8 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::rules::{Flow, Rule};
-use super::shared::Shared;
+use super::rules::{TrafficFlow, TrafficRule};
+use super::state::ProxyState;
 
 /// The largest number of bytes in one read.
 const CHUNK_BYTES: usize = 16 * 1024;
@@ -21,14 +21,14 @@ const CHUNK_BYTES: usize = 16 * 1024;
 const CHUNKS_MAX: usize = 64;
 
 /// A connection between two nodes.
-pub(super) struct Link {
-    pub(super) shared: Arc<Shared>,
-    pub(super) there: Flow,
-    pub(super) back: Flow,
+pub(super) struct ProxyLink {
+    pub(super) shared: Arc<ProxyState>,
+    pub(super) there: TrafficFlow,
+    pub(super) back: TrafficFlow,
 }
 
 /// Forwards one connection until both ends have closed it, one has broken it, or it is reset.
-pub(super) async fn run(link: Link, mut near: TcpStream, upstream: SocketAddr) {
+pub(super) async fn run(link: ProxyLink, mut near: TcpStream, upstream: SocketAddr) {
     let rules = &link.shared.rules;
     let mut resets = rules.resets();
     let pair = (link.there.from, link.there.to);
@@ -82,8 +82,8 @@ fn break_off(stream: &TcpStream) {
 
 /// Forwards bytes in one direction, and the end of the stream.
 async fn direction(
-    link: &Link,
-    flow: Flow,
+    link: &ProxyLink,
+    flow: TrafficFlow,
     from: ReadHalf<'_>,
     to: WriteHalf<'_>,
 ) -> io::Result<()> {
@@ -109,14 +109,14 @@ async fn take(mut from: ReadHalf<'_>, sender: mpsc::Sender<Chunk>) -> io::Result
 }
 
 async fn hand_over(
-    link: &Link,
-    flow: Flow,
+    link: &ProxyLink,
+    flow: TrafficFlow,
     mut receiver: mpsc::Receiver<Chunk>,
     mut to: WriteHalf<'_>,
 ) -> io::Result<()> {
     let rules = &link.shared.rules;
     while let Some((since, chunk)) = receiver.recv().await {
-        if let Some(Rule::Delay(delay)) = rules.get(flow) {
+        if let Some(TrafficRule::Delay(delay)) = rules.get(flow) {
             sleep_until(since + delay).await;
         }
         rules.passable(flow).await;
@@ -125,7 +125,7 @@ async fn hand_over(
             break;
         }
         to.write_all(&chunk).await?;
-        if let Some(Rule::Throttle(bytes_per_second)) = rules.get(flow) {
+        if let Some(TrafficRule::Throttle(bytes_per_second)) = rules.get(flow) {
             sleep(time_for(chunk.len(), bytes_per_second)).await;
         }
     }

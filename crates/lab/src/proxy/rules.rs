@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 /// The purpose of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Plane {
+pub enum TrafficPlane {
     /// Between brokers, for records.
     Brokers,
     /// To a controller, for votes, metadata and sessions.
@@ -17,18 +17,18 @@ pub enum Plane {
 
 /// One direction of a link: the bytes from one node to another, no matter which of them opened the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Flow {
+pub struct TrafficFlow {
     /// The node that sends.
     pub from: i32,
     /// The node that receives.
     pub to: i32,
     /// The purpose of the connections.
-    pub plane: Plane,
+    pub plane: TrafficPlane,
 }
 
 /// A rule for the bytes of a flow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rule {
+pub enum TrafficRule {
     /// No byte is delivered, nor the end of a connection.
     Cut,
     /// All bytes are delivered later.
@@ -39,35 +39,35 @@ pub enum Rule {
 
 /// All current rules. Flows without a rule are not restricted.
 #[derive(Debug)]
-pub struct Rules {
+pub struct TrafficRules {
     /// Locked for map operations only.
-    table: RwLock<HashMap<Flow, Rule>>,
+    table: RwLock<HashMap<TrafficFlow, TrafficRule>>,
     /// Counts the changes of the table.
     changes: watch::Sender<u64>,
     /// Counts the resets. Each closes the connections between two nodes.
-    resets: watch::Sender<Reset>,
+    resets: watch::Sender<ConnectionResetRequest>,
 }
 
 /// A request to close the connections between two nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Reset {
+pub(super) struct ConnectionResetRequest {
     pub(super) count: u64,
     pub(super) pair: (i32, i32),
 }
 
-impl Default for Rules {
+impl Default for TrafficRules {
     fn default() -> Self {
         Self {
             table: RwLock::default(),
             changes: watch::Sender::new(0),
-            resets: watch::Sender::new(Reset::default()),
+            resets: watch::Sender::new(ConnectionResetRequest::default()),
         }
     }
 }
 
-impl Rules {
+impl TrafficRules {
     /// Sets a rule for these flows.
-    pub fn set(&self, flows: impl IntoIterator<Item = Flow>, rule: Rule) {
+    pub fn set(&self, flows: impl IntoIterator<Item = TrafficFlow>, rule: TrafficRule) {
         let mut table = self.table.write();
         table.extend(flows.into_iter().map(|flow| (flow, rule)));
         drop(table);
@@ -75,7 +75,7 @@ impl Rules {
     }
 
     /// Removes the rules of these flows. Bytes that were held back are delivered.
-    pub fn clear(&self, flows: impl IntoIterator<Item = Flow>) {
+    pub fn clear(&self, flows: impl IntoIterator<Item = TrafficFlow>) {
         let mut table = self.table.write();
         for flow in flows {
             table.remove(&flow);
@@ -98,11 +98,11 @@ impl Rules {
         });
     }
 
-    pub(super) fn get(&self, flow: Flow) -> Option<Rule> {
+    pub(super) fn get(&self, flow: TrafficFlow) -> Option<TrafficRule> {
         self.table.read().get(&flow).copied()
     }
 
-    pub(super) fn resets(&self) -> watch::Receiver<Reset> {
+    pub(super) fn resets(&self) -> watch::Receiver<ConnectionResetRequest> {
         self.resets.subscribe()
     }
 
@@ -110,9 +110,9 @@ impl Rules {
     ///
     /// # Cancel safety
     /// Cancel-safe.
-    pub(super) async fn passable(&self, flow: Flow) {
+    pub(super) async fn passable(&self, flow: TrafficFlow) {
         let mut changes = self.changes.subscribe();
-        while self.get(flow) == Some(Rule::Cut) {
+        while self.get(flow) == Some(TrafficRule::Cut) {
             if changes.changed().await.is_err() {
                 return;
             }
@@ -124,10 +124,10 @@ impl Rules {
     }
 }
 
-impl Flow {
+impl TrafficFlow {
     /// Both directions between two nodes, for connections with this purpose.
     #[must_use]
-    pub fn both(a: i32, b: i32, plane: Plane) -> [Self; 2] {
+    pub fn both(a: i32, b: i32, plane: TrafficPlane) -> [Self; 2] {
         let flow = |from, to| Self { from, to, plane };
         [flow(a, b), flow(b, a)]
     }
@@ -135,7 +135,7 @@ impl Flow {
     /// One direction between two nodes, for all connections.
     #[must_use]
     pub fn one_way(from: i32, to: i32) -> [Self; 2] {
-        [Plane::Brokers, Plane::Controllers].map(|plane| Self { from, to, plane })
+        [TrafficPlane::Brokers, TrafficPlane::Controllers].map(|plane| Self { from, to, plane })
     }
 
     /// Both directions between two nodes, for all connections.

@@ -15,10 +15,10 @@ const MOMENT: Duration = Duration::from_millis(150);
 const LONG: Duration = Duration::from_secs(5);
 
 /// An echo server as node 7 behind a proxy. The test is node 8.
-async fn echo() -> (Proxy, u16) {
+async fn echo() -> (FaultProxy, u16) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
     let upstream = listener.local_addr().expect("an address").port();
-    let mut proxy = Proxy::default();
+    let mut proxy = FaultProxy::default();
     proxy._tasks.spawn(async move {
         let mut tasks = JoinSet::new();
         while let Ok((mut stream, _)) = listener.accept().await {
@@ -28,7 +28,7 @@ async fn echo() -> (Proxy, u16) {
             });
         }
     });
-    let port = proxy.add_gate(NODE, Plane::Brokers, upstream);
+    let port = proxy.add_gate(NODE, TrafficPlane::Brokers, upstream);
     proxy.on_start(OTHER, std::process::id());
     proxy.on_start(NODE, 1);
     (proxy, port)
@@ -57,9 +57,9 @@ async fn comes(stream: &mut TcpStream, at_most: Duration) -> bool {
     matches!(read, Ok(Ok(_)))
 }
 
-fn flow(from: i32, to: i32) -> [Flow; 1] {
-    let plane = Plane::Brokers;
-    [Flow { from, to, plane }]
+fn flow(from: i32, to: i32) -> [TrafficFlow; 1] {
+    let plane = TrafficPlane::Brokers;
+    [TrafficFlow { from, to, plane }]
 }
 
 #[tokio::test]
@@ -77,7 +77,9 @@ async fn a_cut_holds_bytes_until_it_heals() {
     let (proxy, port) = echo().await;
     let mut stream = dial(port).await;
     assert!(echoed(&mut stream, LONG).await);
-    proxy.rules().set(Flow::between(NODE, OTHER), Rule::Cut);
+    proxy
+        .rules()
+        .set(TrafficFlow::between(NODE, OTHER), TrafficRule::Cut);
     assert!(!echoed(&mut stream, MOMENT).await);
     proxy.rules().clear_all();
     assert!(comes(&mut stream, LONG).await);
@@ -88,10 +90,10 @@ async fn each_direction_has_its_own_rule() {
     let (proxy, port) = echo().await;
     let mut stream = dial(port).await;
     assert!(echoed(&mut stream, LONG).await);
-    proxy.rules().set(flow(NODE, OTHER), Rule::Cut);
+    proxy.rules().set(flow(NODE, OTHER), TrafficRule::Cut);
     // The bytes reach the server, but its echo does not come back.
     assert!(!echoed(&mut stream, MOMENT).await);
-    proxy.rules().set(flow(OTHER, NODE), Rule::Cut);
+    proxy.rules().set(flow(OTHER, NODE), TrafficRule::Cut);
     proxy.rules().clear(flow(NODE, OTHER));
     assert!(comes(&mut stream, LONG).await);
 }
@@ -99,11 +101,16 @@ async fn each_direction_has_its_own_rule() {
 #[tokio::test]
 async fn rules_of_other_pairs_do_not_matter() {
     let (proxy, port) = echo().await;
-    proxy.rules().set(Flow::between(NODE, OUTSIDE), Rule::Cut);
-    proxy.rules().set(Flow::between(NODE, 9), Rule::Cut);
     proxy
         .rules()
-        .set(Flow::both(NODE, OTHER, Plane::Controllers), Rule::Cut);
+        .set(TrafficFlow::between(NODE, OUTSIDE), TrafficRule::Cut);
+    proxy
+        .rules()
+        .set(TrafficFlow::between(NODE, 9), TrafficRule::Cut);
+    proxy.rules().set(
+        TrafficFlow::both(NODE, OTHER, TrafficPlane::Controllers),
+        TrafficRule::Cut,
+    );
     assert!(echoed(&mut dial(port).await, LONG).await);
 }
 
@@ -111,7 +118,7 @@ async fn rules_of_other_pairs_do_not_matter() {
 async fn a_new_connection_through_a_cut_is_silent() {
     let (proxy, port) = echo().await;
     drop(dial(port).await);
-    proxy.rules().set(flow(OTHER, NODE), Rule::Cut);
+    proxy.rules().set(flow(OTHER, NODE), TrafficRule::Cut);
     let mut stream = dial(port).await;
     assert!(!echoed(&mut stream, MOMENT).await);
     proxy.rules().clear_all();
@@ -138,7 +145,9 @@ async fn a_delay_adds_up_to_no_more_than_itself() {
     let (proxy, port) = echo().await;
     let mut stream = dial(port).await;
     assert!(echoed(&mut stream, LONG).await);
-    proxy.rules().set(flow(OTHER, NODE), Rule::Delay(MOMENT));
+    proxy
+        .rules()
+        .set(flow(OTHER, NODE), TrafficRule::Delay(MOMENT));
     let start = Instant::now();
     assert!(echoed(&mut stream, LONG).await);
     assert!(start.elapsed() >= MOMENT);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use types::NodeId;
 
 use super::Event;
-use crate::{Delta, MetadataImage, PartitionRegistration, TopicImage};
+use crate::{MetadataDelta, MetadataImage, PartitionRegistration, TopicImage};
 
 pub(super) fn check_image(image: &MetadataImage) {
     let mut names = BTreeSet::new();
@@ -184,8 +184,8 @@ fn check_drain(
 }
 
 /// The delta must name every topic, partition, broker and config that differs, and no other topic.
-pub(super) fn check_delta(delta: &Delta, older: &MetadataImage, newer: &MetadataImage) {
-    let real = Delta::between(older, newer);
+pub(super) fn check_delta(delta: &MetadataDelta, older: &MetadataImage, newer: &MetadataImage) {
+    let real = MetadataDelta::between(older, newer);
     assert_eq!(
         real.topics.keys().collect::<Vec<_>>(),
         delta.topics.keys().collect::<Vec<_>>()

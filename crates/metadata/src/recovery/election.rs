@@ -7,7 +7,7 @@ use std::fmt;
 use types::{DirectoryId, NodeId, Offset};
 
 use super::{LogPosition, RecoveryState};
-use crate::derive::Loss;
+use crate::derive::ReplicaLoss;
 use crate::{MetadataImage, PartitionRegistration, TopicImage};
 
 /// The reason that is recorded with an election that loses no acknowledged record.
@@ -126,7 +126,9 @@ pub fn decide<'a>(
     let last_complete = partition.last_complete_replica();
     let is_last_intact = last_complete
         .and_then(report_of)
-        .is_some_and(|(report, state)| report.is_durable && state.loss == Some(Loss::Unflushed));
+        .is_some_and(|(report, state)| {
+            report.is_durable && state.loss == Some(ReplicaLoss::Unflushed)
+        });
     let mut awaited = partition.replicas.clone();
     if last_complete.is_none() {
         // The partition may have been reassigned to any broker after the backup.
@@ -240,7 +242,7 @@ fn check_last_complete(
 ) -> Result<bool, RecoveryBlocker> {
     let found = candidates.iter().find(|found| found.broker == last);
     // Without a reported loss, the controller has removed it from the ELR for a reason that the broker cannot see.
-    let found = found.filter(|found| found.state.loss == Some(Loss::Unflushed));
+    let found = found.filter(|found| found.state.loss == Some(ReplicaLoss::Unflushed));
     found
         .map(|found| found.is_durable)
         .ok_or_else(|| RecoveryBlocker::DataLost(vec![last]))
@@ -259,7 +261,7 @@ fn check_restored(
     };
     let without_peers = brokers_with(&|found| found.state.brokers.is_none());
     block_if_any(without_peers, RecoveryBlocker::PeersUnknown)?;
-    let lost_disk = brokers_with(&|found| found.state.loss == Some(Loss::Everything));
+    let lost_disk = brokers_with(&|found| found.state.loss == Some(ReplicaLoss::Everything));
     let lost_count = lost_disk.len();
     if lost_count >= min_isr {
         block_if_any(lost_disk, RecoveryBlocker::DataLost)?;
@@ -267,8 +269,9 @@ fn check_restored(
     if !candidates.iter().all(|other| best.covers(other.log)) {
         return Err(RecoveryBlocker::LogsDiverge);
     }
-    let lost_tail =
-        brokers_with(&|found| found.state.loss == Some(Loss::Unflushed) && !found.is_durable);
+    let lost_tail = brokers_with(&|found| {
+        found.state.loss == Some(ReplicaLoss::Unflushed) && !found.is_durable
+    });
     Ok(lost_count + lost_tail.len() < min_isr)
 }
 
@@ -355,7 +358,7 @@ mod tests {
             ..first_partition(&image, 1)
         };
         let state = RecoveryState {
-            loss: Some(Loss::Unflushed),
+            loss: Some(ReplicaLoss::Unflushed),
             ..RecoveryState::default()
         };
         let [first, second] = logs.map(|log| LogReport {

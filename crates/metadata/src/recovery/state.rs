@@ -7,7 +7,7 @@ use std::str::FromStr;
 use types::{DirectoryId, NodeId};
 
 use crate::MetadataImage;
-use crate::derive::Loss;
+use crate::derive::ReplicaLoss;
 
 /// The content of the file `recovery-state`, of which each log directory has a copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,7 +16,7 @@ pub struct RecoveryState {
     /// sets name the brokers that were added after a backup. `None` if the broker has lost the file.
     pub brokers: Option<BTreeSet<NodeId>>,
     /// What this broker may have lost since all its replicas were last in the ISR or ELR.
-    pub loss: Option<Loss>,
+    pub loss: Option<ReplicaLoss>,
     /// The log directories at the last start, by which the next start detects a replaced disk.
     pub directories: BTreeSet<DirectoryId>,
 }
@@ -26,7 +26,7 @@ impl Default for RecoveryState {
     fn default() -> Self {
         Self {
             brokers: None,
-            loss: Some(Loss::Everything),
+            loss: Some(ReplicaLoss::Everything),
             directories: BTreeSet::new(),
         }
     }
@@ -43,10 +43,12 @@ impl RecoveryState {
             !copy.directories.is_subset(&directories) && copies.len() < copy.directories.len()
         };
         let loss = if copies.is_empty() || copies.iter().any(has_lost_disk) {
-            Some(Loss::Everything)
+            Some(ReplicaLoss::Everything)
         } else {
             let stored = copies.iter().filter_map(|copy| copy.loss);
-            stored.chain(is_lossy.then_some(Loss::Unflushed)).max()
+            stored
+                .chain(is_lossy.then_some(ReplicaLoss::Unflushed))
+                .max()
         };
         Self {
             brokers: known.reduce(|all, more| &all | &more),
@@ -99,8 +101,8 @@ impl RecoveryState {
         };
         let loss = match value("loss")? {
             "none" => None,
-            "unflushed" => Some(Loss::Unflushed),
-            "everything" => Some(Loss::Everything),
+            "unflushed" => Some(ReplicaLoss::Unflushed),
+            "everything" => Some(ReplicaLoss::Everything),
             _ => return None,
         };
         let brokers = match value("brokers")? {
@@ -121,8 +123,8 @@ impl fmt::Display for RecoveryState {
         let brokers = brokers.map_or_else(|| "unknown".to_owned(), format_list);
         let loss = match self.loss {
             None => "none",
-            Some(Loss::Unflushed) => "unflushed",
-            Some(Loss::Everything) => "everything",
+            Some(ReplicaLoss::Unflushed) => "unflushed",
+            Some(ReplicaLoss::Everything) => "everything",
         };
         // `loss` comes last, so that a truncated file does not parse.
         let directories = format_list(&self.directories);

@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use types::{DirectoryId, LeaderEpoch, NodeId, Offset};
 
 use super::*;
-use crate::derive::Loss;
+use crate::derive::ReplicaLoss;
 use crate::testing::{cluster, first_partition, nodes, partition, register, then, topic, uuid};
 use crate::{MetadataImage, restored, v1};
 
@@ -72,7 +72,7 @@ impl Scene {
         self
     }
 
-    fn lose(&mut self, ids: &[i32], loss: Option<Loss>, is_durable: bool) {
+    fn lose(&mut self, ids: &[i32], loss: Option<ReplicaLoss>, is_durable: bool) {
         for id in ids {
             let (report, state) = self.reports.get_mut(&NodeId(*id)).expect("reported");
             (state.loss, report.is_durable) = (loss, is_durable);
@@ -184,12 +184,12 @@ fn a_restore_waits_for_brokers_that_only_other_brokers_know_of() {
 fn a_restore_waits_for_an_operator_where_a_disk_may_have_had_the_only_copy() {
     let mut scene = Scene::restored(&[1]).with(Default::default());
     assert_eq!(scene.lossless(), Ok(1));
-    scene.lose(&[1], Some(Loss::Everything), false);
+    scene.lose(&[1], Some(ReplicaLoss::Everything), false);
     assert_eq!(
         scene.lossless(),
         Err(RecoveryBlocker::DataLost(nodes(&[1])))
     );
-    scene.report(1, prefix(5)).1.loss = Some(Loss::Everything);
+    scene.report(1, prefix(5)).1.loss = Some(ReplicaLoss::Everything);
     assert!(scene.lossless().is_err(), "this log may be an old stray");
     scene.report(2, LogPosition::default()).1 = RecoveryState::default();
     assert_eq!(
@@ -207,12 +207,12 @@ fn a_restore_waits_for_an_operator_where_a_disk_may_have_had_the_only_copy() {
 #[test]
 fn a_restore_tolerates_fewer_lossy_brokers_than_min_insync_replicas() {
     let mut scene = Scene::restored(&[1, 2, 3]).with([prefix(3), prefix(7), prefix(5)]);
-    scene.lose(&[1], Some(Loss::Unflushed), false);
+    scene.lose(&[1], Some(ReplicaLoss::Unflushed), false);
     assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
-    scene.lose(&[3], Some(Loss::Unflushed), false);
+    scene.lose(&[3], Some(ReplicaLoss::Unflushed), false);
     assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
     assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((2, Some(0))));
-    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), true);
+    scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
     assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((2, None)));
 }
 
@@ -229,12 +229,12 @@ fn logs_of_a_later_history_than_the_metadata_are_not_elected() {
 #[test]
 fn after_a_power_cut_only_a_durable_topic_recovers_without_accepting_loss() {
     let mut scene = Scene::power_cut().with(figure_eight());
-    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), true);
+    scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
     assert_eq!(scene.decide(AcceptedLoss::Nothing), Ok((1, None)));
-    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), false);
+    scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), false);
     assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
     assert_eq!(scene.decide(AcceptedLoss::Unflushed), Ok((1, Some(2))));
-    for loss in [None, Some(Loss::Everything)] {
+    for loss in [None, Some(ReplicaLoss::Everything)] {
         scene.lose(&[3], loss, true);
         let blocked = Err(RecoveryBlocker::DataLost(nodes(&[3])));
         assert_eq!(scene.decide(AcceptedLoss::Unflushed), blocked);
@@ -244,7 +244,7 @@ fn after_a_power_cut_only_a_durable_topic_recovers_without_accepting_loss() {
 #[test]
 fn a_high_watermark_beyond_every_log_disproves_that_a_topic_was_durable() {
     let mut scene = Scene::power_cut().with([log(&[(0, 0)], 4, 9), prefix(5), prefix(5)]);
-    scene.lose(&[1, 2, 3], Some(Loss::Unflushed), true);
+    scene.lose(&[1, 2, 3], Some(ReplicaLoss::Unflushed), true);
     assert_eq!(scene.lossless(), Err(RecoveryBlocker::UnflushedLost));
 }
 
@@ -262,14 +262,14 @@ fn the_recovery_state_keeps_peers_and_losses_until_the_restore_is_over() {
     let start =
         |ids, is_lossy| RecoveryState::at_start(std::slice::from_ref(&state), disks(ids), is_lossy);
     assert_eq!(start(&[1, 2, 3], false).loss, None);
-    assert_eq!(start(&[1, 2], true).loss, Some(Loss::Unflushed));
+    assert_eq!(start(&[1, 2], true).loss, Some(ReplicaLoss::Unflushed));
     let renamed = RecoveryState::at_start(&[state.clone(), state.clone()], disks(&[1, 3]), false);
     assert_eq!(renamed.loss, None);
     let mut replaced = start(&[1, 3], false);
     assert!(!replaced.remove_outdated(&pending, NodeId(2)));
     assert_eq!(
         (replaced.loss, replaced.brokers),
-        (Some(Loss::Everything), state.brokers)
+        (Some(ReplicaLoss::Everything), state.brokers)
     );
 }
 

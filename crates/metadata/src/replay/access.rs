@@ -5,31 +5,34 @@ use std::sync::Arc;
 use security::Principal;
 use security::acl::{Acl, Host, Operation, PatternKind, Permission, ResourceKind};
 use security::sasl::Hash;
-use security::sasl::scram::Credential;
+use security::sasl::scram::StoredScramCredential;
 
 use super::convert::illegal;
-use super::{Misfit, Replay};
+use super::{Replay, ReplayErrorKind};
 use crate::v1;
 
 impl Replay {
-    pub(super) fn on_acl(&mut self, body: &v1::Acl) -> Result<(), Misfit> {
-        self.delta.acls |= self.image.acls.insert(rule(body)?);
+    pub(super) fn on_acl(&mut self, body: &v1::Acl) -> Result<(), ReplayErrorKind> {
+        self.delta.acls |= self.image.acls.insert(decode_acl(body)?);
         Ok(())
     }
 
-    pub(super) fn on_remove_acl(&mut self, body: &v1::RemoveAcl) -> Result<(), Misfit> {
+    pub(super) fn on_remove_acl(&mut self, body: &v1::RemoveAcl) -> Result<(), ReplayErrorKind> {
         let acl = body.acl.as_ref();
-        let rule = rule(acl.ok_or_else(|| illegal("acl", &"nothing"))?)?;
+        let rule = decode_acl(acl.ok_or_else(|| illegal("acl", &"nothing"))?)?;
         self.delta.acls |= self.image.acls.remove(&rule);
         Ok(())
     }
 
-    pub(super) fn on_scram_credential(&mut self, body: &v1::ScramCredential) -> Result<(), Misfit> {
+    pub(super) fn on_scram_credential(
+        &mut self,
+        body: &v1::ScramCredential,
+    ) -> Result<(), ReplayErrorKind> {
         let hash = mechanism(body.mechanism)?;
         if body.user.is_empty() {
             return Err(illegal("user", &"\"\""));
         }
-        let credential = Arc::new(Credential {
+        let credential = Arc::new(StoredScramCredential {
             salt: body.salt.to_vec(),
             iterations: body.iterations,
             stored_key: body.stored_key.to_vec(),
@@ -49,7 +52,7 @@ impl Replay {
     pub(super) fn on_remove_scram_credential(
         &mut self,
         body: &v1::RemoveScramCredential,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), ReplayErrorKind> {
         let hash = mechanism(body.mechanism)?;
         let Some(mut own) = self.image.scram.get(body.user.as_str()).cloned() else {
             return Ok(());
@@ -68,7 +71,7 @@ impl Replay {
     }
 }
 
-fn rule(body: &v1::Acl) -> Result<Acl, Misfit> {
+fn decode_acl(body: &v1::Acl) -> Result<Acl, ReplayErrorKind> {
     if body.resource_name.is_empty() {
         return Err(illegal("resource_name", &"\"\""));
     }
@@ -88,12 +91,16 @@ fn rule(body: &v1::Acl) -> Result<Acl, Misfit> {
     })
 }
 
-fn mechanism(number: i32) -> Result<Hash, Misfit> {
+fn mechanism(number: i32) -> Result<Hash, ReplayErrorKind> {
     word("mechanism", number, Hash::from_wire)
 }
 
 /// The word of a number of Kafka's.
-fn word<T>(field: &'static str, number: i32, known: fn(i8) -> Option<T>) -> Result<T, Misfit> {
+fn word<T>(
+    field: &'static str,
+    number: i32,
+    known: fn(i8) -> Option<T>,
+) -> Result<T, ReplayErrorKind> {
     let word = i8::try_from(number).ok().and_then(known);
     word.ok_or_else(|| illegal(field, &number))
 }

@@ -4,21 +4,26 @@ use std::sync::Arc;
 
 use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
-use super::{Misfit, Replay, convert};
-use crate::derive::{self, Restart, World};
-use crate::{BrokerRegistration, Change, PartitionRegistration, v1};
+use super::{Replay, ReplayErrorKind, convert};
+use crate::derive::{self, BrokerRestart, DerivationContext};
+use crate::{BrokerRegistration, ChangeKind, PartitionRegistration, v1};
 
 impl Replay {
-    pub(super) fn on_register_broker(&mut self, body: &v1::RegisterBroker) -> Result<(), Misfit> {
+    pub(super) fn on_register_broker(
+        &mut self,
+        body: &v1::RegisterBroker,
+    ) -> Result<(), ReplayErrorKind> {
         let broker = Arc::new(self.registration(body)?);
         let id = broker.id;
         let known = self.image.brokers.insert(id, Arc::clone(&broker));
-        let change = known.as_ref().map_or(Change::Created, |_| Change::Changed);
+        let change = known
+            .as_ref()
+            .map_or(ChangeKind::Created, |_| ChangeKind::Changed);
         self.delta.on_broker(id, change);
         let is_same = |former: &Arc<BrokerRegistration>| former.incarnation == broker.incarnation;
         if !known.as_ref().is_some_and(is_same) {
             // The former process has ended, so the new one's disks are compared with the former registration.
-            let restart = Restart {
+            let restart = BrokerRestart {
                 broker: id,
                 is_lossy: body.restart() == v1::Restart::Lossy,
                 former: known.as_ref().map(|former| former.log_dirs.as_slice()),
@@ -32,7 +37,10 @@ impl Replay {
         Ok(())
     }
 
-    pub(super) fn on_broker_change(&mut self, body: &v1::BrokerChange) -> Result<(), Misfit> {
+    pub(super) fn on_broker_change(
+        &mut self,
+        body: &v1::BrokerChange,
+    ) -> Result<(), ReplayErrorKind> {
         let mut broker = self.registered(body.broker_id, body.broker_epoch)?;
         let id = broker.id;
         broker.fenced = body.fenced.unwrap_or(broker.fenced);
@@ -43,7 +51,7 @@ impl Replay {
             broker.log_dirs = convert::directories(&list.directories)?;
         }
         self.image.brokers.insert(id, Arc::new(broker));
-        self.delta.on_broker(id, Change::Changed);
+        self.delta.on_broker(id, ChangeKind::Changed);
         self.on_liveness(id);
         Ok(())
     }
@@ -51,15 +59,18 @@ impl Replay {
     pub(super) fn on_unregister_broker(
         &mut self,
         body: &v1::UnregisterBroker,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), ReplayErrorKind> {
         let id = self.registered(body.broker_id, body.broker_epoch)?.id;
         self.image.brokers.remove(&id);
-        self.delta.on_broker(id, Change::Removed);
+        self.delta.on_broker(id, ChangeKind::Removed);
         self.on_liveness(id);
         Ok(())
     }
 
-    fn registration(&self, body: &v1::RegisterBroker) -> Result<BrokerRegistration, Misfit> {
+    fn registration(
+        &self,
+        body: &v1::RegisterBroker,
+    ) -> Result<BrokerRegistration, ReplayErrorKind> {
         let id = convert::node_id("broker_id", body.broker_id)?;
         let incarnation = convert::uuid("incarnation", &body.incarnation)?;
         let log_dirs = convert::directories(&body.log_dirs)?;
@@ -89,7 +100,7 @@ impl Replay {
         id: NodeId,
         incarnation: types::Uuid,
         given: Option<i64>,
-    ) -> Result<BrokerEpoch, Misfit> {
+    ) -> Result<BrokerEpoch, ReplayErrorKind> {
         let known = self.image.brokers.get(&id);
         let known = known.map(|broker| (broker.incarnation, broker.epoch));
         let epoch = match (given, known) {
@@ -102,7 +113,7 @@ impl Replay {
             Some((same, current))
                 if epoch < current || (epoch == current && same != incarnation) =>
             {
-                Err(Misfit::Backwards {
+                Err(ReplayErrorKind::Backwards {
                     counter: "the broker epoch",
                     current: current.0,
                     given: epoch.0,
@@ -112,14 +123,14 @@ impl Replay {
         }
     }
 
-    fn registered(&self, id: i32, epoch: i64) -> Result<BrokerRegistration, Misfit> {
+    fn registered(&self, id: i32, epoch: i64) -> Result<BrokerRegistration, ReplayErrorKind> {
         let broker = convert::node_id("broker_id", id)?;
         let known = self.image.brokers.get(&broker);
-        let known = known.ok_or(Misfit::UnknownBroker(broker))?;
+        let known = known.ok_or(ReplayErrorKind::UnknownBroker(broker))?;
         let given = BrokerEpoch(epoch);
         if known.epoch != given {
             let current = known.epoch;
-            return Err(Misfit::BrokerEpoch {
+            return Err(ReplayErrorKind::BrokerEpoch {
                 broker,
                 current,
                 given,
@@ -143,9 +154,13 @@ impl Replay {
     pub(super) fn derive_for(
         &mut self,
         broker: NodeId,
-        next: impl Fn(World<'_>, &str, &PartitionRegistration) -> Option<PartitionRegistration>,
+        next: impl Fn(
+            DerivationContext<'_>,
+            &str,
+            &PartitionRegistration,
+        ) -> Option<PartitionRegistration>,
     ) {
-        let world = World::of(&self.image);
+        let world = DerivationContext::of(&self.image);
         let own = self.image.partitions_of(broker);
         let changed = own.filter_map(|(topic, index, partition)| {
             Some(((topic.id, index), next(world, &topic.name, partition)?))
@@ -159,7 +174,11 @@ impl Replay {
     /// millisecond) and copies only those that change.
     pub(super) fn derive(
         &mut self,
-        next: impl Fn(World<'_>, &str, &PartitionRegistration) -> Option<PartitionRegistration>,
+        next: impl Fn(
+            DerivationContext<'_>,
+            &str,
+            &PartitionRegistration,
+        ) -> Option<PartitionRegistration>,
     ) {
         let topics: Vec<TopicId> = self.image.topics.keys().copied().collect();
         for topic_id in topics {
@@ -171,12 +190,16 @@ impl Replay {
     pub(super) fn derive_topic(
         &mut self,
         topic_id: TopicId,
-        next: &impl Fn(World<'_>, &str, &PartitionRegistration) -> Option<PartitionRegistration>,
+        next: &impl Fn(
+            DerivationContext<'_>,
+            &str,
+            &PartitionRegistration,
+        ) -> Option<PartitionRegistration>,
     ) {
         let Some(topic) = self.image.topics.get(&topic_id) else {
             return;
         };
-        let world = World::of(&self.image);
+        let world = DerivationContext::of(&self.image);
         let changed: Vec<(PartitionIndex, PartitionRegistration)> = topic
             .partitions()
             .filter_map(|(index, partition)| Some((index, next(world, &topic.name, partition)?)))

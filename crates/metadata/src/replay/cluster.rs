@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use types::NodeId;
 
-use super::{Misfit, Replay, convert};
+use super::{Replay, ReplayErrorKind, convert};
 use crate::derive;
 use crate::image::{BROKER_DRAIN, MIN_INSYNC_REPLICAS};
-use crate::{ActiveController, ConfigResource, ResourceKind, feature, v1};
+use crate::{ActiveController, ConfigResource, ConfigResourceType, feature, v1};
 
 impl Replay {
-    pub(super) fn on_config(&mut self, body: &v1::Config) -> Result<(), Misfit> {
+    pub(super) fn on_config(&mut self, body: &v1::Config) -> Result<(), ReplayErrorKind> {
         let resource = self.config_owner(body)?;
         let key: Arc<str> = body.key.as_str().into();
         let former = self.image.config(resource.kind, &resource.name, &key);
@@ -43,38 +43,40 @@ impl Replay {
         Ok(())
     }
 
-    fn config_owner(&self, body: &v1::Config) -> Result<ConfigResource, Misfit> {
+    fn config_owner(&self, body: &v1::Config) -> Result<ConfigResource, ReplayErrorKind> {
         let kind = v1::ResourceType::try_from(body.resource_type)
             .ok()
-            .and_then(ResourceKind::from_record)
+            .and_then(ConfigResourceType::from_record)
             .ok_or_else(|| convert::illegal("resource_type", &body.resource_type))?;
         if body.key.is_empty() {
             return Err(convert::illegal("key", &"\"\""));
         }
         let name = &body.resource_name;
-        if kind == ResourceKind::Topic && !self.image.topic_ids.contains_key(name.as_str()) {
-            return Err(Misfit::UnknownTopic(name.clone()));
+        if kind == ConfigResourceType::Topic && !self.image.topic_ids.contains_key(name.as_str()) {
+            return Err(ReplayErrorKind::UnknownTopic(name.clone()));
         }
         Ok(ConfigResource::new(kind, name.as_str()))
     }
 
     fn on_min_isr(&mut self, resource: &ConfigResource) {
         match resource.kind {
-            ResourceKind::Topic => {
+            ConfigResourceType::Topic => {
                 if let Some(id) = self.image.topic_ids.get(&resource.name).copied() {
                     self.derive_topic(id, &derive::after_min_isr_change);
                 }
             }
-            ResourceKind::Broker if resource.name.is_empty() => {
+            ConfigResourceType::Broker if resource.name.is_empty() => {
                 self.derive(derive::after_min_isr_change);
             }
-            ResourceKind::Broker | ResourceKind::ClientMetrics | ResourceKind::Group => {}
+            ConfigResourceType::Broker
+            | ConfigResourceType::ClientMetrics
+            | ConfigResourceType::Group => {}
         }
     }
 
     fn on_drain(&mut self, resource: &ConfigResource) {
         let broker = resource.name.parse().map(NodeId);
-        let (ResourceKind::Broker, Ok(broker)) = (resource.kind, broker) else {
+        let (ConfigResourceType::Broker, Ok(broker)) = (resource.kind, broker) else {
             return;
         };
         // When draining ends nothing changes at once: a preferred election brings the leaderships back.
@@ -85,7 +87,10 @@ impl Replay {
         }
     }
 
-    pub(super) fn on_feature_level(&mut self, body: &v1::FeatureLevel) -> Result<(), Misfit> {
+    pub(super) fn on_feature_level(
+        &mut self,
+        body: &v1::FeatureLevel,
+    ) -> Result<(), ReplayErrorKind> {
         let level = convert::level("level", body.level)?;
         if body.name.is_empty() {
             return Err(convert::illegal("name", &"\"\""));
@@ -104,11 +109,11 @@ impl Replay {
     pub(super) fn on_producer_id_block(
         &mut self,
         body: &v1::ProducerIdBlock,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), ReplayErrorKind> {
         let current = self.image.next_producer_id;
         let given = body.next_producer_id;
         if given <= current {
-            return Err(Misfit::Backwards {
+            return Err(ReplayErrorKind::Backwards {
                 counter: "the next producer id",
                 current,
                 given,
@@ -122,11 +127,11 @@ impl Replay {
     pub(super) fn on_controller_change(
         &mut self,
         body: &v1::ControllerChange,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), ReplayErrorKind> {
         let node_id = convert::node_id("node_id", body.node_id)?;
         let current = self.image.controller.map_or(-1, |active| active.epoch);
         if body.epoch <= current {
-            return Err(Misfit::Backwards {
+            return Err(ReplayErrorKind::Backwards {
                 counter: "the controller epoch",
                 current: i64::from(current),
                 given: i64::from(body.epoch),
@@ -138,12 +143,12 @@ impl Replay {
         Ok(())
     }
 
-    pub(super) fn on_cluster_id(&mut self, body: &v1::ClusterId) -> Result<(), Misfit> {
+    pub(super) fn on_cluster_id(&mut self, body: &v1::ClusterId) -> Result<(), ReplayErrorKind> {
         if body.id.is_empty() {
             return Err(convert::illegal("id", &"\"\""));
         }
         if let Some(current) = &self.image.cluster_id {
-            return Err(Misfit::ClusterId {
+            return Err(ReplayErrorKind::ClusterId {
                 current: current.to_string(),
                 given: body.id.clone(),
             });

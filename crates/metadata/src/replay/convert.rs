@@ -6,30 +6,30 @@ use std::sync::Arc;
 use bytes::Bytes;
 use types::{DirectoryId, NodeId, TopicId, Uuid};
 
-use super::Misfit;
-use crate::{Listener, SecurityProtocol, SupportedLevels, v1};
+use super::ReplayErrorKind;
+use crate::{RegisteredListener, SecurityProtocol, SupportedLevels, v1};
 
 /// A node id, never negative.
-pub(super) fn node_id(field: &'static str, id: i32) -> Result<NodeId, Misfit> {
+pub(super) fn node_id(field: &'static str, id: i32) -> Result<NodeId, ReplayErrorKind> {
     if id < 0 {
         return Err(illegal(field, &id));
     }
     Ok(NodeId(id))
 }
 
-pub(super) fn node_ids(field: &'static str, ids: &[i32]) -> Result<Vec<NodeId>, Misfit> {
+pub(super) fn node_ids(field: &'static str, ids: &[i32]) -> Result<Vec<NodeId>, ReplayErrorKind> {
     ids.iter().map(|id| node_id(field, *id)).collect()
 }
 
 /// Sixteen bytes.
-pub(super) fn uuid(field: &'static str, bytes: &Bytes) -> Result<Uuid, Misfit> {
+pub(super) fn uuid(field: &'static str, bytes: &Bytes) -> Result<Uuid, ReplayErrorKind> {
     let array = <[u8; 16]>::try_from(&**bytes);
     let array = array.map_err(|_wrong_length| illegal(field, &format_args!("{bytes:?}")))?;
     Ok(Uuid::from_bytes(array))
 }
 
 /// Sixteen bytes that are not all zero.
-pub(super) fn topic_id(bytes: &Bytes) -> Result<TopicId, Misfit> {
+pub(super) fn topic_id(bytes: &Bytes) -> Result<TopicId, ReplayErrorKind> {
     let id = uuid("topic_id", bytes)?;
     if id.is_zero() {
         return Err(illegal("topic_id", &id));
@@ -38,7 +38,7 @@ pub(super) fn topic_id(bytes: &Bytes) -> Result<TopicId, Misfit> {
 }
 
 /// Directory ids; an empty one stands for "not known".
-pub(super) fn directories(ids: &[Bytes]) -> Result<Vec<DirectoryId>, Misfit> {
+pub(super) fn directories(ids: &[Bytes]) -> Result<Vec<DirectoryId>, ReplayErrorKind> {
     let directory = |bytes: &Bytes| match bytes.is_empty() {
         true => Ok(DirectoryId::ZERO),
         false => uuid("directories", bytes).map(DirectoryId),
@@ -46,14 +46,16 @@ pub(super) fn directories(ids: &[Bytes]) -> Result<Vec<DirectoryId>, Misfit> {
     ids.iter().map(directory).collect()
 }
 
-pub(super) fn listeners(listeners: &[v1::Listener]) -> Result<Vec<Listener>, Misfit> {
+pub(super) fn listeners(
+    listeners: &[v1::Listener],
+) -> Result<Vec<RegisteredListener>, ReplayErrorKind> {
     listeners.iter().map(listener).collect()
 }
 
-fn listener(listener: &v1::Listener) -> Result<Listener, Misfit> {
+fn listener(listener: &v1::Listener) -> Result<RegisteredListener, ReplayErrorKind> {
     let port = u16::try_from(listener.port);
     let protocol = SecurityProtocol::from_wire(listener.security_protocol);
-    Ok(Listener {
+    Ok(RegisteredListener {
         name: listener.name.as_str().into(),
         host: listener.host.as_str().into(),
         port: port.map_err(|_too_large| illegal("listeners.port", &listener.port))?,
@@ -64,7 +66,7 @@ fn listener(listener: &v1::Listener) -> Result<Listener, Misfit> {
 
 pub(super) fn features(
     features: &[v1::SupportedFeature],
-) -> Result<BTreeMap<Arc<str>, SupportedLevels>, Misfit> {
+) -> Result<BTreeMap<Arc<str>, SupportedLevels>, ReplayErrorKind> {
     let supported = |feature: &v1::SupportedFeature| {
         let min = level("features.min_level", feature.min_level)?;
         let max = level("features.max_level", feature.max_level)?;
@@ -74,7 +76,7 @@ pub(super) fn features(
 }
 
 /// A feature level, never negative.
-pub(super) fn level(field: &'static str, level: i32) -> Result<i16, Misfit> {
+pub(super) fn level(field: &'static str, level: i32) -> Result<i16, ReplayErrorKind> {
     match i16::try_from(level) {
         Ok(level) if level >= 0 => Ok(level),
         Ok(_) | Err(_) => Err(illegal(field, &level)),
@@ -82,8 +84,8 @@ pub(super) fn level(field: &'static str, level: i32) -> Result<i16, Misfit> {
 }
 
 /// The error for a field with an illegal value.
-pub(super) fn illegal(field: &'static str, value: &dyn std::fmt::Display) -> Misfit {
-    Misfit::Field {
+pub(super) fn illegal(field: &'static str, value: &dyn std::fmt::Display) -> ReplayErrorKind {
+    ReplayErrorKind::Field {
         field,
         value: value.to_string(),
     }

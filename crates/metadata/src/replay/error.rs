@@ -16,7 +16,7 @@ pub struct ReplayError {
     /// The record's kind.
     pub kind: &'static str,
     /// What is wrong with it.
-    pub misfit: Misfit,
+    pub misfit: ReplayErrorKind,
 }
 
 impl ReplayError {
@@ -25,14 +25,14 @@ impl ReplayError {
             offset,
             index: 0,
             kind: "entry",
-            misfit: Misfit::NotNewer { image_offset },
+            misfit: ReplayErrorKind::NotNewer { image_offset },
         }
     }
 }
 
 /// What is wrong with a record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Misfit {
+pub enum ReplayErrorKind {
     /// The entry was replayed already.
     #[error("the image is already at offset {image_offset}")]
     NotNewer {

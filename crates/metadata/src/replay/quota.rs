@@ -3,11 +3,11 @@
 use security::quota::{Clients, Kind, Limit, Whom};
 
 use super::convert::illegal;
-use super::{Misfit, Replay};
+use super::{Replay, ReplayErrorKind};
 use crate::v1;
 
 impl Replay {
-    pub(super) fn on_quota(&mut self, body: &v1::Quota) -> Result<(), Misfit> {
+    pub(super) fn on_quota(&mut self, body: &v1::Quota) -> Result<(), ReplayErrorKind> {
         let whom = |name: &Option<String>| name.as_deref().map(Whom::named_or_default);
         let clients = Clients {
             user: whom(&body.user),

@@ -8,11 +8,11 @@ use crate::testing::{
     then, token, topic, topic_id, uuid,
 };
 use crate::{
-    ActiveController, Change, ConfigResource, MetadataImage, MetadataRecord, Misfit, ResourceKind,
-    content_hash, replay, replay_more, snapshot, v1,
+    ActiveController, ChangeKind, ConfigResource, ConfigResourceType, MetadataImage,
+    MetadataRecord, ReplayErrorKind, content_hash, replay, replay_more, snapshot, v1,
 };
 
-fn refused(image: &MetadataImage, record: impl Into<MetadataRecord>) -> Misfit {
+fn refused(image: &MetadataImage, record: impl Into<MetadataRecord>) -> ReplayErrorKind {
     let error = replay(image, image.offset() + 1, &[record.into()]);
     error.expect_err("a record that does not fit").misfit
 }
@@ -57,9 +57,12 @@ fn a_topic_is_found_by_name_and_by_id_until_it_is_removed() {
     assert_eq!(gone.topic_by_id(topic_id(1)), None);
     assert_eq!(gone.topic_colliding_with("a_b"), None);
     assert_eq!(gone.partition_count(), 0);
-    assert_eq!(gone.configs_of(ResourceKind::Topic, "a.b"), None);
+    assert_eq!(gone.configs_of(ConfigResourceType::Topic, "a.b"), None);
     let removed = &delta.topics[&topic_id(1)];
-    assert_eq!((removed.change, &*removed.name), (Change::Removed, "a.b"));
+    assert_eq!(
+        (removed.change, &*removed.name),
+        (ChangeKind::Removed, "a.b")
+    );
     assert!(delta.configs.contains_key(&ConfigResource::topic("a.b")));
 }
 
@@ -68,38 +71,38 @@ fn records_that_do_not_fit_are_refused_and_the_image_stays() {
     let image = then(&cluster(1), &[topic(1, "t"), partition(1, 0, &[1]).into()]);
     assert!(matches!(
         refused(&image, topic(2, "t")),
-        Misfit::TopicExists { .. }
+        ReplayErrorKind::TopicExists { .. }
     ));
     assert!(matches!(
         refused(&image, topic(1, "u")),
-        Misfit::TopicExists { .. }
+        ReplayErrorKind::TopicExists { .. }
     ));
     assert_eq!(
         refused(&image, partition(9, 0, &[1])),
-        Misfit::UnknownTopicId(topic_id(9))
+        ReplayErrorKind::UnknownTopicId(topic_id(9))
     );
     assert_eq!(
         refused(&image, partition(1, 2, &[1])),
-        Misfit::PartitionIndex { index: 2, next: 1 }
+        ReplayErrorKind::PartitionIndex { index: 2, next: 1 }
     );
     assert_eq!(
         refused(&image, isr_change(4, 1, &[1])),
-        Misfit::UnknownPartition {
+        ReplayErrorKind::UnknownPartition {
             topic_id: topic_id(1),
             index: 4
         }
     );
     assert_eq!(
         refused(&image, config("nope", "k", Some("v"))),
-        Misfit::UnknownTopic("nope".to_owned())
+        ReplayErrorKind::UnknownTopic("nope".to_owned())
     );
     assert_eq!(
         refused(&image, fenced(7, 1, true)),
-        Misfit::UnknownBroker(NodeId(7))
+        ReplayErrorKind::UnknownBroker(NodeId(7))
     );
     assert_eq!(
         refused(&image, fenced(1, 0, true)),
-        Misfit::BrokerEpoch {
+        ReplayErrorKind::BrokerEpoch {
             broker: NodeId(1),
             current: BrokerEpoch(1),
             given: BrokerEpoch(0)
@@ -111,7 +114,7 @@ fn records_that_do_not_fit_are_refused_and_the_image_stays() {
 fn fields_that_no_record_may_have_are_named() {
     let image = cluster(1);
     let field = |record: MetadataRecord| match refused(&image, record) {
-        Misfit::Field { field, .. } => field,
+        ReplayErrorKind::Field { field, .. } => field,
         other => panic!("{other}"),
     };
     let no_id = v1::Topic {
@@ -234,7 +237,7 @@ fn an_unknown_kind_and_a_newer_version_are_refused_by_name() {
         version: 0,
         kind: None,
     };
-    assert_eq!(refused(&image, unknown), Misfit::UnknownKind);
+    assert_eq!(refused(&image, unknown), ReplayErrorKind::UnknownKind);
     let newer = MetadataRecord {
         version: 3,
         ..v1::NoOp {}.into()
@@ -257,7 +260,7 @@ fn a_level_that_this_version_does_not_serve_is_refused_and_the_others_are_not() 
     assert_eq!(image.feature_level(RAUDAL_VERSION), newest);
     assert!(matches!(
         refused(&image, level(newest + 1)),
-        Misfit::NewerVersion { .. }
+        ReplayErrorKind::NewerVersion { .. }
     ));
     // The first released version knows version 0 only. Levels of other features need no new version.
     assert_eq!((level(1).version, level(2).version), (0, 1));
@@ -298,7 +301,7 @@ fn a_registration_takes_its_epoch_from_the_offset_and_keeps_it_while_the_process
     let broker = restarted.broker(NodeId(1)).expect("it");
     assert_eq!(broker.epoch, BrokerEpoch(60));
     assert!(broker.fenced);
-    assert_eq!(delta.brokers[&NodeId(1)], Change::Changed);
+    assert_eq!(delta.brokers[&NodeId(1)], ChangeKind::Changed);
     // Two processes at one offset would share an epoch.
     assert!(replay_more(&restarted, &[register(1, 10).into()]).is_err());
     let older = v1::RegisterBroker {
@@ -307,7 +310,7 @@ fn a_registration_takes_its_epoch_from_the_offset_and_keeps_it_while_the_process
     };
     assert!(matches!(
         refused(&restarted, older),
-        Misfit::Backwards { .. }
+        ReplayErrorKind::Backwards { .. }
     ));
 }
 
@@ -320,7 +323,7 @@ fn a_change_decided_on_another_state_of_the_partition_is_refused() {
     for wrong in [-1, 0, 2] {
         assert!(matches!(
             refused(&image, isr_change(0, wrong, &[1])),
-            Misfit::PartitionEpoch { .. }
+            ReplayErrorKind::PartitionEpoch { .. }
         ));
     }
     let image = then(&image, &[isr_change(0, 1, &[1]).into()]);
@@ -359,7 +362,7 @@ fn a_change_that_breaks_a_partitions_rules_is_refused() {
         assert!(
             matches!(
                 refused(&image, change.clone()),
-                Misfit::InvalidPartition { .. }
+                ReplayErrorKind::InvalidPartition { .. }
             ),
             "{change:?}"
         );
@@ -393,16 +396,16 @@ fn counters_only_grow() {
     for backwards in [999, 1000, -1] {
         assert!(matches!(
             refused(&image, block(backwards)),
-            Misfit::Backwards { .. }
+            ReplayErrorKind::Backwards { .. }
         ));
     }
     assert!(matches!(
         refused(&image, active(0)),
-        Misfit::Backwards { .. }
+        ReplayErrorKind::Backwards { .. }
     ));
     assert!(matches!(
         refused(&image, id("other")),
-        Misfit::ClusterId { .. }
+        ReplayErrorKind::ClusterId { .. }
     ));
 }
 
@@ -417,7 +420,7 @@ fn an_unset_config_leaves_no_trace() {
         ],
     );
     assert_eq!(
-        set.config(ResourceKind::Topic, "t", "retention.ms"),
+        set.config(ConfigResourceType::Topic, "t", "retention.ms"),
         Some("1")
     );
     let unset = then(
@@ -458,7 +461,7 @@ fn a_snapshot_replays_into_an_equal_image() {
         replay(&empty, image.offset(), &snapshot(&image)).expect("snapshots always fit");
     assert_eq!(copy, image);
     assert_eq!(content_hash(&copy), content_hash(&image));
-    assert_eq!(delta, crate::Delta::between(&empty, &image));
+    assert_eq!(delta, crate::MetadataDelta::between(&empty, &image));
 }
 
 #[test]
@@ -486,7 +489,7 @@ fn a_delta_names_what_changed_and_nothing_else() {
     let (_, delta) = replay(&image, 100, &[fenced(1, 1, true)]).expect("it fits");
     let changed: Vec<_> = delta.partitions().collect();
     assert_eq!(changed, [(topic_id(1), 0), (topic_id(1), 2)]);
-    assert_eq!(delta.topics[&topic_id(1)].change, Change::Changed);
+    assert_eq!(delta.topics[&topic_id(1)].change, ChangeKind::Changed);
     assert_eq!(delta.brokers.len(), 1);
     assert!(delta.configs.is_empty() && !delta.features && !delta.producer_ids);
 }

@@ -3,21 +3,24 @@
 use std::sync::Arc;
 
 use security::Principal;
-use security::token::{Fingerprint, Token};
+use security::token::{TokenFingerprint, TokenInformation};
 
 use super::convert::illegal;
-use super::{Misfit, Replay};
+use super::{Replay, ReplayErrorKind};
 use crate::v1;
 
 impl Replay {
-    pub(super) fn on_delegation_token(&mut self, body: &v1::DelegationToken) -> Result<(), Misfit> {
+    pub(super) fn on_delegation_token(
+        &mut self,
+        body: &v1::DelegationToken,
+    ) -> Result<(), ReplayErrorKind> {
         if body.id.is_empty() {
             return Err(illegal("id", &"\"\""));
         }
         let fingerprint = <[u8; 32]>::try_from(&*body.fingerprint);
         let fingerprint = fingerprint.map_err(|_length| illegal("fingerprint", &"not 32 bytes"))?;
         let renewers = body.renewers.iter();
-        let token = Arc::new(Token {
+        let token = Arc::new(TokenInformation {
             id: body.id.as_str().into(),
             owner: principal("owner", &body.owner)?,
             requester: principal("requester", &body.requester)?,
@@ -27,7 +30,7 @@ impl Replay {
             issued_ms: body.issued_ms,
             expires_ms: body.expires_ms,
             expires_at_the_latest_ms: body.expires_at_the_latest_ms,
-            fingerprint: Fingerprint(fingerprint),
+            fingerprint: TokenFingerprint(fingerprint),
         });
         if self.image.token(&body.id) == Some(&token) {
             return Ok(());
@@ -54,6 +57,6 @@ impl Replay {
     }
 }
 
-fn principal(field: &'static str, text: &str) -> Result<Principal, Misfit> {
+fn principal(field: &'static str, text: &str) -> Result<Principal, ReplayErrorKind> {
     Principal::parse(text).ok_or_else(|| illegal(field, &text))
 }

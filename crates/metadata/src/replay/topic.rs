@@ -4,14 +4,16 @@ use std::sync::Arc;
 
 use types::{LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
-use super::{Misfit, Replay, convert};
+use super::{Replay, ReplayErrorKind, convert};
 use crate::image::collision_key;
-use crate::index::Key;
+use crate::index::ReplicaIndexKey;
 use crate::topic::placement_of;
-use crate::{Change, ConfigResource, PartitionRegistration, ResourceKind, TopicImage, v1};
+use crate::{
+    ChangeKind, ConfigResource, ConfigResourceType, PartitionRegistration, TopicImage, v1,
+};
 
 impl Replay {
-    pub(super) fn on_topic(&mut self, body: &v1::Topic) -> Result<(), Misfit> {
+    pub(super) fn on_topic(&mut self, body: &v1::Topic) -> Result<(), ReplayErrorKind> {
         let id = convert::topic_id(&body.topic_id)?;
         if body.name.is_empty() {
             return Err(convert::illegal("name", &"\"\""));
@@ -22,27 +24,27 @@ impl Replay {
         let name: Arc<str> = body.name.as_str().into();
         if self.image.topic_ids.contains_key(&name) || self.image.topics.contains_key(&id) {
             let name = body.name.clone();
-            return Err(Misfit::TopicExists { name, id });
+            return Err(ReplayErrorKind::TopicExists { name, id });
         }
         if let Some(key) = collision_key(&name) {
             self.image.topic_collisions.insert(key, Arc::clone(&name));
         }
         self.image.topic_ids.insert(Arc::clone(&name), id);
-        self.delta.on_topic(id, &name, Change::Created);
+        self.delta.on_topic(id, &name, ChangeKind::Created);
         self.image
             .topics
             .insert(id, TopicImage::new(id, name, body.created_at_level));
         Ok(())
     }
 
-    pub(super) fn on_partition(&mut self, body: &v1::Partition) -> Result<(), Misfit> {
+    pub(super) fn on_partition(&mut self, body: &v1::Partition) -> Result<(), ReplayErrorKind> {
         let topic_id = convert::topic_id(&body.topic_id)?;
         let partition = new_partition(body)?;
         check(topic_id, body.index, &partition)?;
         let topic = self.image.topics.get_mut(&topic_id);
-        let topic = topic.ok_or(Misfit::UnknownTopicId(topic_id))?;
+        let topic = topic.ok_or(ReplayErrorKind::UnknownTopicId(topic_id))?;
         if usize::try_from(body.index) != Ok(topic.partitions.len()) {
-            return Err(Misfit::PartitionIndex {
+            return Err(ReplayErrorKind::PartitionIndex {
                 index: body.index,
                 next: topic.partitions.len(),
             });
@@ -58,13 +60,16 @@ impl Replay {
         Ok(())
     }
 
-    pub(super) fn on_partition_change(&mut self, body: &v1::PartitionChange) -> Result<(), Misfit> {
+    pub(super) fn on_partition_change(
+        &mut self,
+        body: &v1::PartitionChange,
+    ) -> Result<(), ReplayErrorKind> {
         let topic_id = convert::topic_id(&body.topic_id)?;
         let index = body.index;
         let topic = self.image.topics.get(&topic_id);
-        let topic = topic.ok_or(Misfit::UnknownTopicId(topic_id))?;
+        let topic = topic.ok_or(ReplayErrorKind::UnknownTopicId(topic_id))?;
         let partition = topic.partition(index);
-        let partition = partition.ok_or(Misfit::UnknownPartition { topic_id, index })?;
+        let partition = partition.ok_or(ReplayErrorKind::UnknownPartition { topic_id, index })?;
         let next = changed_partition(partition, body)?;
         check(topic_id, index, &next)?;
         self.put_partition((topic_id, index), next);
@@ -72,7 +77,7 @@ impl Replay {
     }
 
     /// Replaces a partition that exists.
-    pub(super) fn put_partition(&mut self, key: Key, next: PartitionRegistration) {
+    pub(super) fn put_partition(&mut self, key: ReplicaIndexKey, next: PartitionRegistration) {
         debug_assert_eq!(next.validate(), Ok(()));
         let (topic_id, index) = key;
         let Some(topic) = self.image.topics.get_mut(&topic_id) else {
@@ -91,10 +96,13 @@ impl Replay {
         self.delta.on_partition(topic_id, &topic.name, index);
     }
 
-    pub(super) fn on_remove_topic(&mut self, body: &v1::RemoveTopic) -> Result<(), Misfit> {
+    pub(super) fn on_remove_topic(
+        &mut self,
+        body: &v1::RemoveTopic,
+    ) -> Result<(), ReplayErrorKind> {
         let id = convert::topic_id(&body.topic_id)?;
         let topic = self.image.topics.remove(&id);
-        let topic = topic.ok_or(Misfit::UnknownTopicId(id))?;
+        let topic = topic.ok_or(ReplayErrorKind::UnknownTopicId(id))?;
         self.image.topic_ids.remove(&topic.name);
         if let Some(key) = collision_key(&topic.name)
             && self.image.topic_collisions.get(&key) == Some(&topic.name)
@@ -107,12 +115,12 @@ impl Replay {
                 .index
                 .on_change((id, index), Some(partition), None);
         }
-        self.remove_configs(ResourceKind::Topic, &topic.name);
-        self.delta.on_topic(id, &topic.name, Change::Removed);
+        self.remove_configs(ConfigResourceType::Topic, &topic.name);
+        self.delta.on_topic(id, &topic.name, ChangeKind::Removed);
         Ok(())
     }
 
-    fn remove_configs(&mut self, kind: ResourceKind, name: &Arc<str>) {
+    fn remove_configs(&mut self, kind: ConfigResourceType, name: &Arc<str>) {
         let Some(resources) = self.image.configs.get_mut(&kind) else {
             return;
         };
@@ -120,14 +128,14 @@ impl Replay {
         if resources.is_empty() {
             self.image.configs.remove(&kind);
         }
-        for (key, _) in removed.iter().flat_map(crate::Configs::iter) {
+        for (key, _) in removed.iter().flat_map(crate::ResourceConfigs::iter) {
             let resource = ConfigResource::new(kind, Arc::clone(name));
             self.delta.on_config(resource, Arc::clone(key));
         }
     }
 }
 
-fn new_partition(body: &v1::Partition) -> Result<PartitionRegistration, Misfit> {
+fn new_partition(body: &v1::Partition) -> Result<PartitionRegistration, ReplayErrorKind> {
     let leader = body.leader.map(|leader| convert::node_id("leader", leader));
     Ok(PartitionRegistration {
         replicas: convert::node_ids("replicas", &body.replicas)?,
@@ -146,11 +154,11 @@ fn new_partition(body: &v1::Partition) -> Result<PartitionRegistration, Misfit> 
 fn changed_partition(
     before: &PartitionRegistration,
     body: &v1::PartitionChange,
-) -> Result<PartitionRegistration, Misfit> {
+) -> Result<PartitionRegistration, ReplayErrorKind> {
     let given = PartitionEpoch(body.partition_epoch);
     let current = before.partition_epoch;
     if given <= current || given != current.next() {
-        return Err(Misfit::PartitionEpoch { current, given });
+        return Err(ReplayErrorKind::PartitionEpoch { current, given });
     }
     let mut next = before.clone();
     next.partition_epoch = given;
@@ -180,7 +188,7 @@ fn replace(
     nodes: &mut Vec<NodeId>,
     field: &'static str,
     list: Option<&v1::NodeList>,
-) -> Result<(), Misfit> {
+) -> Result<(), ReplayErrorKind> {
     if let Some(list) = list {
         *nodes = convert::node_ids(field, &list.nodes)?;
     }
@@ -191,10 +199,10 @@ fn check(
     topic_id: TopicId,
     index: PartitionIndex,
     partition: &PartitionRegistration,
-) -> Result<(), Misfit> {
+) -> Result<(), ReplayErrorKind> {
     partition
         .validate()
-        .map_err(|reason| Misfit::InvalidPartition {
+        .map_err(|reason| ReplayErrorKind::InvalidPartition {
             topic_id,
             index,
             reason,

@@ -1,6 +1,6 @@
 //! What clients have pushed to this broker (KIP-714), while a subscription asks for it.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     VALUE Gauge "raudal_client_value" ["metric", "user", "client_id", "client_instance_id", "software", "consumergroup", "topic", "attributes"] "Last value of a gauge that a client has pushed. The metric label contains its name.";

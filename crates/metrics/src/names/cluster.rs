@@ -1,6 +1,6 @@
 //! The cluster as `kafka_exporter` tells of it. Only the broker in service with the lowest id does, also for partitions without a leader.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     BROKERS Gauge "kafka_brokers" [] "Number of active brokers.";

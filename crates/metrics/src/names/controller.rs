@@ -1,6 +1,6 @@
 //! The cluster as the active controller sees it. Other controllers tell 0, so that a sum over all nodes counts once.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     ACTIVE Gauge "kafka_controller_kafkacontroller_activecontrollercount" [] "1 on the active controller, 0 on the other controllers.";

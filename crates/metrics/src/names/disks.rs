@@ -1,6 +1,6 @@
 //! Log directories and their disks.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     OFFLINE_COUNT Gauge "kafka_log_logmanager_offlinelogdirectorycount" [] "Number of log directories that are offline after a failure.";

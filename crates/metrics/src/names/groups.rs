@@ -1,6 +1,6 @@
 //! Consumer groups. Their coordinators tell of them.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     MEMBERS Gauge "kafka_consumergroup_members" ["consumergroup"] "Number of members in the consumer group.";

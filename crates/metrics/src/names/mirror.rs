@@ -1,6 +1,6 @@
 //! The flows of a mirror that runs inside this node (`raudal.mirror.*`).
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     ACTIVE Gauge "raudal_mirror_active" ["flow"] "1 on the node that runs the flow, 0 on a node that is on standby or cannot start it.";

@@ -3,22 +3,22 @@
 //! Two families: what Kafka's users have today, spelt as the JMX exporter with Strimzi's rules and `kafka_exporter` spell
 //! it, and what Kafka has no word for, which begins with `raudal_`.
 
-use crate::family::{Family, Kind};
+use crate::family::{MetricFamily, MetricType};
 
 /// Defines families, and a list of them.
 macro_rules! families {
     ($($id:ident $kind:ident $name:literal [$($label:literal),*] $help:literal;)*) => {
         $(
             #[doc = $help]
-            pub const $id: Family = Family {
+            pub const $id: MetricFamily = MetricFamily {
                 name: $name,
-                kind: Kind::$kind,
+                kind: MetricType::$kind,
                 labels: &[$($label),*],
                 help: $help,
             };
         )*
         /// All of them, in the order of the manual.
-        pub const ALL: &[&Family] = &[$(&$id),*];
+        pub const ALL: &[&MetricFamily] = &[$(&$id),*];
     };
 }
 
@@ -40,7 +40,7 @@ pub mod traffic;
 pub mod transactions;
 
 /// The tables, each under its heading in the manual.
-pub const TABLES: &[(&str, &[&Family])] = &[
+pub const TABLES: &[(&str, &[&MetricFamily])] = &[
     ("Process", process::ALL),
     ("Traffic", traffic::ALL),
     ("Requests and connections", requests::ALL),
@@ -58,6 +58,6 @@ pub const TABLES: &[(&str, &[&Family])] = &[
 ];
 
 /// All families, in the order of the manual.
-pub fn all() -> impl Iterator<Item = &'static Family> {
+pub fn all() -> impl Iterator<Item = &'static MetricFamily> {
     TABLES.iter().flat_map(|(_, table)| table.iter().copied())
 }

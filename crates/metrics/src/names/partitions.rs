@@ -1,6 +1,6 @@
 //! Single partitions. Their leaders tell of them, so that a sum over all brokers counts each once; every replica tells of its own log.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     LOG_SIZE Gauge "kafka_log_log_size" ["topic", "partition"] "Size of this replica's log, in bytes.";

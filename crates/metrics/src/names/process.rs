@@ -1,6 +1,6 @@
 //! The process, as Prometheus' own libraries name it.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     CPU Counter "process_cpu_seconds_total" [] "CPU time that the process has used, in seconds.";

@@ -1,6 +1,6 @@
 //! The quorum of controllers. Each tells its own view. An offset is an entry of the metadata log.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     STATE Gauge "kafka_server_raftmetrics_current_state" ["current_state"] "Always 1. The label contains this node's state in the quorum: leader, follower, candidate, unattached or observer.";

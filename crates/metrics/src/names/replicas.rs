@@ -1,6 +1,6 @@
 //! The replicas of one broker, in sums.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     STATE Gauge "kafka_server_kafkaserver_brokerstate" [] "State of the broker: 1 starting, 2 recovering logs, 3 running, 6 in controlled shutdown, 7 closing logs.";

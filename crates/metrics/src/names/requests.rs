@@ -1,6 +1,6 @@
 //! Requests of clients, their connections, and the threads that serve them.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     COUNT Counter "kafka_network_requestmetrics_requests_total" ["request", "version"] "Number of requests received.";

@@ -21,7 +21,7 @@ fn is_writing() -> bool {
 
 #[test]
 fn no_name_goes_or_changes_its_kind_or_labels() {
-    let line = |it: &Family| {
+    let line = |it: &MetricFamily| {
         format!(
             "{} {} {{{}}}\n",
             it.name,
@@ -65,7 +65,7 @@ fn the_manual_lists_every_name() {
 #[test]
 fn names_are_unique_and_our_own_follow_the_conventions_of_prometheus() {
     let mut seen = BTreeSet::new();
-    for Family {
+    for MetricFamily {
         name, kind, help, ..
     } in all()
     {
@@ -79,7 +79,11 @@ fn names_are_unique_and_our_own_follow_the_conventions_of_prometheus() {
             "{name}"
         );
         if name.starts_with("raudal_") {
-            assert_eq!(name.ends_with("_total"), *kind == Kind::Counter, "{name}");
+            assert_eq!(
+                name.ends_with("_total"),
+                *kind == MetricType::Counter,
+                "{name}"
+            );
         }
     }
 }

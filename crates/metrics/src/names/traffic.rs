@@ -1,6 +1,6 @@
 //! Records and bytes, as Kafka's `BrokerTopicMetrics`. The sample without `topic` is the sum of the broker.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     RECORDS_IN Counter "kafka_server_brokertopicmetrics_messagesin_total" ["topic"] "Number of records that this broker has appended as the leader.";

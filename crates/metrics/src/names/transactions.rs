@@ -1,6 +1,6 @@
 //! Transactions. Coordinators tell of ids, leaders of what is open in their partitions.
 
-use super::{Family, Kind};
+use super::{MetricFamily, MetricType};
 
 families! {
     IDS Gauge "raudal_transactional_ids" ["state"] "Number of transactional IDs that this broker coordinates.";

@@ -16,12 +16,12 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use types::{ErrorCode, Offset, TopicPartition};
 
-use super::delivery::{Delivery, deliver};
-use super::start::{Doubts, Start, Started};
-use crate::board::Board;
+use super::delivery::{BatchDelivery, deliver};
+use super::start::{CopyFailureHints, CopyStartAttempt, StartedCopy};
 use crate::cluster_client::{Appender, FetchOutcome, Slice};
-use crate::topics::{Route, Routes};
-use crate::{Error, Pair, Result, Side};
+use crate::flow_state::FlowState;
+use crate::topics::{TopicRoute, TopicRoutes};
+use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// No fetch is sent while this much is unacknowledged.
 const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -51,17 +51,17 @@ const STOP_WITHIN: Duration = Duration::from_secs(5);
 type Ticket = u64;
 
 /// Copies the partitions of the routes.
-pub(crate) struct Copier {
-    pair: Pair,
+pub(crate) struct FlowCopier {
+    pair: ClusterPair,
     /// The source and the target over connections of their own, on which requests wait.
-    reading: Side,
-    writing: Side,
-    board: Arc<Board>,
+    reading: AliasedCluster,
+    writing: AliasedCluster,
+    flow_state: Arc<FlowState>,
     slots: HashMap<TopicPartition, Slot>,
-    lanes: HashMap<Ticket, Running>,
+    partition_copies: HashMap<Ticket, Running>,
     readers: HashMap<i32, Reader>,
     writers: HashMap<i32, Writer>,
-    starts: JoinSet<(TopicPartition, Ticket, Result<Started>)>,
+    starts: JoinSet<(TopicPartition, Ticket, Result<StartedCopy>)>,
     start_permits: Arc<Semaphore>,
     requests: FuturesUnordered<BoxFuture<'static, Answer>>,
     last_ticket: Ticket,
@@ -71,7 +71,7 @@ pub(crate) struct Copier {
 
 /// A partition that is to be copied.
 struct Slot {
-    route: Route,
+    route: TopicRoute,
     ticket: Ticket,
     /// Since the last progress.
     failure_count: u32,
@@ -80,7 +80,7 @@ struct Slot {
 
 struct Running {
     partition: TopicPartition,
-    started: Started,
+    started: StartedCopy,
     is_compacted: bool,
     since: Instant,
 }
@@ -110,15 +110,15 @@ enum Answer {
     Written(i32, Vec<(Ticket, i32, Result<Offset>)>),
 }
 
-impl Copier {
-    pub(crate) async fn connect(pair: &Pair, board: &Arc<Board>) -> Result<Self> {
+impl FlowCopier {
+    pub(crate) async fn connect(pair: &ClusterPair, flow_state: &Arc<FlowState>) -> Result<Self> {
         Ok(Self {
             pair: pair.clone(),
             reading: pair.source.again().await?,
             writing: pair.target.again().await?,
-            board: Arc::clone(board),
+            flow_state: Arc::clone(flow_state),
             slots: HashMap::new(),
-            lanes: HashMap::new(),
+            partition_copies: HashMap::new(),
             readers: HashMap::new(),
             writers: HashMap::new(),
             starts: JoinSet::new(),
@@ -133,7 +133,7 @@ impl Copier {
     /// Copies until `stop`. Then the board has every batch that is acknowledged within five seconds.
     pub(crate) async fn run(
         mut self,
-        mut routes: watch::Receiver<Routes>,
+        mut routes: watch::Receiver<TopicRoutes>,
         stop: CancellationToken,
     ) {
         loop {
@@ -164,14 +164,14 @@ impl Copier {
         drop(timeout(STOP_WITHIN, answered).await);
     }
 
-    fn on_routes(&mut self, routes: &Routes) {
+    fn on_routes(&mut self, routes: &TopicRoutes) {
         let is_outdated = |partition: &TopicPartition, slot: &mut Slot| {
             routes.get(&partition.topic) != Some(&slot.route)
         };
         let outdated: Vec<_> = self.slots.extract_if(is_outdated).collect();
         for (partition, slot) in outdated {
-            self.end_lane(slot.ticket);
-            self.board.on_dropped(&partition);
+            self.end_partition_copy(slot.ticket);
+            self.flow_state.on_dropped(&partition);
         }
         for (topic, route) in routes {
             for index in 0..route.partition_count {
@@ -184,22 +184,22 @@ impl Copier {
                         refusal_count: 0,
                     };
                     self.slots.insert(partition.clone(), slot);
-                    self.start(partition, Duration::ZERO, Doubts::default());
+                    self.start(partition, Duration::ZERO, CopyFailureHints::default());
                 }
             }
         }
     }
 
-    fn start(&mut self, partition: TopicPartition, pause: Duration, doubts: Doubts) {
+    fn start(&mut self, partition: TopicPartition, pause: Duration, doubts: CopyFailureHints) {
         let Some(slot) = self.slots.get_mut(&partition) else {
             return;
         };
         self.last_ticket += 1;
         slot.ticket = self.last_ticket;
-        let start = Start {
+        let start = CopyStartAttempt {
             pair: self.pair.clone(),
             writing: self.writing.clone(),
-            board: Arc::clone(&self.board),
+            flow_state: Arc::clone(&self.flow_state),
             partition: partition.clone(),
             route: slot.route.clone(),
             doubts,
@@ -216,7 +216,12 @@ impl Copier {
         });
     }
 
-    fn on_started(&mut self, partition: TopicPartition, ticket: Ticket, started: Result<Started>) {
+    fn on_started(
+        &mut self,
+        partition: TopicPartition,
+        ticket: Ticket,
+        started: Result<StartedCopy>,
+    ) {
         let Some(slot) = self.slots.get(&partition).filter(|it| it.ticket == ticket) else {
             return;
         };
@@ -225,7 +230,8 @@ impl Copier {
             Err(error) => return self.on_failure(partition, &error),
         };
         let position = started.position.clone();
-        self.board.track(&partition, |it| it.on_resumed(position));
+        self.flow_state
+            .track(&partition, |it| it.on_resumed(position));
         let reader = self.readers.entry(started.source.partition.leader);
         reader.or_default().tickets.insert(ticket);
         let writer = self.writers.entry(started.target.partition.leader);
@@ -241,7 +247,7 @@ impl Copier {
             is_compacted: slot.route.is_compacted,
             since: Instant::now(),
         };
-        self.lanes.insert(ticket, running);
+        self.partition_copies.insert(ticket, running);
     }
 
     /// Ends the partition's lane, and starts another one after a pause.
@@ -253,20 +259,20 @@ impl Copier {
         slot.failure_count += 1;
         let code = error.code();
         slot.refusal_count += u32::from(code == Some(ErrorCode::OutOfOrderSequenceNumber));
-        let doubts = Doubts {
+        let doubts = CopyFailureHints {
             is_out_of_range: code == Some(ErrorCode::OffsetOutOfRange),
             is_sequence_lost: slot.refusal_count > REFUSALS_MAX,
         };
         let ticket = slot.ticket;
-        self.end_lane(ticket);
-        self.board
+        self.end_partition_copy(ticket);
+        self.flow_state
             .track(&partition, |it| it.on_failure(error.to_string()));
         self.start(partition, pause, doubts);
     }
 
-    fn end_lane(&mut self, ticket: Ticket) {
-        if let Some(Running { started, .. }) = self.lanes.remove(&ticket) {
-            self.held_bytes -= started.lane.held_bytes();
+    fn end_partition_copy(&mut self, ticket: Ticket) {
+        if let Some(Running { started, .. }) = self.partition_copies.remove(&ticket) {
+            self.held_bytes -= started.partition_copy.held_bytes();
             if let Some(reader) = self.readers.get_mut(&started.source.partition.leader) {
                 reader.tickets.remove(&ticket);
             }
@@ -282,9 +288,9 @@ impl Copier {
             let wanted = reader.tickets.iter().filter_map(|ticket| {
                 let Running {
                     partition, started, ..
-                } = self.lanes.get(ticket)?;
+                } = self.partition_copies.get(ticket)?;
                 let request = SliceRequest {
-                    offset: started.lane.fetch_offset()?,
+                    offset: started.partition_copy.fetch_offset()?,
                     topic: Arc::clone(&started.source.topic),
                     partition: partition.partition,
                     bytes_max: PARTITION_BYTES_MAX,
@@ -330,22 +336,22 @@ impl Copier {
             while writer.in_flight_count < IN_FLIGHT_MAX {
                 let (mut deliveries, mut bytes) = (Vec::new(), 0);
                 writer.waiting.retain(|&ticket| {
-                    let Some(running) = self.lanes.get_mut(&ticket) else {
+                    let Some(running) = self.partition_copies.get_mut(&ticket) else {
                         return false;
                     };
                     if bytes < REQUEST_BYTES_MAX
-                        && let Some(parcel) = running.started.lane.send(now)
+                        && let Some(outbound) = running.started.partition_copy.send(now)
                     {
-                        bytes += parcel.header.size_in_bytes();
-                        deliveries.push(Delivery {
+                        bytes += outbound.header.size_in_bytes();
+                        deliveries.push(BatchDelivery {
                             ticket,
-                            parcel,
+                            outbound,
                             topic: Arc::clone(&running.started.target.topic),
                             partition: running.partition.partition,
                             is_read_back: running.reads_back(),
                         });
                     }
-                    running.started.lane.has_waiting()
+                    running.started.partition_copy.has_waiting()
                 });
                 if deliveries.is_empty() {
                     break;
@@ -403,11 +409,11 @@ impl Copier {
     fn step(&mut self, ticket: Ticket, step: Step) {
         let Some(Running {
             partition, started, ..
-        }) = self.lanes.get_mut(&ticket)
+        }) = self.partition_copies.get_mut(&ticket)
         else {
             return;
         };
-        let (lane, now) = (&mut started.lane, self.begun.elapsed());
+        let (lane, now) = (&mut started.partition_copy, self.begun.elapsed());
         self.held_bytes -= lane.held_bytes();
         // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
         let has_progress = match step {
@@ -420,7 +426,7 @@ impl Copier {
                 Ok(lane.held_bytes() == 0)
             }),
             Step::Written(sequence, written) => written.and_then(|base_offset| {
-                self.board.track(partition, |track| {
+                self.flow_state.track(partition, |track| {
                     lane.on_written((sequence, base_offset), now, |run| track.on_copied(run))?;
                     Ok(true)
                 })
@@ -436,7 +442,7 @@ impl Copier {
             Ok(false) => {}
             Ok(true) => {
                 let (anchor, leader_epoch) = (lane.position(), lane.leader_epoch());
-                self.board
+                self.flow_state
                     .track(partition, |it| it.on_progress(anchor, leader_epoch));
                 if let Some(slot) = self.slots.get_mut(partition) {
                     (slot.failure_count, slot.refusal_count) = (0, 0);

@@ -11,19 +11,19 @@ use client::producer::SealedBatch;
 use futures_util::{StreamExt as _, stream};
 use types::{Offset, PartitionIndex, TopicPartition};
 
-use super::pack::Parcel;
+use super::pack::OutboundBatch;
 use crate::cluster_client::Appender;
-use crate::records::Batches as _;
-use crate::stretch::Stretch;
-use crate::{Error, Result, Side};
+use crate::range_reader::LogRangeReader;
+use crate::records::BatchSource as _;
+use crate::{AliasedCluster, Error, Result};
 
 /// Batches of one request that are read back at the same time.
 const READS_MAX: usize = 8;
 
 /// A batch of a lane.
-pub(super) struct Delivery {
+pub(super) struct BatchDelivery {
     pub(super) ticket: u64,
-    pub(super) parcel: Parcel,
+    pub(super) outbound: OutboundBatch,
     pub(super) topic: Arc<Topic>,
     pub(super) partition: PartitionIndex,
     pub(super) is_read_back: bool,
@@ -31,14 +31,14 @@ pub(super) struct Delivery {
 
 /// Sends the batches at once. The future has the lane, the sequence and the base offset of each.
 pub(super) fn deliver(
-    side: &Side,
+    side: &AliasedCluster,
     appender: &Appender,
-    deliveries: Vec<Delivery>,
+    deliveries: Vec<BatchDelivery>,
 ) -> impl Future<Output = Vec<(u64, i32, Result<Offset>)>> + Send + use<> {
     let batches = deliveries.iter().map(|delivery| SealedBatch {
         topic: Arc::clone(&delivery.topic),
         partition: delivery.partition,
-        records: delivery.parcel.records(),
+        records: delivery.outbound.records(),
     });
     let (appended, side) = (appender.append(batches.collect()), side.clone());
     async move {
@@ -54,7 +54,7 @@ pub(super) fn deliver(
                 };
                 (
                     delivery.ticket,
-                    delivery.parcel.header.base_sequence,
+                    delivery.outbound.header.base_sequence,
                     written,
                 )
             }
@@ -63,15 +63,15 @@ pub(super) fn deliver(
     }
 }
 
-impl Delivery {
-    async fn read_back(&self, side: &Side, at: Offset) -> Result<Offset> {
+impl BatchDelivery {
+    async fn read_back(&self, side: &AliasedCluster, at: Offset) -> Result<Offset> {
         let partition = TopicPartition::new(Arc::clone(&self.topic.name), self.partition);
         let all = client::IsolationLevel::ReadUncommitted;
-        let stored = Stretch::new(side, &partition, at..at + 1, all)
+        let stored = LogRangeReader::new(side, &partition, at..at + 1, all)
             .next_batch()
             .await?;
         match stored {
-            Some(stored) if self.parcel.is_stored_as(&stored)? => Ok(at),
+            Some(stored) if self.outbound.is_stored_as(&stored)? => Ok(at),
             _ => Err(Error::State(format!(
                 "{}: the records of {partition} at offset {at} differ from those that were sent",
                 side.alias

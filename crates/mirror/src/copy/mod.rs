@@ -16,10 +16,10 @@
 
 mod copier;
 mod delivery;
-mod lane;
 mod pack;
+mod partition_copy;
 mod resume;
 mod start;
 
-pub(crate) use copier::Copier;
-pub(crate) use resume::Family;
+pub(crate) use copier::FlowCopier;
+pub(crate) use resume::MirrorProducerIds;

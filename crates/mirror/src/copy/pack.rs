@@ -13,8 +13,8 @@ use protocol::records::{
 };
 use types::{Offset, ProducerIdAndEpoch};
 
-use crate::records::{Item, Items};
-use crate::topics::Route;
+use crate::records::{PositionedRecord, PositionedRecords};
+use crate::topics::TopicRoute;
 use crate::{Error, Result};
 
 /// Smaller batches are joined if several come at once.
@@ -26,14 +26,14 @@ const JOINED_BYTES: usize = 256 * 1024;
 
 /// An idempotent producer, and the sequence of its next record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Writer {
+pub(super) struct ProducerSequence {
     pub(super) producer: ProducerIdAndEpoch,
     pub(super) next_sequence: i32,
 }
 
 /// A batch for the target.
 #[derive(Clone, Debug)]
-pub(super) struct Parcel {
+pub(super) struct OutboundBatch {
     pub(super) header: BatchHeader,
     payload: Bytes,
     /// The offsets of its records in the source.
@@ -42,7 +42,7 @@ pub(super) struct Parcel {
     pub(super) leader_epoch: i32,
 }
 
-impl Parcel {
+impl OutboundBatch {
     /// The batch, without a copy of its records.
     pub(super) fn records(&self) -> RecordSet {
         let header = Bytes::copy_from_slice(&self.header.encode());
@@ -55,8 +55,8 @@ impl Parcel {
             return Ok(true);
         }
         let (header, bytes) = (self.header, self.records().to_bytes());
-        let mut copies = Items::of(stored)?;
-        for original in Items::of(&Batch { header, bytes })? {
+        let mut copies = PositionedRecords::of(stored)?;
+        for original in PositionedRecords::of(&Batch { header, bytes })? {
             let (original, copy) = (original?, copies.next().transpose()?);
             if !copy.is_some_and(|copy| copy.is_copy_of(&original)) {
                 return Ok(false);
@@ -68,8 +68,8 @@ impl Parcel {
 
 /// Packs the batches of one partition, in order.
 #[derive(Debug)]
-pub(super) struct Packer {
-    writer: Writer,
+pub(super) struct BatchPacker {
+    writer: ProducerSequence,
     /// The target's `max.message.bytes`.
     batch_bytes_max: usize,
     /// More for a compacted topic, of which only one batch is in flight.
@@ -86,8 +86,8 @@ struct Open {
     leader_epoch: i32,
 }
 
-impl Packer {
-    pub(super) const fn new(writer: Writer, route: &Route) -> Self {
+impl BatchPacker {
+    pub(super) const fn new(writer: ProducerSequence, route: &TopicRoute) -> Self {
         Self {
             writer,
             batch_bytes_max: route.batch_bytes_max,
@@ -100,7 +100,7 @@ impl Packer {
     }
 
     /// Packs the records from this offset on. After an error the packer must not be used again.
-    pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<Parcel>> {
+    pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<OutboundBatch>> {
         let mut parcels = Vec::new();
         let mut left_bytes: usize = batches.iter().map(|batch| batch.bytes.len()).sum();
         for batch in batches {
@@ -147,14 +147,14 @@ impl Packer {
         batch: &Batch,
         from: Offset,
         expected_bytes: usize,
-        parcels: &mut Vec<Parcel>,
+        parcels: &mut Vec<OutboundBatch>,
     ) -> Result<()> {
         let header = &batch.header;
         let compression = header.compression();
         let compression = compression.map_err(|error| Error::batch(header.base_offset, &error))?;
         // Half of the limit, because compression makes random bytes a little longer.
         let room = JOINED_BYTES.min(self.batch_bytes_max / 2);
-        for item in Items::of(batch)? {
+        for item in PositionedRecords::of(batch)? {
             let item = item?;
             if item.offset < from {
                 continue;
@@ -175,7 +175,7 @@ impl Packer {
         Ok(())
     }
 
-    fn close(&mut self, parcels: &mut Vec<Parcel>) -> Result<()> {
+    fn close(&mut self, parcels: &mut Vec<OutboundBatch>) -> Result<()> {
         let Some(open) = self.open.take() else {
             return Ok(());
         };
@@ -186,10 +186,15 @@ impl Packer {
         Ok(())
     }
 
-    fn seal(&mut self, batch: &Batch, offsets: Vec<Range<Offset>>, leader_epoch: i32) -> Parcel {
+    fn seal(
+        &mut self,
+        batch: &Batch,
+        offsets: Vec<Range<Offset>>,
+        leader_epoch: i32,
+    ) -> OutboundBatch {
         let header = header_for_producer(batch, self.writer.producer, self.writer.next_sequence);
         self.writer.next_sequence = next_sequence(header.last_sequence());
-        Parcel {
+        OutboundBatch {
             header,
             payload: batch.payload(),
             offsets,
@@ -208,7 +213,7 @@ impl Open {
         }
     }
 
-    fn add(&mut self, item: &Item, header: &BatchHeader) -> Result<(), BuildError> {
+    fn add(&mut self, item: &PositionedRecord, header: &BatchHeader) -> Result<(), BuildError> {
         let (key, value) = (item.record.key.as_deref(), item.record.value.as_deref());
         let headers = &item.record.headers;
         self.builder
@@ -227,16 +232,16 @@ mod tests {
     use super::*;
     use crate::testing::{batch, route, values};
 
-    fn packer(batch_bytes_max: usize) -> Packer {
-        let writer = Writer {
+    fn packer(batch_bytes_max: usize) -> BatchPacker {
+        let writer = ProducerSequence {
             producer: ProducerIdAndEpoch::new(9, 0),
             next_sequence: i32::MAX - 1,
         };
-        Packer::new(writer, &route(false, batch_bytes_max))
+        BatchPacker::new(writer, &route(false, batch_bytes_max))
     }
 
-    fn whole(parcel: &Parcel) -> Batch {
-        Batch::parse(&parcel.records().to_bytes()).unwrap()
+    fn whole(outbound: &OutboundBatch) -> Batch {
+        Batch::parse(&outbound.records().to_bytes()).unwrap()
     }
 
     #[test]
@@ -279,7 +284,7 @@ mod tests {
     fn the_time_of_the_sources_broker_becomes_that_of_each_record() {
         let stamped = protocol::records::with_log_append_time(&batch(0, &["a", "b"]), 777);
         let parcels = packer(1 << 20).pack(&[stamped], 0).unwrap();
-        let items = Items::of(&whole(&parcels[0])).unwrap();
+        let items = PositionedRecords::of(&whole(&parcels[0])).unwrap();
         let times = items.map(|item| item.map(|it| (it.timestamp_ms, it.is_stamped)).unwrap());
         assert_eq!(times.collect::<Vec<_>>(), [(777, false); 2]);
     }

@@ -3,11 +3,11 @@
 use protocol::records::{Batch, crc32c, next_sequence};
 use types::{Offset, ProducerId, ProducerIdAndEpoch};
 
-use super::pack::Writer;
+use super::pack::ProducerSequence;
 use crate::Result;
-use crate::anchors::Anchor;
-use crate::compare::{Rest, compare};
-use crate::records::{Batches, Records};
+use crate::anchors::OffsetAnchor;
+use crate::compare::{TargetRemainder, compare};
+use crate::records::{BatchSource, RecordCursor};
 
 /// The low bits of a producer id, which tell the producers of a family apart.
 const MEMBER_BITS: u32 = 40;
@@ -15,9 +15,9 @@ const MEMBER_BITS: u32 = 40;
 /// The producer ids with which mirrors of one source write. They are above 2⁶², where no cluster hands any out, so all
 /// mirrors know them without asking each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Family(i64);
+pub(crate) struct MirrorProducerIds(i64);
 
-impl Family {
+impl MirrorProducerIds {
     pub(crate) fn of(source_alias: &str) -> Self {
         let hash = crc32c(source_alias.as_bytes()) >> 10;
         Self(1 << 22 | i64::from(hash))
@@ -28,9 +28,9 @@ impl Family {
     }
 
     /// The producer that begins where a log ends. Two mirrors that see the same end are the same producer.
-    pub(super) fn beginning_at(self, end: Offset) -> Writer {
+    pub(super) fn beginning_at(self, end: Offset) -> ProducerSequence {
         let id = self.0 << MEMBER_BITS | end & ((1 << MEMBER_BITS) - 1);
-        Writer {
+        ProducerSequence {
             producer: ProducerIdAndEpoch::new(id, 0),
             next_sequence: 0,
         }
@@ -39,9 +39,9 @@ impl Family {
 
 /// What is known before the logs are compared.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Known {
+pub(super) struct ResumeInput {
     /// The comparison begins here.
-    pub(super) anchor: Anchor,
+    pub(super) anchor: OffsetAnchor,
     /// The source's records before this offset are copied, wherever to. MirrorMaker 2 tells no more than that.
     pub(super) copied_end: Offset,
     /// The target's high watermark.
@@ -52,9 +52,9 @@ pub(super) struct Known {
 
 /// Where to go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Resumed {
-    pub(super) anchor: Anchor,
-    pub(super) writer: Writer,
+pub(super) struct ResumePoint {
+    pub(super) anchor: OffsetAnchor,
+    pub(super) writer: ProducerSequence,
     /// Of the source's record before the anchor, if the comparison has found it; else -1.
     pub(super) leader_epoch: i32,
 }
@@ -62,29 +62,29 @@ pub(super) struct Resumed {
 /// Compares the logs from the anchor on. `target` begins one offset earlier, with the last batch that is known to be
 /// copied.
 pub(super) async fn resume(
-    family: Family,
-    known: Known,
-    mut source: Records<impl Batches>,
-    target: impl Batches,
-) -> Result<Resumed> {
-    let Known { anchor, .. } = known;
+    family: MirrorProducerIds,
+    known: ResumeInput,
+    mut source: RecordCursor<impl BatchSource>,
+    target: impl BatchSource,
+) -> Result<ResumePoint> {
+    let ResumeInput { anchor, .. } = known;
     let watched = Watched {
         batches: target,
         family,
         writer: None,
     };
-    let mut target = Records::new(watched, anchor.downstream..known.target_end);
-    let compared = compare(&mut source, &mut target, Rest::Read).await?;
+    let mut target = RecordCursor::new(watched, anchor.downstream..known.target_end);
+    let compared = compare(&mut source, &mut target, TargetRemainder::Read).await?;
     // With a key's values a, b, a of which the source has kept only the last, the first copy would pass for it, and b
     // would stay the newest. So compacted logs have to agree in every record, or all since the anchor is copied again.
     let is_doubtful = known.is_compacted && compared.earlier_count + compared.other_count > 0;
     let reached = compared.reached.filter(|_| !is_doubtful).unwrap_or(anchor);
     let writer = target.into_batches().writer;
     let is_found = compared.reached == Some(reached) && reached.upstream >= known.copied_end;
-    Ok(Resumed {
+    Ok(ResumePoint {
         leader_epoch: if is_found { compared.leader_epoch } else { -1 },
         anchor: match reached.upstream < known.copied_end {
-            true => Anchor::new(known.copied_end, reached.downstream),
+            true => OffsetAnchor::new(known.copied_end, reached.downstream),
             false => reached,
         },
         writer: writer.unwrap_or_else(|| family.beginning_at(known.target_end)),
@@ -94,16 +94,16 @@ pub(super) async fn resume(
 /// The target's batches, and the producer of the last one that a mirror of this source wrote.
 struct Watched<B> {
     batches: B,
-    family: Family,
-    writer: Option<Writer>,
+    family: MirrorProducerIds,
+    writer: Option<ProducerSequence>,
 }
 
-impl<B: Batches> Batches for Watched<B> {
+impl<B: BatchSource> BatchSource for Watched<B> {
     async fn next_batch(&mut self) -> Result<Option<Batch>> {
         let batch = self.batches.next_batch().await?;
         let header = batch.as_ref().map(|batch| batch.header);
         if let Some(header) = header.filter(|header| self.family.has(header.producer_id)) {
-            self.writer = Some(Writer {
+            self.writer = Some(ProducerSequence {
                 producer: ProducerIdAndEpoch::new(header.producer_id.0, header.producer_epoch.0),
                 next_sequence: next_sequence(header.last_sequence()),
             });

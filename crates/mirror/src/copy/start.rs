@@ -7,21 +7,21 @@ use client::IsolationLevel;
 use client::metadata::{Partition, Topic};
 use types::{Offset, TopicPartition};
 
-use super::lane::Lane;
-use super::resume::{Family, Known, resume};
-use crate::anchors::{Anchor, Anchors};
-use crate::board::{Board, Track};
+use super::partition_copy::PartitionCopy;
+use super::resume::{MirrorProducerIds, ResumeInput, resume};
+use crate::anchors::{OffsetAnchor, OffsetAnchors};
 use crate::cluster_client::Appender;
-use crate::formats::Position;
+use crate::flow_state::{FlowState, PartitionCopyState};
+use crate::formats::CopyPosition;
 use crate::logs::PartitionLogs;
 use crate::pair::{is_same_topic, topic_id};
-use crate::stretch::Stretch;
-use crate::topics::Route;
-use crate::{Error, Pair, Result, Side};
+use crate::range_reader::LogRangeReader;
+use crate::topics::TopicRoute;
+use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// What the failures of a partition say.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Doubts {
+pub(super) struct CopyFailureHints {
     /// The source had no such offset.
     pub(super) is_out_of_range: bool,
     /// The target keeps refusing the sequence: it remembers a batch that its log no longer has.
@@ -30,13 +30,13 @@ pub(super) struct Doubts {
 
 /// A partition's topic and leader in one cluster.
 #[derive(Clone, Debug)]
-pub(super) struct End {
+pub(super) struct PartitionEndpoint {
     pub(super) topic: Arc<Topic>,
     pub(super) partition: Partition,
 }
 
-impl End {
-    async fn find(side: &Side, partition: &TopicPartition) -> Result<Self> {
+impl PartitionEndpoint {
+    async fn find(side: &AliasedCluster, partition: &TopicPartition) -> Result<Self> {
         let found = side.topic(&partition.topic).await?.and_then(|topic| {
             let partition = topic.partition(partition.partition)?.clone();
             Some(Self { topic, partition })
@@ -52,34 +52,34 @@ impl End {
 
 /// A lane that is ready to fetch.
 #[derive(Debug)]
-pub(super) struct Started {
-    pub(super) lane: Lane,
-    pub(super) source: End,
-    pub(super) target: End,
+pub(super) struct StartedCopy {
+    pub(super) partition_copy: PartitionCopy,
+    pub(super) source: PartitionEndpoint,
+    pub(super) target: PartitionEndpoint,
     pub(super) appender: Appender,
     /// Whether the source's log begins after the position.
     pub(super) has_skipped: bool,
-    pub(super) position: Position,
+    pub(super) position: CopyPosition,
 }
 
 /// One try to start a partition.
-pub(super) struct Start {
-    pub(super) pair: Pair,
+pub(super) struct CopyStartAttempt {
+    pub(super) pair: ClusterPair,
     /// The target, over the connections for records.
-    pub(super) writing: Side,
-    pub(super) board: Arc<Board>,
+    pub(super) writing: AliasedCluster,
+    pub(super) flow_state: Arc<FlowState>,
     pub(super) partition: TopicPartition,
-    pub(super) route: Route,
-    pub(super) doubts: Doubts,
+    pub(super) route: TopicRoute,
+    pub(super) doubts: CopyFailureHints,
 }
 
-impl Start {
+impl CopyStartAttempt {
     /// `reading` is the source over the connections for records, which learn the partition's leader here.
-    pub(super) async fn run(self, reading: &Side) -> Result<Started> {
+    pub(super) async fn run(self, reading: &AliasedCluster) -> Result<StartedCopy> {
         let (pair, partition) = (&self.pair, &self.partition);
         let remote = pair.remote(partition);
-        let source = End::find(reading, partition).await?;
-        let target = End::find(&self.writing, &remote).await?;
+        let source = PartitionEndpoint::find(reading, partition).await?;
+        let target = PartitionEndpoint::find(&self.writing, &remote).await?;
         // The target first: all that it has then lies within the source's bounds.
         let there = pair
             .target
@@ -95,11 +95,11 @@ impl Start {
         let (known, leader_epoch) = self.known((&source, &target), &logs).await?;
         let originals = logs.originals(logs.comparison_start(known.anchor).await?..here.end);
         let downstream = (known.anchor.downstream - 1).max(there.start)..there.end;
-        let copies = Stretch::of_copy(pair, partition, downstream);
-        let family = Family::of(&pair.source.alias);
+        let copies = LogRangeReader::of_copy(pair, partition, downstream);
+        let family = MirrorProducerIds::of(&pair.source.alias);
         let mut resumed = resume(family, known, originals, copies).await?;
         // The comparison reads by name. Its result must not be stored under the ID of a topic that it did not read.
-        if End::find(reading, partition).await?.topic.id != source.topic.id {
+        if PartitionEndpoint::find(reading, partition).await?.topic.id != source.topic.id {
             let alias = &pair.source.alias;
             let message = format!("{alias}: {partition} was recreated during the comparison");
             return Err(Error::State(message));
@@ -107,7 +107,7 @@ impl Start {
         if self.doubts.is_sequence_lost {
             resumed.writer = family.beginning_at(there.end);
         }
-        if resumed.anchor == Anchor::ORIGIN && !here.is_empty() && !there.is_empty() {
+        if resumed.anchor == OffsetAnchor::ORIGIN && !here.is_empty() && !there.is_empty() {
             self.warn(
                 "the target partition is not empty and does not match the source; all records are \
                  appended to it",
@@ -133,10 +133,10 @@ impl Start {
             true => resumed.leader_epoch,
             false => leader_epoch,
         };
-        let mut position = Position {
+        let mut position = CopyPosition {
             source_id: topic_id(&source.topic),
             target_id: topic_id(&target.topic),
-            ..Position::default()
+            ..CopyPosition::default()
         };
         position.move_to(resumed.anchor, leader_epoch);
         let appender = self
@@ -144,8 +144,8 @@ impl Start {
             .client()
             .appender(target.partition.leader)
             .await;
-        Ok(Started {
-            lane: Lane::new(resumed, leader_epoch, &self.route),
+        Ok(StartedCopy {
+            partition_copy: PartitionCopy::new(resumed, leader_epoch, &self.route),
             appender: appender.map_err(self.writing.blame())?,
             source,
             target,
@@ -158,18 +158,20 @@ impl Start {
     /// stored state and the logs alone, so a start after a kill compares from the same place.
     async fn known(
         &self,
-        (source, target): (&End, &End),
+        (source, target): (&PartitionEndpoint, &PartitionEndpoint),
         logs: &PartitionLogs<'_>,
-    ) -> Result<(Known, i32)> {
-        let Track {
+    ) -> Result<(ResumeInput, i32)> {
+        let PartitionCopyState {
             position, anchors, ..
-        } = self.board.track(&self.partition, |track| track.clone());
-        let position = position.unwrap_or_else(|| Position {
+        } = self
+            .flow_state
+            .track(&self.partition, |track| track.clone());
+        let position = position.unwrap_or_else(|| CopyPosition {
             offset: -1,
-            ..Position::default()
+            ..CopyPosition::default()
         });
         let target_end = logs.there.end;
-        let from = |anchor: Anchor| Known {
+        let from = |anchor: OffsetAnchor| ResumeInput {
             anchor,
             copied_end: anchor.upstream,
             target_end,
@@ -177,8 +179,8 @@ impl Start {
         };
         let begin_again = |why: &str, anchor| {
             self.warn(why);
-            let forget = |track: &mut Track| track.anchors = Anchors::default();
-            self.board.track(&self.partition, forget);
+            let forget = |track: &mut PartitionCopyState| track.anchors = OffsetAnchors::default();
+            self.flow_state.track(&self.partition, forget);
             Ok((from(anchor), -1))
         };
         let is_same_source = is_same_topic(&source.topic, position.source_id.as_ref());
@@ -186,14 +188,14 @@ impl Start {
         if is_same_target == Some(false) {
             return begin_again(
                 "the target partition was recreated, and is copied again",
-                Anchor::ORIGIN,
+                OffsetAnchor::ORIGIN,
             );
         }
         if is_same_source == Some(false) {
             let downstream = position.anchor().map_or(0, |anchor| anchor.downstream);
             return begin_again(
                 "the source partition was recreated; its records are appended after the old ones",
-                Anchor::new(0, downstream.min(target_end)),
+                OffsetAnchor::new(0, downstream.min(target_end)),
             );
         }
         let mut leader_epoch = position.leader_epoch.unwrap_or(-1);
@@ -210,7 +212,7 @@ impl Start {
             // MirrorMaker 2 stores only the source's offset, or there is no position. The last offset sync is near the end.
             None => {
                 let anchor = last_confirmed(logs, &anchors).await?;
-                Known {
+                ResumeInput {
                     copied_end: position.copied_end().max(anchor.upstream),
                     ..from(anchor)
                 }
@@ -228,7 +230,7 @@ impl Start {
                      target"
                 ));
             }
-            known = from(Anchor::new(end, downstream));
+            known = from(OffsetAnchor::new(end, downstream));
         }
         // Only the two IDs and the epoch together prove that the logs are still those of the position.
         let is_proven = is_same_source.and(is_same_target).is_some() && leader_epoch >= 0;
@@ -238,19 +240,23 @@ impl Start {
                 "the target partition lacks the last record before offset {copied_end}, so one of \
                  the topics was recreated or truncated; the logs are compared from their start"
             );
-            return begin_again(&why, Anchor::ORIGIN);
+            return begin_again(&why, OffsetAnchor::ORIGIN);
         }
         if self.doubts.is_out_of_range && self.ends_before(copied_end, &logs.here).await? {
             let why = format!(
                 "the source ends before offset {copied_end}; the logs are compared from their start"
             );
-            return begin_again(&why, Anchor::ORIGIN);
+            return begin_again(&why, OffsetAnchor::ORIGIN);
         }
         Ok((known, leader_epoch))
     }
 
     /// Where the records of this leader epoch end, if there has been an election since.
-    async fn epoch_end(&self, source: &End, leader_epoch: i32) -> Result<Option<Offset>> {
+    async fn epoch_end(
+        &self,
+        source: &PartitionEndpoint,
+        leader_epoch: i32,
+    ) -> Result<Option<Offset>> {
         if leader_epoch < 0 || leader_epoch >= source.partition.leader_epoch {
             return Ok(None);
         }
@@ -278,20 +284,20 @@ impl Start {
     }
 
     fn warn(&self, what: &str) {
-        self.board.warn(format!("{}: {what}", self.partition));
+        self.flow_state.warn(format!("{}: {what}", self.partition));
     }
 }
 
 /// The last place within the copy that this process has seen itself, or that the logs confirm.
-async fn last_confirmed(logs: &PartitionLogs<'_>, anchors: &Anchors) -> Result<Anchor> {
+async fn last_confirmed(logs: &PartitionLogs<'_>, anchors: &OffsetAnchors) -> Result<OffsetAnchor> {
     let anchors = logs.confirm_syncs(anchors, |_sync| true).await?;
     let last = anchors.before_downstream(logs.there.end);
-    Ok(last.unwrap_or(Anchor::ORIGIN))
+    Ok(last.unwrap_or(OffsetAnchor::ORIGIN))
 }
 
 /// Whether the logs disprove that the source is copied up to `known.copied_end`. A copy that retention has emptied
 /// disproves nothing.
-async fn lacks_last_record(logs: &PartitionLogs<'_>, known: &Known) -> Result<bool> {
+async fn lacks_last_record(logs: &PartitionLogs<'_>, known: &ResumeInput) -> Result<bool> {
     let there = &logs.there;
     if there.is_empty() && there.start > 0 {
         return Ok(false);

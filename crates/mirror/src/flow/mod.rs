@@ -1,9 +1,9 @@
 //! Runs a flow, whatever becomes of its clusters.
 
+mod leader_election;
 mod monitor;
-mod seat;
 mod status_writer;
-mod work;
+mod tasks;
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -13,28 +13,30 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use types::{Clock as _, SystemClock};
 
-use crate::board::Board;
-use crate::journal::{self, Past, Pen};
+use crate::flow_state::FlowState;
+use crate::journal::{self, HistoryRetention, StateTopicWriter};
 use crate::schema_sync::{self, SchemaComparison};
-use crate::settings::Flow;
+use crate::settings::FlowConfig;
 use crate::settings::names::HEARTBEATS;
-use crate::{Listener, Pair, Result, Side, acls, formats, groups, topics};
+use crate::{
+    AliasedCluster, ClusterPair, FlowNoticeListener, Result, acls, formats, groups, topics,
+};
+pub(crate) use leader_election::LeaderElection;
 pub use monitor::{FlowMetrics, FlowMonitor};
-pub(crate) use seat::Seat;
 use status_writer::StatusWriter;
-pub(crate) use work::Work;
+pub(crate) use tasks::FlowTasks;
 
 /// The pause before a flow begins again.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs the flow until `stop`. Failures are told to the listener, and tried again. Any number of processes may run the
 /// same flow: one of them works, and the others stand by.
-pub async fn run(flow: Flow, listener: Listener, stop: CancellationToken) {
+pub async fn run(flow: FlowConfig, listener: FlowNoticeListener, stop: CancellationToken) {
     run_monitored(&flow, &FlowMonitor::new(listener), &stop).await;
 }
 
 /// As [`run`], with a monitor from which the caller reads the flow's metrics.
-pub async fn run_monitored(flow: &Flow, monitor: &FlowMonitor, stop: &CancellationToken) {
+pub async fn run_monitored(flow: &FlowConfig, monitor: &FlowMonitor, stop: &CancellationToken) {
     if !flow.is_enabled && flow.rules.emit_heartbeats.is_none() {
         return;
     }
@@ -55,40 +57,52 @@ const HEARTBEATS_TASK: &str = "writing heartbeats";
 /// What has to be ended in order when a process no longer runs a flow.
 #[derive(Debug, Default)]
 struct Turn {
-    seat: Option<Seat>,
-    work: Option<Work>,
+    election: Option<LeaderElection>,
+    work: Option<FlowTasks>,
     status_writer: Option<StatusWriter>,
 }
 
 impl Turn {
     /// Waits for this process's turn, and works until it is over.
-    async fn serve(&mut self, flow: &Flow, monitor: &FlowMonitor) -> Result<()> {
+    async fn serve(&mut self, flow: &FlowConfig, monitor: &FlowMonitor) -> Result<()> {
         let (rules, own, log) = (&flow.rules, &flow.rules.own_topics, &monitor.log);
-        let target = Side::connect(&flow.target).await?;
+        let target = AliasedCluster::connect(&flow.target).await?;
         // A process that cannot reach the source leaves the flow to one that can.
         let pair = match flow.is_enabled {
-            true => Some(Pair::of(
+            true => Some(ClusterPair::of(
                 flow,
-                Side::connect(&flow.source).await?,
+                AliasedCluster::connect(&flow.source).await?,
                 target.clone(),
             )),
             false => None,
         };
         if rules.emit_heartbeats.is_some() {
-            journal::ensure(&target, HEARTBEATS, own.heartbeats_factor, Past::Short).await?;
+            journal::ensure(
+                &target,
+                HEARTBEATS,
+                own.heartbeats_factor,
+                HistoryRetention::Short,
+            )
+            .await?;
         }
         if flow.is_enabled {
-            journal::ensure(&target, &own.positions, own.positions_factor, Past::Short).await?;
+            journal::ensure(
+                &target,
+                &own.positions,
+                own.positions_factor,
+                HistoryRetention::Short,
+            )
+            .await?;
         }
         let topic = if flow.is_enabled {
             &own.positions
         } else {
             HEARTBEATS
         };
-        let seat = self
-            .seat
-            .insert(Seat::new(&target, &own.group, topic).await?);
-        seat.take(log).await?;
+        let election = self
+            .election
+            .insert(LeaderElection::new(&target, &own.group, topic).await?);
+        election.take(log).await?;
         self.status_writer = pair.as_ref().map(StatusWriter::new).transpose()?;
         let reporting = async {
             match &self.status_writer {
@@ -101,26 +115,28 @@ impl Turn {
                 log.on_outcome(SUBJECT, Ok(()));
                 return std::future::pending().await;
             };
-            let board = Arc::new(Board::new(Arc::clone(&monitor.listener)));
-            let work = self.work.insert(Work::start(&pair, &board).await?);
-            monitor.on_started(&pair, &board);
+            let flow_state = Arc::new(FlowState::new(Arc::clone(&monitor.listener)));
+            let work = self
+                .work
+                .insert(FlowTasks::start(&pair, &flow_state).await?);
+            monitor.on_started(&pair, &flow_state);
             log.on_outcome(SUBJECT, Ok(()));
-            log.tell("this process runs the flow".to_owned());
+            log.notify("this process runs the flow".to_owned());
             tokio::select! {
                 error = work.failed() => Err(error),
-                never = schema_sync::watch(&pair, &board), if flow.syncs_schemas => match never {},
+                never = schema_sync::watch(&pair, &flow_state), if flow.syncs_schemas => match never {},
             }
         };
         tokio::select! {
             failed = working => return failed,
             never = reporting => match never {},
             Err(error) = beat(flow, &target, log) => return Err(error),
-            lost = seat.lost() => lost?,
+            lost = election.lost() => lost?,
         }
         // The status record now belongs to the process that has taken over.
         self.status_writer = None;
         if flow.is_enabled {
-            log.tell("this process no longer runs the flow".to_owned());
+            log.notify("this process no longer runs the flow".to_owned());
         }
         Ok(())
     }
@@ -136,18 +152,21 @@ impl Turn {
             let problems = (!is_stopping).then(|| monitor.problems());
             writer.finish(problems.as_ref()).await;
         }
-        if let Some(mut seat) = self.seat {
-            seat.leave().await;
+        if let Some(mut election) = self.election {
+            election.leave().await;
         }
     }
 }
 
 /// Writes heartbeats to the target, for as long as it is polled.
-async fn beat(flow: &Flow, target: &Side, log: &Board) -> Result<Infallible> {
+async fn beat(flow: &FlowConfig, target: &AliasedCluster, log: &FlowState) -> Result<Infallible> {
     let Some(every) = flow.rules.emit_heartbeats else {
         return std::future::pending().await;
     };
-    let (pen, clock) = (Pen::new(target, HEARTBEATS)?, SystemClock::new());
+    let (pen, clock) = (
+        StateTopicWriter::new(target, HEARTBEATS)?,
+        SystemClock::new(),
+    );
     loop {
         let entry = formats::heartbeat(&flow.source.alias, &target.alias, clock.wall_ms());
         log.on_outcome(HEARTBEATS_TASK, pen.write(vec![entry]).await);
@@ -157,7 +176,7 @@ async fn beat(flow: &Flow, target: &Side, log: &Board) -> Result<Infallible> {
 
 /// What a flow would copy.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct FlowPlan {
     /// The topics, by name.
     pub topics: Vec<topics::PlannedTopic>,
     /// The groups that would get checkpoints.
@@ -172,8 +191,8 @@ pub struct Plan {
 ///
 /// # Errors
 /// A cluster cannot be reached, or does not tell.
-pub async fn plan(flow: &Flow) -> Result<Plan> {
-    let pair = &Pair::connect(flow).await?;
+pub async fn plan(flow: &FlowConfig) -> Result<FlowPlan> {
+    let pair = &ClusterPair::connect(flow).await?;
     let topics = topics::plan(pair).await?;
     let mut groups = match pair.rules.emit_checkpoints {
         Some(_every) => groups::read(&pair.source, &pair.rules.groups).await?,
@@ -193,7 +212,7 @@ pub async fn plan(flow: &Flow) -> Result<Plan> {
     } else {
         Ok(None)
     };
-    Ok(Plan {
+    Ok(FlowPlan {
         topics,
         groups: groups.into_iter().map(|group| group.name).collect(),
         acl_count,

@@ -9,8 +9,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::board::Board;
-use crate::{Listener, Pair, status};
+use crate::flow_state::FlowState;
+use crate::{ClusterPair, FlowNoticeListener, status};
 
 const LAG_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -31,16 +31,16 @@ pub struct FlowMetrics {
 
 /// Observes one flow while this process gains and loses it.
 pub struct FlowMonitor {
-    pub(super) listener: Listener,
+    pub(super) listener: FlowNoticeListener,
     /// Holds the problems of connecting and of heartbeats, which outlast a turn.
-    pub(super) log: Board,
+    pub(super) log: FlowState,
     state: Mutex<MonitorState>,
 }
 
 #[derive(Default)]
 struct MonitorState {
     /// `None` unless this process copies the flow.
-    active: Option<(Pair, Arc<Board>)>,
+    active: Option<(ClusterPair, Arc<FlowState>)>,
     lag: Option<i64>,
     /// Records of the turns that have ended.
     earlier_record_count: u64,
@@ -49,9 +49,9 @@ struct MonitorState {
 impl FlowMonitor {
     /// A monitor for a flow whose notes go to `listener`.
     #[must_use]
-    pub fn new(listener: Listener) -> Self {
+    pub fn new(listener: FlowNoticeListener) -> Self {
         Self {
-            log: Board::new(Arc::clone(&listener)),
+            log: FlowState::new(Arc::clone(&listener)),
             listener,
             state: Mutex::default(),
         }
@@ -62,12 +62,13 @@ impl FlowMonitor {
     pub fn metrics(&self) -> FlowMetrics {
         let problem_count = self.problems().len();
         let state = self.state.lock();
-        let board = state.active.as_ref().map(|(_, board)| &**board);
+        let flow_state = state.active.as_ref().map(|(_, flow_state)| &**flow_state);
         FlowMetrics {
-            is_active: board.is_some(),
-            lag: board.and(state.lag),
-            record_count: state.earlier_record_count + board.map_or(0, Board::record_count),
-            stalled_count: board.map_or(0, Board::stalled_count),
+            is_active: flow_state.is_some(),
+            lag: flow_state.and(state.lag),
+            record_count: state.earlier_record_count
+                + flow_state.map_or(0, FlowState::record_count),
+            stalled_count: flow_state.map_or(0, FlowState::stalled_count),
             problem_count,
         }
     }
@@ -77,7 +78,7 @@ impl FlowMonitor {
         loop {
             let active = self.state.lock().active.clone();
             let lag = match active {
-                Some((pair, board)) => Box::pin(lag(&pair, &board)).await,
+                Some((pair, flow_state)) => Box::pin(lag(&pair, &flow_state)).await,
                 None => None,
             };
             self.state.lock().lag = lag;
@@ -88,20 +89,20 @@ impl FlowMonitor {
     /// The last error of each task that keeps failing.
     pub(super) fn problems(&self) -> BTreeMap<String, String> {
         let mut problems = self.log.lasting_problems();
-        if let Some((_, board)) = &self.state.lock().active {
-            problems.extend(board.lasting_problems());
+        if let Some((_, flow_state)) = &self.state.lock().active {
+            problems.extend(flow_state.lasting_problems());
         }
         problems
     }
 
-    pub(super) fn on_started(&self, pair: &Pair, board: &Arc<Board>) {
-        self.state.lock().active = Some((pair.clone(), Arc::clone(board)));
+    pub(super) fn on_started(&self, pair: &ClusterPair, flow_state: &Arc<FlowState>) {
+        self.state.lock().active = Some((pair.clone(), Arc::clone(flow_state)));
     }
 
     pub(super) fn on_stopped(&self) {
         let mut state = self.state.lock();
-        if let Some((_, board)) = state.active.take() {
-            state.earlier_record_count += board.record_count();
+        if let Some((_, flow_state)) = state.active.take() {
+            state.earlier_record_count += flow_state.record_count();
         }
     }
 }
@@ -112,10 +113,10 @@ impl fmt::Debug for FlowMonitor {
     }
 }
 
-async fn lag(pair: &Pair, board: &Board) -> Option<i64> {
+async fn lag(pair: &ClusterPair, flow_state: &FlowState) -> Option<i64> {
     let partitions = status::source_partitions(pair).await.ok()?;
     let lags = partitions
         .iter()
-        .map(|source| source.lag(board.known_end(&source.partition)));
+        .map(|source| source.lag(flow_state.known_end(&source.partition)));
     lags.sum()
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::FlowMonitor;
-use crate::journal::Pen;
-use crate::{Pair, Result, formats};
+use crate::journal::StateTopicWriter;
+use crate::{ClusterPair, Result, formats};
 
 pub(super) const TASK: &str = "writing the status";
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -21,14 +21,14 @@ const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Debug)]
 pub(super) struct StatusWriter {
     source_alias: Arc<str>,
-    pen: Pen,
+    pen: StateTopicWriter,
 }
 
 impl StatusWriter {
-    pub(super) fn new(pair: &Pair) -> Result<Self> {
+    pub(super) fn new(pair: &ClusterPair) -> Result<Self> {
         Ok(Self {
             source_alias: Arc::clone(&pair.source.alias),
-            pen: Pen::new(&pair.target, &pair.rules.own_topics.positions)?,
+            pen: StateTopicWriter::new(&pair.target, &pair.rules.own_topics.positions)?,
         })
     }
 

@@ -10,7 +10,7 @@ use protocol::{ApiKey, Str};
 use security::acl::{Acl, Operation, PatternKind, Permission, ResourceKind};
 use types::{ErrorCode, TopicPartition};
 
-use crate::{Error, Pair, Result, Side, acls};
+use crate::{AliasedCluster, ClusterPair, Error, Result, acls};
 
 /// Brokers report this in place of the authorized operations if they are too old to know them.
 const NOT_REPORTED: i32 = i32::MIN;
@@ -34,7 +34,7 @@ fn lacks(authorized_operations: i32, operation: Operation) -> bool {
 }
 
 /// Whether the principal is known to lack this permission on the cluster.
-pub(super) async fn lacks_on_cluster(side: &Side, operation: Operation) -> Result<bool> {
+pub(super) async fn lacks_on_cluster(side: &AliasedCluster, operation: Operation) -> Result<bool> {
     let request = DescribeClusterRequest {
         include_cluster_authorized_operations: true,
         ..DescribeClusterRequest::default()
@@ -48,7 +48,7 @@ pub(super) async fn lacks_on_cluster(side: &Side, operation: Operation) -> Resul
 
 /// A sentence for each of these topics on which the principal lacks one of the permissions. The topics need not exist.
 pub(super) async fn missing_on_topics(
-    side: &Side,
+    side: &AliasedCluster,
     names: &[String],
     needed: &[Operation],
 ) -> Result<Vec<String>> {
@@ -87,7 +87,7 @@ pub(super) async fn missing_on_topics(
 
 /// Whether the principal may commit offsets for this group. Brokers authorize the group first, and no topic has the
 /// partition that is named here, so nothing is committed.
-pub(super) async fn may_commit(side: &Side, group: &str, topic: &str) -> Result<bool> {
+pub(super) async fn may_commit(side: &AliasedCluster, group: &str, topic: &str) -> Result<bool> {
     let nowhere = [(TopicPartition::new(topic, i32::MAX), NewOffset::from(0))];
     let is_about_group =
         |error: &client::Error| error.code() == Some(ErrorCode::GroupAuthorizationFailed);
@@ -101,7 +101,7 @@ pub(super) async fn may_commit(side: &Side, group: &str, topic: &str) -> Result<
 }
 
 /// The source's ACLs, except those that name a topic or a group which stays; and how many cannot be parsed.
-pub(super) async fn moving_acls(pair: &Pair) -> Result<(BTreeSet<Acl>, usize)> {
+pub(super) async fn moving_acls(pair: &ClusterPair) -> Result<(BTreeSet<Acl>, usize)> {
     let listing = acls::list(&pair.source).await?.unwrap_or_default();
     let moves = |acl: &Acl| match acl.resource {
         _ if acl.pattern == PatternKind::Prefixed || &*acl.name == "*" => true,
@@ -115,7 +115,7 @@ pub(super) async fn moving_acls(pair: &Pair) -> Result<(BTreeSet<Acl>, usize)> {
 
 /// An ACL that would give access to a topic which only the target has, with that topic.
 pub(super) async fn widening<'a>(
-    pair: &Pair,
+    pair: &ClusterPair,
     all: &'a BTreeSet<Acl>,
 ) -> Result<Option<(&'a Acl, Arc<str>)>> {
     let (source, target) = (&pair.source, &pair.target);
@@ -148,7 +148,7 @@ fn may_reach(acl: &Acl, topic: &str) -> bool {
 }
 
 /// The quotas of the source; `None` if the principal may not describe them. Brokers before 2.6 report none.
-pub(super) async fn source_quotas(pair: &Pair) -> Result<Option<QuotaListing>> {
+pub(super) async fn source_quotas(pair: &ClusterPair) -> Result<Option<QuotaListing>> {
     let source = &pair.source;
     match source.admin.describe_quotas(&QuotaFilter::default()).await {
         Err(client::Error::Unsupported { .. }) => Ok(Some(QuotaListing::default())),
@@ -160,7 +160,7 @@ pub(super) async fn source_quotas(pair: &Pair) -> Result<Option<QuotaListing>> {
 /// Sets the quotas that the target lacks, or only validates them. Returns the number of those for which the target has
 /// another value, which stays.
 pub(super) async fn copy_quotas(
-    target: &Side,
+    target: &AliasedCluster,
     wanted: &QuotaListing,
     validates_only: bool,
 ) -> Result<usize> {

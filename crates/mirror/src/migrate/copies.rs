@@ -12,20 +12,20 @@ use client::{IsolationLevel, OffsetSpec};
 use tokio::time::sleep;
 use types::{Offset, TopicPartition, Uuid};
 
-use super::gate;
 use super::ledger::{self, MigrationLedger};
 use super::snapshot::{PartitionOffsets, SourceSnapshot, ids};
-use crate::board::Board;
-use crate::copy::Family;
-use crate::formats::Position;
-use crate::groups::{self, Translator};
+use super::write_block;
+use crate::copy::MirrorProducerIds;
+use crate::flow_state::FlowState;
+use crate::formats::CopyPosition;
+use crate::groups::{self, OffsetTranslator};
 use crate::pair::{is_same_topic, partitions_of};
-use crate::records::Batches as _;
-use crate::settings::Choice;
-use crate::stretch::Stretch;
-use crate::topics::{self, Listed, configs};
-use crate::verify::{Findings, verify};
-use crate::{Error, Pair, Result, journal};
+use crate::range_reader::LogRangeReader;
+use crate::records::BatchSource as _;
+use crate::settings::NameFilter;
+use crate::topics::{self, TopicToCopy, configs};
+use crate::verify::{VerificationFindings, verify};
+use crate::{ClusterPair, Error, Result, journal};
 
 /// The pause between two reads of a state that is about to change.
 const POLL_EVERY: Duration = Duration::from_millis(200);
@@ -33,10 +33,10 @@ const POLL_EVERY: Duration = Duration::from_millis(200);
 /// The name under which log start offsets are translated.
 const NO_GROUP: &str = "";
 
-pub(super) type Positions = BTreeMap<TopicPartition, Position>;
+pub(super) type CopyPositions = BTreeMap<TopicPartition, CopyPosition>;
 
 /// The topics that have to be copied again, each with the reason.
-pub(super) type Differences = BTreeMap<String, String>;
+pub(super) type TopicsToRecopy = BTreeMap<String, String>;
 
 /// Compares and repairs the copies during one cut-over. A topic is read again only if it has changed since.
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ pub(super) struct CopyReconciler {
     compares_all: bool,
     /// The copies whose deletion the operator has confirmed.
     deletable: Vec<String>,
-    translator: Translator,
+    translator: OffsetTranslator,
     compared: HashMap<String, ComparedTopic>,
     recreated: HashSet<String>,
 }
@@ -71,11 +71,11 @@ impl CopyReconciler {
     /// Deletes from the target what the source has deleted, and compares the rest. The flow must have resumed all partitions.
     pub(super) async fn reconcile(
         &mut self,
-        (pair, board): (&Pair, &Board),
+        (pair, flow_state): (&ClusterPair, &FlowState),
         snapshot: &SourceSnapshot,
         progress: impl Fn(usize, usize),
-    ) -> Result<Differences> {
-        let positions = stored_positions(pair, board, snapshot).await?;
+    ) -> Result<TopicsToRecopy> {
+        let positions = stored_positions(pair, flow_state, snapshot).await?;
         let ledger = MigrationLedger::read(pair).await?;
         let (deleted, _kept) = orphans(pair, &ledger, &positions, &snapshot.listed).await?;
         // A broker that has just started may list no topics at all, so one response is no ground for a deletion.
@@ -87,23 +87,24 @@ impl CopyReconciler {
         }
         delete(pair, &deleted).await?;
         for name in deleted {
-            board.tell(format!("deleted {name}, which was deleted in the source"));
+            flow_state.notify(format!("deleted {name}, which was deleted in the source"));
         }
-        let here = gate::describe(&pair.source, topics::source_names(&snapshot.listed)).await?;
+        let here =
+            write_block::describe(&pair.source, topics::source_names(&snapshot.listed)).await?;
         let compacted = here
             .iter()
             .filter(|(_, entries)| configs::is_compacted(entries));
         let compacted: HashSet<&str> = compacted.map(|(name, _)| name.as_str()).collect();
-        let mut differences = self.trim((pair, board), snapshot, &compacted).await?;
-        let is_due = |topic: &&Listed| {
+        let mut differences = self.trim((pair, flow_state), snapshot, &compacted).await?;
+        let is_due = |topic: &&TopicToCopy| {
             let name = topic.remote.as_str();
             (self.compares_all || compacted.contains(name))
                 && !differences.contains_key(name)
                 && self.comparison(snapshot, topic).is_none()
         };
-        let due: Vec<&Listed> = snapshot.listed.iter().filter(is_due).collect();
+        let due: Vec<&TopicToCopy> = snapshot.listed.iter().filter(is_due).collect();
         if !due.is_empty() {
-            let compared = self.compare((pair, board), snapshot, &due, progress);
+            let compared = self.compare((pair, flow_state), snapshot, &due, progress);
             differences.extend(Box::pin(compared).await?);
         }
         Ok(differences)
@@ -117,7 +118,7 @@ impl CopyReconciler {
     }
 
     /// The comparison of a topic, if it still holds.
-    fn comparison(&self, snapshot: &SourceSnapshot, topic: &Listed) -> Option<&ComparedTopic> {
+    fn comparison(&self, snapshot: &SourceSnapshot, topic: &TopicToCopy) -> Option<&ComparedTopic> {
         let compared = self.compared.get(&topic.remote)?;
         let is_unchanged = compared.ends.as_deref() == Some(snapshot.ends_of(&topic.remote));
         (compared.ids == ids(topic) && (is_unchanged || !self.compares_all)).then_some(compared)
@@ -125,21 +126,21 @@ impl CopyReconciler {
 
     async fn compare(
         &mut self,
-        (pair, board): (&Pair, &Board),
+        (pair, flow_state): (&ClusterPair, &FlowState),
         snapshot: &SourceSnapshot,
-        due: &[&Listed],
+        due: &[&TopicToCopy],
         progress: impl Fn(usize, usize),
-    ) -> Result<Differences> {
+    ) -> Result<TopicsToRecopy> {
         let names: HashSet<&str> = due.iter().map(|topic| topic.remote.as_str()).collect();
-        let (mut differences, mut totals) = (Differences::new(), HashMap::new());
+        let (mut differences, mut totals) = (TopicsToRecopy::new(), HashMap::new());
         for verified in verify(pair, |name| names.contains(name), progress).await? {
             let partition = &verified.partition;
             let findings = match verified.findings {
                 Err(Error::State(why)) if !self.compares_all => {
-                    board.warn(format!(
+                    flow_state.warn(format!(
                         "{partition} was not checked for deleted keys: {why}"
                     ));
-                    Findings::default()
+                    VerificationFindings::default()
                 }
                 Err(Error::State(why)) => {
                     let message =
@@ -181,16 +182,17 @@ impl CopyReconciler {
     /// done.
     async fn trim(
         &mut self,
-        (pair, board): (&Pair, &Board),
+        (pair, flow_state): (&ClusterPair, &FlowState),
         snapshot: &SourceSnapshot,
         compacted: &HashSet<&str>,
-    ) -> Result<Differences> {
+    ) -> Result<TopicsToRecopy> {
         let partitions: Vec<_> = snapshot.ends.iter().map(|(key, _)| key.clone()).collect();
         let (earliest, all) = (OffsetSpec::Earliest, IsolationLevel::ReadUncommitted);
         let mut source_starts = pair.source.offsets(&partitions, earliest, all).await?;
         let mut copy_starts = pair.target.offsets(&partitions, earliest, all).await?;
-        let there = gate::describe(&pair.target, topics::remote_names(&snapshot.listed)).await?;
-        let (mut differences, mut cuts) = (Differences::new(), Vec::new());
+        let there =
+            write_block::describe(&pair.target, topics::remote_names(&snapshot.listed)).await?;
+        let (mut differences, mut cuts) = (TopicsToRecopy::new(), Vec::new());
         for (topic, (name, copy_configs)) in snapshot.listed.iter().zip(there) {
             let copy_count = topic
                 .target
@@ -212,7 +214,7 @@ impl CopyReconciler {
                 let is_compacted = compacted.contains(name.as_str());
                 let starts = (source_start, copy_start);
                 match self
-                    .first_copy((pair, board), &partition, starts, is_compacted)
+                    .first_copy((pair, flow_state), &partition, starts, is_compacted)
                     .await?
                 {
                     Some(first) if first <= copy_start => {}
@@ -250,7 +252,7 @@ impl CopyReconciler {
                 result.map_err(target.blame())?;
             }
             let count = cuts.len();
-            board.tell(format!(
+            flow_state.notify(format!(
                 "partitions trimmed to the log start offset of the source: {count}"
             ));
         }
@@ -261,15 +263,15 @@ impl CopyReconciler {
     /// where it should be.
     async fn first_copy(
         &mut self,
-        (pair, board): (&Pair, &Board),
+        (pair, flow_state): (&ClusterPair, &FlowState),
         partition: &TopicPartition,
         (source_start, copy_start): (Offset, Offset),
         is_compacted: bool,
     ) -> Result<Option<Offset>> {
-        let position = board.resumed(partition, |position, _anchors| position.anchor());
-        let translated = self
-            .translator
-            .offset(pair, board, NO_GROUP, (partition, source_start));
+        let position = flow_state.resumed(partition, |position, _anchors| position.anchor());
+        let translated =
+            self.translator
+                .offset(pair, flow_state, NO_GROUP, (partition, source_start));
         let (Some(Some(end)), Some(translated)) = (position, translated.await?) else {
             return Ok(Some(copy_start));
         };
@@ -280,11 +282,11 @@ impl CopyReconciler {
             return Ok(Some(copy_start));
         }
         let mut originals =
-            Stretch::of_source(pair, partition, source_start..end.upstream).records();
+            LogRangeReader::of_source(pair, partition, source_start..end.upstream).records();
         let Some(first) = originals.next().await? else {
             return Ok(Some(end.downstream));
         };
-        let mut copies = Stretch::of_copy(pair, partition, from..end.downstream).records();
+        let mut copies = LogRangeReader::of_copy(pair, partition, from..end.downstream).records();
         while let Some(copy) = copies.next().await? {
             if copy.is_copy_of(&first) {
                 return Ok(Some(copy.offset));
@@ -301,8 +303,8 @@ impl CopyReconciler {
     /// Replaces these copies by empty topics with the same settings, which the flow fills again. The flow must be stopped.
     pub(super) async fn recreate(
         &mut self,
-        (pair, board): (&Pair, &Board),
-        differences: Differences,
+        (pair, flow_state): (&ClusterPair, &FlowState),
+        differences: TopicsToRecopy,
     ) -> Result<()> {
         for topic in topics::list(pair).await? {
             let name = &topic.remote;
@@ -326,8 +328,8 @@ impl CopyReconciler {
                      topic there, or leave it out with --exclude-topics"
                 )));
             }
-            board.warn(format!("{name} is copied again: {why}"));
-            let described = gate::describe(&pair.target, vec![name.clone()]).await?;
+            flow_state.warn(format!("{name} is copied again: {why}"));
+            let described = write_block::describe(&pair.target, vec![name.clone()]).await?;
             let own = described
                 .iter()
                 .flat_map(|(_, entries)| configs::own(entries));
@@ -367,7 +369,7 @@ impl CopyReconciler {
 }
 
 /// Creates a copy that was deleted to be recreated, unless it exists.
-pub(super) async fn create_again(pair: &Pair, empty: &NewTopic) -> Result<()> {
+pub(super) async fn create_again(pair: &ClusterPair, empty: &NewTopic) -> Result<()> {
     let mut errors = topics::create(&pair.target, std::slice::from_ref(empty), false).await?;
     errors.remove(&empty.name).map_or(Ok(()), Err)?;
     ledger::write(pair, vec![ledger::recreating(&empty.name, None)]).await
@@ -375,20 +377,20 @@ pub(super) async fn create_again(pair: &Pair, empty: &NewTopic) -> Result<()> {
 
 /// Waits until the topic of positions has what the flow has copied by now, because a comparison reads only that far.
 async fn stored_positions(
-    pair: &Pair,
-    board: &Board,
+    pair: &ClusterPair,
+    flow_state: &FlowState,
     snapshot: &SourceSnapshot,
-) -> Result<Positions> {
+) -> Result<CopyPositions> {
     loop {
         let stored = journal::positions(&pair.target, &pair.source.alias, &pair.rules).await?;
         let is_stored = |(partition, end): &(TopicPartition, Offset)| {
-            let is_reached = |live: &Position, _: &_| {
+            let is_reached = |live: &CopyPosition, _: &_| {
                 stored.get(partition).is_some_and(|stored| {
                     (&stored.source_id, &stored.target_id) == (&live.source_id, &live.target_id)
                         && stored.copied_end() >= live.copied_end().min(*end)
                 })
             };
-            board.resumed(partition, is_reached).unwrap_or(true)
+            flow_state.resumed(partition, is_reached).unwrap_or(true)
         };
         if snapshot.ends.iter().all(is_stored) {
             return Ok(stored);
@@ -399,15 +401,15 @@ async fn stored_positions(
 
 /// Whether a partition of the target has records at these offsets that this migration has not written.
 async fn has_foreign_records(
-    pair: &Pair,
+    pair: &ClusterPair,
     partition: &TopicPartition,
     offsets: Range<Offset>,
 ) -> Result<bool> {
     let (target, all) = (&pair.target, IsolationLevel::ReadUncommitted);
     let bounds = target.bounds(partition, all).await?;
     let offsets = bounds.start.max(offsets.start)..bounds.end.min(offsets.end);
-    let mut batches = Stretch::new(target, partition, offsets, all);
-    let family = Family::of(&pair.source.alias);
+    let mut batches = LogRangeReader::new(target, partition, offsets, all);
+    let family = MirrorProducerIds::of(&pair.source.alias);
     while let Some(batch) = batches.next_batch().await? {
         if !family.has(batch.header.producer_id) {
             return Ok(true);
@@ -418,16 +420,20 @@ async fn has_foreign_records(
 
 /// The position of a partition, if it is about this copy and not about a former topic of the same name.
 pub(super) fn position_in<'p>(
-    positions: &'p Positions,
+    positions: &'p CopyPositions,
     copy: &Topic,
     partition: &TopicPartition,
-) -> Option<&'p Position> {
+) -> Option<&'p CopyPosition> {
     let position = positions.get(partition)?;
     is_same_topic(copy, position.target_id.as_ref())?.then_some(position)
 }
 
 /// Whether other producers have written to a copy after the last record that the migration has copied.
-pub(super) async fn is_in_use(pair: &Pair, positions: &Positions, copy: &Topic) -> Result<bool> {
+pub(super) async fn is_in_use(
+    pair: &ClusterPair,
+    positions: &CopyPositions,
+    copy: &Topic,
+) -> Result<bool> {
     for partition in partitions_of(copy) {
         let position = position_in(positions, copy, &partition);
         let from = position.and_then(|position| position.target_end);
@@ -439,9 +445,9 @@ pub(super) async fn is_in_use(pair: &Pair, positions: &Positions, copy: &Topic) 
 }
 
 /// A group of the target that has committed offsets for a copy itself. Recreating the copy would delete them.
-async fn group_with_own_offsets(pair: &Pair, topic: &str) -> Result<Option<String>> {
+async fn group_with_own_offsets(pair: &ClusterPair, topic: &str) -> Result<Option<String>> {
     let ledger = MigrationLedger::read(pair).await?;
-    let all = groups::read(&pair.target, &Choice::all()).await?;
+    let all = groups::read(&pair.target, &NameFilter::all()).await?;
     let found = all.into_iter().find(|group| {
         group.offsets.iter().any(|(partition, committed)| {
             *partition.topic == *topic
@@ -452,17 +458,17 @@ async fn group_with_own_offsets(pair: &Pair, topic: &str) -> Result<Option<Strin
 }
 
 /// Whether other producers have written any record of a copy.
-async fn is_shared(pair: &Pair, copy: &Topic) -> Result<bool> {
-    is_in_use(pair, &Positions::new(), copy).await
+async fn is_shared(pair: &ClusterPair, copy: &Topic) -> Result<bool> {
+    is_in_use(pair, &CopyPositions::new(), copy).await
 }
 
 /// The copies whose topic was deleted in the source: those that the cut-over deletes, and those that it keeps because
 /// applications have used them.
 pub(super) async fn orphans(
-    pair: &Pair,
+    pair: &ClusterPair,
     ledger: &MigrationLedger,
-    positions: &Positions,
-    listed: &[Listed],
+    positions: &CopyPositions,
+    listed: &[TopicToCopy],
 ) -> Result<(Vec<String>, Vec<String>)> {
     let target = &pair.target;
     let there = target.client().all_topics().await.map_err(target.blame())?;
@@ -491,7 +497,7 @@ pub(super) async fn orphans(
     Ok((deleted, kept))
 }
 
-async fn delete(pair: &Pair, names: &[String]) -> Result<()> {
+async fn delete(pair: &ClusterPair, names: &[String]) -> Result<()> {
     if names.is_empty() {
         return Ok(());
     }

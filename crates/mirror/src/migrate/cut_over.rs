@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::copies::{CopyReconciler, Differences};
+use super::copies::{CopyReconciler, TopicsToRecopy};
 use super::snapshot::{SourceSnapshot, ids};
-use super::{LOOK_EVERY, Migration, Progress, access, gate, offsets, settings};
-use crate::board::Board;
-use crate::flow::Work;
-use crate::groups::{self, Group, Translator};
+use super::{
+    ClusterMigration, MigrationProgress, POLL_INTERVAL, access, offsets, settings, write_block,
+};
+use crate::flow::FlowTasks;
+use crate::flow_state::FlowState;
+use crate::groups::{self, GroupWithOffsets, OffsetTranslator};
 use crate::{Error, Result, acls, topics};
 
 /// Brokers learn of a setting within milliseconds. This long after the last topic was closed, all reject records.
@@ -35,7 +37,7 @@ pub struct CutOver {
 
 /// What has moved.
 #[derive(Clone, Debug, Default)]
-pub struct Summary {
+pub struct MigrationSummary {
     /// Topics.
     pub topic_count: usize,
     /// Their partitions.
@@ -53,11 +55,11 @@ pub struct Summary {
 /// The source without active clients, and wholly copied.
 struct IdleSource {
     snapshot: SourceSnapshot,
-    groups: Vec<Group>,
+    groups: Vec<GroupWithOffsets>,
 }
 
 impl IdleSource {
-    fn is_same_as(&self, snapshot: &SourceSnapshot, groups: &[Group]) -> bool {
+    fn is_same_as(&self, snapshot: &SourceSnapshot, groups: &[GroupWithOffsets]) -> bool {
         let all_ids = |snapshot: &SourceSnapshot| Vec::from_iter(snapshot.listed.iter().map(ids));
         self.snapshot.ends == snapshot.ends
             && all_ids(&self.snapshot) == all_ids(snapshot)
@@ -70,42 +72,42 @@ enum ClosingOutcome {
     /// The records and the offsets of the groups are in the target.
     Closed(IdleSource),
     /// These topics have to be copied again first.
-    Differs(Differences),
+    Differs(TopicsToRecopy),
 }
 
 /// One run of a cut-over.
 struct CutOverRun<'a> {
-    migration: &'a Migration,
+    migration: &'a ClusterMigration,
     how: CutOver,
-    board: &'a Board,
-    progress: &'a dyn Fn(Progress),
+    flow_state: &'a FlowState,
+    progress: &'a dyn Fn(MigrationProgress),
     reconciler: CopyReconciler,
-    translator: Translator,
+    translator: OffsetTranslator,
 }
 
-impl Migration {
+impl ClusterMigration {
     /// Waits for the clients to stop, and completes the move. `work` holds the flow while it runs, so that the caller can
     /// stop it after an interrupt.
     pub(super) async fn cut_over(
         &self,
         how: CutOver,
-        work: &mut Option<Work>,
-        board: &Arc<Board>,
-        progress: &dyn Fn(Progress),
-    ) -> Result<Summary> {
+        work: &mut Option<FlowTasks>,
+        flow_state: &Arc<FlowState>,
+        progress: &dyn Fn(MigrationProgress),
+    ) -> Result<MigrationSummary> {
         let mut run = CutOverRun {
             migration: self,
             reconciler: CopyReconciler::new(how.compares, how.deleted_topics.clone()),
             how,
-            board,
+            flow_state,
             progress,
-            translator: Translator::default(),
+            translator: OffsetTranslator::default(),
         };
         loop {
-            let running = work.insert(Work::start(&self.pair, board).await?);
+            let running = work.insert(FlowTasks::start(&self.pair, flow_state).await?);
             let outcome = tokio::select! {
                 error = running.failed() => return Err(error),
-                never = Box::pin(self.tend_settings(board)) => match never {},
+                never = Box::pin(self.tend_settings(flow_state)) => match never {},
                 outcome = Box::pin(run.close_source()) => outcome?,
             };
             if let Some(work) = work.take() {
@@ -114,14 +116,18 @@ impl Migration {
             match outcome {
                 ClosingOutcome::Closed(idle) => return Box::pin(run.finish(&idle)).await,
                 ClosingOutcome::Differs(differences) => {
-                    Box::pin(run.reconciler.recreate((&self.pair, board), differences)).await?;
+                    Box::pin(
+                        run.reconciler
+                            .recreate((&self.pair, flow_state), differences),
+                    )
+                    .await?;
                 }
             }
         }
     }
 
     /// Keeps the offsets in the topics that move, and the groups that have any.
-    pub(super) fn moving_groups(&self, mut groups: Vec<Group>) -> Vec<Group> {
+    pub(super) fn moving_groups(&self, mut groups: Vec<GroupWithOffsets>) -> Vec<GroupWithOffsets> {
         for group in &mut groups {
             let offsets = &mut group.offsets;
             offsets.retain(|partition, _| topics::is_chosen(&self.pair, &partition.topic));
@@ -131,7 +137,10 @@ impl Migration {
     }
 
     /// Those of these groups that have members in the target, where a coordinator then rejects the cut-over's offsets.
-    pub(super) async fn active_in_target(&self, groups: &[Group]) -> Result<Vec<String>> {
+    pub(super) async fn active_in_target(
+        &self,
+        groups: &[GroupWithOffsets],
+    ) -> Result<Vec<String>> {
         let listed = groups::list(&self.pair.target).await?.into_iter();
         let active = listed
             .filter(groups::has_members)
@@ -166,7 +175,7 @@ impl CutOverRun<'_> {
             if !differences.is_empty() {
                 return Ok(ClosingOutcome::Differs(differences));
             }
-            let sides = (&migration.pair, self.board);
+            let sides = (&migration.pair, self.flow_state);
             let committing =
                 offsets::commit_all(sides, &mut self.translator, &idle.snapshot, &idle.groups);
             let warnings = committing.await?;
@@ -182,7 +191,7 @@ impl CutOverRun<'_> {
             } else {
                 warnings
                     .into_iter()
-                    .for_each(|warning| self.board.warn(warning));
+                    .for_each(|warning| self.flow_state.warn(warning));
                 return Ok(ClosingOutcome::Closed(idle));
             }
         }
@@ -201,27 +210,28 @@ impl CutOverRun<'_> {
         )))
     }
 
-    async fn reconcile(&mut self, snapshot: &SourceSnapshot) -> Result<Differences> {
+    async fn reconcile(&mut self, snapshot: &SourceSnapshot) -> Result<TopicsToRecopy> {
         let progress = self.progress;
-        let report = |done_count, count| progress(Progress::Comparing { done_count, count });
-        let sides = (&self.migration.pair, self.board);
+        let report =
+            |done_count, count| progress(MigrationProgress::Comparing { done_count, count });
+        let sides = (&self.migration.pair, self.flow_state);
         Box::pin(self.reconciler.reconcile(sides, snapshot, report)).await
     }
 
     /// Returns when all topics are closed, and the records that came before that are copied.
     async fn close_topics(&self, mut idle: IdleSource) -> Result<IdleSource> {
-        let (pair, board) = (&self.migration.pair, self.board);
-        while gate::close_further(pair, &idle.snapshot.listed, board).await? > 0 {
-            (self.progress)(Progress::Waiting("the topics to close".to_owned()));
+        let (pair, flow_state) = (&self.migration.pair, self.flow_state);
+        while write_block::close_further(pair, &idle.snapshot.listed, flow_state).await? > 0 {
+            (self.progress)(MigrationProgress::Waiting("the topics to close".to_owned()));
             sleep(CLOSING_TAKES).await;
             idle = self.wait_until_idle(Duration::ZERO).await;
         }
-        board.tell("the source topics are closed to writes".to_owned());
+        flow_state.notify("the source topics are closed to writes".to_owned());
         Ok(idle)
     }
 
     /// Applies the settings, quotas and ACLs. The flow is stopped, so it does not undo the settings.
-    async fn finish(&self, idle: &IdleSource) -> Result<Summary> {
+    async fn finish(&self, idle: &IdleSource) -> Result<MigrationSummary> {
         let (migration, pair) = (self.migration, &self.migration.pair);
         let (snapshot, groups) = self.read_source().await?;
         let compared_count = self.reconciler.same_count(&snapshot);
@@ -230,7 +240,7 @@ impl CutOverRun<'_> {
                 "the source was used during the cut-over; stop its clients, and run it again";
             return Err(Error::State(message.to_owned()));
         }
-        settings::take_over(pair, self.board, &snapshot.listed).await?;
+        settings::take_over(pair, self.flow_state, &snapshot.listed).await?;
         let quotas = access::source_quotas(pair).await?.unwrap_or_default();
         access::copy_quotas(&pair.target, &quotas, false).await?;
         // The ACLs may deny the last record. This one keeps a later migration from deleting topics that are in use.
@@ -243,13 +253,15 @@ impl CutOverRun<'_> {
             acl_count = all.len();
         }
         match migration.record_moved(&names, true).await {
-            Err(error) if acl_count > 0 && access::is_denied(&error) => self.board.warn(format!(
-                "the migration is complete, but the copied ACLs do not allow this principal to \
+            Err(error) if acl_count > 0 && access::is_denied(&error) => {
+                self.flow_state.warn(format!(
+                    "the migration is complete, but the copied ACLs do not allow this principal to \
                  record that: {error}"
-            )),
+                ));
+            }
             recorded => recorded?,
         }
-        Ok(Summary {
+        Ok(MigrationSummary {
             topic_count: snapshot.listed.len(),
             partition_count: snapshot.ends.len(),
             compared_count,
@@ -260,7 +272,7 @@ impl CutOverRun<'_> {
     }
 
     /// Fails if a group may be missing.
-    async fn read_source(&self) -> Result<(SourceSnapshot, Vec<Group>)> {
+    async fn read_source(&self) -> Result<(SourceSnapshot, Vec<GroupWithOffsets>)> {
         let pair = &self.migration.pair;
         let groups = groups::read(&pair.source, &pair.rules.groups).await?;
         Ok((
@@ -279,25 +291,27 @@ impl CutOverRun<'_> {
         let mut first_ends = None;
         loop {
             let taken = SourceSnapshot::take(&self.migration.pair).await;
-            if let Some(snapshot) = self.board.on_outcome(SUBJECT, taken) {
-                let left_count = snapshot.left_count(self.board);
+            if let Some(snapshot) = self.flow_state.on_outcome(SUBJECT, taken) {
+                let left_count = snapshot.left_count(self.flow_state);
                 let is_written_to =
                     *first_ends.get_or_insert_with(|| snapshot.ends.clone()) != snapshot.ends;
                 if left_count == 0
-                    || (is_written_to && left_count < BEHIND_MAX && snapshot.is_resumed(self.board))
+                    || (is_written_to
+                        && left_count < BEHIND_MAX
+                        && snapshot.is_resumed(self.flow_state))
                 {
                     return snapshot;
                 }
-                (self.progress)(Progress::Copying { left_count });
+                (self.progress)(MigrationProgress::Copying { left_count });
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Waits until all is copied, no group has members in either cluster, no transaction is open, and nothing has been
     /// written for a while.
     async fn wait_until_idle(&self, quiet_for: Duration) -> IdleSource {
-        let (pair, board) = (&self.migration.pair, self.board);
+        let (pair, flow_state) = (&self.migration.pair, self.flow_state);
         let (mut ends, mut since) = (Vec::new(), Instant::now());
         let mut written_to = None;
         loop {
@@ -307,7 +321,7 @@ impl CutOverRun<'_> {
                 Ok((snapshot, groups, active))
             };
             if let Some((snapshot, groups, active)) =
-                board.on_outcome(SUBJECT, Box::pin(read).await)
+                flow_state.on_outcome(SUBJECT, Box::pin(read).await)
             {
                 if snapshot.ends != ends {
                     let mut both = snapshot.ends.iter().zip(&ends);
@@ -316,31 +330,38 @@ impl CutOverRun<'_> {
                     (ends, since) = (snapshot.ends.clone(), Instant::now());
                 }
                 if snapshot.open_transaction().is_some() {
-                    let admitted = gate::admit_markers(pair, &snapshot.listed).await;
-                    board.on_outcome("allowing an open transaction to end", admitted);
+                    let admitted = write_block::admit_markers(pair, &snapshot.listed).await;
+                    flow_state.on_outcome("allowing an open transaction to end", admitted);
                 }
-                let (is_quiet, left_count) =
-                    (since.elapsed() >= quiet_for, snapshot.left_count(board));
+                let (is_quiet, left_count) = (
+                    since.elapsed() >= quiet_for,
+                    snapshot.left_count(flow_state),
+                );
                 let producers = written_to
                     .as_ref()
                     .filter(|_| !is_quiet && left_count < BEHIND_MAX);
                 (self.progress)(if let Some(topic) = producers {
-                    Progress::Waiting(format!("the producers of {topic} to stop"))
+                    MigrationProgress::Waiting(format!("the producers of {topic} to stop"))
                 } else if left_count > 0 {
-                    Progress::Copying { left_count }
+                    MigrationProgress::Copying { left_count }
                 } else if let Some(group) = groups.iter().find(|group| group.has_members) {
-                    Progress::Waiting(format!("the members of group {} to stop", group.name))
+                    MigrationProgress::Waiting(format!(
+                        "the members of group {} to stop",
+                        group.name
+                    ))
                 } else if let Some(name) = active.first() {
-                    Progress::Waiting(format!("the members of group {name} in the target to stop"))
+                    MigrationProgress::Waiting(format!(
+                        "the members of group {name} in the target to stop"
+                    ))
                 } else if let Some(partition) = snapshot.open_transaction() {
-                    Progress::Waiting(format!("a transaction in {partition} to end"))
+                    MigrationProgress::Waiting(format!("a transaction in {partition} to end"))
                 } else if !is_quiet {
-                    Progress::Waiting("the source to stay idle".to_owned())
+                    MigrationProgress::Waiting("the source to stay idle".to_owned())
                 } else {
                     return IdleSource { snapshot, groups };
                 });
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }

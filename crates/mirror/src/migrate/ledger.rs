@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use types::{Offset, TopicPartition};
 
-use crate::formats::Entry;
-use crate::journal::{self, Pen};
-use crate::records::Item;
-use crate::{Error, Pair, Result};
+use crate::formats::MirrorStateRecord;
+use crate::journal::{self, StateTopicWriter};
+use crate::records::PositionedRecord;
+use crate::{ClusterPair, Error, Result};
 
 /// Each kind of record has a name of its own, because 0.2.0 takes every record under [`MOVED`] for that flag.
 const MOVED: &str = "RaudalMigration";
@@ -49,9 +49,9 @@ pub(super) struct MigrationLedger {
 
 impl MigrationLedger {
     /// Fails if the records are those of another source cluster, whose copies this migration would take for its own.
-    pub(super) async fn read(pair: &Pair) -> Result<Self> {
+    pub(super) async fn read(pair: &ClusterPair) -> Result<Self> {
         let mut ledger = Self::default();
-        let see = |item: Item| {
+        let see = |item: PositionedRecord| {
             ledger.replay(&item);
         };
         let topic = &pair.rules.own_topics.positions;
@@ -67,7 +67,7 @@ impl MigrationLedger {
     }
 
     /// Reads the ledger, and records the source cluster in it.
-    pub(super) async fn claim(pair: &Pair) -> Result<Self> {
+    pub(super) async fn claim(pair: &ClusterPair) -> Result<Self> {
         let ledger = Self::read(pair).await?;
         if let (None, Some(id)) = (&ledger.source_id, source_id(pair)) {
             let record = entry(SOURCE, &json!({}), &json!({"clusterId": id}));
@@ -88,7 +88,7 @@ impl MigrationLedger {
     }
 
     /// Returns `None` for a record of another kind, such as a position.
-    fn replay(&mut self, item: &Item) -> Option<()> {
+    fn replay(&mut self, item: &PositionedRecord) -> Option<()> {
         let key: Value = serde_json::from_slice(item.record.key.as_deref()?).ok()?;
         let value: Value = serde_json::from_slice(item.record.value.as_deref()?).ok()?;
         if key[0] == SOURCE {
@@ -134,20 +134,20 @@ impl MigrationLedger {
     }
 }
 
-fn source_id(pair: &Pair) -> Option<String> {
+fn source_id(pair: &ClusterPair) -> Option<String> {
     pair.source.client().cluster().cluster_id.clone()
 }
 
 /// Returns when the records are committed.
-pub(super) async fn write(pair: &Pair, entries: Vec<Entry>) -> Result<()> {
+pub(super) async fn write(pair: &ClusterPair, entries: Vec<MirrorStateRecord>) -> Result<()> {
     if entries.is_empty() {
         return Ok(());
     }
-    let pen = Pen::new(&pair.target, &pair.rules.own_topics.positions)?;
+    let pen = StateTopicWriter::new(&pair.target, &pair.rules.own_topics.positions)?;
     pen.write(entries).await
 }
 
-pub(super) fn moved(topic: &str, has_moved: bool) -> Entry {
+pub(super) fn moved(topic: &str, has_moved: bool) -> MirrorStateRecord {
     entry(
         MOVED,
         &json!({"topic": topic}),
@@ -155,11 +155,11 @@ pub(super) fn moved(topic: &str, has_moved: bool) -> Entry {
     )
 }
 
-pub(super) fn size_limit(topic: &str, limit: &FormerSizeLimit) -> Entry {
+pub(super) fn size_limit(topic: &str, limit: &FormerSizeLimit) -> MirrorStateRecord {
     entry(SIZE_LIMIT, &json!({"topic": topic}), &json!(limit))
 }
 
-pub(super) fn copied_keys(topic: &str, keys: &BTreeSet<String>) -> Entry {
+pub(super) fn copied_keys(topic: &str, keys: &BTreeSet<String>) -> MirrorStateRecord {
     entry(
         COPIED_KEYS,
         &json!({"topic": topic}),
@@ -171,7 +171,7 @@ pub(super) fn committed(
     group: &str,
     partition: &TopicPartition,
     [offset, previous]: [Option<Offset>; 2],
-) -> Entry {
+) -> MirrorStateRecord {
     let (topic, index) = (&*partition.topic, partition.partition);
     let subject = json!({"group": group, "partition": index, "topic": topic});
     entry(
@@ -182,12 +182,12 @@ pub(super) fn committed(
 }
 
 /// `None` records that the copy exists again.
-pub(super) fn recreating(topic: &str, new: Option<&NewTopic>) -> Entry {
+pub(super) fn recreating(topic: &str, new: Option<&NewTopic>) -> MirrorStateRecord {
     let shape = new.map(|new| (new.partition_count, new.replication_factor, &new.configs));
     entry(RECREATING, &json!({"topic": topic}), &json!(shape))
 }
 
-fn entry(kind: &str, subject: &Value, value: &Value) -> Entry {
+fn entry(kind: &str, subject: &Value, value: &Value) -> MirrorStateRecord {
     let key = json!([kind, subject]);
     (key.to_string().into(), value.to_string().into())
 }
@@ -197,21 +197,21 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::journal::Past;
+    use crate::journal::HistoryRetention;
     use crate::migrate::copies;
-    use crate::settings::Choice;
+    use crate::settings::NameFilter;
     use crate::simulation::side_of_new_cluster;
 
     /// A migration that has created the topic of its ledger.
-    async fn migration() -> Pair {
-        let rules = crate::migrate::rules("kafka-kafkaclu", Choice::all(), Choice::all());
-        let pair = Pair {
+    async fn migration() -> ClusterPair {
+        let rules = crate::migrate::rules("kafka-kafkaclu", NameFilter::all(), NameFilter::all());
+        let pair = ClusterPair {
             rules: Arc::new(rules),
             source: side_of_new_cluster("kafka-cluster-1").await,
             target: side_of_new_cluster("raudal").await,
         };
         let topic = &pair.rules.own_topics.positions;
-        journal::ensure(&pair.target, topic, None, Past::Short)
+        journal::ensure(&pair.target, topic, None, HistoryRetention::Short)
             .await
             .unwrap();
         pair
@@ -258,7 +258,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_state_of_another_source_cluster_is_rejected() {
         let first = migration().await;
-        let second = Pair {
+        let second = ClusterPair {
             source: side_of_new_cluster("kafka-cluster-2").await,
             ..first.clone()
         };

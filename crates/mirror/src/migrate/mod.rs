@@ -11,12 +11,12 @@
 mod access;
 mod copies;
 mod cut_over;
-mod gate;
 mod ledger;
 mod offsets;
 mod plan;
 mod settings;
 mod snapshot;
+mod write_block;
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -26,26 +26,26 @@ use client::{Client, IsolationLevel};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::board::Board;
-use crate::flow::{Seat, Work};
-use crate::journal::{self, Past};
-use crate::settings::names::{Naming, Renamed};
-use crate::settings::{Choice, OwnTopics, Patterns, Purpose, Rules};
-use crate::{Error, Listener, Pair, Result, Side, topics};
-pub use cut_over::{CutOver, Summary};
-pub use gate::Reopened;
+use crate::flow::{FlowTasks, LeaderElection};
+use crate::flow_state::FlowState;
+use crate::journal::{self, HistoryRetention};
+use crate::settings::names::{RenamedTopics, ReplicationPolicy};
+use crate::settings::{FlowPolicy, FlowPurpose, NameFilter, NamePatterns, OwnTopics};
+use crate::{AliasedCluster, ClusterPair, Error, FlowNoticeListener, Result, topics};
+pub use cut_over::{CutOver, MigrationSummary};
 use ledger::MigrationLedger;
-pub use plan::Plan;
+pub use plan::MigrationPlan;
 use snapshot::SourceSnapshot;
+pub use write_block::ReopenedTopics;
 
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How often the flow lists the topics, and how often it syncs their settings.
 const REFRESH_EVERY: Duration = Duration::from_secs(2);
 const SYNC_CONFIGS_EVERY: Duration = Duration::from_secs(30);
 
 /// Where a migration is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Progress {
+pub enum MigrationProgress {
     /// Records are copied.
     Copying {
         /// Offsets of the source that are not copied yet.
@@ -64,22 +64,22 @@ pub enum Progress {
 
 /// The move of a cluster to another one.
 #[derive(Clone, Debug)]
-pub struct Migration {
-    pair: Pair,
+pub struct ClusterMigration {
+    pair: ClusterPair,
     copies_acls: bool,
 }
 
 /// The flow of a migration. It writes nothing to the source.
-pub(crate) fn rules(source_alias: &str, topics: Choice, groups: Choice) -> Rules {
-    Rules {
-        purpose: Purpose::Migration,
-        naming: Naming {
-            renamed: Renamed::None,
-            ..Naming::default()
+pub(crate) fn rules(source_alias: &str, topics: NameFilter, groups: NameFilter) -> FlowPolicy {
+    FlowPolicy {
+        purpose: FlowPurpose::Migration,
+        naming: ReplicationPolicy {
+            renamed: RenamedTopics::None,
+            ..ReplicationPolicy::default()
         },
         topics,
         groups,
-        configs_excluded: Patterns::default(),
+        configs_excluded: NamePatterns::default(),
         copies_defaults: false,
         copies_heartbeats: false,
         isolation_level: IsolationLevel::ReadCommitted,
@@ -97,13 +97,13 @@ pub(crate) fn rules(source_alias: &str, topics: Choice, groups: Choice) -> Rules
     }
 }
 
-impl Migration {
+impl ClusterMigration {
     /// A move of these topics and groups. Without `copies_acls` the ACLs stay behind.
     #[must_use]
     pub fn new(
         source: Client,
         target: Client,
-        (topics, groups): (Choice, Choice),
+        (topics, groups): (NameFilter, NameFilter),
         copies_acls: bool,
     ) -> Self {
         // With the id in the alias, several clusters can move into one.
@@ -114,10 +114,10 @@ impl Migration {
             .take(8)
             .collect();
         let alias = format!("kafka-{id}");
-        let pair = Pair {
+        let pair = ClusterPair {
             rules: Arc::new(rules(&alias, topics, groups)),
-            source: Side::new(&alias, source),
-            target: Side::new("raudal", target),
+            source: AliasedCluster::new(&alias, source),
+            target: AliasedCluster::new("raudal", target),
         };
         Self { pair, copies_acls }
     }
@@ -130,16 +130,16 @@ impl Migration {
     pub async fn run(
         &self,
         cut_over: Option<CutOver>,
-        (listener, progress): (Listener, &dyn Fn(Progress)),
+        (listener, progress): (FlowNoticeListener, &dyn Fn(MigrationProgress)),
         stop: &CancellationToken,
-    ) -> Result<Option<Summary>> {
+    ) -> Result<Option<MigrationSummary>> {
         let (target, own) = (&self.pair.target, &self.pair.rules.own_topics);
-        journal::ensure(target, &own.positions, None, Past::Short).await?;
-        let board = Arc::new(Board::new(listener));
-        let mut seat = Seat::new(target, &own.group, &own.positions).await?;
+        journal::ensure(target, &own.positions, None, HistoryRetention::Short).await?;
+        let flow_state = Arc::new(FlowState::new(listener));
+        let mut election = LeaderElection::new(target, &own.group, &own.positions).await?;
         let mut work = None;
         let running = async {
-            seat.take(&board).await?;
+            election.take(&flow_state).await?;
             // The process that this one has waited for may have finished the move.
             let ledger = MigrationLedger::claim(&self.pair).await?;
             let (moved, lost) = self.moved(&ledger).await?;
@@ -153,17 +153,18 @@ impl Migration {
             let moving = async {
                 settings::record(&self.pair).await?;
                 if let Some(cut_over) = cut_over {
-                    return Box::pin(self.cut_over(cut_over, &mut work, &board, progress)).await;
+                    return Box::pin(self.cut_over(cut_over, &mut work, &flow_state, progress))
+                        .await;
                 }
-                let started = work.insert(Work::start(&self.pair, &board).await?);
+                let started = work.insert(FlowTasks::start(&self.pair, &flow_state).await?);
                 tokio::select! {
                     error = started.failed() => Err(error),
-                    never = Box::pin(self.tend_settings(&board)) => match never {},
-                    never = self.follow(&board, progress) => match never {},
+                    never = Box::pin(self.tend_settings(&flow_state)) => match never {},
+                    never = self.follow(&flow_state, progress) => match never {},
                 }
             };
             let seated = async {
-                match seat.lost().await {
+                match election.lost().await {
                     // The copied ACLs may deny this principal its own topics. If that matters, `moving` fails, too.
                     Err(error) if access::is_denied(&error) => std::future::pending().await,
                     lost => lost,
@@ -180,7 +181,7 @@ impl Migration {
         if let Some(work) = work {
             work.stop().await;
         }
-        seat.leave().await;
+        election.leave().await;
         outcome.transpose()
     }
 
@@ -188,29 +189,33 @@ impl Migration {
     ///
     /// # Errors
     /// A cluster cannot be reached, or refuses.
-    pub async fn reopen(&self) -> Result<Reopened> {
+    pub async fn reopen(&self) -> Result<ReopenedTopics> {
         let (pair, ledger) = (&self.pair, MigrationLedger::read(&self.pair).await?);
         let target = Some((&pair.target, &ledger));
-        let reopened = gate::open(&pair.source, target, &pair.rules.topics).await?;
+        let reopened = write_block::open(&pair.source, target, &pair.rules.topics).await?;
         let (moved, lost) = self.moved(&ledger).await?;
         self.record_moved(&[moved, lost].concat(), false).await?;
         Ok(reopened)
     }
 
     /// Reports how much is left, for as long as it is polled.
-    async fn follow(&self, board: &Board, progress: &dyn Fn(Progress)) -> Infallible {
+    async fn follow(
+        &self,
+        flow_state: &FlowState,
+        progress: &dyn Fn(MigrationProgress),
+    ) -> Infallible {
         loop {
             // The flow reports what is wrong with a cluster.
             if let Ok(snapshot) = SourceSnapshot::take(&self.pair).await {
-                let left_count = snapshot.left_count(board);
-                progress(Progress::Copying { left_count });
+                let left_count = snapshot.left_count(flow_state);
+                progress(MigrationProgress::Copying { left_count });
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Does the part of the settings that the flow does not do, for as long as it is polled.
-    async fn tend_settings(&self, board: &Board) -> Infallible {
+    async fn tend_settings(&self, flow_state: &FlowState) -> Infallible {
         let (pair, mut recorded_at) = (&self.pair, Instant::now());
         loop {
             sleep(REFRESH_EVERY).await;
@@ -218,14 +223,14 @@ impl Migration {
                 continue;
             };
             let tended = async {
-                settings::admit_rejected(pair, board, &listed).await?;
+                settings::admit_rejected(pair, flow_state, &listed).await?;
                 if recorded_at.elapsed() >= SYNC_CONFIGS_EVERY {
                     settings::record(pair).await?;
                     recorded_at = Instant::now();
                 }
                 Ok(())
             };
-            board.on_outcome("topic configs", tended.await);
+            flow_state.on_outcome("topic configs", tended.await);
         }
     }
 
@@ -250,6 +255,6 @@ impl Migration {
 ///
 /// # Errors
 /// The source cannot be reached, or refuses.
-pub async fn reopen_alone(source: Client, topics: &Choice) -> Result<Reopened> {
-    gate::open(&Side::new("kafka", source), None, topics).await
+pub async fn reopen_alone(source: Client, topics: &NameFilter) -> Result<ReopenedTopics> {
+    write_block::open(&AliasedCluster::new("kafka", source), None, topics).await
 }

@@ -6,23 +6,23 @@ use types::TopicPartition;
 
 use super::ledger::{self, MigrationLedger};
 use super::snapshot::SourceSnapshot;
-use crate::board::Board;
-use crate::formats::{Checkpoint, Entry};
-use crate::groups::{self, Existing, Group, Translator};
-use crate::{Error, Pair, Result, Side};
+use crate::flow_state::FlowState;
+use crate::formats::{GroupCheckpoint, MirrorStateRecord};
+use crate::groups::{self, ExistingOffsetPolicy, GroupWithOffsets, OffsetTranslator};
+use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// Returns a warning for each group that keeps a later offset. That is the case if the group has committed the offset in the
 /// target itself; one that an earlier cut-over has committed is replaced, because the source may have been reset since.
 pub(super) async fn commit_all(
-    (pair, board): (&Pair, &Board),
-    translator: &mut Translator,
+    (pair, flow_state): (&ClusterPair, &FlowState),
+    translator: &mut OffsetTranslator,
     snapshot: &SourceSnapshot,
-    groups: &[Group],
+    groups: &[GroupWithOffsets],
 ) -> Result<Vec<String>> {
     let ledger = MigrationLedger::read(pair).await?;
     let mut plan = OffsetPlan::default();
     for group in groups {
-        let checkpoints = translator.checkpoints(pair, board, group).await?;
+        let checkpoints = translator.checkpoints(pair, flow_state, group).await?;
         let existing = group
             .offsets
             .keys()
@@ -38,7 +38,13 @@ pub(super) async fn commit_all(
     // The ledger comes first. After a kill, the next run would otherwise take these offsets for the groups' own.
     ledger::write(pair, plan.entries).await?;
     for checkpoints in &plan.commits {
-        groups::commit(&pair.target, checkpoints, Existing::Replaced, false).await?;
+        groups::commit(
+            &pair.target,
+            checkpoints,
+            ExistingOffsetPolicy::Replaced,
+            false,
+        )
+        .await?;
     }
     delete_withdrawn(pair, &ledger, snapshot, groups).await?;
     Ok(plan.warnings)
@@ -55,21 +61,21 @@ fn has(snapshot: &SourceSnapshot, partition: &TopicPartition) -> bool {
 #[derive(Default)]
 struct OffsetPlan {
     /// The checkpoints of each group.
-    commits: Vec<Vec<Checkpoint>>,
-    entries: Vec<Entry>,
+    commits: Vec<Vec<GroupCheckpoint>>,
+    entries: Vec<MirrorStateRecord>,
     warnings: Vec<String>,
 }
 
 impl OffsetPlan {
     async fn add(
         &mut self,
-        target: &Side,
+        target: &AliasedCluster,
         ledger: &MigrationLedger,
         group: &str,
-        checkpoints: Vec<Checkpoint>,
+        checkpoints: Vec<GroupCheckpoint>,
     ) -> Result<()> {
         let committed = groups::committed(target, group).await?;
-        let had = |checkpoint: &Checkpoint| Some(committed.get(&checkpoint.partition)?.offset);
+        let had = |checkpoint: &GroupCheckpoint| Some(committed.get(&checkpoint.partition)?.offset);
         let (of_cut_over, of_group): (Vec<_>, Vec<_>) =
             checkpoints.into_iter().partition(|checkpoint| {
                 had(checkpoint)
@@ -77,22 +83,23 @@ impl OffsetPlan {
             });
         let (mut changes, mut kept) = (Vec::new(), Vec::new());
         for (some, existing) in [
-            (of_cut_over, Existing::Replaced),
-            (of_group, Existing::KeptIfLater),
+            (of_cut_over, ExistingOffsetPolicy::Replaced),
+            (of_group, ExistingOffsetPolicy::KeptIfLater),
         ] {
             let offsets = groups::commit(target, &some, existing, true).await?;
             for (checkpoint, offset) in some.into_iter().zip(offsets) {
                 let (partition, translated) =
                     (&checkpoint.partition, checkpoint.offsets.downstream);
                 if had(&checkpoint) != Some(offset) {
-                    let previous = had(&checkpoint).filter(|_| existing == Existing::Replaced);
+                    let previous =
+                        had(&checkpoint).filter(|_| existing == ExistingOffsetPolicy::Replaced);
                     self.entries.push(ledger::committed(
                         group,
                         partition,
                         [Some(offset), previous],
                     ));
                     changes.push(checkpoint);
-                } else if existing == Existing::KeptIfLater && offset > translated {
+                } else if existing == ExistingOffsetPolicy::KeptIfLater && offset > translated {
                     kept.push(format!("{offset} instead of {translated} in {partition}"));
                 }
             }
@@ -111,10 +118,10 @@ impl OffsetPlan {
 /// Deletes the offsets that an earlier cut-over has committed, and that were deleted in the source since. `groups` are
 /// sorted by name.
 async fn delete_withdrawn(
-    pair: &Pair,
+    pair: &ClusterPair,
     ledger: &MigrationLedger,
     snapshot: &SourceSnapshot,
-    groups: &[Group],
+    groups: &[GroupWithOffsets],
 ) -> Result<()> {
     let mut withdrawn: BTreeMap<&str, Vec<TopicPartition>> = BTreeMap::new();
     for (name, partition) in ledger.committed.keys() {

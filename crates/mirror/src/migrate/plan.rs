@@ -7,17 +7,17 @@ use client::admin::{GroupType, NewTopic};
 use security::acl::Operation::{self, AlterConfigs, Delete, DescribeConfigs, Read, Write};
 use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, TopicPartition};
 
-use super::copies::{self, Positions};
+use super::copies::{self, CopyPositions};
 use super::ledger::MigrationLedger;
 use super::snapshot::SourceSnapshot;
-use super::{Migration, access, gate, settings};
+use super::{ClusterMigration, access, settings, write_block};
 use crate::groups::{self, offline_partitions};
-use crate::topics::{self, Listed, PlannedTopic, configs};
-use crate::{Result, Side, acls, journal};
+use crate::topics::{self, PlannedTopic, TopicToCopy, configs};
+use crate::{AliasedCluster, Result, acls, journal};
 
 /// The result of looking at both clusters.
 #[derive(Clone, Debug, Default)]
-pub struct Plan {
+pub struct MigrationPlan {
     /// The topics, by name.
     pub topics: Vec<PlannedTopic>,
     /// The copies that a cut-over deletes, because their topic was deleted in the source.
@@ -36,7 +36,7 @@ pub struct Plan {
     pub cut_over_obstacles: Vec<String>,
 }
 
-impl Plan {
+impl MigrationPlan {
     /// Why a cut-over cannot run.
     #[must_use]
     pub fn all_obstacles(&self) -> Vec<String> {
@@ -55,16 +55,16 @@ impl Plan {
     }
 }
 
-impl Migration {
+impl ClusterMigration {
     /// Looks at both clusters. Without `closes_source` the source's topics need not accept the change that closes them.
     ///
     /// # Errors
     /// A cluster cannot be reached, or a request fails for another reason than a missing permission.
-    pub async fn plan(&self, closes_source: bool) -> Result<Plan> {
+    pub async fn plan(&self, closes_source: bool) -> Result<MigrationPlan> {
         let pair = &self.pair;
-        let mut plan = Plan {
+        let mut plan = MigrationPlan {
             topics: topics::plan(pair).await?,
-            ..Plan::default()
+            ..MigrationPlan::default()
         };
         let (listed, ledger) = (
             topics::list(pair).await?,
@@ -99,7 +99,7 @@ impl Migration {
             }
         }
         if closes_source {
-            let errors = gate::rehearse(&pair.source, &topics::source_names(&listed)).await;
+            let errors = write_block::rehearse(&pair.source, &topics::source_names(&listed)).await;
             let obstacles = errors.iter().map(|error| {
                 format!(
                     "a topic cannot be closed to writes: {error}; allow ALTER_CONFIGS on it, or \
@@ -124,7 +124,11 @@ impl Migration {
 
     /// Returns whether all partitions of the source's topics have a leader. [`Self::check_groups`] covers the source's
     /// group coordinators.
-    async fn check_leaders(&self, plan: &mut Plan, listed: &[Listed]) -> Result<bool> {
+    async fn check_leaders(
+        &self,
+        plan: &mut MigrationPlan,
+        listed: &[TopicToCopy],
+    ) -> Result<bool> {
         let (source, target) = (&self.pair.source, &self.pair.target);
         let here = source.client().all_topics().await.map_err(source.blame())?;
         let there = target.client().all_topics().await.map_err(target.blame())?;
@@ -149,7 +153,11 @@ impl Migration {
     }
 
     /// Returns whether the topics can be read in both clusters and written in the target.
-    async fn check_permissions(&self, plan: &mut Plan, listed: &[Listed]) -> Result<bool> {
+    async fn check_permissions(
+        &self,
+        plan: &mut MigrationPlan,
+        listed: &[TopicToCopy],
+    ) -> Result<bool> {
         let (pair, names) = (&self.pair, topics::source_names(listed));
         let (source, target) = (&pair.source, &pair.target);
         let own = [
@@ -160,7 +168,7 @@ impl Migration {
             |topic: &&PlannedTopic| (1..topic.partition_count).contains(&topic.existing_count);
         let growing = plan.topics.iter().filter(is_growing);
         let growing: Vec<String> = growing.map(|topic| topic.name.clone()).collect();
-        let needs: [(&Side, &[String], &[Operation]); 4] = [
+        let needs: [(&AliasedCluster, &[String], &[Operation]); 4] = [
             (source, &names, &[Read]),
             (
                 target,
@@ -196,9 +204,9 @@ impl Migration {
 
     async fn check_settings(
         &self,
-        plan: &mut Plan,
-        listed: &[Listed],
-        (ledger, positions): (&MigrationLedger, &Positions),
+        plan: &mut MigrationPlan,
+        listed: &[TopicToCopy],
+        (ledger, positions): (&MigrationLedger, &CopyPositions),
     ) -> Result<()> {
         let pair = &self.pair;
         let there = pair.target.client().cluster();
@@ -230,7 +238,7 @@ impl Migration {
                 .refused_keys
                 .extend(settings.refused_keys.iter().cloned());
             planned.configs =
-                configs::own_at(&settings.source, &pair.rules, configs::Stage::TakenOver);
+                configs::own_at(&settings.source, &pair.rules, configs::CopyStage::TakenOver);
             planned.configs.extend(settings::required_by_registry(name));
             planned
                 .configs
@@ -273,9 +281,9 @@ impl Migration {
     /// The cut-over repairs a copy that only the migration has written to. Any other topic is an obstacle.
     async fn check_copies(
         &self,
-        plan: &mut Plan,
-        listed: &[Listed],
-        (ledger, positions): (&MigrationLedger, &Positions),
+        plan: &mut MigrationPlan,
+        listed: &[TopicToCopy],
+        (ledger, positions): (&MigrationLedger, &CopyPositions),
     ) -> Result<()> {
         let pair = &self.pair;
         for topic in listed {
@@ -325,7 +333,7 @@ impl Migration {
         Ok(())
     }
 
-    async fn check_groups(&self, plan: &mut Plan) -> Result<()> {
+    async fn check_groups(&self, plan: &mut MigrationPlan) -> Result<()> {
         let (source, target, rules) = (&self.pair.source, &self.pair.target, &self.pair.rules);
         let survey = groups::survey(source, &rules.groups).await?;
         plan.cut_over_obstacles
@@ -398,7 +406,7 @@ impl Migration {
         Ok(())
     }
 
-    async fn check_acls(&self, plan: &mut Plan) -> Result<()> {
+    async fn check_acls(&self, plan: &mut MigrationPlan) -> Result<()> {
         if !self.copies_acls {
             plan.remarks.push("ACLs are not migrated".to_owned());
             return Ok(());
@@ -446,7 +454,7 @@ impl Migration {
         Ok(())
     }
 
-    async fn check_quotas(&self, plan: &mut Plan) -> Result<()> {
+    async fn check_quotas(&self, plan: &mut MigrationPlan) -> Result<()> {
         let Some(listing) = access::source_quotas(&self.pair).await? else {
             let remark = "quotas are not migrated: the principal needs DESCRIBE_CONFIGS on \
                           the source cluster to read them";
@@ -473,8 +481,8 @@ impl Migration {
     }
 
     /// Kafka's protocol has no request that returns SCRAM credentials.
-    async fn check_users(&self, plan: &mut Plan) {
-        let users = async |side: &Side| {
+    async fn check_users(&self, plan: &mut MigrationPlan) {
+        let users = async |side: &AliasedCluster| {
             // A cluster without SCRAM may reject the request.
             let described = side.admin.describe_users(None).await.unwrap_or_default();
             let names = described.into_iter().map(|(name, _logins)| name);
@@ -495,7 +503,7 @@ impl Migration {
 }
 
 /// Whether the migration has begun to fill the copy that exists now.
-fn is_filled_by_migration(topic: &Listed, positions: &Positions) -> bool {
+fn is_filled_by_migration(topic: &TopicToCopy, positions: &CopyPositions) -> bool {
     let first = TopicPartition::new(topic.remote.as_str(), 0);
     let copy = topic.target.as_ref();
     copy.is_some_and(|copy| copies::position_in(positions, copy, &first).is_some())

@@ -6,13 +6,13 @@ use client::admin::{AlterOp, ConfigEntry, ConfigSource};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use types::{ErrorCode, SCHEMAS_TOPIC};
 
-use super::gate;
 use super::ledger::{self, MigrationLedger};
-use crate::board::Board;
+use super::write_block;
+use crate::flow_state::FlowState;
 use crate::pair::partitions_of;
-use crate::topics::configs::{self, SIZE_LIMIT, Stage};
-use crate::topics::{self, Listed};
-use crate::{Pair, Result};
+use crate::topics::configs::{self, CopyStage, SIZE_LIMIT};
+use crate::topics::{self, TopicToCopy};
+use crate::{ClusterPair, Result};
 
 /// The registry creates its topic with these, because a lost schema makes all of its records unreadable.
 const REGISTRY_CONFIGS: [(&str, &str); 2] = [
@@ -40,12 +40,13 @@ pub(super) struct FinalSettings {
 
 impl FinalSettings {
     fn new(
-        pair: &Pair,
+        pair: &ClusterPair,
         ledger: &MigrationLedger,
         topic: &str,
         (source, copy): (&[ConfigEntry], Vec<ConfigEntry>),
     ) -> Self {
-        let source = gate::before_closing(source, gate::former_limit(ledger, topic, &copy));
+        let source =
+            write_block::before_closing(source, write_block::former_limit(ledger, topic, &copy));
         let copied_keys = ledger.copied_keys.get(topic).cloned().unwrap_or_default();
         // A key goes if the source no longer has it. The size limit was lifted for copying.
         let outdated = configs::own(&copy).filter(|(key, value)| {
@@ -61,7 +62,7 @@ impl FinalSettings {
         changes.extend(configs::changes(
             (&source, &remaining),
             &pair.rules,
-            Stage::TakenOver,
+            CopyStage::TakenOver,
         ));
         let required = required_by_registry(topic);
         changes.extend(required.map(|(key, value)| (key, AlterOp::Set(value))));
@@ -76,7 +77,7 @@ impl FinalSettings {
     }
 
     /// Moves the changes that the target rejects to `refused_keys`.
-    async fn validate(mut self, pair: &Pair) -> Result<Self> {
+    async fn validate(mut self, pair: &ClusterPair) -> Result<Self> {
         let all = Vec::from_iter(self.changes.clone());
         if self.copy.is_empty() || is_accepted(pair, &self.topic, &all).await? {
             return Ok(self);
@@ -92,9 +93,9 @@ impl FinalSettings {
 
     /// Names the settings that the operator has given the copy, and what becomes of them. With `is_fresh`, no migration has
     /// worked on the copy yet, so all of its settings are the operator's.
-    pub(super) fn remarks(&self, pair: &Pair, is_fresh: bool) -> Vec<String> {
+    pub(super) fn remarks(&self, pair: &ClusterPair, is_fresh: bool) -> Vec<String> {
         let (topic, both) = (&self.topic, (&self.source[..], &self.copy[..]));
-        let at_start = configs::changes(both, &pair.rules, Stage::Copying);
+        let at_start = configs::changes(both, &pair.rules, CopyStage::Copying);
         let (mut replaced, mut kept) = (Vec::new(), Vec::new());
         for (key, value) in configs::own(&self.copy) {
             let is_turned_off = configs::value(&self.source, key).is_none()
@@ -157,7 +158,11 @@ fn without(entries: &[ConfigEntry], keys: &BTreeSet<&str>) -> Vec<ConfigEntry> {
     entries
 }
 
-async fn is_accepted(pair: &Pair, topic: &str, changes: &[(String, AlterOp)]) -> Result<bool> {
+async fn is_accepted(
+    pair: &ClusterPair,
+    topic: &str,
+    changes: &[(String, AlterOp)],
+) -> Result<bool> {
     match alter(pair, topic, changes, true).await {
         Ok(()) => Ok(true),
         Err(error) => match error.code() {
@@ -170,7 +175,7 @@ async fn is_accepted(pair: &Pair, topic: &str, changes: &[(String, AlterOp)]) ->
 }
 
 async fn alter(
-    pair: &Pair,
+    pair: &ClusterPair,
     topic: &str,
     changes: &[(String, AlterOp)],
     validates_only: bool,
@@ -187,9 +192,9 @@ async fn alter(
 
 /// Works out the final settings of these topics, in their order, and has the target validate them. Nothing is changed.
 pub(super) async fn plan(
-    pair: &Pair,
+    pair: &ClusterPair,
     ledger: &MigrationLedger,
-    listed: &[Listed],
+    listed: &[TopicToCopy],
 ) -> Result<Vec<Result<FinalSettings>>> {
     let here = topics::describe(&pair.source, topics::source_names(listed)).await?;
     let there = topics::describe(&pair.target, topics::remote_names(listed)).await?;
@@ -212,12 +217,16 @@ pub(super) async fn plan(
     }
     let validated = stream::iter(planned)
         .map(async |settings: Result<FinalSettings>| settings?.validate(pair).await);
-    Ok(validated.buffered(gate::AT_ONCE).collect().await)
+    Ok(validated.buffered(write_block::AT_ONCE).collect().await)
 }
 
 /// Gives the copies the settings with which applications use them. Each topic changes in one request, so that retention
 /// never applies to a copy whose compaction is still suspended.
-pub(super) async fn take_over(pair: &Pair, board: &Board, listed: &[Listed]) -> Result<()> {
+pub(super) async fn take_over(
+    pair: &ClusterPair,
+    flow_state: &FlowState,
+    listed: &[TopicToCopy],
+) -> Result<()> {
     let planned = plan(pair, &MigrationLedger::read(pair).await?, listed).await?;
     let altering = stream::iter(planned).map(async |settings| {
         let FinalSettings {
@@ -228,18 +237,21 @@ pub(super) async fn take_over(pair: &Pair, board: &Board, listed: &[Listed]) -> 
         } = settings?;
         if !refused_keys.is_empty() {
             let keys = refused_keys.join(", ");
-            board.warn(format!(
+            flow_state.warn(format!(
                 "{topic} is migrated without {keys}: the target rejects the values"
             ));
         }
         alter(pair, &topic, &Vec::from_iter(changes), false).await
     });
-    altering.buffer_unordered(gate::AT_ONCE).try_collect().await
+    altering
+        .buffer_unordered(write_block::AT_ONCE)
+        .try_collect()
+        .await
 }
 
 /// Records the keys that the flow copies, so that the cut-over can tell them from the operator's. For a topic that 0.2.0 has
 /// closed, it also saves the size limit of the copy before the flow lifts it.
-pub(super) async fn record(pair: &Pair) -> Result<()> {
+pub(super) async fn record(pair: &ClusterPair) -> Result<()> {
     let (ledger, listed) = (
         MigrationLedger::read(pair).await?,
         topics::list(pair).await?,
@@ -253,14 +265,14 @@ pub(super) async fn record(pair: &Pair) -> Result<()> {
         };
         let known = ledger.copied_keys.get(name).cloned().unwrap_or_default();
         let mut keys = known.clone();
-        keys.extend(configs::own_at(&source, &pair.rules, Stage::TakenOver).into_keys());
+        keys.extend(configs::own_at(&source, &pair.rules, CopyStage::TakenOver).into_keys());
         entries.extend((keys != known).then(|| ledger::copied_keys(name, &keys)));
-        if gate::is_closed(&source)
+        if write_block::is_closed(&source)
             && topic.target.is_some()
             && !ledger.size_limits.contains_key(name)
         {
-            for (_, copy) in gate::describe(&pair.target, vec![name.clone()]).await? {
-                let former = gate::former_limit(&ledger, name, &copy);
+            for (_, copy) in write_block::describe(&pair.target, vec![name.clone()]).await? {
+                let former = write_block::former_limit(&ledger, name, &copy);
                 entries.extend(former.map(|limit| ledger::size_limit(name, &limit)));
             }
         }
@@ -270,11 +282,16 @@ pub(super) async fn record(pair: &Pair) -> Result<()> {
 
 /// Relaxes the settings of copies that reject records which the source accepted under former settings. It is done only when
 /// needed, because a copy without compaction, or with large segments, takes more disk space than its source.
-pub(super) async fn admit_rejected(pair: &Pair, board: &Board, listed: &[Listed]) -> Result<()> {
+pub(super) async fn admit_rejected(
+    pair: &ClusterPair,
+    flow_state: &FlowState,
+    listed: &[TopicToCopy],
+) -> Result<()> {
     let stalled_by = |code: ErrorCode| {
-        let is_stalled = |topic: &&Listed| {
+        let is_stalled = |topic: &&TopicToCopy| {
             partitions_of(&topic.source).any(|partition| {
-                let trouble = board.resumed(&partition, |position, _| position.trouble.clone());
+                let trouble =
+                    flow_state.resumed(&partition, |position, _| position.trouble.clone());
                 trouble
                     .flatten()
                     .is_some_and(|why| why.contains(code.name()))
@@ -289,13 +306,13 @@ pub(super) async fn admit_rejected(pair: &Pair, board: &Board, listed: &[Listed]
     };
     let set = |(key, value): (&str, &str)| (key.to_owned(), AlterOp::Set(value.to_owned()));
     let names = stalled_by(ErrorCode::InvalidRecord);
-    let here = gate::describe(&pair.source, names.clone()).await?;
-    let there = gate::describe(&pair.target, names).await?;
+    let here = write_block::describe(&pair.source, names.clone()).await?;
+    let there = write_block::describe(&pair.target, names).await?;
     for ((name, source), (_, copy)) in here.iter().zip(&there) {
         if configs::is_compacted(source) && configs::is_compacted(copy) {
             let changes = configs::without_compaction(source).map(set);
             alter(pair, name, &changes, false).await?;
-            board.tell(format!(
+            flow_state.notify(format!(
                 "{name} has records without a key, so its copy is not compacted until the cut-over"
             ));
         }

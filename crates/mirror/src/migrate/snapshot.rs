@@ -3,18 +3,18 @@
 use client::{IsolationLevel, OffsetSpec};
 use types::{Offset, TopicPartition, Uuid};
 
-use crate::board::Board;
-use crate::formats::Position;
+use crate::flow_state::FlowState;
+use crate::formats::CopyPosition;
 use crate::pair::{is_same_topic, partitions_of};
-use crate::topics::{self, Listed};
-use crate::{Pair, Result};
+use crate::topics::{self, TopicToCopy};
+use crate::{ClusterPair, Result};
 
 /// An offset for each partition, in the order of the partitions.
 pub(super) type PartitionOffsets = Vec<(TopicPartition, Offset)>;
 
 /// The chosen topics of the source at one moment.
 pub(super) struct SourceSnapshot {
-    pub(super) listed: Vec<Listed>,
+    pub(super) listed: Vec<TopicToCopy>,
     /// The high watermarks.
     pub(super) ends: PartitionOffsets,
     /// The last stable offsets, up to which the flow copies.
@@ -22,7 +22,7 @@ pub(super) struct SourceSnapshot {
 }
 
 impl SourceSnapshot {
-    pub(super) async fn take(pair: &Pair) -> Result<Self> {
+    pub(super) async fn take(pair: &ClusterPair) -> Result<Self> {
         let listed = topics::list(pair).await?;
         let partitions = listed.iter().flat_map(|topic| partitions_of(&topic.source));
         let partitions: Vec<_> = partitions.collect();
@@ -53,7 +53,7 @@ impl SourceSnapshot {
         &self.ends[from..to]
     }
 
-    pub(super) fn topic(&self, name: &str) -> Option<&Listed> {
+    pub(super) fn topic(&self, name: &str) -> Option<&TopicToCopy> {
         let index = self
             .listed
             .binary_search_by(|topic| (*topic.source.name).cmp(name));
@@ -61,37 +61,37 @@ impl SourceSnapshot {
     }
 
     /// Whether the flow has resumed all partitions, in the topics that exist now.
-    pub(super) fn is_resumed(&self, board: &Board) -> bool {
+    pub(super) fn is_resumed(&self, flow_state: &FlowState) -> bool {
         let mut partitions = self.ends.iter();
-        partitions.all(|(partition, _)| self.copied_end(board, partition).is_some())
+        partitions.all(|(partition, _)| self.copied_end(flow_state, partition).is_some())
     }
 
     /// The offsets that are not copied. A partition counts as one at least until the flow has resumed it.
-    pub(super) fn left_count(&self, board: &Board) -> i64 {
+    pub(super) fn left_count(&self, flow_state: &FlowState) -> i64 {
         let left = |(partition, end): &(TopicPartition, Offset)| {
-            if let Some(copied_end) = self.copied_end(board, partition) {
+            if let Some(copied_end) = self.copied_end(flow_state, partition) {
                 return (end - copied_end).max(0);
             }
-            let stored = board.track(partition, |track| {
-                track.position.as_ref().map(Position::copied_end)
+            let stored = flow_state.track(partition, |track| {
+                track.position.as_ref().map(CopyPosition::copied_end)
             });
             (end - stored.unwrap_or(0)).max(1)
         };
         self.stable_ends.iter().map(left).sum()
     }
 
-    fn copied_end(&self, board: &Board, partition: &TopicPartition) -> Option<Offset> {
+    fn copied_end(&self, flow_state: &FlowState, partition: &TopicPartition) -> Option<Offset> {
         let topic = self.topic(&partition.topic)?;
         let copy = topic.target.as_ref()?;
-        let is_current = board.resumed(partition, |position, _anchors| {
+        let is_current = flow_state.resumed(partition, |position, _anchors| {
             is_same_topic(&topic.source, position.source_id.as_ref()) != Some(false)
                 && is_same_topic(copy, position.target_id.as_ref()) != Some(false)
         })?;
-        board.copied_end(partition).filter(|_| is_current)
+        flow_state.copied_end(partition).filter(|_| is_current)
     }
 }
 
 /// The IDs of a topic and of its copy. One of them changes when a topic is recreated.
-pub(super) fn ids(topic: &Listed) -> (Uuid, Option<Uuid>) {
+pub(super) fn ids(topic: &TopicToCopy) -> (Uuid, Option<Uuid>) {
     (topic.source.id, topic.target.as_ref().map(|copy| copy.id))
 }

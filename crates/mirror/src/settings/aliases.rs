@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::Flow;
-use super::reader::{Reader, Wrong};
+use super::FlowConfig;
+use super::reader::{MirrorConfigReader, MirrorKeyError};
 
 /// Why an alias or a separator must not be empty.
 pub(super) const EMPTY: &str = "it is empty; to keep the names of topics, remove the empty aliases and separator, and set \
@@ -22,7 +22,10 @@ impl ClusterAliases {
     /// # Errors
     /// Clusters and aliases do not correspond one to one. The name of a copy would then not tell which cluster its
     /// records come from, and they would be copied back.
-    pub(super) fn read(reader: &Reader<'_>, flows: &[Flow]) -> Result<Self, Wrong> {
+    pub(super) fn read(
+        reader: &MirrorConfigReader<'_>,
+        flows: &[FlowConfig],
+    ) -> Result<Self, MirrorKeyError> {
         let mut aliases = BTreeMap::<Arc<str>, Arc<str>>::new();
         for flow in flows {
             for (side, site) in [("source", &flow.source), ("target", &flow.target)] {
@@ -43,7 +46,10 @@ impl ClusterAliases {
                         flow.name(),
                         aliases[cluster]
                     );
-                    return Err(Wrong::new(&format!("{side}.cluster.alias"), reason));
+                    return Err(MirrorKeyError::new(
+                        &format!("{side}.cluster.alias"),
+                        reason,
+                    ));
                 }
             }
         }
@@ -55,7 +61,7 @@ impl ClusterAliases {
                 let reason = format!(
                     "{source} and {target} both have the alias `{alias}`; each cluster needs its own"
                 );
-                return Err(Wrong::new("source.cluster.alias", reason));
+                return Err(MirrorKeyError::new("source.cluster.alias", reason));
             }
         }
         Ok(aliases)
@@ -66,7 +72,7 @@ impl ClusterAliases {
     }
 
     /// Gives the clusters their aliases.
-    pub(super) fn apply(&self, flows: &mut [Flow]) {
+    pub(super) fn apply(&self, flows: &mut [FlowConfig]) {
         for flow in flows {
             flow.source.alias = self.of(&flow.source.alias);
             flow.target.alias = self.of(&flow.target.alias);
@@ -80,7 +86,7 @@ pub(super) fn is_fit_for_topics(text: &str) -> bool {
     text.chars().all(is_legal)
 }
 
-fn check(alias: &str, flow: &Flow) -> Result<Arc<str>, String> {
+fn check(alias: &str, flow: &FlowConfig) -> Result<Arc<str>, String> {
     let separator = &flow.rules.naming.separator;
     if alias.is_empty() {
         Err(EMPTY.to_owned())

@@ -16,10 +16,12 @@ use config::security_keys::may_be_ignored;
 use types::SCHEMAS_TOPIC;
 
 use super::aliases::{ClusterAliases, EMPTY, is_fit_for_topics};
-use super::names::{Naming, Renamed};
-pub use super::reader::Wrong;
-use super::reader::{Reader, Scope};
-use super::{Choice, Flow, OwnTopics, Purpose, Rules, Site, unread};
+use super::names::{RenamedTopics, ReplicationPolicy};
+pub use super::reader::MirrorKeyError;
+use super::reader::{MirrorConfigReader, MirrorConfigScope};
+use super::{
+    FlowConfig, FlowPolicy, FlowPurpose, MirrorClusterConfig, NameFilter, OwnTopics, unread_keys,
+};
 
 const PACKAGE: &str = "org.apache.kafka.connect.mirror.";
 const FILTERS: [(&str, &str); 3] = [
@@ -41,22 +43,23 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The flows of a file.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct MirrorSettings {
     /// One from each cluster to each other one, enabled or not.
-    pub flows: Vec<Flow>,
+    pub flows: Vec<FlowConfig>,
     /// A line for each key that has no effect.
     pub notes: Vec<String>,
 }
 
-impl Settings {
+impl MirrorSettings {
     /// Reads and checks all keys.
     ///
     /// # Errors
     /// The first key that is missing or wrong.
-    pub(super) fn read(properties: &Properties) -> Result<Self, Wrong> {
-        let reader = Reader::new(properties);
+    pub(super) fn read(properties: &Properties) -> Result<Self, MirrorKeyError> {
+        let reader = MirrorConfigReader::new(properties);
         let aliases = reader.under(vec![String::new()]).get("clusters", aliases)?;
-        let missing = || Wrong::new("clusters", "is missing; name the clusters: clusters = A, B");
+        let missing =
+            || MirrorKeyError::new("clusters", "is missing; name the clusters: clusters = A, B");
         let aliases = aliases.ok_or_else(missing)?;
         let mut flows = Vec::new();
         for source in &aliases {
@@ -69,7 +72,10 @@ impl Settings {
         refuse_circles(&flows)?;
         if !flows.iter().any(|flow| flow.is_enabled) {
             let key = format!("{}->{}.enabled", aliases[0], aliases[1]);
-            return Err(Wrong::new(&key, "no flow is enabled; set one to true"));
+            return Err(MirrorKeyError::new(
+                &key,
+                "no flow is enabled; set one to true",
+            ));
         }
         renamed.apply(&mut flows);
         Ok(Self { flows, notes })
@@ -99,7 +105,11 @@ fn aliases(text: &str) -> Result<Vec<String>, String> {
     }
 }
 
-fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> {
+fn flow(
+    reader: &MirrorConfigReader<'_>,
+    source: &str,
+    target: &str,
+) -> Result<FlowConfig, MirrorKeyError> {
     let name = format!("{source}->{target}");
     let keys = reader.under(vec![format!("{name}."), String::new()]);
     let of_consumer = reader.under(vec![
@@ -121,10 +131,11 @@ fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> 
     if syncs_schemas && naming.remote(source, SCHEMAS_TOPIC) == SCHEMAS_TOPIC {
         // A record-by-record copy would overwrite the target's own schemas.
         let excluded = topics.excluded.with_name(SCHEMAS_TOPIC);
-        topics.excluded = excluded.map_err(|reason| Wrong::new("topics.exclude", reason))?;
+        topics.excluded =
+            excluded.map_err(|reason| MirrorKeyError::new("topics.exclude", reason))?;
     }
-    let rules = Rules {
-        purpose: Purpose::Mirror,
+    let rules = FlowPolicy {
+        purpose: FlowPurpose::Mirror,
         naming,
         topics,
         groups: choice(&keys, "groups", GROUPS_EXCLUDED)?,
@@ -147,7 +158,7 @@ fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> 
     for (key, built_in) in FILTERS {
         keys.get(key, |text| class(text, &[built_in]))?;
     }
-    Ok(Flow {
+    Ok(FlowConfig {
         source: site(reader, source, &name)?,
         target: site(reader, target, &name)?,
         is_enabled: keys.switch("enabled", false)?,
@@ -156,7 +167,11 @@ fn flow(reader: &Reader<'_>, source: &str, target: &str) -> Result<Flow, Wrong> 
     })
 }
 
-fn own_topics(keys: &Scope<'_>, of_worker: &Scope<'_>, source: &str) -> Result<OwnTopics, Wrong> {
+fn own_topics(
+    keys: &MirrorConfigScope<'_>,
+    of_worker: &MirrorConfigScope<'_>,
+    source: &str,
+) -> Result<OwnTopics, MirrorKeyError> {
     let usual = OwnTopics::of(source);
     let positions = of_worker.text("offset.storage.topic")?;
     let places = ["source", "target"];
@@ -172,21 +187,32 @@ fn own_topics(keys: &Scope<'_>, of_worker: &Scope<'_>, source: &str) -> Result<O
     })
 }
 
-fn choice(keys: &Scope<'_>, name: &str, excluded: &str) -> Result<Choice, Wrong> {
-    Ok(Choice {
+fn choice(
+    keys: &MirrorConfigScope<'_>,
+    name: &str,
+    excluded: &str,
+) -> Result<NameFilter, MirrorKeyError> {
+    Ok(NameFilter {
         excluded: exclusions(keys, name, excluded)?,
         included: keys.patterns(name, ".*")?,
     })
 }
 
-fn exclusions(keys: &Scope<'_>, name: &str, default: &str) -> Result<super::Patterns, Wrong> {
+fn exclusions(
+    keys: &MirrorConfigScope<'_>,
+    name: &str,
+    default: &str,
+) -> Result<super::NamePatterns, MirrorKeyError> {
     // Before Kafka 4.0 a file could say `blacklist`. Ignoring it would copy what must stay where it is.
     let formerly = keys.patterns(&format!("{name}.blacklist"), default)?;
-    let given = keys.get(&format!("{name}.exclude"), super::Patterns::parse)?;
+    let given = keys.get(&format!("{name}.exclude"), super::NamePatterns::parse)?;
     Ok(given.unwrap_or(formerly))
 }
 
-fn naming(keys: &Scope<'_>, aliases: [&str; 2]) -> Result<Naming, Wrong> {
+fn naming(
+    keys: &MirrorConfigScope<'_>,
+    aliases: [&str; 2],
+) -> Result<ReplicationPolicy, MirrorKeyError> {
     const SEPARATOR: &str = "replication.policy.separator";
     let policies = ["DefaultReplicationPolicy", "IdentityReplicationPolicy"];
     let policy = keys.get("replication.policy.class", |text| class(text, &policies))?;
@@ -196,7 +222,7 @@ fn naming(keys: &Scope<'_>, aliases: [&str; 2]) -> Result<Naming, Wrong> {
     })?;
     let separator = separator.unwrap_or_else(|| ".".to_owned());
     if !is_fit_for_topics(&separator) {
-        return Err(Wrong::new(
+        return Err(MirrorKeyError::new(
             SEPARATOR,
             "topic names allow only letters, digits, ., - and _",
         ));
@@ -206,13 +232,13 @@ fn naming(keys: &Scope<'_>, aliases: [&str; 2]) -> Result<Naming, Wrong> {
             "`{alias}` contains the separator `{separator}`, so topics would be mirrored in an \
              endless loop"
         );
-        return Err(Wrong::new("clusters", reason));
+        return Err(MirrorKeyError::new("clusters", reason));
     }
     let is_everywhere = keys.switch("replication.policy.internal.topic.separator.enabled", true)?;
-    Ok(Naming {
+    Ok(ReplicationPolicy {
         renamed: match policy {
-            Some(1) => Renamed::Heartbeats,
-            _ => Renamed::All,
+            Some(1) => RenamedTopics::Heartbeats,
+            _ => RenamedTopics::All,
         },
         internal_separator: if is_everywhere { &separator } else { "." }.to_owned(),
         separator,
@@ -231,7 +257,11 @@ fn class(text: &str, known: &[&str]) -> Result<usize, String> {
     })
 }
 
-fn site(reader: &Reader<'_>, alias: &str, flow_name: &str) -> Result<Site, Wrong> {
+fn site(
+    reader: &MirrorConfigReader<'_>,
+    alias: &str,
+    flow_name: &str,
+) -> Result<MirrorClusterConfig, MirrorKeyError> {
     let roles = ["", "consumer.", "producer.", "admin."];
     let prefixes = roles.iter().map(|role| format!("{alias}.{role}"));
     let keys = reader.under(prefixes.chain([String::new()]).collect());
@@ -239,7 +269,8 @@ fn site(reader: &Reader<'_>, alias: &str, flow_name: &str) -> Result<Site, Wrong
         Address::parse_list(text).map_err(|error| error.to_string())
     })?;
     let key = format!("{alias}.bootstrap.servers");
-    let missing = || Wrong::new(&key, "is missing; give a comma-separated list of host:port");
+    let missing =
+        || MirrorKeyError::new(&key, "is missing; give a comma-separated list of host:port");
     let mut settings = client::Settings::new(bootstrap.ok_or_else(missing)?);
     settings.client = Config {
         client_id: flow_name.to_owned(),
@@ -258,7 +289,7 @@ fn site(reader: &Reader<'_>, alias: &str, flow_name: &str) -> Result<Site, Wrong
             security.set(key, text).map_err(|it| it.to_string())
         })?;
     }
-    Ok(Site {
+    Ok(MirrorClusterConfig {
         alias: alias.into(),
         config: settings.client,
         security,
@@ -267,7 +298,11 @@ fn site(reader: &Reader<'_>, alias: &str, flow_name: &str) -> Result<Site, Wrong
 
 /// A line for each key that was not read. The key of a flow between unknown clusters is an error: without it, other
 /// topics would be copied than were meant.
-fn notes(reader: &Reader<'_>, aliases: &[String], flows: &[Flow]) -> Result<Vec<String>, Wrong> {
+fn notes(
+    reader: &MirrorConfigReader<'_>,
+    aliases: &[String],
+    flows: &[FlowConfig],
+) -> Result<Vec<String>, MirrorKeyError> {
     let mut notes = Vec::new();
     for (key, meant) in reader.unread() {
         let is_known = |alias: &str| aliases.iter().any(|known| known == alias);
@@ -281,21 +316,24 @@ fn notes(reader: &Reader<'_>, aliases: &[String], flows: &[Flow]) -> Result<Vec<
                 aliases[0],
                 aliases[1]
             );
-            return Err(Wrong::new(key, reason));
+            return Err(MirrorKeyError::new(key, reason));
         }
-        if let Some(reason) = unread::refusal(key, reader.properties, flows) {
-            return Err(Wrong::new(key, reason));
+        if let Some(reason) = unread_keys::error(key, reader.properties, flows) {
+            return Err(MirrorKeyError::new(key, reason));
         }
-        let prefixes = flows.iter().map(Flow::name).chain(aliases.iter().cloned());
+        let prefixes = flows
+            .iter()
+            .map(FlowConfig::name)
+            .chain(aliases.iter().cloned());
         let mut scoped = prefixes.filter_map(|prefix| key.strip_prefix(&prefix)?.strip_prefix('.'));
-        let unprefixed = unread::without_scopes(scoped.next().unwrap_or(key));
+        let unprefixed = unread_keys::without_scopes(scoped.next().unwrap_or(key));
         let security_key =
             Some(unprefixed).filter(|name| name.starts_with("ssl.") || name.starts_with("sasl."));
         if security_key.is_some_and(|name| {
             !Security::KEYS.contains(&name)
                 && !may_be_ignored(name, reader.properties.get(key).unwrap_or_default())
         }) {
-            return Err(Wrong::new(
+            return Err(MirrorKeyError::new(
                 key,
                 "is not supported, and a security setting is never ignored; remove it",
             ));
@@ -310,17 +348,21 @@ fn notes(reader: &Reader<'_>, aliases: &[String], flows: &[Flow]) -> Result<Vec<
 }
 
 /// Topics that keep their names must not be copied in both directions: nothing would tell a copy from an original.
-fn refuse_circles(flows: &[Flow]) -> Result<(), Wrong> {
-    let is_plain = |flow: &&Flow| flow.is_enabled && flow.rules.naming.renamed != Renamed::All;
+fn refuse_circles(flows: &[FlowConfig]) -> Result<(), MirrorKeyError> {
+    let is_plain =
+        |flow: &&FlowConfig| flow.is_enabled && flow.rules.naming.renamed != RenamedTopics::All;
     for there in flows.iter().filter(is_plain) {
-        let is_back = |back: &Flow| {
+        let is_back = |back: &FlowConfig| {
             (&back.source.alias, &back.target.alias) == (&there.target.alias, &there.source.alias)
                 && back.rules.topics == there.rules.topics
         };
         if flows.iter().filter(is_plain).any(is_back) {
             let reason = "the same topics keep their names in both directions, and would be copied back and forth \
                           for ever; give each direction its own `topics`";
-            return Err(Wrong::new(&format!("{}.enabled", there.name()), reason));
+            return Err(MirrorKeyError::new(
+                &format!("{}.enabled", there.name()),
+                reason,
+            ));
         }
     }
     Ok(())

@@ -3,21 +3,21 @@
 use std::path::Path;
 
 use config::Properties;
-use config::providers::{self, System};
+use config::providers::{self, ProviderEnvironment};
 use config::server::MIRROR_PREFIX;
-use config::server::Problem;
+use config::server::StartupProblem;
 
-use super::{Settings, Wrong};
+use super::{MirrorKeyError, MirrorSettings};
 
 /// After the prefix: a file of MirrorMaker 2, whose keys count where the node's configuration has none.
 const FILE: &str = "file";
 
-impl Settings {
+impl MirrorSettings {
     /// Reads a file of MirrorMaker 2, or the configuration of a node that has keys of a mirror.
     ///
     /// # Errors
     /// The file cannot be read, or a key is missing or wrong.
-    pub fn of_file(path: &Path, system: &dyn System) -> Result<Self, Wrong> {
+    pub fn of_file(path: &Path, system: &dyn ProviderEnvironment) -> Result<Self, MirrorKeyError> {
         let properties = read(path, system)?;
         match Self::of_node(&properties, system)? {
             Some(settings) => Ok(settings),
@@ -29,7 +29,10 @@ impl Settings {
     ///
     /// # Errors
     /// A key is missing or wrong.
-    pub fn of_node(properties: &Properties, system: &dyn System) -> Result<Option<Self>, Wrong> {
+    pub fn of_node(
+        properties: &Properties,
+        system: &dyn ProviderEnvironment,
+    ) -> Result<Option<Self>, MirrorKeyError> {
         let own = properties.iter();
         let own = own.filter_map(|(key, value)| Some((key.strip_prefix(MIRROR_PREFIX)?, value)));
         let own: Vec<(&str, &str)> = own.collect();
@@ -44,17 +47,17 @@ impl Settings {
         for (key, value) in own.iter().filter(|(key, _)| *key != FILE) {
             keys.set(*key, *value);
         }
-        let with_prefix = |wrong: Wrong| match file {
+        let with_prefix = |wrong: MirrorKeyError| match file {
             Some((_, path)) if own.iter().all(|(key, _)| *key != wrong.key) => {
-                Wrong::new(&format!("{}: {}", path.trim(), wrong.key), wrong.reason)
+                MirrorKeyError::new(&format!("{}: {}", path.trim(), wrong.key), wrong.reason)
             }
-            _ => Wrong::new(&format!("{MIRROR_PREFIX}{}", wrong.key), wrong.reason),
+            _ => MirrorKeyError::new(&format!("{MIRROR_PREFIX}{}", wrong.key), wrong.reason),
         };
         Self::resolved(&keys).map(Some).map_err(with_prefix)
     }
 
     /// A placeholder that is left would be sent as a password.
-    fn resolved(properties: &Properties) -> Result<Self, Wrong> {
+    fn resolved(properties: &Properties) -> Result<Self, MirrorKeyError> {
         let has_placeholder = |value: &str| {
             let after = value
                 .split_once("${")
@@ -62,7 +65,7 @@ impl Settings {
             after.is_some_and(|(inside, _)| inside.contains(':'))
         };
         match properties.iter().find(|(_, value)| has_placeholder(value)) {
-            Some((key, _)) => Err(Wrong::new(
+            Some((key, _)) => Err(MirrorKeyError::new(
                 key,
                 "a placeholder in the value cannot be resolved; correct it, or check \
                  config.providers",
@@ -72,8 +75,8 @@ impl Settings {
     }
 }
 
-fn read(path: &Path, system: &dyn System) -> Result<Properties, Wrong> {
-    let wrong = |reason: String| Wrong::new(&path.display().to_string(), reason);
+fn read(path: &Path, system: &dyn ProviderEnvironment) -> Result<Properties, MirrorKeyError> {
+    let wrong = |reason: String| MirrorKeyError::new(&path.display().to_string(), reason);
     let bytes = system
         .file(path)
         .map_err(|why| wrong(format!("cannot be read: {why}")))?;
@@ -86,7 +89,10 @@ fn read(path: &Path, system: &dyn System) -> Result<Properties, Wrong> {
 }
 
 /// As in MirrorMaker, a cluster whose keys name no user logs in with `KafkaClient` of the JAAS file in `KAFKA_OPTS`.
-fn apply_jaas_file(properties: &mut Properties, system: &dyn System) -> Result<(), Problem> {
+fn apply_jaas_file(
+    properties: &mut Properties,
+    system: &dyn ProviderEnvironment,
+) -> Result<(), StartupProblem> {
     let aliases = properties.get("clusters").unwrap_or_default().to_owned();
     for alias in aliases.split(',').map(str::trim) {
         let get = |key: &str| {

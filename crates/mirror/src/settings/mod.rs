@@ -8,20 +8,20 @@ mod patterns;
 mod reader;
 #[cfg(test)]
 mod tests;
-mod unread;
+mod unread_keys;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Config, IsolationLevel, Security};
 
-pub use file::{Settings, Wrong};
-use names::Naming;
-pub use patterns::{Choice, Patterns};
+pub use file::{MirrorKeyError, MirrorSettings};
+use names::ReplicationPolicy;
+pub use patterns::{NameFilter, NamePatterns};
 
 /// How to reach a cluster.
 #[derive(Clone, Debug)]
-pub struct Site {
+pub struct MirrorClusterConfig {
     /// Its name in the file, or the alias that the file gives it. It stands before the names of copies of its topics.
     pub alias: Arc<str>,
     /// Where it is.
@@ -32,19 +32,19 @@ pub struct Site {
 
 /// One direction between two clusters.
 #[derive(Clone, Debug)]
-pub struct Flow {
+pub struct FlowConfig {
     /// The cluster that is read.
-    pub source: Site,
+    pub source: MirrorClusterConfig,
     /// The cluster that is written to.
-    pub target: Site,
+    pub target: MirrorClusterConfig,
     /// `enabled`. Without it the flow only writes heartbeats.
     pub is_enabled: bool,
     /// `sync.schemas.enabled`.
     pub(crate) syncs_schemas: bool,
-    pub(crate) rules: Arc<Rules>,
+    pub(crate) rules: Arc<FlowPolicy>,
 }
 
-impl Flow {
+impl FlowConfig {
     /// `A->B`.
     #[must_use]
     pub fn name(&self) -> String {
@@ -54,12 +54,12 @@ impl Flow {
 
 /// What a flow copies, and how often it looks. An interval of `None` means never, or only at the start for topics.
 #[derive(Clone, Debug)]
-pub(crate) struct Rules {
-    pub(crate) purpose: Purpose,
-    pub(crate) naming: Naming,
-    pub(crate) topics: Choice,
-    pub(crate) groups: Choice,
-    pub(crate) configs_excluded: Patterns,
+pub(crate) struct FlowPolicy {
+    pub(crate) purpose: FlowPurpose,
+    pub(crate) naming: ReplicationPolicy,
+    pub(crate) topics: NameFilter,
+    pub(crate) groups: NameFilter,
+    pub(crate) configs_excluded: NamePatterns,
     /// `use.defaults.from=source`.
     pub(crate) copies_defaults: bool,
     pub(crate) copies_heartbeats: bool,
@@ -77,7 +77,7 @@ pub(crate) struct Rules {
 
 /// Why topics are copied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum FlowPurpose {
     /// Both clusters go on.
     Mirror,
     /// The target takes the place of the source.

@@ -5,8 +5,8 @@ pub(crate) const HEARTBEATS: &str = "heartbeats";
 
 /// `replication.policy.*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Naming {
-    pub(crate) renamed: Renamed,
+pub(crate) struct ReplicationPolicy {
+    pub(crate) renamed: RenamedTopics,
     /// Between an alias and a name.
     pub(crate) separator: String,
     /// The same in the names of offset syncs and checkpoints.
@@ -15,7 +15,7 @@ pub(crate) struct Naming {
 
 /// Which topics get the source's alias before their name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Renamed {
+pub(crate) enum RenamedTopics {
     /// `DefaultReplicationPolicy`.
     All,
     /// `IdentityReplicationPolicy`.
@@ -24,17 +24,17 @@ pub(crate) enum Renamed {
     None,
 }
 
-impl Default for Naming {
+impl Default for ReplicationPolicy {
     fn default() -> Self {
         Self {
-            renamed: Renamed::All,
+            renamed: RenamedTopics::All,
             separator: ".".to_owned(),
             internal_separator: ".".to_owned(),
         }
     }
 }
 
-impl Naming {
+impl ReplicationPolicy {
     /// The name of the copy of a topic.
     pub(crate) fn remote(&self, source_alias: &str, topic: &str) -> String {
         match self.keeps_name(topic) {
@@ -62,9 +62,9 @@ impl Naming {
 
     fn keeps_name(&self, topic: &str) -> bool {
         match self.renamed {
-            Renamed::All => false,
-            Renamed::Heartbeats => !self.is_heartbeats(topic),
-            Renamed::None => true,
+            RenamedTopics::All => false,
+            RenamedTopics::Heartbeats => !self.is_heartbeats(topic),
+            RenamedTopics::None => true,
         }
     }
 
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_name_tells_the_clusters_that_a_record_came_through() {
-        let naming = Naming::default();
+        let naming = ReplicationPolicy::default();
         assert_eq!(naming.remote("A", "C.orders"), "A.C.orders");
         assert_eq!(naming.original("A", "A.C.orders"), Some("C.orders"));
         assert_eq!(naming.original("A", "AB.orders"), None);
@@ -108,9 +108,9 @@ mod tests {
 
     #[test]
     fn only_heartbeats_are_renamed_where_topics_keep_their_names() {
-        let naming = Naming {
-            renamed: Renamed::Heartbeats,
-            ..Naming::default()
+        let naming = ReplicationPolicy {
+            renamed: RenamedTopics::Heartbeats,
+            ..ReplicationPolicy::default()
         };
         assert_eq!(naming.remote("A", "B.orders"), "B.orders");
         assert!(!naming.has_been_in("B", "B.orders"));

@@ -4,9 +4,9 @@ use regex::Regex;
 
 /// Regular expressions with commas between them, each of which has to match a whole name.
 #[derive(Clone, Debug, Default)]
-pub struct Patterns(Option<Regex>);
+pub struct NamePatterns(Option<Regex>);
 
-impl Patterns {
+impl NamePatterns {
     /// Compiles the list. An empty one matches nothing.
     ///
     /// # Errors
@@ -45,7 +45,7 @@ impl Patterns {
     }
 }
 
-impl PartialEq for Patterns {
+impl PartialEq for NamePatterns {
     fn eq(&self, other: &Self) -> bool {
         self.0.as_ref().map(Regex::as_str) == other.0.as_ref().map(Regex::as_str)
     }
@@ -53,20 +53,20 @@ impl PartialEq for Patterns {
 
 /// Names that match one list and not the other.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Choice {
+pub struct NameFilter {
     /// What is chosen.
-    pub included: Patterns,
+    pub included: NamePatterns,
     /// What is left out of that.
-    pub excluded: Patterns,
+    pub excluded: NamePatterns,
 }
 
-impl Choice {
+impl NameFilter {
     /// Every name.
     #[must_use]
     pub fn all() -> Self {
         Self {
-            included: Patterns::parse(".*").unwrap_or_default(),
-            excluded: Patterns::default(),
+            included: NamePatterns::parse(".*").unwrap_or_default(),
+            excluded: NamePatterns::default(),
         }
     }
 
@@ -77,8 +77,8 @@ impl Choice {
     pub fn of_names(names: &[String]) -> Result<Self, String> {
         let escaped: Vec<String> = names.iter().map(|name| regex::escape(name)).collect();
         Ok(Self {
-            included: Patterns::any_of(&escaped.join("|"))?,
-            excluded: Patterns::default(),
+            included: NamePatterns::any_of(&escaped.join("|"))?,
+            excluded: NamePatterns::default(),
         })
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use config::Properties;
 
-use super::patterns::Patterns;
+use super::patterns::NamePatterns;
 
 /// The longest interval, a year: it is added to the time of a clock.
 const SECONDS_MAX: u64 = 365 * 24 * 3600;
@@ -16,14 +16,14 @@ const TYPOS_MAX: usize = 2;
 /// A key whose value cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
-pub struct Wrong {
+pub struct MirrorKeyError {
     /// The key, as it stands in the file.
     pub key: String,
     /// What is wrong, and what would be right.
     pub reason: String,
 }
 
-impl Wrong {
+impl MirrorKeyError {
     pub(super) fn new(key: &str, reason: impl Into<String>) -> Self {
         let (key, reason) = (key.to_owned(), reason.into());
         Self { key, reason }
@@ -31,20 +31,20 @@ impl Wrong {
 }
 
 /// A file, and the keys that were asked for.
-pub(super) struct Reader<'a> {
+pub(super) struct MirrorConfigReader<'a> {
     pub(super) properties: &'a Properties,
     asked: RefCell<BTreeSet<String>>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> MirrorConfigReader<'a> {
     pub(super) fn new(properties: &'a Properties) -> Self {
         let asked = RefCell::default();
         Self { properties, asked }
     }
 
     /// The keys with these prefixes, of which the first counts most.
-    pub(super) const fn under(&self, prefixes: Vec<String>) -> Scope<'_> {
-        Scope {
+    pub(super) const fn under(&self, prefixes: Vec<String>) -> MirrorConfigScope<'_> {
+        MirrorConfigScope {
             reader: self,
             prefixes,
         }
@@ -68,18 +68,18 @@ impl<'a> Reader<'a> {
 }
 
 /// The keys of a cluster or of a flow.
-pub(super) struct Scope<'a> {
-    reader: &'a Reader<'a>,
+pub(super) struct MirrorConfigScope<'a> {
+    reader: &'a MirrorConfigReader<'a>,
     prefixes: Vec<String>,
 }
 
-impl Scope<'_> {
+impl MirrorConfigScope<'_> {
     /// The value, made by `parse`, which says what would be right if it fails.
     pub(super) fn get<T>(
         &self,
         name: &str,
         parse: impl FnOnce(&str) -> Result<T, String>,
-    ) -> Result<Option<T>, Wrong> {
+    ) -> Result<Option<T>, MirrorKeyError> {
         let keys = self.prefixes.iter().map(|prefix| format!("{prefix}{name}"));
         let keys: Vec<String> = keys.collect();
         self.reader.asked.borrow_mut().extend(keys.iter().cloned());
@@ -87,12 +87,12 @@ impl Scope<'_> {
         let found = keys
             .iter()
             .find_map(|key| Some((key, properties.get(key)?)));
-        let parsed =
-            found.map(|(key, text)| parse(text.trim()).map_err(|why| Wrong::new(key, why)));
+        let parsed = found
+            .map(|(key, text)| parse(text.trim()).map_err(|why| MirrorKeyError::new(key, why)));
         parsed.transpose()
     }
 
-    pub(super) fn text(&self, name: &str) -> Result<Option<String>, Wrong> {
+    pub(super) fn text(&self, name: &str) -> Result<Option<String>, MirrorKeyError> {
         self.get(name, |text| match text.is_empty() {
             true => Err("it is empty".to_owned()),
             false => Ok(text.to_owned()),
@@ -105,7 +105,7 @@ impl Scope<'_> {
         name: &str,
         words: [&str; 2],
         default: bool,
-    ) -> Result<bool, Wrong> {
+    ) -> Result<bool, MirrorKeyError> {
         let [first, second] = words;
         let is_second = self.get(name, |text| match text.to_ascii_lowercase() {
             word if word == first => Ok(false),
@@ -118,17 +118,21 @@ impl Scope<'_> {
         Ok(is_second?.unwrap_or(default))
     }
 
-    pub(super) fn switch(&self, name: &str, default: bool) -> Result<bool, Wrong> {
+    pub(super) fn switch(&self, name: &str, default: bool) -> Result<bool, MirrorKeyError> {
         self.either(name, ["false", "true"], default)
     }
 
-    pub(super) fn patterns(&self, name: &str, default: &str) -> Result<Patterns, Wrong> {
-        let given = self.get(name, Patterns::parse)?;
-        Ok(given.unwrap_or_else(|| Patterns::parse(default).unwrap_or_default()))
+    pub(super) fn patterns(
+        &self,
+        name: &str,
+        default: &str,
+    ) -> Result<NamePatterns, MirrorKeyError> {
+        let given = self.get(name, NamePatterns::parse)?;
+        Ok(given.unwrap_or_else(|| NamePatterns::parse(default).unwrap_or_default()))
     }
 
     /// A replication factor; -1 is the default of the brokers.
-    pub(super) fn factor(&self, name: &str) -> Result<Option<i16>, Wrong> {
+    pub(super) fn factor(&self, name: &str) -> Result<Option<i16>, MirrorKeyError> {
         self.get(name, |text| {
             let factor = text.parse().ok().filter(|it| *it == -1 || *it > 0);
             factor.ok_or_else(|| format!("`{text}` is not a valid replication factor"))
@@ -140,7 +144,7 @@ impl Scope<'_> {
         &self,
         name: &str,
         (is_on, seconds): (bool, i64),
-    ) -> Result<Option<Duration>, Wrong> {
+    ) -> Result<Option<Duration>, MirrorKeyError> {
         let is_on = self.switch(&format!("{name}.enabled"), is_on)?;
         let given = self.get(&format!("{name}.interval.seconds"), |text| {
             let number = text.parse::<i64>();

@@ -2,12 +2,12 @@ use std::time::Duration;
 
 use config::Properties;
 
-use super::{Settings, Wrong};
+use super::{MirrorKeyError, MirrorSettings};
 
 const TWO: &str = "clusters = A, B\nA.bootstrap.servers = a:1\nB.bootstrap.servers = b:2, c:3\n";
 
-fn read(more: &str) -> Result<Settings, Wrong> {
-    Settings::read(&Properties::parse(&format!("{TWO}{more}")).unwrap())
+fn read(more: &str) -> Result<MirrorSettings, MirrorKeyError> {
+    MirrorSettings::read(&Properties::parse(&format!("{TWO}{more}")).unwrap())
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn an_alias_names_the_copies_but_not_the_positions() {
             "A->B.enabled=true\ntarget.cluster.alias=east\n{line}"
         ))
         .unwrap();
-        let names: Vec<_> = settings.flows.iter().map(super::Flow::name).collect();
+        let names: Vec<_> = settings.flows.iter().map(super::FlowConfig::name).collect();
         assert_eq!(names, ["west->east", "east->west"], "{line}");
         let own = &settings.flows[0].rules.own_topics;
         assert_eq!(

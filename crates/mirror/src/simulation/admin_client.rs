@@ -12,7 +12,7 @@ use client::metadata::Broker;
 use client::{Address, IsolationLevel, OffsetSpec, Result};
 use types::TopicPartition;
 
-use super::cluster::{GROUP, NODE_ID, refusal};
+use super::cluster::{GROUP, NODE_ID, error};
 use super::log::SimulatedLog;
 use super::records_client::SimulatedClient;
 
@@ -70,7 +70,7 @@ impl SimulatedAdmin {
                 let policy = topic.configs.get(CLEANUP_POLICY);
                 let is_compacted = policy.is_some_and(|policy| policy == "compact");
                 let created = state.create_topic(&topic.name, is_compacted);
-                (topic.name.clone(), created.map_err(refusal))
+                (topic.name.clone(), created.map_err(error))
             };
             Ok(topics.iter().map(create).collect())
         });
@@ -98,7 +98,7 @@ impl SimulatedAdmin {
         let described = self.0.cluster.serve(|state| {
             let describe = |name: &String| {
                 let entries = state.log(name).map(|log| vec![policy(log)]);
-                (name.clone(), entries.map_err(refusal))
+                (name.clone(), entries.map_err(error))
             };
             Ok(topics.iter().map(describe).collect())
         });
@@ -124,7 +124,7 @@ impl SimulatedAdmin {
                         leader_epoch: log.leader_epoch(),
                     }
                 });
-                (partition.clone(), found.map_err(refusal))
+                (partition.clone(), found.map_err(error))
             };
             Ok(asked.iter().map(find).collect())
         });

@@ -124,14 +124,14 @@ impl SimulatedCluster {
         request: impl FnOnce(&mut ClusterContents) -> Result<T, ErrorCode>,
     ) -> client::Result<T> {
         let connected = self.check_connection();
-        let response = connected.and_then(|()| request(&mut self.state.lock()).map_err(refusal));
+        let response = connected.and_then(|()| request(&mut self.state.lock()).map_err(error));
         sleep(self.delay()).await;
         response
     }
 }
 
 /// The error with which the client reports an error code.
-pub(super) fn refusal(code: ErrorCode) -> client::Error {
+pub(super) fn error(code: ErrorCode) -> client::Error {
     client::Error::refused(code.to_wire(), None, "a simulated request".to_owned())
 }
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use types::Offset;
 
-use super::log::{FOREIGN, Serial, SimulatedLog};
-use crate::records::Item;
+use super::log::{FOREIGN, RecordSerial, SimulatedLog};
+use crate::records::PositionedRecord;
 
 /// The name of a violated invariant, and the details.
 pub(super) type InvariantResult = Result<(), String>;
@@ -13,19 +13,21 @@ pub(super) type InvariantResult = Result<(), String>;
 /// What producers and the group have done, which the logs may no longer show.
 #[derive(Debug, Default)]
 pub(super) struct RecordHistory {
-    pub(super) last_serial: Serial,
-    pub(super) aborted: BTreeSet<Serial>,
+    pub(super) last_serial: RecordSerial,
+    pub(super) aborted: BTreeSet<RecordSerial>,
     /// Records that the group need not read: the source lost them to an unclean election or with its topic, or retention
     /// overtook the group.
-    pub(super) forfeited: BTreeSet<Serial>,
+    pub(super) forfeited: BTreeSet<RecordSerial>,
     /// The newest record that the group has read in either cluster.
-    pub(super) newest_read: Serial,
+    pub(super) newest_read: RecordSerial,
     /// The mirror has stored that it copied the records up to this one, so it must not copy them again.
-    pub(super) newest_journaled: Serial,
+    pub(super) newest_journaled: RecordSerial,
 }
 
 /// The offsets and serials of the records that came from the source's producers.
-pub(super) fn serials(log: &SimulatedLog) -> impl DoubleEndedIterator<Item = (Offset, Serial)> {
+pub(super) fn serials(
+    log: &SimulatedLog,
+) -> impl DoubleEndedIterator<Item = (Offset, RecordSerial)> {
     let all = log.records().map(|item| (item.offset, item.timestamp_ms));
     all.filter(|(_offset, serial)| *serial != FOREIGN)
 }
@@ -53,7 +55,7 @@ impl RecordHistory {
 
     /// A group at this offset has read all records before it.
     pub(super) fn check_offset(&self, log: &SimulatedLog, offset: Offset) -> InvariantResult {
-        let is_replaced = |old: &Item| {
+        let is_replaced = |old: &PositionedRecord| {
             let mut later = log.records().filter(|new| new.offset > old.offset);
             log.is_compacted && later.any(|new| new.record.key == old.record.key)
         };
@@ -74,7 +76,7 @@ impl RecordHistory {
 pub(super) fn check_exact(
     log: &SimulatedLog,
     offset: Offset,
-    last_read: Serial,
+    last_read: RecordSerial,
 ) -> InvariantResult {
     let has_last_read = serials(log).any(|(_at, serial)| serial == last_read);
     match serials(log).find(|(at, _serial)| *at >= offset) {
@@ -100,7 +102,7 @@ pub(super) fn check_complete(source: &SimulatedLog, copy: &SimulatedLog) -> Inva
             None => Ok(()),
         };
     }
-    let copied: BTreeSet<Serial> = serials(copy).map(|(_offset, serial)| serial).collect();
+    let copied: BTreeSet<RecordSerial> = serials(copy).map(|(_offset, serial)| serial).collect();
     match serials(source)
         .find(|(_, serial)| !copied.contains(serial) && !copy.deleted.contains(serial))
     {

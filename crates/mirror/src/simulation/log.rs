@@ -8,12 +8,12 @@ use protocol::records::{Batch, BatchBuilder, Compression, next_sequence, with_lo
 use tokio::time::Instant;
 use types::{ErrorCode, LeaderEpoch, Offset, TimestampMs, Uuid};
 
-use crate::records::{Item, Items};
+use crate::records::{PositionedRecord, PositionedRecords};
 
 /// Identifies a record in both clusters, and grows with the offsets of the source. It travels as the timestamp.
-pub(super) type Serial = TimestampMs;
+pub(super) type RecordSerial = TimestampMs;
 /// The serial of a record that another producer wrote to the copy.
-pub(super) const FOREIGN: Serial = 0;
+pub(super) const FOREIGN: RecordSerial = 0;
 /// A broker recognizes duplicates among this many batches of a producer.
 const REMEMBERED_BATCHES: usize = 5;
 
@@ -30,7 +30,7 @@ pub(super) enum BatchVisibility {
 struct LogEntry {
     batch: Batch,
     /// The records with the timestamps that their producer gave them.
-    items: Vec<Item>,
+    items: Vec<PositionedRecord>,
     visibility: BatchVisibility,
     /// When the high watermark passes the batch. An election before that may remove it.
     replicated_at: Instant,
@@ -48,7 +48,7 @@ pub(super) struct SimulatedLog {
     /// The first offset of the open transaction.
     pub(super) unstable_from: Option<Offset>,
     /// The serials that retention has deleted.
-    pub(super) deleted: BTreeSet<Serial>,
+    pub(super) deleted: BTreeSet<RecordSerial>,
     entries: Vec<LogEntry>,
     start: Offset,
     end: Offset,
@@ -59,7 +59,7 @@ pub(super) struct SimulatedLog {
 }
 
 /// A batch with records of these serials, keys and values.
-pub(super) fn batch_of(records: &[(Serial, Vec<u8>, Vec<u8>)]) -> Batch {
+pub(super) fn batch_of(records: &[(RecordSerial, Vec<u8>, Vec<u8>)]) -> Batch {
     let mut builder = BatchBuilder::new(Compression::None);
     for (serial, key, value) in records {
         let appended = builder.append(*serial, Some(key), Some(value), &[]);
@@ -138,7 +138,7 @@ impl SimulatedLog {
         }
         batch.header.base_offset = self.end;
         batch.header.partition_leader_epoch = LeaderEpoch(self.leader_epoch());
-        let items = Items::of(&batch).map_err(|_damaged| ErrorCode::CorruptMessage)?;
+        let items = PositionedRecords::of(&batch).map_err(|_damaged| ErrorCode::CorruptMessage)?;
         let items = items.flatten().collect();
         if self.stamps_records {
             batch = with_log_append_time(&batch, 1);
@@ -187,7 +187,7 @@ impl SimulatedLog {
     }
 
     /// The records that a `read_committed` consumer can read now.
-    pub(super) fn records(&self) -> impl DoubleEndedIterator<Item = &Item> {
+    pub(super) fn records(&self) -> impl DoubleEndedIterator<Item = &PositionedRecord> {
         let readable = self.bounds(IsolationLevel::ReadCommitted);
         let entries = self.entries.iter();
         entries
@@ -219,7 +219,7 @@ impl SimulatedLog {
     /// Moves the log start offset, as retention and `DeleteRecords` do.
     pub(super) fn trim(&mut self, start: Offset) {
         let deleted = self.records().filter(|item| item.offset < start);
-        let deleted: Vec<Serial> = deleted.map(|item| item.timestamp_ms).collect();
+        let deleted: Vec<RecordSerial> = deleted.map(|item| item.timestamp_ms).collect();
         self.deleted.extend(deleted);
         self.start = start;
         self.entries
@@ -252,7 +252,7 @@ impl SimulatedLog {
 
 impl LogEntry {
     /// An entry with only this record, which keeps its offset and its sequence.
-    fn only(&self, item: &Item) -> Self {
+    fn only(&self, item: &PositionedRecord) -> Self {
         let (header, record) = (self.batch.header, &item.record);
         let mut builder = BatchBuilder::new(Compression::None);
         let delta = i32::try_from(item.offset - header.base_offset).expect("batches are small");

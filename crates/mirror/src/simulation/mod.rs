@@ -27,24 +27,24 @@ pub(crate) use records_client::{
     SimulatedAppender, SimulatedClient, SimulatedFetch, SimulatedProducer, SimulatedSlice,
 };
 
-use crate::Side;
-use crate::settings::Flow;
+use crate::AliasedCluster;
+use crate::settings::FlowConfig;
 use cluster::SimulatedCluster;
 use scenario::MirrorScenario;
 
 /// Connects to a new cluster without faults, whose ID is `host`.
-pub(crate) async fn side_of_new_cluster(host: &str) -> Side {
+pub(crate) async fn side_of_new_cluster(host: &str) -> AliasedCluster {
     SimulatedCluster::register(host, 0, &std::sync::Arc::default());
     let config = client::Config::new(vec![client::Address::new(host, 1)]);
     let connected = SimulatedClient::connect(config).await;
-    Side::new(host, connected.expect("the cluster is up"))
+    AliasedCluster::new(host, connected.expect("the cluster is up"))
 }
 
 /// Runs seeds. It keeps the parsed settings, whose patterns take longer to compile than a run takes.
 #[derive(Debug)]
 struct MirrorSimulation {
     /// Without and with `sync.group.offsets.enabled`.
-    flows: [[Flow; 2]; 2],
+    flows: [[FlowConfig; 2]; 2],
 }
 
 /// The result of one seed.

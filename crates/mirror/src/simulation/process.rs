@@ -9,11 +9,11 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::board::Board;
-use crate::flow::Work;
-use crate::journal::{self, Past};
-use crate::settings::{Flow, Settings};
-use crate::{Listener, Pair, Result};
+use crate::flow::FlowTasks;
+use crate::flow_state::FlowState;
+use crate::journal::{self, HistoryRetention};
+use crate::settings::{FlowConfig, MirrorSettings};
+use crate::{ClusterPair, FlowNoticeListener, Result};
 
 const SETTINGS: [(&str, &str); 9] = [
     ("clusters", "A, B"),
@@ -28,7 +28,7 @@ const SETTINGS: [(&str, &str); 9] = [
 ];
 
 /// The flow from A to B, and the one from B to A, which is not enabled.
-pub(super) fn flows(syncs_group_offsets: bool) -> [Flow; 2] {
+pub(super) fn flows(syncs_group_offsets: bool) -> [FlowConfig; 2] {
     let mut properties = Properties::new();
     let syncs = syncs_group_offsets.to_string();
     for (key, value) in SETTINGS
@@ -37,7 +37,7 @@ pub(super) fn flows(syncs_group_offsets: bool) -> [Flow; 2] {
     {
         properties.set(format!("raudal.mirror.{key}"), value);
     }
-    let settings = Settings::of_node(&properties, &EmptyMachine).expect("the keys are valid");
+    let settings = MirrorSettings::of_node(&properties, &EmptyMachine).expect("the keys are valid");
     let flows = settings.expect("there are keys of a mirror").flows;
     flows.try_into().expect("two clusters have two flows")
 }
@@ -45,7 +45,7 @@ pub(super) fn flows(syncs_group_offsets: bool) -> [Flow; 2] {
 /// A machine without files and environment variables.
 struct EmptyMachine;
 
-impl config::providers::System for EmptyMachine {
+impl config::providers::ProviderEnvironment for EmptyMachine {
     fn variable(&self, _name: &str) -> Option<String> {
         None
     }
@@ -68,7 +68,7 @@ pub(super) struct MirrorProcess {
 }
 
 impl MirrorProcess {
-    pub(super) fn start(flow: &Flow, listener: Listener) -> Self {
+    pub(super) fn start(flow: &FlowConfig, listener: FlowNoticeListener) -> Self {
         let (flow, stop) = (flow.clone(), CancellationToken::new());
         let stopped = stop.clone();
         let task = tokio::spawn(async move {
@@ -98,9 +98,9 @@ impl Drop for MirrorProcess {
     }
 }
 
-async fn start_work(flow: &Flow, listener: &Listener) -> Result<Work> {
-    let pair = Pair::connect(flow).await?;
+async fn start_work(flow: &FlowConfig, listener: &FlowNoticeListener) -> Result<FlowTasks> {
+    let pair = ClusterPair::connect(flow).await?;
     let positions = &flow.rules.own_topics.positions;
-    journal::ensure(&pair.target, positions, None, Past::Short).await?;
-    Work::start(&pair, &Arc::new(Board::new(Arc::clone(listener)))).await
+    journal::ensure(&pair.target, positions, None, HistoryRetention::Short).await?;
+    FlowTasks::start(&pair, &Arc::new(FlowState::new(Arc::clone(listener)))).await
 }

@@ -17,7 +17,7 @@ use rand::RngExt as _;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use types::{ErrorCode, Offset, TopicPartition};
 
-use super::cluster::{NODE_ID, SimulatedCluster, refusal};
+use super::cluster::{NODE_ID, SimulatedCluster, error};
 use super::log::{BatchVisibility, SimulatedLog, batch_of};
 
 /// Stands in for `client::Client`.
@@ -211,7 +211,7 @@ impl SimulatedClient {
             let partition = TopicPartition::new(Arc::clone(&request.topic.name), request.partition);
             (
                 partition,
-                self.slice(request, isolation_level, count).map_err(refusal),
+                self.slice(request, isolation_level, count).map_err(error),
             )
         });
         let (slices, pause) = (slices.collect(), Duration::ZERO);
@@ -289,10 +289,10 @@ impl SimulatedAppender {
             let replicated_at = Instant::now() + cluster.delay();
             let (base_offset, leader_epoch, replicated_at) = {
                 let mut state = cluster.state.lock();
-                let log = state.log_of(&topic).map_err(refusal)?;
+                let log = state.log_of(&topic).map_err(error)?;
                 let appended = log.append(batch, BatchVisibility::Committed, replicated_at);
                 (
-                    appended.map_err(refusal)?,
+                    appended.map_err(error)?,
                     log.leader_epoch(),
                     log.replicated_at(),
                 )
@@ -326,7 +326,7 @@ impl SimulatedProducer {
         let topic = self.0.cluster.state.lock().metadata(&record.topic);
         let Some(topic) = topic else {
             sleep(self.0.cluster.delay()).await;
-            return Err(refusal(ErrorCode::UnknownTopicOrPartition));
+            return Err(error(ErrorCode::UnknownTopicOrPartition));
         };
         let bytes = |part: &Option<bytes::Bytes>| part.as_deref().unwrap_or_default().to_vec();
         let batch = batch_of(&[(1, bytes(&record.key), bytes(&record.value))]);

@@ -9,11 +9,11 @@ use tokio::time::{Instant, sleep};
 use super::SimulatedClient;
 use super::cluster::SimulatedCluster;
 use super::invariants::serials;
-use super::log::{BatchVisibility, Serial, batch_of};
+use super::log::{BatchVisibility, RecordSerial, batch_of};
 use super::process::{MirrorProcess, flows};
-use crate::settings::Flow;
+use crate::settings::FlowConfig;
 use crate::verify::verify;
-use crate::{Pair, Side};
+use crate::{AliasedCluster, ClusterPair};
 
 const TOPIC: &str = "t";
 const COPY: &str = "A.t";
@@ -24,7 +24,7 @@ const SETTLE: Duration = Duration::from_secs(10);
 struct QuietClusters {
     source: Arc<SimulatedCluster>,
     target: Arc<SimulatedCluster>,
-    flow: Flow,
+    flow: FlowConfig,
 }
 
 impl QuietClusters {
@@ -42,7 +42,7 @@ impl QuietClusters {
     }
 
     /// Appends one batch for each serial, with the serial as the key.
-    fn produce(&self, serials: RangeInclusive<Serial>) {
+    fn produce(&self, serials: RangeInclusive<RecordSerial>) {
         for serial in serials {
             let batch = batch_of(&[(serial, serial.to_string().into(), vec![b'v'])]);
             let mut state = self.source.state.lock();
@@ -59,7 +59,7 @@ impl QuietClusters {
         mirror
     }
 
-    fn copied(&self) -> Vec<Serial> {
+    fn copied(&self) -> Vec<RecordSerial> {
         let mut state = self.target.state.lock();
         let copies = serials(state.log(COPY).unwrap());
         copies.map(|(_offset, serial)| serial).collect()
@@ -83,7 +83,7 @@ async fn retention_during_a_comparison_is_not_reported_as_a_difference() {
     let clusters = QuietClusters::new();
     clusters.produce(1..=200);
     clusters.start_mirror().await.stop().await;
-    let pair = Pair::connect(&clusters.flow).await.unwrap();
+    let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
     // Each round deletes a few records of one log, one request later than the round before.
     for round in 1..=60 {
         let retention = async {
@@ -126,7 +126,7 @@ async fn a_fetch_waits_for_more_records_while_they_flow() {
 async fn a_new_connection_does_not_need_the_bootstrap_broker() {
     QuietClusters::new().source.add_host("bootstrap");
     let config = client::Config::new(vec![client::Address::new("bootstrap", 1)]);
-    let side = Side::new("A", SimulatedClient::connect(config).await.unwrap());
+    let side = AliasedCluster::new("A", SimulatedClient::connect(config).await.unwrap());
     SimulatedCluster::unregister("bootstrap");
 
     let again = side.again().await.unwrap();
@@ -138,7 +138,7 @@ async fn retention_does_not_excuse_a_key_that_a_tombstone_has_deleted() {
     let clusters = QuietClusters::new();
     clusters.produce(1..=4);
     clusters.start_mirror().await.stop().await;
-    let pair = Pair::connect(&clusters.flow).await.unwrap();
+    let pair = ClusterPair::connect(&clusters.flow).await.unwrap();
     let extra_count = async || {
         let verified = Box::pin(verify(&pair, |_| true, |_, _| ())).await;
         verified.unwrap().remove(0).findings.unwrap().extra_count

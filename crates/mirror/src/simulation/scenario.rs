@@ -14,13 +14,13 @@ use types::{Offset, TopicPartition};
 
 use super::cluster::{DELAY_MAX, SimulatedCluster};
 use super::invariants::{InvariantResult, RecordHistory, check_complete, check_exact, serials};
-use super::log::{BatchVisibility, FOREIGN, Serial, SimulatedLog, batch_of};
+use super::log::{BatchVisibility, FOREIGN, RecordSerial, SimulatedLog, batch_of};
 use super::process::MirrorProcess;
-use crate::failover::{Order, fail_over};
-use crate::formats::Position;
-use crate::settings::Flow;
+use crate::failover::{FailoverRequest, fail_over};
+use crate::formats::CopyPosition;
+use crate::settings::FlowConfig;
 use crate::verify::verify;
-use crate::{Note, Pair};
+use crate::{ClusterPair, FlowNotice};
 
 /// Indexes of the clusters, and of the flows that leave them.
 const SOURCE: usize = 0;
@@ -72,7 +72,7 @@ use ScenarioEvent as Event;
 /// The state of one run.
 pub(super) struct MirrorScenario<'f> {
     random: StdRng,
-    flows: &'f [Flow; 2],
+    flows: &'f [FlowConfig; 2],
     clusters: [Arc<SimulatedCluster>; 2],
     mirrors: [Option<MirrorProcess>; 2],
     /// The events of this run. Frequent ones are listed several times.
@@ -94,7 +94,7 @@ pub(super) struct MirrorScenario<'f> {
 }
 
 impl<'f> MirrorScenario<'f> {
-    pub(super) fn new(seed: u64, flows: &'f [[Flow; 2]; 2]) -> Self {
+    pub(super) fn new(seed: u64, flows: &'f [[FlowConfig; 2]; 2]) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
         let requested = Arc::new(Notify::new());
         let clusters =
@@ -246,12 +246,12 @@ impl<'f> MirrorScenario<'f> {
         state.group_offsets.insert(partition(side), offset);
     }
 
-    fn stored_position(&self) -> Option<Position> {
+    fn stored_position(&self) -> Option<CopyPosition> {
         let log = self.named_log(TARGET, POSITIONS)?;
-        let is_position = |key: &[u8]| Position::partition_of(key, "A").is_some();
+        let is_position = |key: &[u8]| CopyPosition::partition_of(key, "A").is_some();
         let mut newest_first = log.records().rev().map(|item| &item.record);
         let newest = newest_first.find(|record| record.key.as_deref().is_some_and(is_position))?;
-        Position::decode(newest.value.as_deref()?)
+        CopyPosition::decode(newest.value.as_deref()?)
     }
 
     fn record(&self, event: Event) {
@@ -300,7 +300,7 @@ impl<'f> MirrorScenario<'f> {
     fn start_mirror(&mut self, index: usize) {
         let trace = Arc::clone(&self.trace);
         let listener = Arc::new(move |note| {
-            if let Note::Warning(warning) = note {
+            if let FlowNotice::Warning(warning) = note {
                 trace.lock().push(format!("    mirror {index}: {warning}"));
             }
         });
@@ -365,7 +365,7 @@ impl<'f> MirrorScenario<'f> {
             return;
         };
         let mut unread = serials(&log).filter(|(offset, _serial)| *offset >= from);
-        let read: Vec<(Offset, Serial)> = unread.by_ref().take(count).collect();
+        let read: Vec<(Offset, RecordSerial)> = unread.by_ref().take(count).collect();
         let next = unread
             .next()
             .map_or(log.bounds(ReadCommitted).end, |(offset, _serial)| offset);
@@ -374,13 +374,13 @@ impl<'f> MirrorScenario<'f> {
         if let Some((last, _serial)) = read.last() {
             self.commit(self.home, if skips_gap { next } else { last + 1 });
             let read = read.iter().map(|(_offset, serial)| *serial);
-            self.history.newest_read = read.fold(self.history.newest_read, Serial::max);
+            self.history.newest_read = read.fold(self.history.newest_read, RecordSerial::max);
         }
     }
 
     async fn fail_over(&mut self) -> InvariantResult {
         let (from, to) = (self.home, 1 - self.home);
-        let order = Order {
+        let order = FailoverRequest {
             flow: &self.flows[from],
             back: (from == TARGET).then_some(&self.flows[SOURCE]),
             groups: None,
@@ -405,7 +405,7 @@ impl<'f> MirrorScenario<'f> {
     }
 
     /// The last record before the group's offset, if the logs and the journal suffice for an exact translation.
-    fn provable_last_read(&self) -> Option<Serial> {
+    fn provable_last_read(&self) -> Option<RecordSerial> {
         let offset = self.group_offset(self.home)?;
         let log = self
             .log(self.home)
@@ -470,7 +470,7 @@ impl<'f> MirrorScenario<'f> {
         }
         let verified = async {
             verify(
-                &Pair::connect(&self.flows[SOURCE]).await?,
+                &ClusterPair::connect(&self.flows[SOURCE]).await?,
                 |_| true,
                 |_, _| (),
             )
@@ -495,7 +495,7 @@ impl<'f> MirrorScenario<'f> {
         };
         let high_watermark = log.bounds(client::IsolationLevel::ReadUncommitted).end;
         let offset = (log.end() - lost_count).max(if is_clean { high_watermark } else { 0 });
-        let before: Vec<(Offset, Serial)> = serials(&log).collect();
+        let before: Vec<(Offset, RecordSerial)> = serials(&log).collect();
         log.elect(offset);
         if is_clean {
             return;
@@ -597,12 +597,12 @@ impl<'f> MirrorScenario<'f> {
 
     fn strip_position(&mut self) {
         self.mirrors = [None, None];
-        let Some(Position { offset, .. }) = self.stored_position() else {
+        let Some(CopyPosition { offset, .. }) = self.stored_position() else {
             return;
         };
-        let stripped = Position {
+        let stripped = CopyPosition {
             offset,
-            ..Position::default()
+            ..CopyPosition::default()
         };
         let (key, value) = stripped.encode("A", &partition(SOURCE));
         if let Some(mut log) = self.named_log(TARGET, POSITIONS) {
@@ -621,7 +621,7 @@ fn partition(side: usize) -> TopicPartition {
 
 fn append(
     log: &mut SimulatedLog,
-    records: &[(Serial, Vec<u8>, Vec<u8>)],
+    records: &[(RecordSerial, Vec<u8>, Vec<u8>)],
     visibility: BatchVisibility,
 ) {
     let appended = log.append(batch_of(records), visibility, Instant::now());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client::admin::{AlterOp, ConfigEntry, ConfigSource};
 
-use crate::settings::{Purpose, Rules};
+use crate::settings::{FlowPolicy, FlowPurpose};
 
 pub(crate) const SIZE_LIMIT: &str = "max.message.bytes";
 /// A migration closes the source's topics with these limits: first to the size of a transaction's marker, then wholly.
@@ -59,7 +59,7 @@ const OF_RECORDS: [&str; 11] = [
 
 /// Who writes to a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stage {
+pub(crate) enum CopyStage {
     /// The mirror, whose records keep their times.
     Copying,
     /// The applications.
@@ -79,14 +79,14 @@ enum Wish<'a> {
     Any,
 }
 
-fn wish<'a>(entry: &'a ConfigEntry, rules: &Rules, stage: Stage) -> Wish<'a> {
-    let (name, is_migration) = (entry.name.as_str(), rules.purpose == Purpose::Migration);
+fn wish<'a>(entry: &'a ConfigEntry, rules: &FlowPolicy, stage: CopyStage) -> Wish<'a> {
+    let (name, is_migration) = (entry.name.as_str(), rules.purpose == FlowPurpose::Migration);
     let value = entry.value.as_deref();
     let Some(value) = value.filter(|_| !is_local(name) && !rules.configs_excluded.matches(name))
     else {
         return Wish::Any;
     };
-    let is_copying = stage == Stage::Copying;
+    let is_copying = stage == CopyStage::Copying;
     match entry.source {
         _ if is_copying && is_migration && name == SIZE_LIMIT => Wish::Effective(NO_SIZE_LIMIT),
         _ if name == SIZE_LIMIT && [NARROW, CLOSED].contains(&value) => Wish::Any,
@@ -132,15 +132,15 @@ fn is_compaction_suspended(source: &[ConfigEntry], target: &[ConfigEntry]) -> bo
 }
 
 /// The settings with which a copy is created. The others follow when its defaults are known.
-pub(super) fn at_creation(source: &[ConfigEntry], rules: &Rules) -> BTreeMap<String, String> {
-    own_at(source, rules, Stage::Copying)
+pub(super) fn at_creation(source: &[ConfigEntry], rules: &FlowPolicy) -> BTreeMap<String, String> {
+    own_at(source, rules, CopyStage::Copying)
 }
 
 /// The topic-level settings of the source that its copy has at this stage.
 pub(crate) fn own_at(
     source: &[ConfigEntry],
-    rules: &Rules,
-    stage: Stage,
+    rules: &FlowPolicy,
+    stage: CopyStage,
 ) -> BTreeMap<String, String> {
     let own = source
         .iter()
@@ -154,12 +154,12 @@ pub(crate) fn own_at(
 /// What has to change in a copy that exists.
 pub(crate) fn changes(
     (source, target): (&[ConfigEntry], &[ConfigEntry]),
-    rules: &Rules,
-    stage: Stage,
+    rules: &FlowPolicy,
+    stage: CopyStage,
 ) -> Vec<(String, AlterOp)> {
-    let is_migration = rules.purpose == Purpose::Migration;
+    let is_migration = rules.purpose == FlowPurpose::Migration;
     let is_suspended =
-        is_migration && stage == Stage::Copying && is_compaction_suspended(source, target);
+        is_migration && stage == CopyStage::Copying && is_compaction_suspended(source, target);
     let overrides = is_suspended.then(|| without_compaction(source));
     let change = |entry: &ConfigEntry| {
         let mut overrides = overrides.iter().flatten();
@@ -192,7 +192,7 @@ pub(crate) fn changes(
     let is_check =
         |key: &str| TIME_LIMITS.contains(&key) || (is_migration && VALIDATION.contains(&key));
     let target_only = target.iter().filter(|entry| {
-        stage == Stage::Copying && is_check(&entry.name) && value(source, &entry.name).is_none()
+        stage == CopyStage::Copying && is_check(&entry.name) && value(source, &entry.name).is_none()
     });
     source
         .iter()
@@ -234,7 +234,7 @@ mod tests {
 
     use super::*;
     use crate::migrate;
-    use crate::settings::Choice;
+    use crate::settings::NameFilter;
 
     fn entries(all: &[(&str, &str, ConfigSource)]) -> Vec<ConfigEntry> {
         let entry = |(name, value, source): &(&str, &str, ConfigSource)| ConfigEntry {
@@ -253,8 +253,8 @@ mod tests {
         (key.to_owned(), AlterOp::Set(value.to_owned()))
     }
 
-    fn migration() -> Rules {
-        migrate::rules("k", Choice::all(), Choice::all())
+    fn migration() -> FlowPolicy {
+        migrate::rules("k", NameFilter::all(), NameFilter::all())
     }
 
     #[test]
@@ -282,7 +282,7 @@ mod tests {
             set(SIZE_LIMIT, NO_SIZE_LIMIT),
             set(VALIDATION[0], "false"),
         ];
-        assert_eq!(at(Stage::Copying), copying);
+        assert_eq!(at(CopyStage::Copying), copying);
         assert_eq!(at_creation(&source, &migration()), BTreeMap::new());
         let taken_over = [
             set("retention.ms", "-1"),
@@ -290,7 +290,7 @@ mod tests {
             set(TIME_TYPE, "LogAppendTime"),
             set(VALIDATION[1], "true"),
         ];
-        assert_eq!(at(Stage::TakenOver), taken_over);
+        assert_eq!(at(CopyStage::TakenOver), taken_over);
     }
 
     #[test]
@@ -303,26 +303,26 @@ mod tests {
         let target = entries(&without_compaction(&source).map(|(key, value)| (key, value, Topic)));
         assert_eq!(value(&target, RETENTION_MS), Some(UNLIMITED));
         let at = |stage| changes((&source, &target), &migration(), stage);
-        assert_eq!(at(Stage::Copying), []);
+        assert_eq!(at(CopyStage::Copying), []);
         let restored = [
             set(POLICY, "compact"),
             set(RETENTION_BYTES, "100"),
             set(RETENTION_MS, "5"),
         ];
-        assert_eq!(at(Stage::TakenOver), restored);
+        assert_eq!(at(CopyStage::TakenOver), restored);
     }
 
     #[test]
     fn a_mirror_leaves_schema_validation_out_and_removes_it_from_older_copies() {
-        let rules = Rules {
-            purpose: Purpose::Mirror,
+        let rules = FlowPolicy {
+            purpose: FlowPurpose::Mirror,
             ..migration()
         };
         let validated = entries(&[(VALIDATION[1], "true", Topic)]);
         assert_eq!(at_creation(&validated, &rules), BTreeMap::new());
-        assert_eq!(changes((&validated, &[]), &rules, Stage::Copying), []);
+        assert_eq!(changes((&validated, &[]), &rules, CopyStage::Copying), []);
         assert_eq!(
-            changes((&validated, &validated), &rules, Stage::Copying),
+            changes((&validated, &validated), &rules, CopyStage::Copying),
             [(VALIDATION[1].to_owned(), AlterOp::Delete)]
         );
     }

@@ -13,10 +13,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Uuid};
 
-use crate::board::Board;
-use crate::settings::Purpose;
-use crate::{Error, Pair, Result, Side};
-use configs::{SIZE_LIMIT, Stage};
+use crate::flow_state::FlowState;
+use crate::settings::FlowPurpose;
+use crate::{AliasedCluster, ClusterPair, Error, Result};
+use configs::{CopyStage, SIZE_LIMIT};
 pub use plan::{PlannedTopic, plan};
 
 /// Topics that one request creates.
@@ -29,11 +29,11 @@ const HURRIED_MAX: u32 = 8;
 const SLOW_PAUSE: Duration = Duration::from_secs(5);
 
 /// The topics of the source whose copies are ready for records.
-pub(crate) type Routes = BTreeMap<Arc<str>, Route>;
+pub(crate) type TopicRoutes = BTreeMap<Arc<str>, TopicRoute>;
 
 /// What the copier has to know of a topic and its copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Route {
+pub(crate) struct TopicRoute {
     /// Of the topic and of its copy. With another one the partitions start again, also those at rest.
     pub(crate) ids: (Uuid, Uuid),
     pub(crate) partition_count: i32,
@@ -43,14 +43,14 @@ pub(crate) struct Route {
 
 /// A topic that is to be copied.
 #[derive(Clone, Debug)]
-pub(crate) struct Listed {
+pub(crate) struct TopicToCopy {
     pub(crate) source: Arc<Topic>,
     pub(crate) remote: String,
     /// `None` if the copy does not exist.
     pub(crate) target: Option<Arc<Topic>>,
 }
 
-impl Listed {
+impl TopicToCopy {
     fn partition_count(&self) -> i32 {
         i32::try_from(self.source.partitions.len()).unwrap_or(i32::MAX)
     }
@@ -61,7 +61,12 @@ impl Listed {
         (self.source.id, self.partition_count(), target_id)
     }
 
-    fn new_topic(&self, pair: &Pair, configs: &[ConfigEntry], broker_count: i16) -> NewTopic {
+    fn new_topic(
+        &self,
+        pair: &ClusterPair,
+        configs: &[ConfigEntry],
+        broker_count: i16,
+    ) -> NewTopic {
         // A partition that is being moved has more replicas than it is meant to.
         let replicas = self
             .source
@@ -82,12 +87,12 @@ impl Listed {
 }
 
 /// Whether the flow copies a topic of this name.
-pub(crate) fn is_chosen(pair: &Pair, name: &str) -> bool {
+pub(crate) fn is_chosen(pair: &ClusterPair, name: &str) -> bool {
     let (rules, naming) = (&pair.rules, &pair.rules.naming);
     match rules.purpose {
         // Kafka does not call this topic internal, and its tiered storage stops if it is closed.
-        Purpose::Migration => rules.topics.has(name) && name != "__remote_log_metadata",
-        Purpose::Mirror => {
+        FlowPurpose::Migration => rules.topics.has(name) && name != "__remote_log_metadata",
+        FlowPurpose::Mirror => {
             (rules.topics.has(name) || (rules.copies_heartbeats && naming.is_heartbeats(name)))
                 && !naming.is_internal(name)
                 && !naming.has_been_in(&pair.target.alias, name)
@@ -96,7 +101,7 @@ pub(crate) fn is_chosen(pair: &Pair, name: &str) -> bool {
 }
 
 /// The topics that the flow copies, by name.
-pub(crate) async fn list(pair: &Pair) -> Result<Vec<Listed>> {
+pub(crate) async fn list(pair: &ClusterPair) -> Result<Vec<TopicToCopy>> {
     let (source, target) = (&pair.source, &pair.target);
     let here = source.client().all_topics().await.map_err(source.blame())?;
     let there = target.client().all_topics().await.map_err(target.blame())?;
@@ -110,13 +115,13 @@ pub(crate) async fn list(pair: &Pair) -> Result<Vec<Listed>> {
     let chosen = chosen.filter(|topic| !topic.is_internal && is_chosen(pair, &topic.name));
     let listed = chosen.map(|topic| {
         let remote = pair.remote_name(&topic.name);
-        Listed {
+        TopicToCopy {
             source: Arc::clone(topic),
             target: there.topics.get(remote.as_str()).cloned(),
             remote,
         }
     });
-    let mut listed: Vec<Listed> = listed.collect();
+    let mut listed: Vec<TopicToCopy> = listed.collect();
     listed.sort_by(|a, b| a.source.name.cmp(&b.source.name));
     Ok(listed)
 }
@@ -139,7 +144,7 @@ fn are_one(a: &Cluster, b: &Cluster) -> bool {
 
 /// All settings of these topics, in their order.
 pub(crate) async fn describe(
-    side: &Side,
+    side: &AliasedCluster,
     names: Vec<String>,
 ) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
     let described = side.admin.topic_configs(&names, &[]).await;
@@ -154,11 +159,11 @@ pub(crate) async fn describe(
     Ok(names.iter().map(of).collect())
 }
 
-pub(crate) fn source_names(listed: &[Listed]) -> Vec<String> {
+pub(crate) fn source_names(listed: &[TopicToCopy]) -> Vec<String> {
     listed.iter().map(|it| it.source.name.to_string()).collect()
 }
 
-pub(crate) fn remote_names(listed: &[Listed]) -> Vec<String> {
+pub(crate) fn remote_names(listed: &[TopicToCopy]) -> Vec<String> {
     listed.iter().map(|it| it.remote.clone()).collect()
 }
 
@@ -171,7 +176,7 @@ pub(crate) fn resource(topic: &str) -> Resource {
 
 /// Creates topics, or only asks whether it could. Returns the errors by name.
 pub(crate) async fn create(
-    target: &Side,
+    target: &AliasedCluster,
     topics: &[NewTopic],
     validates_only: bool,
 ) -> Result<HashMap<String, Error>> {
@@ -197,14 +202,14 @@ fn is_about_configs(error: &Error) -> bool {
 
 /// Makes the copies of these topics ready for records. The result for each is in their order.
 pub(crate) async fn prepare(
-    pair: &Pair,
-    board: &Board,
-    listed: &[Listed],
-    stage: Option<Stage>,
-) -> Result<Vec<Result<Route>>> {
+    pair: &ClusterPair,
+    flow_state: &FlowState,
+    listed: &[TopicToCopy],
+    stage: Option<CopyStage>,
+) -> Result<Vec<Result<TopicRoute>>> {
     let target = &pair.target;
     let here = describe(&pair.source, source_names(listed)).await?;
-    let mut errors = create_missing(pair, board, listed, &here).await?;
+    let mut errors = create_missing(pair, flow_state, listed, &here).await?;
     let there = describe(target, remote_names(listed)).await?;
     let mut routes = Vec::new();
     for ((topic, here), there) in listed.iter().zip(here).zip(there) {
@@ -222,18 +227,18 @@ pub(crate) async fn prepare(
                     .create_partitions(&topic.remote, count, false)
                     .await;
                 grown.map_err(target.blame())?;
-                board.tell(format!("{} has {count} partitions now", topic.remote));
+                flow_state.notify(format!("{} has {count} partitions now", topic.remote));
             }
-            if let Some(stage) = stage.or(topic.target.is_none().then_some(Stage::Copying)) {
+            if let Some(stage) = stage.or(topic.target.is_none().then_some(CopyStage::Copying)) {
                 let changes = configs::changes((&here, &there), &pair.rules, stage);
-                alter(target, board, &topic.remote, changes, &mut there).await?;
+                alter(target, flow_state, &topic.remote, changes, &mut there).await?;
             }
             let limit = configs::value(&there, SIZE_LIMIT).and_then(|it| it.parse().ok());
             let copy = match &topic.target {
                 Some(copy) => Some(Arc::clone(copy)),
                 None => target.topic(&topic.remote).await?,
             };
-            Ok(Route {
+            Ok(TopicRoute {
                 ids: (topic.source.id, copy.map_or(Uuid::ZERO, |it| it.id)),
                 partition_count: count,
                 is_compacted: configs::is_compacted(&here) || configs::is_compacted(&there),
@@ -247,9 +252,9 @@ pub(crate) async fn prepare(
 
 /// Creates the copies that do not exist. One whose settings are refused is created without them, and gets them one by one.
 async fn create_missing(
-    pair: &Pair,
-    board: &Board,
-    listed: &[Listed],
+    pair: &ClusterPair,
+    flow_state: &FlowState,
+    listed: &[TopicToCopy],
     described: &[Result<Vec<ConfigEntry>>],
 ) -> Result<HashMap<String, Error>> {
     if listed.iter().all(|topic| topic.target.is_some()) {
@@ -275,7 +280,7 @@ async fn create_missing(
     errors.retain(|_name, error| !is_about_configs(error));
     errors.extend(create(&pair.target, &plain, false).await?);
     for topic in new.iter().filter(|it| !errors.contains_key(&it.name)) {
-        board.tell(format!("created {}", topic.name));
+        flow_state.notify(format!("created {}", topic.name));
     }
     Ok(errors)
 }
@@ -283,8 +288,8 @@ async fn create_missing(
 /// Changes settings of a copy, and notes them in `entries`. A setting that the target does not know or allow is reported
 /// and left out.
 async fn alter(
-    target: &Side,
-    board: &Board,
+    target: &AliasedCluster,
+    flow_state: &FlowState,
     topic: &str,
     changes: Vec<(String, AlterOp)>,
     entries: &mut [ConfigEntry],
@@ -309,7 +314,7 @@ async fn alter(
         }
     }
     let failure = (!rejected.is_empty()).then(|| Error::State(rejected.join("; ")));
-    board.on_outcome(&config_task(topic), failure.map_or(Ok(()), Err));
+    flow_state.on_outcome(&config_task(topic), failure.map_or(Ok(()), Err));
     Ok(())
 }
 
@@ -320,7 +325,11 @@ fn config_task(remote: &str) -> String {
 }
 
 /// Keeps the routes up to date, for as long as it is polled.
-pub(crate) async fn watch(pair: Pair, board: Arc<Board>, routes: watch::Sender<Routes>) {
+pub(crate) async fn watch(
+    pair: ClusterPair,
+    flow_state: Arc<FlowState>,
+    routes: watch::Sender<TopicRoutes>,
+) {
     let mut shapes = HashMap::new();
     let (mut synced_at, mut failed_count) = (Instant::now(), 0);
     loop {
@@ -329,7 +338,7 @@ pub(crate) async fn watch(pair: Pair, board: Arc<Board>, routes: watch::Sender<R
             synced_at = Instant::now();
             shapes.clear();
         }
-        let refreshed = refresh(&pair, &board, &routes, &mut shapes).await;
+        let refreshed = refresh(&pair, &flow_state, &routes, &mut shapes).await;
         failed_count = if refreshed.is_ok() {
             0
         } else {
@@ -339,7 +348,7 @@ pub(crate) async fn watch(pair: Pair, board: Arc<Board>, routes: watch::Sender<R
             sleep(PAUSE).await;
             continue;
         }
-        board.on_outcome("topics", refreshed);
+        flow_state.on_outcome("topics", refreshed);
         let intervals = [
             pair.rules.refresh_topics,
             syncs,
@@ -354,9 +363,9 @@ pub(crate) async fn watch(pair: Pair, board: Arc<Board>, routes: watch::Sender<R
 
 /// Prepares the topics whose shape is not the known one. Fails if one of them is not ready.
 async fn refresh(
-    pair: &Pair,
-    board: &Board,
-    routes: &watch::Sender<Routes>,
+    pair: &ClusterPair,
+    flow_state: &FlowState,
+    routes: &watch::Sender<TopicRoutes>,
     shapes: &mut HashMap<Arc<str>, (Uuid, i32, Option<Uuid>)>,
 ) -> Result<()> {
     let listed = list(pair).await?;
@@ -367,16 +376,16 @@ async fn refresh(
     };
     let mut next = routes.borrow().clone();
     for (name, _route) in next.extract_if(.., |name, _route| !exists(name)) {
-        board.forget_failure(&config_task(&pair.remote_name(&name)));
+        flow_state.forget_failure(&config_task(&pair.remote_name(&name)));
     }
     shapes.retain(|name, _shape| exists(name));
-    let is_changed = |it: &&Listed| shapes.get(&it.source.name) != Some(&it.shape());
-    let changed: Vec<Listed> = listed.iter().filter(is_changed).cloned().collect();
-    let stage = pair.rules.sync_configs.map(|_every| Stage::Copying);
+    let is_changed = |it: &&TopicToCopy| shapes.get(&it.source.name) != Some(&it.shape());
+    let changed: Vec<TopicToCopy> = listed.iter().filter(is_changed).cloned().collect();
+    let stage = pair.rules.sync_configs.map(|_every| CopyStage::Copying);
     let mut outcome = Ok(());
     for (topic, route) in changed
         .iter()
-        .zip(prepare(pair, board, &changed, stage).await?)
+        .zip(prepare(pair, flow_state, &changed, stage).await?)
     {
         match route {
             Ok(route) => {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use client::admin::NewTopic;
 
-use super::configs::{self, Stage};
-use super::{Listed, create, describe, is_about_configs, list, source_names};
-use crate::settings::Purpose;
-use crate::{Pair, Result};
+use super::configs::{self, CopyStage};
+use super::{TopicToCopy, create, describe, is_about_configs, list, source_names};
+use crate::settings::FlowPurpose;
+use crate::{ClusterPair, Result};
 
 /// A topic that would be copied.
 #[derive(Clone, Debug)]
@@ -36,7 +36,7 @@ pub struct PlannedTopic {
 ///
 /// # Errors
 /// A cluster cannot be reached.
-pub async fn plan(pair: &Pair) -> Result<Vec<PlannedTopic>> {
+pub async fn plan(pair: &ClusterPair) -> Result<Vec<PlannedTopic>> {
     let listed = list(pair).await?;
     let described = describe(&pair.source, source_names(&listed)).await?;
     let broker_count = pair.target.broker_count().await?;
@@ -44,8 +44,8 @@ pub async fn plan(pair: &Pair) -> Result<Vec<PlannedTopic>> {
     for (topic, described) in listed.iter().zip(described) {
         let entries = described.as_deref().unwrap_or_default();
         let mut new = topic.new_topic(pair, entries, broker_count);
-        if pair.rules.purpose == Purpose::Migration {
-            new.configs = configs::own_at(entries, &pair.rules, Stage::TakenOver);
+        if pair.rules.purpose == FlowPurpose::Migration {
+            new.configs = configs::own_at(entries, &pair.rules, CopyStage::TakenOver);
         }
         planned.push(PlannedTopic {
             obstacle: described.err().map(|error| error.to_string()),
@@ -72,7 +72,7 @@ pub async fn plan(pair: &Pair) -> Result<Vec<PlannedTopic>> {
     Ok(planned)
 }
 
-async fn refused_keys(pair: &Pair, topic: &NewTopic) -> Result<Vec<String>> {
+async fn refused_keys(pair: &ClusterPair, topic: &NewTopic) -> Result<Vec<String>> {
     let mut refused = Vec::new();
     for (key, value) in &topic.configs {
         let with_one = NewTopic {
@@ -87,7 +87,7 @@ async fn refused_keys(pair: &Pair, topic: &NewTopic) -> Result<Vec<String>> {
 }
 
 impl PlannedTopic {
-    fn of(topic: &Listed, new: &NewTopic) -> Self {
+    fn of(topic: &TopicToCopy, new: &NewTopic) -> Self {
         let replicas =
             |it: &client::metadata::Topic| it.partitions.first().map_or(0, |it| it.replicas.len());
         let existing = topic

@@ -13,14 +13,14 @@ use tokio::task::AbortHandle;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::client::TlsStream;
 
-use super::driver::{Driver, InFlight, Shared};
-use super::{Error, RawResponse, Response};
-use crate::login::{Account, Session, log_in};
-use crate::tls::{Connector, Stream, is_untrusted, why_refused};
+use super::driver::{ClientConnectionState, ConnectionDriver, InFlightRequest};
+use super::{Error, RawResponse, ResponseFuture};
+use crate::login::{SaslAccount, SaslSession, log_in};
+use crate::tls::{FlushingTlsStream, ReloadingTlsConnector, is_untrusted, why_refused};
 
 /// The settings of a connection.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct ClientConnectionOptions {
     /// The client id in every request header: `client.id`.
     pub client_id: Option<Str>,
     /// How long connecting may take, including the lookup of the host name.
@@ -29,13 +29,13 @@ pub struct Options {
     pub request_timeout: Duration,
     /// The largest response that is accepted.
     pub max_response_bytes: usize,
-    /// [`Connection::send`] refuses further requests while this many are in flight.
+    /// [`ClientConnection::send`] refuses further requests while this many are in flight.
     pub max_in_flight_count: usize,
     /// The host and port to dial instead of the given ones. The certificate must still be for the given host.
     pub dial_instead: Option<(String, u16)>,
 }
 
-impl Default for Options {
+impl Default for ClientConnectionOptions {
     fn default() -> Self {
         Self {
             client_id: None,
@@ -53,14 +53,14 @@ impl Default for Options {
 /// Requests are sent in the order of the calls, and responses come in the same order. One task per connection reads and
 /// writes; its lock is held for queue operations only.
 #[derive(Clone, Debug)]
-pub struct Connection {
+pub struct ClientConnection {
     inner: Arc<Inner>,
 }
 
 #[derive(Debug)]
 struct Inner {
-    shared: Arc<Shared>,
-    options: Options,
+    shared: Arc<ClientConnectionState>,
+    options: ClientConnectionOptions,
     task: AbortHandle,
 }
 
@@ -71,7 +71,7 @@ impl Drop for Inner {
     }
 }
 
-impl Connection {
+impl ClientConnection {
     /// Connects over TCP, trying every address of the host.
     ///
     /// # Errors
@@ -79,68 +79,72 @@ impl Connection {
     ///
     /// # Cancel safety
     /// Dropping the future abandons the attempt.
-    pub async fn connect(host: &str, port: u16, options: Options) -> Result<Self, Error> {
+    pub async fn connect(
+        host: &str,
+        port: u16,
+        options: ClientConnectionOptions,
+    ) -> Result<Self, Error> {
         let stream = within(&options, host, port, dial(host, port, &options)).await?;
         Ok(Self::over(stream, options))
     }
 
-    /// As [`Connection::connect`], with TLS. The server's certificate must be for `host`.
+    /// As [`ClientConnection::connect`], with TLS. The server's certificate must be for `host`.
     ///
     /// # Errors
-    /// Those of [`Connection::connect`], and [`Error::Tls`].
+    /// Those of [`ClientConnection::connect`], and [`Error::Tls`].
     ///
     /// # Cancel safety
     /// Dropping the future abandons the attempt.
     pub async fn connect_encrypted(
         host: &str,
         port: u16,
-        tls: &Connector,
-        options: Options,
+        tls: &ReloadingTlsConnector,
+        options: ClientConnectionOptions,
     ) -> Result<Self, Error> {
         let connecting = dial_encrypted(host, port, tls, &options);
         let stream = within(&options, host, port, connecting).await?;
         Ok(Self::over(stream, options))
     }
 
-    /// As [`Connection::connect`], or [`Connection::connect_encrypted`] with a connector, and logs in. The login, too, may
+    /// As [`ClientConnection::connect`], or [`ClientConnection::connect_encrypted`] with a connector, and logs in. The login, too, may
     /// take as long as `connect_timeout`.
     ///
     /// # Errors
-    /// Those of [`Connection::connect_encrypted`], and [`Error::Login`].
+    /// Those of [`ClientConnection::connect_encrypted`], and [`Error::SaslServer`].
     ///
     /// # Cancel safety
     /// Dropping the future abandons the attempt.
     pub async fn connect_as(
         host: &str,
         port: u16,
-        tls: Option<&Connector>,
-        account: &Account,
-        options: Options,
-    ) -> Result<(Self, Session), Error> {
-        let (client_id, patience) = (options.client_id.clone(), options.connect_timeout);
+        tls: Option<&ReloadingTlsConnector>,
+        account: &SaslAccount,
+        options: ClientConnectionOptions,
+    ) -> Result<(Self, SaslSession), Error> {
+        let (client_id, timeout) = (options.client_id.clone(), options.connect_timeout);
         let client_id = client_id.as_ref();
         match tls {
             None => {
                 let mut socket = within(&options, host, port, dial(host, port, &options)).await?;
-                let session = log_in(&mut socket, account, client_id, patience).await?;
+                let session = log_in(&mut socket, account, client_id, timeout).await?;
                 Ok((Self::over(socket, options), session))
             }
             Some(tls) => {
                 let shaking = dial_encrypted(host, port, tls, &options);
                 let mut stream = within(&options, host, port, shaking).await?;
-                let session = log_in(&mut stream, account, client_id, patience).await?;
+                let session = log_in(&mut stream, account, client_id, timeout).await?;
                 Ok((Self::over(stream, options), session))
             }
         }
     }
 
     /// Speaks Kafka's protocol over `io`, which is connected already. Must be called within a tokio runtime.
-    pub fn over<IO>(io: IO, options: Options) -> Self
+    pub fn over<IO>(io: IO, options: ClientConnectionOptions) -> Self
     where
         IO: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let shared = Arc::new(Shared::default());
-        let driver = Driver::new(io, Arc::clone(&shared), options.max_response_bytes);
+        let shared = Arc::new(ClientConnectionState::default());
+        let driver = ConnectionDriver::new(io, Arc::clone(&shared), options.max_response_bytes);
         let task = tokio::spawn(driver.run()).abort_handle();
         let inner = Inner {
             shared,
@@ -158,31 +162,35 @@ impl Connection {
     /// # Errors
     /// At once: [`Error::Busy`], [`Error::Encode`], or the reason why the connection is closed. From the future: errors
     /// of the connection, and [`Error::Decode`].
-    pub fn send<R: Request>(&self, request: &R, version: i16) -> Result<Response<R>, Error> {
+    pub fn send<R: Request>(&self, request: &R, version: i16) -> Result<ResponseFuture<R>, Error> {
         self.send_within(request, version, self.inner.options.request_timeout)
     }
 
-    /// [`Connection::send`] with this request's own timeout.
+    /// [`ClientConnection::send`] with this request's own timeout.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// As [`ClientConnection::send`].
     pub fn send_within<R: Request>(
         &self,
         request: &R,
         version: i16,
         timeout: Duration,
-    ) -> Result<Response<R>, Error> {
+    ) -> Result<ResponseFuture<R>, Error> {
         let raw = self.enqueue(timeout, |correlation_id| {
             self.encode(request, version, correlation_id)
         })?;
-        Ok(Response::new(raw, version, Arc::clone(&self.inner.shared)))
+        Ok(ResponseFuture::new(
+            raw,
+            version,
+            Arc::clone(&self.inner.shared),
+        ))
     }
 
     /// Waits until fewer than `max_in_flight_count` requests are in flight, sends the request and waits for its
     /// response.
     ///
     /// # Errors
-    /// Those of [`Connection::send`] except [`Error::Busy`].
+    /// Those of [`ClientConnection::send`] except [`Error::Busy`].
     ///
     /// # Cancel safety
     /// A request that was queued is sent even if the future is dropped.
@@ -214,7 +222,7 @@ impl Connection {
     /// be the one in the frame's header.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// As [`ClientConnection::send`].
     pub fn send_raw(&self, frame: Segments, correlation_id: i32) -> Result<RawResponse, Error> {
         let timeout = self.inner.options.request_timeout;
         let (slot, response) = in_flight(correlation_id, timeout);
@@ -232,7 +240,7 @@ impl Connection {
     /// Nothing is reserved; dropping the future loses nothing.
     pub async fn ready(&self) -> Result<(), Error> {
         let max = self.inner.options.max_in_flight_count;
-        self.inner.shared.wait_for_room(max).await
+        self.inner.shared.wait_for_capacity(max).await
     }
 
     /// Waits until the kernel has taken everything that was sent. Needed before dropping a connection whose last
@@ -299,9 +307,9 @@ impl Connection {
     }
 }
 
-fn in_flight(correlation_id: i32, timeout: Duration) -> (InFlight, RawResponse) {
+fn in_flight(correlation_id: i32, timeout: Duration) -> (InFlightRequest, RawResponse) {
     let (reply, receiver) = oneshot::channel::<Result<Bytes, Error>>();
-    let slot = InFlight {
+    let slot = InFlightRequest {
         correlation_id,
         deadline: Instant::now() + timeout,
         timeout,
@@ -312,7 +320,7 @@ fn in_flight(correlation_id: i32, timeout: Duration) -> (InFlight, RawResponse) 
 
 /// Waits for a connection as long as the options allow.
 async fn within<T>(
-    options: &Options,
+    options: &ClientConnectionOptions,
     host: &str,
     port: u16,
     connecting: impl Future<Output = Result<T, Error>>,
@@ -331,9 +339,9 @@ async fn within<T>(
 async fn dial_encrypted(
     host: &str,
     port: u16,
-    tls: &Connector,
-    options: &Options,
-) -> Result<Stream<TlsStream<TcpStream>>, Error> {
+    tls: &ReloadingTlsConnector,
+    options: &ClientConnectionOptions,
+) -> Result<FlushingTlsStream<TlsStream<TcpStream>>, Error> {
     let socket = dial(host, port, options).await?;
     let connected = tls.connect(host, socket).await;
     connected.map_err(|error| Error::Tls {
@@ -344,7 +352,11 @@ async fn dial_encrypted(
 }
 
 /// Connects to the first address of the host that accepts.
-async fn dial(host: &str, port: u16, options: &Options) -> Result<TcpStream, Error> {
+async fn dial(
+    host: &str,
+    port: u16,
+    options: &ClientConnectionOptions,
+) -> Result<TcpStream, Error> {
     let instead = options.dial_instead.as_ref();
     let (host, port) = instead.map_or((host, port), |(host, port)| (host, *port));
     let resolved = tokio::net::lookup_host((host, port)).await;

@@ -18,11 +18,11 @@ use tokio::time::{Instant, Sleep, sleep_until};
 use super::Error;
 use crate::BufferPool;
 use crate::frames::FrameReader;
-use crate::outbox::Outbox;
+use crate::send_queue::SendQueue;
 
 /// A request that waits for its response.
 #[derive(Debug)]
-pub(super) struct InFlight {
+pub(super) struct InFlightRequest {
     pub(super) correlation_id: i32,
     pub(super) deadline: Instant,
     pub(super) timeout: Duration,
@@ -31,7 +31,7 @@ pub(super) struct InFlight {
 
 /// What the task shares with the handles. The lock is held for queue operations only.
 #[derive(Debug, Default)]
-pub(super) struct Shared {
+pub(super) struct ClientConnectionState {
     state: Mutex<State>,
     /// Notified when a request was answered, when everything was flushed, and when the connection closes.
     changed: Notify,
@@ -43,7 +43,7 @@ struct State {
     outgoing: Vec<Segments>,
     /// Whether the task still has to write bytes that it took from `outgoing`.
     is_writing: bool,
-    in_flight: VecDeque<InFlight>,
+    in_flight: VecDeque<InFlightRequest>,
     closed: Option<Error>,
     /// Until then the server reads nothing more, because the client has used up a quota.
     ignored_until: Option<Instant>,
@@ -51,7 +51,7 @@ struct State {
     waker: Option<Waker>,
 }
 
-impl Shared {
+impl ClientConnectionState {
     pub(super) fn next_correlation_id(&self) -> i32 {
         let mut state = self.state.lock();
         let id = state.next_correlation_id;
@@ -60,7 +60,11 @@ impl Shared {
         id
     }
 
-    pub(super) fn enqueue(&self, message: Segments, slot: Option<InFlight>) -> Result<(), Error> {
+    pub(super) fn enqueue(
+        &self,
+        message: Segments,
+        slot: Option<InFlightRequest>,
+    ) -> Result<(), Error> {
         let waker = {
             let mut state = self.state.lock();
             if let Some(closed) = &state.closed {
@@ -90,7 +94,7 @@ impl Shared {
         self.state.lock().closed.clone()
     }
 
-    pub(super) async fn wait_for_room(&self, max: usize) -> Result<(), Error> {
+    pub(super) async fn wait_for_capacity(&self, max: usize) -> Result<(), Error> {
         self.wait_until(|state| state.in_flight.len() < max).await
     }
 
@@ -135,20 +139,24 @@ impl Shared {
 }
 
 /// Owned by the connection's task.
-pub(super) struct Driver<IO> {
+pub(super) struct ConnectionDriver<IO> {
     io: IO,
-    shared: Arc<Shared>,
+    shared: Arc<ClientConnectionState>,
     frames: FrameReader,
-    outbox: Outbox,
+    outbox: SendQueue,
 }
 
-impl<IO: AsyncRead + AsyncWrite + Unpin> Driver<IO> {
-    pub(super) fn new(io: IO, shared: Arc<Shared>, max_response_bytes: usize) -> Self {
+impl<IO: AsyncRead + AsyncWrite + Unpin> ConnectionDriver<IO> {
+    pub(super) fn new(
+        io: IO,
+        shared: Arc<ClientConnectionState>,
+        max_response_bytes: usize,
+    ) -> Self {
         Self {
             io,
             shared,
             frames: FrameReader::new(Arc::new(BufferPool::new()), max_response_bytes),
-            outbox: Outbox::default(),
+            outbox: SendQueue::default(),
         }
     }
 
@@ -252,7 +260,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin> Driver<IO> {
     }
 }
 
-impl<IO> Drop for Driver<IO> {
+impl<IO> Drop for ConnectionDriver<IO> {
     fn drop(&mut self) {
         self.shared.close(Error::Closed);
     }

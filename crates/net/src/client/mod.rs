@@ -18,9 +18,9 @@ mod driver;
 mod error;
 mod response;
 
-pub use connection::{Connection, Options};
+pub use connection::{ClientConnection, ClientConnectionOptions};
 pub use error::Error;
-pub use response::{RawResponse, Response};
+pub use response::{RawResponse, ResponseFuture};
 
 #[cfg(test)]
 mod tests;

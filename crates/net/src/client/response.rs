@@ -11,7 +11,7 @@ use protocol::{Message as _, Request, frame};
 use tokio::sync::oneshot;
 
 use super::Error;
-use super::driver::Shared;
+use super::driver::ClientConnectionState;
 
 /// The bytes of a response, beginning with its correlation id.
 ///
@@ -43,15 +43,15 @@ impl Future for RawResponse {
 /// # Cancel safety
 /// Dropping it does not disturb the connection: the response is read and discarded.
 #[must_use = "a request that was sent may still fail"]
-pub struct Response<R> {
+pub struct ResponseFuture<R> {
     raw: RawResponse,
     version: i16,
-    shared: Arc<Shared>,
+    shared: Arc<ClientConnectionState>,
     request: PhantomData<fn() -> R>,
 }
 
-impl<R> Response<R> {
-    pub(super) fn new(raw: RawResponse, version: i16, shared: Arc<Shared>) -> Self {
+impl<R> ResponseFuture<R> {
+    pub(super) fn new(raw: RawResponse, version: i16, shared: Arc<ClientConnectionState>) -> Self {
         Self {
             raw,
             version,
@@ -61,15 +61,15 @@ impl<R> Response<R> {
     }
 }
 
-impl<R> fmt::Debug for Response<R> {
+impl<R> fmt::Debug for ResponseFuture<R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Response")
+        f.debug_struct("ResponseFuture")
             .field("version", &self.version)
             .finish_non_exhaustive()
     }
 }
 
-impl<R: Request> Future for Response<R> {
+impl<R: Request> Future for ResponseFuture<R> {
     type Output = Result<R::Response, Error>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {

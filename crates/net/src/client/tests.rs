@@ -10,9 +10,9 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 
 use super::*;
 
-fn connect(options: Options) -> (Connection, DuplexStream) {
+fn connect(options: ClientConnectionOptions) -> (ClientConnection, DuplexStream) {
     let (ours, theirs) = tokio::io::duplex(1 << 16);
-    (Connection::over(ours, options), theirs)
+    (ClientConnection::over(ours, options), theirs)
 }
 
 /// Reads one request and returns its correlation id.
@@ -39,7 +39,7 @@ fn request() -> ApiVersionsRequest {
 
 #[tokio::test]
 async fn requests_are_pipelined_and_each_gets_its_own_response() {
-    let (connection, mut peer) = connect(Options::default());
+    let (connection, mut peer) = connect(ClientConnectionOptions::default());
     let first = connection.send(&request(), 1).expect("sent");
     let second = connection.send(&request(), 1).expect("sent");
     let ids = [read_request(&mut peer).await, read_request(&mut peer).await];
@@ -53,7 +53,7 @@ async fn requests_are_pipelined_and_each_gets_its_own_response() {
 
 #[tokio::test]
 async fn a_dropped_response_does_not_disturb_the_next_one() {
-    let (connection, mut peer) = connect(Options::default());
+    let (connection, mut peer) = connect(ClientConnectionOptions::default());
     drop(connection.send(&request(), 1).expect("sent"));
     let second = connection.send(&request(), 1).expect("sent");
     for _ in 0..2 {
@@ -65,7 +65,7 @@ async fn a_dropped_response_does_not_disturb_the_next_one() {
 
 #[tokio::test]
 async fn a_reply_to_another_request_ends_the_connection() {
-    let (connection, mut peer) = connect(Options::default());
+    let (connection, mut peer) = connect(ClientConnectionOptions::default());
     let first = connection.send(&request(), 1).expect("sent");
     let second = connection.send(&request(), 1).expect("sent");
     let id = read_request(&mut peer).await;
@@ -80,9 +80,9 @@ async fn a_reply_to_another_request_ends_the_connection() {
 
 #[tokio::test(start_paused = true)]
 async fn the_oldest_request_s_deadline_ends_the_connection() {
-    let options = Options {
+    let options = ClientConnectionOptions {
         request_timeout: Duration::from_millis(100),
-        ..Options::default()
+        ..ClientConnectionOptions::default()
     };
     let (connection, mut peer) = connect(options);
     let first = connection.send(&request(), 1).expect("sent");
@@ -97,9 +97,9 @@ async fn the_oldest_request_s_deadline_ends_the_connection() {
 
 #[tokio::test(start_paused = true)]
 async fn a_server_that_lets_the_client_pause_has_longer_for_its_answers() {
-    let options = Options {
+    let options = ClientConnectionOptions {
         request_timeout: Duration::from_millis(100),
-        ..Options::default()
+        ..ClientConnectionOptions::default()
     };
     let (connection, mut peer) = connect(options);
     let first = connection.send(&request(), 1).expect("sent");
@@ -116,9 +116,9 @@ async fn a_server_that_lets_the_client_pause_has_longer_for_its_answers() {
 
 #[tokio::test]
 async fn requests_beyond_the_maximum_in_flight_wait() {
-    let options = Options {
+    let options = ClientConnectionOptions {
         max_in_flight_count: 1,
-        ..Options::default()
+        ..ClientConnectionOptions::default()
     };
     let (connection, mut peer) = connect(options);
     let first = connection.send(&request(), 1).expect("sent");
@@ -140,7 +140,7 @@ async fn requests_beyond_the_maximum_in_flight_wait() {
 
 #[tokio::test]
 async fn a_peer_that_closes_ends_every_request() {
-    let (connection, mut peer) = connect(Options::default());
+    let (connection, mut peer) = connect(ClientConnectionOptions::default());
     let first = connection.send(&request(), 1).expect("sent");
     read_request(&mut peer).await;
     drop(peer);
@@ -150,7 +150,7 @@ async fn a_peer_that_closes_ends_every_request() {
 
 #[tokio::test]
 async fn dropping_the_last_handle_closes_the_socket() {
-    let (connection, mut peer) = connect(Options::default());
+    let (connection, mut peer) = connect(ClientConnectionOptions::default());
     connection.send_unanswered(&request(), 1).expect("sent");
     connection.flush().await.expect("flushed");
     let clone = connection.clone();
@@ -162,7 +162,7 @@ async fn dropping_the_last_handle_closes_the_socket() {
 
 #[tokio::test]
 async fn an_encoded_request_is_sent_unchanged() {
-    let (connection, mut peer) = connect(Options::default());
+    let (connection, mut peer) = connect(ClientConnectionOptions::default());
     let bytes = [0, 0, 0, 10, 0x7f, 0, 0, 9, 0, 0, 0, 77, 1, 2];
     let response = connection
         .send_raw(Segments::from(Bytes::copy_from_slice(&bytes)), 77)
@@ -182,6 +182,7 @@ async fn a_port_without_a_listener_is_a_connect_error() {
         .bind(([127, 0, 0, 1], 0).into())
         .expect("a free port");
     let port = socket.local_addr().expect("bound").port();
-    let refused = Connection::connect("127.0.0.1", port, Options::default()).await;
+    let refused =
+        ClientConnection::connect("127.0.0.1", port, ClientConnectionOptions::default()).await;
     assert!(matches!(refused, Err(Error::Connect { .. })));
 }

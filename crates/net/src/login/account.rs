@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use security::sasl::Mechanism;
+use security::sasl::SaslMechanism;
 
 /// Who logs in, and how.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Account {
+pub struct SaslAccount {
     /// The way of logging in.
-    pub mechanism: Mechanism,
+    pub mechanism: SaslMechanism,
     /// The user's name. Nothing for OAUTHBEARER, whose tokens name their users.
     pub user: String,
     /// The user's password, or the token.
@@ -18,9 +18,9 @@ pub struct Account {
 }
 
 /// Prints no password.
-impl fmt::Debug for Account {
+impl fmt::Debug for SaslAccount {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Account")
+        f.debug_struct("SaslAccount")
             .field("mechanism", &self.mechanism)
             .field("user", &self.user)
             .finish_non_exhaustive()

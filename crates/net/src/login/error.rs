@@ -4,10 +4,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use security::sasl::Mechanism;
+use security::sasl::SaslMechanism;
 use types::ErrorCode;
 
-use super::Account;
+use super::SaslAccount;
 use crate::tls::why_closed;
 
 /// Why a login failed. No message has a password in it.
@@ -17,7 +17,7 @@ pub enum Error {
     #[error("the server does not enable the SASL mechanism {wanted}: set sasl.mechanism to {}", one_of(.offered))]
     NotOffered {
         /// What the client asked for.
-        wanted: Mechanism,
+        wanted: SaslMechanism,
         /// What the server names.
         offered: Vec<String>,
     },
@@ -27,7 +27,7 @@ pub enum Error {
         /// The name.
         user: String,
         /// The mechanism. A user of SCRAM has a password for each of its hashes.
-        mechanism: Mechanism,
+        mechanism: SaslMechanism,
     },
     /// The server does not say why.
     #[error("the server rejected the token ({status}); see the server's log for the reason")]
@@ -101,9 +101,9 @@ impl Error {
         )
     }
 
-    pub(super) fn invalid(account: &Account) -> Self {
+    pub(super) fn invalid(account: &SaslAccount) -> Self {
         match account.mechanism {
-            Mechanism::OAuthBearer => Self::TokenRefused {
+            SaslMechanism::OAuthBearer => Self::TokenRefused {
                 status: "invalid_token".to_owned(),
             },
             mechanism => Self::Invalid {

@@ -12,13 +12,13 @@ use super::Error;
 /// The longest answer that is accepted.
 pub(super) const ANSWER_BYTES_MAX: usize = 64 * 1024;
 
-pub(super) struct Exchange<'io, IO> {
+pub(super) struct SaslExchange<'io, IO> {
     io: &'io mut IO,
     client_id: Option<Str>,
     correlation_id: i32,
 }
 
-impl<'io, IO: AsyncRead + AsyncWrite + Unpin> Exchange<'io, IO> {
+impl<'io, IO: AsyncRead + AsyncWrite + Unpin> SaslExchange<'io, IO> {
     pub(super) fn new(io: &'io mut IO, client_id: Option<Str>) -> Self {
         Self {
             io,

@@ -11,14 +11,14 @@
 //! The stream may be encrypted already. Not a byte beyond the last answer is read from it, so that a
 //! [`Connection`](crate::client::Connection) can go on with it.
 //!
-//! OAUTHBEARER needs more: a client gets its token from a [`TokenSource`], and a server knows the [`Provider`] who makes
+//! OAUTHBEARER needs more: a client gets its token from a [`TokenSource`], and a server knows the [`IdentityProvider`] who makes
 //! them.
 
 mod account;
 mod error;
 mod exchange;
 mod provider;
-mod remote;
+mod remote_document;
 mod token;
 
 use std::time::Duration;
@@ -27,18 +27,18 @@ use bytes::Bytes;
 use protocol::Str;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
-use security::sasl::{ClientLogin, Mechanism, Refused};
+use security::sasl::{SaslClient, SaslError, SaslMechanism};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
 use types::ErrorCode;
 
-use exchange::Exchange;
+use exchange::SaslExchange;
 
-pub use account::Account;
+pub use account::SaslAccount;
 pub use error::Error;
-pub use provider::{Provider, Schedule};
-pub use remote::Remote;
-pub use token::{Grant, TokenSource};
+pub use provider::{IdentityProvider, JwksRefreshSchedule};
+pub use remote_document::RemoteDocument;
+pub use token::{ClientCredentialsGrant, TokenSource};
 
 /// In this version the messages of the mechanism travel in requests of their own. Brokers have it since Kafka 1.0.
 const HANDSHAKE_VERSION: i16 = 1;
@@ -47,7 +47,7 @@ const AUTHENTICATE_VERSION: i16 = 1;
 
 /// What a server has granted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Session {
+pub struct SaslSession {
     /// How long the login lasts: afterwards the server closes the connection. `None`: as long as the connection.
     pub lifetime: Option<Duration>,
 }
@@ -61,19 +61,22 @@ pub struct Session {
 /// After the future was dropped, the stream is of no use.
 pub async fn log_in<IO>(
     io: &mut IO,
-    account: &Account,
+    account: &SaslAccount,
     client_id: Option<&Str>,
     patience: Duration,
-) -> Result<Session, Error>
+) -> Result<SaslSession, Error>
 where
     IO: AsyncRead + AsyncWrite + Unpin,
 {
-    let exchange = Exchange::new(io, client_id.cloned());
+    let exchange = SaslExchange::new(io, client_id.cloned());
     let talked = timeout(patience, converse(exchange, account)).await;
     talked.unwrap_or(Err(Error::TimedOut { waited: patience }))
 }
 
-async fn converse<IO>(mut exchange: Exchange<'_, IO>, account: &Account) -> Result<Session, Error>
+async fn converse<IO>(
+    mut exchange: SaslExchange<'_, IO>,
+    account: &SaslAccount,
+) -> Result<SaslSession, Error>
 where
     IO: AsyncRead + AsyncWrite + Unpin,
 {
@@ -81,10 +84,10 @@ where
     let nonce = format!("{:032x}", rand::random::<u128>());
     let (user, password) = (&account.user, &account.password);
     let (mut login, mut message) = match account.mechanism {
-        Mechanism::Scram(hash) if account.is_delegation => {
-            ClientLogin::with_delegation_token(hash, user, password, &nonce)
+        SaslMechanism::Scram(hash) if account.is_delegation => {
+            SaslClient::with_delegation_token(hash, user, password, &nonce)
         }
-        mechanism => ClientLogin::new(mechanism, user, password, &nonce),
+        mechanism => SaslClient::new(mechanism, user, password, &nonce),
     };
     loop {
         let request = SaslAuthenticateRequest {
@@ -102,7 +105,10 @@ where
     }
 }
 
-async fn shake_hands<IO>(exchange: &mut Exchange<'_, IO>, wanted: Mechanism) -> Result<(), Error>
+async fn shake_hands<IO>(
+    exchange: &mut SaslExchange<'_, IO>,
+    wanted: SaslMechanism,
+) -> Result<(), Error>
 where
     IO: AsyncRead + AsyncWrite + Unpin,
 {
@@ -122,7 +128,7 @@ where
     }
 }
 
-fn check(answer: &SaslAuthenticateResponse, account: &Account) -> Result<(), Error> {
+fn check(answer: &SaslAuthenticateResponse, account: &SaslAccount) -> Result<(), Error> {
     match ErrorCode::from_wire(answer.error_code) {
         Some(ErrorCode::None) => Ok(()),
         Some(ErrorCode::SaslAuthenticationFailed) => Err(Error::invalid(account)),
@@ -133,18 +139,18 @@ fn check(answer: &SaslAuthenticateResponse, account: &Account) -> Result<(), Err
     }
 }
 
-fn of_mechanism(refused: Refused, account: &Account) -> Error {
+fn of_mechanism(refused: SaslError, account: &SaslAccount) -> Error {
     match refused {
-        Refused::Invalid => Error::invalid(account),
-        Refused::Impostor => Error::Impostor,
-        Refused::Token(status) => Error::TokenRefused { status },
-        Refused::Malformed(what) | Refused::NotYet(what) => Error::Malformed(what.to_owned()),
+        SaslError::Invalid => Error::invalid(account),
+        SaslError::Impostor => Error::Impostor,
+        SaslError::Token(status) => Error::TokenRefused { status },
+        SaslError::Malformed(what) | SaslError::NotYet(what) => Error::Malformed(what.to_owned()),
     }
 }
 
-fn session(lifetime_ms: i64) -> Session {
+fn session(lifetime_ms: i64) -> SaslSession {
     let lifetime = u64::try_from(lifetime_ms).ok().filter(|ms| *ms > 0);
-    Session {
+    SaslSession {
         lifetime: lifetime.map(Duration::from_millis),
     }
 }

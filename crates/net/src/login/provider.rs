@@ -8,20 +8,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use security::sasl::Refused;
-use security::sasl::bearer::{Expected, Fault, Identity, KeySet};
+use security::sasl::SaslError;
+use security::sasl::bearer::{BearerIdentity, BearerTokenError, ExpectedClaims, JsonWebKeySet};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
-use super::Remote;
+use super::RemoteDocument;
 
 /// Unknown keys make a server ask for new ones, but not more often than this: anyone can invent a key.
 const ASK_EVERY: Duration = Duration::from_secs(10);
 
 /// When keys are fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Schedule {
+pub struct JwksRefreshSchedule {
     /// After this time they are fetched again: `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
     pub refresh: Duration,
     /// The pause after a failure, doubled with each: `sasl.oauthbearer.jwks.endpoint.retry.backoff.ms`.
@@ -32,10 +32,10 @@ pub struct Schedule {
 
 /// Whose tokens a listener accepts.
 #[derive(Debug)]
-pub struct Provider {
-    keys: Remote,
-    schedule: Schedule,
-    expected: Expected,
+pub struct IdentityProvider {
+    keys: RemoteDocument,
+    schedule: JwksRefreshSchedule,
+    expected: ExpectedClaims,
     state: Mutex<State>,
     /// A client has shown a token with an unknown key.
     wanted: Notify,
@@ -43,16 +43,20 @@ pub struct Provider {
 
 #[derive(Debug)]
 struct State {
-    keys: Arc<KeySet>,
+    keys: Arc<JsonWebKeySet>,
     /// Keys are on their way, or will be after the next pause.
     is_fetching: bool,
     fetched: Option<Instant>,
 }
 
-impl Provider {
-    /// An identity provider with its keys there. There are none until [`Provider::follow`] has fetched them.
+impl IdentityProvider {
+    /// An identity provider with its keys there. There are none until [`IdentityProvider::follow`] has fetched them.
     #[must_use]
-    pub fn new(keys: Remote, schedule: Schedule, expected: Expected) -> Self {
+    pub fn new(
+        keys: RemoteDocument,
+        schedule: JwksRefreshSchedule,
+        expected: ExpectedClaims,
+    ) -> Self {
         Self {
             keys,
             schedule,
@@ -69,16 +73,16 @@ impl Provider {
     /// Tells whom a token names.
     ///
     /// # Errors
-    /// [`Refused::Token`], or [`Refused::NotYet`] if newer keys may know it.
-    pub fn check(&self, token: &str, now_ms: i64) -> Result<Identity, Refused> {
+    /// [`SaslError::Token`], or [`SaslError::NotYet`] if newer keys may know it.
+    pub fn check(&self, token: &str, now_ms: i64) -> Result<BearerIdentity, SaslError> {
         let keys = Arc::clone(&self.state.lock().keys);
         let checked = self.expected.check(token, &keys, now_ms);
         checked.map_err(|fault| match fault {
-            Fault::UnknownKey if self.asks_for_keys() => Refused::NotYet(
+            BearerTokenError::UnknownKey if self.asks_for_keys() => SaslError::NotYet(
                 "the token's signing key is unknown, and the identity provider's keys (JWKS) are \
                  being refreshed",
             ),
-            other => Refused::Token(other.to_string()),
+            other => SaslError::Token(other.to_string()),
         })
     }
 
@@ -103,7 +107,8 @@ impl Provider {
         let mut complained = None;
         loop {
             let read = self.keys.read().await;
-            let keys = read.and_then(|text| KeySet::parse(&text).map_err(|why| why.to_string()));
+            let keys =
+                read.and_then(|text| JsonWebKeySet::parse(&text).map_err(|why| why.to_string()));
             match keys {
                 Ok(keys) => {
                     if self.take(keys) || complained.is_some() {
@@ -130,7 +135,7 @@ impl Provider {
     }
 
     /// Returns whether these are the first keys.
-    fn take(&self, keys: KeySet) -> bool {
+    fn take(&self, keys: JsonWebKeySet) -> bool {
         let mut state = self.state.lock();
         state.keys = Arc::new(keys);
         state.is_fetching = false;

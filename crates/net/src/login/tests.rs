@@ -2,45 +2,45 @@ use protocol::frame::{decode_request, decode_request_header, encode_response};
 use protocol::messages::sasl_handshake::SaslHandshakeResponse;
 use protocol::wire::Reader;
 use protocol::{ApiKey, Message};
-use security::sasl::bearer::Identity;
-use security::sasl::scram::{Credential, ITERATIONS_MIN};
-use security::sasl::{Accounts, Hash, Login, Step};
+use security::sasl::bearer::BearerIdentity;
+use security::sasl::scram::{ITERATIONS_MIN, StoredScramCredential};
+use security::sasl::{CredentialProvider, Hash, SaslServer, SaslServerStep};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// What a server sends after the login, which is not the login's to read.
 const NEXT: &[u8] = b"next";
 
 /// Alice's password is `secret`, and so is her token.
 struct OneUser;
 
-impl Accounts for OneUser {
+impl CredentialProvider for OneUser {
     fn has_password(&self, user: &str, password: &str) -> bool {
         (user, password) == ("alice", "secret")
     }
 
-    fn credential(&self, hash: Hash, user: &str) -> Credential {
+    fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential {
         match user {
-            "alice" => Credential::new(hash, "secret", b"salt".to_vec(), ITERATIONS_MIN),
-            _ => Credential::made_up(hash, user, b"key"),
+            "alice" => StoredScramCredential::new(hash, "secret", b"salt".to_vec(), ITERATIONS_MIN),
+            _ => StoredScramCredential::decoy(hash, user, b"key"),
         }
     }
 
-    fn bearer(&self, token: &str) -> Result<Identity, Refused> {
+    fn bearer(&self, token: &str) -> Result<BearerIdentity, SaslError> {
         match token {
-            "secret" => Ok(Identity {
+            "secret" => Ok(BearerIdentity {
                 user: "alice".to_owned(),
                 expires_ms: 0,
             }),
-            _ => Err(Refused::Token("it is wrong".to_owned())),
+            _ => Err(SaslError::Token("it is wrong".to_owned())),
         }
     }
 }
 
-fn account(mechanism: Mechanism, password: &str) -> Account {
-    Account {
+fn account(mechanism: SaslMechanism, password: &str) -> SaslAccount {
+    SaslAccount {
         mechanism,
         user: "alice".to_owned(),
         password: password.to_owned(),
@@ -64,7 +64,7 @@ async fn answer(io: &mut DuplexStream, id: i32, key: ApiKey, response: &impl Mes
 }
 
 /// A server with these mechanisms and one user.
-async fn serve(mut io: DuplexStream, offered: Vec<Mechanism>) {
+async fn serve(mut io: DuplexStream, offered: Vec<SaslMechanism>) {
     let (id, request) = read_request::<SaslHandshakeRequest>(&mut io, 1).await;
     let chosen = offered.iter().find(|it| it.name() == &*request.mechanism);
     let code = chosen.map_or(ErrorCode::UnsupportedSaslMechanism, |_| ErrorCode::None);
@@ -74,7 +74,7 @@ async fn serve(mut io: DuplexStream, offered: Vec<Mechanism>) {
         mechanisms: names.collect(),
     };
     answer(&mut io, id, ApiKey::SaslHandshake, &response).await;
-    let mut login = chosen.map(|it| Login::new(*it, "two".to_owned()));
+    let mut login = chosen.map(|it| SaslServer::new(*it, "two".to_owned()));
     while let Some(current) = login.take() {
         let (id, request) = read_request::<SaslAuthenticateRequest>(&mut io, 1).await;
         let mut response = SaslAuthenticateResponse {
@@ -82,11 +82,11 @@ async fn serve(mut io: DuplexStream, offered: Vec<Mechanism>) {
             ..SaslAuthenticateResponse::default()
         };
         match current.on_message(&request.auth_bytes, &OneUser) {
-            Ok(Step::Next(next, message)) => {
+            Ok(SaslServerStep::Next(next, message)) => {
                 response.auth_bytes = message.into();
                 login = Some(next);
             }
-            Ok(Step::Done { answer, .. }) => response.auth_bytes = answer.into(),
+            Ok(SaslServerStep::Done { answer, .. }) => response.auth_bytes = answer.into(),
             Err(_refused) => response.error_code = ErrorCode::SaslAuthenticationFailed.to_wire(),
         }
         answer(&mut io, id, ApiKey::SaslAuthenticate, &response).await;
@@ -94,10 +94,10 @@ async fn serve(mut io: DuplexStream, offered: Vec<Mechanism>) {
     io.write_all(NEXT).await.expect("written");
 }
 
-async fn log_in_at(offered: &[Mechanism], account: &Account) -> Result<Session, Error> {
+async fn log_in_at(offered: &[SaslMechanism], account: &SaslAccount) -> Result<SaslSession, Error> {
     let (mut ours, theirs) = tokio::io::duplex(1 << 16);
     let server = tokio::spawn(serve(theirs, offered.to_vec()));
-    let session = log_in(&mut ours, account, None, PATIENCE).await?;
+    let session = log_in(&mut ours, account, None, TIMEOUT).await?;
     let mut next = Vec::new();
     ours.read_to_end(&mut next).await.expect("read");
     assert_eq!(next, NEXT);
@@ -107,14 +107,16 @@ async fn log_in_at(offered: &[Mechanism], account: &Account) -> Result<Session, 
 
 #[tokio::test]
 async fn the_right_password_opens_and_the_wrong_one_is_named_as_such() {
-    for mechanism in Mechanism::ALL {
-        let session = log_in_at(&Mechanism::ALL, &account(mechanism, "secret")).await;
+    for mechanism in SaslMechanism::ALL {
+        let session = log_in_at(&SaslMechanism::ALL, &account(mechanism, "secret")).await;
         let minute = Some(Duration::from_mins(1));
         assert_eq!(session.expect("logged in").lifetime, minute);
         let wrong = account(mechanism, "hunter2");
-        let error = log_in_at(&Mechanism::ALL, &wrong).await.expect_err("wrong");
+        let error = log_in_at(&SaslMechanism::ALL, &wrong)
+            .await
+            .expect_err("wrong");
         let is_named = match mechanism {
-            Mechanism::OAuthBearer => matches!(error, Error::TokenRefused { .. }),
+            SaslMechanism::OAuthBearer => matches!(error, Error::TokenRefused { .. }),
             _ => matches!(error, Error::Invalid { .. }),
         };
         assert!(error.is_refusal() && is_named, "{error}");
@@ -125,10 +127,10 @@ async fn the_right_password_opens_and_the_wrong_one_is_named_as_such() {
 #[tokio::test]
 async fn a_mechanism_that_is_not_offered_is_answered_with_those_that_are() {
     let offered = [
-        Mechanism::Scram(Hash::Sha512),
-        Mechanism::Scram(Hash::Sha256),
+        SaslMechanism::Scram(Hash::Sha512),
+        SaslMechanism::Scram(Hash::Sha256),
     ];
-    let error = log_in_at(&offered, &account(Mechanism::Plain, "secret")).await;
+    let error = log_in_at(&offered, &account(SaslMechanism::Plain, "secret")).await;
     assert_eq!(
         error.expect_err("not offered").to_string(),
         "the server does not enable the SASL mechanism PLAIN: set sasl.mechanism to SCRAM-SHA-512 or SCRAM-SHA-256"
@@ -138,12 +140,12 @@ async fn a_mechanism_that_is_not_offered_is_answered_with_those_that_are() {
 /// What a login says to a port that answers its first request with these bytes, and then closes the connection.
 async fn error_at(bytes: &[u8]) -> Error {
     let (mut ours, mut theirs) = tokio::io::duplex(1 << 16);
-    let account = account(Mechanism::Plain, "secret");
+    let account = account(SaslMechanism::Plain, "secret");
     let serving = async move {
         read_request::<SaslHandshakeRequest>(&mut theirs, 1).await;
         theirs.write_all(bytes).await.expect("written");
     };
-    let (error, ()) = tokio::join!(log_in(&mut ours, &account, None, PATIENCE), serving);
+    let (error, ()) = tokio::join!(log_in(&mut ours, &account, None, TIMEOUT), serving);
     error.expect_err("no login")
 }
 
@@ -182,7 +184,7 @@ async fn answers_are_bounded_and_checked() {
 #[tokio::test(start_paused = true)]
 async fn a_silent_server_is_given_up() {
     let (mut ours, _theirs) = tokio::io::duplex(1 << 16);
-    let account = account(Mechanism::Plain, "secret");
-    let error = log_in(&mut ours, &account, None, PATIENCE).await;
-    assert!(matches!(error, Err(Error::TimedOut { waited: PATIENCE })));
+    let account = account(SaslMechanism::Plain, "secret");
+    let error = log_in(&mut ours, &account, None, TIMEOUT).await;
+    assert!(matches!(error, Err(Error::TimedOut { waited: TIMEOUT })));
 }

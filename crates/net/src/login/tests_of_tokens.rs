@@ -6,8 +6,8 @@ use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use parking_lot::Mutex;
-use security::sasl::Refused;
-use security::sasl::bearer::{Expected, Location};
+use security::sasl::SaslError;
+use security::sasl::bearer::{ExpectedClaims, OAuthEndpoint};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use tokio::time::{advance, sleep};
 
 use super::*;
-use crate::tls::Acceptor;
+use crate::tls::ReloadingTlsAcceptor;
 use crate::tls::testing::{Authority, settings};
 
 /// Answers requests with a status and a body, and keeps what was asked.
@@ -28,7 +28,7 @@ struct Site {
 
 impl Site {
     /// Starts one. Returns its port, too.
-    async fn start(answer: &str, tls: Option<Acceptor>) -> (Arc<Self>, u16) {
+    async fn start(answer: &str, tls: Option<ReloadingTlsAcceptor>) -> (Arc<Self>, u16) {
         let site = Arc::new(Self::default());
         *site.answer.lock() = (200, answer.to_owned());
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
@@ -71,9 +71,9 @@ impl Site {
     }
 }
 
-fn remote(address: &str) -> Remote {
-    let location = Location::parse(address).expect("an address");
-    Remote::new(location, &[]).expect("no settings")
+fn remote(address: &str) -> RemoteDocument {
+    let location = OAuthEndpoint::parse(address).expect("an address");
+    RemoteDocument::new(location, &[]).expect("no settings")
 }
 
 fn encode(bytes: &[u8]) -> String {
@@ -107,31 +107,31 @@ fn token(seed: u8) -> String {
 }
 
 /// Fetches its keys in the background.
-fn provider(address: &str) -> Arc<Provider> {
-    let schedule = Schedule {
+fn provider(address: &str) -> Arc<IdentityProvider> {
+    let schedule = JwksRefreshSchedule {
         refresh: Duration::from_hours(1),
         backoff: Duration::from_millis(1),
         backoff_max: Duration::from_millis(1),
     };
-    let expected = Expected {
+    let expected = ExpectedClaims {
         issuer: None,
         audience: Vec::new(),
         skew: Duration::ZERO,
         user_claim: "sub".to_owned(),
         scope_claim: "scope".to_owned(),
     };
-    let provider = Arc::new(Provider::new(remote(address), schedule, expected));
+    let provider = Arc::new(IdentityProvider::new(remote(address), schedule, expected));
     let following = Arc::clone(&provider);
     tokio::spawn(async move { following.follow("TEST").await });
     provider
 }
 
 /// Waits until that key is known.
-async fn until_known(provider: &Provider, seed: u8) {
+async fn until_known(provider: &IdentityProvider, seed: u8) {
     loop {
         match provider.check(&token(seed), 0) {
             Ok(identity) => return assert_eq!(identity.user, "ana"),
-            Err(Refused::NotYet(_)) => sleep(Duration::from_millis(1)).await,
+            Err(SaslError::NotYet(_)) => sleep(Duration::from_millis(1)).await,
             Err(other) => panic!("{other}"),
         }
     }
@@ -143,7 +143,7 @@ async fn clients_are_sent_away_without_an_answer_until_the_keys_are_there() {
     let provider = provider(&format!("http://127.0.0.1:{port}/keys?a=b"));
     assert!(matches!(
         provider.check(&token(1), 0),
-        Err(Refused::NotYet(_))
+        Err(SaslError::NotYet(_))
     ));
     while site.asked.lock().len() < 2 {
         sleep(Duration::from_millis(1)).await;
@@ -152,7 +152,7 @@ async fn clients_are_sent_away_without_an_answer_until_the_keys_are_there() {
     until_known(&provider, 1).await;
     assert!(site.asked.lock()[0].starts_with("GET /keys?a=b HTTP/1.1\r\n"));
     let unsigned = provider.check("a.b.c", 0);
-    assert!(matches!(unsigned, Err(Refused::Token(_))), "{unsigned:?}");
+    assert!(matches!(unsigned, Err(SaslError::Token(_))), "{unsigned:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -164,14 +164,14 @@ async fn an_unknown_key_makes_a_server_look_again_but_not_at_once() {
     until_known(&provider, 1).await;
     assert!(matches!(
         provider.check(&token(2), 0),
-        Err(Refused::Token(_))
+        Err(SaslError::Token(_))
     ));
 
     advance(Duration::from_secs(10)).await;
     std::fs::remove_file(&file).expect("removed");
     assert!(matches!(
         provider.check(&token(2), 0),
-        Err(Refused::NotYet(_))
+        Err(SaslError::NotYet(_))
     ));
     sleep(Duration::from_secs(1)).await;
     until_known(&provider, 1).await;
@@ -180,8 +180,8 @@ async fn an_unknown_key_makes_a_server_look_again_but_not_at_once() {
     assert!(provider.check(&token(1), 0).is_err());
 }
 
-fn grant() -> Option<Grant> {
-    Some(Grant {
+fn grant() -> Option<ClientCredentialsGrant> {
+    Some(ClientCredentialsGrant {
         client_id: "app".to_owned(),
         client_secret: "hunter2".to_owned(),
         scope: Some("a b".to_owned()),
@@ -197,16 +197,16 @@ async fn a_token_is_asked_for_over_tls_and_used_again() {
         ("ssl.keystore.certificate.chain", &certificate),
         ("ssl.keystore.key", &key),
     ]);
-    let tls = Acceptor::new(tls).expect("a certificate");
+    let tls = ReloadingTlsAcceptor::new(tls).expect("a certificate");
     let answer = json!({"access_token": "a.b.c", "expires_in": "100"}).to_string();
     let (site, port) = Site::start(&answer, Some(tls)).await;
-    let location = Location::parse(&format!("https://localhost:{port}/token"));
+    let location = OAuthEndpoint::parse(&format!("https://localhost:{port}/token"));
     let pem = authority.pem();
     let trust = [
         ("ssl.truststore.type".to_owned(), "PEM".to_owned()),
         ("ssl.truststore.certificates".to_owned(), pem),
     ];
-    let trusting = Remote::new(location.clone().expect("an address"), &trust);
+    let trusting = RemoteDocument::new(location.clone().expect("an address"), &trust);
     let source = TokenSource::new(trusting.expect("valid"), grant());
     for _ in 0..2 {
         assert_eq!(source.token().await.expect("a token"), "a.b.c");
@@ -220,7 +220,7 @@ async fn a_token_is_asked_for_over_tls_and_used_again() {
     source.token().await.expect("another one");
     assert_eq!(site.asked.lock().len(), 2);
 
-    let stranger = Remote::new(location.expect("an address"), &[]).expect("valid");
+    let stranger = RemoteDocument::new(location.expect("an address"), &[]).expect("valid");
     let refused = TokenSource::new(stranger, grant()).token().await;
     let refused = refused.expect_err("another issuer");
     assert!(!refused.is_refusal(), "{refused}");

@@ -10,12 +10,12 @@ use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use hyper::{Request, StatusCode, Uri};
 use parking_lot::Mutex;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use security::sasl::bearer::Location;
+use security::sasl::bearer::OAuthEndpoint;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 
-use super::remote::target;
-use super::{Error, Remote};
+use super::remote_document::target;
+use super::{Error, RemoteDocument};
 
 /// After this part of a token's life the client asks for another one, so that a login does not fail because of a clock.
 const PART_USED: f32 = 0.8;
@@ -26,7 +26,7 @@ const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
 
 /// With what a client asks for a token (`client_credentials`, RFC 6749).
 #[derive(Clone, PartialEq, Eq)]
-pub struct Grant {
+pub struct ClientCredentialsGrant {
     /// The client's name at the identity provider.
     pub client_id: String,
     /// Its password there.
@@ -38,8 +38,8 @@ pub struct Grant {
 /// A file with a token, which is read for each login, or a server that makes them.
 #[derive(Debug)]
 pub struct TokenSource {
-    remote: Remote,
-    grant: Option<Grant>,
+    remote: RemoteDocument,
+    grant: Option<ClientCredentialsGrant>,
     kept: Mutex<Option<Kept>>,
 }
 
@@ -56,7 +56,7 @@ struct Kept {
 impl TokenSource {
     /// A source of tokens. A file needs no grant.
     #[must_use]
-    pub const fn new(remote: Remote, grant: Option<Grant>) -> Self {
+    pub const fn new(remote: RemoteDocument, grant: Option<ClientCredentialsGrant>) -> Self {
         let kept = Mutex::new(None);
         Self {
             remote,
@@ -75,7 +75,7 @@ impl TokenSource {
             return Ok(kept.token.clone());
         }
         match (self.remote.location(), &self.grant) {
-            (Location::Web(uri), Some(grant)) => {
+            (OAuthEndpoint::Web(uri), Some(grant)) => {
                 let Some(kept) = kept.filter(|kept| Instant::now() < kept.ends_at) else {
                     return self.ask(uri, grant).await;
                 };
@@ -105,7 +105,7 @@ impl TokenSource {
         *self.kept.lock() = None;
     }
 
-    async fn ask(&self, uri: &Uri, grant: &Grant) -> Result<String, Error> {
+    async fn ask(&self, uri: &Uri, grant: &ClientCredentialsGrant) -> Result<String, Error> {
         #[derive(Deserialize)]
         struct Granted {
             access_token: String,
@@ -182,9 +182,9 @@ fn shown(name: &str) -> String {
 }
 
 /// Prints no secret.
-impl fmt::Debug for Grant {
+impl fmt::Debug for ClientCredentialsGrant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Grant")
+        f.debug_struct("ClientCredentialsGrant")
             .field("client_id", &self.client_id)
             .field("scope", &self.scope)
             .finish_non_exhaustive()

@@ -18,18 +18,18 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, warn};
 
-use super::connection::{Connection, End, Shared};
-use super::encrypted::{self, Newcomer};
-use super::gate::Gate;
-use super::open::Connections;
-use super::preface::TokenEnd;
-use super::refused::log_refused_frame;
-use super::resting::{History, Resting};
+use super::connection::{ConnectionExit, ListenerState, ServerConnection};
+use super::open_connections::OpenConnections;
+use super::parked_connections::{ConnectionHistory, ParkedConnection};
+use super::preface::TokenExpiry;
+use super::rejection_log::log_refused_frame;
+use super::sasl_authenticator::SaslAuthenticator;
+use super::tls_connection::{self, AcceptedConnection};
 use super::{
-    CloseReason, ConnectionContext, ConnectionCounts, Counters, Limits, Place, PrefaceHandler,
-    Service, Socket, descriptors,
+    CloseReason, ConnectionContext, ConnectionCounts, ConnectionPermit, ListenerCounters,
+    ListenerLimits, PrefaceHandler, RequestService, ServerSocket, descriptors,
 };
-use crate::tls::Acceptor;
+use crate::tls::ReloadingTlsAcceptor;
 
 /// Pause after an accept error that says that the machine has run out of a resource.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -40,44 +40,44 @@ pub(super) fn next_connection_id() -> u64 {
     NEXT_CONNECTION_ID.fetch_add(1, Ordering::Relaxed)
 }
 
-/// Serves until `stop`: [`Server::serve`] with a listener named PLAINTEXT, without HTTP/2 and with fixed limits.
-pub async fn serve<S: Service>(
+/// Serves until `stop`: [`SocketServer::serve`] with a listener named PLAINTEXT, without HTTP/2 and with fixed limits.
+pub async fn serve<S: RequestService>(
     listener: TcpListener,
-    limits: Limits,
+    limits: ListenerLimits,
     service: Arc<S>,
     stop: CancellationToken,
 ) {
-    Server::new("PLAINTEXT", limits, service)
+    SocketServer::new("PLAINTEXT", limits, service)
         .serve(listener, stop)
         .await;
 }
 
 /// The server of one listener.
-pub struct Server<S> {
+pub struct SocketServer<S> {
     name: Arc<str>,
     service: Arc<S>,
-    shared: Arc<Shared>,
+    shared: Arc<ListenerState>,
     preface: Option<Arc<dyn PrefaceHandler>>,
-    tls: Option<Arc<Acceptor>>,
-    counters: Arc<Counters>,
+    tls: Option<Arc<ReloadingTlsAcceptor>>,
+    counters: Arc<ListenerCounters>,
     connection_counts: watch::Receiver<ConnectionCounts>,
 }
 
-impl<S> fmt::Debug for Server<S> {
+impl<S> fmt::Debug for SocketServer<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Server")
+        f.debug_struct("SocketServer")
             .field("name", &self.name)
             .field("counters", &self.counters)
             .finish_non_exhaustive()
     }
 }
 
-impl<S: Service> Server<S> {
+impl<S: RequestService> SocketServer<S> {
     /// A server for the listener called `name`.
-    pub fn new(name: impl Into<Arc<str>>, limits: Limits, service: Arc<S>) -> Self {
+    pub fn new(name: impl Into<Arc<str>>, limits: ListenerLimits, service: Arc<S>) -> Self {
         // No sender: the counts never change.
         let (_, connection_counts) = watch::channel(limits.connections.clone());
-        let shared = Shared::new(limits);
+        let shared = ListenerState::new(limits);
         let counters = Arc::clone(&shared.counters);
         Self {
             name: name.into(),
@@ -90,7 +90,7 @@ impl<S: Service> Server<S> {
         }
     }
 
-    /// Takes the limits on connections from `counts`, which may change, instead of from [`Limits`].
+    /// Takes the limits on connections from `counts`, which may change, instead of from [`ListenerLimits`].
     #[must_use]
     pub fn with_connection_counts(mut self, counts: watch::Receiver<ConnectionCounts>) -> Self {
         self.connection_counts = counts;
@@ -106,18 +106,18 @@ impl<S: Service> Server<S> {
 
     /// Encrypts all connections. They never rest, because the state of a TLS session cannot leave its task.
     #[must_use]
-    pub fn with_tls(mut self, tls: Arc<Acceptor>) -> Self {
+    pub fn with_tls(mut self, tls: Arc<ReloadingTlsAcceptor>) -> Self {
         self.tls = Some(tls);
         self.configured(|shared| shared.may_rest = false)
     }
 
     /// Lets clients in only after a login.
     #[must_use]
-    pub fn with_gate(self, gate: Gate) -> Self {
+    pub fn with_authenticator(self, gate: SaslAuthenticator) -> Self {
         self.configured(|shared| {
             // The end of a session is not kept while a connection rests.
             shared.may_rest &= gate.session_max.is_none();
-            shared.gate = Some(gate);
+            shared.authenticator = Some(gate);
         })
     }
 
@@ -125,17 +125,19 @@ impl<S: Service> Server<S> {
     /// on a listener with a gate.
     #[must_use]
     pub fn with_impersonation(self, allowed: BTreeSet<Principal>) -> Self {
-        self.configured(|shared| shared.impersonation = Some((allowed, Gate::for_impersonation())))
+        self.configured(|shared| {
+            shared.impersonation = Some((allowed, SaslAuthenticator::for_impersonation()));
+        })
     }
 
-    fn configured(mut self, change: impl FnOnce(&mut Shared)) -> Self {
+    fn configured(mut self, change: impl FnOnce(&mut ListenerState)) -> Self {
         change(Arc::get_mut(&mut self.shared).expect("there is no connection yet"));
         self
     }
 
     /// The listener's metrics.
     #[must_use]
-    pub fn counters(&self) -> Arc<Counters> {
+    pub fn counters(&self) -> Arc<ListenerCounters> {
         Arc::clone(&self.counters)
     }
 
@@ -145,7 +147,7 @@ impl<S: Service> Server<S> {
     /// # Cancel safety
     /// Dropping the future closes every connection at once.
     pub async fn serve(self, listener: TcpListener, stop: CancellationToken) {
-        let mut connections = Connections::new();
+        let mut connections = OpenConnections::new();
         let sweep_interval = self.shared.limits.sweep_interval();
         let mut sweep = pin!(sleep(sweep_interval));
         let mut counts = self.connection_counts.clone();
@@ -197,7 +199,7 @@ impl<S: Service> Server<S> {
 
     fn on_accepted(
         &self,
-        connections: &mut Connections,
+        connections: &mut OpenConnections,
         stream: TcpStream,
         peer: SocketAddr,
         stop: &CancellationToken,
@@ -245,7 +247,10 @@ impl<S: Service> Server<S> {
             principal: None,
             has_delegation_token: false,
         };
-        if descriptors::is_spare(&stream) && !self.make_room(connections) && self.tls.is_some() {
+        if descriptors::is_spare(&stream)
+            && !self.free_connection_slot(connections)
+            && self.tls.is_some()
+        {
             // Connections with TLS never rest, so none can be closed for this one, and logs need the rest.
             self.counters.refused.fetch_add(1, Ordering::Relaxed);
             warn!(
@@ -260,17 +265,23 @@ impl<S: Service> Server<S> {
         connections.on_opened(ip);
         match &self.tls {
             None => {
-                connections.spawn(ip, self.run(stream, context, History::NEW, stop.clone()));
+                connections.spawn(
+                    ip,
+                    self.run(stream, context, ConnectionHistory::NEW, stop.clone()),
+                );
             }
             Some(tls) => {
-                let newcomer = Newcomer {
+                let newcomer = AcceptedConnection {
                     socket: stream,
                     context,
                     service: Arc::clone(&self.service),
                     shared: Arc::clone(&self.shared),
                     preface: self.preface.clone(),
                 };
-                connections.spawn(ip, encrypted::run(newcomer, Arc::clone(tls), stop.clone()));
+                connections.spawn(
+                    ip,
+                    tls_connection::run(newcomer, Arc::clone(tls), stop.clone()),
+                );
             }
         }
     }
@@ -280,24 +291,26 @@ impl<S: Service> Server<S> {
         &self,
         stream: TcpStream,
         context: ConnectionContext,
-        history: History,
+        history: ConnectionHistory,
         stop: CancellationToken,
-    ) -> impl Future<Output = Option<Resting>> + use<S> {
+    ) -> impl Future<Output = Option<ParkedConnection>> + use<S> {
         let shared = Arc::clone(&self.shared);
         let service = Arc::clone(&self.service);
-        let mut connection = Connection::new(stream, service, context, history, shared);
+        let mut connection = ServerConnection::new(stream, service, context, history, shared);
         let preface = self.preface.clone();
         async move {
             match (connection.run(&stop).await, preface) {
-                (End::Closed(reason), _) => {
+                (ConnectionExit::Closed(reason), _) => {
                     if let CloseReason::Frame(error) = reason {
                         log_refused_frame(&connection.context, error);
                     }
                     log_close(connection.context.id, connection.context.peer, &reason);
                 }
-                (End::Resting, _) => return rest(connection),
-                (End::Preface, Some(handler)) => hand_over(connection, &*handler, stop)?.await,
-                (End::Preface, None) => {}
+                (ConnectionExit::Resting, _) => return rest(connection),
+                (ConnectionExit::Preface, Some(handler)) => {
+                    hand_over(connection, &*handler, stop)?.await;
+                }
+                (ConnectionExit::Preface, None) => {}
             }
             None
         }
@@ -305,8 +318,8 @@ impl<S: Service> Server<S> {
 
     fn on_ended(
         &self,
-        connections: &mut Connections,
-        ended: Result<(Id, Option<Resting>), JoinError>,
+        connections: &mut OpenConnections,
+        ended: Result<(Id, Option<ParkedConnection>), JoinError>,
     ) {
         let id = match &ended {
             Ok((id, _left)) => *id,
@@ -326,12 +339,12 @@ impl<S: Service> Server<S> {
         self.on_closed(connections, ip);
     }
 
-    fn on_closed(&self, connections: &mut Connections, ip: IpAddr) {
+    fn on_closed(&self, connections: &mut OpenConnections, ip: IpAddr) {
         self.counters.open.fetch_sub(1, Ordering::Relaxed);
         connections.on_closed(ip);
     }
 
-    fn on_resting(&self, connections: &mut Connections, resting: Resting) {
+    fn on_resting(&self, connections: &mut OpenConnections, resting: ParkedConnection) {
         let ip = resting.ip();
         match connections.resting.insert(resting) {
             Ok(()) => {
@@ -341,12 +354,17 @@ impl<S: Service> Server<S> {
         }
     }
 
-    fn on_lost(&self, connections: &mut Connections, ip: IpAddr, error: &io::Error) {
+    fn on_lost(&self, connections: &mut OpenConnections, ip: IpAddr, error: &io::Error) {
         warn!(listener = %self.name, %ip, %error, "lost an idle connection");
         self.on_closed(connections, ip);
     }
 
-    fn on_woken(&self, connections: &mut Connections, woken: Vec<u64>, stop: &CancellationToken) {
+    fn on_woken(
+        &self,
+        connections: &mut OpenConnections,
+        woken: Vec<u64>,
+        stop: &CancellationToken,
+    ) {
         for id in woken {
             if let Some(resting) = connections.resting.remove(id) {
                 self.counters.resting.fetch_sub(1, Ordering::Relaxed);
@@ -356,7 +374,12 @@ impl<S: Service> Server<S> {
     }
 
     /// Starts a task for a connection that was idle.
-    fn resume(&self, connections: &mut Connections, resting: Resting, stop: &CancellationToken) {
+    fn resume(
+        &self,
+        connections: &mut OpenConnections,
+        resting: ParkedConnection,
+        stop: &CancellationToken,
+    ) {
         let (ip, history) = (resting.ip(), resting.history);
         match resting.resume(&self.name) {
             Ok((stream, context)) => {
@@ -367,7 +390,7 @@ impl<S: Service> Server<S> {
     }
 
     /// Closes connections that have been idle for `connections.max.idle.ms`.
-    fn sweep(&self, connections: &mut Connections) {
+    fn sweep(&self, connections: &mut OpenConnections) {
         let idle = self.shared.limits.idle;
         // The machine has been up for less than `idle`, so no connection can be due.
         let Some(then) = Instant::now().checked_sub(idle) else {
@@ -377,13 +400,18 @@ impl<S: Service> Server<S> {
     }
 
     /// Closes the resting connections without traffic since `then`.
-    fn close_resting(&self, connections: &mut Connections, then: Instant, reason: &CloseReason) {
+    fn close_resting(
+        &self,
+        connections: &mut OpenConnections,
+        then: Instant,
+        reason: &CloseReason,
+    ) {
         for resting in connections.resting.take_silent_since(then) {
             self.on_rest_ended(connections, &resting, reason);
         }
     }
 
-    async fn on_accept_error(&self, connections: &mut Connections, error: &io::Error) {
+    async fn on_accept_error(&self, connections: &mut OpenConnections, error: &io::Error) {
         // Only this connection failed in the kernel's queue; the next one can be accepted.
         if matches!(
             error.kind(),
@@ -392,14 +420,14 @@ impl<S: Service> Server<S> {
             return;
         }
         warn!(listener = %self.name, %error, "temporarily unable to accept connections");
-        if !descriptors::are_used_up(error) || !self.make_room(connections) {
+        if !descriptors::are_used_up(error) || !self.free_connection_slot(connections) {
             sleep(ACCEPT_PAUSE).await;
         }
     }
 
     /// Closes the connection that has been silent for longest, so that a new one can be served; its client reconnects
     /// when it has something to send. Returns whether there was such a connection.
-    fn make_room(&self, connections: &mut Connections) -> bool {
+    fn free_connection_slot(&self, connections: &mut OpenConnections) -> bool {
         let Some(resting) = connections.resting.take_most_silent() else {
             return false;
         };
@@ -414,8 +442,8 @@ impl<S: Service> Server<S> {
 
     fn on_rest_ended(
         &self,
-        connections: &mut Connections,
-        resting: &Resting,
+        connections: &mut OpenConnections,
+        resting: &ParkedConnection,
         reason: &CloseReason,
     ) {
         self.counters.resting.fetch_sub(1, Ordering::Relaxed);
@@ -425,7 +453,7 @@ impl<S: Service> Server<S> {
 }
 
 /// Sets the options of an accepted socket.
-fn set_options(stream: &TcpStream, limits: &Limits) -> io::Result<()> {
+fn set_options(stream: &TcpStream, limits: &ListenerLimits) -> io::Result<()> {
     // Otherwise a response would wait until the peer has acknowledged the previous one.
     stream.set_nodelay(true)?;
     // A client that lost power never closes its connection, and `connections.max.idle.ms` may be off.
@@ -436,30 +464,30 @@ fn set_options(stream: &TcpStream, limits: &Limits) -> io::Result<()> {
     Ok(())
 }
 
-/// Gives a connection to the handler of HTTP/2. It counts until the handler drops its `Place`, which the future waits for.
+/// Gives a connection to the handler of HTTP/2. It counts until the handler drops its `ConnectionPermit`, which the future waits for.
 /// That is boxed because the tasks of all other connections would be larger by its size.
-fn hand_over<S: Service>(
-    connection: Connection<TcpStream, S>,
+fn hand_over<S: RequestService>(
+    connection: ServerConnection<TcpStream, S>,
     handler: &dyn PrefaceHandler,
     stop: CancellationToken,
 ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
     // Without a descriptor the connection ends here.
-    let end = TokenEnd::new(connection.token_until(), &connection.io).ok()?;
+    let end = TokenExpiry::new(connection.token_until(), &connection.io).ok()?;
     let (socket, context) = connection.into_preface();
-    let (place, is_free) = Place::take();
-    handler.take_over(socket.map(Socket::Plain), context, place);
+    let (place, is_free) = ConnectionPermit::take();
+    handler.take_over(socket.map(ServerSocket::Plain), context, place);
     Some(Box::pin(async move {
-        let guarding = TokenEnd::guard(end, is_free);
+        let guarding = TokenExpiry::guard(end, is_free);
         let _free = stop.run_until_cancelled(guarding).await;
     }))
 }
 
 /// Keeps of a connection what it needs while it rests.
-fn rest<S: Service>(connection: Connection<TcpStream, S>) -> Option<Resting> {
+fn rest<S: RequestService>(connection: ServerConnection<TcpStream, S>) -> Option<ParkedConnection> {
     let history = connection.history();
     // If the socket cannot leave the runtime, the connection is closed.
     let socket = connection.io.into_std().ok()?;
-    Some(Resting {
+    Some(ParkedConnection {
         socket,
         id: connection.context.id,
         peer: connection.context.peer,
@@ -490,9 +518,9 @@ mod tests {
     #[tokio::test]
     async fn the_kernel_buffers_no_more_of_a_reply_than_the_limits_allow() {
         let (_peer, stream) = pair().await;
-        let limits = Limits {
+        let limits = ListenerLimits {
             send_buffer_bytes: Some(50_000),
-            ..Limits::default()
+            ..ListenerLimits::default()
         };
         set_options(&stream, &limits).expect("set");
         // Linux reports twice the bytes that were set, because it counts its own overhead.
@@ -503,20 +531,20 @@ mod tests {
 
     struct Silent;
 
-    impl Service for Silent {
+    impl RequestService for Silent {
         fn dispatch(
             &self,
             _connection: &ConnectionContext,
             _frame: bytes::Bytes,
-        ) -> crate::server::Reply {
-            crate::server::Reply::None
+        ) -> crate::server::ServiceReply {
+            crate::server::ServiceReply::None
         }
     }
 
     #[tokio::test]
     async fn an_active_connection_needs_little_memory_besides_its_buffers() {
         let (_peer, stream) = pair().await;
-        let server = Server::new("TEST", Limits::default(), Arc::new(Silent));
+        let server = SocketServer::new("TEST", ListenerLimits::default(), Arc::new(Silent));
         let context = ConnectionContext {
             id: 1,
             peer: stream.peer_addr().expect("connected"),
@@ -526,17 +554,22 @@ mod tests {
             principal: None,
             has_delegation_token: false,
         };
-        let task = server.run(stream, context, History::NEW, CancellationToken::new());
+        let task = server.run(
+            stream,
+            context,
+            ConnectionHistory::NEW,
+            CancellationToken::new(),
+        );
         assert!(size_of_val(&task) <= 768, "{}", size_of_val(&task));
-        assert!(size_of::<Resting>() <= 72);
+        assert!(size_of::<ParkedConnection>() <= 72);
     }
 
     #[tokio::test]
     async fn without_a_limit_the_system_chooses_the_buffer_size() {
         let (peer, stream) = pair().await;
-        let limits = Limits {
+        let limits = ListenerLimits {
             send_buffer_bytes: None,
-            ..Limits::default()
+            ..ListenerLimits::default()
         };
         let before = socket_send_buffer_size(&stream);
         set_options(&stream, &limits).expect("set");

@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpSocket};
 /// Length of the kernel's queue of new connections: enough for thousands of clients that reconnect at once.
 const BACKLOG: u32 = 4096;
 
-/// Binds and listens, with the options that [`Server::serve`](super::Server::serve) needs.
+/// Binds and listens, with the options that [`SocketServer::serve`](super::SocketServer::serve) needs.
 ///
 /// # Errors
 /// The errors of `bind` and `listen`.

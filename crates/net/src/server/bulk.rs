@@ -84,7 +84,7 @@ impl BulkQueue {
 type Waiting = Pin<Box<dyn Future<Output = Option<OwnedSemaphorePermit>> + Send>>;
 
 /// Is held for one turn, and lets the next connection have its own when it is dropped.
-pub(super) struct Permit {
+pub(super) struct BulkPermit {
     /// Whether the connection has waited in the queue.
     pub(super) has_waited: bool,
     _held: Option<OwnedSemaphorePermit>,
@@ -92,7 +92,7 @@ pub(super) struct Permit {
 
 /// Where a connection stands.
 #[derive(Default)]
-pub(super) enum Place {
+pub(super) enum BulkQueueState {
     #[default]
     Outside,
     /// It enters the queue when it has something to do again.
@@ -100,9 +100,13 @@ pub(super) enum Place {
     Waiting(Waiting),
 }
 
-impl Place {
+impl BulkQueueState {
     /// Waits until the connection may have its turn.
-    pub(super) fn poll_turn(&mut self, queue: &BulkQueue, cx: &mut Context<'_>) -> Poll<Permit> {
+    pub(super) fn poll_turn(
+        &mut self,
+        queue: &BulkQueue,
+        cx: &mut Context<'_>,
+    ) -> Poll<BulkPermit> {
         if let Self::Due = self {
             *self = Self::Waiting(queue.wait());
         }
@@ -111,7 +115,7 @@ impl Place {
             Self::Outside | Self::Due => (false, None),
         };
         *self = Self::Outside;
-        Poll::Ready(Permit {
+        Poll::Ready(BulkPermit {
             has_waited,
             _held: held,
         })
@@ -134,7 +138,11 @@ mod tests {
             let shared = Arc::clone(&shared);
             tokio::spawn(async move {
                 for _ in 0..10 {
-                    let mut place = if is_large { Place::Due } else { Place::Outside };
+                    let mut place = if is_large {
+                        BulkQueueState::Due
+                    } else {
+                        BulkQueueState::Outside
+                    };
                     let permit = poll_fn(|cx| place.poll_turn(&shared.0, cx)).await;
                     shared.1.lock().push(name);
                     drop(permit);

@@ -1,10 +1,10 @@
 //! What the requests of one connection use of the listener's memory budget.
 
-use crate::budget::Budgets;
+use crate::budget::ListenerBudgets;
 
 /// What one request in flight counts for.
 #[derive(Clone, Copy)]
-pub(super) struct Charge {
+pub(super) struct MemoryCharge {
     /// Its frame, which counts for the limit of the connection until the request is answered.
     frame_bytes: usize,
     /// The part of that which is charged to the listener.
@@ -12,8 +12,8 @@ pub(super) struct Charge {
 }
 
 /// The bytes that this connection has charged to the listener's budgets. Dropping it gives them back.
-pub(super) struct Charges {
-    budgets: Budgets,
+pub(super) struct MemoryCharges {
+    budgets: ListenerBudgets,
     /// Bytes of the frame that is being read, once it was admitted.
     admitted_bytes: Option<usize>,
     /// Bytes of the requests that wait for their response.
@@ -22,8 +22,8 @@ pub(super) struct Charges {
     held_bytes: [usize; 2],
 }
 
-impl Charges {
-    pub(super) fn new(budgets: Budgets) -> Self {
+impl MemoryCharges {
+    pub(super) fn new(budgets: ListenerBudgets) -> Self {
         Self {
             budgets,
             admitted_bytes: None,
@@ -46,18 +46,18 @@ impl Charges {
     }
 
     /// Counts the frame that was read as in flight, until [`Self::release`].
-    pub(super) fn dispatched(&mut self) -> Charge {
+    pub(super) fn dispatched(&mut self) -> MemoryCharge {
         let frame_bytes = self.admitted_bytes.take().unwrap_or(0);
         self.in_flight_bytes += frame_bytes;
         *self.held_of(frame_bytes) += frame_bytes;
-        Charge {
+        MemoryCharge {
             frame_bytes,
             held_bytes: frame_bytes,
         }
     }
 
     /// Gives back to the listener all of a request's bytes but these.
-    pub(super) fn keep_only(&mut self, charge: &mut Charge, held_bytes: usize) {
+    pub(super) fn keep_only(&mut self, charge: &mut MemoryCharge, held_bytes: usize) {
         let freed_bytes = charge.held_bytes.saturating_sub(held_bytes);
         charge.held_bytes -= freed_bytes;
         *self.held_of(charge.frame_bytes) -= freed_bytes;
@@ -65,21 +65,21 @@ impl Charges {
     }
 
     /// Gives back the bytes of a request that was answered.
-    pub(super) fn release(&mut self, mut charge: Charge) {
+    pub(super) fn release(&mut self, mut charge: MemoryCharge) {
         self.in_flight_bytes -= charge.frame_bytes;
         self.keep_only(&mut charge, 0);
     }
 
     const fn held_of(&mut self, frame_bytes: usize) -> &mut usize {
         let [small, large] = &mut self.held_bytes;
-        match Budgets::is_large(frame_bytes) {
+        match ListenerBudgets::is_large(frame_bytes) {
             true => large,
             false => small,
         }
     }
 }
 
-impl Drop for Charges {
+impl Drop for MemoryCharges {
     fn drop(&mut self) {
         if let Some(bytes) = self.admitted_bytes.take() {
             self.budgets.of(bytes).release(bytes);

@@ -23,21 +23,21 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::bulk::{BulkQueue, Place};
-use super::charges::{Charge, Charges};
-use super::counters::Counters;
-use super::gate::{self, Entry, Gate, Visitor};
-use super::refused::{Head, log_impersonation, log_refused_login, log_refused_node};
-use super::resting::History;
-use super::turn::Turn;
+use super::bulk::{BulkQueue, BulkQueueState};
+use super::charges::{MemoryCharge, MemoryCharges};
+use super::counters::ListenerCounters;
+use super::parked_connections::ConnectionHistory;
+use super::rejection_log::{RequestPrefix, log_impersonation, log_refused_login, log_refused_node};
+use super::sasl_authenticator::{self, SaslAuthenticator, SaslFrameOutcome, SaslState};
+use super::yield_budget::YieldBudget;
 use super::{
-    Answer, ConnectionContext, DeferredReply, Limits, PREFACE, Prefixed, Reply, ReplyFuture,
-    Service,
+    ConnectionContext, DeferredReply, ListenerLimits, PREFACE, PrefixedStream, ReplyFuture,
+    RequestService, ResponseFrame, ServiceReply,
 };
-use crate::budget::Budgets;
+use crate::budget::ListenerBudgets;
 use crate::buffers::BufferPool;
 use crate::frames::{FrameError, FrameReader, LENGTH_BYTES};
-use crate::outbox::Outbox;
+use crate::send_queue::SendQueue;
 
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
@@ -71,76 +71,76 @@ pub enum CloseReason {
     Stopping,
 }
 
-/// How [`Connection::run`] ends.
-pub(super) enum End {
+/// How [`ServerConnection::run`] ends.
+pub(super) enum ConnectionExit {
     Closed(CloseReason),
     /// The client speaks HTTP/2.
     Preface,
-    /// No request is in flight, and none has come for a while: see [`resting`](super::resting).
+    /// No request is in flight, and none has come for a while: see [`parked_connections`](super::parked_connections).
     Resting,
 }
 
 /// Shared by the connections of one listener.
 #[derive(Debug)]
-pub(super) struct Shared {
-    pub(super) limits: Limits,
-    pub(super) budgets: Budgets,
-    pub(super) counters: Arc<Counters>,
+pub(super) struct ListenerState {
+    pub(super) limits: ListenerLimits,
+    pub(super) budgets: ListenerBudgets,
+    pub(super) counters: Arc<ListenerCounters>,
     pub(super) pool: Arc<BufferPool>,
     pub(super) bulk: BulkQueue,
     pub(super) accepts_preface: bool,
     /// Whether silent connections give up their task.
     pub(super) may_rest: bool,
     /// Where clients have to log in.
-    pub(super) gate: Option<Gate>,
+    pub(super) authenticator: Option<SaslAuthenticator>,
     /// On a listener without SASL: the principals that may act as another user, and their gate.
-    pub(super) impersonation: Option<(BTreeSet<Principal>, Gate)>,
+    pub(super) impersonation: Option<(BTreeSet<Principal>, SaslAuthenticator)>,
 }
 
-impl Shared {
+impl ListenerState {
     /// For a listener without HTTP/2 and without a login.
-    pub(super) fn new(limits: Limits) -> Self {
-        let budgets = Budgets::new(limits.max_listener_bytes);
+    pub(super) fn new(limits: ListenerLimits) -> Self {
+        let budgets = ListenerBudgets::new(limits.max_listener_bytes);
         Self {
-            counters: Arc::new(Counters::new(budgets.clone())),
+            counters: Arc::new(ListenerCounters::new(budgets.clone())),
             budgets,
             pool: Arc::new(BufferPool::new()),
             bulk: BulkQueue::default(),
             accepts_preface: false,
             may_rest: true,
-            gate: None,
+            authenticator: None,
             impersonation: None,
             limits,
         }
     }
 
-    fn gate_of(&self, principal: Option<&Principal>) -> Option<&Gate> {
-        self.gate.as_ref().or_else(|| {
+    fn authenticator_of(&self, principal: Option<&Principal>) -> Option<&SaslAuthenticator> {
+        self.authenticator.as_ref().or_else(|| {
             let (allowed, gate) = self.impersonation.as_ref()?;
             allowed.contains(principal?).then_some(gate)
         })
     }
 }
 
-pub(super) struct Connection<IO, S> {
+pub(super) struct ServerConnection<IO, S> {
     pub(super) io: IO,
     pub(super) context: ConnectionContext,
     service: Arc<S>,
-    shared: Arc<Shared>,
+    shared: Arc<ListenerState>,
     frames: FrameReader,
-    outbox: Outbox,
+    outbox: SendQueue,
     /// Requests in flight, oldest first.
     slots: VecDeque<Slot>,
     /// Bytes of the responses among them that wait for an earlier one.
     held_back_bytes: usize,
-    charges: Charges,
+    charges: MemoryCharges,
     /// Set while the listener's memory budget is used up.
     waiting_for_budget: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     /// Set while the client is ignored, because it has used up a quota.
     paused: Option<Pin<Box<Sleep>>>,
     stage: Stage,
     /// Only for a connection that has a gate.
-    visitor: Option<Box<Visitor>>,
+    sasl_state: Option<Box<SaslState>>,
     doublings: u8,
     pub(super) last_traffic: Instant,
 }
@@ -156,12 +156,12 @@ enum Stage {
 
 /// A request in flight. Its place in the queue is the place of its response.
 struct Slot {
-    charge: Charge,
+    charge: MemoryCharge,
     reply: Pending,
 }
 
 enum Pending {
-    Ready(Answer),
+    Ready(ResponseFrame),
     Later(ReplyFuture),
     /// Always the last one in flight.
     Deferred(DeferredReply),
@@ -178,16 +178,16 @@ enum Next {
     Preface,
 }
 
-impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
+impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO, S> {
     pub(super) fn new(
         io: IO,
         service: Arc<S>,
         context: ConnectionContext,
-        history: History,
-        shared: Arc<Shared>,
+        history: ConnectionHistory,
+        shared: Arc<ListenerState>,
     ) -> Self {
-        let max_frame_bytes = match shared.gate {
-            Some(_) if context.principal.is_none() => gate::FRAME_BYTES_MAX,
+        let max_frame_bytes = match shared.authenticator {
+            Some(_) if context.principal.is_none() => sasl_authenticator::FRAME_BYTES_MAX,
             _ => usize::MAX,
         };
         let max_frame_bytes = max_frame_bytes.min(shared.limits.max_frame_bytes);
@@ -197,19 +197,19 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
         } else {
             Stage::Serving
         };
-        let visitor = shared
-            .gate_of(context.principal.as_deref())
+        let sasl_state = shared
+            .authenticator_of(context.principal.as_deref())
             .map(|_| Box::default());
         Self {
             io,
             context,
             service,
             frames,
-            outbox: Outbox::default(),
+            outbox: SendQueue::default(),
             slots: VecDeque::new(),
             held_back_bytes: 0,
-            charges: Charges::new(shared.budgets.clone()),
-            visitor,
+            charges: MemoryCharges::new(shared.budgets.clone()),
+            sasl_state,
             shared,
             waiting_for_budget: None,
             paused: None,
@@ -221,21 +221,21 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
 
     /// Serves until the client or the server ends the connection. After `stop`, requests in flight are still answered;
     /// the listener aborts the task if that takes too long.
-    pub(super) async fn run(&mut self, stop: &CancellationToken) -> End {
+    pub(super) async fn run(&mut self, stop: &CancellationToken) -> ConnectionExit {
         let mut stopped = std::pin::pin!(stop.cancelled());
         let mut timer = std::pin::pin!(sleep_until(self.deadline()));
-        let mut place = Place::default();
+        let mut place = BulkQueueState::default();
         poll_fn(|cx| {
             let permit = ready!(place.poll_turn(&self.shared.bulk, cx));
             if self.may_read() && stopped.as_mut().poll(cx).is_ready() {
                 self.stage = Stage::Closing(None);
             }
-            let mut turn = Turn::after(&permit);
+            let mut turn = YieldBudget::after(&permit);
             if let Poll::Ready(end) = self.poll_turns(&mut turn, cx) {
                 return Poll::Ready(end);
             }
             if turn.is_next_large() {
-                place = Place::Due;
+                place = BulkQueueState::Due;
             }
             self.poll_timer(timer.as_mut(), cx)
         })
@@ -244,43 +244,43 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
 
     /// When the token ends with which the client has logged in, if it has shown one.
     pub(super) fn token_until(&self) -> Option<Instant> {
-        self.visitor.as_ref()?.token_until
+        self.sasl_state.as_ref()?.token_until
     }
 
     /// The socket of an HTTP/2 connection, with the bytes that were already read in front.
-    pub(super) fn into_preface(mut self) -> (Prefixed<IO>, ConnectionContext) {
+    pub(super) fn into_preface(mut self) -> (PrefixedStream<IO>, ConnectionContext) {
         let read = self.frames.take_rest();
-        (Prefixed::new(read, self.io), self.context)
+        (PrefixedStream::new(read, self.io), self.context)
     }
 
     /// What the server remembers of the connection while it rests.
-    pub(super) fn history(&self) -> History {
-        History {
+    pub(super) fn history(&self) -> ConnectionHistory {
+        ConnectionHistory {
             is_new: self.stage == Stage::First,
             doublings: self.doublings.saturating_add(1),
         }
     }
 
     /// Reads, dispatches and writes until it has to wait.
-    fn poll_turns(&mut self, turn: &mut Turn, cx: &mut Context<'_>) -> Poll<End> {
+    fn poll_turns(&mut self, turn: &mut YieldBudget, cx: &mut Context<'_>) -> Poll<ConnectionExit> {
         loop {
             let next = match self.dispatch_buffered(turn, cx) {
                 Ok(next) => next,
-                Err(reason) => return Poll::Ready(End::Closed(reason)),
+                Err(reason) => return Poll::Ready(ConnectionExit::Closed(reason)),
             };
             self.resume_deferred(cx);
             self.complete_replies(cx);
             if let Err(error) = self.flush(turn, cx) {
-                return Poll::Ready(End::Closed(error.into()));
+                return Poll::Ready(ConnectionExit::Closed(error.into()));
             }
             let was_paused = self.poll_pause(cx);
             match next {
-                Next::Preface => return Poll::Ready(End::Preface),
+                Next::Preface => return Poll::Ready(ConnectionExit::Preface),
                 _ if turn.is_cut_short => {
                     cx.waker().wake_by_ref();
                     return Poll::Pending;
                 }
-                _ if self.is_done() => return Poll::Ready(End::Closed(self.reason())),
+                _ if self.is_done() => return Poll::Ready(ConnectionExit::Closed(self.reason())),
                 Next::Read if !self.may_read() => return Poll::Pending,
                 // What waited for the end of the pause has to be polled again.
                 _ if was_paused => {}
@@ -293,13 +293,13 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                     return Poll::Pending;
                 }
                 Next::Read => match ready!(self.frames.poll_read(&mut self.io, cx)) {
-                    Ok(0) => return Poll::Ready(End::Closed(CloseReason::Peer)),
+                    Ok(0) => return Poll::Ready(ConnectionExit::Closed(CloseReason::Peer)),
                     Ok(bytes) => {
                         turn.moved_bytes += bytes;
                         turn.has_read = true;
                         self.last_traffic = Instant::now();
                     }
-                    Err(error) => return Poll::Ready(End::Closed(error.into())),
+                    Err(error) => return Poll::Ready(ConnectionExit::Closed(error.into())),
                 },
             }
         }
@@ -308,12 +308,12 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     /// Hands every complete frame to the service, in order. Returns why it stopped.
     fn dispatch_buffered(
         &mut self,
-        turn: &mut Turn,
+        turn: &mut YieldBudget,
         cx: &mut Context<'_>,
     ) -> Result<Next, CloseReason> {
         while self.may_dispatch() {
             if self.stage == Stage::First && self.is_preface() {
-                let is_over = self.visitor.as_ref().is_some_and(|it| it.is_over());
+                let is_over = self.sasl_state.as_ref().is_some_and(|it| it.is_over());
                 if self.is_outside() || is_over {
                     log_refused_node(&self.context);
                     return Err(CloseReason::Refused("HTTP/2 without authentication"));
@@ -341,36 +341,36 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
 
     fn dispatch(&mut self, frame: Bytes) {
         let charge = self.charges.dispatched();
-        let head = Head::of(&frame);
-        let reply = match self.visitor {
+        let head = RequestPrefix::of(&frame);
+        let reply = match self.sasl_state {
             None => self.service.dispatch(&self.context, frame),
-            Some(_) => self.dispatch_at_gate(frame, &head),
+            Some(_) => self.dispatch_sasl(frame, &head),
         };
-        if let Reply::Close(reason) = reply {
+        if let ServiceReply::Close(reason) = reply {
             head.log_refused(&self.context, reason);
         }
         self.queue(reply, charge);
     }
 
     /// Gives a reply its place behind those in flight.
-    fn queue(&mut self, reply: Reply, mut charge: Charge) {
+    fn queue(&mut self, reply: ServiceReply, mut charge: MemoryCharge) {
         let reply = match reply {
-            Reply::Now(answer) if self.slots.is_empty() => {
+            ServiceReply::Now(answer) if self.slots.is_empty() => {
                 self.push(answer);
                 return self.charges.release(charge);
             }
-            Reply::Now(answer) => {
+            ServiceReply::Now(answer) => {
                 self.held_back_bytes += answer.frame.len();
                 Pending::Ready(answer)
             }
-            Reply::Later(future) => Pending::Later(future),
-            Reply::Waiting { held_bytes, answer } => {
+            ServiceReply::Later(future) => Pending::Later(future),
+            ServiceReply::Waiting { held_bytes, answer } => {
                 self.charges.keep_only(&mut charge, held_bytes);
                 Pending::Later(answer)
             }
-            Reply::Deferred(future) => Pending::Deferred(future),
-            Reply::None => return self.charges.release(charge),
-            Reply::Close(reason) => {
+            ServiceReply::Deferred(future) => Pending::Deferred(future),
+            ServiceReply::None => return self.charges.release(charge),
+            ServiceReply::Close(reason) => {
                 self.stage = Stage::Closing(Some(reason));
                 return self.charges.release(charge);
             }
@@ -397,25 +397,27 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
 
     /// Whether the client still has to show who it is.
     const fn is_outside(&self) -> bool {
-        self.visitor.is_some() && self.context.principal.is_none()
+        self.sasl_state.is_some() && self.context.principal.is_none()
     }
 
-    /// As [`Service::dispatch`], where clients have to log in.
-    fn dispatch_at_gate(&mut self, frame: Bytes, head: &Head) -> Reply {
-        let gate = self.shared.gate_of(self.context.principal.as_deref());
-        let (Some(gate), Some(visitor)) = (gate, &mut self.visitor) else {
+    /// As [`RequestService::dispatch`], where clients have to log in.
+    fn dispatch_sasl(&mut self, frame: Bytes, head: &RequestPrefix) -> ServiceReply {
+        let gate = self
+            .shared
+            .authenticator_of(self.context.principal.as_deref());
+        let (Some(gate), Some(visitor)) = (gate, &mut self.sasl_state) else {
             return self.service.dispatch(&self.context, frame);
         };
         let (is_bare, counters) = (visitor.is_bare(), &self.shared.counters);
         match gate.on_frame(visitor, self.context.principal.as_deref(), frame) {
-            Entry::Pass(frame) => self.service.dispatch(&self.context, frame),
-            Entry::Answer(answer) => Reply::Now(answer.into()),
-            Entry::Failing(answer, reason) => {
+            SaslFrameOutcome::Pass(frame) => self.service.dispatch(&self.context, frame),
+            SaslFrameOutcome::Answer(answer) => ServiceReply::Now(answer.into()),
+            SaslFrameOutcome::Failing(answer, reason) => {
                 counters.failed_logins.fetch_add(1, Ordering::Relaxed);
                 log_refused_login(&self.context, &reason);
-                Reply::Now(answer.into())
+                ServiceReply::Now(answer.into())
             }
-            Entry::In(answer, user) => {
+            SaslFrameOutcome::In(answer, user) => {
                 counters.logins.fetch_add(1, Ordering::Relaxed);
                 self.context.has_delegation_token = user.has_delegation_token;
                 if self.context.principal.is_none() {
@@ -428,9 +430,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                     log_impersonation(&self.context, &user.principal);
                     self.context.principal = Some(Arc::new(user.principal));
                 }
-                Reply::Now(answer.into())
+                ServiceReply::Now(answer.into())
             }
-            Entry::Refused(answer, reason) => {
+            SaslFrameOutcome::Refused(answer, reason) => {
                 // Without a reason it was counted when it was failing.
                 let count = u64::from(!reason.is_empty());
                 counters.failed_logins.fetch_add(count, Ordering::Relaxed);
@@ -443,16 +445,16 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
                 self.stage = Stage::Closing(Some("not authenticated"));
                 // Those who guess passwords wait, too.
                 let delay = gate.failure_delay;
-                Reply::Later(Box::pin(async move {
+                ServiceReply::Later(Box::pin(async move {
                     sleep(delay).await;
-                    answer.map(Answer::from)
+                    answer.map(ResponseFrame::from)
                 }))
             }
         }
     }
 
     /// Sends a response as soon as the socket takes it.
-    fn push(&mut self, answer: Answer) {
+    fn push(&mut self, answer: ResponseFrame) {
         self.outbox.push(answer.frame);
         if answer.pause > Duration::ZERO {
             let until = Instant::now() + answer.pause;
@@ -534,7 +536,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     }
 
     /// Writes as much as the socket accepts. In a crowd, large responses go piece by piece, each after a wait in the queue.
-    fn flush(&mut self, turn: &mut Turn, cx: &mut Context<'_>) -> io::Result<()> {
+    fn flush(&mut self, turn: &mut YieldBudget, cx: &mut Context<'_>) -> io::Result<()> {
         if self.outbox.is_empty() {
             return Ok(());
         }
@@ -588,11 +590,14 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
         if let Some(opened) = self.context.opened.filter(|_| is_due) {
             return opened + limits.handshake;
         }
-        let patience = if self.is_mid_frame() {
+        let timeout = if self.is_mid_frame() {
             limits.stall.min(limits.idle)
         } else if self.shared.may_rest
             && self.frames.peek().is_empty()
-            && !self.visitor.as_ref().is_some_and(|it| it.is_logging_in())
+            && !self
+                .sasl_state
+                .as_ref()
+                .is_some_and(|it| it.is_logging_in())
             && self.outbox.is_empty()
             && self.waiting_for_budget.is_none()
             && self.paused.is_none()
@@ -602,7 +607,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
             limits.idle
         };
         // A year at most, so that the addition cannot overflow.
-        self.last_traffic + patience.min(Duration::from_hours(24 * 365))
+        self.last_traffic + timeout.min(Duration::from_hours(24 * 365))
     }
 
     fn is_mid_frame(&self) -> bool {
@@ -614,7 +619,11 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
 
     /// Ready when the connection has been silent until its deadline. Traffic moves the deadline but not the timer; the
     /// timer is set again when it fires.
-    fn poll_timer(&mut self, mut timer: Pin<&mut Sleep>, cx: &mut Context<'_>) -> Poll<End> {
+    fn poll_timer(
+        &mut self,
+        mut timer: Pin<&mut Sleep>,
+        cx: &mut Context<'_>,
+    ) -> Poll<ConnectionExit> {
         loop {
             let due = self.deadline();
             if due < timer.deadline() {
@@ -636,25 +645,27 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: Service> Connection<IO, S> {
     }
 
     /// How the connection ends after its deadline; `None` while requests are in flight.
-    fn on_silence(&self, now: Instant) -> Option<End> {
+    fn on_silence(&self, now: Instant) -> Option<ConnectionExit> {
         let limits = &self.shared.limits;
         if self.is_outside() && self.may_read() {
-            Some(End::Closed(CloseReason::Outside(limits.handshake)))
+            Some(ConnectionExit::Closed(CloseReason::Outside(
+                limits.handshake,
+            )))
         } else if self.is_mid_frame() {
-            Some(End::Closed(CloseReason::Stalled(limits.stall)))
+            Some(ConnectionExit::Closed(CloseReason::Stalled(limits.stall)))
         } else if !self.slots.is_empty() {
             None
         } else if now.saturating_duration_since(self.last_traffic) >= limits.idle {
-            Some(End::Closed(CloseReason::Idle(limits.idle)))
+            Some(ConnectionExit::Closed(CloseReason::Idle(limits.idle)))
         } else {
-            Some(End::Resting)
+            Some(ConnectionExit::Resting)
         }
     }
 }
 
-impl<IO, S> fmt::Debug for Connection<IO, S> {
+impl<IO, S> fmt::Debug for ServerConnection<IO, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Connection")
+        f.debug_struct("ServerConnection")
             .field("in_flight_count", &self.slots.len())
             .field("in_flight_bytes", &self.charges.in_flight_bytes)
             .field("unsent_bytes", &self.outbox.queued_bytes())

@@ -2,11 +2,11 @@
 
 use std::sync::atomic::AtomicU64;
 
-use crate::budget::Budgets;
+use crate::budget::ListenerBudgets;
 
 /// Metrics of one listener. Shared; relaxed, because they order nothing else.
 #[derive(Debug)]
-pub struct Counters {
+pub struct ListenerCounters {
     /// Open connections, including idle ones.
     pub open: AtomicU64,
     /// Idle connections that have no task.
@@ -21,11 +21,11 @@ pub struct Counters {
     pub logins: AtomicU64,
     /// Clients that were refused at their login, or in the TLS handshake.
     pub failed_logins: AtomicU64,
-    budgets: Budgets,
+    budgets: ListenerBudgets,
 }
 
-impl Counters {
-    pub(super) const fn new(budgets: Budgets) -> Self {
+impl ListenerCounters {
+    pub(super) const fn new(budgets: ListenerBudgets) -> Self {
         Self {
             open: AtomicU64::new(0),
             resting: AtomicU64::new(0),
@@ -41,7 +41,7 @@ impl Counters {
     /// The bytes of requests that are in memory, and their limit.
     #[must_use]
     pub fn request_bytes(&self) -> (usize, usize) {
-        let Budgets { small, large } = &self.budgets;
+        let ListenerBudgets { small, large } = &self.budgets;
         let limit_bytes = small.limit_bytes() + large.limit_bytes();
         (small.used_bytes() + large.used_bytes(), limit_bytes)
     }

@@ -11,7 +11,7 @@ const FIRST_REST_DIVISOR: u32 = 128;
 
 /// Limits of a listener and of each of its connections.
 #[derive(Clone, Debug)]
-pub struct Limits {
+pub struct ListenerLimits {
     /// Largest frame a client may send: `socket.request.max.bytes`.
     pub max_frame_bytes: usize,
     /// Requests of one connection that may wait for their response; beyond that, nothing is read.
@@ -28,7 +28,7 @@ pub struct Limits {
     /// caller passes a share of the machine's memory.
     pub max_listener_bytes: usize,
     /// How many connections are accepted, unless
-    /// [`Server::with_connection_counts`](super::Server::with_connection_counts) changes it.
+    /// [`SocketServer::with_connection_counts`](super::SocketServer::with_connection_counts) changes it.
     pub connections: ConnectionCounts,
     /// A connection without traffic is closed after this time, or up to a sixteenth later: `connections.max.idle.ms`.
     pub idle: Duration,
@@ -78,7 +78,7 @@ impl ConnectionCounts {
     }
 }
 
-impl Default for Limits {
+impl Default for ListenerLimits {
     fn default() -> Self {
         Self {
             max_frame_bytes: 100 * 1024 * 1024,
@@ -97,7 +97,7 @@ impl Default for Limits {
     }
 }
 
-impl Limits {
+impl ListenerLimits {
     /// How long a connection must be silent before it rests, after its time was doubled `doublings` times.
     ///
     /// Most connections carry one or two requests and then nothing. They rest early, so that ten thousand new
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn the_first_rest_comes_early_and_later_ones_do_not() {
-        let limits = Limits::default();
+        let limits = ListenerLimits::default();
         let after = |doublings| limits.rest_after(doublings).as_millis();
         assert_eq!([0, 1, 2, 3, 4].map(after), [125, 250, 500, 1000, 2000]);
         assert_eq!(

@@ -8,38 +8,40 @@
 //! A connection that is silent for a while rests without a task: `docs/adr/0013-connections-at-rest.md`.
 
 mod accept;
-mod admitted;
-mod arrivals;
+mod admitted_connection;
 mod bind;
 mod bulk;
 mod charges;
 mod connection;
+mod connection_rate;
 mod counters;
 mod descriptors;
-mod encrypted;
-mod gate;
 mod limits;
 mod nodes;
-mod open;
+mod open_connections;
+mod parked_connections;
 mod preface;
-mod refused;
-mod resting;
+mod rejection_log;
+mod sasl_authenticator;
 mod service;
 mod socket;
-mod turn;
+mod tls_connection;
+mod yield_budget;
 
-pub use accept::{Server, serve};
-pub use admitted::{AdmittedConnection, serve_admitted};
-pub use arrivals::ConnectionRates;
+pub use accept::{SocketServer, serve};
+pub use admitted_connection::{AdmittedConnection, serve_admitted};
 pub use bind::{bind, bind_everywhere};
 pub use connection::CloseReason;
-pub use counters::Counters;
-pub use gate::Gate;
-pub use limits::{ConnectionCounts, Limits};
+pub use connection_rate::ConnectionRates;
+pub use counters::ListenerCounters;
+pub use limits::{ConnectionCounts, ListenerLimits};
 pub use nodes::refuse_node;
-pub use preface::{PREFACE, Place, PrefaceHandler, Prefixed};
-pub use service::{Answer, ConnectionContext, DeferredReply, Reply, ReplyFuture, Service};
-pub use socket::Socket;
+pub use preface::{ConnectionPermit, PREFACE, PrefaceHandler, PrefixedStream};
+pub use sasl_authenticator::SaslAuthenticator;
+pub use service::{
+    ConnectionContext, DeferredReply, ReplyFuture, RequestService, ResponseFrame, ServiceReply,
+};
+pub use socket::ServerSocket;
 
 #[cfg(test)]
 mod tests;

@@ -8,8 +8,8 @@ use security::Principal;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 
-use super::gate::{Entry, FRAME_BYTES_MAX, Visitor};
-use super::{Gate, PREFACE};
+use super::sasl_authenticator::{FRAME_BYTES_MAX, SaslFrameOutcome, SaslState};
+use super::{PREFACE, SaslAuthenticator};
 use crate::tls::{FAREWELL_MAX, HANDSHAKE, NO_MEMBER, goaway, part};
 
 /// The answer to callers that speak HTTP/2 without a login: GOAWAY, "inadequate security". It tells a node what is wrong.
@@ -25,7 +25,7 @@ pub async fn refuse_node(mut io: impl AsyncRead + AsyncWrite + Unpin) {
     part(io).await;
 }
 
-impl Gate {
+impl SaslAuthenticator {
     /// Lets a caller log in, and returns its principal. `None` if it left without having logged in, as monitoring does.
     /// Reads no byte beyond the login. `api_versions` answers the only other request that may precede the login.
     ///
@@ -42,7 +42,7 @@ impl Gate {
     where
         IO: AsyncRead + AsyncWrite + Unpin,
     {
-        let mut visitor = Visitor::default();
+        let mut visitor = SaslState::default();
         loop {
             let frame = match read(io).await {
                 Ok(Some(frame)) => frame,
@@ -54,21 +54,21 @@ impl Gate {
                 }
             };
             let entry = match self.on_frame(&mut visitor, None, frame) {
-                Entry::Pass(frame) => api_versions(frame).map(Entry::Answer),
+                SaslFrameOutcome::Pass(frame) => api_versions(frame).map(SaslFrameOutcome::Answer),
                 entry => Some(entry),
             };
             let (answer, reason) = match entry {
-                Some(Entry::Answer(answer) | Entry::Failing(answer, _)) => {
+                Some(SaslFrameOutcome::Answer(answer) | SaslFrameOutcome::Failing(answer, _)) => {
                     if write(io, &answer).await.is_err() {
                         return Ok(None);
                     }
                     continue;
                 }
-                Some(Entry::In(answer, user)) => {
+                Some(SaslFrameOutcome::In(answer, user)) => {
                     return Ok(write(io, &answer).await.ok().map(|()| user.principal));
                 }
-                Some(Entry::Refused(answer, reason)) => (answer, reason),
-                Some(Entry::Pass(_)) | None => {
+                Some(SaslFrameOutcome::Refused(answer, reason)) => (answer, reason),
+                Some(SaslFrameOutcome::Pass(_)) | None => {
                     (None, "its ApiVersions request is malformed".to_owned())
                 }
             };
@@ -138,12 +138,12 @@ mod tests {
     use std::sync::Arc;
     use std::time::Duration;
 
-    use security::sasl::scram::Credential;
-    use security::sasl::{Accounts, Hash, Mechanism};
+    use security::sasl::scram::StoredScramCredential;
+    use security::sasl::{CredentialProvider, Hash, SaslMechanism};
     use tokio::io::duplex;
 
     use super::*;
-    use crate::login::{Account, log_in};
+    use crate::login::{SaslAccount, log_in};
 
     const API_VERSIONS: &[u8] = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x01\xff\xff";
     const DESCRIBE_QUORUM: &[u8] = b"\0\0\0\x0a\0\x37\0\0\0\0\0\x01\xff\xff";
@@ -151,19 +151,19 @@ mod tests {
     /// Every user's password is `secret`.
     struct Everybody;
 
-    impl Accounts for Everybody {
+    impl CredentialProvider for Everybody {
         fn has_password(&self, _user: &str, password: &str) -> bool {
             password == "secret"
         }
 
-        fn credential(&self, hash: Hash, user: &str) -> Credential {
-            Credential::made_up(hash, user, b"key")
+        fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential {
+            StoredScramCredential::decoy(hash, user, b"key")
         }
     }
 
-    fn gate() -> Gate {
-        Gate {
-            mechanisms: vec![Mechanism::Plain],
+    fn gate() -> SaslAuthenticator {
+        SaslAuthenticator {
+            mechanisms: vec![SaslMechanism::Plain],
             accounts: Arc::new(Everybody),
             failure_delay: Duration::from_secs(3),
             session_max: None,
@@ -174,8 +174,8 @@ mod tests {
     async fn only_callers_that_log_in_are_admitted() {
         for password in ["secret", "Secret"] {
             let (mut caller, mut called) = duplex(1 << 10);
-            let account = Account {
-                mechanism: Mechanism::Plain,
+            let account = SaslAccount {
+                mechanism: SaslMechanism::Plain,
                 user: "node".to_owned(),
                 password: password.to_owned(),
                 is_delegation: false,

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
-use super::{ConnectionContext, Socket};
+use super::{ConnectionContext, ServerSocket};
 
 /// The first four bytes of an HTTP/2 connection.
 pub const PREFACE: &[u8; 4] = b"PRI ";
@@ -25,17 +25,22 @@ pub trait PrefaceHandler: fmt::Debug + Send + Sync + 'static {
     /// not block, but serve the socket in a task of its own.
     ///
     /// The listener counts the connection until `place` is dropped.
-    fn take_over(&self, socket: Prefixed<Socket>, connection: ConnectionContext, place: Place);
+    fn take_over(
+        &self,
+        socket: PrefixedStream<ServerSocket>,
+        connection: ConnectionContext,
+        place: ConnectionPermit,
+    );
 }
 
 /// Keeps a connection counted towards `max.connections` and `max.connections.per.ip` until it is dropped.
 #[derive(Debug)]
-pub struct Place {
+pub struct ConnectionPermit {
     /// The listener waits until this sender is dropped.
     _taken: oneshot::Sender<()>,
 }
 
-impl Place {
+impl ConnectionPermit {
     /// A place, and a receiver that fails once the place is dropped.
     pub(super) fn take() -> (Self, oneshot::Receiver<()>) {
         let (taken, free) = oneshot::channel();
@@ -44,13 +49,13 @@ impl Place {
 }
 
 /// Ends a connection that was handed over, when the token ends with which its client has logged in.
-pub(super) struct TokenEnd {
+pub(super) struct TokenExpiry {
     at: Instant,
     /// The handler has the socket; this is another name for it.
     socket: OwnedFd,
 }
 
-impl TokenEnd {
+impl TokenExpiry {
     /// `None` without a token, whose clients stay as long as they are connected.
     ///
     /// # Errors
@@ -66,7 +71,7 @@ impl TokenEnd {
         .transpose()
     }
 
-    /// Waits until the handler has dropped its [`Place`].
+    /// Waits until the handler has dropped its [`ConnectionPermit`].
     pub(super) async fn guard(end: Option<Self>, mut is_free: oneshot::Receiver<()>) {
         if let Some(Self { at, socket }) = end {
             if timeout_at(at, &mut is_free).await.is_ok() {
@@ -81,19 +86,19 @@ impl TokenEnd {
 
 /// A stream with bytes in front that were already read from it.
 #[derive(Debug)]
-pub struct Prefixed<IO> {
+pub struct PrefixedStream<IO> {
     prefix: Bytes,
     io: IO,
 }
 
-impl<IO> Prefixed<IO> {
+impl<IO> PrefixedStream<IO> {
     pub(crate) fn new(prefix: Bytes, io: IO) -> Self {
         Self { prefix, io }
     }
 
     /// The same bytes in front of another form of the stream.
-    pub(crate) fn map<T>(self, form: impl FnOnce(IO) -> T) -> Prefixed<T> {
-        Prefixed {
+    pub(crate) fn map<T>(self, form: impl FnOnce(IO) -> T) -> PrefixedStream<T> {
+        PrefixedStream {
             prefix: self.prefix,
             io: form(self.io),
         }
@@ -110,7 +115,7 @@ impl<IO> Prefixed<IO> {
     }
 }
 
-impl<IO: AsyncRead + Unpin> AsyncRead for Prefixed<IO> {
+impl<IO: AsyncRead + Unpin> AsyncRead for PrefixedStream<IO> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -126,7 +131,7 @@ impl<IO: AsyncRead + Unpin> AsyncRead for Prefixed<IO> {
     }
 }
 
-impl<IO: AsyncWrite + Unpin> AsyncWrite for Prefixed<IO> {
+impl<IO: AsyncWrite + Unpin> AsyncWrite for PrefixedStream<IO> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -43,25 +43,25 @@ impl ConnectionContext {
 
 /// Answers requests. One instance serves all connections of a listener. It keeps no state per connection, because most
 /// connections are idle most of the time.
-pub trait Service: Send + Sync + 'static {
+pub trait RequestService: Send + Sync + 'static {
     /// Takes one frame: a request header and body without the length in front.
     ///
     /// Called in the order in which frames arrived, in the connection's task: it must not block. Work that a
-    /// [`Reply::Later`] waits for must be started here, because its future is polled only after all earlier responses
+    /// [`ServiceReply::Later`] waits for must be started here, because its future is polled only after all earlier responses
     /// of the connection are complete.
-    fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> Reply;
+    fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> ServiceReply;
 }
 
 /// A response, and how long the client is ignored after it.
 #[derive(Debug, Default)]
-pub struct Answer {
+pub struct ResponseFrame {
     /// The complete frame, including its length.
     pub frame: Segments,
     /// As long as this, nothing more is read from the connection: the client has used up a quota.
     pub pause: Duration,
 }
 
-impl From<Segments> for Answer {
+impl From<Segments> for ResponseFrame {
     fn from(frame: Segments) -> Self {
         let pause = Duration::ZERO;
         Self { frame, pause }
@@ -69,18 +69,18 @@ impl From<Segments> for Answer {
 }
 
 /// A response that is completed later. `None` closes the connection without a response.
-pub type ReplyFuture = Pin<Box<dyn Future<Output = Option<Answer>> + Send>>;
+pub type ReplyFuture = Pin<Box<dyn Future<Output = Option<ResponseFrame>> + Send>>;
 
 /// A reply that is not known yet.
-pub type DeferredReply = Pin<Box<dyn Future<Output = Reply> + Send>>;
+pub type DeferredReply = Pin<Box<dyn Future<Output = ServiceReply> + Send>>;
 
 /// The response to one frame.
-pub enum Reply {
+pub enum ServiceReply {
     /// The response.
-    Now(Answer),
+    Now(ResponseFrame),
     /// Completed later. Dropped if the connection ends before.
     Later(ReplyFuture),
-    /// As [`Reply::Later`], for a request that waits for replicas or other clients and keeps no part of its frame. Only
+    /// As [`ServiceReply::Later`], for a request that waits for replicas or other clients and keeps no part of its frame. Only
     /// what it holds stays charged to the listener, so that a slow follower does not keep other requests from being read.
     Waiting {
         /// About how much memory the wait takes.
@@ -97,7 +97,7 @@ pub enum Reply {
     Close(&'static str),
 }
 
-impl fmt::Debug for Reply {
+impl fmt::Debug for ServiceReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Now(_) => f.write_str("Now"),

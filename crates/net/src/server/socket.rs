@@ -10,7 +10,7 @@ use tokio_rustls::server::TlsStream;
 
 /// A socket, with or without TLS.
 #[derive(Debug)]
-pub enum Socket {
+pub enum ServerSocket {
     /// Without.
     Plain(TcpStream),
     /// With. What was written has to be flushed.
@@ -20,13 +20,13 @@ pub enum Socket {
 macro_rules! delegate {
     ($self:ident, $io:ident => $call:expr) => {
         match $self.get_mut() {
-            Socket::Plain($io) => $call,
-            Socket::Encrypted($io) => $call,
+            ServerSocket::Plain($io) => $call,
+            ServerSocket::Encrypted($io) => $call,
         }
     };
 }
 
-impl AsyncRead for Socket {
+impl AsyncRead for ServerSocket {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -36,7 +36,7 @@ impl AsyncRead for Socket {
     }
 }
 
-impl AsyncWrite for Socket {
+impl AsyncWrite for ServerSocket {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -56,44 +56,44 @@ impl TestService {
     }
 }
 
-impl Service for TestService {
-    fn dispatch(&self, _connection: &ConnectionContext, frame: Bytes) -> Reply {
+impl RequestService for TestService {
+    fn dispatch(&self, _connection: &ConnectionContext, frame: Bytes) -> ServiceReply {
         self.dispatched.lock().push(frame.clone());
         match frame.first() {
             Some(b'l') => {
                 let (sender, receiver) = oneshot::channel();
                 self.waiting.lock().insert(frame[1], sender);
-                Reply::Later(Box::pin(
-                    async move { receiver.await.ok().map(Answer::from) },
-                ))
+                ServiceReply::Later(Box::pin(async move {
+                    receiver.await.ok().map(ResponseFrame::from)
+                }))
             }
-            Some(b'w') => Reply::Waiting {
+            Some(b'w') => ServiceReply::Waiting {
                 held_bytes: 10,
                 answer: Box::pin(std::future::pending()),
             },
             Some(b'D') => {
                 let (sender, receiver) = oneshot::channel();
                 self.waiting.lock().insert(frame[1], sender);
-                Reply::Deferred(Box::pin(async move {
+                ServiceReply::Deferred(Box::pin(async move {
                     receiver
                         .await
-                        .map_or(Reply::None, |it| Reply::Now(it.into()))
+                        .map_or(ServiceReply::None, |it| ServiceReply::Now(it.into()))
                 }))
             }
-            Some(b'0') => Reply::None,
+            Some(b'0') => ServiceReply::None,
             Some(b's') => {
                 std::thread::park_timeout(Duration::from_millis(10));
-                Reply::None
+                ServiceReply::None
             }
-            Some(b'c') => Reply::Close("told to"),
+            Some(b'c') => ServiceReply::Close("told to"),
             Some(b'p') => panic!("told to"),
-            Some(b'b') => Reply::Now(reply_to(&vec![0; 1 << 20]).into()),
+            Some(b'b') => ServiceReply::Now(reply_to(&vec![0; 1 << 20]).into()),
             // Lets the client pause for so many tenths of a second.
-            Some(b'q') => Reply::Now(Answer {
+            Some(b'q') => ServiceReply::Now(ResponseFrame {
                 frame: reply_to(&frame),
                 pause: Duration::from_millis(100) * u32::from(frame[1]),
             }),
-            _ => Reply::Now(reply_to(&frame).into()),
+            _ => ServiceReply::Now(reply_to(&frame).into()),
         }
     }
 }
@@ -101,16 +101,16 @@ impl Service for TestService {
 struct Running {
     address: SocketAddr,
     orders: Arc<TestService>,
-    counters: Arc<Counters>,
+    counters: Arc<ListenerCounters>,
     stop: CancellationToken,
     task: JoinHandle<()>,
 }
 
-fn start(limits: Limits) -> Running {
+fn start(limits: ListenerLimits) -> Running {
     start_with(limits, None)
 }
 
-fn start_with(limits: Limits, preface: Option<Arc<dyn PrefaceHandler>>) -> Running {
+fn start_with(limits: ListenerLimits, preface: Option<Arc<dyn PrefaceHandler>>) -> Running {
     start_server(limits, |server| match preface {
         Some(handler) => server.with_preface(handler),
         None => server,
@@ -118,13 +118,13 @@ fn start_with(limits: Limits, preface: Option<Arc<dyn PrefaceHandler>>) -> Runni
 }
 
 fn start_server(
-    limits: Limits,
-    configure: impl FnOnce(Server<TestService>) -> Server<TestService>,
+    limits: ListenerLimits,
+    configure: impl FnOnce(SocketServer<TestService>) -> SocketServer<TestService>,
 ) -> Running {
     let listener = bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("bound");
     let address = listener.local_addr().expect("bound");
     let orders = Arc::new(TestService::default());
-    let server = configure(Server::new("TEST", limits, Arc::clone(&orders)));
+    let server = configure(SocketServer::new("TEST", limits, Arc::clone(&orders)));
     let counters = server.counters();
     let stop = CancellationToken::new();
     let task = tokio::spawn(server.serve(listener, stop.clone()));
@@ -178,7 +178,7 @@ impl Peer {
 
 #[tokio::test]
 async fn replies_come_in_the_order_of_requests_whatever_completes_first() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1", b"now", b"0none", b"l2", b"end"]).await;
     server.orders.wait_for_dispatched(5).await;
@@ -195,7 +195,7 @@ async fn replies_come_in_the_order_of_requests_whatever_completes_first() {
 
 #[tokio::test]
 async fn a_deferred_request_is_not_overtaken_and_does_not_wait_for_earlier_replies() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1", b"D2", b"end"]).await;
     server.orders.wait_for_dispatched(2).await;
@@ -211,7 +211,7 @@ async fn a_deferred_request_is_not_overtaken_and_does_not_wait_for_earlier_repli
 
 #[tokio::test]
 async fn a_refused_request_closes_after_the_earlier_replies_and_before_the_later_ones() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1", b"a", b"c", b"after"]).await;
     server.orders.wait_for_dispatched(3).await;
@@ -224,7 +224,7 @@ async fn a_refused_request_closes_after_the_earlier_replies_and_before_the_later
 
 #[tokio::test]
 async fn a_client_that_has_to_pause_is_answered_and_then_ignored() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"q\x01", b"x"]).await;
     assert_eq!(peer.receive().await.expect("a reply"), b"q\x01");
@@ -244,7 +244,7 @@ async fn a_client_that_has_to_pause_is_answered_and_then_ignored() {
 
 #[tokio::test]
 async fn a_frame_that_was_begun_before_a_pause_is_read_and_the_next_one_is_not() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1", b"q\xff"]).await;
     server.orders.wait_for_dispatched(2).await;
@@ -262,9 +262,9 @@ async fn a_frame_that_was_begun_before_a_pause_is_read_and_the_next_one_is_not()
 
 #[tokio::test]
 async fn a_client_that_waits_for_memory_when_its_pause_begins_is_served_afterwards() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         max_listener_bytes: 200,
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let (mut peer, mut other) = (Peer::connect(&server).await, Peer::connect(&server).await);
@@ -284,7 +284,7 @@ async fn a_client_that_waits_for_memory_when_its_pause_begins_is_served_afterwar
 
 #[tokio::test]
 async fn dropping_a_request_closes_the_connection() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1", b"x"]).await;
     server.orders.wait_for_dispatched(2).await;
@@ -294,9 +294,9 @@ async fn dropping_a_request_closes_the_connection() {
 
 #[tokio::test]
 async fn reading_stops_at_the_maximum_of_requests_in_flight() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         max_in_flight_count: 2,
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut peer = Peer::connect(&server).await;
@@ -315,7 +315,7 @@ async fn reading_stops_at_the_maximum_of_requests_in_flight() {
 
 #[tokio::test]
 async fn no_requests_are_read_while_the_peer_does_not_read_responses() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     // Each request asks for 1 MiB. The kernel takes some of it, and the server buffers 2 MiB at most.
     let requests = vec![&b"b"[..]; 200];
@@ -333,9 +333,9 @@ async fn no_requests_are_read_while_the_peer_does_not_read_responses() {
 
 #[tokio::test]
 async fn the_memory_budget_delays_other_requests_until_a_reply_was_sent() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         max_listener_bytes: 1000,
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut first = Peer::connect(&server).await;
@@ -353,9 +353,9 @@ async fn the_memory_budget_delays_other_requests_until_a_reply_was_sent() {
 
 #[tokio::test]
 async fn incomplete_large_frames_do_not_delay_small_requests() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         stall: Duration::from_hours(1),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut halves = Vec::new();
@@ -377,9 +377,9 @@ async fn incomplete_large_frames_do_not_delay_small_requests() {
 
 #[tokio::test]
 async fn a_lost_connection_releases_its_memory_budget() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         max_listener_bytes: 100,
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut first = Peer::connect(&server).await;
@@ -399,7 +399,7 @@ async fn a_lost_connection_releases_its_memory_budget() {
 
 #[tokio::test]
 async fn impossible_frames_close_the_connection_without_a_reply() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     for prefix in [
         0x7fff_ffff_u32,
         0xffff_ffff,
@@ -417,7 +417,7 @@ async fn impossible_frames_close_the_connection_without_a_reply() {
 
 #[tokio::test]
 async fn a_panic_closes_only_its_own_connection() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut unlucky = Peer::connect(&server).await;
     let mut other = Peer::connect(&server).await;
     unlucky.send(&[b"p"]).await;
@@ -429,12 +429,12 @@ async fn a_panic_closes_only_its_own_connection() {
 
 #[tokio::test]
 async fn connections_of_one_address_are_counted() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         connections: ConnectionCounts {
             max_per_ip: 2,
             ..ConnectionCounts::default()
         },
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut first = Peer::connect(&server).await;
@@ -458,12 +458,12 @@ async fn connections_of_one_address_are_counted() {
 
 #[tokio::test]
 async fn connections_beyond_the_maximum_wait_to_be_accepted() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         connections: ConnectionCounts {
             max: 1,
             ..ConnectionCounts::default()
         },
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut first = Peer::connect(&server).await;
@@ -478,9 +478,9 @@ async fn connections_beyond_the_maximum_wait_to_be_accepted() {
 
 #[tokio::test]
 async fn idle_connections_are_closed_but_not_those_with_requests_in_flight() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         idle: Duration::from_millis(60),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut silent = Peer::connect(&server).await;
@@ -495,9 +495,9 @@ async fn idle_connections_are_closed_but_not_those_with_requests_in_flight() {
 
 #[tokio::test]
 async fn an_incomplete_frame_closes_the_connection_after_a_timeout() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         stall: Duration::from_millis(50),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut peer = Peer::connect(&server).await;
@@ -507,7 +507,7 @@ async fn an_incomplete_frame_closes_the_connection_after_a_timeout() {
 
 #[tokio::test]
 async fn stopping_answers_requests_in_flight_and_accepts_no_new_ones() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1"]).await;
     server.orders.wait_for_dispatched(1).await;
@@ -524,9 +524,9 @@ async fn stopping_answers_requests_in_flight_and_accepts_no_new_ones() {
 
 #[tokio::test]
 async fn stopping_does_not_wait_for_ever() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         drain: Duration::from_millis(50),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start(limits);
     let mut peer = Peer::connect(&server).await;

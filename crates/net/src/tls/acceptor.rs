@@ -11,25 +11,25 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::{FallibleAccept, TlsStream};
 
-use super::renewed::{Contents, Renewed};
-use super::settings::{ClientAuth, Invalid, Settings};
-use super::stream::Stream;
+use super::reloadable_config::{ReloadableTlsConfig, StoreContents};
+use super::settings::{ClientAuth, TlsConfigError, TlsSettings};
+use super::stream::FlushingTlsStream;
 use super::subject::subject;
 use super::verifier::ClientVerifier;
 
 /// Accepts TLS connections for a listener.
 #[derive(Debug)]
-pub struct Acceptor {
-    config: Renewed<Arc<ServerConfig>>,
+pub struct ReloadingTlsAcceptor {
+    config: ReloadableTlsConfig<Arc<ServerConfig>>,
 }
 
-impl Acceptor {
+impl ReloadingTlsAcceptor {
     /// Reads the certificates. Blocks.
     ///
     /// # Errors
     /// The listener has no certificate, or one of its files cannot be used.
-    pub fn new(settings: Settings) -> Result<Self, Invalid> {
-        let config = Renewed::new(settings, configure)?;
+    pub fn new(settings: TlsSettings) -> Result<Self, TlsConfigError> {
+        let config = ReloadableTlsConfig::new(settings, configure)?;
         Ok(Self { config })
     }
 
@@ -38,7 +38,7 @@ impl Acceptor {
     ///
     /// # Errors
     /// The new files cannot be used, so new connections go on with the old certificate. Each change is reported once.
-    pub fn refresh(&self) -> Result<bool, Invalid> {
+    pub fn refresh(&self) -> Result<bool, TlsConfigError> {
         self.config.refresh()
     }
 
@@ -46,13 +46,16 @@ impl Acceptor {
     ///
     /// # Errors
     /// They cannot be used, so the former ones stay.
-    pub fn reconfigure(&self, settings: Settings) -> Result<(), Invalid> {
+    pub fn reconfigure(&self, settings: TlsSettings) -> Result<(), TlsConfigError> {
         self.config.reconfigure(settings)
     }
 
     /// The principal in the certificate of a client whose handshake is complete.
     #[must_use]
-    pub fn principal_of(&self, stream: &Stream<TlsStream<TcpStream>>) -> Option<Principal> {
+    pub fn principal_of(
+        &self,
+        stream: &FlushingTlsStream<TlsStream<TcpStream>>,
+    ) -> Option<Principal> {
         self.principal(stream.get_ref().get_ref().1.peer_certificates())
     }
 
@@ -86,9 +89,14 @@ impl Acceptor {
     ///
     /// # Cancel safety
     /// Dropping the call closes the connection. Limit its time: a client may be silent.
-    pub async fn accept_any(&self, socket: TcpStream) -> io::Result<Stream<TlsStream<TcpStream>>> {
+    pub async fn accept_any(
+        &self,
+        socket: TcpStream,
+    ) -> io::Result<FlushingTlsStream<TlsStream<TcpStream>>> {
         let accepted = self.accept(socket).await;
-        accepted.map(Stream::new).map_err(|(error, _socket)| error)
+        accepted
+            .map(FlushingTlsStream::new)
+            .map_err(|(error, _socket)| error)
     }
 
     /// Begins a handshake.
@@ -99,15 +107,18 @@ impl Acceptor {
     }
 }
 
-fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ServerConfig>, Invalid> {
+fn configure(
+    settings: &TlsSettings,
+    contents: &StoreContents,
+) -> Result<Arc<ServerConfig>, TlsConfigError> {
     let (Some(keystore), Some(bytes)) = (&settings.keystore, &contents.keystore) else {
         let reason = "is not set, and a listener with TLS needs a certificate";
-        return Err(Invalid::new("ssl.keystore.location", reason));
+        return Err(TlsConfigError::new("ssl.keystore.location", reason));
     };
     let key = keystore.certified_key(bytes, &settings.provider)?;
     let builder = ServerConfig::builder_with_provider(Arc::clone(&settings.provider))
         .with_protocol_versions(&settings.versions)
-        .map_err(|error| Invalid::new("ssl.enabled.protocols", error.to_string()))?;
+        .map_err(|error| TlsConfigError::new("ssl.enabled.protocols", error.to_string()))?;
     if settings.client_auth == ClientAuth::None {
         return Ok(Arc::new(
             builder
@@ -124,10 +135,13 @@ fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ServerConfi
     Ok(Arc::new(config))
 }
 
-fn verifier(settings: &Settings, contents: &Contents) -> Result<ClientVerifier, Invalid> {
+fn verifier(
+    settings: &TlsSettings,
+    contents: &StoreContents,
+) -> Result<ClientVerifier, TlsConfigError> {
     let (Some(store), Some(bytes)) = (&settings.truststore, &contents.truststore) else {
         let reason = "is not set, and ssl.client.auth needs the CA certificates to verify clients";
-        return Err(Invalid::new("ssl.truststore.location", reason));
+        return Err(TlsConfigError::new("ssl.truststore.location", reason));
     };
     let trusted = store.trusted(bytes, &settings.provider)?;
     Ok(ClientVerifier {
@@ -155,7 +169,7 @@ mod tests {
         };
         write(&identity("localhost"));
         let path = file.display().to_string();
-        let acceptor = Acceptor::new(settings(&[("ssl.keystore.location", &path)]));
+        let acceptor = ReloadingTlsAcceptor::new(settings(&[("ssl.keystore.location", &path)]));
         let acceptor = acceptor.expect("valid");
         let config = || acceptor.config.now();
         let first = config();
@@ -207,7 +221,7 @@ mod tests {
                 "is not PKCS12",
             ),
         ] {
-            let error = Acceptor::new(settings(pairs))
+            let error = ReloadingTlsAcceptor::new(settings(pairs))
                 .expect_err(reason)
                 .to_string();
             assert!(error.contains(reason), "{error}");

@@ -10,25 +10,25 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::chain::TrustedCertificates;
-use super::renewed::{Contents, Renewed};
-use super::settings::{Invalid, Settings};
+use super::reloadable_config::{ReloadableTlsConfig, StoreContents};
+use super::settings::{TlsConfigError, TlsSettings};
 use super::signatures::SignatureChecker;
-use super::stream::Stream;
+use super::stream::FlushingTlsStream;
 use super::verifier::ServerVerifier;
 
 /// Opens TLS connections for a client. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Connector {
-    config: Arc<Renewed<Arc<ClientConfig>>>,
+pub struct ReloadingTlsConnector {
+    config: Arc<ReloadableTlsConfig<Arc<ClientConfig>>>,
 }
 
-impl Connector {
+impl ReloadingTlsConnector {
     /// Reads the certificates. Without a truststore, the issuers are trusted that the system trusts. Blocks.
     ///
     /// # Errors
     /// A file cannot be used, or no issuer is trusted.
-    pub fn new(settings: &Settings) -> Result<Self, Invalid> {
-        let config = Renewed::new(settings.clone(), configure)?;
+    pub fn new(settings: &TlsSettings) -> Result<Self, TlsConfigError> {
+        let config = ReloadableTlsConfig::new(settings.clone(), configure)?;
         Ok(Self {
             config: Arc::new(config),
         })
@@ -39,7 +39,7 @@ impl Connector {
     ///
     /// # Errors
     /// The new files cannot be used, so new connections go on with the old certificates. Each change is reported once.
-    pub fn refresh(&self) -> Result<bool, Invalid> {
+    pub fn refresh(&self) -> Result<bool, TlsConfigError> {
         self.config.refresh()
     }
 
@@ -47,7 +47,7 @@ impl Connector {
     ///
     /// # Errors
     /// They cannot be used, so the former ones stay.
-    pub fn reconfigure(&self, settings: Settings) -> Result<(), Invalid> {
+    pub fn reconfigure(&self, settings: TlsSettings) -> Result<(), TlsConfigError> {
         self.config.reconfigure(settings)
     }
 
@@ -62,18 +62,18 @@ impl Connector {
         &self,
         host: &str,
         socket: TcpStream,
-    ) -> io::Result<Stream<TlsStream<TcpStream>>> {
+    ) -> io::Result<FlushingTlsStream<TlsStream<TcpStream>>> {
         let no_name = |_error| {
             let reason = format!("{host:?} is not a valid host name for TLS");
             io::Error::new(io::ErrorKind::InvalidInput, reason)
         };
         let name = ServerName::try_from(host.to_owned()).map_err(no_name)?;
         let connecting = TlsConnector::from(self.config.now()).connect(name, socket);
-        Ok(Stream::new(connecting.await?))
+        Ok(FlushingTlsStream::new(connecting.await?))
     }
 }
 
-impl Stream<TlsStream<TcpStream>> {
+impl FlushingTlsStream<TlsStream<TcpStream>> {
     /// The name of the cipher that both ends have agreed on.
     #[must_use]
     pub fn cipher(&self) -> Option<&'static str> {
@@ -82,7 +82,10 @@ impl Stream<TlsStream<TcpStream>> {
     }
 }
 
-fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ClientConfig>, Invalid> {
+fn configure(
+    settings: &TlsSettings,
+    contents: &StoreContents,
+) -> Result<Arc<ClientConfig>, TlsConfigError> {
     let trusted = match (&settings.truststore, &contents.truststore) {
         (Some(store), Some(bytes)) => store.trusted(bytes, &settings.provider)?,
         _ => trusted_by_system(settings)?,
@@ -93,7 +96,7 @@ fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ClientConfi
     };
     let builder = ClientConfig::builder_with_provider(Arc::clone(&settings.provider))
         .with_protocol_versions(&settings.versions)
-        .map_err(|error| Invalid::new("ssl.enabled.protocols", error.to_string()))?
+        .map_err(|error| TlsConfigError::new("ssl.enabled.protocols", error.to_string()))?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
     Ok(Arc::new(match (&settings.keystore, &contents.keystore) {
@@ -103,7 +106,7 @@ fn configure(settings: &Settings, contents: &Contents) -> Result<Arc<ClientConfi
     }))
 }
 
-fn trusted_by_system(settings: &Settings) -> Result<TrustedCertificates, Invalid> {
+fn trusted_by_system(settings: &TlsSettings) -> Result<TrustedCertificates, TlsConfigError> {
     let signatures = SignatureChecker {
         algorithms: settings.provider.signature_verification_algorithms,
         accepts_sha1: false,
@@ -112,6 +115,6 @@ fn trusted_by_system(settings: &Settings) -> Result<TrustedCertificates, Invalid
     TrustedCertificates::new(&certificates, signatures).ok_or_else(|| {
         let reason = "is not set, and this system has no trusted CA certificates: set it to a \
              file with the CA certificate";
-        Invalid::new("ssl.truststore.location", reason)
+        TlsConfigError::new("ssl.truststore.location", reason)
     })
 }

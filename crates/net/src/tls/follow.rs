@@ -9,8 +9,8 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 use types::{Clock as _, SystemClock};
 
-use super::acceptor::Acceptor;
-use super::settings::Invalid;
+use super::acceptor::ReloadingTlsAcceptor;
+use super::settings::TlsConfigError;
 
 /// How often the files are looked at. They have a few kilobytes, and a new certificate is not urgent.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -19,7 +19,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(5);
 const WARNED_BEFORE: Duration = Duration::from_hours(24 * 30);
 const DAY: Duration = Duration::from_hours(24);
 
-impl Acceptor {
+impl ReloadingTlsAcceptor {
     /// Reads the files of this listener again when they change, and warns before its certificate ends.
     ///
     /// # Cancel safety
@@ -71,7 +71,7 @@ fn days_left((begins_ms, ends_ms): (i64, i64), now_ms: i64) -> Option<u64> {
 /// Dropping the future ends it.
 pub async fn follow(
     listener: &str,
-    refresh: impl Fn() -> Result<bool, Invalid> + Clone + Send + 'static,
+    refresh: impl Fn() -> Result<bool, TlsConfigError> + Clone + Send + 'static,
 ) -> Infallible {
     loop {
         sleep(LOOK_EVERY).await;

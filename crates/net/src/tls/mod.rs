@@ -15,15 +15,15 @@ mod comparison;
 mod connector;
 mod encrypted_key;
 mod failure;
-mod farewell;
 mod follow;
 mod host_name;
 mod jks;
 mod nodes;
 mod pem;
 mod provider;
-mod renewed;
+mod reloadable_config;
 mod settings;
+mod shutdown;
 mod signatures;
 mod store;
 mod stream;
@@ -32,16 +32,16 @@ mod subject;
 pub(crate) mod testing;
 mod verifier;
 
-pub use acceptor::Acceptor;
-pub use connector::Connector;
+pub use acceptor::ReloadingTlsAcceptor;
+pub use connector::ReloadingTlsConnector;
 pub use failure::{why_closed, why_no_node, why_node_left};
 pub use follow::follow;
-pub use settings::{Invalid, Settings};
-pub use stream::Stream;
+pub use settings::{TlsConfigError, TlsSettings};
+pub use stream::FlushingTlsStream;
 
 pub(crate) use failure::{is_of_tls, is_untrusted, why_client_failed, why_refused};
-pub(crate) use farewell::{FAREWELL_MAX, part};
 pub(crate) use nodes::{NO_MEMBER, goaway};
+pub(crate) use shutdown::{FAREWELL_MAX, part};
 
 /// With TLS, each connection begins with a record of this type.
 pub(crate) const HANDSHAKE: u8 = 0x16;

@@ -4,7 +4,9 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio_rustls::server;
 
-use super::{Acceptor, HANDSHAKE, Stream, is_of_tls, part, why_client_failed};
+use super::{
+    FlushingTlsStream, HANDSHAKE, ReloadingTlsAcceptor, is_of_tls, part, why_client_failed,
+};
 
 /// The answer to a caller without TLS: a fatal alert, "unexpected message". It tells a node what is wrong.
 const ALERT: [u8; 7] = [0x15, 3, 3, 0, 2, 2, 10];
@@ -17,7 +19,7 @@ pub(crate) const fn goaway(code: u8) -> [u8; 17] {
     [0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, code]
 }
 
-impl Acceptor {
+impl ReloadingTlsAcceptor {
     /// Makes the handshake with a caller. `None` if it left without a word, as monitoring does.
     ///
     /// # Errors
@@ -28,7 +30,7 @@ impl Acceptor {
     pub async fn accept_node(
         &self,
         mut socket: TcpStream,
-    ) -> Result<Option<Stream<server::TlsStream<TcpStream>>>, String> {
+    ) -> Result<Option<FlushingTlsStream<server::TlsStream<TcpStream>>>, String> {
         let mut first = [0];
         match socket.peek(&mut first).await {
             Ok(1..) if first == [HANDSHAKE] => {}
@@ -45,7 +47,7 @@ impl Acceptor {
             Ok(0) | Err(_) => return Ok(None),
         }
         match self.accept(socket).await {
-            Ok(stream) => Ok(Some(Stream::new(stream))),
+            Ok(stream) => Ok(Some(FlushingTlsStream::new(stream))),
             // The caller was stopped, or looked only whether a process listens here.
             Err((error, _closed)) if !is_of_tls(&error) => Ok(None),
             Err((error, socket)) => {
@@ -63,7 +65,7 @@ mod tests {
 
     use super::*;
     use crate::tls::testing::{Authority, settings};
-    use crate::tls::{Connector, why_no_node};
+    use crate::tls::{ReloadingTlsConnector, why_no_node};
 
     /// Both ends of a socket.
     async fn pair() -> (TcpStream, TcpStream) {
@@ -84,13 +86,13 @@ mod tests {
             ("ssl.keystore.key", &*key),
         ];
         let both = [own[0], own[1], trust, ("ssl.client.auth", "required")];
-        let acceptor = Acceptor::new(settings(&both)).expect("valid");
+        let acceptor = ReloadingTlsAcceptor::new(settings(&both)).expect("valid");
         assert!(acceptor.admits_only_certified());
         for (keys, refusal) in [
             (&both[..], None),
             (&[trust][..], Some("presented no certificate")),
         ] {
-            let connector = Connector::new(&settings(keys)).expect("valid");
+            let connector = ReloadingTlsConnector::new(&settings(keys)).expect("valid");
             let (caller, accepted) = pair().await;
             let calling = async {
                 let mut stream = connector.connect("localhost", caller).await?;

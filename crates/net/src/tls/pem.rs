@@ -13,14 +13,14 @@ const ENCRYPTED_BEFORE_PKCS8: &str = "Proc-Type: 4,ENCRYPTED";
 
 /// The sections of a PEM text that TLS needs.
 #[derive(Default)]
-pub(super) struct Pem {
+pub(super) struct PemSections {
     /// In the order of the text.
     pub(super) certificates: Vec<CertificateDer<'static>>,
     /// The first private key.
     pub(super) key: Option<PrivateKeyDer<'static>>,
 }
 
-impl Pem {
+impl PemSections {
     /// Reads a text. `password` decrypts its key.
     ///
     /// The error completes a sentence that begins with the text's place.
@@ -87,7 +87,7 @@ mod tests {
         let lines = format!("{key}{certificate}");
         let one_line = lines.replace('\n', " ");
         for text in [&lines, &one_line, &one_line.replace("----- ", "-----")] {
-            let pem = Pem::read(text.as_bytes(), None).expect("valid");
+            let pem = PemSections::read(text.as_bytes(), None).expect("valid");
             assert_eq!((pem.certificates.len(), pem.key.is_some()), (1, true));
         }
     }
@@ -95,9 +95,9 @@ mod tests {
     #[test]
     fn an_encrypted_key_is_opened_or_refused_with_a_way_out() {
         let text = include_str!("testing/encrypted.key");
-        let opened = Pem::read(text.as_bytes(), Some("secret")).expect("decrypted");
+        let opened = PemSections::read(text.as_bytes(), Some("secret")).expect("decrypted");
         assert!(matches!(opened.key, Some(PrivateKeyDer::Pkcs8(_))));
-        let refusal = |text: &str, password| Pem::read(text.as_bytes(), password).err();
+        let error = |text: &str, password| PemSections::read(text.as_bytes(), password).err();
         for (text, password, reason) in [
             (text, None, "set ssl.key.password"),
             (text, Some("guess"), "`openssl pkey"),
@@ -108,7 +108,7 @@ mod tests {
             ),
             ("hello", None, "neither a certificate nor a key"),
         ] {
-            let why = refusal(text, password).expect(reason);
+            let why = error(text, password).expect(reason);
             assert!(why.contains(reason), "{why}");
         }
     }

@@ -6,11 +6,11 @@ use rustls::SupportedProtocolVersion;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::UnixTime;
 use rustls::version::{TLS12, TLS13};
-use security::mapping::Mapping;
+use security::mapping::PrincipalMapper;
 
 use super::chain::PeerRole;
 use super::provider::provider;
-use super::store::Store;
+use super::store::CertificateStore;
 
 const CIPHER_SUITES: &str = "ssl.cipher.suites";
 const CLIENT_AUTH: &str = "ssl.client.auth";
@@ -21,14 +21,14 @@ const HOST_CHECK: &str = "ssl.endpoint.identification.algorithm";
 /// A key whose value, or whose file, cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
-pub struct Invalid {
+pub struct TlsConfigError {
     /// The key.
     pub key: String,
     /// What is wrong, and what to do about it. Has no secrets.
     pub reason: String,
 }
 
-impl Invalid {
+impl TlsConfigError {
     pub(super) fn new(key: impl Into<String>, reason: impl Into<String>) -> Self {
         Self {
             key: key.into(),
@@ -39,11 +39,11 @@ impl Invalid {
 
 /// The settings of one end. Files are named here, but not read yet.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct TlsSettings {
     /// This end's certificate and its key.
-    pub(super) keystore: Option<Store>,
+    pub(super) keystore: Option<CertificateStore>,
     /// The issuers whose certificates are accepted from the other end.
-    pub(super) truststore: Option<Store>,
+    pub(super) truststore: Option<CertificateStore>,
     pub(super) client_auth: ClientAuth,
     pub(super) versions: Vec<&'static SupportedProtocolVersion>,
     /// With the enabled cipher suites.
@@ -51,7 +51,7 @@ pub struct Settings {
     /// Whether a client accepts a certificate only for the host that it connects to.
     pub(super) checks_host: bool,
     /// How the name in a client's certificate becomes a principal.
-    pub(super) mapping: Mapping,
+    pub(super) mapping: PrincipalMapper,
     /// Whether a client's certificate names its principal, so that a mapping rule has to match it.
     pub(super) names_clients: bool,
 }
@@ -65,27 +65,27 @@ pub(super) enum ClientAuth {
     Required,
 }
 
-impl Settings {
+impl TlsSettings {
     /// Reads the settings with `get`, which returns the value of a key. Keys without a value have Kafka's defaults.
     ///
     /// # Errors
     /// A value is invalid, or contradicts another one.
-    pub fn read<'a>(get: impl Fn(&str) -> Option<&'a str>) -> Result<Self, Invalid> {
+    pub fn read<'a>(get: impl Fn(&str) -> Option<&'a str>) -> Result<Self, TlsConfigError> {
         let text = |key: &str| get(key).map(str::trim).filter(|text| !text.is_empty());
         Ok(Self {
-            keystore: Store::of_key(&text)?,
-            truststore: Store::of_trust(&text)?,
+            keystore: CertificateStore::of_key(&text)?,
+            truststore: CertificateStore::of_trust(&text)?,
             // An empty text, as from an empty variable, must not let in clients that another line keeps out.
             client_auth: client_auth(get(CLIENT_AUTH).map(str::trim))?,
             versions: versions(text(PROTOCOLS))?,
             provider: Arc::new(
                 provider(text(CIPHER_SUITES))
-                    .map_err(|reason| Invalid::new(CIPHER_SUITES, reason))?,
+                    .map_err(|reason| TlsConfigError::new(CIPHER_SUITES, reason))?,
             ),
             // Unlike the other keys, this one is often set to an empty text: it switches the check off.
             checks_host: checks_host(get(HOST_CHECK).map(str::trim))?,
-            mapping: Mapping::parse(text(MAPPING).unwrap_or("DEFAULT"))
-                .map_err(|error| Invalid::new(MAPPING, error.to_string()))?,
+            mapping: PrincipalMapper::parse(text(MAPPING).unwrap_or("DEFAULT"))
+                .map_err(|error| TlsConfigError::new(MAPPING, error.to_string()))?,
             names_clients: true,
         })
     }
@@ -95,7 +95,7 @@ impl Settings {
     ///
     /// # Errors
     /// The keystore cannot be used, or its certificate would be rejected.
-    pub fn check_trusted_by(&self, peer: &Self) -> Result<(), Invalid> {
+    pub fn check_trusted_by(&self, peer: &Self) -> Result<(), TlsConfigError> {
         let trusted = peer
             .truststore
             .as_ref()
@@ -129,19 +129,19 @@ impl Settings {
     }
 }
 
-fn client_auth(text: Option<&str>) -> Result<ClientAuth, Invalid> {
+fn client_auth(text: Option<&str>) -> Result<ClientAuth, TlsConfigError> {
     match text {
         None | Some("none") => Ok(ClientAuth::None),
         Some("requested") => Ok(ClientAuth::Requested),
         Some("required") => Ok(ClientAuth::Required),
-        Some(other) => Err(Invalid::new(
+        Some(other) => Err(TlsConfigError::new(
             CLIENT_AUTH,
             format!("{other:?} is unknown: use none, requested or required"),
         )),
     }
 }
 
-fn versions(text: Option<&str>) -> Result<Vec<&'static SupportedProtocolVersion>, Invalid> {
+fn versions(text: Option<&str>) -> Result<Vec<&'static SupportedProtocolVersion>, TlsConfigError> {
     let mut versions = Vec::new();
     for name in text.unwrap_or("TLSv1.2,TLSv1.3").split(',').map(str::trim) {
         match name {
@@ -151,23 +151,23 @@ fn versions(text: Option<&str>) -> Result<Vec<&'static SupportedProtocolVersion>
             "TLSv1" | "TLSv1.1" => {}
             _ => {
                 let reason = format!("{name:?} is unknown: use TLSv1.2, TLSv1.3 or both");
-                return Err(Invalid::new(PROTOCOLS, reason));
+                return Err(TlsConfigError::new(PROTOCOLS, reason));
             }
         }
     }
     if versions.is_empty() {
         let reason = "TLS before 1.2 is not supported: add TLSv1.2 or TLSv1.3";
-        return Err(Invalid::new(PROTOCOLS, reason));
+        return Err(TlsConfigError::new(PROTOCOLS, reason));
     }
     Ok(versions)
 }
 
-fn checks_host(text: Option<&str>) -> Result<bool, Invalid> {
+fn checks_host(text: Option<&str>) -> Result<bool, TlsConfigError> {
     match text {
         None => Ok(true),
         Some("") => Ok(false),
         Some(https) if https.eq_ignore_ascii_case("https") => Ok(true),
-        Some(other) => Err(Invalid::new(
+        Some(other) => Err(TlsConfigError::new(
             HOST_CHECK,
             format!(
                 "{other:?} is unknown: use https, or an empty value to disable host name \
@@ -181,8 +181,8 @@ fn checks_host(text: Option<&str>) -> Result<bool, Invalid> {
 mod tests {
     use super::*;
 
-    fn read(pairs: &[(&str, &'static str)]) -> Result<Settings, Invalid> {
-        Settings::read(|key| pairs.iter().find(|(name, _)| *name == key).map(|it| it.1))
+    fn read(pairs: &[(&str, &'static str)]) -> Result<TlsSettings, TlsConfigError> {
+        TlsSettings::read(|key| pairs.iter().find(|(name, _)| *name == key).map(|it| it.1))
     }
 
     #[test]

@@ -14,8 +14,8 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 
 use super::chain::TrustedCertificates;
 use super::jks::{self, JksEntry};
-use super::pem::Pem;
-use super::settings::Invalid;
+use super::pem::PemSections;
+use super::settings::TlsConfigError;
 use super::signatures::SignatureChecker;
 use super::subject::public_key;
 
@@ -24,10 +24,10 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// Where certificates are, and the passwords for them.
 #[derive(Clone)]
-pub(super) struct Store {
+pub(super) struct CertificateStore {
     /// `ssl.keystore` or `ssl.truststore`: how the keys of this store begin.
     name: &'static str,
-    place: Place,
+    location: StoreLocation,
     /// The format that the configuration demands; `None` if the contents decide.
     format: Option<Format>,
     password: Option<String>,
@@ -37,7 +37,7 @@ pub(super) struct Store {
 }
 
 #[derive(Clone)]
-enum Place {
+enum StoreLocation {
     File(PathBuf),
     /// PEM that is the value of a key itself.
     Value {
@@ -54,29 +54,29 @@ enum Format {
 }
 
 /// A certificate with those of its issuers, and its private key.
-pub(super) struct Identity {
+pub(super) struct TlsIdentity {
     pub(super) chain: Vec<CertificateDer<'static>>,
     pub(super) key: PrivateKeyDer<'static>,
 }
 
-impl Store {
+impl CertificateStore {
     /// The keystore, if one is configured.
     pub(super) fn of_key<'a>(
         text: &impl Fn(&str) -> Option<&'a str>,
-    ) -> Result<Option<Self>, Invalid> {
+    ) -> Result<Option<Self>, TlsConfigError> {
         const KEY: &str = "ssl.keystore.key";
         const CHAIN: &str = "ssl.keystore.certificate.chain";
         let value = match (text(KEY), text(CHAIN)) {
             (None, None) => None,
             (Some(key), Some(chain)) => Some((KEY, format!("{key}\n{chain}"))),
             (Some(_), None) => {
-                return Err(Invalid::new(
+                return Err(TlsConfigError::new(
                     CHAIN,
                     format!("is required when {KEY} is set"),
                 ));
             }
             (None, Some(_)) => {
-                return Err(Invalid::new(
+                return Err(TlsConfigError::new(
                     KEY,
                     format!("is required when {CHAIN} is set"),
                 ));
@@ -90,7 +90,7 @@ impl Store {
                 key_file: key_file.map(PathBuf::from),
                 ..store
             })),
-            (None, Some(_)) => Err(Invalid::new(
+            (None, Some(_)) => Err(TlsConfigError::new(
                 "ssl.certificate.location",
                 "is required when ssl.key.location is set",
             )),
@@ -101,7 +101,7 @@ impl Store {
     /// The truststore, if one is configured.
     pub(super) fn of_trust<'a>(
         text: &impl Fn(&str) -> Option<&'a str>,
-    ) -> Result<Option<Self>, Invalid> {
+    ) -> Result<Option<Self>, TlsConfigError> {
         const CERTIFICATES: &str = "ssl.truststore.certificates";
         let value = text(CERTIFICATES).map(|pem| (CERTIFICATES, pem.to_owned()));
         Self::new("ssl.truststore", value, text)
@@ -111,7 +111,7 @@ impl Store {
         name: &'static str,
         value: Option<(&'static str, String)>,
         text: &impl Fn(&str) -> Option<&'a str>,
-    ) -> Result<Option<Self>, Invalid> {
+    ) -> Result<Option<Self>, TlsConfigError> {
         let own = |end: &str| text(&format!("{name}.{end}"));
         let format = match own("type").map(str::to_uppercase).as_deref() {
             // As in Java, JKS is the default, and allows the other formats.
@@ -120,21 +120,21 @@ impl Store {
             Some("PKCS12") => Some(Format::Pkcs12),
             Some(other) => {
                 let reason = format!("{other} is not supported: use JKS, PKCS12 or PEM");
-                return Err(Invalid::new(format!("{name}.type"), reason));
+                return Err(TlsConfigError::new(format!("{name}.type"), reason));
             }
         };
-        let place = match (own("location"), value) {
+        let location = match (own("location"), value) {
             (None, None) => return Ok(None),
-            (Some(path), None) => Place::File(path.into()),
-            (None, Some((key, pem))) => Place::Value { key, pem },
+            (Some(path), None) => StoreLocation::File(path.into()),
+            (None, Some((key, pem))) => StoreLocation::Value { key, pem },
             (Some(_), Some((key, _))) => {
                 let reason = format!("{key} is set as well: set only one of the two");
-                return Err(Invalid::new(format!("{name}.location"), reason));
+                return Err(TlsConfigError::new(format!("{name}.location"), reason));
             }
         };
         Ok(Some(Self {
             name,
-            place,
+            location,
             format,
             password: own("password").map(str::to_owned),
             key_password: text("ssl.key.password").map(str::to_owned),
@@ -143,14 +143,14 @@ impl Store {
     }
 
     /// The bytes that are in the store now. Blocks.
-    pub(super) fn contents(&self) -> Result<Vec<u8>, Invalid> {
-        let mut contents = match &self.place {
-            Place::File(path) => read(path).map_err(|why| self.invalid(why))?,
-            Place::Value { pem, .. } => pem.clone().into_bytes(),
+    pub(super) fn contents(&self) -> Result<Vec<u8>, TlsConfigError> {
+        let mut contents = match &self.location {
+            StoreLocation::File(path) => read(path).map_err(|why| self.invalid(why))?,
+            StoreLocation::Value { pem, .. } => pem.clone().into_bytes(),
         };
         if let Some(path) = &self.key_file {
             let invalid =
-                |why| Invalid::new("ssl.key.location", format!("{} {why}", path.display()));
+                |why| TlsConfigError::new("ssl.key.location", format!("{} {why}", path.display()));
             contents.push(b'\n');
             contents.extend(read(path).map_err(invalid)?);
         }
@@ -162,8 +162,8 @@ impl Store {
         &self,
         contents: &[u8],
         provider: &CryptoProvider,
-    ) -> Result<SingleCertAndKey, Invalid> {
-        let Identity { chain, key } = self.identity(contents)?;
+    ) -> Result<SingleCertAndKey, TlsConfigError> {
+        let TlsIdentity { chain, key } = self.identity(contents)?;
         let key = provider.key_provider.load_private_key(key).map_err(|_error| {
             self.invalid("has a key that is not supported: use RSA with at least 2048 bits, ECDSA or Ed25519")
         })?;
@@ -176,16 +176,16 @@ impl Store {
     }
 
     /// The certificate and key in these contents.
-    pub(super) fn identity(&self, contents: &[u8]) -> Result<Identity, Invalid> {
+    pub(super) fn identity(&self, contents: &[u8]) -> Result<TlsIdentity, TlsConfigError> {
         match self.format(contents)? {
             Format::Pem => {
                 let password = self.key_password.as_deref();
-                let pem = Pem::read(contents, password).map_err(|why| self.invalid(why))?;
+                let pem = PemSections::read(contents, password).map_err(|why| self.invalid(why))?;
                 let key = pem.key.ok_or_else(|| self.invalid("has no private key"))?;
                 if pem.certificates.is_empty() {
                     return Err(self.invalid("has no certificate"));
                 }
-                Ok(Identity {
+                Ok(TlsIdentity {
                     chain: pem.certificates,
                     key,
                 })
@@ -198,7 +198,7 @@ impl Store {
                     .private_key_chain()
                     .ok_or_else(|| self.invalid("has no private key with its certificate"))?;
                 let certificates = chain.certs().iter().map(der).collect();
-                Ok(Identity {
+                Ok(TlsIdentity {
                     chain: certificates,
                     key: PrivatePkcs8KeyDer::from(chain.key().as_der().to_vec()).into(),
                 })
@@ -210,7 +210,7 @@ impl Store {
                 let password = self.key_password.as_deref().unwrap_or(self.password());
                 let key = jks::decrypt_key(key, password).map_err(|why| self.invalid(why))?;
                 let key = PrivatePkcs8KeyDer::from(key).into();
-                Ok(Identity { chain, key })
+                Ok(TlsIdentity { chain, key })
             }
         }
     }
@@ -220,10 +220,10 @@ impl Store {
         &self,
         contents: &[u8],
         provider: &CryptoProvider,
-    ) -> Result<TrustedCertificates, Invalid> {
+    ) -> Result<TrustedCertificates, TlsConfigError> {
         let certificates = match self.format(contents)? {
             Format::Pem => {
-                let pem = Pem::read(contents, None).map_err(|why| self.invalid(why))?;
+                let pem = PemSections::read(contents, None).map_err(|why| self.invalid(why))?;
                 pem.certificates
             }
             Format::Pkcs12 => {
@@ -262,7 +262,7 @@ impl Store {
     }
 
     /// As in Java, the integrity is not checked without a password.
-    fn jks_entries<'c>(&self, contents: &'c [u8]) -> Result<Vec<JksEntry<'c>>, Invalid> {
+    fn jks_entries<'c>(&self, contents: &'c [u8]) -> Result<Vec<JksEntry<'c>>, TlsConfigError> {
         if self
             .password
             .as_ref()
@@ -274,23 +274,25 @@ impl Store {
     }
 
     /// An error about the contents.
-    pub(super) fn invalid(&self, reason: impl fmt::Display) -> Invalid {
-        match &self.place {
-            Place::File(path) => {
+    pub(super) fn invalid(&self, reason: impl fmt::Display) -> TlsConfigError {
+        match &self.location {
+            StoreLocation::File(path) => {
                 let key = format!("{}.location", self.name);
-                Invalid::new(key, format!("{} {reason}", path.display()))
+                TlsConfigError::new(key, format!("{} {reason}", path.display()))
             }
-            Place::Value { key, .. } => Invalid::new(*key, format!("the value {reason}")),
+            StoreLocation::Value { key, .. } => {
+                TlsConfigError::new(*key, format!("the value {reason}"))
+            }
         }
     }
 
-    fn format(&self, contents: &[u8]) -> Result<Format, Invalid> {
+    fn format(&self, contents: &[u8]) -> Result<Format, TlsConfigError> {
         let found = if jks::is_jks(contents) {
             Format::Jks
         } else if contents.starts_with(&[0x30]) {
             Format::Pkcs12
         } else {
-            // `Pem::read` says what is missing in any other text.
+            // `PemSections::read` says what is missing in any other text.
             Format::Pem
         };
         match self.format {
@@ -308,7 +310,7 @@ impl Store {
         self.password.as_deref().unwrap_or_default()
     }
 
-    fn not_opened(&self, error: &p12_keystore::error::Error) -> Invalid {
+    fn not_opened(&self, error: &p12_keystore::error::Error) -> TlsConfigError {
         self.invalid(format!(
             "cannot be opened, perhaps because {}.password is wrong ({error})",
             self.name
@@ -338,11 +340,11 @@ fn der(certificate: &p12_keystore::Certificate) -> CertificateDer<'static> {
 }
 
 /// Prints no passwords and no keys.
-impl fmt::Debug for Store {
+impl fmt::Debug for CertificateStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.place {
-            Place::File(path) => path.fmt(f),
-            Place::Value { key, .. } => f.write_str(key),
+        match &self.location {
+            StoreLocation::File(path) => path.fmt(f),
+            StoreLocation::Value { key, .. } => f.write_str(key),
         }
     }
 }

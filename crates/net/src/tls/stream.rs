@@ -12,13 +12,13 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// has nothing to flush. Here a write is pending until its bytes are with the kernel, so that a queue is empty only
 /// when everything was sent. A caller must therefore repeat a pending write with the same bytes, as the queues do.
 #[derive(Debug)]
-pub struct Stream<T> {
+pub struct FlushingTlsStream<T> {
     tls: T,
     /// Bytes of the pending write that are encrypted already.
     encrypted_bytes: usize,
 }
 
-impl<T> Stream<T> {
+impl<T> FlushingTlsStream<T> {
     /// The stream of a connection whose handshake is done.
     pub fn new(tls: T) -> Self {
         Self {
@@ -37,7 +37,7 @@ impl<T> Stream<T> {
     }
 }
 
-impl<T: AsyncRead + Unpin> AsyncRead for Stream<T> {
+impl<T: AsyncRead + Unpin> AsyncRead for FlushingTlsStream<T> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -52,7 +52,7 @@ impl<T: AsyncRead + Unpin> AsyncRead for Stream<T> {
     }
 }
 
-impl<T: AsyncWrite + Unpin> AsyncWrite for Stream<T> {
+impl<T: AsyncWrite + Unpin> AsyncWrite for FlushingTlsStream<T> {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -98,7 +98,7 @@ mod tests {
     async fn a_write_is_pending_until_the_other_end_can_read_all_of_it() {
         let (ours, mut theirs) = tokio::io::duplex(4);
         // Buffers like a TLS stream.
-        let mut stream = Stream::new(BufWriter::new(ours));
+        let mut stream = FlushingTlsStream::new(BufWriter::new(ours));
         let mut write = async || {
             poll_fn(|cx| Poll::Ready(Pin::new(&mut stream).poll_write(cx, b"abcdefgh"))).await
         };

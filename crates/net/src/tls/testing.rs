@@ -2,7 +2,7 @@
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 
-use super::Settings;
+use super::TlsSettings;
 
 /// An issuer of certificates.
 pub(crate) struct Authority(CertifiedIssuer<'static, KeyPair>);
@@ -36,7 +36,7 @@ impl Authority {
     }
 }
 
-pub(crate) fn settings(pairs: &[(&str, &str)]) -> Settings {
+pub(crate) fn settings(pairs: &[(&str, &str)]) -> TlsSettings {
     let get = |key: &str| pairs.iter().find(|(name, _)| *name == key).map(|it| it.1);
-    Settings::read(get).expect("valid settings")
+    TlsSettings::read(get).expect("valid settings")
 }

@@ -4,7 +4,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
-use security::mapping::Mapping;
+use security::mapping::PrincipalMapper;
 
 use super::chain::{PeerRole, TrustedCertificates, rejection};
 use super::host_name;
@@ -17,7 +17,7 @@ pub(super) struct ClientVerifier {
     pub(super) subjects: Vec<DistinguishedName>,
     pub(super) is_mandatory: bool,
     /// The rules of which one has to match, unless a SASL login names the client.
-    pub(super) mapping: Option<Mapping>,
+    pub(super) mapping: Option<PrincipalMapper>,
 }
 
 /// Checks the certificates of the servers that a client connects to.

@@ -11,6 +11,7 @@ use super::walk::{self, FoundRecord, RecordWalk};
 /// A batch: its header, and its bytes including the header. The bytes are a slice of the record set, which stays in
 /// memory as long as the batch does.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(alias = "RecordBatch")]
 pub struct Batch {
     /// The header, parsed.
     pub header: BatchHeader,
@@ -87,17 +88,17 @@ impl Batch {
 ///
 /// The iteration ends after the first error. [`BatchError::Incomplete`] means that the last batch was cut off.
 #[must_use]
-pub fn split_batches(bytes: Bytes) -> Batches {
-    Batches { rest: bytes }
+pub fn split_batches(bytes: Bytes) -> BatchIter {
+    BatchIter { rest: bytes }
 }
 
 /// See [`split_batches`].
 #[derive(Clone, Debug)]
-pub struct Batches {
+pub struct BatchIter {
     rest: Bytes,
 }
 
-impl Batches {
+impl BatchIter {
     /// The bytes that were not split yet.
     #[must_use]
     pub fn rest(&self) -> &Bytes {
@@ -105,7 +106,7 @@ impl Batches {
     }
 }
 
-impl Iterator for Batches {
+impl Iterator for BatchIter {
     type Item = Result<Batch, BatchError>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -121,4 +122,4 @@ impl Iterator for Batches {
     }
 }
 
-impl std::iter::FusedIterator for Batches {}
+impl std::iter::FusedIterator for BatchIter {}

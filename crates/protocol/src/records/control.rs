@@ -21,6 +21,7 @@ const COMMIT: i16 = 1;
 
 /// The outcome of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(alias = "TransactionResult")]
 pub enum Outcome {
     /// Consumers ignore its records.
     Abort,
@@ -39,7 +40,7 @@ pub struct EndTxnMarker {
 
 /// What a coordinator wants written to each partition of a transaction that has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Marker {
+pub struct TxnMarkerEntry {
     /// Whose transaction it ends.
     pub producer: ProducerIdAndEpoch,
     /// What the control record says.
@@ -49,7 +50,7 @@ pub struct Marker {
     pub bumps_epoch: bool,
 }
 
-impl Marker {
+impl TxnMarkerEntry {
     /// The control batch.
     pub fn to_batch(self, timestamp: TimestampMs) -> Result<Batch, BuildError> {
         let ProducerIdAndEpoch { id, epoch } = self.producer;

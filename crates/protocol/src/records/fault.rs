@@ -7,12 +7,12 @@ use super::error::BatchError;
 
 /// A damaged record, or an error of the decompressor.
 #[derive(Debug)]
-pub(super) enum Fault {
+pub(super) enum RecordReadError {
     Record(&'static str),
     Io(io::Error),
 }
 
-impl Fault {
+impl RecordReadError {
     /// Adds the record's number and the codec.
     pub(super) fn at(self, index: i32, compression: Compression) -> BatchError {
         let reason = match self {
@@ -24,7 +24,7 @@ impl Fault {
     }
 }
 
-impl From<io::Error> for Fault {
+impl From<io::Error> for RecordReadError {
     fn from(error: io::Error) -> Self {
         Self::Io(error)
     }

@@ -18,11 +18,11 @@ use super::builder::{self, BuildError};
 use super::compression::{self, Compression, CompressionLevels};
 use super::crc;
 use super::error::BatchError;
-use super::fault::Fault;
+use super::fault::RecordReadError;
 use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD, TimestampType};
 use super::rewrite::RecompressError;
 use super::varint;
-use super::walk::Outline;
+use super::walk::RecordOutline;
 
 /// The parts of a record that decide whether it stays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ pub struct KeyedRecord<'a> {
 
 /// The result of [`RecordFilter::select`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Selected {
+pub struct RecordSelection {
     /// The number of records that stay.
     pub kept_count: u32,
     /// The number of records that are removed.
@@ -106,8 +106,8 @@ impl RecordFilter {
         &mut self,
         batch: &Batch,
         mut keep: impl FnMut(KeyedRecord<'_>) -> bool,
-    ) -> Result<Selected, BatchError> {
-        let mut selected = Selected::default();
+    ) -> Result<RecordSelection, BatchError> {
+        let mut selected = RecordSelection::default();
         self.read(batch, |kept, record, place| {
             if keep(record) {
                 selected.kept_count += 1;
@@ -222,22 +222,25 @@ struct Found {
 
 impl Found {
     /// Parses the record at this position.
-    fn read(records: &[u8], at: usize) -> Result<Self, Fault> {
+    fn read(records: &[u8], at: usize) -> Result<Self, RecordReadError> {
         let mut rest = records.get(at..).unwrap_or_default();
         let size = varint::read_i32(&mut rest)?;
-        let size = usize::try_from(size).map_err(|_negative| Fault::Record("negative size"))?;
-        let body = rest.get(..size).ok_or(Fault::Record("ends early"))?;
+        let size =
+            usize::try_from(size).map_err(|_negative| RecordReadError::Record("negative size"))?;
+        let body = rest
+            .get(..size)
+            .ok_or(RecordReadError::Record("ends early"))?;
         let end = records.len() - rest.len() + size;
         let mut after_timestamp = body;
         let attributes = varint::read_byte(&mut after_timestamp)?;
         varint::read_i64(&mut after_timestamp)?;
         let mut inside = body;
-        let outline = Outline::read(&mut inside)?;
+        let outline = RecordOutline::read(&mut inside)?;
         let key_start = end - inside.len();
         let key_len = usize::try_from(outline.key_len).ok();
         inside = inside
             .get(key_len.unwrap_or(0)..)
-            .ok_or(Fault::Record("the key does not fit"))?;
+            .ok_or(RecordReadError::Record("the key does not fit"))?;
         Ok(Self {
             place: Kept {
                 whole: at..end,

@@ -34,13 +34,13 @@ mod validate;
 mod varint;
 mod walk;
 
-pub use batch::{Batch, Batches, split_batches};
+pub use batch::{Batch, BatchIter, split_batches};
 pub use builder::{BatchBuilder, BuildError};
 pub use compression::{Compression, CompressionLevels};
-pub use control::{ControlRecord, EndTxnMarker, Marker, Outcome};
+pub use control::{ControlRecord, EndTxnMarker, Outcome, TxnMarkerEntry};
 pub use crc::{crc32c, verify_crc};
 pub use error::BatchError;
-pub use filter::{KeyedRecord, RecordFilter, Selected, empty_batch};
+pub use filter::{KeyedRecord, RecordFilter, RecordSelection, empty_batch};
 pub use header::{
     BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, NO_TIMESTAMP, TimestampType, next_sequence,
     patched_prefix,
@@ -50,8 +50,8 @@ pub use pieces::{PiecedBatch, PiecedBatches, joined, split_pieces};
 pub use record::{Record, RecordHeader, RecordIter};
 pub use rewrite::{RecompressError, header_for_producer, recompress, with_log_append_time};
 pub use validate::{
-    Invalid, RECORD_ERRORS_MAX, RecordError, Rules, TopicCompression, Validated,
-    validate_for_append,
+    AcceptedBatch, BatchValidationError, BatchValidationRules, RECORD_ERRORS_MAX,
+    RecordValidationError, TopicCompression, validate_for_append,
 };
 pub use walk::{FoundRecord, RecordShape, RecordWalk};
 

@@ -4,10 +4,10 @@ use bytes::{Buf, Bytes};
 
 use super::compression::{self, Compression};
 use super::error::BatchError;
-use super::fault::Fault;
+use super::fault::RecordReadError;
 use super::header::BatchHeader;
 use super::varint;
-use super::walk::Outline;
+use super::walk::RecordOutline;
 use crate::Str;
 
 /// A record of a batch. [`BatchHeader::offset_at`] and [`BatchHeader::timestamp_at`] convert the differences.
@@ -94,11 +94,12 @@ impl RecordIter {
         self.rest.len()
     }
 
-    fn read_record(&mut self) -> Result<Record, Fault> {
+    fn read_record(&mut self) -> Result<Record, RecordReadError> {
         let size = read_len(&mut self.rest)?;
-        let size = usize::try_from(size).map_err(|_negative| Fault::Record("negative size"))?;
+        let size =
+            usize::try_from(size).map_err(|_negative| RecordReadError::Record("negative size"))?;
         if size > self.rest.len() {
-            return Err(Fault::Record("ends early"));
+            return Err(RecordReadError::Record("ends early"));
         }
         read_body(&mut self.rest.split_to(size), self.kept_headers)
     }
@@ -126,16 +127,16 @@ impl Iterator for RecordIter {
     }
 }
 
-fn read_body(body: &mut Bytes, kept_headers: KeptHeaders) -> Result<Record, Fault> {
+fn read_body(body: &mut Bytes, kept_headers: KeptHeaders) -> Result<Record, RecordReadError> {
     let mut slice = &body[..];
-    let outline = Outline::read(&mut slice)?;
+    let outline = RecordOutline::read(&mut slice)?;
     body.advance(body.len() - slice.len());
     let key = take_nullable(body, outline.key_len)?;
     let value_len = read_len(body)?;
     let value = take_nullable(body, value_len)?;
     let headers = read_headers(body, kept_headers)?;
     if !body.is_empty() {
-        return Err(Fault::Record("bytes remain after the headers"));
+        return Err(RecordReadError::Record("bytes remain after the headers"));
     }
     Ok(Record {
         offset_delta: outline.offset_delta,
@@ -146,17 +147,19 @@ fn read_body(body: &mut Bytes, kept_headers: KeptHeaders) -> Result<Record, Faul
     })
 }
 
-fn read_headers(body: &mut Bytes, kept: KeptHeaders) -> Result<Vec<RecordHeader>, Fault> {
+fn read_headers(body: &mut Bytes, kept: KeptHeaders) -> Result<Vec<RecordHeader>, RecordReadError> {
     let count = read_len(body)?;
-    let count = usize::try_from(count).map_err(|_negative| Fault::Record("negative count"))?;
+    let count =
+        usize::try_from(count).map_err(|_negative| RecordReadError::Record("negative count"))?;
     // A header takes at least two bytes, so a larger count is wrong, and no memory is allocated for it.
     if count > body.len() / 2 {
-        return Err(Fault::Record("more headers than bytes"));
+        return Err(RecordReadError::Record("more headers than bytes"));
     }
     let mut headers: Vec<RecordHeader> = Vec::with_capacity(kept.map_or(count, |_| 0));
     for _ in 0..count {
         let key_len = read_len(body)?;
-        let key = take_nullable(body, key_len)?.ok_or(Fault::Record("header without name"))?;
+        let key =
+            take_nullable(body, key_len)?.ok_or(RecordReadError::Record("header without name"))?;
         let value_len = read_len(body)?;
         let value = take_nullable(body, value_len)?;
         if let Some(names) = kept {
@@ -173,7 +176,7 @@ fn read_headers(body: &mut Bytes, kept: KeptHeaders) -> Result<Vec<RecordHeader>
     Ok(headers)
 }
 
-fn read_len(from: &mut Bytes) -> Result<i32, Fault> {
+fn read_len(from: &mut Bytes) -> Result<i32, RecordReadError> {
     let mut slice = &from[..];
     let len = varint::read_i32(&mut slice)?;
     from.advance(from.len() - slice.len());
@@ -181,12 +184,12 @@ fn read_len(from: &mut Bytes) -> Result<i32, Fault> {
 }
 
 /// As in Kafka, any negative length means null.
-fn take_nullable(from: &mut Bytes, len: i32) -> Result<Option<Bytes>, Fault> {
+fn take_nullable(from: &mut Bytes, len: i32) -> Result<Option<Bytes>, RecordReadError> {
     let Ok(len) = usize::try_from(len) else {
         return Ok(None);
     };
     if len > from.len() {
-        return Err(Fault::Record("a field does not fit"));
+        return Err(RecordReadError::Record("a field does not fit"));
     }
     Ok(Some(from.split_to(len)))
 }

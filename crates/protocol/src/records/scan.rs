@@ -4,7 +4,7 @@
 //! in memory, and most of their numbers have one byte.
 
 use super::error::BatchError;
-use super::fault::Fault;
+use super::fault::RecordReadError;
 use super::varint;
 use super::walk::RecordShape;
 
@@ -140,10 +140,10 @@ const fn small(byte: u8) -> i32 {
     (raw >> 1) ^ -(raw & 1)
 }
 
-fn reason(fault: Fault) -> Reason {
+fn reason(fault: RecordReadError) -> Reason {
     match fault {
-        Fault::Record(reason) => reason,
+        RecordReadError::Record(reason) => reason,
         // Reading from memory fails only at its end.
-        Fault::Io(_) => "ends early",
+        RecordReadError::Io(_) => "ends early",
     }
 }

@@ -2,23 +2,23 @@
 
 use std::io::{self, BufRead};
 
-use super::fault::Fault;
+use super::fault::RecordReadError;
 
 /// Reads a 32-bit varint.
-pub(super) fn read_i32<R: BufRead + ?Sized>(from: &mut R) -> Result<i32, Fault> {
+pub(super) fn read_i32<R: BufRead + ?Sized>(from: &mut R) -> Result<i32, RecordReadError> {
     let raw = read_unsigned(from, 5)? & u64::from(u32::MAX);
     let raw = u32::try_from(raw).expect("masked to 32 bits");
     Ok((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
 }
 
 /// Reads a 64-bit varint.
-pub(super) fn read_i64<R: BufRead + ?Sized>(from: &mut R) -> Result<i64, Fault> {
+pub(super) fn read_i64<R: BufRead + ?Sized>(from: &mut R) -> Result<i64, RecordReadError> {
     let raw = read_unsigned(from, 10)?;
     Ok((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
 }
 
 /// Reads one byte.
-pub(super) fn read_byte<R: BufRead + ?Sized>(from: &mut R) -> Result<u8, Fault> {
+pub(super) fn read_byte<R: BufRead + ?Sized>(from: &mut R) -> Result<u8, RecordReadError> {
     let end = || io::Error::from(io::ErrorKind::UnexpectedEof);
     let byte = *from.fill_buf()?.first().ok_or_else(end)?;
     from.consume(1);
@@ -51,7 +51,10 @@ fn zigzag(value: i64) -> u64 {
 }
 
 /// Bits beyond the 64th are ignored, as in Kafka. More than `bytes_max` bytes are an error.
-fn read_unsigned<R: BufRead + ?Sized>(from: &mut R, bytes_max: u32) -> Result<u64, Fault> {
+fn read_unsigned<R: BufRead + ?Sized>(
+    from: &mut R,
+    bytes_max: u32,
+) -> Result<u64, RecordReadError> {
     let mut value = 0;
     for shift in (0..bytes_max).map(|byte| byte * 7) {
         let byte = read_byte(from)?;
@@ -60,7 +63,7 @@ fn read_unsigned<R: BufRead + ?Sized>(from: &mut R, bytes_max: u32) -> Result<u6
             return Ok(value);
         }
     }
-    Err(Fault::Record("a varint is not terminated"))
+    Err(RecordReadError::Record("a varint is not terminated"))
 }
 
 #[cfg(test)]

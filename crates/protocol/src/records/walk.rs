@@ -13,7 +13,7 @@ use types::{Offset, TimestampMs};
 
 use super::compression::{self, Compression};
 use super::error::BatchError;
-use super::fault::Fault;
+use super::fault::RecordReadError;
 use super::header::{BatchHeader, TimestampType};
 use super::varint;
 
@@ -70,13 +70,14 @@ impl<'a> RecordWalk<'a> {
         })
     }
 
-    fn read_shape(&mut self) -> Result<RecordShape, Fault> {
+    fn read_shape(&mut self) -> Result<RecordShape, RecordReadError> {
         let size = varint::read_i32(&mut *self.reader)?;
-        let size = u32::try_from(size).map_err(|_negative| Fault::Record("negative size"))?;
+        let size =
+            u32::try_from(size).map_err(|_negative| RecordReadError::Record("negative size"))?;
         let mut body = (&mut *self.reader).take(u64::from(size));
-        let outline = Outline::read(&mut body)?;
+        let outline = RecordOutline::read(&mut body)?;
         if i64::from(outline.key_len) > body.limit().cast_signed() {
-            return Err(Fault::Record("the key does not fit"));
+            return Err(RecordReadError::Record("the key does not fit"));
         }
         skip_rest(&mut body)?;
         Ok(RecordShape {
@@ -94,7 +95,7 @@ impl<'a> RecordWalk<'a> {
             Ok(_) => Err(BatchError::TrailingBytes {
                 record_count: self.record_count,
             }),
-            Err(error) => Err(Fault::from(error).at(self.index, self.compression)),
+            Err(error) => Err(RecordReadError::from(error).at(self.index, self.compression)),
         }
     }
 }
@@ -120,14 +121,14 @@ impl Iterator for RecordWalk<'_> {
 }
 
 /// The first fields of a record. A negative key length means that there is no key.
-pub(super) struct Outline {
+pub(super) struct RecordOutline {
     pub(super) timestamp_delta: i64,
     pub(super) offset_delta: i32,
     pub(super) key_len: i32,
 }
 
-impl Outline {
-    pub(super) fn read<R: BufRead>(from: &mut R) -> Result<Self, Fault> {
+impl RecordOutline {
+    pub(super) fn read<R: BufRead>(from: &mut R) -> Result<Self, RecordReadError> {
         let _attributes = varint::read_byte(from)?;
         Ok(Self {
             timestamp_delta: varint::read_i64(from)?,

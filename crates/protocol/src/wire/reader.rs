@@ -18,6 +18,7 @@ const MEMORY_BASE: usize = 64 * 1024;
 /// Strings and byte strings are slices of the frame. Only arrays need memory. All arrays together may take sixteen
 /// times the size of the input plus 64 KiB, which is checked before each one is allocated.
 #[derive(Debug, Clone)]
+#[doc(alias = "Readable")]
 pub struct Reader {
     bytes: Bytes,
     /// Never larger than the length of `bytes`.

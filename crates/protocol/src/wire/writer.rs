@@ -12,6 +12,7 @@ use crate::Str;
 
 /// Collects a message in one buffer. Only record sets stay in their own memory, between slices of the buffer.
 #[derive(Debug, Default)]
+#[doc(alias = "Writable")]
 pub struct Writer {
     buffer: BytesMut,
     /// Record sets, each with the position in `buffer` before which it belongs, ascending.

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use coordinator::runtime::{ReplayEntry, read_entries};
-use coordinator::transaction::{self, Phase, TRANSACTIONS_TOPIC};
-use coordinator::{OFFSETS_TOPIC, Record};
+use coordinator::transaction::{self, TRANSACTIONS_TOPIC, TransactionPhase};
+use coordinator::{GroupRecord, OFFSETS_TOPIC};
 use protocol::records::{Batch, Outcome};
 use types::ProducerId;
 
@@ -26,7 +26,7 @@ type Change = (Vec<u8>, Option<Kept>);
 
 /// The newest record of each key.
 #[derive(Debug, Default)]
-pub(super) struct Coordinators {
+pub(super) struct CoordinatorLogState {
     kept: HashMap<Vec<u8>, Kept>,
     /// Offsets in transactions that have not ended, in the log that is being read.
     pending: HashMap<ProducerId, Vec<Change>>,
@@ -35,7 +35,7 @@ pub(super) struct Coordinators {
 
 /// The sum of some logs.
 #[derive(Debug, Default)]
-pub(super) struct Summary {
+pub(super) struct CoordinatorLogSummary {
     pub(super) groups: BTreeSet<Arc<str>>,
     pub(super) offset_count: usize,
     pub(super) open_transactions: BTreeSet<Arc<str>>,
@@ -43,7 +43,7 @@ pub(super) struct Summary {
     pub(super) unreadable_count: usize,
 }
 
-impl Coordinators {
+impl CoordinatorLogState {
     /// Takes the next batch of a log of that topic.
     pub(super) fn read(&mut self, topic: &str, batch: &Batch) {
         let decode = match topic {
@@ -78,7 +78,7 @@ impl Coordinators {
     }
 
     /// The log is read.
-    pub(super) fn add_to(self, summary: &mut Summary) {
+    pub(super) fn add_to(self, summary: &mut CoordinatorLogSummary) {
         summary.unreadable_count += self.unreadable_batch_count;
         for kept in self.kept.into_values() {
             summary.offset_count += usize::from(matches!(kept, Kept::Offset(_)));
@@ -92,7 +92,7 @@ impl Coordinators {
     }
 }
 
-impl Summary {
+impl CoordinatorLogSummary {
     pub(super) fn extend(&mut self, other: Self) {
         self.groups.extend(other.groups);
         self.offset_count += other.offset_count;
@@ -103,8 +103,8 @@ impl Summary {
 }
 
 fn of_group(key: &Bytes, value: Option<&Bytes>) -> Option<Kept> {
-    Some(match Record::decode(key, Some(value?)) {
-        Ok(Some(Record::OffsetCommit { group, .. })) => Kept::Offset(group),
+    Some(match GroupRecord::decode(key, Some(value?)) {
+        Ok(Some(GroupRecord::OffsetCommit { group, .. })) => Kept::Offset(group),
         Ok(Some(record)) => Kept::Group(Arc::clone(record.group())),
         Ok(None) => Kept::Foreign,
         Err(_) => Kept::Unreadable,
@@ -112,12 +112,12 @@ fn of_group(key: &Bytes, value: Option<&Bytes>) -> Option<Kept> {
 }
 
 fn of_transaction(key: &Bytes, value: Option<&Bytes>) -> Option<Kept> {
-    let Ok(Some(record)) = transaction::Record::decode(key, Some(value?)) else {
+    let Ok(Some(record)) = transaction::TransactionRecord::decode(key, Some(value?)) else {
         return Some(Kept::Unreadable);
     };
     let is_open = matches!(
         record.transaction?.phase,
-        Phase::Ongoing | Phase::Prepare(_)
+        TransactionPhase::Ongoing | TransactionPhase::Prepare(_)
     );
     is_open.then_some(Kept::OpenTransaction(record.id))
 }

@@ -1,31 +1,31 @@
 //! Kafka's dynamic settings, where the adoption depends on their values.
 
 use config::server::ServerConfig;
-use metadata::ResourceKind;
+use metadata::ConfigResourceType;
 use protocol::records::CompressionLevels;
 
-use super::findings::Findings;
-use super::state::State;
+use super::findings::AdoptionFindings;
+use super::state::KraftMetadataState;
 
 /// A topic's setting on this node: its own, else that of the node, of all brokers, or in the file.
 pub(super) fn of_topic<'a>(
-    (config, state): (&'a ServerConfig, &'a State),
+    (config, state): (&'a ServerConfig, &'a KraftMetadataState),
     topic: &str,
     (key, broker_key): (&str, &str),
 ) -> Option<&'a str> {
-    let get = |kind: ResourceKind, name: &str, key| {
+    let get = |kind: ConfigResourceType, name: &str, key| {
         let configs = state.configs.get(&(kind.to_wire(), name.into()))?;
         configs.get(key).map(|value| &**value)
     };
-    let found = get(ResourceKind::Topic, topic, key)
+    let found = get(ConfigResourceType::Topic, topic, key)
         .or_else(|| {
             get(
-                ResourceKind::Broker,
+                ConfigResourceType::Broker,
                 &config.node_id.to_string(),
                 broker_key,
             )
         })
-        .or_else(|| get(ResourceKind::Broker, "", broker_key));
+        .or_else(|| get(ConfigResourceType::Broker, "", broker_key));
     found
         .or_else(|| config.properties.get(broker_key))
         .map(str::trim)
@@ -33,9 +33,12 @@ pub(super) fn of_topic<'a>(
 
 /// The levels that are set for the topic or for the whole cluster. Those of a single broker do not count, because each
 /// broker converts its own replica, and the replicas have to stay identical.
-pub(super) fn compression_levels(state: &State, topic: &str) -> CompressionLevels {
+pub(super) fn compression_levels(state: &KraftMetadataState, topic: &str) -> CompressionLevels {
     let level = |key: &str, default| {
-        let resources = [(ResourceKind::Topic, topic), (ResourceKind::Broker, "")];
+        let resources = [
+            (ConfigResourceType::Topic, topic),
+            (ConfigResourceType::Broker, ""),
+        ];
         let text = resources
             .into_iter()
             .find_map(|(kind, name)| state.configs.get(&(kind.to_wire(), name.into()))?.get(key));
@@ -52,9 +55,13 @@ pub(super) fn compression_levels(state: &State, topic: &str) -> CompressionLevel
 
 /// Raudal takes certificates and logins from the file alone. An older truststore there would let in who Kafka had
 /// locked out.
-pub(super) fn judge_logins(config: &ServerConfig, state: &State, findings: &mut Findings) {
+pub(super) fn judge_logins(
+    config: &ServerConfig,
+    state: &KraftMetadataState,
+    findings: &mut AdoptionFindings,
+) {
     for name in [config.node_id.to_string(), String::new()] {
-        let resource = (ResourceKind::Broker.to_wire(), name.as_str().into());
+        let resource = (ConfigResourceType::Broker.to_wire(), name.as_str().into());
         for (key, value) in state.configs.get(&resource).into_iter().flatten() {
             let is_of_logins = key.split('.').any(|part| part == "ssl" || part == "sasl");
             if is_of_logins && config.properties.get(key).map(str::trim) != Some(value.trim()) {

@@ -5,7 +5,7 @@ const NAMES_MAX: usize = 10;
 
 /// Sentences for the report.
 #[derive(Debug, Default)]
-pub(super) struct Findings {
+pub(super) struct AdoptionFindings {
     /// What stands in the way.
     pub(super) obstacles: Vec<String>,
     /// What Kafka has and Raudal will not.
@@ -14,7 +14,7 @@ pub(super) struct Findings {
     pub(super) notes: Vec<String>,
 }
 
-impl Findings {
+impl AdoptionFindings {
     pub(super) fn extend(&mut self, other: Self) {
         self.obstacles.extend(other.obstacles);
         self.left_behind.extend(other.left_behind);

@@ -12,9 +12,9 @@ use storage::adoption::identity_of_version_0;
 use storage::disk::DiskLock;
 use storage::{LogDeps, LogDirs, MetaProperties};
 
-use super::findings::Findings;
+use super::findings::AdoptionFindings;
 use crate::data::{KAFKA_METADATA, KEPT_ASIDE, LAST_START, directories, has};
-use crate::failure::Failure;
+use crate::failure::FatalError;
 
 /// What to do with a cluster in that mode.
 pub(super) const ZOOKEEPER: &str = "this Kafka keeps its metadata in ZooKeeper, and only a node in KRaft mode can be adopted; \
@@ -23,7 +23,7 @@ pub(super) const ZOOKEEPER: &str = "this Kafka keeps its metadata in ZooKeeper, 
 const LOCK: &str = ".lock";
 
 /// The directories that Kafka has formatted.
-pub(super) struct Identities {
+pub(super) struct KafkaDirectories {
     pub(super) all: Vec<(PathBuf, MetaProperties)>,
     /// That of `metadata.log.dir`.
     pub(super) of_metadata: MetaProperties,
@@ -32,14 +32,14 @@ pub(super) struct Identities {
 }
 
 /// Whether an adoption has come to its end here.
-pub(super) fn is_adopted(config: &ServerConfig, deps: &LogDeps) -> Result<bool, Failure> {
+pub(super) fn is_adopted(config: &ServerConfig, deps: &LogDeps) -> Result<bool, FatalError> {
     let path = &config.metadata_log_dir;
     Ok(has(path, KEPT_ASIDE, deps)? && !has(path, KAFKA_METADATA, deps)?)
 }
 
-impl Identities {
+impl KafkaDirectories {
     /// Refuses directories that it makes no sense to read on.
-    pub(super) fn read(config: &ServerConfig, deps: &LogDeps) -> Result<Self, Failure> {
+    pub(super) fn read(config: &ServerConfig, deps: &LogDeps) -> Result<Self, FatalError> {
         let paths = directories(config);
         let mut of_version_0 = paths.clone();
         of_version_0.retain(|path| identity_of_version_0(&*deps.disk, path).is_some());
@@ -92,12 +92,17 @@ impl Identities {
     }
 
     /// Keeps Kafka and Raudal out until the locks are dropped.
-    pub(super) fn lock(&self, deps: &LogDeps) -> Result<Vec<Box<dyn DiskLock>>, Failure> {
+    pub(super) fn lock(&self, deps: &LogDeps) -> Result<Vec<Box<dyn DiskLock>>, FatalError> {
         self.all.iter().map(|(path, _)| lock(path, deps)).collect()
     }
 
     /// Looks for disks that the configuration leaves out, and for directories that are not this user's.
-    pub(super) fn judge(&self, config: &ServerConfig, image: &MetadataImage, to: &mut Findings) {
+    pub(super) fn judge(
+        &self,
+        config: &ServerConfig,
+        image: &MetadataImage,
+        to: &mut AdoptionFindings,
+    ) {
         let registered = image.broker(config.node_id).map(|it| &it.log_dirs[..]);
         let named = || self.all.iter().filter(|it| config.log_dirs.contains(&it.0));
         for id in registered.unwrap_or_default() {
@@ -137,7 +142,7 @@ impl Identities {
 }
 
 /// Keeps Kafka and Raudal out of the directory until the lock is dropped.
-pub(super) fn lock(path: &Path, deps: &LogDeps) -> Result<Box<dyn DiskLock>, Failure> {
+pub(super) fn lock(path: &Path, deps: &LogDeps) -> Result<Box<dyn DiskLock>, FatalError> {
     let lock = deps.disk.lock(&path.join(LOCK));
     lock.map_err(|error| match error.kind() {
         ErrorKind::WouldBlock => in_use(path, "another process"),
@@ -145,17 +150,17 @@ pub(super) fn lock(path: &Path, deps: &LogDeps) -> Result<Box<dyn DiskLock>, Fai
     })
 }
 
-fn identity(path: &Path, deps: &LogDeps) -> Result<Option<MetaProperties>, Failure> {
+fn identity(path: &Path, deps: &LogDeps) -> Result<Option<MetaProperties>, FatalError> {
     if let Some(identity) = identity_of_version_0(&*deps.disk, path) {
         return Ok(Some(identity));
     }
     let found = LogDirs::identities(&[path.to_owned()], deps);
-    let found = found.map_err(|error| Failure::Data(error.to_string()))?;
+    let found = found.map_err(|error| FatalError::Data(error.to_string()))?;
     Ok(found.into_iter().flatten().next())
 }
 
 /// Asks who has Java's lock, without taking it or making its file.
-fn refuse_running(path: &Path) -> Result<(), Failure> {
+fn refuse_running(path: &Path) -> Result<(), FatalError> {
     let flags = OFlags::RDONLY | OFlags::CLOEXEC;
     let holder = rustix::fs::open(path.join(LOCK), flags, Mode::empty())
         .and_then(|file| fcntl_getlk(file, &FlockType::WriteLock.into()));
@@ -169,7 +174,7 @@ fn refuse_running(path: &Path) -> Result<(), Failure> {
     }
 }
 
-fn refuse_without_metadata(config: &ServerConfig, deps: &LogDeps) -> Result<(), Failure> {
+fn refuse_without_metadata(config: &ServerConfig, deps: &LogDeps) -> Result<(), FatalError> {
     let own = &config.metadata_log_dir;
     for path in config.log_dirs.iter().filter(|path| *path != own) {
         if has(path, KAFKA_METADATA, deps)? {
@@ -200,10 +205,10 @@ fn refuse_without_metadata(config: &ServerConfig, deps: &LogDeps) -> Result<(), 
     Err(refused(own, &reason))
 }
 
-fn in_use(path: &Path, by: &str) -> Failure {
+fn in_use(path: &Path, by: &str) -> FatalError {
     refused(path, &format!("{by} is using it; stop Kafka first"))
 }
 
-fn refused(path: &Path, reason: &str) -> Failure {
-    Failure::Data(format!("{}: {reason}", path.display()))
+fn refused(path: &Path, reason: &str) -> FatalError {
+    FatalError::Data(format!("{}: {reason}", path.display()))
 }

@@ -14,7 +14,7 @@ use std::path::Path;
 use config::server::ServerConfig;
 use storage::disk::Disk;
 
-use crate::failure::Failure;
+use crate::failure::FatalError;
 
 const GUARD_FOLDER: &str = "raudal.adopted";
 const BOOTSTRAP: &str = "bootstrap.checkpoint";
@@ -24,9 +24,9 @@ const NOTICE: &[u8] =
     b"Raudal has adopted this node. This file keeps Apache Kafka from starting here.\n";
 
 /// Installs what is missing of both guards, durably. It can be repeated after a crash at any point.
-pub(super) fn install(config: &ServerConfig, disk: &dyn Disk) -> Result<(), Failure> {
+pub(super) fn install(config: &ServerConfig, disk: &dyn Disk) -> Result<(), FatalError> {
     let failure = |path: &Path, error: io::Error| {
-        Failure::Data(format!(
+        FatalError::Data(format!(
             "{}: cannot create the file that prevents Kafka from starting: {error}",
             path.display()
         ))

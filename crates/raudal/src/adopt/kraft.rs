@@ -10,12 +10,12 @@ use protocol::records::{Batch, CompressionLevels, ControlRecord};
 use protocol::wire::Reader;
 use rustix::time::{ClockId, clock_gettime};
 use storage::LogDeps;
-use storage::adoption::{BatchFile, Ending, FoundBatch, survey_log};
+use storage::adoption::{BatchFile, FoundBatch, KafkaShutdown, survey_log};
 use storage::disk::DirEntry;
 use types::{LeaderEpoch, Offset};
 
-use super::state::State;
-use crate::failure::Failure;
+use super::state::KraftMetadataState;
+use crate::failure::FatalError;
 
 /// The type of the control record that names the voters of a dynamic quorum.
 const VOTERS: [u8; 2] = 6_i16.to_be_bytes();
@@ -26,8 +26,8 @@ const BATCH_BYTES_MAX: usize = 64 << 20;
 const QUORUM_STATE_BYTES_MAX: u64 = 1 << 20;
 
 /// What a node's copy of the log adds up to.
-pub(super) struct MetadataLog {
-    pub(super) state: State,
+pub(super) struct KraftMetadataLog {
+    pub(super) state: KraftMetadataState,
     /// `None` for a static quorum.
     pub(super) voters: Option<VotersRecord>,
     /// The ids of a static quorum's voters; none if Kafka has not noted them.
@@ -35,21 +35,25 @@ pub(super) struct MetadataLog {
     /// The leader epoch of the last record, and the offset after it.
     pub(super) end: (LeaderEpoch, Offset),
     /// How Kafka has ended, unless it has closed its logs.
-    pub(super) crash: Ending,
+    pub(super) crash: KafkaShutdown,
 }
 
 /// Reads the folder, and changes nothing. `is_killed`: the operator knows that only Kafka's process has died.
-pub(super) fn read(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataLog, Failure> {
+pub(super) fn read(
+    path: &Path,
+    is_killed: bool,
+    deps: &LogDeps,
+) -> Result<KraftMetadataLog, FatalError> {
     read_folder(path, is_killed, deps)
-        .map_err(|reason| Failure::Data(format!("Kafka's metadata cannot be read: {reason}")))
+        .map_err(|reason| FatalError::Data(format!("Kafka's metadata cannot be read: {reason}")))
 }
 
-fn read_folder(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataLog, String> {
+fn read_folder(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<KraftMetadataLog, String> {
     let within = |reason: String| format!("{}: {reason}", path.display());
     let entries = deps.disk.list(path).map_err(|e| within(e.to_string()))?;
     let quorum_state = (deps.disk).read(&path.join("quorum-state"), QUORUM_STATE_BYTES_MAX);
-    let mut log = MetadataLog {
-        state: State::default(),
+    let mut log = KraftMetadataLog {
+        state: KraftMetadataState::default(),
         voters: None,
         static_voters: voter_ids(&String::from_utf8_lossy(&quorum_state.unwrap_or_default())),
         end: (LeaderEpoch(0), 0),
@@ -79,7 +83,7 @@ fn read_folder(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataL
         }
     };
     // No damage is cut away here: the records after it may deny access, or be all that is known of a topic.
-    let whole = Ending::Clean { broker_epoch: None };
+    let whole = KafkaShutdown::Clean { broker_epoch: None };
     let surveyed = survey_log(
         &deps.disk,
         path,
@@ -93,7 +97,7 @@ fn read_folder(path: &Path, is_killed: bool, deps: &LogDeps) -> Result<MetadataL
     Ok(log)
 }
 
-impl MetadataLog {
+impl KraftMetadataLog {
     /// Replays a batch of the log, unless the snapshot has it or has overtaken it.
     fn go_on(&mut self, batch: &Batch) -> Result<(), String> {
         let (header, (epoch, end)) = (&batch.header, self.end);
@@ -152,12 +156,12 @@ fn voter_ids(quorum_state: &str) -> Vec<i32> {
 
 /// Kafka writes to this log twice a second. If it has done so since the machine's start, the page cache has lost nothing.
 /// That alone proves nothing: the disk may come from another machine, which has lost its power.
-fn crash(entries: &[DirEntry], is_killed: bool, deps: &LogDeps) -> Ending {
+fn crash(entries: &[DirEntry], is_killed: bool, deps: &LogDeps) -> KafkaShutdown {
     let booted_ms = deps.clock.wall_ms() - clock_gettime(ClockId::Boottime).tv_sec * 1000;
     let is_recent = |it: &DirEntry| it.name.ends_with(".log") && it.modified_ms > booted_ms;
     match is_killed && entries.iter().any(is_recent) {
-        true => Ending::Killed,
-        false => Ending::MachineDown,
+        true => KafkaShutdown::Killed,
+        false => KafkaShutdown::MachineDown,
     }
 }
 

@@ -6,20 +6,20 @@ use std::sync::Arc;
 use std::thread;
 
 use config::server::ServerConfig;
-use metadata::{MetadataImage, ResourceKind};
+use metadata::{ConfigResourceType, MetadataImage};
 use storage::LogDeps;
-use storage::adoption::{Ending, FoundBatch, KafkaDir, LogSurvey, survey_log};
+use storage::adoption::{FoundBatch, KafkaDir, KafkaShutdown, LogSurvey, survey_log};
 use types::{NodeId, TimestampMs, TopicPartition};
 
-use super::coordinators::{Coordinators, Summary};
+use super::coordinators::{CoordinatorLogState, CoordinatorLogSummary};
 use super::dynamic;
-use super::findings::Findings;
-use super::identity::Identities;
-use super::kraft::MetadataLog;
-use super::progress::{Progress, size};
+use super::findings::AdoptionFindings;
+use super::identity::KafkaDirectories;
+use super::kraft::KraftMetadataLog;
+use super::progress::{AdoptionProgress, size};
 use super::translate::REMOTE_STORAGE;
 use crate::data::KAFKA_METADATA;
-use crate::failure::Failure;
+use crate::failure::FatalError;
 
 /// For the quorum's store with its reserve, checkpoints and indexes.
 const SPARE_BYTES: u64 = 32 << 20;
@@ -28,13 +28,13 @@ const SPARE_BYTES: u64 = 32 << 20;
 const FUTURE_MS: TimestampMs = 3_600_000;
 
 /// The logs of the node.
-pub(super) struct Logs {
-    pub(super) dirs: Vec<Dir>,
-    pub(super) coordinators: Summary,
+pub(super) struct KafkaNodeLogs {
+    pub(super) dirs: Vec<KafkaLogDir>,
+    pub(super) coordinators: CoordinatorLogSummary,
 }
 
 /// A log directory, and those of its logs that can be read.
-pub(super) struct Dir {
+pub(super) struct KafkaLogDir {
     pub(super) kafka: KafkaDir,
     pub(super) logs: Vec<(TopicPartition, LogSurvey)>,
 }
@@ -42,49 +42,50 @@ pub(super) struct Dir {
 /// What the threads share.
 struct Surveyor<'a> {
     config: &'a ServerConfig,
-    metadata: &'a MetadataLog,
+    metadata: &'a KraftMetadataLog,
     image: &'a MetadataImage,
     deps: &'a LogDeps,
-    progress: Progress,
+    progress: AdoptionProgress,
 }
 
-impl Logs {
+impl KafkaNodeLogs {
     /// Verifies every checksum, and changes nothing.
     pub(super) fn survey(
         config: &ServerConfig,
-        identities: &Identities,
-        metadata: &MetadataLog,
+        identities: &KafkaDirectories,
+        metadata: &KraftMetadataLog,
         image: &MetadataImage,
         deps: &LogDeps,
-        findings: &mut Findings,
-    ) -> Result<Self, Failure> {
+        findings: &mut AdoptionFindings,
+    ) -> Result<Self, FatalError> {
         let paths = identities.all.iter().map(|(path, _)| path);
         let paths = paths.filter(|path| config.roles.broker && config.log_dirs.contains(path));
         let dirs = paths.map(|path| KafkaDir::read(&deps.disk, path, metadata.crash));
         let dirs: Result<Vec<_>, _> = dirs.collect();
-        let dirs = dirs.map_err(|error| Failure::Data(error.to_string()))?;
+        let dirs = dirs.map_err(|error| FatalError::Data(error.to_string()))?;
         let total_bytes = dirs.iter().map(|dir| segment_bytes(dir, deps)).sum();
         let surveyor = &Surveyor {
             config,
             metadata,
             image,
             deps,
-            progress: Progress::begin("verified", total_bytes, Arc::clone(&deps.clock)),
+            progress: AdoptionProgress::begin("verified", total_bytes, Arc::clone(&deps.clock)),
         };
         let mut logs = Self {
             dirs: Vec::new(),
-            coordinators: Summary::default(),
+            coordinators: CoordinatorLogSummary::default(),
         };
         thread::scope(|scope| {
             let begin = |dir| scope.spawn(move || surveyor.survey_dir(dir));
             for thread in dirs.into_iter().map(begin).collect::<Vec<_>>() {
-                let died = |_panic| Failure::Other("a log verification thread panicked".to_owned());
+                let died =
+                    |_panic| FatalError::Other("a log verification thread panicked".to_owned());
                 let (dir, summary, found) = thread.join().map_err(died)?;
                 logs.dirs.push(dir);
                 logs.coordinators.extend(summary);
                 findings.extend(found);
             }
-            Ok::<_, Failure>(())
+            Ok::<_, FatalError>(())
         })?;
         logs.look_for_missing(config.node_id, image, findings);
         logs.judge_coordinators(findings);
@@ -96,7 +97,12 @@ impl Logs {
     }
 
     /// A replica that may lead and has lost its folder would make the others cut their logs.
-    fn look_for_missing(&self, node_id: NodeId, image: &MetadataImage, findings: &mut Findings) {
+    fn look_for_missing(
+        &self,
+        node_id: NodeId,
+        image: &MetadataImage,
+        findings: &mut AdoptionFindings,
+    ) {
         let dirs = || self.dirs.iter().map(|dir| &dir.kafka);
         let folders: BTreeSet<&String> = dirs().flat_map(|dir| &dir.folders).collect();
         for (topic, index, partition) in image.partitions_of(node_id) {
@@ -111,7 +117,7 @@ impl Logs {
         }
     }
 
-    fn judge_coordinators(&self, findings: &mut Findings) {
+    fn judge_coordinators(&self, findings: &mut AdoptionFindings) {
         let (foreign, unreadable) = (
             self.coordinators.foreign_count,
             self.coordinators.unreadable_count,
@@ -132,16 +138,19 @@ impl Logs {
 }
 
 impl Surveyor<'_> {
-    fn survey_dir(&self, kafka: KafkaDir) -> (Dir, Summary, Findings) {
-        let (mut logs, mut summary) = (Vec::new(), Summary::default());
-        let mut findings = Findings::default();
+    fn survey_dir(
+        &self,
+        kafka: KafkaDir,
+    ) -> (KafkaLogDir, CoordinatorLogSummary, AdoptionFindings) {
+        let (mut logs, mut summary) = (Vec::new(), CoordinatorLogSummary::default());
+        let mut findings = AdoptionFindings::default();
         for folder in kafka.folders.iter().filter(|it| *it != KAFKA_METADATA) {
             let path = kafka.path.join(folder);
             let Some(name) = TopicPartition::from_dir_name(folder) else {
                 judge_other_folder(&path, folder, &mut findings);
                 continue;
             };
-            let mut coordinators = Coordinators::default();
+            let mut coordinators = CoordinatorLogState::default();
             let mut largest_ms = 0;
             let mut read = |found: &FoundBatch| {
                 largest_ms = largest_ms.max(found.batch.header.max_timestamp);
@@ -166,19 +175,25 @@ impl Surveyor<'_> {
                 }
                 Err(error) => findings.obstacles.push(match (&error, kafka.ending) {
                     (storage::Error::Io { .. }, _) => error.to_string(),
-                    (storage::Error::Corrupt { .. }, Ending::Clean { .. }) => {
+                    (storage::Error::Corrupt { .. }, KafkaShutdown::Clean { .. }) => {
                         format!("{error}; repair this replica in Kafka from the partition's leader")
                     }
                     _ => format!("{error}; start Kafka, let it recover, and stop it"),
                 }),
             }
         }
-        let dir = Dir { kafka, logs };
+        let dir = KafkaLogDir { kafka, logs };
         self.judge_dir(&dir, &mut findings);
         (dir, summary, findings)
     }
 
-    fn judge_log(&self, dir: &KafkaDir, name: &TopicPartition, log: &LogSurvey, to: &mut Findings) {
+    fn judge_log(
+        &self,
+        dir: &KafkaDir,
+        name: &TopicPartition,
+        log: &LogSurvey,
+        to: &mut AdoptionFindings,
+    ) {
         if !is_replica(self.image, self.config.node_id, name, log) {
             to.left_behind.push(format!(
                 "{}: not a replica of this node according to its metadata; the first start \
@@ -193,7 +208,7 @@ impl Surveyor<'_> {
                 format!("{name}: {torn} that Kafka had not finished writing, at offset {end}");
             to.left_behind.push(text);
         }
-        let topic = (ResourceKind::Topic.to_wire(), (*name.topic).into());
+        let topic = (ConfigResourceType::Topic.to_wire(), (*name.topic).into());
         let configs = self.metadata.state.configs.get(&topic);
         let remote = configs.and_then(|configs| configs.get(REMOTE_STORAGE));
         let start = dir.log_start_offsets.get(name).copied().unwrap_or(0);
@@ -214,7 +229,7 @@ impl Surveyor<'_> {
         name: &TopicPartition,
         log: &LogSurvey,
         largest_ms: TimestampMs,
-        to: &mut Findings,
+        to: &mut AdoptionFindings,
     ) {
         let setting =
             |keys| dynamic::of_topic((self.config, &self.metadata.state), &name.topic, keys);
@@ -245,9 +260,9 @@ impl Surveyor<'_> {
         }
     }
 
-    fn judge_dir(&self, dir: &Dir, findings: &mut Findings) {
+    fn judge_dir(&self, dir: &KafkaLogDir, findings: &mut AdoptionFindings) {
         let place = dir.kafka.path.display();
-        if dir.kafka.ending == Ending::MachineDown {
+        if dir.kafka.ending == KafkaShutdown::MachineDown {
             findings.notes.push(format!(
                 "{place}: Kafka did not shut down cleanly. If its machine went down, its \
                  replicas may lack records, so they start as followers; for partitions with no \
@@ -291,7 +306,7 @@ pub(super) fn is_replica(
     partition.is_some_and(|it| it.replicas.contains(&node_id))
 }
 
-fn judge_other_folder(path: &Path, name: &str, findings: &mut Findings) {
+fn judge_other_folder(path: &Path, name: &str, findings: &mut AdoptionFindings) {
     let what = match name.rsplit('-').next() {
         Some("future") => {
             "a future replica of a move between log directories that Kafka did not finish"

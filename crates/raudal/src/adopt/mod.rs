@@ -26,41 +26,41 @@ use std::path::Path;
 use std::sync::Arc;
 
 use config::server::ServerConfig;
-use controller::{Adopted, Controller};
+use controller::{AdoptedMetadata, Controller};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use storage::{LogDeps, MetaProperties};
 use tracing::warn;
 use types::{DirectoryId, SystemClock};
 
-use crate::args::Adopt;
+use crate::args::AdoptArgs;
 use crate::data::{
     KAFKA_METADATA, KEPT_ASIDE, LAST_START, QUORUM_DIR, deps, has, mark_joining, random_uuid,
     unmark,
 };
-use crate::failure::Failure;
+use crate::failure::FatalError;
 use crate::output::say;
 use crate::settings;
-use findings::Findings;
-use identity::{Identities, ZOOKEEPER};
-use logs::Logs;
-use progress::Progress;
+use findings::AdoptionFindings;
+use identity::{KafkaDirectories, ZOOKEEPER};
+use logs::KafkaNodeLogs;
+use progress::AdoptionProgress;
 
 /// What the check has found out that the adoption needs.
 struct Plan {
-    logs: Logs,
+    logs: KafkaNodeLogs,
     /// `None` unless the node is a voter.
-    store: Option<Adopted>,
+    store: Option<AdoptedMetadata>,
     /// Of the node's registration in Kafka.
     broker_epoch: i64,
 }
 
 /// Checks the node's directories, and adopts them unless only the check is asked for.
-pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
+pub(crate) fn run(args: &AdoptArgs) -> Result<(), FatalError> {
     let config = settings::load(Some(&args.config), &args.overrides.overrides);
     let config = config.map_err(|failure| match failure {
-        Failure::Config(text) if text.contains("zookeeper.connect") => {
-            Failure::Config(format!("zookeeper.connect: {ZOOKEEPER}"))
+        FatalError::Config(text) if text.contains("zookeeper.connect") => {
+            FatalError::Config(format!("zookeeper.connect: {ZOOKEEPER}"))
         }
         other => other,
     })?;
@@ -76,7 +76,7 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
         say(&format!("{place} is adopted already"));
         return Ok(());
     }
-    let identities = Identities::read(&config, &deps)?;
+    let identities = KafkaDirectories::read(&config, &deps)?;
     let locks = match args.check {
         true => Vec::new(),
         false => identities.lock(&deps)?,
@@ -89,7 +89,7 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
     let adopted = adopt(&config, &identities, plan, &deps);
     drop(locks);
     adopted.map_err(|failure| {
-        Failure::Data(format!(
+        FatalError::Data(format!(
             "{failure}\nthe node is not adopted yet, and no record is lost: fix the problem and \
              run the command again"
         ))
@@ -105,7 +105,7 @@ pub(crate) fn run(args: &Adopt) -> Result<(), Failure> {
 
 /// Prepares an adopted node for a start of the server, and does nothing on other nodes. A node that Raudal 0.2.0 has
 /// adopted was not protected from Kafka. Blocks.
-pub(crate) fn before_start(config: &ServerConfig) -> Result<(), Failure> {
+pub(crate) fn before_start(config: &ServerConfig) -> Result<(), FatalError> {
     let deps = deps(Arc::new(SystemClock::new()));
     // The start itself reports a directory that cannot be read.
     if !identity::is_adopted(config, &deps).unwrap_or(false) {
@@ -124,11 +124,11 @@ pub(crate) fn before_start(config: &ServerConfig) -> Result<(), Failure> {
 /// Reads everything, and prints what it has found.
 fn check(
     config: &ServerConfig,
-    identities: &Identities,
+    identities: &KafkaDirectories,
     is_killed: bool,
     deps: &LogDeps,
-) -> Result<Plan, Failure> {
-    let mut findings = Findings::default();
+) -> Result<Plan, FatalError> {
+    let mut findings = AdoptionFindings::default();
     let kafka = kraft::read(
         &config.metadata_log_dir.join(KAFKA_METADATA),
         is_killed,
@@ -138,13 +138,13 @@ fn check(
     let cluster_id = &identities.of_metadata.cluster_id;
     let image = translate::image(&kafka.state, cluster_id, &config.properties, &mut findings)?;
     let voters = voters::of(config, &kafka, identities, &mut findings);
-    let store = voters.map(|voters| Adopted::new(config, &image, &voters, kafka.end));
+    let store = voters.map(|voters| AdoptedMetadata::new(config, &image, &voters, kafka.end));
     let store = store.transpose().map_err(data)?;
-    let logs = Logs::survey(config, identities, &kafka, &image, deps, &mut findings)?;
+    let logs = KafkaNodeLogs::survey(config, identities, &kafka, &image, deps, &mut findings)?;
     identities.judge(config, &image, &mut findings);
     say(&report::text(config, &kafka, &image, &logs, &findings));
     if !findings.obstacles.is_empty() {
-        return Err(Failure::Data(
+        return Err(FatalError::Data(
             "this node cannot be adopted as it is; nothing was changed".to_owned(),
         ));
     }
@@ -158,13 +158,13 @@ fn check(
 
 fn adopt(
     config: &ServerConfig,
-    identities: &Identities,
+    identities: &KafkaDirectories,
     plan: Plan,
     deps: &LogDeps,
-) -> Result<(), Failure> {
+) -> Result<(), FatalError> {
     let old_bytes = plan.logs.all().flat_map(|(_, log)| log.old_segments());
     let old_bytes = old_bytes.map(|(bytes, _)| bytes).sum();
-    let progress = Progress::begin("converted", old_bytes, Arc::clone(&deps.clock));
+    let progress = AdoptionProgress::begin("converted", old_bytes, Arc::clone(&deps.clock));
     for dir in &plan.logs.dirs {
         let add = |bytes| progress.add(bytes);
         let prepared = dir.kafka.prepare(&dir.logs, plan.broker_epoch, &add);
@@ -186,9 +186,9 @@ fn adopt(
 fn make_store(
     config: &ServerConfig,
     identity: &MetaProperties,
-    adopted: Option<Adopted>,
+    adopted: Option<AdoptedMetadata>,
     deps: &LogDeps,
-) -> Result<(), Failure> {
+) -> Result<(), FatalError> {
     let path = &config.metadata_log_dir;
     // Of a try that was interrupted: the check has seen that no server has run here.
     let removed = deps.disk.remove_dir(&path.join(QUORUM_DIR));
@@ -207,11 +207,11 @@ fn make_store(
     Controller::adopt(config, identity.directory_id, adopted, now_ms).map_err(data)
 }
 
-fn sync(path: &Path, deps: &LogDeps) -> Result<(), Failure> {
+fn sync(path: &Path, deps: &LogDeps) -> Result<(), FatalError> {
     let synced = deps.disk.sync_dir(path);
     synced.map_err(|error| data(format!("{}: {error}", path.display())))
 }
 
-fn data(error: impl ToString) -> Failure {
-    Failure::Data(error.to_string())
+fn data(error: impl ToString) -> FatalError {
+    FatalError::Data(error.to_string())
 }

@@ -10,21 +10,21 @@ use types::Clock;
 const TELL_EVERY: Duration = Duration::from_secs(5);
 
 /// Shared by the threads that do the work.
-pub(super) struct Progress {
+pub(super) struct AdoptionProgress {
     verb: &'static str,
     total_bytes: u64,
     done_bytes: AtomicU64,
     clock: Arc<dyn Clock>,
-    told_at: Mutex<Duration>,
+    reported_at: Mutex<Duration>,
 }
 
-impl Progress {
+impl AdoptionProgress {
     pub(super) fn begin(verb: &'static str, total_bytes: u64, clock: Arc<dyn Clock>) -> Self {
         Self {
             verb,
             total_bytes,
             done_bytes: AtomicU64::new(0),
-            told_at: Mutex::new(clock.monotonic()),
+            reported_at: Mutex::new(clock.monotonic()),
             clock,
         }
     }
@@ -36,7 +36,7 @@ impl Progress {
         if before >> 20 == (before + bytes) >> 20 {
             return;
         }
-        let (now, mut told_at) = (self.clock.monotonic(), self.told_at.lock());
+        let (now, mut told_at) = (self.clock.monotonic(), self.reported_at.lock());
         if now >= *told_at + TELL_EVERY {
             *told_at = now;
             let (done, total) = (size(before + bytes), size(self.total_bytes));

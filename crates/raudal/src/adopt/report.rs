@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use config::server::ServerConfig;
-use metadata::{MetadataImage, ResourceKind};
-use storage::adoption::Ending;
+use metadata::{ConfigResourceType, MetadataImage};
+use storage::adoption::KafkaShutdown;
 
-use super::findings::{Findings, counted};
-use super::kraft::MetadataLog;
-use super::logs::{Logs, is_replica};
+use super::findings::{AdoptionFindings, counted};
+use super::kraft::KraftMetadataLog;
+use super::logs::{KafkaNodeLogs, is_replica};
 use super::progress::size;
 use crate::settings;
 
@@ -23,10 +23,10 @@ struct Share {
 
 pub(super) fn text(
     config: &ServerConfig,
-    kafka: &MetadataLog,
+    kafka: &KraftMetadataLog,
     image: &MetadataImage,
-    logs: &Logs,
-    findings: &Findings,
+    logs: &KafkaNodeLogs,
+    findings: &AdoptionFindings,
 ) -> String {
     let idle = settings::without_effect(config).into_iter();
     let idle = idle.map(|(key, why)| format!("{key}: {why}"));
@@ -47,17 +47,22 @@ pub(super) fn text(
     parts.join("\n")
 }
 
-fn node(config: &ServerConfig, kafka: &MetadataLog, image: &MetadataImage, logs: &Logs) -> String {
+fn node(
+    config: &ServerConfig,
+    kafka: &KraftMetadataLog,
+    image: &MetadataImage,
+    logs: &KafkaNodeLogs,
+) -> String {
     let roles = match (config.roles.broker, config.roles.controller) {
         (true, true) => "broker and controller",
         (true, false) => "broker",
         (false, _) => "controller",
     };
     let kinds = [
-        ResourceKind::Topic,
-        ResourceKind::Broker,
-        ResourceKind::Group,
-        ResourceKind::ClientMetrics,
+        ConfigResourceType::Topic,
+        ConfigResourceType::Broker,
+        ConfigResourceType::Group,
+        ConfigResourceType::ClientMetrics,
     ];
     let configs = kinds.iter().flat_map(|kind| image.config_resources(*kind));
     let config_count: usize = configs.map(|(_, configs)| configs.len()).sum();
@@ -76,9 +81,9 @@ fn node(config: &ServerConfig, kafka: &MetadataLog, image: &MetadataImage, logs:
     ];
     for dir in &logs.dirs {
         let ending = match dir.kafka.ending {
-            Ending::Clean { .. } => "closed by Kafka",
-            Ending::Killed => "Kafka was killed",
-            Ending::MachineDown => "not closed by Kafka",
+            KafkaShutdown::Clean { .. } => "closed by Kafka",
+            KafkaShutdown::Killed => "Kafka was killed",
+            KafkaShutdown::MachineDown => "not closed by Kafka",
         };
         let bytes = size(dir.logs.iter().map(|(_, log)| log.size_bytes).sum());
         let (place, count) = (dir.kafka.path.display(), dir.logs.len());
@@ -97,7 +102,7 @@ fn node(config: &ServerConfig, kafka: &MetadataLog, image: &MetadataImage, logs:
     lines.collect()
 }
 
-fn topics(config: &ServerConfig, image: &MetadataImage, logs: &Logs) -> String {
+fn topics(config: &ServerConfig, image: &MetadataImage, logs: &KafkaNodeLogs) -> String {
     let mut shares: BTreeMap<&str, Share> = BTreeMap::new();
     let own = logs.all();
     for (name, log) in own.filter(|(name, log)| is_replica(image, config.node_id, name, log)) {

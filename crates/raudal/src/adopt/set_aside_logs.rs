@@ -15,10 +15,10 @@ use storage::{LogDeps, LogDirs};
 use tracing::warn;
 use types::{PartitionIndex, TopicId, TopicPartition};
 
-use super::findings::Findings;
+use super::findings::AdoptionFindings;
 use super::{identity, kraft, translate};
 use crate::data::KEPT_ASIDE;
-use crate::failure::Failure;
+use crate::failure::FatalError;
 
 /// The folders of logs in all log directories.
 #[derive(Default)]
@@ -30,14 +30,14 @@ struct LogFolders {
 
 /// Gives the folders of this node's replicas their names back. If there are any, or if a folder is gone, the node starts
 /// as after a power loss: Kafka may have deleted records, and the marker of the clean shutdown is from its last run.
-pub(super) fn recover(config: &ServerConfig, deps: &LogDeps) -> Result<(), Failure> {
+pub(super) fn recover(config: &ServerConfig, deps: &LogDeps) -> Result<(), FatalError> {
     let identities = LogDirs::identities(&config.log_dirs, deps)
-        .map_err(|error| Failure::Data(error.to_string()))?;
+        .map_err(|error| FatalError::Data(error.to_string()))?;
     let Some(cluster_id) = identities.iter().flatten().map(|id| &id.cluster_id).next() else {
         return Ok(());
     };
     let kafka = kraft::read(&config.metadata_log_dir.join(KEPT_ASIDE), false, deps)?;
-    let reported = &mut Findings::default();
+    let reported = &mut AdoptionFindings::default();
     let image = translate::image(&kafka.state, cluster_id, &config.properties, reported)?;
     let formatted = config.log_dirs.iter().zip(&identities);
     let formatted = formatted.filter_map(|(path, identity)| identity.as_ref().and(Some(path)));
@@ -76,7 +76,7 @@ pub(super) fn recover(config: &ServerConfig, deps: &LogDeps) -> Result<(), Failu
 }
 
 impl LogFolders {
-    fn add(&mut self, directory: &Path, deps: &LogDeps) -> Result<(), Failure> {
+    fn add(&mut self, directory: &Path, deps: &LogDeps) -> Result<(), FatalError> {
         let list = |path: &Path| deps.disk.list(path).map_err(|error| failed(path, &error));
         for entry in list(directory)?.into_iter().filter(|entry| entry.is_dir) {
             let path = directory.join(&entry.name);
@@ -128,6 +128,6 @@ impl LogFolders {
     }
 }
 
-fn failed(path: &Path, error: &std::io::Error) -> Failure {
-    Failure::Data(format!("{}: {error}", path.display()))
+fn failed(path: &Path, error: &std::io::Error) -> FatalError {
+    FatalError::Data(format!("{}: {error}", path.display()))
 }

@@ -30,18 +30,18 @@ const NO_LEADER_CHANGE: i32 = -2;
 const TOPIC_RESOURCE: i8 = 2;
 
 /// Types and names of whom a quota is for; no name stands for the default.
-pub(super) type Entity = BTreeMap<Str, Option<Str>>;
+pub(super) type KraftQuotaEntity = BTreeMap<Str, Option<Str>>;
 
 #[derive(Debug, Default)]
-pub(super) struct State {
+pub(super) struct KraftMetadataState {
     pub(super) features: BTreeMap<Str, i16>,
     pub(super) brokers: BTreeMap<i32, RegisterBrokerRecord>,
-    pub(super) topics: BTreeMap<Uuid, Topic>,
+    pub(super) topics: BTreeMap<Uuid, KraftTopic>,
     /// By the type and the name of the resource.
     pub(super) configs: BTreeMap<(i8, Str), BTreeMap<Str, Str>>,
     pub(super) acls: BTreeMap<Uuid, AccessControlEntryRecord>,
     pub(super) users: BTreeMap<(Str, i8), UserScramCredentialRecord>,
-    pub(super) quotas: BTreeMap<(Entity, Str), f64>,
+    pub(super) quotas: BTreeMap<(KraftQuotaEntity, Str), f64>,
     pub(super) tokens: BTreeSet<Str>,
     pub(super) next_producer_id: i64,
     /// Whether a migration from `ZooKeeper` has begun and is not finished.
@@ -51,7 +51,7 @@ pub(super) struct State {
 }
 
 #[derive(Debug)]
-pub(super) struct Topic {
+pub(super) struct KraftTopic {
     pub(super) name: Str,
     pub(super) partitions: BTreeMap<i32, PartitionRecord>,
 }
@@ -85,7 +85,7 @@ impl Framed {
     }
 }
 
-impl State {
+impl KraftMetadataState {
     /// Takes the value of the next record.
     pub(super) fn read(&mut self, value: Bytes) -> Result<(), String> {
         let record = Framed::parse(value).ok_or("it is not a metadata record")?;
@@ -108,7 +108,8 @@ impl State {
             TopicRecord::RECORD_TYPE => {
                 let TopicRecord { name, topic_id } = record.decode()?;
                 let partitions = BTreeMap::new();
-                self.topics.insert(topic_id, Topic { name, partitions });
+                self.topics
+                    .insert(topic_id, KraftTopic { name, partitions });
             }
             RemoveTopicRecord::RECORD_TYPE => {
                 let RemoveTopicRecord { topic_id } = record.decode()?;
@@ -278,8 +279,8 @@ mod tests {
         framed(TopicRecord::RECORD_TYPE, 0, &TopicRecord { name, topic_id })
     }
 
-    fn state(records: impl IntoIterator<Item = Bytes>) -> State {
-        let mut state = State::default();
+    fn state(records: impl IntoIterator<Item = Bytes>) -> KraftMetadataState {
+        let mut state = KraftMetadataState::default();
         records.into_iter().for_each(|it| state.read(it).unwrap());
         state
     }
@@ -349,7 +350,11 @@ mod tests {
     #[test]
     fn records_of_a_later_kafka_are_refused_and_not_passed_over() {
         for value in [&[1, 99, 0, 0][..], &[1, 2, 9, 0], &[2, 2, 0, 0], &[1], &[]] {
-            assert!(State::default().read(value.to_vec().into()).is_err());
+            assert!(
+                KraftMetadataState::default()
+                    .read(value.to_vec().into())
+                    .is_err()
+            );
         }
     }
 }

@@ -6,18 +6,18 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use config::{Properties, Scope};
+use config::{ConfigKeyScope, Properties};
 use metadata::feature::{
     FEATURES, GROUP_VERSION, METADATA_VERSION, RaudalVersion, TRANSACTION_VERSION,
 };
-use metadata::{MetadataImage, MetadataRecord, ResourceKind, replay, replay_more, v1};
+use metadata::{ConfigResourceType, MetadataImage, MetadataRecord, replay, replay_more, v1};
 use protocol::data::kraft_broker::RegisterBrokerRecord;
 use protocol::data::kraft_topic::PartitionRecord;
 use types::Uuid;
 
-use super::findings::{Findings, counted};
-use super::state::{Entity, State};
-use crate::failure::Failure;
+use super::findings::{AdoptionFindings, counted};
+use super::state::{KraftMetadataState, KraftQuotaEntity};
+use crate::failure::FatalError;
 
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 pub(super) const REMOTE_STORAGE: &str = "remote.storage.enable";
@@ -27,11 +27,11 @@ const DENY: i8 = 2;
 
 /// The image. `file` is the node's configuration.
 pub(super) fn image(
-    state: &State,
+    state: &KraftMetadataState,
     cluster_id: &str,
     file: &Properties,
-    findings: &mut Findings,
-) -> Result<MetadataImage, Failure> {
+    findings: &mut AdoptionFindings,
+) -> Result<MetadataImage, FatalError> {
     if !state.features.contains_key(METADATA_VERSION) {
         findings.obstacles.push(format!(
             "the metadata have no {METADATA_VERSION}: this node has never been part of a running Kafka 3.3 or later"
@@ -64,13 +64,13 @@ pub(super) fn image(
     }
     records.extend(configs(state, file, findings));
     let (mut image, _) = replay(&MetadataImage::empty(), 0, &records)
-        .map_err(|error| Failure::Data(format!("Kafka's metadata are inconsistent: {error}")))?;
+        .map_err(|error| FatalError::Data(format!("Kafka's metadata are inconsistent: {error}")))?;
     add_access(&mut image, state, findings);
     Ok(image)
 }
 
 /// Levels that clients see stay as they were. The others are about the nodes' own workings, and are those of a new cluster.
-fn features(state: &State, findings: &mut Findings) -> Vec<MetadataRecord> {
+fn features(state: &KraftMetadataState, findings: &mut AdoptionFindings) -> Vec<MetadataRecord> {
     for (name, level) in &state.features {
         if metadata::feature::feature(name).is_none() {
             let text = format!("the feature {name}, at level {level}");
@@ -149,8 +149,12 @@ fn partition(kafkas: &PartitionRecord) -> v1::Partition {
     }
 }
 
-fn configs(state: &State, file: &Properties, findings: &mut Findings) -> Vec<MetadataRecord> {
-    let record = |kind: ResourceKind, name: &str, key: &str, value: &str| {
+fn configs(
+    state: &KraftMetadataState,
+    file: &Properties,
+    findings: &mut AdoptionFindings,
+) -> Vec<MetadataRecord> {
+    let record = |kind: ConfigResourceType, name: &str, key: &str, value: &str| {
         MetadataRecord::from(v1::Config {
             resource_type: kind.to_wire().into(),
             resource_name: name.to_owned(),
@@ -163,13 +167,13 @@ fn configs(state: &State, file: &Properties, findings: &mut Findings) -> Vec<Met
     };
     // Elections depend on it, so it is the cluster's, as when a controller founds one. Kafka's own value comes later.
     let of_file = file.get(MIN_INSYNC_REPLICAS);
-    let of_file = of_file.map(|it| record(ResourceKind::Broker, "", MIN_INSYNC_REPLICAS, it));
+    let of_file = of_file.map(|it| record(ConfigResourceType::Broker, "", MIN_INSYNC_REPLICAS, it));
     let mut records = Vec::from_iter(of_file);
     // Thousands of topics may have the same one.
     let mut refused: BTreeMap<_, Vec<&str>> = BTreeMap::new();
     for ((kind, name), configs) in &state.configs {
         for (key, value) in configs {
-            let Some(kind) = ResourceKind::from_wire(*kind) else {
+            let Some(kind) = ConfigResourceType::from_wire(*kind) else {
                 let text = format!("{key} of {name}, a resource of type {kind}");
                 findings.left_behind.push(text);
                 continue;
@@ -197,37 +201,44 @@ fn configs(state: &State, file: &Properties, findings: &mut Findings) -> Vec<Met
 
 /// Whether a controller would accept it from a client.
 fn check_config(
-    kind: ResourceKind,
+    kind: ConfigResourceType,
     name: &str,
     key: &str,
     value: &str,
     file: &Properties,
-) -> Result<(), (Scope, String)> {
+) -> Result<(), (ConfigKeyScope, String)> {
     let valid = |scope| (scope, config::validate(scope, key, value).map(drop));
     let (scope, checked) = match kind {
-        ResourceKind::Topic if key == REMOTE_STORAGE && value.trim() != "false" => {
-            return Err((Scope::Topic, "tiered storage is not supported".to_owned()));
-        }
-        ResourceKind::Broker if key == MIN_INSYNC_REPLICAS && !name.is_empty() => {
+        ConfigResourceType::Topic if key == REMOTE_STORAGE && value.trim() != "false" => {
             return Err((
-                Scope::Broker,
+                ConfigKeyScope::Topic,
+                "tiered storage is not supported".to_owned(),
+            ));
+        }
+        ConfigResourceType::Broker if key == MIN_INSYNC_REPLICAS && !name.is_empty() => {
+            return Err((
+                ConfigKeyScope::Broker,
                 "it can only be set for all brokers".to_owned(),
             ));
         }
-        ResourceKind::Broker => {
+        ConfigResourceType::Broker => {
             let checked =
                 config::broker::check(name.is_empty(), [(key, value)], &|it| file.get(it));
-            (Scope::Broker, checked)
+            (ConfigKeyScope::Broker, checked)
         }
-        ResourceKind::Topic => valid(Scope::Topic),
-        ResourceKind::Group => valid(Scope::Group),
-        ResourceKind::ClientMetrics => valid(Scope::ClientMetrics),
+        ConfigResourceType::Topic => valid(ConfigKeyScope::Topic),
+        ConfigResourceType::Group => valid(ConfigKeyScope::Group),
+        ConfigResourceType::ClientMetrics => valid(ConfigKeyScope::ClientMetrics),
     };
     checked.map_err(|invalid| (scope, invalid.to_string()))
 }
 
 /// One by one, so that a rule which Raudal does not know is named, and the others count.
-fn add_access(image: &mut MetadataImage, state: &State, findings: &mut Findings) {
+fn add_access(
+    image: &mut MetadataImage,
+    state: &KraftMetadataState,
+    findings: &mut AdoptionFindings,
+) {
     let mut add = |record: MetadataRecord| match replay_more(image, &[record]) {
         Ok((next, _)) => {
             *image = next;
@@ -281,7 +292,7 @@ fn add_access(image: &mut MetadataImage, state: &State, findings: &mut Findings)
     }
 }
 
-fn quota(entity: &Entity, key: &str, value: f64) -> Result<v1::Quota, String> {
+fn quota(entity: &KraftQuotaEntity, key: &str, value: f64) -> Result<v1::Quota, String> {
     let mut quota = v1::Quota {
         key: key.to_owned(),
         value: Some(value),
@@ -309,7 +320,7 @@ fn id_bytes(id: Uuid) -> Bytes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::adopt::state::Topic;
+    use crate::adopt::state::KraftTopic;
 
     fn eligible(isr: &[i32], elr: &[i32], last_known: &[i32]) -> Vec<i32> {
         let kafkas = PartitionRecord {
@@ -332,9 +343,9 @@ mod tests {
 
     #[test]
     fn a_config_that_cannot_come_along_is_named_and_stands_in_the_way_if_records_depend_on_it() {
-        let mut state = State::default();
+        let mut state = KraftMetadataState::default();
         state.features.insert(METADATA_VERSION.into(), 20);
-        let topic = Topic {
+        let topic = KraftTopic {
             name: "t".into(),
             partitions: [].into(),
         };
@@ -347,9 +358,9 @@ mod tests {
         ];
         let configs = configs.map(|(key, value)| (key.into(), value.into()));
         state.configs.insert((2, "t".into()), configs.into());
-        let mut findings = Findings::default();
+        let mut findings = AdoptionFindings::default();
         let image = image(&state, "c", &Properties::new(), &mut findings).unwrap();
-        let kept = image.configs_of(ResourceKind::Topic, "t").unwrap();
+        let kept = image.configs_of(ConfigResourceType::Topic, "t").unwrap();
         assert_eq!((kept.len(), kept.get("segment.ms")), (1, Some("5000")));
         assert_eq!(findings.left_behind.len(), 2, "{findings:?}");
         assert!(matches!(&findings.obstacles[..], [only] if only.contains("retention.ms")));

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use config::server::{Endpoint, Quorum, ServerConfig};
-use controller::{InitialVoter, founders};
+use config::server::{HostAndPort, QuorumVoters, ServerConfig};
+use controller::{InitialVoter, find_initial_voters};
 use protocol::data::kraft_voters::Voter;
 use types::{DirectoryId, NodeId};
 
-use super::findings::Findings;
-use super::identity::Identities;
-use super::kraft::MetadataLog;
+use super::findings::AdoptionFindings;
+use super::identity::KafkaDirectories;
+use super::kraft::KraftMetadataLog;
 
 /// The voters, if this node is one of them.
 pub(super) fn of(
     config: &ServerConfig,
-    kafka: &MetadataLog,
-    identities: &Identities,
-    findings: &mut Findings,
+    kafka: &KraftMetadataLog,
+    identities: &KafkaDirectories,
+    findings: &mut AdoptionFindings,
 ) -> Option<Vec<InitialVoter>> {
     let kafkas: BTreeSet<i32> = match &kafka.voters {
         Some(record) => record.voters.iter().map(|it| it.voter_id).collect(),
@@ -30,11 +30,11 @@ pub(super) fn of(
         return None;
     }
     let voters: Vec<InitialVoter> = match (&config.quorum, &kafka.voters) {
-        (Quorum::Bootstrap(_), Some(record)) => {
+        (QuorumVoters::Bootstrap(_), Some(record)) => {
             let voters = record.voters.iter();
             voters.filter_map(|it| dynamic(config, it)).collect()
         }
-        _ => founders(config, None, identities.of_metadata.directory_id),
+        _ => find_initial_voters(config, None, identities.of_metadata.directory_id),
     };
     let ids: BTreeSet<i32> = voters.iter().map(|it| it.node_id.0).collect();
     if ids.is_empty() || !kafkas.is_empty() && ids != kafkas {
@@ -49,7 +49,7 @@ pub(super) fn of(
     let is_replaced = own.is_some_and(|it| {
         DirectoryId(it.voter_directory_id) != identities.of_metadata.directory_id
     });
-    if is_replaced && !matches!(config.quorum, Quorum::Bootstrap(_)) {
+    if is_replaced && !matches!(config.quorum, QuorumVoters::Bootstrap(_)) {
         let text = "this controller's directory was not a voter in Kafka; use \
              controller.quorum.bootstrap.servers, as Kafka did";
         findings.obstacles.push(text.to_owned());
@@ -72,7 +72,7 @@ fn dynamic(config: &ServerConfig, voter: &Voter) -> Option<InitialVoter> {
     let (host, port) = (endpoint.host.to_string(), endpoint.port);
     Some(InitialVoter {
         node_id: NodeId(voter.voter_id),
-        address: Endpoint { host, port }.to_string(),
+        address: HostAndPort { host, port }.to_string(),
         directory_id: DirectoryId(voter.voter_directory_id),
     })
 }

@@ -28,7 +28,7 @@ pub(super) const BYTES_MAX: u64 = 1 << 30;
 
 /// The metadata of a cluster at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Contents {
+pub(crate) struct MetadataBackup {
     pub(crate) image: MetadataImage,
     /// When the metadata were current. With `--from-disk`, the time of the controller's last write.
     pub(crate) taken_ms: TimestampMs,
@@ -36,7 +36,7 @@ pub(crate) struct Contents {
 
 /// Why a file is not taken for a backup.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Unusable {
+pub(crate) enum BackupFileError {
     #[error("it is not a metadata backup; `raudal backup` creates one")]
     Foreign,
     #[error("it was written by a newer version of raudal; install that version here")]
@@ -55,8 +55,8 @@ pub(crate) enum Unusable {
 }
 
 /// The file's bytes.
-pub(super) fn encode(contents: &Contents) -> Vec<u8> {
-    let Contents { image, taken_ms } = contents;
+pub(super) fn encode(contents: &MetadataBackup) -> Vec<u8> {
+    let MetadataBackup { image, taken_ms } = contents;
     let records = rpc::batch::encode(snapshot(image));
     let mut head = format!("{FIRST_WORDS}{VERSION}\n");
     let lines = write!(
@@ -77,21 +77,21 @@ pub(super) fn encode(contents: &Contents) -> Vec<u8> {
 /// What [`encode`] has written.
 ///
 /// # Errors
-/// See [`Unusable`].
-pub(super) fn decode(bytes: &Bytes) -> Result<Contents, Unusable> {
+/// See [`BackupFileError`].
+pub(super) fn decode(bytes: &Bytes) -> Result<MetadataBackup, BackupFileError> {
     if !bytes.starts_with(FIRST_WORDS.as_bytes()) {
-        return Err(Unusable::Foreign);
+        return Err(BackupFileError::Foreign);
     }
     let begin = &bytes[..bytes.len().min(HEAD_BYTES_MAX)];
     let end = begin.windows(2).position(|two| two == b"\n\n");
-    let end = end.ok_or(Unusable::Damaged)?;
-    let text = std::str::from_utf8(&begin[..=end]).map_err(|_binary| Unusable::Damaged)?;
+    let end = end.ok_or(BackupFileError::Damaged)?;
+    let text = std::str::from_utf8(&begin[..=end]).map_err(|_binary| BackupFileError::Damaged)?;
     let version = text
         .lines()
         .next()
         .and_then(|line| line.strip_prefix(FIRST_WORDS));
     if version != Some(VERSION) {
-        return Err(Unusable::Newer);
+        return Err(BackupFileError::Newer);
     }
     let value = |key: &str| {
         let mut lines = text.lines().filter_map(|line| line.split_once('='));
@@ -100,14 +100,14 @@ pub(super) fn decode(bytes: &Bytes) -> Result<Contents, Unusable> {
     let number = |key| {
         value(key)
             .and_then(|it| it.parse::<i64>().ok())
-            .ok_or(Unusable::Damaged)
+            .ok_or(BackupFileError::Damaged)
     };
     let expected =
-        usize::try_from(number("records.bytes")?).map_err(|_negative| Unusable::Damaged)?;
+        usize::try_from(number("records.bytes")?).map_err(|_negative| BackupFileError::Damaged)?;
     let records = bytes.slice(end + 2..);
     if records.len() < expected {
         let found = records.len();
-        return Err(Unusable::Short { found, expected });
+        return Err(BackupFileError::Short { found, expected });
     }
     let sum = value("crc32c").and_then(|it| u32::from_str_radix(it, 16).ok());
     let head = text
@@ -115,32 +115,35 @@ pub(super) fn decode(bytes: &Bytes) -> Result<Contents, Unusable> {
         .take_while(|line| !line.starts_with("crc32c="));
     let head: String = head.collect();
     if records.len() > expected || sum != Some(checksum(&head, &records)) {
-        return Err(Unusable::Damaged);
+        return Err(BackupFileError::Damaged);
     }
     check_level(number("raudal.version")?)?;
-    Ok(Contents {
+    Ok(MetadataBackup {
         image: rebuild(records, number("metadata.offset")?)?,
         taken_ms: number("taken.ms")?,
     })
 }
 
 /// Records of a higher level would be misread, or refused without telling why.
-fn check_level(found: i64) -> Result<(), Unusable> {
+fn check_level(found: i64) -> Result<(), BackupFileError> {
     let newest = feature::feature(RAUDAL_VERSION).map_or(0, |it| it.max_level);
     let found = i32::try_from(found).unwrap_or(i32::MAX);
     match found > i32::from(newest) {
-        true => Err(Unusable::NewerCluster { found, newest }),
+        true => Err(BackupFileError::NewerCluster { found, newest }),
         false => Ok(()),
     }
 }
 
-fn rebuild(records: Bytes, offset: MetadataOffset) -> Result<MetadataImage, Unusable> {
-    let records = rpc::batch::decode(records).map_err(|it| Unusable::Records(it.to_string()))?;
+fn rebuild(records: Bytes, offset: MetadataOffset) -> Result<MetadataImage, BackupFileError> {
+    let records =
+        rpc::batch::decode(records).map_err(|it| BackupFileError::Records(it.to_string()))?;
     let replayed = replay(&MetadataImage::empty(), offset, &records);
-    let (image, _) = replayed.map_err(|it| Unusable::Records(it.to_string()))?;
+    let (image, _) = replayed.map_err(|it| BackupFileError::Records(it.to_string()))?;
     match image.cluster_id() {
         Some(_) => Ok(image),
-        None => Err(Unusable::Records("there is no cluster id".to_owned())),
+        None => Err(BackupFileError::Records(
+            "there is no cluster id".to_owned(),
+        )),
     }
 }
 
@@ -154,7 +157,7 @@ mod tests {
 
     use super::*;
 
-    fn contents(level: i32) -> Contents {
+    fn contents(level: i32) -> MetadataBackup {
         let records = [
             v1::ClusterId {
                 id: "J7s9e8PPTKOO47PxzI39VA".to_owned(),
@@ -173,7 +176,7 @@ mod tests {
             .into(),
         ];
         let (image, _) = replay(&MetadataImage::empty(), 4711, &records).expect("they fit");
-        Contents {
+        MetadataBackup {
             image,
             taken_ms: 1_800_000_000_000,
         }
@@ -199,18 +202,18 @@ mod tests {
         }
         let mut longer = whole;
         longer.push(0);
-        assert_eq!(decode(&longer.into()), Err(Unusable::Damaged));
+        assert_eq!(decode(&longer.into()), Err(BackupFileError::Damaged));
     }
 
     #[test]
     fn files_of_others_and_of_later_versions_are_told_apart() {
         let foreign = decode(&Bytes::from_static(b"version=1\nnode.id=3\n"));
-        assert_eq!(foreign, Err(Unusable::Foreign));
+        assert_eq!(foreign, Err(BackupFileError::Foreign));
         let newer = decode(&Bytes::from_static(b"raudal metadata backup 2\nx=1\n\n"));
-        assert_eq!(newer, Err(Unusable::Newer));
+        assert_eq!(newer, Err(BackupFileError::Newer));
         assert_eq!(
             check_level(9),
-            Err(Unusable::NewerCluster {
+            Err(BackupFileError::NewerCluster {
                 found: 9,
                 newest: 8
             })

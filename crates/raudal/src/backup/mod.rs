@@ -8,26 +8,26 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::server::{Endpoint, Quorum, ServerConfig};
+use config::server::{HostAndPort, QuorumVoters, ServerConfig};
 use controller::Controller;
 use metadata::MetadataImage;
 use rpc::ControllerClient;
 use rpc::client::{ClientConfig, ControllerEndpoint};
-use rpc::transport::Dialler;
+use rpc::transport::NodeDialler;
 use storage::disk::{Disk as _, RealDisk};
 use tempfile::Builder;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 use types::{Clock as _, NodeId, SystemClock, TimestampMs};
 
-use crate::args::Backup;
-use crate::between_nodes::Diallers;
+use crate::args::BackupArgs;
 use crate::data::QUORUM_DIR;
-use crate::failure::Failure;
+use crate::failure::FatalError;
+use crate::inter_node::NodeDialers;
 use crate::output::say;
 use crate::quorum::first_image;
 use crate::settings;
-use file::Contents;
+use file::MetadataBackup;
 
 /// How long the active controller is looked for.
 const LOOK_FOR: Duration = Duration::from_secs(15);
@@ -35,7 +35,7 @@ const LOOK_FOR: Duration = Duration::from_secs(15);
 const READ_WITHIN: Duration = Duration::from_mins(2);
 
 /// Writes the file, or leaves nothing of it.
-pub(crate) fn run(args: &Backup) -> Result<(), Failure> {
+pub(crate) fn run(args: &BackupArgs) -> Result<(), FatalError> {
     let config = Arc::new(settings::load(
         Some(&args.config),
         &args.overrides.overrides,
@@ -58,10 +58,10 @@ pub(crate) fn run(args: &Backup) -> Result<(), Failure> {
     let Some(cluster_id) = image.cluster_id().map(str::to_owned) else {
         let message =
             "the controllers have not created the cluster yet; there is nothing to back up";
-        return Err(Failure::Cluster(message.to_owned()));
+        return Err(FatalError::Cluster(message.to_owned()));
     };
     let (offset, topic_count) = (image.offset(), image.topic_count());
-    let bytes = file::encode(&Contents { image, taken_ms });
+    let bytes = file::encode(&MetadataBackup { image, taken_ms });
     write(&path, &bytes)?;
     say(&format!(
         "{}: the metadata of cluster {cluster_id}, as of {}; metadata offset: {offset}, topics: {topic_count}, bytes: {}",
@@ -73,7 +73,7 @@ pub(crate) fn run(args: &Backup) -> Result<(), Failure> {
 }
 
 /// Where the backup goes: into a file of this name, which must not exist, or into a folder under a name of its own.
-fn path(given: &Path, stamp: &str) -> Result<PathBuf, Failure> {
+fn path(given: &Path, stamp: &str) -> Result<PathBuf, FatalError> {
     let path = match given.is_dir() {
         true => given.join(format!("raudal-{}.backup", stamp.replace(':', ""))),
         false => given.to_owned(),
@@ -81,12 +81,12 @@ fn path(given: &Path, stamp: &str) -> Result<PathBuf, Failure> {
     match path.try_exists() {
         Ok(false) => Ok(path),
         Ok(true) => Err(exists(&path)),
-        Err(error) => Err(Failure::Other(format!("{}: {error}", path.display()))),
+        Err(error) => Err(FatalError::Other(format!("{}: {error}", path.display()))),
     }
 }
 
-fn exists(path: &Path) -> Failure {
-    Failure::Other(format!(
+fn exists(path: &Path) -> FatalError {
+    FatalError::Other(format!(
         "{} exists already, and a backup is never overwritten; specify another file, or a \
          directory",
         path.display()
@@ -99,18 +99,18 @@ fn time(ms: TimestampMs) -> String {
     time.map_or_else(|_far| format!("{ms} ms"), |it| it.to_string())
 }
 
-fn runtime() -> Result<Runtime, Failure> {
+fn runtime() -> Result<Runtime, FatalError> {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     let runtime = builder.enable_all().build();
-    runtime.map_err(|error| Failure::Other(format!("cannot start threads: {error}")))
+    runtime.map_err(|error| FatalError::Other(format!("cannot start threads: {error}")))
 }
 
 /// What this node's own controller has on its disk.
-fn own_image(config: &ServerConfig) -> Result<MetadataImage, Failure> {
+fn own_image(config: &ServerConfig) -> Result<MetadataImage, FatalError> {
     let stored = Controller::stored_image(config);
-    let stored = stored.map_err(|error| Failure::Data(error.to_string()))?;
+    let stored = stored.map_err(|error| FatalError::Data(error.to_string()))?;
     stored.ok_or_else(|| {
-        Failure::Data(format!(
+        FatalError::Data(format!(
             "metadata.log.dir: {} holds no metadata: this node is not a controller, or was never \
              started",
             config.metadata_log_dir.display()
@@ -129,46 +129,49 @@ fn last_write_ms(config: &ServerConfig) -> Option<TimestampMs> {
 }
 
 /// All that is committed by now, from the controllers.
-async fn newest_image(config: &Arc<ServerConfig>) -> Result<MetadataImage, Failure> {
-    let diallers = Diallers::new(config).await?;
+async fn newest_image(config: &Arc<ServerConfig>) -> Result<MetadataImage, FatalError> {
+    let diallers = NodeDialers::new(config).await?;
     let client = client(config, &diallers.to_controllers, |_| true)?;
     let quorum = client.describe_quorum(LOOK_FOR).await.map_err(|error| {
         let own = match config.roles.controller {
             true => "; to back up what this controller has on its disk, add --from-disk",
             false => "",
         };
-        Failure::Cluster(format!("cannot reach the active controller: {error}{own}"))
+        FatalError::Cluster(format!("cannot reach the active controller: {error}{own}"))
     })?;
     let reading = first_image(&client, |image| image.offset() + 1 >= quorum.high_watermark);
     let read = timeout(READ_WITHIN, reading).await;
     let read = read.map_err(|_elapsed| "timed out fetching the metadata".to_owned());
     read.and_then(|read| read.map_err(|error| error.to_string()))
-        .map_err(Failure::Cluster)
+        .map_err(FatalError::Cluster)
 }
 
 /// A client of the controllers in the configuration that are chosen by their ids; those without one always are.
 fn client(
     config: &ServerConfig,
-    dialler: &Dialler,
+    dialler: &NodeDialler,
     is_chosen: impl Fn(NodeId) -> bool,
-) -> Result<ControllerClient, Failure> {
-    let endpoint = |node_id, endpoint: &Endpoint| ControllerEndpoint {
+) -> Result<ControllerClient, FatalError> {
+    let endpoint = |node_id, endpoint: &HostAndPort| ControllerEndpoint {
         node_id,
-        connector: dialler.to(controller::called(config, &endpoint.to_string())),
+        connector: dialler.to(controller::controller_address(
+            config,
+            &endpoint.to_string(),
+        )),
     };
     let endpoints: Vec<ControllerEndpoint> = match &config.quorum {
-        Quorum::Embedded => Vec::new(),
-        Quorum::Voters(voters) => {
+        QuorumVoters::Embedded => Vec::new(),
+        QuorumVoters::Voters(voters) => {
             let chosen = voters.iter().filter(|it| is_chosen(it.node_id));
             chosen
                 .map(|it| endpoint(Some(it.node_id), &it.endpoint))
                 .collect()
         }
-        Quorum::Bootstrap(servers) => servers.iter().map(|it| endpoint(None, it)).collect(),
+        QuorumVoters::Bootstrap(servers) => servers.iter().map(|it| endpoint(None, it)).collect(),
     };
     if endpoints.is_empty() {
         let message = "the configuration names no controller to fetch the metadata from";
-        return Err(Failure::Config(message.to_owned()));
+        return Err(FatalError::Config(message.to_owned()));
     }
     let client = ClientConfig {
         dialler: dialler.clone(),
@@ -179,7 +182,7 @@ fn client(
 
 /// Writes a file that was not there before, durably, and readable for its owner alone: it has what passwords are checked
 /// with.
-fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+fn write(path: &Path, bytes: &[u8]) -> Result<(), FatalError> {
     let folder = match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),
@@ -196,6 +199,6 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     };
     written().map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => exists(path),
-        _ => Failure::Other(format!("{}: cannot be written: {error}", path.display())),
+        _ => FatalError::Other(format!("{}: cannot be written: {error}", path.display())),
     })
 }

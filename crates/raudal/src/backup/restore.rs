@@ -13,19 +13,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::server::{Quorum, ServerConfig};
+use config::server::{QuorumVoters, ServerConfig};
 use controller::Controller;
 use rustix::fs::Mode;
 use rustix::process::umask;
 use storage::{LogDeps, LogDirs, MetaProperties};
 use types::{Clock as _, DirectoryId, SystemClock};
 
-use super::file::{self, Contents};
+use super::file::{self, MetadataBackup};
 use super::{client, runtime, time};
-use crate::args::Format;
-use crate::between_nodes::Diallers;
+use crate::args::FormatArgs;
 use crate::data::{deps, directories, mark_joining, note_version, random_uuid, unmark};
-use crate::failure::Failure;
+use crate::failure::FatalError;
+use crate::inter_node::NodeDialers;
 use crate::output::say;
 use crate::settings;
 
@@ -33,13 +33,13 @@ use crate::settings;
 const LOOK_FOR: Duration = Duration::from_secs(3);
 
 /// Prepares this controller, or changes nothing.
-pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
+pub(crate) fn run(args: &FormatArgs, backup: &Path) -> Result<(), FatalError> {
     let config = Arc::new(settings::load(
         Some(&args.config),
         &args.overrides.overrides,
     )?);
     if !config.roles.controller {
-        return Err(Failure::Config(
+        return Err(FatalError::Config(
             "process.roles has no controller; only controllers are restored, and brokers rejoin \
              automatically"
                 .to_owned(),
@@ -49,7 +49,7 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
     let now_ms = clock.wall_ms();
     let contents = read(backup)?;
     if now_ms < contents.taken_ms {
-        return Err(Failure::Other(format!(
+        return Err(FatalError::Other(format!(
             "{}: the backup was taken at {}, but this machine's clock says {}; set the clock, \
              because a restored cluster derives its epochs from it",
             backup.display(),
@@ -72,8 +72,8 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
     let node = config.node_id;
     if founds {
         note_version(&config, &deps)?;
-        Controller::found_anew(&config, directory_id, &contents.image, now_ms)
-            .map_err(|error| Failure::Data(error.to_string()))?;
+        Controller::recreate_cluster(&config, directory_id, &contents.image, now_ms)
+            .map_err(|error| FatalError::Data(error.to_string()))?;
         say(&format!(
             "{place}: node {node} restores cluster {cluster_id}, as of {}; metadata offset: {}, \
              topics: {}",
@@ -91,23 +91,25 @@ pub(crate) fn run(args: &Format, backup: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn read(path: &Path) -> Result<Contents, Failure> {
-    let wrong = |what: String| Failure::Other(format!("{}: {what}", path.display()));
+fn read(path: &Path) -> Result<MetadataBackup, FatalError> {
+    let wrong = |what: String| FatalError::Other(format!("{}: {what}", path.display()));
     let bytes = storage::disk::Disk::read(&storage::disk::RealDisk, path, file::BYTES_MAX);
     let bytes = bytes.map_err(|error| wrong(format!("cannot be read: {error}")))?;
     file::decode(&bytes.into()).map_err(|unusable| wrong(unusable.to_string()))
 }
 
 /// Whether this controller is the one that gets the metadata.
-fn founds(args: &Format, config: &ServerConfig) -> Result<bool, Failure> {
+fn founds(args: &FormatArgs, config: &ServerConfig) -> Result<bool, FatalError> {
     if args.founding.standalone || config.is_sole_voter() {
         return Ok(true);
     }
     match &config.quorum {
-        Quorum::Embedded => Ok(true),
-        Quorum::Voters(voters) => Ok(voters.first().map(|it| it.node_id) == Some(config.node_id)),
-        Quorum::Bootstrap(_) if args.founding.no_initial_controllers => Ok(false),
-        Quorum::Bootstrap(_) => Err(Failure::Config(
+        QuorumVoters::Embedded => Ok(true),
+        QuorumVoters::Voters(voters) => {
+            Ok(voters.first().map(|it| it.node_id) == Some(config.node_id))
+        }
+        QuorumVoters::Bootstrap(_) if args.founding.no_initial_controllers => Ok(false),
+        QuorumVoters::Bootstrap(_) => Err(FatalError::Config(
             "controller.quorum.bootstrap.servers does not define the initial voters; add \
              --standalone on one controller, and --no-initial-controllers on the others"
                 .to_owned(),
@@ -117,12 +119,12 @@ fn founds(args: &Format, config: &ServerConfig) -> Result<bool, Failure> {
 
 /// The identities of the node's directories, which may have partitions, but no metadata.
 fn check_directories(
-    args: &Format,
+    args: &FormatArgs,
     config: &ServerConfig,
     cluster_id: &str,
     deps: &LogDeps,
-) -> Result<Vec<(PathBuf, Option<MetaProperties>)>, Failure> {
-    let refused = |message: String| Err(Failure::Data(message));
+) -> Result<Vec<(PathBuf, Option<MetaProperties>)>, FatalError> {
+    let refused = |message: String| Err(FatalError::Data(message));
     if let Some(other) = args.cluster_id.as_deref().filter(|id| *id != cluster_id) {
         return refused(format!(
             "--cluster-id {other}: the backup belongs to cluster {cluster_id}"
@@ -130,7 +132,7 @@ fn check_directories(
     }
     let paths = directories(config);
     let found = LogDirs::identities(&paths, deps);
-    let found = found.map_err(|error| Failure::Data(error.to_string()))?;
+    let found = found.map_err(|error| FatalError::Data(error.to_string()))?;
     for (path, identity) in paths.iter().zip(&found) {
         let Some(identity) = identity else { continue };
         let (path, of) = (path.display(), &identity.cluster_id);
@@ -148,7 +150,7 @@ fn check_directories(
     }
     let stored = Controller::stored_directory_id(config);
     if stored
-        .map_err(|error| Failure::Data(error.to_string()))?
+        .map_err(|error| FatalError::Data(error.to_string()))?
         .is_some()
     {
         let store = config.metadata_log_dir.join("quorum");
@@ -164,8 +166,8 @@ fn check_directories(
 }
 
 /// Refuses to found a cluster that is alive: it would have two heads.
-async fn refuse_living(config: &Arc<ServerConfig>, cluster_id: &str) -> Result<(), Failure> {
-    let diallers = Diallers::new(config).await?;
+async fn refuse_living(config: &Arc<ServerConfig>, cluster_id: &str) -> Result<(), FatalError> {
+    let diallers = NodeDialers::new(config).await?;
     let own = config.node_id;
     // Without another controller there is none to ask.
     let Ok(client) = client(config, &diallers.to_controllers, |id| id != own) else {
@@ -173,7 +175,7 @@ async fn refuse_living(config: &Arc<ServerConfig>, cluster_id: &str) -> Result<(
     };
     client.name_cluster(cluster_id);
     match client.describe_quorum(LOOK_FOR).await {
-        Ok(quorum) => Err(Failure::Cluster(format!(
+        Ok(quorum) => Err(FatalError::Cluster(format!(
             "cluster {cluster_id} is running, with active controller {}; no restore is needed. \
              To replace this controller's disk, run: kcli quorum remove-voter {own}",
             quorum.leader_id
@@ -189,8 +191,8 @@ fn prepare(
     directory_id: DirectoryId,
     found: &[(PathBuf, Option<MetaProperties>)],
     deps: &LogDeps,
-) -> Result<(), Failure> {
-    let failure = |error: storage::Error| Failure::Data(error.to_string());
+) -> Result<(), FatalError> {
+    let failure = |error: storage::Error| FatalError::Data(error.to_string());
     // Left by an earlier formatting. With it, a start would make an empty store.
     unmark(&config.metadata_log_dir, deps)?;
     for (path, identity) in found {

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::path::{Component, Path, PathBuf};
 
-use super::mounts::Mounts;
+use super::mounts::MountTable;
 
 /// Where systemd keeps a file for each place where a disk belongs: those made from `/etc/fstab`, and those of the
 /// administrator. A machine without systemd has none.
@@ -62,7 +62,7 @@ pub(crate) fn missing(
     has_data: impl Fn(&Path) -> bool,
 ) -> Option<MissingDisk> {
     // Without this file nothing can be known of mounts.
-    let mounts = Mounts::read().ok()?;
+    let mounts = MountTable::read().ok()?;
     let is_configured = |point: &Path| {
         let unit = format!("{}.mount", escape(point));
         // A unit that is switched off is a link to `/dev/null`.
@@ -98,7 +98,7 @@ pub(super) fn has_identity(folder: &Path) -> bool {
 
 /// Where the disks of these folders are mounted. Blocks.
 pub(crate) fn points(folders: &[PathBuf]) -> Vec<PathBuf> {
-    let Ok(mounts) = Mounts::read() else {
+    let Ok(mounts) = MountTable::read() else {
         return Vec::new();
     };
     let points = folders

@@ -22,9 +22,9 @@ struct Mount {
 
 /// All mounts.
 #[derive(Debug)]
-pub(super) struct Mounts(Vec<Mount>);
+pub(super) struct MountTable(Vec<Mount>);
 
-impl Mounts {
+impl MountTable {
     /// The mounts of this process.
     pub(super) fn read() -> io::Result<Self> {
         Ok(Self::parse(&std::fs::read("/proc/self/mountinfo")?))
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_folder_that_is_mounted_onto_itself_is_no_disk() {
-        let mounts = Mounts::parse(SERVICE);
+        let mounts = MountTable::parse(SERVICE);
         for (point, expected) in [
             ("/var/lib/raudal", false),
             ("/var/lib", false),
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn the_disk_of_a_folder_is_found_above_it() {
-        let mounts = Mounts::parse(SERVICE);
+        let mounts = MountTable::parse(SERVICE);
         let disk_of = |path: &str| mounts.disk_of(Path::new(path));
         assert_eq!(disk_of("/mnt/a disk/raudal"), Some("/mnt/a disk".into()));
         assert_eq!(disk_of("/var/lib/raudal"), None);
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn this_machine_has_a_root() {
-        let mounts = Mounts::read().expect("is there");
+        let mounts = MountTable::read().expect("is there");
         assert!(mounts.holding(Path::new("/")).is_some());
     }
 }

@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use super::disks::{has_identity, resolve};
-use super::mounts::Mounts;
-use crate::supervisor::Supervisor;
+use super::mounts::MountTable;
+use crate::supervisor::SystemdSupervisor;
 
 /// The remedy as the end of a sentence; nothing if the folder is not to blame.
 pub(super) fn folder_remedy(path: &Path, error: &io::Error) -> String {
@@ -26,7 +26,7 @@ pub(super) fn folder_remedy(path: &Path, error: &io::Error) -> String {
              then `sudo systemctl edit raudal` with the two lines [Service] and \
              ReadWritePaths=-{name}, then `sudo systemctl restart raudal`"
         ),
-        ErrorKind::PermissionDenied if Supervisor::of_environment().is_there() => format!(
+        ErrorKind::PermissionDenied if SystemdSupervisor::of_environment().is_there() => format!(
             "; make the service's user the owner of the directory: {give}. The service cannot \
              access /home and /root"
         ),
@@ -41,5 +41,5 @@ pub(super) fn folder_remedy(path: &Path, error: &io::Error) -> String {
 
 /// Whether the file system takes no writes from any process.
 fn is_on_read_only_disk(path: &Path) -> bool {
-    Mounts::read().is_ok_and(|mounts| mounts.is_read_only(&resolve(path)))
+    MountTable::read().is_ok_and(|mounts| mounts.is_read_only(&resolve(path)))
 }

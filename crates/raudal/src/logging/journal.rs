@@ -44,9 +44,9 @@ const fn number(level: Level) -> &'static str {
 
 /// Formats lines with `lines`, and puts the level in front of each.
 #[derive(Debug)]
-pub(super) struct ForJournal<F>(pub(super) F);
+pub(super) struct JournalFormatter<F>(pub(super) F);
 
-impl<S, N, F> FormatEvent<S, N> for ForJournal<F>
+impl<S, N, F> FormatEvent<S, N> for JournalFormatter<F>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
@@ -102,7 +102,7 @@ mod tests {
             .with_ansi(false)
             .with_target(false)
             .with_writer(move || writer.clone())
-            .map_event_format(ForJournal)
+            .map_event_format(JournalFormatter)
             .finish();
         with_default(log, || {
             info!("one");

@@ -34,7 +34,7 @@ const LINES_AT_ONCE: u32 = 100;
 
 /// Formats lines with `lines`, and leaves out those above the limit.
 #[derive(Debug)]
-pub(super) struct RateLimited<F> {
+pub(super) struct RateLimitedFormatter<F> {
     lines: F,
     clock: Arc<dyn Clock>,
     places: Mutex<HashMap<Identifier, Place>>,
@@ -67,7 +67,7 @@ impl Place {
     }
 }
 
-impl<F> RateLimited<F> {
+impl<F> RateLimitedFormatter<F> {
     pub(super) fn new(lines: F, clock: Arc<dyn Clock>) -> Self {
         Self {
             lines,
@@ -89,7 +89,7 @@ impl<F> RateLimited<F> {
     }
 }
 
-impl<S, N, F> FormatEvent<S, N> for RateLimited<F>
+impl<S, N, F> FormatEvent<S, N> for RateLimitedFormatter<F>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
@@ -164,7 +164,7 @@ mod tests {
             .without_time()
             .with_ansi(false)
             .with_writer(move || writer.clone())
-            .map_event_format(|format| RateLimited::new(format, Arc::clone(&clock) as _))
+            .map_event_format(|format| RateLimitedFormatter::new(format, Arc::clone(&clock) as _))
             .finish();
         with_default(log, || test(&clock, &lines));
     }

@@ -29,9 +29,9 @@ enum Entry {
 
 /// The writer that `tracing` gives each line to, in one piece. It never waits and never fails.
 #[derive(Debug)]
-pub(super) struct Lines;
+pub(super) struct LogLineWriter;
 
-impl Write for Lines {
+impl Write for LogLineWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         match QUEUE.get() {
             Some(queue) => {

@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tracing::error;
 
-use super::Supervisor;
+use super::SystemdSupervisor;
 
 /// Between two looks if systemd wants no pings.
 const LOOK_EVERY: Duration = Duration::from_secs(15);
@@ -21,7 +21,7 @@ const PINGS: u32 = 4;
 const THREAD_SILENCE_MAX: Duration = Duration::from_secs(30);
 
 /// A part that has to get on.
-pub(crate) struct Part {
+pub(crate) struct WatchedComponent {
     name: &'static str,
     /// How long it may take to give a sign of life.
     silence_max: Duration,
@@ -30,7 +30,7 @@ pub(crate) struct Part {
     silence: Duration,
 }
 
-impl Part {
+impl WatchedComponent {
     /// `ask` returns once the part has given a sign of life.
     pub(crate) fn new<F: Future<Output = ()> + Send + 'static>(
         name: &'static str,
@@ -59,7 +59,7 @@ impl Part {
     }
 }
 
-impl Drop for Part {
+impl Drop for WatchedComponent {
     fn drop(&mut self) {
         if let Some(asked) = &self.asked {
             asked.abort();
@@ -109,13 +109,16 @@ impl Threads {
 }
 
 /// All that is looked at.
-pub(crate) struct Watchdog {
-    parts: Vec<Part>,
+pub(crate) struct SystemdWatchdog {
+    parts: Vec<WatchedComponent>,
     runtimes: Vec<Threads>,
 }
 
-impl Watchdog {
-    pub(crate) fn new(parts: Vec<Part>, runtimes: impl IntoIterator<Item = Handle>) -> Self {
+impl SystemdWatchdog {
+    pub(crate) fn new(
+        parts: Vec<WatchedComponent>,
+        runtimes: impl IntoIterator<Item = Handle>,
+    ) -> Self {
         let runtimes = runtimes.into_iter().map(|runtime| {
             let mut threads = Vec::new();
             threads.resize_with(runtime.metrics().num_workers(), Thread::default);
@@ -132,9 +135,9 @@ impl Watchdog {
     /// A thread of its own does that: on a small machine a single one serves requests, and it may wait for a disk.
     pub(crate) fn start(
         mut self,
-        supervisor: Supervisor,
+        supervisor: SystemdSupervisor,
         tell_status: impl Fn() + Send + 'static,
-    ) -> Watching {
+    ) -> WatchdogThread {
         let wanted = wanted_interval(|name| std::env::var(name).ok());
         let every = wanted.map_or(LOOK_EVERY, |within| within / PINGS);
         let (stop, stopped) = channel::<()>();
@@ -159,7 +162,7 @@ impl Watchdog {
         if let Err(error) = &thread {
             error!(%error, "cannot start the watchdog");
         }
-        Watching {
+        WatchdogThread {
             stop: Some(stop),
             thread: thread.ok(),
         }
@@ -183,12 +186,12 @@ impl Watchdog {
 
 /// The thread that looks. Dropping this ends it, and waits for its last word.
 #[derive(Debug)]
-pub(crate) struct Watching {
+pub(crate) struct WatchdogThread {
     stop: Option<Sender<()>>,
     thread: Option<thread::JoinHandle<()>>,
 }
 
-impl Drop for Watching {
+impl Drop for WatchdogThread {
     fn drop(&mut self) {
         drop(self.stop.take());
         if let Some(thread) = self.thread.take() {
@@ -236,7 +239,7 @@ mod tests {
     async fn a_part_is_stuck_after_its_time_and_well_again_after_a_sign() {
         let signs = Arc::new(Semaphore::new(0));
         let given = Arc::clone(&signs);
-        let mut part = Part::new("loop", 2 * SECOND, move || {
+        let mut part = WatchedComponent::new("loop", 2 * SECOND, move || {
             let given = Arc::clone(&given);
             async move { given.acquire().await.expect("open").forget() }
         });
@@ -259,7 +262,7 @@ mod tests {
             .worker_threads(2)
             .build()
             .expect("a runtime");
-        let mut watchdog = Watchdog::new(Vec::new(), [runtime.handle().clone()]);
+        let mut watchdog = SystemdWatchdog::new(Vec::new(), [runtime.handle().clone()]);
         let long = THREAD_SILENCE_MAX + SECOND;
         // Until the threads have begun, and found no work.
         while watchdog.stuck(long).is_some() {
@@ -286,11 +289,11 @@ mod tests {
     #[tokio::test]
     async fn it_looks_while_the_only_thread_that_serves_is_kept() {
         let (told, heard) = sync_channel(1);
-        let watchdog = Watchdog::new(Vec::new(), [Handle::current()]);
+        let watchdog = SystemdWatchdog::new(Vec::new(), [Handle::current()]);
         let tell = move || {
             let _sent = told.try_send(());
         };
-        let watching = watchdog.start(Supervisor::of_environment(), tell);
+        let watching = watchdog.start(SystemdSupervisor::of_environment(), tell);
         heard.recv_timeout(60 * SECOND).expect("it looks");
         drop(watching);
     }

@@ -74,7 +74,7 @@ async fn a_token_gives_the_rights_of_its_owner_but_no_other_tokens() {
         let refused = delegate.create_token(&wanted).await.expect_err("refused");
         let code = ErrorCode::DelegationTokenRequestNotAllowed.to_wire();
         assert!(
-            matches!(&refused, Error::Refused(refusal) if refusal.code == code),
+            matches!(&refused, Error::Refused(error) if error.code == code),
             "{refused}"
         );
     }

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use types::{Offset, TopicPartition};
 
 use crate::locked::{APPLIED, set_on_broker};
-use crate::support::{Issuer, PATIENCE, Server, run, write};
+use crate::support::{Issuer, Server, TIMEOUT, run, write};
 
 const LISTENERS: &str = "listeners=PLAINTEXT://localhost:0,SSL://localhost:0\nlog.dirs=data\n\
                          ssl.keystore.type=PEM\nssl.keystore.location=server.pem\n";
@@ -78,7 +78,7 @@ async fn clients_produce_and_consume_over_tls_while_the_certificate_changes() {
     let mut read = Vec::new();
     while read.len() < 2 {
         let polled = consumer.poll(Duration::from_secs(1));
-        let records = tokio::time::timeout(PATIENCE, polled)
+        let records = tokio::time::timeout(TIMEOUT, polled)
             .await
             .expect("in time");
         read.extend(records.expect("read").into_iter().filter_map(|it| it.value));

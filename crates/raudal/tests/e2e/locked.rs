@@ -14,7 +14,7 @@ use security::sasl::Hash;
 use tempfile::TempDir;
 use types::{ErrorCode, TopicPartition};
 
-use crate::support::{PATIENCE, Server, write};
+use crate::support::{Server, TIMEOUT, write};
 
 pub(crate) const FILE: &str = "\
 listeners=PLAINTEXT://localhost:0,SASL_PLAINTEXT://localhost:0
@@ -158,7 +158,7 @@ async fn users_log_in_and_do_what_rules_allow_also_after_a_crash() {
 
     let mut consumer = Consumer::new(ana, ConsumerConfig::default());
     consumer.assign(TopicPartition::new("pagos", 0), 0);
-    let polled = tokio::time::timeout(PATIENCE, consumer.poll(Duration::from_secs(1))).await;
+    let polled = tokio::time::timeout(TIMEOUT, consumer.poll(Duration::from_secs(1))).await;
     let denied = polled
         .expect("in time")
         .expect_err("she may write and not read");

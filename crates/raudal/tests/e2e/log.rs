@@ -5,10 +5,10 @@ use std::net::TcpStream;
 use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
 
-use lab::ports::Port;
+use lab::ports::ReservedPort;
 use tempfile::TempDir;
 
-use crate::support::{Client, PATIENCE, Server, in_shell, raudal};
+use crate::support::{Client, Server, TIMEOUT, in_shell, raudal};
 
 const ANY_PORT: &str = "listeners=PLAINTEXT://localhost:0";
 
@@ -81,8 +81,8 @@ fn a_log_that_nothing_takes_holds_up_no_server() {
         let dir = TempDir::new().expect("a folder");
         let path = dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).expect("a socket");
-        socket.set_read_timeout(Some(PATIENCE)).expect("can be set");
-        let port = Port::reserve();
+        socket.set_read_timeout(Some(TIMEOUT)).expect("can be set");
+        let port = ReservedPort::reserve();
         let listener = format!("listeners=PLAINTEXT://localhost:{}", port.number());
         let direct = raudal(dir.path(), &["--override", &listener]);
         let mut server = in_shell(&direct, &format!("exec \"$0\" \"$@\" {redirection}"))

@@ -2,13 +2,13 @@
 
 mod adopt;
 mod backup;
-mod between_nodes;
 mod delegation;
 mod encrypted;
 mod format;
 mod forwarded;
 mod groups;
 mod http;
+mod inter_node;
 mod locked;
 mod log;
 mod man;

@@ -6,7 +6,7 @@ mod split;
 use std::process::Stdio;
 use std::time::Duration;
 
-use lab::ports::Port;
+use lab::ports::ReservedPort;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestPartitionData, RequestTopicData,
@@ -17,7 +17,7 @@ use protocol::{ApiKey, Str};
 use tempfile::TempDir;
 use types::Uuid;
 
-use crate::support::{Client, PATIENCE, Server, raudal, run, write};
+use crate::support::{Client, Server, TIMEOUT, raudal, run, write};
 
 /// The nodes of one cluster, each with a folder and two ports of its own.
 struct Nodes(Vec<Node>);
@@ -26,7 +26,7 @@ struct Node {
     id: i32,
     dir: TempDir,
     /// The ports for clients and for controllers.
-    ports: (Port, Port),
+    ports: (ReservedPort, ReservedPort),
 }
 
 impl Nodes {
@@ -34,7 +34,7 @@ impl Nodes {
         let node = |id| Node {
             id,
             dir: TempDir::new().expect("a folder"),
-            ports: (Port::reserve(), Port::reserve()),
+            ports: (ReservedPort::reserve(), ReservedPort::reserve()),
         };
         Self((1..=count).map(node).collect())
     }
@@ -121,7 +121,7 @@ fn ids(replicas: &[ReplicaState]) -> Vec<i32> {
 /// Describes the quorum until it is as wanted.
 fn until(client: &Client, is_so: impl Fn(&ResponsePartitionData) -> bool) -> ResponsePartitionData {
     let mut quorum = describe(client);
-    let mut looks = PATIENCE.as_millis() / LOOK_PAUSE.as_millis();
+    let mut looks = TIMEOUT.as_millis() / LOOK_PAUSE.as_millis();
     while !is_so(&quorum) {
         looks -= 1;
         assert!(looks > 0, "not in time: {quorum:?}");

@@ -3,7 +3,7 @@
 use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
 
-use crate::support::{Client, PATIENCE, Server, in_shell, raudal};
+use crate::support::{Client, Server, TIMEOUT, in_shell, raudal};
 use tempfile::TempDir;
 
 const ANY_PORT: [&str; 2] = ["--override", "listeners=PLAINTEXT://localhost:0"];
@@ -88,7 +88,7 @@ fn a_service_manager_is_told_when_it_serves_how_it_is_and_when_it_stops() {
     let dir = TempDir::new().expect("a folder");
     let path = dir.path().join("notify");
     let socket = UnixDatagram::bind(&path).expect("a socket");
-    socket.set_read_timeout(Some(PATIENCE)).expect("can be set");
+    socket.set_read_timeout(Some(TIMEOUT)).expect("can be set");
     let mut command = raudal(dir.path(), &ANY_PORT);
     command
         .args(["--log-format", "json"])

@@ -9,10 +9,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::delete;
-use super::register::{self, Submitted};
-use super::request::{Request, Routed, no_content, no_route};
-use crate::record::{Association, AssociationKey, Key, Lifecycle, TENANT};
-use crate::{Reply, quoted, subject};
+use super::register::{self, SubmittedSchema};
+use super::request::{RegistryRequestContext, RouteResult, no_content, no_route};
+use crate::record::{
+    AssociationKey, AssociationLifecycle, RegistryRecordKey, SubjectAssociation, TENANT,
+};
+use crate::{RegistryResponse, quoted_values, subject};
 
 const TOPIC: &str = "topic";
 /// In a path it stands for every namespace.
@@ -33,15 +35,15 @@ struct Wanted {
 struct Part {
     subject: Option<String>,
     association_type: Option<String>,
-    lifecycle: Option<Lifecycle>,
-    #[serde(default, deserialize_with = "quoted::optional")]
+    lifecycle: Option<AssociationLifecycle>,
+    #[serde(default, deserialize_with = "quoted_values::optional")]
     frozen: Option<bool>,
-    schema: Option<Submitted>,
-    #[serde(default, deserialize_with = "quoted::optional")]
+    schema: Option<SubmittedSchema>,
+    #[serde(default, deserialize_with = "quoted_values::optional")]
     normalize: Option<bool>,
 }
 
-pub(super) fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {
+pub(super) fn route(request: &mut RegistryRequestContext<'_>, path: &[&str]) -> RouteResult {
     let reply = match (request.call.method.as_str(), path) {
         ("GET", ["subjects", name]) => {
             let subject = request.subject(name);
@@ -65,9 +67,9 @@ pub(super) fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {
 
 /// Those that the query asks for.
 fn chosen<'a>(
-    request: &Request<'a>,
-    is_meant: impl Fn(&Association) -> bool,
-) -> Vec<&'a Association> {
+    request: &RegistryRequestContext<'a>,
+    is_meant: impl Fn(&SubjectAssociation) -> bool,
+) -> Vec<&'a SubjectAssociation> {
     let allows = |name, value: &str| {
         request.call.value(name).is_none()
             || request
@@ -75,7 +77,7 @@ fn chosen<'a>(
                 .values(name)
                 .any(|it| it.eq_ignore_ascii_case(value))
     };
-    let is_asked_for = |it: &&Association| {
+    let is_asked_for = |it: &&SubjectAssociation| {
         is_meant(it)
             && allows("resourceType", &it.key.resource_type)
             && allows("associationType", &it.key.association_type)
@@ -89,20 +91,23 @@ fn chosen<'a>(
         .collect()
 }
 
-fn list(request: &Request<'_>, is_meant: impl Fn(&Association) -> bool) -> Reply {
+fn list(
+    request: &RegistryRequestContext<'_>,
+    is_meant: impl Fn(&SubjectAssociation) -> bool,
+) -> RegistryResponse {
     let shown = chosen(request, |it| {
-        is_meant(it) && request.may(Operation::Describe, &own_subject(&it.key))
+        is_meant(it) && request.authorize(Operation::Describe, &own_subject(&it.key))
     });
-    Reply::json(request.call.page(shown))
+    RegistryResponse::json(request.call.page(shown))
 }
 
-fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
+fn create(request: &mut RegistryRequestContext<'_>, id: Option<&str>) -> RouteResult {
     // The topic is named in the body, so only this much can be checked before the body is parsed.
     if !request
-        .guard
-        .may_with_any(Operation::AlterConfigs, ResourceKind::Topic)
+        .authorizer
+        .authorize_by_resource_type(Operation::AlterConfigs, ResourceKind::Topic)
     {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             40301,
             "This request requires the AlterConfigs permission on a topic",
         ));
@@ -124,7 +129,7 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
     if wanted.resource_id.is_none() && !request.call.is_set("dryRun") {
         return Err(invalid("resourceId is missing"));
     }
-    let mut made: Vec<Association> = Vec::new();
+    let mut made: Vec<SubjectAssociation> = Vec::new();
     for part in std::mem::take(&mut wanted.associations) {
         let new = associate(request, &wanted, part)?;
         if made
@@ -140,7 +145,7 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
         }
         made.push(new);
     }
-    let part = |it: &Association| {
+    let part = |it: &SubjectAssociation| {
         json!({
             "subject": it.key.subject,
             "associationType": it.key.association_type,
@@ -148,7 +153,7 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
             "frozen": it.frozen,
         })
     };
-    Ok(Reply::json(json!({
+    Ok(RegistryResponse::json(json!({
         "resourceName": wanted.resource_name,
         "resourceNamespace": wanted.resource_namespace,
         "resourceId": wanted.resource_id,
@@ -158,16 +163,20 @@ fn create(request: &mut Request<'_>, id: Option<&str>) -> Routed {
 }
 
 /// Whether the two cannot have the same subject.
-fn are_exclusive(one: &Association, other: &Association) -> bool {
-    [one.lifecycle, other.lifecycle].contains(&Lifecycle::Strong)
+fn are_exclusive(one: &SubjectAssociation, other: &SubjectAssociation) -> bool {
+    [one.lifecycle, other.lifecycle].contains(&AssociationLifecycle::Strong)
 }
 
-fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<Association> {
+fn associate(
+    request: &mut RegistryRequestContext<'_>,
+    wanted: &Wanted,
+    part: Part,
+) -> RouteResult<SubjectAssociation> {
     let new = planned(request, wanted, &part)?;
     let (state, subject) = (request.state, new.key.subject.as_str());
     request.require(Operation::AlterConfigs, &own_subject(&new.key))?;
     // An association keeps its subject from being deleted, and a strong one from all else.
-    let is_strong = new.lifecycle == Lifecycle::Strong;
+    let is_strong = new.lifecycle == AssociationLifecycle::Strong;
     request.require(
         if is_strong {
             Operation::AlterConfigs
@@ -177,7 +186,7 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
         subject,
     )?;
     request.require_writable(subject)?;
-    let is_rival = |it: &&Association| {
+    let is_rival = |it: &&SubjectAssociation| {
         it.key.association_type == new.key.association_type
             && (it.resource_id == new.resource_id || it.key == new.key)
     };
@@ -186,7 +195,7 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
         (&it.key, &it.resource_id, it.lifecycle) != (&new.key, &new.resource_id, new.lifecycle)
     }) {
         let (kind, name) = (&new.key.association_type, &new.key.resource_name);
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             40903,
             format_args!("An association of type '{kind}' already exists for resource '{name}'"),
         ));
@@ -195,13 +204,13 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
         .associations_of(subject)
         .any(|it| it.key != new.key && are_exclusive(it, &new))
     {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             40904,
             format_args!("An association already exists for subject '{subject}'"),
         ));
     }
     match part.schema {
-        Some(_) if new.lifecycle == Lifecycle::Weak => {
+        Some(_) if new.lifecycle == AssociationLifecycle::Weak => {
             return Err(invalid("a WEAK association cannot have a schema"));
         }
         Some(schema) => drop(register::under(
@@ -212,40 +221,48 @@ fn associate(request: &mut Request<'_>, wanted: &Wanted, part: Part) -> Routed<A
         )?),
         None if state.live(subject).next().is_some() => {}
         None => {
-            return Err(Reply::error(
+            return Err(RegistryResponse::error(
                 40907,
                 format_args!("No active version exists for subject '{subject}'"),
             ));
         }
     }
     if former.is_none() {
-        request.records.push(Key::Assoc(new.key.clone()).with(&new));
+        request
+            .records
+            .push(RegistryRecordKey::Assoc(new.key.clone()).with(&new));
     }
     Ok(new)
 }
 
 /// The association that a part of a request describes, with the defaults filled in.
-fn planned(request: &Request<'_>, wanted: &Wanted, part: &Part) -> Routed<Association> {
+fn planned(
+    request: &RegistryRequestContext<'_>,
+    wanted: &Wanted,
+    part: &Part,
+) -> RouteResult<SubjectAssociation> {
     let kind = part.association_type.as_deref().unwrap_or("value");
     if !["key", "value"].contains(&kind) {
         return Err(invalid("associationType must be key or value"));
     }
     let by_schema = if part.schema.is_some() {
-        Lifecycle::Strong
+        AssociationLifecycle::Strong
     } else {
-        Lifecycle::Weak
+        AssociationLifecycle::Weak
     };
     let lifecycle = part.lifecycle.unwrap_or(by_schema);
     let subject = match (&part.subject, lifecycle) {
         (Some(name), _) => request.subject(name),
-        (None, Lifecycle::Weak) => return Err(invalid("a WEAK association requires a subject")),
-        (None, Lifecycle::Strong) => {
+        (None, AssociationLifecycle::Weak) => {
+            return Err(invalid("a WEAK association requires a subject"));
+        }
+        (None, AssociationLifecycle::Strong) => {
             let context = subject::context_named(&wanted.resource_namespace);
             subject::join(&context, &format!("{}-{kind}", wanted.resource_name))
         }
     };
     let frozen = part.frozen.unwrap_or(part.schema.is_some());
-    if frozen && lifecycle == Lifecycle::Weak {
+    if frozen && lifecycle == AssociationLifecycle::Weak {
         return Err(invalid(
             "a WEAK association cannot have a schema or be frozen",
         ));
@@ -260,7 +277,7 @@ fn planned(request: &Request<'_>, wanted: &Wanted, part: &Part) -> Routed<Associ
     };
     let resource_id = wanted.resource_id.clone().unwrap_or_default();
     let hash = Md5::digest(json!([key, resource_id]).to_string());
-    Ok(Association {
+    Ok(SubjectAssociation {
         key,
         guid: SchemaId::Guid(u128::from_be_bytes(hash.into())).to_string(),
         resource_id,
@@ -269,20 +286,22 @@ fn planned(request: &Request<'_>, wanted: &Wanted, part: &Part) -> Routed<Associ
     })
 }
 
-fn remove(request: &mut Request<'_>, id: &str) -> Routed {
+fn remove(request: &mut RegistryRequestContext<'_>, id: &str) -> RouteResult {
     let cascades = request.call.is_set("cascadeLifecycle");
     for association in chosen(request, |it| it.resource_id == id) {
         let key = &association.key;
         request.require(Operation::AlterConfigs, &own_subject(key))?;
         request.require_writable(&key.subject)?;
         if association.frozen && !cascades {
-            return Err(Reply::error(
+            return Err(RegistryResponse::error(
                 40908,
                 format_args!("The association of subject '{}' is frozen", key.subject),
             ));
         }
-        request.records.push(Key::Assoc(key.clone()).tombstone());
-        if cascades && association.lifecycle == Lifecycle::Strong {
+        request
+            .records
+            .push(RegistryRecordKey::Assoc(key.clone()).tombstone());
+        if cascades && association.lifecycle == AssociationLifecycle::Strong {
             request.require(Operation::Delete, &key.subject)?;
             delete::all_versions(request, &key.subject, true)?;
         }
@@ -295,6 +314,6 @@ fn own_subject(key: &AssociationKey) -> String {
     format!("{}-value", key.resource_name)
 }
 
-fn invalid(reason: &str) -> Reply {
-    Reply::error(42212, format_args!("Invalid association: {reason}"))
+fn invalid(reason: &str) -> RegistryResponse {
+    RegistryResponse::error(42212, format_args!("Invalid association: {reason}"))
 }

@@ -1,35 +1,35 @@
 //! Whether a schema may follow the versions of a subject.
 
-use schemas::{Incompatibility, Schema};
+use schemas::{Incompatibility, ParsedSchema};
 use serde_json::json;
 
 use super::references::parse_stored;
-use super::request::{Request, Routed, invalid_schema};
-use crate::Reply;
-use crate::content::Content;
-use crate::state::Version;
+use super::request::{RegistryRequestContext, RouteResult, invalid_schema};
+use crate::RegistryResponse;
+use crate::content::SchemaContent;
+use crate::state::SchemaVersion;
 
 /// A schema that is to become a version.
-pub(super) struct Candidate {
-    pub(super) content: Content,
-    pub(super) schema: Schema,
+pub(super) struct CandidateSchema {
+    pub(super) content: SchemaContent,
+    pub(super) schema: ParsedSchema,
     /// Why it cannot become a new version, although it may be a stored or an imported one.
-    pub(super) refusal: Option<Reply>,
+    pub(super) error: Option<RegistryResponse>,
 }
 
 /// Why the subject's level does not let it follow these versions, which are oldest first. Empty if it does.
 pub(super) fn reasons<'v>(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
-    candidate: &Candidate,
-    earlier: impl DoubleEndedIterator<Item = &'v Version>,
-) -> Routed<Vec<String>> {
+    candidate: &CandidateSchema,
+    earlier: impl DoubleEndedIterator<Item = &'v SchemaVersion>,
+) -> RouteResult<Vec<String>> {
     let config = request.state.config_of(subject);
     let (level, group) = (
         config.compatibility_level.unwrap_or_default(),
         config.compatibility_group,
     );
-    let is_of_group = |version: &&Version| {
+    let is_of_group = |version: &&SchemaVersion| {
         (group.as_deref())
             .is_none_or(|it| version.stored.content.property(it) == candidate.content.property(it))
     };

@@ -3,12 +3,16 @@
 use security::acl::Operation;
 use serde_json::json;
 
-use super::request::{Request, Routed, no_content, parse_version};
-use crate::record::{Key, TENANT};
-use crate::state::Version;
-use crate::{Reply, subject};
+use super::request::{RegistryRequestContext, RouteResult, no_content, parse_version};
+use crate::record::{RegistryRecordKey, TENANT};
+use crate::state::SchemaVersion;
+use crate::{RegistryResponse, subject};
 
-pub(super) fn version(request: &mut Request<'_>, name: &str, number: &str) -> Routed {
+pub(super) fn version(
+    request: &mut RegistryRequestContext<'_>,
+    name: &str,
+    number: &str,
+) -> RouteResult {
     let (state, subject) = (request.state, request.subject(name));
     let is_permanent = request.call.is_set("permanent");
     request.require(Operation::Delete, &subject)?;
@@ -22,7 +26,7 @@ pub(super) fn version(request: &mut Request<'_>, name: &str, number: &str) -> Ro
     request.require_writable(&subject)?;
     let is_last = state.live(&subject).all(|it| it.number == version.number);
     if is_last && !is_permanent && state.associations_of(&subject).next().is_some() {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             40907,
             format_args!("{which} is the last version of an associated subject"),
         ));
@@ -35,10 +39,10 @@ pub(super) fn version(request: &mut Request<'_>, name: &str, number: &str) -> Ro
     if is_permanent && state.versions(&subject).count() == 1 {
         forget_settings(request, &subject);
     }
-    Ok(Reply::json(version.number))
+    Ok(RegistryResponse::json(version.number))
 }
 
-pub(super) fn subject(request: &mut Request<'_>, name: &str) -> Routed {
+pub(super) fn subject(request: &mut RegistryRequestContext<'_>, name: &str) -> RouteResult {
     let (state, subject) = (request.state, request.subject(name));
     let is_permanent = request.call.is_set("permanent");
     request.require(Operation::Delete, &subject)?;
@@ -51,20 +55,20 @@ pub(super) fn subject(request: &mut Request<'_>, name: &str) -> Routed {
         40404,
     )?;
     if state.associations_of(&subject).next().is_some() {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             40904,
             format_args!("An association exists for subject '{subject}'"),
         ));
     }
-    all_versions(request, &subject, is_permanent).map(Reply::json)
+    all_versions(request, &subject, is_permanent).map(RegistryResponse::json)
 }
 
 /// Deletes all versions of a subject, and returns their numbers.
 pub(super) fn all_versions(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
     is_permanent: bool,
-) -> Routed<Vec<i32>> {
+) -> RouteResult<Vec<i32>> {
     request.require_writable(subject)?;
     let versions = request
         .state
@@ -84,7 +88,7 @@ pub(super) fn all_versions(
             .versions(subject)
             .next_back()
             .map(|it| it.number);
-        let key = Key::DeleteSubject {
+        let key = RegistryRecordKey::DeleteSubject {
             subject: subject.to_owned(),
         };
         request
@@ -94,12 +98,12 @@ pub(super) fn all_versions(
     Ok(versions.iter().map(|it| it.number).collect())
 }
 
-pub(super) fn context(request: &mut Request<'_>, name: &str) -> Routed {
+pub(super) fn context(request: &mut RegistryRequestContext<'_>, name: &str) -> RouteResult {
     let context = subject::context_named(name);
     let scope = subject::join(&context, "");
     request.require(Operation::AlterConfigs, &scope)?;
     if request.state.versions_in(&scope).next().is_some() {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             42211,
             format_args!("Context {context} is not empty"),
         ));
@@ -113,19 +117,19 @@ pub(super) fn context(request: &mut Request<'_>, name: &str) -> Routed {
         let tenant = TENANT.to_owned();
         request
             .records
-            .push(Key::Context { tenant, context }.tombstone());
+            .push(RegistryRecordKey::Context { tenant, context }.tombstone());
     }
     Ok(no_content())
 }
 
 /// `code` is that for what was deleted already, and the next one that for what was not.
-fn check_order(which: &str, is_deleted: bool, is_permanent: bool, code: u16) -> Routed<()> {
+fn check_order(which: &str, is_deleted: bool, is_permanent: bool, code: u16) -> RouteResult<()> {
     match (is_deleted, is_permanent) {
-        (true, false) => Err(Reply::error(
+        (true, false) => Err(RegistryResponse::error(
             code,
             format_args!("{which} was soft deleted. Set permanent=true to delete permanently"),
         )),
-        (false, true) => Err(Reply::error(
+        (false, true) => Err(RegistryResponse::error(
             code + 1,
             format_args!("{which} was not deleted first before being permanently deleted"),
         )),
@@ -135,15 +139,15 @@ fn check_order(which: &str, is_deleted: bool, is_permanent: bool, code: u16) -> 
 
 /// A schema that is deleted softly still needs what it refers to.
 pub(super) fn check_unreferenced(
-    request: &Request<'_>,
-    version: &Version,
+    request: &RegistryRequestContext<'_>,
+    version: &SchemaVersion,
     is_permanent: bool,
-    goes_too: impl Fn(&Version) -> bool,
-) -> Routed<()> {
+    goes_too: impl Fn(&SchemaVersion) -> bool,
+) -> RouteResult<()> {
     let mut referring = request.state.referring_to(version);
     match referring.find(|it| (is_permanent || !it.is_deleted) && !goes_too(it)) {
         None => Ok(()),
-        Some(other) => Err(Reply::error(
+        Some(other) => Err(RegistryResponse::error(
             42206,
             format_args!(
                 "Schema {} refers to version {} of {}",
@@ -154,7 +158,7 @@ pub(super) fn check_unreferenced(
 }
 
 /// Removes versions of one context for good. Their ids are never given again.
-pub(super) fn remove(request: &mut Request<'_>, versions: &[&Version]) {
+pub(super) fn remove(request: &mut RegistryRequestContext<'_>, versions: &[&SchemaVersion]) {
     let Some(context) = versions.first().map(|it| it.context().to_owned()) else {
         return;
     };
@@ -162,26 +166,29 @@ pub(super) fn remove(request: &mut Request<'_>, versions: &[&Version]) {
     let context = Some(context);
     request
         .records
-        .push(Key::Noop { context }.with(json!({ "highestId": highest })));
+        .push(RegistryRecordKey::Noop { context }.with(json!({ "highestId": highest })));
     for version in versions.iter().rev() {
         let (subject, version) = (version.subject.to_string(), version.number);
         request
             .records
-            .push(Key::Schema { subject, version }.tombstone());
+            .push(RegistryRecordKey::Schema { subject, version }.tombstone());
     }
 }
 
-fn forget_settings(request: &mut Request<'_>, name: &str) {
+fn forget_settings(request: &mut RegistryRequestContext<'_>, name: &str) {
     let (state, subject) = (request.state, || Some(name.to_owned()));
     let config = state
         .configs
         .get(name)
-        .map(|_| Key::Config { subject: subject() });
+        .map(|_| RegistryRecordKey::Config { subject: subject() });
     let mode = state
         .modes
         .get(name)
-        .map(|_| Key::Mode { subject: subject() });
-    request
-        .records
-        .extend([config, mode].iter().flatten().map(Key::tombstone));
+        .map(|_| RegistryRecordKey::Mode { subject: subject() });
+    request.records.extend(
+        [config, mode]
+            .iter()
+            .flatten()
+            .map(RegistryRecordKey::tombstone),
+    );
 }

@@ -7,11 +7,15 @@ use security::acl::Operation;
 use serde_json::{Value, json};
 
 use super::references::{dependencies, formatted};
-use super::request::{Request, Routed, no_route};
-use crate::state::Version;
-use crate::{Bundle, Reply, subject};
+use super::request::{RegistryRequestContext, RouteResult, no_route};
+use crate::state::SchemaVersion;
+use crate::{RegistryResponse, SchemaBundle, subject};
 
-pub(super) fn by_id(request: &mut Request<'_>, id: &str, rest: &[&str]) -> Routed {
+pub(super) fn by_id(
+    request: &mut RegistryRequestContext<'_>,
+    id: &str,
+    rest: &[&str],
+) -> RouteResult {
     let number = id.parse().ok().ok_or_else(no_route)?;
     let versions = readable(request, id, with_id(request, number))?;
     let with_deleted = request.call.is_set("deleted");
@@ -24,41 +28,45 @@ pub(super) fn by_id(request: &mut Request<'_>, id: &str, rest: &[&str]) -> Route
                 let context = request.state.contexts.get(versions[0].context());
                 shown["maxId"] = json!(context.map(|it| it.highest_id));
             }
-            Ok(Reply::json(shown))
+            Ok(RegistryResponse::json(shown))
         }
-        ["schema"] => Ok(Reply::text(
+        ["schema"] => Ok(RegistryResponse::text(
             formatted(request, versions[0])?["schema"]
                 .as_str()
                 .unwrap_or_default(),
         )),
         ["subjects"] => {
             let subjects: BTreeSet<_> = listed.map(|it| &it.subject).collect();
-            Ok(Reply::json(request.call.page(subjects)))
+            Ok(RegistryResponse::json(request.call.page(subjects)))
         }
         ["versions"] => {
             let places = listed.map(|it| json!({ "subject": it.subject, "version": it.number }));
-            Ok(Reply::json(request.call.page(places)))
+            Ok(RegistryResponse::json(request.call.page(places)))
         }
         _ => Err(no_route()),
     }
 }
 
-pub(super) fn by_guid(request: &mut Request<'_>, guid: &str, rest: &[&str]) -> Routed {
+pub(super) fn by_guid(
+    request: &mut RegistryRequestContext<'_>,
+    guid: &str,
+    rest: &[&str],
+) -> RouteResult {
     let versions = readable(request, guid, with_guid(request, guid))?;
     match rest {
-        [] => schema_of(request, versions[0]).map(Reply::json),
+        [] => schema_of(request, versions[0]).map(RegistryResponse::json),
         ["ids"] => {
             let ids: BTreeSet<_> = versions.iter().map(|it| (it.context(), it.id)).collect();
             let ids = ids
                 .iter()
                 .map(|(context, id)| json!({ "context": context, "id": id }));
-            Ok(Reply::json(ids.collect::<Value>()))
+            Ok(RegistryResponse::json(ids.collect::<Value>()))
         }
         _ => Err(no_route()),
     }
 }
 
-pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
+pub(super) fn bundle(request: &RegistryRequestContext<'_>, id: &str) -> RouteResult {
     let found = id.parse().map_or_else(
         |_| with_guid(request, id),
         |number| with_id(request, number),
@@ -66,7 +74,7 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
     let versions = readable(request, id, found)?;
     let live = versions
         .iter()
-        .filter(|it| !it.is_deleted && request.may(Operation::Describe, &it.subject));
+        .filter(|it| !it.is_deleted && request.authorize(Operation::Describe, &it.subject));
     let live: BTreeSet<&str> = live.map(|it| &*it.subject).collect();
     let associations = request
         .state
@@ -75,15 +83,15 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
         .filter(|it| live.contains(&*it.subject));
     let associated = associations
         .map(|it| format!("{}-{}", it.resource_name, it.association_type))
-        .filter(|it| request.may(Operation::Describe, it));
+        .filter(|it| request.authorize(Operation::Describe, it));
     let aliases = request
         .state
         .configs
         .iter()
         .filter(|(_, it)| it.alias.is_some());
-    let aliases = aliases
-        .map(|(name, _)| name.as_str())
-        .filter(|it| live.contains(&*request.subject(it)) && request.may(Operation::Describe, it));
+    let aliases = aliases.map(|(name, _)| name.as_str()).filter(|it| {
+        live.contains(&*request.subject(it)) && request.authorize(Operation::Describe, it)
+    });
     let own = live
         .iter()
         .copied()
@@ -92,7 +100,7 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
         .filter(|(context, _)| *context == request.context);
     let content = &versions[0].stored.content;
     let dependencies = dependencies(request.state, content, versions[0].context())?;
-    Ok(Reply::json(Bundle {
+    Ok(RegistryResponse::json(SchemaBundle {
         schema_type: content.type_name().to_owned(),
         schema: Arc::clone(&content.schema),
         dependencies: dependencies
@@ -108,7 +116,7 @@ pub(super) fn bundle(request: &Request<'_>, id: &str) -> Routed {
 }
 
 /// The versions of an id. The parameter `subject` tells its context: the one that it names, or one in which it has this id.
-fn with_id<'a>(request: &Request<'a>, id: i32) -> Vec<&'a Version> {
+fn with_id<'a>(request: &RegistryRequestContext<'a>, id: i32) -> Vec<&'a SchemaVersion> {
     let state = request.state;
     let subject = request.subject(request.call.value("subject").unwrap_or_default());
     let (context, name) = subject::split(&subject);
@@ -128,7 +136,7 @@ fn with_id<'a>(request: &Request<'a>, id: i32) -> Vec<&'a Version> {
     state.with_id(context, id).collect()
 }
 
-fn with_guid<'a>(request: &Request<'a>, guid: &str) -> Vec<&'a Version> {
+fn with_guid<'a>(request: &RegistryRequestContext<'a>, guid: &str) -> Vec<&'a SchemaVersion> {
     let Ok(guid) = u128::from_str_radix(&guid.replace('-', ""), 16) else {
         return Vec::new();
     };
@@ -144,21 +152,27 @@ fn with_guid<'a>(request: &Request<'a>, guid: &str) -> Vec<&'a Version> {
 
 /// The same versions, at least one, with one that the user may read in front.
 fn readable<'a>(
-    request: &Request<'a>,
+    request: &RegistryRequestContext<'a>,
     id: &str,
-    mut versions: Vec<&'a Version>,
-) -> Routed<Vec<&'a Version>> {
+    mut versions: Vec<&'a SchemaVersion>,
+) -> RouteResult<Vec<&'a SchemaVersion>> {
     if versions.is_empty() {
-        return Err(Reply::error(40403, format_args!("Schema {id} not found")));
+        return Err(RegistryResponse::error(
+            40403,
+            format_args!("Schema {id} not found"),
+        ));
     }
     let first = versions.iter().position(|it| request.may_read(it));
-    let refusal = "This request requires the Describe permission on a topic that has this schema";
-    versions[..=first.ok_or_else(|| Reply::error(40301, refusal))?].rotate_right(1);
+    let error = "This request requires the Describe permission on a topic that has this schema";
+    versions[..=first.ok_or_else(|| RegistryResponse::error(40301, error))?].rotate_right(1);
     Ok(versions)
 }
 
 /// What is the same for all versions of an id.
-fn schema_of(request: &mut Request<'_>, version: &Version) -> Routed<Value> {
+fn schema_of(
+    request: &mut RegistryRequestContext<'_>,
+    version: &SchemaVersion,
+) -> RouteResult<Value> {
     let mut shown = formatted(request, version)?;
     if let Value::Object(fields) = &mut shown {
         fields.retain(|name, _| !["subject", "version", "id", "deleted"].contains(&name.as_str()));

@@ -10,12 +10,12 @@ mod request;
 mod settings;
 mod subjects;
 
-use schemas::Format;
-use security::acl::{Guard, Operation};
+use schemas::SchemaFormat;
+use security::acl::{Authorizer, Operation};
 use serde_json::json;
 
-use self::request::{Request, Routed};
-use crate::{Call, Record, Reply, State, subject, usage};
+use self::request::{RegistryRequestContext, RouteResult};
+use crate::{RegistryRecord, RegistryRequest, RegistryResponse, RegistryState, subject, usage};
 
 /// Of a key and its value. Mirrors and other registries have Kafka's default limit of 1,048,588 bytes for a batch.
 const RECORD_BYTES_MAX: usize = 1_000_000;
@@ -26,11 +26,11 @@ const PRINCIPAL_BYTES_MAX: usize = 64 << 20;
 
 /// What follows from a call.
 #[derive(Debug)]
-pub struct Decision {
+pub struct RegistryDecision {
     /// To be sent once the records are committed.
-    pub reply: Reply,
+    pub reply: RegistryResponse,
     /// To be appended as one batch.
-    pub records: Vec<Record>,
+    pub records: Vec<RegistryRecord>,
     /// The patterns of the submitted schema that records are not checked against. With `warnings=true` in the query, the reply
     /// has them too.
     pub warnings: Vec<String>,
@@ -38,14 +38,19 @@ pub struct Decision {
 
 /// Decides about a call of a user who may do what the guard says.
 #[must_use]
-pub fn decide(state: &State, call: &Call, guard: Guard<'_>) -> Decision {
+pub fn decide(
+    state: &RegistryState,
+    call: &RegistryRequest,
+    guard: Authorizer<'_>,
+) -> RegistryDecision {
     let path: Vec<&str> = call.path.iter().map(String::as_str).collect();
     // Clients that know no contexts get one by their base address.
     let (context, path) = match &path[..] {
         ["contexts", context, rest @ ..] if !rest.is_empty() => (*context, rest),
         whole => (subject::DEFAULT_CONTEXT, whole),
     };
-    let mut request = Request::new(state, call, guard, subject::context_named(context));
+    let mut request =
+        RegistryRequestContext::new(state, call, guard, subject::context_named(context));
     let routed = route(&mut request, path).and_then(|reply| {
         charge(&mut request)?;
         check_size(state, call, &request.records)?;
@@ -53,7 +58,7 @@ pub fn decide(state: &State, call: &Call, guard: Guard<'_>) -> Decision {
     });
     let (mut reply, records) = match routed {
         Ok(reply) => (reply, request.records),
-        Err(refusal) => (refusal, Vec::new()),
+        Err(error) => (error, Vec::new()),
     };
     let warnings = request.warnings;
     // Only on request, because a client of another registry may reject a field that it does not know.
@@ -63,17 +68,17 @@ pub fn decide(state: &State, call: &Call, guard: Guard<'_>) -> Decision {
     {
         body.insert("warnings".to_owned(), json!(warnings));
     }
-    Decision {
+    RegistryDecision {
         reply,
         records,
         warnings,
     }
 }
 
-fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {
+fn route(request: &mut RegistryRequestContext<'_>, path: &[&str]) -> RouteResult {
     let method = request.call.method.as_str();
     match (method, path) {
-        ("GET" | "POST", []) => Ok(Reply::json(json!({}))),
+        ("GET" | "POST", []) => Ok(RegistryResponse::json(json!({}))),
         ("GET", ["subjects"]) => Ok(subjects::list(request)),
         ("POST", ["subjects", name]) => register::look_up(request, name),
         ("DELETE", ["subjects", name]) => delete::subject(request, name),
@@ -92,7 +97,9 @@ fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {
             register::test(request, name, number.first().copied())
         }
         ("GET", ["schemas"]) => subjects::schemas(request),
-        ("GET", ["schemas", "types"]) => Ok(Reply::json(Format::ALL.map(Format::name))),
+        ("GET", ["schemas", "types"]) => Ok(RegistryResponse::json(
+            SchemaFormat::ALL.map(SchemaFormat::name),
+        )),
         ("GET", ["schemas", "ids", id, rest @ ..]) => ids::by_id(request, id, rest),
         ("GET", ["schemas", "guids", guid, rest @ ..]) => ids::by_guid(request, guid, rest),
         ("GET", ["v1", "summaries"]) => Ok(subjects::summaries(request)),
@@ -111,9 +118,9 @@ fn route(request: &mut Request<'_>, path: &[&str]) -> Routed {
 }
 
 /// Applies the quota of the caller to the records that were decided.
-fn charge(request: &mut Request<'_>) -> Result<(), Reply> {
-    let has_quota = !request.records.is_empty() && !request.may(Operation::AlterConfigs, "");
-    let Some(principal) = request.guard.principal().filter(|_| has_quota) else {
+fn charge(request: &mut RegistryRequestContext<'_>) -> Result<(), RegistryResponse> {
+    let has_quota = !request.records.is_empty() && !request.authorize(Operation::AlterConfigs, "");
+    let Some(principal) = request.authorizer.principal().filter(|_| has_quota) else {
         return Ok(());
     };
     let is_full = request.state.usage.bytes_of(principal.as_str()) >= PRINCIPAL_BYTES_MAX;
@@ -122,7 +129,7 @@ fn charge(request: &mut Request<'_>) -> Result<(), Reply> {
         let message = format_args!(
             "{principal} has used its quota of {megabytes} MiB in the registry; delete some of its versions permanently"
         );
-        return Err(Reply::error(42205, message));
+        return Err(RegistryResponse::error(42205, message));
     }
     for record in &mut request.records {
         usage::charge_to(principal.as_str(), record);
@@ -130,7 +137,11 @@ fn charge(request: &mut Request<'_>) -> Result<(), Reply> {
     Ok(())
 }
 
-fn check_size(state: &State, call: &Call, records: &[Record]) -> Result<(), Reply> {
+fn check_size(
+    state: &RegistryState,
+    call: &RegistryRequest,
+    records: &[RegistryRecord],
+) -> Result<(), RegistryResponse> {
     if call.method != "DELETE" && records.iter().any(|it| it.size_bytes() > RECORD_BYTES_MAX) {
         return Err(request::too_large());
     }
@@ -141,7 +152,7 @@ fn check_size(state: &State, call: &Call, records: &[Record]) -> Result<(), Repl
             "The registry has reached its limit of {megabytes} MiB; delete versions \
                  permanently"
         );
-        return Err(Reply::error(42205, message));
+        return Err(RegistryResponse::error(42205, message));
     }
     Ok(())
 }

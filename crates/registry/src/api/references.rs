@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use schemas::{Dependency, Format, Schema, json_text, protobuf_element_count};
+use schemas::{ParsedSchema, SchemaDependency, SchemaFormat, json_text, protobuf_element_count};
 
-use super::request::{Request, Routed, invalid_schema};
-use crate::content::Content;
-use crate::state::{Place, State, Version};
-use crate::{Reply, subject};
+use super::request::{RegistryRequestContext, RouteResult, invalid_schema};
+use crate::content::SchemaContent;
+use crate::state::{RegistryState, SchemaVersion, SubjectAndVersion};
+use crate::{RegistryResponse, subject};
 
 /// References of references.
 const DEPTH_MAX: usize = 50;
@@ -31,7 +31,7 @@ struct Complexity {
 }
 
 impl Complexity {
-    fn of(state: &State, content: &Content, context: &str) -> Routed<Self> {
+    fn of(state: &RegistryState, content: &SchemaContent, context: &str) -> RouteResult<Self> {
         let dependencies = dependencies(state, content, context)?;
         let texts = || {
             dependencies
@@ -40,18 +40,18 @@ impl Complexity {
                 .chain([&*content.schema])
         };
         let size_bytes = texts().map(str::len).sum();
-        let (count, most, unit) = match Format::named(content.type_name()) {
-            Some(Format::Avro | Format::Json) => (
+        let (count, most, unit) = match SchemaFormat::named(content.type_name()) {
+            Some(SchemaFormat::Avro | SchemaFormat::Json) => (
                 texts().map(json_text::value_count).sum(),
                 JSON_VALUES_MAX.min(FREE_VALUES + size_bytes / BYTES_PER_VALUE),
                 "JSON values",
             ),
-            Some(Format::Protobuf) => (
+            Some(SchemaFormat::Protobuf) => (
                 texts().map(protobuf_element_count).sum(),
                 PROTOBUF_ELEMENTS_MAX,
                 "declarations and options",
             ),
-            Some(Format::Xml) | None => (0, 0, ""),
+            Some(SchemaFormat::Xml) | None => (0, 0, ""),
         };
         Ok(Self {
             count,
@@ -65,10 +65,10 @@ impl Complexity {
 /// Refuses a schema that would take too much memory to parse. A stored version may be above the limits, and serializers
 /// must still find it. So for a schema that could be one of the subject's versions, the refusal is returned as `Ok(Some(_))`.
 pub(super) fn check_complexity(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
-    content: &Content,
-) -> Routed<Option<Reply>> {
+    content: &SchemaContent,
+) -> RouteResult<Option<RegistryResponse>> {
     let (state, context) = (request.state, subject::split(subject).0);
     let Complexity {
         count, most, unit, ..
@@ -76,7 +76,7 @@ pub(super) fn check_complexity(
     if count <= most {
         return Ok(None);
     }
-    let refusal = invalid_schema(format_args!(
+    let error = invalid_schema(format_args!(
         "it has {count} {unit} with its references, and the limit for its size is {most}"
     ));
     for version in state.versions(subject).rev() {
@@ -87,30 +87,35 @@ pub(super) fn check_complexity(
         {
             // The original file may have some elements that the stored text omits.
             if count <= stored.count + stored.count / 4 {
-                return Ok(Some(refusal));
+                return Ok(Some(error));
             }
             if request.budget.spend(stored.size_bytes / 4).is_err() {
                 break;
             }
         }
     }
-    Err(refusal)
+    Err(error)
 }
 
 /// Parses the schema of a subject in this context, at the request's expense.
-pub(super) fn parse(request: &mut Request<'_>, content: &Content, context: &str) -> Routed<Schema> {
+pub(super) fn parse(
+    request: &mut RegistryRequestContext<'_>,
+    content: &SchemaContent,
+    context: &str,
+) -> RouteResult<ParsedSchema> {
     let name = content.type_name();
     let unknown = || {
         invalid_schema(format_args!(
             "the type {name} is not AVRO, JSON, PROTOBUF or XML"
         ))
     };
-    let format = Format::named(name).ok_or_else(unknown)?;
+    let format = SchemaFormat::named(name).ok_or_else(unknown)?;
     let dependencies = dependencies(request.state, content, context)?;
     let size_bytes: usize = dependencies.iter().map(|it| it.text.len()).sum();
     let steps = 1000 + (size_bytes + content.schema.len()) / 2;
     request.budget.spend(steps).map_err(invalid_schema)?;
-    let schema = Schema::parse(format, &content.schema, &dependencies).map_err(invalid_schema)?;
+    let schema =
+        ParsedSchema::parse(format, &content.schema, &dependencies).map_err(invalid_schema)?;
     // A step of a pattern takes about a quarter as long as a step of a call.
     let pattern_steps = schema.patterns().map_or(0, |report| report.steps / 4);
     request
@@ -120,16 +125,19 @@ pub(super) fn parse(request: &mut Request<'_>, content: &Content, context: &str)
     Ok(schema)
 }
 
-pub(super) fn parse_stored(request: &mut Request<'_>, version: &Version) -> Routed<Schema> {
+pub(super) fn parse_stored(
+    request: &mut RegistryRequestContext<'_>,
+    version: &SchemaVersion,
+) -> RouteResult<ParsedSchema> {
     parse(request, &version.stored.content, version.context())
 }
 
 /// Each comes after those that it refers to. Of several with one name the first counts.
 pub(super) fn dependencies(
-    state: &State,
-    content: &Content,
+    state: &RegistryState,
+    content: &SchemaContent,
     context: &str,
-) -> Routed<Vec<Dependency>> {
+) -> RouteResult<Vec<SchemaDependency>> {
     let mut walk = Walk {
         state,
         found: Vec::new(),
@@ -142,15 +150,15 @@ pub(super) fn dependencies(
 }
 
 struct Walk<'a> {
-    state: &'a State,
-    found: Vec<Dependency>,
+    state: &'a RegistryState,
+    found: Vec<SchemaDependency>,
     names: BTreeSet<&'a str>,
-    path: Vec<Place>,
+    path: Vec<SubjectAndVersion>,
     size_bytes: usize,
 }
 
 impl<'a> Walk<'a> {
-    fn visit(&mut self, content: &'a Content, context: &str) -> Routed<()> {
+    fn visit(&mut self, content: &'a SchemaContent, context: &str) -> RouteResult<()> {
         for reference in &content.references {
             let (subject, number) = (
                 subject::qualify(&reference.subject, context),
@@ -162,7 +170,7 @@ impl<'a> Walk<'a> {
                 )));
             };
             // Only records that were not written by this registry can say so.
-            if self.path.contains(&version.place()) {
+            if self.path.contains(&version.subject_and_version()) {
                 return Err(invalid_schema(format_args!(
                     "its references form a cycle through {subject}"
                 )));
@@ -182,10 +190,10 @@ impl<'a> Walk<'a> {
                     BYTES_MAX >> 20
                 )));
             }
-            self.path.push(version.place());
+            self.path.push(version.subject_and_version());
             self.visit(referred, version.context())?;
             self.path.pop();
-            self.found.push(Dependency {
+            self.found.push(SchemaDependency {
                 name: reference.name.clone(),
                 text: Arc::clone(&referred.schema),
             });
@@ -195,9 +203,12 @@ impl<'a> Walk<'a> {
 }
 
 /// A version as the API shows it, with its schema in the `format` that the call asks for.
-pub(super) fn formatted(request: &mut Request<'_>, version: &Version) -> Routed<serde_json::Value> {
+pub(super) fn formatted(
+    request: &mut RegistryRequestContext<'_>,
+    version: &SchemaVersion,
+) -> RouteResult<serde_json::Value> {
     let mut shown = super::request::entity(version);
-    let is_protobuf = version.stored.content.type_name() == Format::Protobuf.name();
+    let is_protobuf = version.stored.content.type_name() == SchemaFormat::Protobuf.name();
     if is_protobuf && request.call.value("format") == Some("serialized") {
         shown["schema"] = parse_stored(request, version)?.serialized().into();
     }

@@ -2,46 +2,47 @@
 
 use std::sync::{Arc, OnceLock};
 
-use schemas::{Format, json_text};
+use schemas::{SchemaFormat, json_text};
 use security::acl::Operation;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::compatibility::{self, Candidate};
+use super::compatibility::{self, CandidateSchema};
 use super::references::{self, formatted};
 use super::request::{
-    Request, Routed, entity, invalid_schema, invalid_subject, parse_version, too_large,
+    RegistryRequestContext, RouteResult, entity, invalid_schema, invalid_subject, parse_version,
+    too_large,
 };
-use crate::content::{Content, Layered, Metadata, RuleSet, VERSION_PROPERTY};
-use crate::record::{Key, Lifecycle, TENANT};
-use crate::settings::{Config, Mode};
-use crate::state::{Stored, Version};
-use crate::{Reply, quoted, subject};
+use crate::content::{LayeredSetting, RuleSet, SchemaContent, SchemaMetadata, VERSION_PROPERTY};
+use crate::record::{AssociationLifecycle, RegistryRecordKey, TENANT};
+use crate::settings::{Config, RegistryMode};
+use crate::state::{SchemaVersion, StoredSchema};
+use crate::{RegistryResponse, quoted_values, subject};
 
 /// Refused before it is parsed.
 const SCHEMA_BYTES_MAX: usize = 1_000_000;
 
 /// The body of a request with a schema.
 #[derive(Debug, Deserialize)]
-pub(super) struct Submitted {
+pub(super) struct SubmittedSchema {
     #[serde(flatten)]
-    content: Content,
+    content: SchemaContent,
     /// Only in the mode `IMPORT`.
-    #[serde(default, deserialize_with = "quoted::optional")]
+    #[serde(default, deserialize_with = "quoted_values::optional")]
     id: Option<i32>,
-    #[serde(default, deserialize_with = "quoted::optional")]
+    #[serde(default, deserialize_with = "quoted_values::optional")]
     version: Option<i32>,
 }
 
-pub(super) fn register(request: &mut Request<'_>, name: &str) -> Routed {
+pub(super) fn register(request: &mut RegistryRequestContext<'_>, name: &str) -> RouteResult {
     let subject = request.subject(name);
     admit(request, &subject)?;
     let (submitted, is_normalised) = (request.body()?, request.call.is_set("normalize"));
     let version = under(request, &subject, submitted, is_normalised)?;
-    Ok(Reply::json(entity(&version)))
+    Ok(RegistryResponse::json(entity(&version)))
 }
 
-pub(super) fn look_up(request: &mut Request<'_>, name: &str) -> Routed {
+pub(super) fn look_up(request: &mut RegistryRequestContext<'_>, name: &str) -> RouteResult {
     let subject = request.subject_anywhere(name);
     let with_deleted = request.call.is_set("deleted");
     if !request
@@ -51,7 +52,7 @@ pub(super) fn look_up(request: &mut Request<'_>, name: &str) -> Routed {
     {
         request.require(Operation::Describe, &subject)?;
     }
-    let submitted: Submitted = request.body()?;
+    let submitted: SubmittedSchema = request.body()?;
     request.require_versions(&subject, with_deleted)?;
     let is_normalised = normalises(request, &subject, request.call.is_set("normalize"));
     let candidate = prepare(request, &subject, submitted.content, is_normalised)?;
@@ -61,31 +62,34 @@ pub(super) fn look_up(request: &mut Request<'_>, name: &str) -> Routed {
         needs_exact_numbers: false,
     };
     match existing(request, &subject, &candidate, search) {
-        Some(version) => formatted(request, version).map(Reply::json),
-        None => Err(Reply::error(40403, "Schema not found")),
+        Some(version) => formatted(request, version).map(RegistryResponse::json),
+        None => Err(RegistryResponse::error(40403, "Schema not found")),
     }
 }
 
 /// Whether a schema could follow one version, or those that the subject's level names.
-pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) -> Routed {
+pub(super) fn test(
+    request: &mut RegistryRequestContext<'_>,
+    name: &str,
+    number: Option<&str>,
+) -> RouteResult {
     let subject = request.subject(name);
     request.require(Operation::Describe, &subject)?;
-    let submitted: Submitted = request.body()?;
+    let submitted: SubmittedSchema = request.body()?;
     let live = request.state.live(&subject);
-    let earlier: Vec<_> =
-        match number.map(parse_version).transpose()? {
-            None => live.collect(),
-            Some(None) => live.rev().take(1).collect(),
-            Some(Some(number)) => {
-                let found = request
-                    .state
-                    .version(&subject, number)
-                    .filter(|it| !it.is_deleted);
-                vec![found.ok_or_else(|| {
-                    Reply::error(40402, format_args!("Version {number} not found."))
-                })?]
-            }
-        };
+    let earlier: Vec<_> = match number.map(parse_version).transpose()? {
+        None => live.collect(),
+        Some(None) => live.rev().take(1).collect(),
+        Some(Some(number)) => {
+            let found = request
+                .state
+                .version(&subject, number)
+                .filter(|it| !it.is_deleted);
+            vec![found.ok_or_else(|| {
+                RegistryResponse::error(40402, format_args!("Version {number} not found."))
+            })?]
+        }
+    };
     let is_verbose = request.call.is_set("verbose");
     let prepared = prepare(request, &subject, submitted.content, false).and_then(|candidate| {
         let search = VersionSearch {
@@ -93,10 +97,10 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
             is_normalised: normalises(request, &subject, false),
             needs_exact_numbers: false,
         };
-        match candidate.refusal.clone() {
-            Some(refusal) if existing(request, &subject, &candidate, search).is_none() => {
+        match candidate.error.clone() {
+            Some(error) if existing(request, &subject, &candidate, search).is_none() => {
                 request.warnings.clear();
-                Err(refusal)
+                Err(error)
             }
             _ => Ok(candidate),
         }
@@ -104,24 +108,24 @@ pub(super) fn test(request: &mut Request<'_>, name: &str, number: Option<&str>) 
     let reasons = match prepared {
         Ok(candidate) => {
             let content = inherit(request, &subject, candidate.content);
-            let candidate = Candidate {
+            let candidate = CandidateSchema {
                 content,
                 ..candidate
             };
             compatibility::reasons(request, &subject, &candidate, earlier.into_iter())?
         }
-        Err(refusal) if is_verbose && refusal.status == 422 => vec![refusal.message().to_owned()],
-        Err(refusal) => return Err(refusal),
+        Err(error) if is_verbose && error.status == 422 => vec![error.message().to_owned()],
+        Err(error) => return Err(error),
     };
     let mut verdict = json!({ "is_compatible": reasons.is_empty() });
     if is_verbose {
         verdict["messages"] = json!(reasons);
     }
-    Ok(Reply::json(verdict))
+    Ok(RegistryResponse::json(verdict))
 }
 
 /// The checks of a registration that need no body.
-fn admit(request: &Request<'_>, subject: &str) -> Routed<()> {
+fn admit(request: &RegistryRequestContext<'_>, subject: &str) -> RouteResult<()> {
     if !subject::is_valid(subject) || subject::split(subject).1.is_empty() {
         return Err(invalid_subject());
     }
@@ -138,11 +142,11 @@ fn admit(request: &Request<'_>, subject: &str) -> Routed<()> {
 
 /// The version that has this schema, which is a new one unless there is one already.
 pub(super) fn under(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
-    submitted: Submitted,
+    submitted: SubmittedSchema,
     is_normalised: bool,
-) -> Routed<Version> {
+) -> RouteResult<SchemaVersion> {
     admit(request, subject)?;
     let (id, number) = (
         submitted.id.filter(|it| *it >= 0),
@@ -151,7 +155,7 @@ pub(super) fn under(
     let is_normalised = normalises(request, subject, is_normalised);
     let candidate = prepare(request, subject, submitted.content, is_normalised)?;
     let latest = request.state.live(subject).next_back().map(|it| it.number);
-    let is_meant = |it: &&Version| {
+    let is_meant = |it: &&SchemaVersion| {
         id.is_none_or(|id| id == it.id)
             && number.is_none_or(|wanted| {
                 Some(it.number) == if wanted < 0 { latest } else { Some(wanted) }
@@ -161,7 +165,7 @@ pub(super) fn under(
         with_deleted: false,
         is_normalised,
         // The serializers of Avro and Protobuf send numbers as their libraries print them, and must not add a version.
-        needs_exact_numbers: candidate.schema.format() == Format::Json,
+        needs_exact_numbers: candidate.schema.format() == SchemaFormat::Json,
     };
     if let Some(version) = existing(request, subject, &candidate, search).filter(is_meant) {
         return Ok(version.clone());
@@ -173,16 +177,17 @@ pub(super) fn under(
         .versions(subject)
         .next_back()
         .map_or(Some(1), |it| it.number.checked_add(1));
-    let next = next
-        .ok_or_else(|| Reply::error(42205, "The subject has reached the maximum version number"))?;
+    let next = next.ok_or_else(|| {
+        RegistryResponse::error(42205, "The subject has reached the maximum version number")
+    })?;
     match (request.state.mode_of(subject), id) {
-        (Mode::Import, Some(id)) => {
+        (RegistryMode::Import, Some(id)) => {
             // Ids are shared by all subjects, and an import may take any.
             request.require(Operation::AlterConfigs, "")?;
             let number = number.filter(|it| *it > 0).unwrap_or(next);
             import(request, subject, number, id, candidate.content)
         }
-        (Mode::Import, None) => Err(not_permitted(
+        (RegistryMode::Import, None) => Err(not_permitted(
             subject,
             "is in import mode, which requires an id with each schema",
         )),
@@ -191,8 +196,8 @@ pub(super) fn under(
             "its version is not one more than the previous version",
         )),
         (_, None) => {
-            if let Some(refusal) = candidate.refusal {
-                return Err(refusal);
+            if let Some(error) = candidate.error {
+                return Err(error);
             }
             let mut content = inherit(request, subject, candidate.content);
             if number.is_some() || content.property(VERSION_PROPERTY).is_some() {
@@ -203,7 +208,7 @@ pub(super) fn under(
                 request,
                 subject,
                 next,
-                Candidate {
+                CandidateSchema {
                     content,
                     ..candidate
                 },
@@ -212,23 +217,23 @@ pub(super) fn under(
     }
 }
 
-fn normalises(request: &Request<'_>, subject: &str, is_asked_for: bool) -> bool {
+fn normalises(request: &RegistryRequestContext<'_>, subject: &str, is_asked_for: bool) -> bool {
     is_asked_for || request.state.config_of(subject).normalize == Some(true)
 }
 
 /// Parses the schema, and returns it in the form in which it is stored.
 fn prepare(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
-    mut content: Content,
+    mut content: SchemaContent,
     is_normalised: bool,
-) -> Routed<Candidate> {
+) -> RouteResult<CandidateSchema> {
     let (state, context) = (request.state, subject::split(subject).0);
     if content.schema.len() >= SCHEMA_BYTES_MAX {
         return Err(too_large());
     }
     if let Some(flaw) = content.rule_set.as_ref().and_then(RuleSet::flaw) {
-        return Err(Reply::error(42210, flaw));
+        return Err(RegistryResponse::error(42210, flaw));
     }
     // A request with metadata or rules alone is about the latest schema.
     if content.schema.trim().is_empty() {
@@ -247,12 +252,12 @@ fn prepare(
         let found = request.find(&referred, &reference.version.to_string(), false);
         reference.version = found
             .map(|it| it.number)
-            .map_err(|refusal| match refusal.status {
-                403 => refusal,
+            .map_err(|error| match error.status {
+                403 => error,
                 _ => invalid_schema(format_args!(
                     "its reference {}: {}",
                     reference.name,
-                    refusal.message()
+                    error.message()
                 )),
             })?;
     }
@@ -264,23 +269,27 @@ fn prepare(
         .flat_map(|report| &report.warnings);
     request.warnings.extend(warnings.cloned());
     // An import keeps the text, so that the schema keeps its GUID.
-    if state.mode_of(subject) != Mode::Import {
+    if state.mode_of(subject) != RegistryMode::Import {
         content.schema = schema.canonical(is_normalised).into();
         if is_normalised {
             content.references.sort();
         }
     }
     let malformed = schema.patterns().and_then(|report| report.error.as_ref());
-    let refusal = too_complex.or_else(|| malformed.map(invalid_schema));
-    Ok(Candidate {
+    let error = too_complex.or_else(|| malformed.map(invalid_schema));
+    Ok(CandidateSchema {
         content,
         schema,
-        refusal,
+        error,
     })
 }
 
 /// With the metadata and rules that the subject's latest version and its settings give it.
-fn inherit(request: &Request<'_>, subject: &str, mut content: Content) -> Content {
+fn inherit(
+    request: &RegistryRequestContext<'_>,
+    subject: &str,
+    mut content: SchemaContent,
+) -> SchemaContent {
     let Config {
         default_metadata,
         override_metadata,
@@ -297,7 +306,7 @@ fn inherit(request: &Request<'_>, subject: &str, mut content: Content) -> Conten
         .metadata
         .as_ref()
         .or(latest.and_then(|it| it.metadata.as_ref()));
-    content.metadata = Metadata::merged([
+    content.metadata = SchemaMetadata::merged([
         default_metadata.as_ref(),
         metadata,
         override_metadata.as_ref(),
@@ -324,14 +333,14 @@ struct VersionSearch {
 
 /// The newest version of the subject that has the candidate's text, or else the newest one with an equivalent text.
 fn existing<'a>(
-    request: &mut Request<'a>,
+    request: &mut RegistryRequestContext<'a>,
     subject: &str,
-    candidate: &Candidate,
+    candidate: &CandidateSchema,
     search: VersionSearch,
-) -> Option<&'a Version> {
+) -> Option<&'a SchemaVersion> {
     let content = &candidate.content;
     let inherited = inherit(request, subject, content.clone());
-    let is_possible = |version: &&Version| {
+    let is_possible = |version: &&SchemaVersion| {
         let stored = &version.stored.content;
         (search.with_deleted || !version.is_deleted)
             && (&stored.schema_type, &stored.references)
@@ -344,7 +353,7 @@ fn existing<'a>(
         .rev()
         .filter(is_possible)
         .collect();
-    let is_same = |version: &&Version| {
+    let is_same = |version: &&SchemaVersion| {
         version.stored.content.schema == content.schema && request.may_read(version)
     };
     let same = versions.iter().copied().find(is_same);
@@ -367,19 +376,19 @@ fn existing<'a>(
 }
 
 /// Whether metadata and rules are the same. The property that names the version counts only if it is asked for.
-fn has_contract_of(stored: &Content, wanted: &Content) -> bool {
+fn has_contract_of(stored: &SchemaContent, wanted: &SchemaContent) -> bool {
     let version = wanted.property(VERSION_PROPERTY);
     stored.rule_set == wanted.rule_set
-        && Metadata::are_alike(stored.metadata.as_ref(), wanted.metadata.as_ref())
+        && SchemaMetadata::are_alike(stored.metadata.as_ref(), wanted.metadata.as_ref())
         && version.is_none_or(|_| stored.property(VERSION_PROPERTY) == version)
 }
 
-/// The [rounded text](schemas::Schema::rounded) of a version, whose stored text another registry may have written differently.
-fn rounded<'v>(request: &mut Request<'_>, version: &'v Version) -> &'v str {
+/// The [rounded text](schemas::ParsedSchema::rounded) of a version, whose stored text another registry may have written differently.
+fn rounded<'v>(request: &mut RegistryRequestContext<'_>, version: &'v SchemaVersion) -> &'v str {
     let stored = &version.stored;
     let rounded = stored.rounded.get_or_init(|| {
         // It is done once for each schema, so it does not count against this request.
-        let budget = std::mem::replace(&mut request.budget, schemas::Budget::new(usize::MAX));
+        let budget = std::mem::replace(&mut request.budget, schemas::WorkBudget::new(usize::MAX));
         let parsed = references::parse_stored(request, version);
         request.budget = budget;
         Some(parsed.ok()?.rounded(false)).filter(|text| **text != *stored.content.schema)
@@ -388,20 +397,20 @@ fn rounded<'v>(request: &mut Request<'_>, version: &'v Version) -> &'v str {
 }
 
 fn evolve(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
     number: i32,
-    candidate: Candidate,
-) -> Routed<Version> {
+    candidate: CandidateSchema,
+) -> RouteResult<SchemaVersion> {
     let (state, context) = (request.state, subject::split(subject).0);
     if state.associations_of(subject).any(|it| it.frozen) {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             40908,
             format_args!("The association of subject '{subject}' is frozen"),
         ));
     }
     // Brokers cannot validate encoded payloads, so to begin with that is to change what the topic takes.
-    let without_rules = || Content {
+    let without_rules = || SchemaContent {
         rule_set: None,
         ..candidate.content.clone()
     };
@@ -412,7 +421,7 @@ fn evolve(
         let referred = subject::qualify(&reference.subject, context);
         if state
             .associations_of(&referred)
-            .any(|it| it.lifecycle == Lifecycle::Strong)
+            .any(|it| it.lifecycle == AssociationLifecycle::Strong)
         {
             return Err(not_permitted(
                 &referred,
@@ -422,7 +431,7 @@ fn evolve(
     }
     let reasons = compatibility::reasons(request, subject, &candidate, state.live(subject))?;
     if !reasons.is_empty() {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             409,
             format_args!(
                 "Schema being registered is incompatible with an earlier schema for subject \"{subject}\", details: [{}]",
@@ -440,25 +449,26 @@ fn evolve(
         .map_or(0, |it| it.highest_id)
         .max(request.given_id);
     let id = same.map(|it| it.id).or(highest.checked_add(1));
-    let id =
-        id.ok_or_else(|| Reply::error(42205, "The context has reached the maximum schema ID"))?;
+    let id = id.ok_or_else(|| {
+        RegistryResponse::error(42205, "The context has reached the maximum schema ID")
+    })?;
     Ok(write(request, subject, number, id, content))
 }
 
 fn import(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
     number: i32,
     id: i32,
-    content: Content,
-) -> Routed<Version> {
+    content: SchemaContent,
+) -> RouteResult<SchemaVersion> {
     let state = request.state;
     let mut with_id = state.with_id(subject::split(subject).0, id);
     if with_id
         .next()
         .is_some_and(|it| it.stored.content != content)
     {
-        return Err(Reply::error(
+        return Err(RegistryResponse::error(
             42205,
             format_args!("Overwrite new schema with id {id} is not permitted."),
         ));
@@ -473,12 +483,12 @@ fn import(
 }
 
 fn write(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     subject: &str,
     number: i32,
     id: i32,
-    content: Content,
-) -> Version {
+    content: SchemaContent,
+) -> SchemaVersion {
     let context = subject::split(subject).0;
     let is_recorded = request
         .state
@@ -490,18 +500,18 @@ fn write(
         let value = json!({ "tenant": tenant, "context": context });
         request
             .records
-            .push(Key::Context { tenant, context }.with(value));
+            .push(RegistryRecordKey::Context { tenant, context }.with(value));
     }
-    let version = Version {
+    let version = SchemaVersion {
         subject: subject.into(),
         number,
         id,
         is_deleted: false,
         // An imported text comes from a registry that may have rounded it.
-        has_exact_numbers: request.state.mode_of(subject) != Mode::Import
+        has_exact_numbers: request.state.mode_of(subject) != RegistryMode::Import
             && content.is_json_text()
             && json_text::has_inexact_number(&content.schema),
-        stored: Arc::new(Stored {
+        stored: Arc::new(StoredSchema {
             guid: content.guid(),
             content,
             rounded: OnceLock::new(),
@@ -512,6 +522,6 @@ fn write(
     version
 }
 
-fn not_permitted(subject: &str, reason: &str) -> Reply {
-    Reply::error(42205, format_args!("Subject {subject} {reason}"))
+fn not_permitted(subject: &str, reason: &str) -> RegistryResponse {
+    RegistryResponse::error(42205, format_args!("Subject {subject} {reason}"))
 }

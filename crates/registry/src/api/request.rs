@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use schemas::wire::SchemaId;
-use schemas::{Budget, json_text};
-use security::acl::{CLUSTER, Guard, Operation, ResourceKind};
+use schemas::{WorkBudget, json_text};
+use security::acl::{Authorizer, CLUSTER, Operation, ResourceKind};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
-use crate::settings::Mode;
-use crate::state::Version;
-use crate::{Call, Record, Reply, State, subject};
+use crate::settings::RegistryMode;
+use crate::state::SchemaVersion;
+use crate::{RegistryRecord, RegistryRequest, RegistryResponse, RegistryState, subject};
 
 /// For parsing and comparing schemas: about a second.
 const STEPS: usize = 10_000_000;
@@ -22,30 +22,35 @@ const STEPS: usize = 10_000_000;
 const BODY_VALUES_MAX: usize = 10_000;
 
 /// A refusal is a reply, too.
-pub(super) type Routed<T = Reply> = Result<T, Reply>;
+pub(super) type RouteResult<T = RegistryResponse> = Result<T, RegistryResponse>;
 
-pub(super) struct Request<'a> {
-    pub(super) state: &'a State,
-    pub(super) call: &'a Call,
-    pub(super) guard: Guard<'a>,
+pub(super) struct RegistryRequestContext<'a> {
+    pub(super) state: &'a RegistryState,
+    pub(super) call: &'a RegistryRequest,
+    pub(super) authorizer: Authorizer<'a>,
     /// Of the subjects that name none.
     pub(super) context: String,
-    pub(super) budget: Budget,
-    /// See [`super::Decision::warnings`].
+    pub(super) budget: WorkBudget,
+    /// See [`super::RegistryDecision::warnings`].
     pub(super) warnings: Vec<String>,
-    pub(super) records: Vec<Record>,
+    pub(super) records: Vec<RegistryRecord>,
     /// The highest id that these records give.
     pub(super) given_id: i32,
 }
 
-impl<'a> Request<'a> {
-    pub(super) fn new(state: &'a State, call: &'a Call, guard: Guard<'a>, context: String) -> Self {
+impl<'a> RegistryRequestContext<'a> {
+    pub(super) fn new(
+        state: &'a RegistryState,
+        call: &'a RegistryRequest,
+        authorizer: Authorizer<'a>,
+        context: String,
+    ) -> Self {
         Self {
             state,
             call,
-            guard,
+            authorizer,
             context,
-            budget: Budget::new(STEPS),
+            budget: WorkBudget::new(STEPS),
             warnings: Vec::new(),
             records: Vec::new(),
             given_id: 0,
@@ -53,11 +58,11 @@ impl<'a> Request<'a> {
     }
 
     /// Parses the body. Callers check rights first. As in Confluent's registry, a number or a boolean may stand for a
-    /// string: all of them are quoted here, and the other fields are read by [`crate::quoted`].
-    pub(super) fn body<T: DeserializeOwned>(&self) -> Routed<T> {
+    /// string: all of them are quoted here, and the other fields are read by [`crate::quoted_values`].
+    pub(super) fn body<T: DeserializeOwned>(&self) -> RouteResult<T> {
         let unexpected = |error: serde_json::Error| {
             let code = if error.is_data() { 422 } else { 400 };
-            Reply::error(
+            RegistryResponse::error(
                 code,
                 format_args!("The body is not the expected JSON: {error}"),
             )
@@ -66,7 +71,7 @@ impl<'a> Request<'a> {
         serde_json::from_str::<IgnoredAny>(body).map_err(unexpected)?;
         if json_text::value_count(body) > BODY_VALUES_MAX {
             let message = format_args!("The body has more than {BODY_VALUES_MAX} JSON values");
-            return Err(Reply::error(422, message));
+            return Err(RegistryResponse::error(422, message));
         }
         serde_json::from_str(&json_text::with_quoted_scalars(body)).map_err(unexpected)
     }
@@ -101,20 +106,24 @@ impl<'a> Request<'a> {
     }
 
     /// For a context it takes the right on the cluster.
-    pub(super) fn may(&self, operation: Operation, scope: &str) -> bool {
+    pub(super) fn authorize(&self, operation: Operation, scope: &str) -> bool {
         match subject::topic_of(scope) {
-            "" => self.guard.may(operation, ResourceKind::Cluster, CLUSTER),
-            topic => self.guard.may(operation, ResourceKind::Topic, topic),
+            "" => self
+                .authorizer
+                .authorize(operation, ResourceKind::Cluster, CLUSTER),
+            topic => self
+                .authorizer
+                .authorize(operation, ResourceKind::Topic, topic),
         }
     }
 
-    pub(super) fn require(&self, operation: Operation, scope: &str) -> Routed<()> {
+    pub(super) fn require(&self, operation: Operation, scope: &str) -> RouteResult<()> {
         let resource = || match subject::topic_of(scope) {
             "" => "the cluster".to_owned(),
             topic => format!("the topic {topic}"),
         };
-        let refusal = || {
-            Reply::error(
+        let error = || {
+            RegistryResponse::error(
                 40301,
                 format_args!(
                     "This request requires the {operation} permission on {}",
@@ -122,32 +131,36 @@ impl<'a> Request<'a> {
                 ),
             )
         };
-        self.may(operation, scope).then_some(()).ok_or_else(refusal)
+        self.authorize(operation, scope)
+            .then_some(())
+            .ok_or_else(error)
     }
 
     /// A user who may read a schema may read all that it refers to.
-    pub(super) fn may_read(&self, version: &'a Version) -> bool {
+    pub(super) fn may_read(&self, version: &'a SchemaVersion) -> bool {
         let (mut waiting, mut seen) = (vec![version], BTreeSet::new());
         while let Some(version) = waiting.pop() {
-            if self.may(Operation::Describe, &version.subject) {
+            if self.authorize(Operation::Describe, &version.subject) {
                 return true;
             }
             waiting.extend(
                 self.state
                     .referring_to(version)
-                    .filter(|it| seen.insert(it.place())),
+                    .filter(|it| seen.insert(it.subject_and_version())),
             );
         }
         false
     }
 
-    pub(super) fn require_writable(&self, scope: &str) -> Routed<()> {
+    pub(super) fn require_writable(&self, scope: &str) -> RouteResult<()> {
         match self.state.mode_of(scope) {
-            Mode::ReadWrite | Mode::Import => Ok(()),
-            Mode::ReadOnly | Mode::ReadOnlyOverride => Err(Reply::error(
-                42205,
-                format_args!("Subject {scope} is in read-only mode"),
-            )),
+            RegistryMode::ReadWrite | RegistryMode::Import => Ok(()),
+            RegistryMode::ReadOnly | RegistryMode::ReadOnlyOverride => {
+                Err(RegistryResponse::error(
+                    42205,
+                    format_args!("Subject {scope} is in read-only mode"),
+                ))
+            }
         }
     }
 
@@ -157,8 +170,8 @@ impl<'a> Request<'a> {
         subject: &str,
         number: &str,
         with_deleted: bool,
-    ) -> Routed<&'a Version> {
-        let is_shown = |it: &&Version| with_deleted || !it.is_deleted;
+    ) -> RouteResult<&'a SchemaVersion> {
+        let is_shown = |it: &&SchemaVersion| with_deleted || !it.is_deleted;
         let found = match parse_version(number)? {
             None => self.state.versions(subject).rfind(is_shown),
             Some(number) => self.state.version(subject, number).filter(is_shown),
@@ -168,13 +181,13 @@ impl<'a> Request<'a> {
         }
         self.require(Operation::Describe, subject)?;
         self.require_versions(subject, with_deleted)?;
-        Err(Reply::error(
+        Err(RegistryResponse::error(
             40402,
             format_args!("Version {number} not found."),
         ))
     }
 
-    pub(super) fn require_versions(&self, subject: &str, with_deleted: bool) -> Routed<()> {
+    pub(super) fn require_versions(&self, subject: &str, with_deleted: bool) -> RouteResult<()> {
         let has_some = self
             .state
             .versions(subject)
@@ -184,12 +197,12 @@ impl<'a> Request<'a> {
 }
 
 /// `None` is the latest.
-pub(super) fn parse_version(text: &str) -> Routed<Option<i32>> {
+pub(super) fn parse_version(text: &str) -> RouteResult<Option<i32>> {
     match text.trim().parse() {
         Ok(number @ 1..) => Ok(Some(number)),
         Ok(-1) => Ok(None),
         _ if text.trim().eq_ignore_ascii_case("latest") => Ok(None),
-        _ => Err(Reply::error(
+        _ => Err(RegistryResponse::error(
             42202,
             format_args!(
                 "'{text}' is not a valid version: use a number from 1 to 2^31-1, or \"latest\""
@@ -199,7 +212,7 @@ pub(super) fn parse_version(text: &str) -> Routed<Option<i32>> {
 }
 
 /// A version as the API shows it.
-pub(super) fn entity(version: &Version) -> Value {
+pub(super) fn entity(version: &SchemaVersion) -> Value {
     let mut shown = json!({
         "subject": version.subject,
         "version": version.number,
@@ -220,34 +233,34 @@ pub(super) fn extend(object: &mut Value, more: Value) {
     }
 }
 
-pub(super) fn no_route() -> Reply {
-    Reply::error(404, "HTTP 404 Not Found")
+pub(super) fn no_route() -> RegistryResponse {
+    RegistryResponse::error(404, "HTTP 404 Not Found")
 }
 
-pub(super) fn no_content() -> Reply {
-    Reply {
+pub(super) fn no_content() -> RegistryResponse {
+    RegistryResponse {
         status: 204,
-        ..Reply::json(())
+        ..RegistryResponse::json(())
     }
 }
 
-pub(super) fn no_subject(subject: &str) -> Reply {
-    Reply::error(40401, format_args!("Subject '{subject}' not found."))
+pub(super) fn no_subject(subject: &str) -> RegistryResponse {
+    RegistryResponse::error(40401, format_args!("Subject '{subject}' not found."))
 }
 
-pub(super) fn invalid_subject() -> Reply {
-    Reply::error(
+pub(super) fn invalid_subject() -> RegistryResponse {
+    RegistryResponse::error(
         42208,
         "A subject must have 1 to 1000 bytes, at most one context, and no control characters",
     )
 }
 
-pub(super) fn invalid_schema(reason: impl Display) -> Reply {
-    Reply::error(42201, format_args!("Invalid schema: {reason}"))
+pub(super) fn invalid_schema(reason: impl Display) -> RegistryResponse {
+    RegistryResponse::error(42201, format_args!("Invalid schema: {reason}"))
 }
 
-pub(super) fn too_large() -> Reply {
-    Reply::error(
+pub(super) fn too_large() -> RegistryResponse {
+    RegistryResponse::error(
         42209,
         "The schema is too large: its record must be smaller than 1,000,000 bytes",
     )

@@ -6,31 +6,31 @@ use security::acl::Operation;
 use serde_json::json;
 
 use super::references::formatted;
-use super::request::{Request, Routed, entity, no_route};
-use crate::Reply;
-use crate::state::Version;
+use super::request::{RegistryRequestContext, RouteResult, entity, no_route};
+use crate::RegistryResponse;
+use crate::state::SchemaVersion;
 use crate::subject::{self, ANY_CONTEXT, DEFAULT_CONTEXT};
 
 /// Of the schemas in one answer.
 const LISTED_BYTES_MAX: usize = 6 << 20;
 
-pub(super) fn list(request: &Request<'_>) -> Reply {
-    let is_shown = |versions: &BTreeMap<i32, Version>| {
+pub(super) fn list(request: &RegistryRequestContext<'_>) -> RegistryResponse {
+    let is_shown = |versions: &BTreeMap<i32, SchemaVersion>| {
         let is_deleted = versions.values().all(|it| it.is_deleted);
         is_wanted(request, is_deleted)
     };
     let subjects = with_prefix(request, ANY_CONTEXT).filter(|(_, versions)| is_shown(versions));
-    Reply::json(request.call.page(subjects.map(|(name, _)| name)))
+    RegistryResponse::json(request.call.page(subjects.map(|(name, _)| name)))
 }
 
 /// The latest version of each subject without its schema, for kcli and the console. Only Raudal has this route.
-pub(super) fn summaries(request: &Request<'_>) -> Reply {
+pub(super) fn summaries(request: &RegistryRequestContext<'_>) -> RegistryResponse {
     let latest = with_prefix(request, ANY_CONTEXT).filter_map(|(_, versions)| {
         versions
             .values()
             .rfind(|it| is_wanted(request, it.is_deleted))
     });
-    let summary = |version: &Version| {
+    let summary = |version: &SchemaVersion| {
         json!({
             "subject": version.subject,
             "version": version.number,
@@ -40,10 +40,10 @@ pub(super) fn summaries(request: &Request<'_>) -> Reply {
             "deleted": version.is_deleted,
         })
     };
-    Reply::json(request.call.page(latest.map(summary)))
+    RegistryResponse::json(request.call.page(latest.map(summary)))
 }
 
-pub(super) fn schemas(request: &Request<'_>) -> Routed {
+pub(super) fn schemas(request: &RegistryRequestContext<'_>) -> RouteResult {
     let count = if request.call.is_set("latestOnly") {
         1
     } else {
@@ -68,41 +68,41 @@ pub(super) fn schemas(request: &Request<'_>) -> Routed {
                 "Only {} of these schemas fit into one response: use offset and limit",
                 shown.len()
             );
-            return Err(Reply::error(422, message));
+            return Err(RegistryResponse::error(422, message));
         }
         shown.push(entity(version));
     }
-    Ok(Reply::json(shown))
+    Ok(RegistryResponse::json(shown))
 }
 
-pub(super) fn contexts(request: &Request<'_>) -> Reply {
+pub(super) fn contexts(request: &RegistryRequestContext<'_>) -> RegistryResponse {
     let prefix = request.call.value("contextPrefix").unwrap_or_default();
     let known = request
         .state
         .contexts
         .iter()
-        .filter(|(_, it)| it.is_recorded || !it.places.is_empty());
+        .filter(|(_, it)| it.is_recorded || !it.versions_by_id.is_empty());
     let subjects = request
         .state
         .subjects
         .keys()
-        .filter(|name| request.may(Operation::Describe, name));
+        .filter(|name| request.authorize(Operation::Describe, name));
     let with_visible_subject: BTreeSet<&str> =
         subjects.map(|name| subject::split(name).0).collect();
-    let sees_all = request.may(Operation::Describe, "");
+    let sees_all = request.authorize(Operation::Describe, "");
     let all: BTreeSet<_> = known
         .map(|(name, _)| name.as_str())
         .filter(|name| sees_all || with_visible_subject.contains(name))
         .chain([DEFAULT_CONTEXT])
         .collect();
-    Reply::json(
+    RegistryResponse::json(
         request
             .call
             .page(all.into_iter().filter(|it| it.starts_with(prefix))),
     )
 }
 
-pub(super) fn versions(request: &Request<'_>, name: &str) -> Routed {
+pub(super) fn versions(request: &RegistryRequestContext<'_>, name: &str) -> RouteResult {
     let (subject, call) = (request.subject(name), request.call);
     request.require(Operation::Describe, &subject)?;
     request.require_versions(
@@ -121,15 +121,15 @@ pub(super) fn versions(request: &Request<'_>, name: &str) -> Routed {
             it.number
         }
     });
-    Ok(Reply::json(call.page(numbers)))
+    Ok(RegistryResponse::json(call.page(numbers)))
 }
 
 pub(super) fn version(
-    request: &mut Request<'_>,
+    request: &mut RegistryRequestContext<'_>,
     name: &str,
     number: &str,
     rest: &[&str],
-) -> Routed {
+) -> RouteResult {
     let with_deleted = request.call.is_set("deleted");
     let version = request.find(
         &request.subject_anywhere(name),
@@ -137,8 +137,8 @@ pub(super) fn version(
         with_deleted || rest == ["referencedby"],
     )?;
     match rest {
-        [] => formatted(request, version).map(Reply::json),
-        ["schema"] => Ok(Reply::text(
+        [] => formatted(request, version).map(RegistryResponse::json),
+        ["schema"] => Ok(RegistryResponse::text(
             formatted(request, version)?["schema"]
                 .as_str()
                 .unwrap_or_default(),
@@ -149,18 +149,18 @@ pub(super) fn version(
                 .referring_to(version)
                 .filter(|it| with_deleted || !it.is_deleted);
             let ids: BTreeSet<_> = referring.map(|it| it.id).collect();
-            Ok(Reply::json(request.call.page(ids)))
+            Ok(RegistryResponse::json(request.call.page(ids)))
         }
         _ => Err(no_route()),
     }
 }
 
 /// The latest version whose metadata have these properties.
-pub(super) fn with_metadata(request: &mut Request<'_>, name: &str) -> Routed {
+pub(super) fn with_metadata(request: &mut RegistryRequestContext<'_>, name: &str) -> RouteResult {
     let (subject, call) = (request.subject(name), request.call);
     request.require(Operation::Describe, &subject)?;
     request.require_versions(&subject, call.is_set("deleted"))?;
-    let has_all = |version: &&Version| {
+    let has_all = |version: &&SchemaVersion| {
         let mut wanted = call.values("key").zip(call.values("value"));
         is_wanted(request, version.is_deleted)
             && wanted.all(|(key, value)| version.stored.content.property(key) == Some(value))
@@ -168,12 +168,12 @@ pub(super) fn with_metadata(request: &mut Request<'_>, name: &str) -> Routed {
     let found = request.state.versions(&subject).rfind(has_all);
     formatted(
         request,
-        found.ok_or_else(|| Reply::error(40403, "Schema not found"))?,
+        found.ok_or_else(|| RegistryResponse::error(40403, "Schema not found"))?,
     )
-    .map(Reply::json)
+    .map(RegistryResponse::json)
 }
 
-fn is_wanted(request: &Request<'_>, is_deleted: bool) -> bool {
+fn is_wanted(request: &RegistryRequestContext<'_>, is_deleted: bool) -> bool {
     match request.call.is_set("deletedOnly") {
         true => is_deleted,
         false => !is_deleted || request.call.is_set("deleted"),
@@ -182,9 +182,9 @@ fn is_wanted(request: &Request<'_>, is_deleted: bool) -> bool {
 
 /// The subjects that `subjectPrefix` asks for, with their versions.
 fn with_prefix<'r>(
-    request: &'r Request<'_>,
+    request: &'r RegistryRequestContext<'_>,
     by_default: &'r str,
-) -> impl Iterator<Item = (&'r str, &'r BTreeMap<i32, Version>)> {
+) -> impl Iterator<Item = (&'r str, &'r BTreeMap<i32, SchemaVersion>)> {
     let by_default = if request.context == DEFAULT_CONTEXT {
         by_default
     } else {
@@ -204,5 +204,5 @@ fn with_prefix<'r>(
         .subjects
         .iter()
         .map(|(name, versions)| (&**name, versions));
-    all.filter(move |(name, _)| is_asked_for(name) && request.may(Operation::Describe, name))
+    all.filter(move |(name, _)| is_asked_for(name) && request.authorize(Operation::Describe, name))
 }

@@ -3,12 +3,13 @@
 use proptest::prelude::*;
 use security::Principal;
 use security::acl::{
-    Acl, Acls, Caller, Guard, Host, Operation, PatternKind, Permission, Policy, ResourceKind,
+    Acl, AclSet, AuthorizationContext, Authorizer, AuthorizerConfig, Host, Operation, PatternKind,
+    Permission, ResourceKind,
 };
 use serde_json::{Value, json};
 
 use super::{Bench, avro, with};
-use crate::{Call, decide};
+use crate::{RegistryRequest, decide};
 
 const FORMATS: [&str; 4] = ["AVRO", "JSON", "PROTOBUF", "XML"];
 
@@ -33,7 +34,7 @@ fn schema(format: &str, number: &str, string: &str) -> Value {
 
 /// The status of a call by a user who has all permissions on the topics that begin with the user's name.
 fn status_for(bench: &mut Bench, user: &str, method: &str, path: &str, body: &str) -> u16 {
-    let (mut acls, principal) = (Acls::default(), Principal::user(user));
+    let (mut acls, principal) = (AclSet::default(), Principal::user(user));
     if user != "guest" {
         acls.insert(Acl {
             resource: ResourceKind::Topic,
@@ -45,14 +46,14 @@ fn status_for(bench: &mut Bench, user: &str, method: &str, path: &str, body: &st
             permission: Permission::Allow,
         });
     }
-    let policy = Policy::default();
-    let guard = Guard::of(Caller {
+    let policy = AuthorizerConfig::default();
+    let guard = Authorizer::of(AuthorizationContext {
         acls: &acls,
         policy: &policy,
         principal: &principal,
         host: [127, 0, 0, 1].into(),
     });
-    let mut call = Call::new(method, &path.split('/').collect::<Vec<_>>());
+    let mut call = RegistryRequest::new(method, &path.split('/').collect::<Vec<_>>());
     call.body = body.to_owned();
     let decision = decide(&bench.state, &call, guard);
     decision

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::epochs::reconcile;
-use crate::{Offsets, Reconcile};
+use crate::{LeaderOffsets, ReconcileAction};
 
 /// Epochs with their start offsets, and the log's end: what a log's history amounts to.
 pub(crate) struct Epochs(pub(crate) Vec<(i32, Offset)>, pub(crate) Offset);
@@ -24,11 +24,11 @@ impl EpochHistory for Epochs {
 
 const S: SessionId = SessionId(1);
 
-fn follower(high_watermark: Offset) -> Follower {
-    Follower::new(LeaderEpoch(5), Some(NodeId(1)), high_watermark)
+fn follower(high_watermark: Offset) -> FollowerState {
+    FollowerState::new(LeaderEpoch(5), Some(NodeId(1)), high_watermark)
 }
 
-fn following(high_watermark: Offset, log_end_offset: Offset) -> Follower {
+fn following(high_watermark: Offset, log_end_offset: Offset) -> FollowerState {
     let mut follower = follower(high_watermark);
     follower.on_open(S, LeaderEpoch(5)).expect("its epoch");
     follower
@@ -42,26 +42,29 @@ fn leaders_of_other_epochs_are_refused() {
     let mut follower = follower(0);
     let current = LeaderEpoch(5);
     let stale = follower.on_open(S, LeaderEpoch(4));
-    assert_eq!(stale, Err(OpenRefusal::Stale { current }));
+    assert_eq!(stale, Err(OpenPartitionError::Stale { current }));
     let behind = follower.on_open(S, LeaderEpoch(6));
-    assert_eq!(behind, Err(OpenRefusal::Behind { current }));
+    assert_eq!(behind, Err(OpenPartitionError::Behind { current }));
 }
 
 #[test]
 fn records_are_taken_only_after_the_logs_are_reconciled_and_at_the_end() {
     let mut follower = follower(0);
-    assert_eq!(follower.on_append(S, 0, 0), Err(Refusal::OtherSession));
+    assert_eq!(
+        follower.on_append(S, 0, 0),
+        Err(FollowerError::OtherSession)
+    );
     follower.on_open(S, LeaderEpoch(5)).expect("its epoch");
-    assert_eq!(follower.on_append(S, 0, 0), Err(Refusal::OutOfTurn));
+    assert_eq!(follower.on_append(S, 0, 0), Err(FollowerError::OutOfTurn));
     assert_eq!(
         follower.on_follow(S, 7, 0),
-        Err(Refusal::NotAtLogEnd { log_end_offset: 0 })
+        Err(FollowerError::NotAtLogEnd { log_end_offset: 0 })
     );
     follower.on_follow(S, 0, 0).expect("at the end");
     assert_eq!(follower.on_append(S, 0, 0), Ok(()));
     assert_eq!(
         follower.on_append(S, 0, 5),
-        Err(Refusal::NotAtLogEnd { log_end_offset: 5 })
+        Err(FollowerError::NotAtLogEnd { log_end_offset: 5 })
     );
 }
 
@@ -70,9 +73,12 @@ fn a_newer_session_silences_the_former() {
     let mut follower = following(0, 0);
     let newer = SessionId(2);
     follower.on_open(newer, LeaderEpoch(5)).expect("its epoch");
-    assert_eq!(follower.on_append(S, 0, 0), Err(Refusal::OtherSession));
+    assert_eq!(
+        follower.on_append(S, 0, 0),
+        Err(FollowerError::OtherSession)
+    );
     follower.on_close(S);
-    assert_eq!(follower.phase(), Phase::Reconciling);
+    assert_eq!(follower.phase(), SessionPhase::Reconciling);
 }
 
 #[test]
@@ -87,14 +93,14 @@ fn the_high_watermark_reaches_no_further_than_the_log_and_never_back() {
 fn cutting_committed_records_is_noticed() {
     let mut follower = follower(8);
     follower.on_open(S, LeaderEpoch(5)).expect("its epoch");
-    let position = Position {
+    let position = LogExtent {
         log_start_offset: 0,
         log_end_offset: 10,
         last_epoch: LeaderEpoch(4),
     };
     let history = Epochs(vec![(2, 0), (4, 6)], 10);
     let cut = follower.on_truncate(S, LeaderEpoch(2), 9, &position, &history);
-    let expected = Truncation {
+    let expected = TruncationPoint {
         offset: 6,
         is_below_high_watermark: true,
     };
@@ -106,13 +112,13 @@ fn cutting_committed_records_is_noticed() {
 fn an_epoch_beyond_this_log_is_refused() {
     let mut follower = follower(0);
     follower.on_open(S, LeaderEpoch(5)).expect("its epoch");
-    let position = Position {
+    let position = LogExtent {
         log_start_offset: 0,
         log_end_offset: 0,
         last_epoch: LeaderEpoch::NONE,
     };
     let cut = follower.on_truncate(S, LeaderEpoch(2), 9, &position, &Epochs(vec![], 0));
-    assert_eq!(cut, Err(Refusal::UnknownEpoch(LeaderEpoch(2))));
+    assert_eq!(cut, Err(FollowerError::UnknownEpoch(LeaderEpoch(2))));
 }
 
 /// A log as the epoch of each record, and epochs that were begun without one.
@@ -154,8 +160,8 @@ impl Log {
         Epochs(self.epochs.clone(), self.end())
     }
 
-    fn position(&self) -> Position {
-        Position {
+    fn position(&self) -> LogExtent {
+        LogExtent {
             log_start_offset: 0,
             log_end_offset: self.end(),
             last_epoch: LeaderEpoch(self.epochs.last().map_or(-1, |(e, _)| *e)),
@@ -165,23 +171,23 @@ impl Log {
 
 /// Makes `follower` a prefix of `leader`, as the protocol does. Returns the rounds it took.
 fn reconcile_logs(leader: &Log, follower: &mut Log, epoch: i32) -> usize {
-    let mut machine = Follower::new(LeaderEpoch(epoch), None, 0);
+    let mut machine = FollowerState::new(LeaderEpoch(epoch), None, 0);
     machine.on_open(S, LeaderEpoch(epoch)).expect("its epoch");
     for round in 1..100 {
         let answer = reconcile(
             &follower.position(),
-            Offsets::default(),
+            LeaderOffsets::default(),
             leader.end(),
             &leader.history(),
         );
         match answer {
-            Reconcile::Follow { offset, .. } => {
+            ReconcileAction::Follow { offset, .. } => {
                 machine
                     .on_follow(S, offset, follower.end())
                     .expect("at the end");
                 return round;
             }
-            Reconcile::Truncate {
+            ReconcileAction::Truncate {
                 leader_epoch,
                 end_offset,
             } => {
@@ -189,7 +195,7 @@ fn reconcile_logs(leader: &Log, follower: &mut Log, epoch: i32) -> usize {
                 let cut = machine.on_truncate(S, leader_epoch, end_offset, &position, &history);
                 follower.cut(cut.expect("a known epoch").offset);
             }
-            Reconcile::StartAt { offset } => {
+            ReconcileAction::StartAt { offset } => {
                 machine.on_start_at(S, offset).expect("in turn");
                 *follower = Log::default();
             }

@@ -8,9 +8,9 @@
 
 use types::Offset;
 
-use super::Leader;
+use super::LeaderState;
 
-impl Leader {
+impl LeaderState {
     /// The local log is synced up to `durable_offset`. Means something only if the topic is durable.
     /// Returns the new high watermark if it moved.
     pub fn on_durable(&mut self, durable_offset: Offset) -> Option<Offset> {

@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 
-use super::Leader;
-use crate::{Phase, Progress};
+use super::LeaderState;
+use crate::{FollowerProgress, SessionPhase};
 
 /// How long a follower may be behind before it leaves the ISR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct IsrLimits {
     /// Without having had all that the leader had (`replica.lag.time.max.ms`).
     pub lag_max: Duration,
     /// The same while no stream carries the partition to it: usually shorter, because nothing will come.
@@ -26,7 +26,7 @@ pub struct Limits {
 
 /// A change of the ISR, asked of the controller: a compare-and-set on the partition epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proposal {
+pub struct IsrProposal {
     /// The epoch that the sender leads in.
     pub leader_epoch: LeaderEpoch,
     /// The registration that the proposal starts from.
@@ -40,27 +40,27 @@ pub struct Proposal {
 
 /// What became of a proposal. Only a definite refusal may be forgotten.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum IsrProposalFailure {
     /// It certainly has not been applied and never will be.
     NotApplied,
     /// It was applied, may have been, or may yet be: the registration that comes with the metadata tells.
     Unknown,
 }
 
-impl Leader {
+impl LeaderState {
     /// The ISR that should be, if it is not the one that is and no proposal is in flight. The proposal
-    /// is in flight from then on, until [`Leader::on_answer`] or a newer registration.
+    /// is in flight from then on, until [`LeaderState::on_answer`] or a newer registration.
     ///
     /// `is_eligible` says whether a broker is registered with that broker epoch (any, if `NONE`), not
-    /// fenced and not shutting down. To be called when a follower may join ([`Leader::has_candidate`])
+    /// fenced and not shutting down. To be called when a follower may join ([`LeaderState::has_candidate`])
     /// and every now and then, at least twice within the shorter limit, unless the leader rests
-    /// ([`Leader::rest`]).
+    /// ([`LeaderState::rest`]).
     pub fn propose(
         &mut self,
         now: Duration,
-        limits: Limits,
+        limits: IsrLimits,
         is_eligible: &dyn Fn(NodeId, BrokerEpoch) -> bool,
-    ) -> Option<Proposal> {
+    ) -> Option<IsrProposal> {
         let leader_end = self.log_end_offset;
         let mut isr = Vec::with_capacity(self.registration.replicas.len());
         let mut incomplete = Vec::new();
@@ -98,7 +98,7 @@ impl Leader {
         if self.in_flight.is_some() || is_same {
             return None;
         }
-        let proposal = Proposal {
+        let proposal = IsrProposal {
             leader_epoch: self.leader_epoch,
             partition_epoch: self.registration.partition_epoch,
             isr,
@@ -108,7 +108,7 @@ impl Leader {
         Some(proposal)
     }
 
-    /// Whether [`Leader::propose`] should be asked now rather than at the next look: a follower has
+    /// Whether [`LeaderState::propose`] should be asked now rather than at the next look: a follower has
     /// caught up, or one of the ISR cannot write, or came back with less than is committed.
     #[must_use]
     pub fn has_candidate(&self) -> bool {
@@ -121,7 +121,7 @@ impl Leader {
     }
 
     /// Replicas that came with less than is committed, in sync or not, and have not caught up since: some lost
-    /// records, some are new. Where a replica is eligible without being in sync, [`Leader::propose`] does not tell.
+    /// records, some are new. Where a replica is eligible without being in sync, [`LeaderState::propose`] does not tell.
     pub fn incomplete(&self) -> impl Iterator<Item = NodeId> {
         let followers = self.followers.iter();
         let incomplete = followers.filter(|(_, progress)| progress.is_incomplete);
@@ -130,7 +130,7 @@ impl Leader {
 
     /// Whether the replica is in sync, or is to be: whatever it has may be all that is left of a committed record.
     #[must_use]
-    pub fn counts_or_may(&self, node: NodeId) -> bool {
+    pub fn is_in_maximal_isr(&self, node: NodeId) -> bool {
         let proposed = self.in_flight.iter().flat_map(|it| &it.isr);
         self.registration.isr.contains(&node) || proposed.into_iter().any(|(it, _)| *it == node)
     }
@@ -139,7 +139,8 @@ impl Leader {
     #[must_use]
     pub fn is_catching_up(&self, follower: NodeId) -> bool {
         let progress = self.followers.get(&follower);
-        progress.is_some_and(|progress| !progress.has_caught_up) && !self.counts_or_may(follower)
+        progress.is_some_and(|progress| !progress.has_caught_up)
+            && !self.is_in_maximal_isr(follower)
     }
 
     /// The catch-up lane has brought the follower to the log's end, and has closed its session. No quota applies during
@@ -152,17 +153,21 @@ impl Leader {
 
     /// The proposal in flight, for a retry.
     #[must_use]
-    pub const fn in_flight(&self) -> Option<&Proposal> {
+    pub const fn in_flight(&self) -> Option<&IsrProposal> {
         self.in_flight.as_ref()
     }
 
     /// The controller answered, or did not. Answers to any but the proposal in flight change nothing. Returns the new high watermark if it moved.
-    pub fn on_answer(&mut self, proposal: &Proposal, answer: Answer) -> Option<Offset> {
+    pub fn on_answer(
+        &mut self,
+        proposal: &IsrProposal,
+        answer: IsrProposalFailure,
+    ) -> Option<Offset> {
         self.assert_awake();
         let is_current = self.in_flight.as_ref() == Some(proposal);
         match answer {
-            Answer::NotApplied if is_current => self.forget_proposal(),
-            Answer::NotApplied | Answer::Unknown => None,
+            IsrProposalFailure::NotApplied if is_current => self.forget_proposal(),
+            IsrProposalFailure::NotApplied | IsrProposalFailure::Unknown => None,
         }
     }
 
@@ -173,9 +178,9 @@ impl Leader {
 
     /// Whether a follower outside the ISR has all that an in-sync replica must have. The high watermark
     /// of a new leader may be stale, so the start of its epoch counts as well.
-    pub(super) fn may_join(&self, progress: Progress) -> bool {
+    pub(super) fn may_join(&self, progress: FollowerProgress) -> bool {
         let floor = self.high_watermark.max(self.epoch_start);
-        let is_reconciled = progress.phase() == Phase::Following;
+        let is_reconciled = progress.phase() == SessionPhase::Following;
         is_reconciled && progress.log_end_offset().is_some_and(|end| end >= floor)
     }
 }

@@ -3,10 +3,10 @@
 
 use types::{NodeId, Offset};
 
-use super::Leader;
-use crate::progress::{LogStart, SessionId};
+use super::LeaderState;
+use crate::progress::{ReportedLogStart, SessionId};
 
-impl Leader {
+impl LeaderState {
     /// The follower has acknowledged something on that session, with its log start offset if its version tells it.
     /// Returns whether that is news.
     pub fn on_log_start(
@@ -17,7 +17,7 @@ impl Leader {
     ) -> bool {
         let progress = self.followers.get_mut(&follower);
         let progress = progress.filter(|it| it.session.is_some_and(|now| now.id == session));
-        progress.is_some_and(|progress| progress.tell_log_start(log_start_offset))
+        progress.is_some_and(|progress| progress.report_log_start(log_start_offset))
     }
 
     /// The least log start offset of all replicas whose brokers are alive, in sync or not; the leader's own is
@@ -31,13 +31,13 @@ impl Leader {
         let mut low_watermark = log_start_offset;
         for (node, progress) in &self.followers {
             match progress.log_start() {
-                LogStart::At(offset) => {
+                ReportedLogStart::At(offset) => {
                     if offset < low_watermark && is_alive(*node) {
                         low_watermark = offset;
                     }
                 }
-                LogStart::Unknown if is_alive(*node) => return None,
-                LogStart::Unknown | LogStart::NotTold => {}
+                ReportedLogStart::Unknown if is_alive(*node) => return None,
+                ReportedLogStart::Unknown | ReportedLogStart::NotReported => {}
             }
         }
         Some(low_watermark)

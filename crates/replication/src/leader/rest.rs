@@ -12,12 +12,12 @@
 
 use std::time::Duration;
 
-use super::Leader;
-use crate::Progress;
+use super::LeaderState;
+use crate::FollowerProgress;
 
-impl Leader {
+impl LeaderState {
     /// Rests if no look, however late it is and whichever replicas are eligible by then, can find anything until something
-    /// happens. Returns whether it rests. To be asked after [`Leader::propose`], with the same `now`.
+    /// happens. Returns whether it rests. To be asked after [`LeaderState::propose`], with the same `now`.
     ///
     /// A leader that rests must be woken before it is told of anything. It may be looked at.
     pub fn rest(&mut self, now: Duration) -> bool {
@@ -65,7 +65,7 @@ impl Leader {
     }
 
     /// Whether an in-sync replica stays so however much time passes. It has a stream if it is at the end.
-    fn stays(&self, progress: Progress) -> bool {
+    fn stays(&self, progress: FollowerProgress) -> bool {
         let is_at_end = progress.log_end_offset() == Some(self.log_end_offset);
         is_at_end && !progress.is_incomplete && !progress.cannot_write
     }

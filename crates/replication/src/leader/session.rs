@@ -4,10 +4,10 @@ use std::fmt;
 
 use types::{NodeId, Offset};
 
-use super::Leader;
+use super::LeaderState;
 use crate::epochs::reconcile;
-use crate::progress::{Phase, Session, SessionId};
-use crate::{EpochHistory, Offsets, Position, Reconcile};
+use crate::progress::{ReplicationSession, SessionId, SessionPhase};
+use crate::{EpochHistory, LeaderOffsets, LogExtent, ReconcileAction};
 
 /// A message that proves nothing about this leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,13 +40,17 @@ impl fmt::Display for AckError {
 
 impl std::error::Error for AckError {}
 
-impl Leader {
+impl LeaderState {
     /// A stream now carries the partition to the follower. What it said on a former session counts no
     /// more, and holds the high watermark back until it has spoken again.
     ///
     /// # Errors
     /// [`AckError::NotAReplica`].
-    pub fn on_open(&mut self, follower: NodeId, session: Session) -> Result<(), AckError> {
+    pub fn on_open(
+        &mut self,
+        follower: NodeId,
+        session: ReplicationSession,
+    ) -> Result<(), AckError> {
         self.assert_awake();
         let progress = self.followers.get_mut(&follower);
         progress
@@ -78,7 +82,7 @@ impl Leader {
 
     /// The follower says where its log stands; the leader's own begins at `log_start_offset` and has that
     /// `history`. Returns what makes it a prefix of the leader's, and the new high watermark if it moved,
-    /// which it can only once the answer is [`Reconcile::Follow`]. In a durable topic a position
+    /// which it can only once the answer is [`ReconcileAction::Follow`]. In a durable topic a position
     /// acknowledges nothing.
     ///
     /// # Errors
@@ -87,12 +91,12 @@ impl Leader {
         &mut self,
         follower: NodeId,
         session: SessionId,
-        position: &Position,
+        position: &LogExtent,
         log_start_offset: Offset,
         history: &dyn EpochHistory,
-    ) -> Result<(Reconcile, Option<Offset>), AckError> {
+    ) -> Result<(ReconcileAction, Option<Offset>), AckError> {
         let high_watermark = self.high_watermark;
-        let offsets = Offsets {
+        let offsets = LeaderOffsets {
             high_watermark,
             log_start_offset,
         };
@@ -100,11 +104,11 @@ impl Leader {
         let log_end_offset = self.log_end_offset;
         let counts = self.counts_positions();
         let progress = self.session(follower, session)?;
-        if let Reconcile::Follow { offset, .. } = answer {
+        if let ReconcileAction::Follow { offset, .. } = answer {
             if offset > log_end_offset {
                 return Err(AckError::BeyondLogEnd { log_end_offset });
             }
-            progress.phase = Phase::Following;
+            progress.phase = SessionPhase::Following;
             progress.cannot_write = false;
             progress.is_incomplete = offset < high_watermark;
             if counts {
@@ -112,7 +116,7 @@ impl Leader {
             }
         }
         let advanced = self.advance();
-        if let Reconcile::Follow { offsets, .. } = &mut answer {
+        if let ReconcileAction::Follow { offsets, .. } = &mut answer {
             offsets.high_watermark = self.high_watermark;
         }
         Ok((answer, advanced))
@@ -132,7 +136,7 @@ impl Leader {
         let own_end = self.log_end_offset;
         let high_watermark = self.high_watermark;
         let progress = self.session(follower, session)?;
-        if progress.phase != Phase::Following {
+        if progress.phase != SessionPhase::Following {
             return Err(AckError::NotFollowing);
         }
         if log_end_offset > own_end {
@@ -149,7 +153,7 @@ impl Leader {
         &mut self,
         follower: NodeId,
         session: SessionId,
-    ) -> Result<&mut crate::Progress, AckError> {
+    ) -> Result<&mut crate::FollowerProgress, AckError> {
         self.assert_awake();
         let progress = self.followers.get_mut(&follower);
         let progress = progress.ok_or(AckError::NotAReplica(follower))?;

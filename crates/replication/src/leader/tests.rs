@@ -6,10 +6,13 @@ use proptest::prelude::*;
 use types::BrokerEpoch;
 
 use super::*;
-use crate::{EpochHistory, Offsets, Phase, Position, Reconcile, Session, SessionId};
+use crate::{
+    EpochHistory, LeaderOffsets, LogExtent, ReconcileAction, ReplicationSession, SessionId,
+    SessionPhase,
+};
 
 const EPOCH: LeaderEpoch = LeaderEpoch(5);
-const LIMITS: Limits = Limits {
+const LIMITS: IsrLimits = IsrLimits {
     lag_max: Duration::from_secs(10),
     disconnected_max: Duration::from_secs(3),
 };
@@ -27,8 +30,8 @@ impl EpochHistory for History {
     }
 }
 
-pub(super) fn registration(epoch: i32, isr: &[i32], min_isr: usize) -> Registration {
-    Registration {
+pub(super) fn registration(epoch: i32, isr: &[i32], min_isr: usize) -> CommittedPartition {
+    CommittedPartition {
         partition_epoch: PartitionEpoch(epoch),
         replicas: vec![NodeId(1), NodeId(2), NodeId(3)],
         isr: isr.iter().copied().map(NodeId).collect(),
@@ -41,8 +44,8 @@ pub(super) fn leader(
     min_isr: usize,
     log_end_offset: Offset,
     high_watermark: Offset,
-) -> Leader {
-    Leader::new(Start {
+) -> LeaderState {
+    LeaderState::new(LeaderStart {
         local: NodeId(1),
         leader_epoch: EPOCH,
         registration: registration(0, isr, min_isr),
@@ -52,15 +55,15 @@ pub(super) fn leader(
     })
 }
 
-fn session(id: u64) -> Session {
-    Session {
+fn session(id: u64) -> ReplicationSession {
+    ReplicationSession {
         id: SessionId(id),
         broker_epoch: BrokerEpoch(100),
     }
 }
 
-fn at(log_end_offset: Offset) -> Position {
-    Position {
+fn at(log_end_offset: Offset) -> LogExtent {
+    LogExtent {
         log_start_offset: 0,
         log_end_offset,
         last_epoch: EPOCH,
@@ -68,10 +71,14 @@ fn at(log_end_offset: Offset) -> Position {
 }
 
 /// The follower's log is a prefix up to `offset`; the leader's is committed and begins there.
-const fn followed(offset: Offset, high_watermark: Offset, log_start_offset: Offset) -> Reconcile {
-    Reconcile::Follow {
+const fn followed(
+    offset: Offset,
+    high_watermark: Offset,
+    log_start_offset: Offset,
+) -> ReconcileAction {
+    ReconcileAction::Follow {
         offset,
-        offsets: Offsets {
+        offsets: LeaderOffsets {
             high_watermark,
             log_start_offset,
         },
@@ -80,7 +87,7 @@ const fn followed(offset: Offset, high_watermark: Offset, log_start_offset: Offs
 
 /// The follower opens session `id` with a log that is a prefix of the leader's.
 pub(super) fn follow(
-    leader: &mut Leader,
+    leader: &mut LeaderState,
     node: i32,
     id: u64,
     log_end_offset: Offset,
@@ -95,7 +102,7 @@ pub(super) fn follow(
     advanced
 }
 
-fn proposed(leader: &mut Leader, now: u64) -> Option<Vec<i32>> {
+fn proposed(leader: &mut LeaderState, now: u64) -> Option<Vec<i32>> {
     let proposal = leader.propose(Duration::from_secs(now), LIMITS, &|_, _| true);
     proposal.map(|p| p.isr.iter().map(|(node, _)| node.0).collect())
 }
@@ -167,19 +174,19 @@ fn former_sessions_strangers_and_claims_beyond_the_end_are_refused() {
 fn a_new_session_proves_nothing_before_the_logs_are_reconciled() {
     let mut leader = leader(&[1, 2], 2, 10, 5);
     leader.on_open(NodeId(2), session(1)).expect("a replica");
-    let longer = Position {
+    let longer = LogExtent {
         last_epoch: LeaderEpoch(4),
         ..at(30)
     };
     let history = crate::follower::tests::Epochs(vec![(3, 0), (4, 6), (5, 10)], 10);
     let answer = leader.on_position(NodeId(2), SessionId(1), &longer, 0, &history);
-    let truncate = Reconcile::Truncate {
+    let truncate = ReconcileAction::Truncate {
         leader_epoch: LeaderEpoch(4),
         end_offset: 10,
     };
     assert_eq!(answer, Ok((truncate, None)));
     assert_eq!(leader.high_watermark(), 5);
-    let cut = Position {
+    let cut = LogExtent {
         last_epoch: LeaderEpoch(4),
         ..at(10)
     };
@@ -192,8 +199,8 @@ fn a_follower_below_the_log_start_begins_there() {
     let mut leader = leader(&[1], 1, 100, 100);
     leader.on_open(NodeId(2), session(1)).expect("a replica");
     let answer = leader.on_position(NodeId(2), SessionId(1), &at(3), 50, &History(100));
-    assert_eq!(answer, Ok((Reconcile::StartAt { offset: 50 }, None)));
-    let empty = Position {
+    assert_eq!(answer, Ok((ReconcileAction::StartAt { offset: 50 }, None)));
+    let empty = LogExtent {
         log_start_offset: 50,
         log_end_offset: 50,
         last_epoch: LeaderEpoch::NONE,
@@ -256,10 +263,16 @@ fn only_a_definite_refusal_ends_a_proposal() {
     let proposal = leader.propose(Duration::ZERO, LIMITS, &|_, _| true);
     let proposal = proposal.expect("2 has caught up");
     leader.on_append(20);
-    assert_eq!(leader.on_answer(&proposal, Answer::Unknown), None);
+    assert_eq!(
+        leader.on_answer(&proposal, IsrProposalFailure::Unknown),
+        None
+    );
     assert_eq!(leader.in_flight(), Some(&proposal));
     assert_eq!(leader.high_watermark(), 10);
-    assert_eq!(leader.on_answer(&proposal, Answer::NotApplied), Some(20));
+    assert_eq!(
+        leader.on_answer(&proposal, IsrProposalFailure::NotApplied),
+        Some(20)
+    );
     assert_eq!(leader.in_flight(), None);
 }
 
@@ -270,7 +283,7 @@ fn a_late_answer_to_a_former_proposal_changes_nothing() {
     let former = leader.propose(Duration::ZERO, LIMITS, &|_, _| true);
     leader.on_registration(registration(1, &[1], 1));
     let current = leader.propose(Duration::ZERO, LIMITS, &|_, _| true);
-    leader.on_answer(&former.expect("2 may join"), Answer::NotApplied);
+    leader.on_answer(&former.expect("2 may join"), IsrProposalFailure::NotApplied);
     assert_eq!(leader.in_flight(), current.as_ref());
 }
 
@@ -339,7 +352,7 @@ fn a_break_of_a_former_session_concerns_nobody() {
     follow(&mut leader, 2, 2, 0);
     leader.on_disconnect(NodeId(2), SessionId(1));
     let progress = leader.follower(NodeId(2)).expect("a replica");
-    assert_eq!(progress.phase(), Phase::Following);
+    assert_eq!(progress.phase(), SessionPhase::Following);
 }
 
 #[test]
@@ -432,7 +445,7 @@ proptest! {
                     None
                 }
                 Event::Refused => match leader.in_flight().cloned() {
-                    Some(proposal) => leader.on_answer(&proposal, Answer::NotApplied),
+                    Some(proposal) => leader.on_answer(&proposal, IsrProposalFailure::NotApplied),
                     None => None,
                 },
             };

@@ -6,20 +6,20 @@ use std::time::Duration;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 
-use super::values::{
-    BatchSummary, ChunkDigest, DataLossReport, PartitionId, Range, Refusal, Replica,
+use super::model::{
+    AuditError, AuditRange, AuditedReplica, BatchSummary, ChunkDigest, DataLossReport, PartitionId,
 };
 use super::wire as convert;
 use crate::proto::audit::v1 as wire;
 use crate::proto::audit::v1::audit_client;
-use crate::transport::{Connector, TransportConfig};
+use crate::transport::{PeerConnector, TransportConfig};
 
 /// Why an audit fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The broker refuses to read the range.
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] AuditError),
     /// The broker cannot be reached, or the connection broke.
     #[error("the broker cannot be reached: {0}")]
     Unreachable(String),
@@ -46,7 +46,7 @@ pub struct AuditClient {
 impl AuditClient {
     /// A client for the broker behind `connector`, on its inter-broker listener. Needs a tokio runtime.
     #[must_use]
-    pub fn new(connector: &Connector, config: &TransportConfig) -> Self {
+    pub fn new(connector: &PeerConnector, config: &TransportConfig) -> Self {
         let stub = audit_client::AuditClient::new(connector.channel(config))
             .max_decoding_message_size(config.message_bytes_max);
         Self { stub }
@@ -63,7 +63,7 @@ impl AuditClient {
         &self,
         partitions: &[PartitionId],
         timeout: Duration,
-    ) -> Result<Vec<Replica>, Error> {
+    ) -> Result<Vec<AuditedReplica>, Error> {
         let mut request = Request::new(wire::PositionsRequest {
             partitions: partitions.iter().map(convert::partition_to_wire).collect(),
         });
@@ -106,7 +106,11 @@ impl AuditClient {
     ///
     /// # Cancel safety
     /// Cancel-safe. The broker stops reading soon after the stream is dropped.
-    pub async fn digests(&self, range: &Range, chunk_offsets: i64) -> Result<DigestStream, Error> {
+    pub async fn digests(
+        &self,
+        range: &AuditRange,
+        chunk_offsets: i64,
+    ) -> Result<DigestStream, Error> {
         let request = wire::DigestsRequest {
             range: Some(convert::range_to_wire(range)),
             chunk_offsets,
@@ -127,7 +131,7 @@ impl AuditClient {
     ///
     /// # Cancel safety
     /// Cancel-safe. The broker stops reading soon after the stream is dropped.
-    pub async fn batches(&self, range: &Range) -> Result<BatchStream, Error> {
+    pub async fn batches(&self, range: &AuditRange) -> Result<BatchStream, Error> {
         let request = wire::BatchesRequest {
             range: Some(convert::range_to_wire(range)),
         };

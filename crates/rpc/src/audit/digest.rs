@@ -3,14 +3,14 @@
 use crc_fast::CrcAlgorithm::Crc64Nvme;
 use types::Offset;
 
-use super::values::{BatchSummary, ChunkDigest};
+use super::model::{BatchSummary, ChunkDigest};
 
 /// Combines batches, which must come in order, into one digest per chunk.
 ///
 /// A batch belongs to the chunk in which it begins; one that begins before the range belongs to the first chunk. So the
 /// same batches give the same digests on every replica, in whatever portions they are read.
 #[derive(Debug)]
-pub struct Digester {
+pub struct ChunkDigester {
     from_offset: Offset,
     chunk_offsets: i64,
     open: Option<OpenChunk>,
@@ -22,7 +22,7 @@ struct OpenChunk {
     crc: crc_fast::Digest,
 }
 
-impl Digester {
+impl ChunkDigester {
     /// Chunks of `chunk_offsets` offsets each, at least 1, beginning at `from_offset`.
     #[must_use]
     pub fn new(from_offset: Offset, chunk_offsets: i64) -> Self {
@@ -103,7 +103,7 @@ mod tests {
     }
 
     fn digests(from: Offset, chunk: i64, batches: &[BatchSummary]) -> Vec<ChunkDigest> {
-        let mut digester = Digester::new(from, chunk);
+        let mut digester = ChunkDigester::new(from, chunk);
         let mut all: Vec<_> = batches
             .iter()
             .filter_map(|b| digester.on_batch(b))

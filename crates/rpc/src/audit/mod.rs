@@ -7,19 +7,22 @@
 //!               ── Batches ────► the batches of that chunk: finds the first batch that differs
 //! ```
 //!
-//! The server reads a portion at a time through an [`Auditor`], and waits for slow clients. At most [`SCANS_MAX`]
+//! The server reads a portion at a time through an [`AuditSource`], and waits for slow clients. At most [`SCANS_MAX`]
 //! ranges are read at once, so an audit never needs more memory than a few portions.
 
 mod client;
 mod digest;
+mod model;
 mod service;
-mod values;
 mod wire;
 
 pub use client::{AuditClient, BatchStream, DigestStream, Error};
-pub use digest::Digester;
-pub use service::{Auditor, Audits, DataLossFuture, Piece, PieceFuture, SCANS_MAX, service};
-pub use values::{
-    BatchSummary, ChunkDigest, DataLossReport, MissingRecords, PartitionId, Range, Refusal,
-    Replica, ReplicaState,
+pub use digest::ChunkDigester;
+pub use model::{
+    AuditError, AuditRange, AuditedReplica, BatchSummary, ChunkDigest, DataLossReport,
+    MissingRecords, PartitionId, ReplicaState,
+};
+pub use service::{
+    AuditGrpcService, AuditPortion, AuditPortionFuture, AuditSource, DataLossFuture, SCANS_MAX,
+    service,
 };

@@ -11,14 +11,14 @@ use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 use types::Offset;
 
-use super::digest::Digester;
-use super::values::{
-    BatchSummary, ChunkDigest, DataLossReport, PartitionId, Range, Refusal, Replica,
+use super::digest::ChunkDigester;
+use super::model::{
+    AuditError, AuditRange, AuditedReplica, BatchSummary, ChunkDigest, DataLossReport, PartitionId,
 };
 use super::wire as convert;
 use crate::proto::audit::v1 as wire;
 use crate::proto::audit::v1::audit_server::{Audit, AuditServer};
-use crate::transport::Caller;
+use crate::transport::PeerPermissions;
 
 /// Ranges that are read at the same time. Further requests are refused as busy.
 pub const SCANS_MAX: usize = 4;
@@ -30,7 +30,7 @@ const REQUEST_BYTES_MAX: usize = 272 << 10;
 
 /// Consecutive batches of a range.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Piece {
+pub struct AuditPortion {
     /// Empty at the end of the range.
     pub batches: Vec<BatchSummary>,
     /// Where the next portion begins: after the last batch.
@@ -38,48 +38,50 @@ pub struct Piece {
 }
 
 /// A portion that is being read.
-pub type PieceFuture = Pin<Box<dyn Future<Output = Result<Piece, Refusal>> + Send>>;
+pub type AuditPortionFuture =
+    Pin<Box<dyn Future<Output = Result<AuditPortion, AuditError>> + Send>>;
 
 /// A [`DataLossReport`] that is being read.
-pub type DataLossFuture = Pin<Box<dyn Future<Output = Result<DataLossReport, Refusal>> + Send>>;
+pub type DataLossFuture = Pin<Box<dyn Future<Output = Result<DataLossReport, AuditError>> + Send>>;
 
 /// Gives access to the broker's replicas.
-pub trait Auditor: Send + Sync + 'static {
+pub trait AuditSource: Send + Sync + 'static {
     /// The state and offsets of a replica. Must not block.
-    fn position(&self, partition: PartitionId) -> Replica;
+    fn position(&self, partition: PartitionId) -> AuditedReplica;
 
     /// The records that this broker has lost or discarded. Must not block.
     fn data_loss(&self) -> DataLossFuture;
 
     /// Reads about a megabyte of batches, beginning at `range.from_offset`. Must not block: the future waits while
     /// another thread reads.
-    fn read(&self, range: Range) -> PieceFuture;
+    fn read(&self, range: AuditRange) -> AuditPortionFuture;
 }
 
 /// The gRPC service, to be added to a server's routes.
 #[must_use]
-pub fn service(auditor: Arc<dyn Auditor>) -> AuditServer<Audits> {
+pub fn service(auditor: Arc<dyn AuditSource>) -> AuditServer<AuditGrpcService> {
     let scans = Arc::new(Semaphore::new(SCANS_MAX));
-    AuditServer::new(Audits { auditor, scans }).max_decoding_message_size(REQUEST_BYTES_MAX)
+    AuditServer::new(AuditGrpcService { auditor, scans })
+        .max_decoding_message_size(REQUEST_BYTES_MAX)
 }
 
 /// The gRPC service. [`service`] creates it.
 #[derive(Clone)]
-pub struct Audits {
-    auditor: Arc<dyn Auditor>,
+pub struct AuditGrpcService {
+    auditor: Arc<dyn AuditSource>,
     scans: Arc<Semaphore>,
 }
 
-impl fmt::Debug for Audits {
+impl fmt::Debug for AuditGrpcService {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Audits").finish_non_exhaustive()
+        f.debug_struct("AuditGrpcService").finish_non_exhaustive()
     }
 }
 
 /// Lets only those ask who may see what is in all topics.
 fn check<T>(request: &Request<T>) -> Result<(), Status> {
-    match request.extensions().get::<Caller>() {
-        Some(Caller { may_audit: true }) => Ok(()),
+    match request.extensions().get::<PeerPermissions>() {
+        Some(PeerPermissions { may_audit: true }) => Ok(()),
         _ => Err(Status::permission_denied(
             "audits require a super user or the ClusterAction permission on the cluster",
         )),
@@ -89,7 +91,7 @@ fn check<T>(request: &Request<T>) -> Result<(), Status> {
 type Messages<M> = Pin<Box<dyn Stream<Item = Result<M, Status>> + Send>>;
 
 #[tonic::async_trait]
-impl Audit for Audits {
+impl Audit for AuditGrpcService {
     type DigestsStream = Messages<wire::DigestsResponse>;
     type BatchesStream = Messages<wire::BatchesResponse>;
 
@@ -118,7 +120,7 @@ impl Audit for Audits {
     ) -> Result<Response<wire::MissingResponse>, Status> {
         check(&request)?;
         let report = self.auditor.data_loss().await;
-        let report = report.map_err(|refusal| convert::refusal_to_status(&refusal))?;
+        let report = report.map_err(|error| convert::refusal_to_status(&error))?;
         Ok(Response::new(convert::data_loss_to_wire(report)))
     }
 
@@ -132,7 +134,7 @@ impl Audit for Audits {
         if request.chunk_offsets < 1 {
             return Err(convert::invalid("the size of a chunk"));
         }
-        let mut digester = Digester::new(range.from_offset, request.chunk_offsets);
+        let mut digester = ChunkDigester::new(range.from_offset, request.chunk_offsets);
         self.scan(range, move |batches| {
             let mut digests: Vec<_> = batches
                 .iter()
@@ -167,17 +169,17 @@ fn digests_message(digests: &[ChunkDigest]) -> wire::DigestsResponse {
     }
 }
 
-impl Audits {
+impl AuditGrpcService {
     /// Streams what `fold` returns for the batches of a range. At the end it is called once more, without batches. A
     /// portion is read only when the client has read the previous ones, so a slow client costs no memory, and the
     /// reading ends when the client is gone.
     fn scan<M: Send + 'static>(
         &self,
-        range: Range,
+        range: AuditRange,
         fold: impl FnMut(&[BatchSummary]) -> Vec<M> + Send + 'static,
     ) -> Result<Response<Messages<M>>, Status> {
         let permit = Arc::clone(&self.scans).try_acquire_owned();
-        let permit = permit.map_err(|_none| convert::refusal_to_status(&Refusal::Busy))?;
+        let permit = permit.map_err(|_none| convert::refusal_to_status(&AuditError::Busy))?;
         let scan = Scan {
             auditor: Arc::clone(&self.auditor),
             range,
@@ -194,8 +196,8 @@ impl Audits {
 }
 
 struct Scan<M, F> {
-    auditor: Arc<dyn Auditor>,
-    range: Range,
+    auditor: Arc<dyn AuditSource>,
+    range: AuditRange,
     fold: F,
     ready: VecDeque<M>,
     is_over: bool,
@@ -206,13 +208,13 @@ impl<M, F: FnMut(&[BatchSummary]) -> Vec<M>> Scan<M, F> {
     async fn next(&mut self) -> Result<Option<M>, Status> {
         while self.ready.is_empty() && !self.is_over {
             let read = self.auditor.read(self.range).await;
-            let piece = read.map_err(|refusal| convert::refusal_to_status(&refusal))?;
+            let piece = read.map_err(|error| convert::refusal_to_status(&error))?;
             self.is_over = piece.batches.is_empty();
             let from = self.range.from_offset;
             if !self.is_over && piece.next_offset <= from {
                 // The offsets of a damaged batch. Reading on from there would never end.
                 let reason = format!("the batch at {from} ends before it begins");
-                return Err(convert::refusal_to_status(&Refusal::Unreadable(reason)));
+                return Err(convert::refusal_to_status(&AuditError::Unreadable(reason)));
             }
             self.ready.extend((self.fold)(&piece.batches));
             self.range.from_offset = piece.next_offset;

@@ -3,9 +3,9 @@
 use tonic::{Code, Status};
 use types::{LeaderEpoch, Offset, TopicId, Uuid};
 
-use super::values::{
-    BatchSummary, ChunkDigest, DataLossReport, MissingRecords, PartitionId, Range, Refusal,
-    Replica, ReplicaState,
+use super::model::{
+    AuditError, AuditRange, AuditedReplica, BatchSummary, ChunkDigest, DataLossReport,
+    MissingRecords, PartitionId, ReplicaState,
 };
 use crate::proto::audit::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
@@ -35,7 +35,7 @@ pub(super) fn partition_from_wire(partition: &wire::Partition) -> Result<Partiti
     })
 }
 
-pub(super) fn range_to_wire(range: &Range) -> wire::Range {
+pub(super) fn range_to_wire(range: &AuditRange) -> wire::Range {
     wire::Range {
         partition: Some(partition_to_wire(&range.partition)),
         from_offset: range.from_offset,
@@ -44,7 +44,7 @@ pub(super) fn range_to_wire(range: &Range) -> wire::Range {
     }
 }
 
-pub(super) fn range_from_wire(range: Option<&wire::Range>) -> Result<Range, Status> {
+pub(super) fn range_from_wire(range: Option<&wire::Range>) -> Result<AuditRange, Status> {
     let range = range.ok_or_else(|| invalid("range"))?;
     let partition = range
         .partition
@@ -53,7 +53,7 @@ pub(super) fn range_from_wire(range: Option<&wire::Range>) -> Result<Range, Stat
     if range.from_offset < 0 || range.end_offset < range.from_offset {
         return Err(invalid("range"));
     }
-    Ok(Range {
+    Ok(AuditRange {
         partition: partition_from_wire(partition)?,
         from_offset: range.from_offset,
         end_offset: range.end_offset,
@@ -65,7 +65,7 @@ pub(super) fn invalid(field: &str) -> Status {
     Status::invalid_argument(format!("invalid {field}"))
 }
 
-pub(super) fn replica_to_wire(replica: &Replica) -> wire::Replica {
+pub(super) fn replica_to_wire(replica: &AuditedReplica) -> wire::Replica {
     let state = match replica.state {
         ReplicaState::Leader => State::Leader,
         ReplicaState::Follower => State::Follower,
@@ -81,7 +81,7 @@ pub(super) fn replica_to_wire(replica: &Replica) -> wire::Replica {
     }
 }
 
-pub(super) fn replica_from_wire(replica: &wire::Replica) -> Option<Replica> {
+pub(super) fn replica_from_wire(replica: &wire::Replica) -> Option<AuditedReplica> {
     let state = match replica.state() {
         State::Leader => ReplicaState::Leader,
         State::Follower => ReplicaState::Follower,
@@ -89,7 +89,7 @@ pub(super) fn replica_from_wire(replica: &wire::Replica) -> Option<Replica> {
         State::Offline => ReplicaState::Offline,
         State::Unspecified => return None,
     };
-    Some(Replica {
+    Some(AuditedReplica {
         state,
         leader_epoch: LeaderEpoch(replica.leader_epoch),
         log_start_offset: replica.log_start_offset,
@@ -187,11 +187,11 @@ pub(super) const fn digest_from_wire(digest: &wire::Digest) -> ChunkDigest {
 const LOG_START_OFFSET: &str = "raudal-log-start-offset";
 const HIGH_WATERMARK: &str = "raudal-high-watermark";
 
-pub(super) fn refusal_to_status(refusal: &Refusal) -> Status {
-    let message = refusal.to_string();
-    match refusal {
-        Refusal::Absent => Status::not_found(message),
-        Refusal::OutOfRange {
+pub(super) fn refusal_to_status(error: &AuditError) -> Status {
+    let message = error.to_string();
+    match error {
+        AuditError::Absent => Status::not_found(message),
+        AuditError::OutOfRange {
             log_start_offset,
             high_watermark,
         } => {
@@ -201,25 +201,25 @@ pub(super) fn refusal_to_status(refusal: &Refusal) -> Status {
             headers.insert(HIGH_WATERMARK, (*high_watermark).into());
             status
         }
-        Refusal::Unreadable(what) => Status::data_loss(what),
-        Refusal::Busy => Status::resource_exhausted(message),
+        AuditError::Unreadable(what) => Status::data_loss(what),
+        AuditError::Busy => Status::resource_exhausted(message),
     }
 }
 
 /// The refusal in a status; `None` if the connection failed.
-pub(super) fn refusal_from_status(status: &Status) -> Option<Refusal> {
+pub(super) fn refusal_from_status(status: &Status) -> Option<AuditError> {
     let header = |name| -> Option<Offset> {
         let value = status.metadata().get(name)?;
         value.to_str().ok()?.parse().ok()
     };
     match status.code() {
-        Code::NotFound => Some(Refusal::Absent),
-        Code::OutOfRange => Some(Refusal::OutOfRange {
+        Code::NotFound => Some(AuditError::Absent),
+        Code::OutOfRange => Some(AuditError::OutOfRange {
             log_start_offset: header(LOG_START_OFFSET)?,
             high_watermark: header(HIGH_WATERMARK)?,
         }),
-        Code::DataLoss => Some(Refusal::Unreadable(status.message().to_owned())),
-        Code::ResourceExhausted => Some(Refusal::Busy),
+        Code::DataLoss => Some(AuditError::Unreadable(status.message().to_owned())),
+        Code::ResourceExhausted => Some(AuditError::Busy),
         _ => None,
     }
 }
@@ -231,24 +231,24 @@ mod tests {
     #[test]
     fn refusals_survive_the_status() {
         let refusals = [
-            Refusal::Absent,
-            Refusal::OutOfRange {
+            AuditError::Absent,
+            AuditError::OutOfRange {
                 log_start_offset: 5,
                 high_watermark: 90,
             },
-            Refusal::Unreadable("segment 0 is torn".to_owned()),
-            Refusal::Busy,
+            AuditError::Unreadable("segment 0 is torn".to_owned()),
+            AuditError::Busy,
         ];
-        for refusal in refusals {
-            let status = refusal_to_status(&refusal);
-            assert_eq!(refusal_from_status(&status), Some(refusal));
+        for error in refusals {
+            let status = refusal_to_status(&error);
+            assert_eq!(refusal_from_status(&status), Some(error));
         }
         assert_eq!(refusal_from_status(&Status::unavailable("gone")), None);
     }
 
     #[test]
     fn ranges_out_of_range_are_refused() {
-        let good = Range {
+        let good = AuditRange {
             partition: PartitionId {
                 topic_id: TopicId(Uuid::ONE),
                 partition: 0,

@@ -9,16 +9,16 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use tonic::{Code, Status};
 use types::ErrorCode;
 
-use super::pool::{Peer, Pool};
+use super::pool::{ControllerPeer, ControllerPool};
 use crate::Error;
 use crate::status;
 
 /// The attempts of one call. The first one goes to the controller believed to be active. A hint from a controller is
 /// followed at once; after other failures the known controllers are asked in turn, with growing, random pauses.
 #[derive(Debug)]
-pub(super) struct Attempts<'a> {
-    pool: &'a Pool,
-    peer: Arc<Peer>,
+pub(super) struct ControllerAttempts<'a> {
+    pool: &'a ControllerPool,
+    peer: Arc<ControllerPeer>,
     started: Instant,
     deadline: Option<Instant>,
     /// The time limit of one attempt.
@@ -31,17 +31,17 @@ pub(super) struct Attempts<'a> {
     other_cluster: Option<String>,
 }
 
-impl<'a> Attempts<'a> {
-    pub(super) fn within(pool: &'a Pool, timeout: Duration) -> Self {
+impl<'a> ControllerAttempts<'a> {
+    pub(super) fn within(pool: &'a ControllerPool, timeout: Duration) -> Self {
         let started = Instant::now();
         Self::new(pool, started, started.checked_add(timeout))
     }
 
-    pub(super) fn forever(pool: &'a Pool) -> Self {
+    pub(super) fn forever(pool: &'a ControllerPool) -> Self {
         Self::new(pool, Instant::now(), None)
     }
 
-    fn new(pool: &'a Pool, started: Instant, deadline: Option<Instant>) -> Self {
+    fn new(pool: &'a ControllerPool, started: Instant, deadline: Option<Instant>) -> Self {
         Self {
             pool,
             peer: pool.active(),
@@ -61,12 +61,12 @@ impl<'a> Attempts<'a> {
     }
 
     /// Begins with this controller, whichever is believed to be active.
-    pub(super) fn with_peer(mut self, peer: &Arc<Peer>) -> Self {
+    pub(super) fn with_peer(mut self, peer: &Arc<ControllerPeer>) -> Self {
         self.peer = Arc::clone(peer);
         self
     }
 
-    pub(super) const fn peer(&self) -> &Arc<Peer> {
+    pub(super) const fn peer(&self) -> &Arc<ControllerPeer> {
         &self.peer
     }
 
@@ -94,7 +94,7 @@ impl<'a> Attempts<'a> {
     pub(super) async fn on_failure(&mut self, status: &Status) -> Result<(), Error> {
         let is_elsewhere = self.note_cluster(status);
         // Calls without a deadline retry after a refusal too, because they have no alternative.
-        if let Some(error) = refusal(status)
+        if let Some(error) = error(status)
             && self.deadline.is_some()
             && !is_elsewhere
         {
@@ -165,7 +165,7 @@ impl<'a> Attempts<'a> {
 }
 
 /// The error for a refusal that every other controller would repeat.
-fn refusal(status: &Status) -> Option<Error> {
+fn error(status: &Status) -> Option<Error> {
     let message = || status.message().to_owned();
     match (status::error_code(status), status.code()) {
         (Some(code), _) if has_moved(code) => None,

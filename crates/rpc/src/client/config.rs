@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use types::NodeId;
 
-use crate::transport::{Connector, Dialler, TransportConfig};
+use crate::transport::{NodeDialler, PeerConnector, TransportConfig};
 
 /// One controller.
 #[derive(Debug, Clone)]
@@ -12,7 +12,7 @@ pub struct ControllerEndpoint {
     /// Its node id, if the configuration has it (`controller.quorum.voters`).
     pub node_id: Option<NodeId>,
     /// How to connect to it.
-    pub connector: Connector,
+    pub connector: PeerConnector,
 }
 
 /// Timeouts and limits of the client.
@@ -29,11 +29,11 @@ pub struct ClientConfig {
     pub backoff_max: Duration,
     /// How long the metadata stream may be silent, or lack entries that the active controller has, before it is opened
     /// again. Controllers send something every 600 ms.
-    pub tail_patience: Duration,
+    pub tail_timeout: Duration,
     /// The largest snapshot that is accepted.
     pub snapshot_bytes_max: usize,
     /// Calls controllers that others have named.
-    pub dialler: Dialler,
+    pub dialler: NodeDialler,
     /// Settings of the connections.
     pub transport: TransportConfig,
 }
@@ -45,9 +45,9 @@ impl Default for ClientConfig {
             heartbeat_try_timeout: Duration::from_millis(700),
             backoff_min: Duration::from_millis(2),
             backoff_max: Duration::from_millis(250),
-            tail_patience: Duration::from_secs(2),
+            tail_timeout: Duration::from_secs(2),
             snapshot_bytes_max: 1 << 30,
-            dialler: Dialler::default(),
+            dialler: NodeDialler::default(),
             transport: TransportConfig::default(),
         }
     }

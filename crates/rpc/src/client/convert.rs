@@ -4,17 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::v1::SupportedFeature;
-use metadata::{Listener, SupportedLevels};
+use metadata::{RegisteredListener, SupportedLevels};
 use types::{DirectoryId, NodeId};
 
-use super::values::{
-    ForwardRequest, HeartbeatAnswer, QuorumDescription, Registration, ReplicaProgress,
+use super::model::{
+    ForwardRequest, HeartbeatResult, QuorumStatus, RegistrationParams, ReplicaProgress,
 };
 use crate::Error;
 use crate::proto::control::v1 as wire;
 use crate::wire_uuid::{uuid_from_wire, uuid_to_wire};
 
-pub(crate) fn registration_to_wire(registration: &Registration) -> wire::RegisterRequest {
+pub(crate) fn registration_to_wire(registration: &RegistrationParams) -> wire::RegisterRequest {
     wire::RegisterRequest {
         broker_id: registration.broker_id.0,
         incarnation_id: uuid_to_wire(registration.incarnation_id),
@@ -36,7 +36,7 @@ pub(crate) fn registration_to_wire(registration: &Registration) -> wire::Registe
     }
 }
 
-fn listener_to_wire(listener: &Listener) -> metadata::v1::Listener {
+fn listener_to_wire(listener: &RegisteredListener) -> metadata::v1::Listener {
     metadata::v1::Listener {
         name: listener.name.to_string(),
         host: listener.host.to_string(),
@@ -65,8 +65,8 @@ pub(super) fn forward_to_wire(request: ForwardRequest) -> wire::ForwardRequest {
     }
 }
 
-pub(super) fn heartbeat_from_wire(reply: wire::HeartbeatReply) -> HeartbeatAnswer {
-    HeartbeatAnswer {
+pub(super) fn heartbeat_from_wire(reply: wire::HeartbeatReply) -> HeartbeatResult {
+    HeartbeatResult {
         fenced: reply.fenced,
         should_shutdown: reply.should_shutdown,
         caught_up: reply.caught_up,
@@ -77,16 +77,14 @@ pub(super) fn heartbeat_from_wire(reply: wire::HeartbeatReply) -> HeartbeatAnswe
     }
 }
 
-pub(super) fn quorum_from_wire(
-    reply: wire::DescribeQuorumResponse,
-) -> Result<QuorumDescription, Error> {
+pub(super) fn quorum_from_wire(reply: wire::DescribeQuorumResponse) -> Result<QuorumStatus, Error> {
     let replicas = |states: Vec<wire::ReplicaState>| {
         states
             .into_iter()
             .map(replica_from_wire)
             .collect::<Result<Vec<_>, _>>()
     };
-    Ok(QuorumDescription {
+    Ok(QuorumStatus {
         leader_id: NodeId(reply.leader_id),
         leader_epoch: reply.leader_epoch,
         high_watermark: reply.high_watermark,

@@ -3,10 +3,10 @@
 mod attempts;
 mod config;
 mod convert;
+mod model;
 mod pool;
 mod session;
 mod tail;
-mod values;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,22 +16,22 @@ use tonic::{Request, Status};
 use types::{BrokerEpoch, NodeId, Offset, ProducerId};
 
 use crate::Error;
-use crate::alter_partitions::{self, PartitionAnswer, PartitionUpdate};
-use crate::assign_directories::{self, DirectoryAnswer, DirectoryAssignment};
+use crate::alter_partitions::{self, AlterPartitionOutcome, PartitionUpdate};
+use crate::assign_directories::{self, AssignDirectoryOutcome, DirectoryAssignment};
+use crate::log_reports::{self, BrokerLogReport};
 use crate::proto::control::v1 as wire;
-use crate::tell_logs::{self, BrokerLogReport};
-use attempts::Attempts;
-use pool::{Lane, Pool, Stub};
+use attempts::ControllerAttempts;
+use pool::{ControllerCallKind, ControllerPool, ControllerStub};
 
 pub(crate) use convert::registration_to_wire;
 
 pub use config::{ClientConfig, ControllerEndpoint};
+pub use model::{
+    ForwardRequest, ForwardResult, HeartbeatResult, HeartbeatState, ImageHash, ProducerIdBlock,
+    QuorumStatus, RegistrationParams, RegistrationResult, ReplicaProgress,
+};
 pub use session::BrokerSession;
 pub use tail::{MetadataTail, TailEvent};
-pub use values::{
-    ForwardRequest, Forwarded, HeartbeatAnswer, HeartbeatState, ImageHash, ProducerIdBlock,
-    QuorumDescription, Registered, Registration, ReplicaProgress,
-};
 
 /// Finds the active controller, follows it when it moves, and tries again until a deadline.
 ///
@@ -40,7 +40,7 @@ pub use values::{
 /// requests are repeated after a broken connection, as Kafka's brokers do.
 #[derive(Debug, Clone)]
 pub struct ControllerClient {
-    pool: Arc<Pool>,
+    pool: Arc<ControllerPool>,
     /// Requests that propose ISRs, counted.
     proposals: Arc<AtomicU64>,
 }
@@ -52,7 +52,7 @@ impl ControllerClient {
     pub fn new(endpoints: Vec<ControllerEndpoint>, config: ClientConfig) -> Self {
         assert!(!endpoints.is_empty(), "a client needs a controller to ask");
         Self {
-            pool: Arc::new(Pool::new(endpoints, config)),
+            pool: Arc::new(ControllerPool::new(endpoints, config)),
             proposals: Arc::default(),
         }
     }
@@ -74,9 +74,9 @@ impl ControllerClient {
     /// A dropped call may have registered the broker; registering again is harmless.
     pub async fn register(
         &self,
-        registration: &Registration,
+        registration: &RegistrationParams,
         timeout: Duration,
-    ) -> Result<Registered, Error> {
+    ) -> Result<RegistrationResult, Error> {
         let request = registration_to_wire(registration);
         let reply = self
             .call(timeout, |mut stub, bound| {
@@ -84,7 +84,7 @@ impl ControllerClient {
                 async move { stub.register(request).await }
             })
             .await?;
-        Ok(Registered {
+        Ok(RegistrationResult {
             broker_epoch: BrokerEpoch(reply.broker_epoch),
             cluster_id: reply.cluster_id,
         })
@@ -114,7 +114,7 @@ impl ControllerClient {
         &self,
         request: ForwardRequest,
         timeout: Duration,
-    ) -> Result<Forwarded, Error> {
+    ) -> Result<ForwardResult, Error> {
         let request = convert::forward_to_wire(request);
         let reply = self
             .call(timeout, |mut stub, bound| {
@@ -122,7 +122,7 @@ impl ControllerClient {
                 async move { stub.forward(request).await }
             })
             .await?;
-        Ok(Forwarded {
+        Ok(ForwardResult {
             body: reply.body,
             metadata_offset: reply.metadata_offset,
         })
@@ -162,7 +162,7 @@ impl ControllerClient {
     ///
     /// # Errors
     /// `StaleBrokerEpoch`, `BrokerIdNotRegistered`: no update was considered. [`Error::NoController`] after `timeout`,
-    /// [`Error::Malformed`]: the updates may have been applied.
+    /// [`Error::MalformedFrameError`]: the updates may have been applied.
     ///
     /// # Cancel safety
     /// A dropped call may have been carried out.
@@ -172,7 +172,7 @@ impl ControllerClient {
         broker_epoch: BrokerEpoch,
         updates: &[PartitionUpdate],
         timeout: Duration,
-    ) -> Result<Vec<PartitionAnswer>, Error> {
+    ) -> Result<Vec<AlterPartitionOutcome>, Error> {
         let request = alter_partitions::request_to_wire(broker, broker_epoch, updates);
         let reply = self
             .call(timeout, |mut stub, bound| {
@@ -200,7 +200,7 @@ impl ControllerClient {
         broker_epoch: BrokerEpoch,
         assignments: &[DirectoryAssignment],
         timeout: Duration,
-    ) -> Result<Vec<DirectoryAnswer>, Error> {
+    ) -> Result<Vec<AssignDirectoryOutcome>, Error> {
         let request = assign_directories::request_to_wire(broker, broker_epoch, assignments);
         let reply = self
             .call(timeout, |mut stub, bound| {
@@ -219,14 +219,14 @@ impl ControllerClient {
     ///
     /// # Cancel safety
     /// A dropped call may have been carried out; telling again is harmless.
-    pub async fn tell_logs(
+    pub async fn report_replica_logs(
         &self,
         broker: NodeId,
         broker_epoch: BrokerEpoch,
         report: &BrokerLogReport,
         timeout: Duration,
     ) -> Result<Vec<String>, Error> {
-        let request = tell_logs::request_to_wire(broker, broker_epoch, report);
+        let request = log_reports::request_to_wire(broker, broker_epoch, report);
         let told = self.call(timeout, |mut stub, bound| {
             let request = bounded(request.clone(), bound);
             async move { stub.tell_logs(request).await }
@@ -238,7 +238,7 @@ impl ControllerClient {
     ///
     /// # Errors
     /// [`Error::NoController`] after `timeout`.
-    pub async fn describe_quorum(&self, timeout: Duration) -> Result<QuorumDescription, Error> {
+    pub async fn describe_quorum(&self, timeout: Duration) -> Result<QuorumStatus, Error> {
         let reply = self
             .call(timeout, |mut stub, bound| async move {
                 let request = bounded(wire::DescribeQuorumRequest {}, bound);
@@ -251,15 +251,18 @@ impl ControllerClient {
     async fn call<T, F>(
         &self,
         timeout: Duration,
-        ask: impl Fn(Stub, Duration) -> F,
+        ask: impl Fn(ControllerStub, Duration) -> F,
     ) -> Result<T, Error>
     where
         F: Future<Output = Result<tonic::Response<T>, Status>>,
     {
-        let mut attempts = Attempts::within(&self.pool, timeout);
+        let mut attempts = ControllerAttempts::within(&self.pool, timeout);
         loop {
             let asked = async {
-                let stub = attempts.peer().stub(Lane::Requests, &self.pool).await?;
+                let stub = attempts
+                    .peer()
+                    .stub(ControllerCallKind::Requests, &self.pool)
+                    .await?;
                 ask(stub, attempts.try_timeout()).await
             };
             match attempts.bound(asked).await {

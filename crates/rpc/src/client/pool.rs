@@ -10,21 +10,21 @@ use tonic::transport::Channel;
 use types::{NodeId, Offset};
 
 use super::config::{ClientConfig, ControllerEndpoint};
-use crate::cluster::{NameCluster, TargetCluster};
+use crate::cluster::{ClusterIdInterceptor, TargetCluster};
 use crate::proto::control::v1::control_client::ControlClient;
 use crate::proto::quorum::v1::IntroduceRequest;
 use crate::proto::quorum::v1::quorum_client::QuorumClient;
 use crate::status::LeaderHint;
-use crate::transport::Connector;
+use crate::transport::PeerConnector;
 
-pub(super) type Stub = ControlClient<InterceptedService<Channel, NameCluster>>;
+pub(super) type ControllerStub = ControlClient<InterceptedService<Channel, ClusterIdInterceptor>>;
 
 /// The largest number of controllers. Hints may add some, and each has a bit in a 64-bit word.
 const PEERS_MAX: usize = 64;
 
 /// Kinds of calls. Each has a connection of its own, so that a large request or a snapshot never delays a heartbeat.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Lane {
+pub(super) enum ControllerCallKind {
     Session,
     Requests,
     Tail,
@@ -32,9 +32,9 @@ pub(super) enum Lane {
 
 /// Shared by all clones of a client. The lock protects a short list, and is never held while waiting.
 #[derive(Debug)]
-pub(super) struct Pool {
+pub(super) struct ControllerPool {
     config: ClientConfig,
-    peers: RwLock<Vec<Arc<Peer>>>,
+    peers: RwLock<Vec<Arc<ControllerPeer>>>,
     /// Index into `peers`. Relaxed, because an outdated value costs only one refused request.
     active: AtomicUsize,
     /// The client's cluster, once it is known.
@@ -45,19 +45,20 @@ pub(super) struct Pool {
 }
 
 #[derive(Debug)]
-pub(super) struct Peer {
+pub(super) struct ControllerPeer {
     index: usize,
     node_id: Option<NodeId>,
-    connector: Connector,
+    connector: PeerConnector,
     lanes: [OnceLock<Channel>; 3],
     /// Whether the controller refuses calls for other clusters by itself.
     refuses_other_clusters: AtomicBool,
 }
 
-impl Pool {
+impl ControllerPool {
     pub(super) fn new(endpoints: Vec<ControllerEndpoint>, config: ClientConfig) -> Self {
         let peers = endpoints.into_iter().enumerate();
-        let peers = peers.map(|(index, e)| Arc::new(Peer::new(index, e.node_id, e.connector)));
+        let peers =
+            peers.map(|(index, e)| Arc::new(ControllerPeer::new(index, e.node_id, e.connector)));
         Self {
             config,
             peers: RwLock::new(peers.collect()),
@@ -87,7 +88,7 @@ impl Pool {
     }
 
     /// The controller believed to be active.
-    pub(super) fn active(&self) -> Arc<Peer> {
+    pub(super) fn active(&self) -> Arc<ControllerPeer> {
         let peers = self.peers.read();
         let index = self.active.load(Ordering::Relaxed) % peers.len();
         Arc::clone(&peers[index])
@@ -99,13 +100,13 @@ impl Pool {
 
     /// Called when `failed` is not the active controller, or did not answer. Continues with the next one, unless
     /// another task has already done so.
-    pub(super) fn leave(&self, failed: &Peer) {
+    pub(super) fn leave(&self, failed: &ControllerPeer) {
         let next = (failed.index + 1) % self.count();
         self.move_from(failed, next);
     }
 
     /// Called when `refused` has named another controller. Returns whether that is a different one.
-    pub(super) fn follow(&self, refused: &Peer, hint: &LeaderHint) -> bool {
+    pub(super) fn follow(&self, refused: &ControllerPeer, hint: &LeaderHint) -> bool {
         let Some(index) = self.find_or_add(hint) else {
             return false;
         };
@@ -116,7 +117,7 @@ impl Pool {
         true
     }
 
-    fn move_from(&self, from: &Peer, to: usize) {
+    fn move_from(&self, from: &ControllerPeer, to: usize) {
         // If the exchange fails, another task has already changed it, which is just as good.
         let _moved =
             self.active
@@ -131,13 +132,17 @@ impl Pool {
         }
         let index = peers.len();
         let connector = self.config.dialler.to(hint.address.clone());
-        peers.push(Arc::new(Peer::new(index, Some(hint.node_id), connector)));
+        peers.push(Arc::new(ControllerPeer::new(
+            index,
+            Some(hint.node_id),
+            connector,
+        )));
         Some(index)
     }
 }
 
-impl Peer {
-    fn new(index: usize, node_id: Option<NodeId>, connector: Connector) -> Self {
+impl ControllerPeer {
+    fn new(index: usize, node_id: Option<NodeId>, connector: PeerConnector) -> Self {
         Self {
             index,
             node_id,
@@ -161,14 +166,18 @@ impl Peer {
     ///
     /// # Errors
     /// The controller belongs to another cluster, or does not know its cluster yet.
-    pub(super) async fn stub(&self, lane: Lane, pool: &Pool) -> Result<Stub, Status> {
+    pub(super) async fn stub(
+        &self,
+        lane: ControllerCallKind,
+        pool: &ControllerPool,
+    ) -> Result<ControllerStub, Status> {
         let config = &pool.config.transport;
         let channel = self.lanes[lane as usize].get_or_init(|| self.connector.channel(config));
         let cluster = pool.cluster.get();
         if let Some(cluster) = cluster {
             self.check_cluster(channel, cluster).await?;
         }
-        let name_cluster = NameCluster(cluster.cloned());
+        let name_cluster = ClusterIdInterceptor(cluster.cloned());
         Ok(
             ControlClient::with_interceptor(channel.clone(), name_cluster)
                 .max_decoding_message_size(config.message_bytes_max)
@@ -203,12 +212,12 @@ impl Peer {
 mod tests {
     use super::*;
 
-    fn pool(ids: &[i32]) -> Pool {
+    fn pool(ids: &[i32]) -> ControllerPool {
         let endpoints = ids.iter().map(|id| ControllerEndpoint {
             node_id: Some(NodeId(*id)),
-            connector: Connector::tcp(format!("c{id}:9093")),
+            connector: PeerConnector::tcp(format!("c{id}:9093")),
         });
-        Pool::new(endpoints.collect(), ClientConfig::default())
+        ControllerPool::new(endpoints.collect(), ClientConfig::default())
     }
 
     fn hint(id: i32, address: &str) -> LeaderHint {

@@ -9,10 +9,10 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 use types::{BrokerEpoch, NodeId};
 
-use super::attempts::Attempts;
+use super::attempts::ControllerAttempts;
 use super::convert;
-use super::pool::{Lane, Peer, Pool};
-use super::values::{HeartbeatAnswer, HeartbeatState};
+use super::model::{HeartbeatResult, HeartbeatState};
+use super::pool::{ControllerCallKind, ControllerPeer, ControllerPool};
 use crate::Error;
 use crate::proto::control::v1 as wire;
 
@@ -22,7 +22,7 @@ use crate::proto::control::v1 as wire;
 /// Dropping the session ends the stream. The controller takes that as a sign that the broker may be dead.
 #[derive(Debug)]
 pub struct BrokerSession {
-    pool: Arc<Pool>,
+    pool: Arc<ControllerPool>,
     broker_id: NodeId,
     broker_epoch: BrokerEpoch,
     sequence: u64,
@@ -46,7 +46,11 @@ struct OpenStream {
 }
 
 impl BrokerSession {
-    pub(super) const fn new(pool: Arc<Pool>, broker_id: NodeId, broker_epoch: BrokerEpoch) -> Self {
+    pub(super) const fn new(
+        pool: Arc<ControllerPool>,
+        broker_id: NodeId,
+        broker_epoch: BrokerEpoch,
+    ) -> Self {
         Self {
             pool,
             broker_id,
@@ -84,10 +88,10 @@ impl BrokerSession {
         &mut self,
         state: &HeartbeatState,
         timeout: Duration,
-    ) -> Result<HeartbeatAnswer, Error> {
+    ) -> Result<HeartbeatResult, Error> {
         let pool = Arc::clone(&self.pool);
         let try_timeout = pool.config().heartbeat_try_timeout;
-        let mut attempts = Attempts::within(&pool, timeout).with_try_timeout(try_timeout);
+        let mut attempts = ControllerAttempts::within(&pool, timeout).with_try_timeout(try_timeout);
         loop {
             let beat = attempts
                 .bound(self.try_heartbeat(attempts.peer(), state))
@@ -119,9 +123,9 @@ impl BrokerSession {
 
     async fn try_heartbeat(
         &mut self,
-        peer: &Peer,
+        peer: &ControllerPeer,
         state: &HeartbeatState,
-    ) -> Result<HeartbeatAnswer, Status> {
+    ) -> Result<HeartbeatResult, Status> {
         self.sequence += 1;
         let sequence = self.sequence;
         let heartbeat = self.to_wire(state);
@@ -167,9 +171,9 @@ impl BrokerSession {
 }
 
 impl OpenStream {
-    async fn on(peer: &Peer, pool: &Pool) -> Result<Self, Status> {
+    async fn on(peer: &ControllerPeer, pool: &ControllerPool) -> Result<Self, Status> {
         let (heartbeats, receiver) = mpsc::channel(1);
-        let mut stub = peer.stub(Lane::Session, pool).await?;
+        let mut stub = peer.stub(ControllerCallKind::Session, pool).await?;
         let replies = stub.session(ReceiverStream::new(receiver)).await?;
         Ok(Self {
             heartbeats,

@@ -14,8 +14,8 @@ use tokio::time::{Instant, timeout};
 use tonic::{Status, Streaming};
 use types::{NodeId, Offset};
 
-use super::attempts::Attempts;
-use super::pool::{Lane, Peer, Pool};
+use super::attempts::ControllerAttempts;
+use super::pool::{ControllerCallKind, ControllerPeer, ControllerPool};
 use crate::proto::control::v1::{self as wire, tail_response::Event};
 use crate::{Error, batch};
 
@@ -46,7 +46,7 @@ pub enum TailEvent {
 /// Reads committed metadata from any controller, and from another one when a stream breaks.
 #[derive(Debug)]
 pub struct MetadataTail {
-    pool: Arc<Pool>,
+    pool: Arc<ControllerPool>,
     observer: NodeId,
     /// The next offset that will be returned.
     next_offset: Offset,
@@ -60,7 +60,7 @@ pub struct MetadataTail {
 /// A stream, and the controller that serves it.
 #[derive(Debug)]
 struct OpenStream {
-    peer: Arc<Peer>,
+    peer: Arc<ControllerPeer>,
     events: Streaming<wire::TailResponse>,
     /// Since when the controller has lacked entries that the active one has.
     behind_since: Option<Instant>,
@@ -73,7 +73,7 @@ struct PartialSnapshot {
 }
 
 impl MetadataTail {
-    pub(super) fn new(pool: Arc<Pool>, next_offset: Offset, observer: NodeId) -> Self {
+    pub(super) fn new(pool: Arc<ControllerPool>, next_offset: Offset, observer: NodeId) -> Self {
         Self {
             pool,
             observer,
@@ -94,7 +94,7 @@ impl MetadataTail {
     /// The next event. Waits without a time limit, and keeps trying while no controller can be reached.
     ///
     /// # Errors
-    /// [`Error::Malformed`] if a controller sends records that cannot be decoded. The caller must not continue, because
+    /// [`Error::MalformedFrameError`] if a controller sends records that cannot be decoded. The caller must not continue, because
     /// it would skip them.
     ///
     /// # Cancel safety
@@ -131,16 +131,16 @@ impl MetadataTail {
     }
 
     /// After a failure, attempts begin with the controller that served the stream, whichever is active by now.
-    fn attempts<'a>(&self, pool: &'a Pool) -> Attempts<'a> {
-        let attempts = Attempts::forever(pool);
+    fn attempts<'a>(&self, pool: &'a ControllerPool) -> ControllerAttempts<'a> {
+        let attempts = ControllerAttempts::forever(pool);
         match &self.stream {
             Some(open) => attempts.with_peer(&open.peer),
             None => attempts,
         }
     }
 
-    async fn receive(&mut self, attempts: &Attempts<'_>) -> Result<Event, Status> {
-        let silence_max = self.pool.config().tail_patience;
+    async fn receive(&mut self, attempts: &ControllerAttempts<'_>) -> Result<Event, Status> {
+        let silence_max = self.pool.config().tail_timeout;
         let open = match &mut self.stream {
             Some(open) => open,
             none => {
@@ -149,7 +149,10 @@ impl MetadataTail {
                     broker_id: self.observer.0,
                 };
                 let opening = async {
-                    let mut stub = attempts.peer().stub(Lane::Tail, &self.pool).await?;
+                    let mut stub = attempts
+                        .peer()
+                        .stub(ControllerCallKind::Tail, &self.pool)
+                        .await?;
                     stub.tail(request).await
                 };
                 none.insert(OpenStream {

@@ -5,11 +5,11 @@ use std::time::Duration;
 use bytes::{Buf as _, BytesMut};
 use tonic::{Code, Status};
 
-use super::frame::{self, CONNECTION, HEADER_BYTES, Header, STREAM, flag, kind, setting};
-use super::headers::{self, Method};
-use super::messages::Messages;
-use super::outbox::Outbox;
-use super::slices::Slices;
+use super::frame::{self, CONNECTION, HEADER_BYTES, Http2FrameHeader, STREAM, flag, kind, setting};
+use super::headers::{self, StreamingMethod};
+use super::messages::GrpcMessageBuffer;
+use super::send_queue::Http2SendQueue;
+use super::slices::SliceQueue;
 use crate::transport::TransportConfig;
 
 /// Bytes that a client may send before its call is accepted: enough for a `Hello` and control frames.
@@ -46,12 +46,12 @@ struct Data {
 }
 
 #[derive(Debug)]
-pub(super) struct Call {
+pub(super) struct Http2Call {
     role: Role,
     /// Always true for the client. A server accepts few bytes before it has accepted the call.
     is_accepted: bool,
-    pub(super) outbox: Outbox,
-    messages: Messages,
+    pub(super) outbox: Http2SendQueue,
+    messages: GrpcMessageBuffer,
     data: Option<Data>,
     /// How much of its window the peer has used.
     used_window: usize,
@@ -64,9 +64,13 @@ pub(super) struct Call {
     end: Option<Result<(), Status>>,
 }
 
-impl Call {
+impl Http2Call {
     /// Begins the connection and the call, to the server at this `host:port`.
-    pub(super) fn client(method: Method, authority: &str, config: &TransportConfig) -> Self {
+    pub(super) fn client(
+        method: StreamingMethod,
+        authority: &str,
+        config: &TransportConfig,
+    ) -> Self {
         let mut call = Self::new(Role::Client, config);
         let block = headers::request(method, authority);
         call.outbox
@@ -80,7 +84,7 @@ impl Call {
     }
 
     fn new(role: Role, config: &TransportConfig) -> Self {
-        let mut outbox = Outbox::default();
+        let mut outbox = Http2SendQueue::default();
         outbox.control(|out| {
             if role == Role::Client {
                 out.extend_from_slice(frame::PREFACE);
@@ -88,7 +92,7 @@ impl Call {
             put_settings(out, role, config);
         });
         let is_accepted = role == Role::Client;
-        let messages = Messages::new(match is_accepted {
+        let messages = GrpcMessageBuffer::new(match is_accepted {
             true => config.message_bytes_max,
             false => UNACCEPTED_BYTES_MAX,
         });
@@ -120,7 +124,7 @@ impl Call {
     /// The next complete message. `Ok(None)` if there is none yet, or the stream has ended.
     pub(super) fn take<T, E: Into<Status>>(
         &mut self,
-        decode: impl FnOnce(&mut Slices, usize) -> Result<T, E>,
+        decode: impl FnOnce(&mut SliceQueue, usize) -> Result<T, E>,
     ) -> Result<Option<T>, Status> {
         let taken = self.messages.take(decode)?;
         // A message may be larger than the window. So the bytes of an incomplete message count as read.
@@ -185,7 +189,9 @@ impl Call {
     pub(super) fn finish(&mut self, status: &Status) {
         let mut end = BytesMut::new();
         match self.role {
-            Role::Client => Header::new(0, kind::DATA, flag::END_STREAM, STREAM).put(&mut end),
+            Role::Client => {
+                Http2FrameHeader::new(0, kind::DATA, flag::END_STREAM, STREAM).put(&mut end);
+            }
             Role::Server => end = last_headers(&headers::trailers(status)),
         }
         self.outbox.finish(end);
@@ -218,7 +224,7 @@ impl Call {
                     return Ok(());
                 }
             }
-            let Some(header) = Header::parse(bytes) else {
+            let Some(header) = Http2FrameHeader::parse(bytes) else {
                 return Ok(());
             };
             if header.kind == kind::DATA {
@@ -241,7 +247,7 @@ impl Call {
         }
     }
 
-    fn begin_data(&mut self, header: Header) -> Result<(), Status> {
+    fn begin_data(&mut self, header: Http2FrameHeader) -> Result<(), Status> {
         if header.len > self.frame_bytes_max || header.has(flag::PADDED) {
             return Err(Status::internal("unexpected DATA frame"));
         }
@@ -283,7 +289,7 @@ impl Call {
         }
     }
 
-    fn on_frame(&mut self, header: Header, payload: &[u8]) -> Result<(), Status> {
+    fn on_frame(&mut self, header: Http2FrameHeader, payload: &[u8]) -> Result<(), Status> {
         match header.kind {
             kind::SETTINGS if !header.has(flag::ACK) => return self.on_settings(payload),
             kind::PING if payload.len() != PING_BYTES => {
@@ -349,7 +355,7 @@ impl Call {
         self.answer(kind::SETTINGS, flag::ACK, CONNECTION, &[])
     }
 
-    fn on_headers(&mut self, header: Header, payload: &[u8]) -> Result<(), Status> {
+    fn on_headers(&mut self, header: Http2FrameHeader, payload: &[u8]) -> Result<(), Status> {
         if !header.has(flag::END_HEADERS) {
             return Err(Status::internal("fragmented headers are not supported"));
         }
@@ -409,7 +415,7 @@ mod tests {
 
     #[test]
     fn a_peer_that_requests_answers_without_reading_them_is_disconnected() {
-        let mut call = Call::server(&TransportConfig::bulk());
+        let mut call = Http2Call::server(&TransportConfig::bulk());
         call.accept();
         let ping = || {
             let mut bytes = BytesMut::new();
@@ -429,31 +435,35 @@ mod tests {
 
     #[test]
     fn a_proxy_learns_that_there_is_one_stream_and_where_it_goes() {
-        let first = |mut call: Call| {
+        let first = |mut call: Http2Call| {
             let frames = call.outbox.frames();
             frames.copy_to_bytes(frames.remaining())
         };
         let config = TransportConfig::bulk();
-        let server = first(Call::server(&config));
-        let header = Header::parse(&server).expect("a frame");
+        let server = first(Http2Call::server(&config));
+        let header = Http2FrameHeader::parse(&server).expect("a frame");
         assert_eq!(header.kind, kind::SETTINGS);
         let mut settings = frame::settings(&server[HEADER_BYTES..][..header.len]);
         assert!(settings.any(|it| it == (setting::MAX_CONCURRENT_STREAMS, 1)));
-        let client = first(Call::client(Method::Replicate, "kafka-2:9094", &config));
+        let client = first(Http2Call::client(
+            StreamingMethod::Replicate,
+            "kafka-2:9094",
+            &config,
+        ));
         assert!(client.windows(12).any(|it| it == b"kafka-2:9094"));
     }
 
     /// Receives the header of a frame of `len` bytes without its contents.
-    fn announce(call: &mut Call, kind: u8, len: usize) -> Result<(), Code> {
+    fn announce(call: &mut Http2Call, kind: u8, len: usize) -> Result<(), Code> {
         let mut bytes = BytesMut::new();
-        Header::new(len, kind, 0, STREAM).put(&mut bytes);
+        Http2FrameHeader::new(len, kind, 0, STREAM).put(&mut bytes);
         call.on_bytes(&mut bytes).map_err(|status| status.code())
     }
 
     #[test]
     fn little_memory_is_used_for_a_client_before_its_call_is_accepted() {
-        let server = || Call::server(&TransportConfig::bulk());
-        let data = |call: &mut Call, len| announce(call, kind::DATA, len);
+        let server = || Http2Call::server(&TransportConfig::bulk());
+        let data = |call: &mut Http2Call, len| announce(call, kind::DATA, len);
         assert_eq!(data(&mut server(), UNACCEPTED_BYTES_MAX), Ok(()));
         let refused = data(&mut server(), UNACCEPTED_BYTES_MAX + 1);
         assert_eq!(refused, Err(Code::ResourceExhausted));
@@ -461,9 +471,9 @@ mod tests {
         assert_eq!(refused, Err(Code::Internal));
 
         let mut message = BytesMut::new();
-        Header::new(5, kind::DATA, 0, STREAM).put(&mut message);
+        Http2FrameHeader::new(5, kind::DATA, 0, STREAM).put(&mut message);
         message.extend_from_slice(&[0, 0, 0, 0x20, 0]);
-        let take = |call: &mut Call| {
+        let take = |call: &mut Http2Call| {
             call.on_bytes(&mut message.clone()).expect("short");
             let taken = call.take(|bytes, len| Ok::<_, Status>(bytes.copy_to_bytes(len)));
             taken.map_err(|status| status.code())
@@ -477,7 +487,11 @@ mod tests {
 
     #[test]
     fn a_ping_of_another_size_is_not_answered() {
-        let mut call = Call::client(Method::Replicate, "kafka-1:9092", &TransportConfig::bulk());
+        let mut call = Http2Call::client(
+            StreamingMethod::Replicate,
+            "kafka-1:9092",
+            &TransportConfig::bulk(),
+        );
         let mut bytes = BytesMut::new();
         frame::put(&mut bytes, kind::PING, 0, CONNECTION, &[7; 4000]);
         assert!(call.on_bytes(&mut bytes).is_err());

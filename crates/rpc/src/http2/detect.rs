@@ -1,4 +1,4 @@
-//! Recognises by a client's first frames whether it opens a call of [`Method`]. All other calls are served by tonic,
+//! Recognises by a client's first frames whether it opens a call of [`StreamingMethod`]. All other calls are served by tonic,
 //! which gets the connection with its first bytes put back.
 
 use std::time::Duration;
@@ -7,11 +7,11 @@ use bytes::{Buf as _, BytesMut};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
-use super::call::{Call, UNACCEPTED_BYTES_MAX};
-use super::frame::{HEADER_BYTES, Header, PREFACE, kind};
-use super::headers::Method;
-use super::link::Link;
-use crate::transport::{Connection, TransportConfig};
+use super::call::{Http2Call, UNACCEPTED_BYTES_MAX};
+use super::frame::{HEADER_BYTES, Http2FrameHeader, PREFACE, kind};
+use super::headers::StreamingMethod;
+use super::link::Http2Link;
+use crate::transport::{RpcConnection, TransportConfig};
 
 /// A client that sends nothing more may wait for the server's first frame, which tonic sends.
 const DETECTION_MAX: Duration = Duration::from_secs(1);
@@ -19,15 +19,18 @@ const DETECTION_MAX: Duration = Duration::from_secs(1);
 const DETECTION_BYTES_MAX: usize = UNACCEPTED_BYTES_MAX;
 
 /// The purpose of a connection.
-pub(crate) enum Detected {
+pub(crate) enum DetectedConnection {
     /// It opens this call, which is neither accepted nor refused yet.
-    Own(Method, Box<Link>),
+    Own(StreamingMethod, Box<Http2Link>),
     /// Any other call.
-    Other(Connection),
+    Other(RpcConnection),
 }
 
 /// Reads until the client's purpose is known.
-pub(crate) async fn detect(mut connection: Connection, config: &TransportConfig) -> Detected {
+pub(crate) async fn detect(
+    mut connection: RpcConnection,
+    config: &TransportConfig,
+) -> DetectedConnection {
     let mut read = BytesMut::new();
     let reading = async {
         loop {
@@ -43,30 +46,30 @@ pub(crate) async fn detect(mut connection: Connection, config: &TransportConfig)
     };
     if let Ok(Some(method)) = timeout(DETECTION_MAX, reading).await {
         read.advance(PREFACE.len());
-        Detected::Own(
+        DetectedConnection::Own(
             method,
-            Box::new(Link::new(Call::server(config), connection, read)),
+            Box::new(Http2Link::new(Http2Call::server(config), connection, read)),
         )
     } else {
-        Detected::Other(connection.put_back(read.freeze()))
+        DetectedConnection::Other(connection.put_back(read.freeze()))
     }
 }
 
 /// The method of the first call, or `Some(None)` if it is for tonic; `None` while that is unknown.
-fn first_call(read: &[u8]) -> Option<Option<Method>> {
+fn first_call(read: &[u8]) -> Option<Option<StreamingMethod>> {
     let seen = read.len().min(PREFACE.len());
     if read[..seen] != PREFACE[..seen] {
         return Some(None);
     }
     let mut rest = read.get(PREFACE.len()..)?;
     loop {
-        let header = Header::parse(rest)?;
+        let header = Http2FrameHeader::parse(rest)?;
         if header.len > DETECTION_BYTES_MAX {
             return Some(None);
         }
         let (frame, behind) = rest.split_at_checked(HEADER_BYTES + header.len)?;
         match header.kind {
-            kind::HEADERS => return Some(Method::of(frame)),
+            kind::HEADERS => return Some(StreamingMethod::of(frame)),
             kind::DATA => return Some(None),
             _ => rest = behind,
         }
@@ -79,13 +82,17 @@ mod tests {
 
     #[test]
     fn a_replicate_call_is_recognised_as_soon_as_its_headers_have_arrived() {
-        let mut call = Call::client(Method::Replicate, "kafka-1:9092", &TransportConfig::bulk());
+        let mut call = Http2Call::client(
+            StreamingMethod::Replicate,
+            "kafka-1:9092",
+            &TransportConfig::bulk(),
+        );
         let frames = call.outbox.frames();
         let all = frames.copy_to_bytes(frames.remaining());
         for len in 0..all.len() {
             assert_eq!(first_call(&all[..len]), None, "{len}");
         }
-        assert_eq!(first_call(&all), Some(Some(Method::Replicate)));
+        assert_eq!(first_call(&all), Some(Some(StreamingMethod::Replicate)));
     }
 
     #[test]

@@ -46,7 +46,7 @@ pub(super) mod setting {
 
 /// The header of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Header {
+pub(super) struct Http2FrameHeader {
     /// Length of the contents: 24 bits.
     pub(super) len: usize,
     pub(super) kind: u8,
@@ -54,7 +54,7 @@ pub(super) struct Header {
     pub(super) stream: u32,
 }
 
-impl Header {
+impl Http2FrameHeader {
     pub(super) const fn new(len: usize, kind: u8, flags: u8, stream: u32) -> Self {
         Self {
             len,
@@ -91,12 +91,12 @@ impl Header {
 
 /// Writes a frame with a short payload.
 pub(super) fn put(out: &mut BytesMut, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
-    Header::new(payload.len(), kind, flags, stream).put(out);
+    Http2FrameHeader::new(payload.len(), kind, flags, stream).put(out);
     out.put_slice(payload);
 }
 
 pub(super) fn put_settings(out: &mut BytesMut, settings: &[(u16, u32)]) {
-    Header::new(settings.len() * 6, kind::SETTINGS, 0, CONNECTION).put(out);
+    Http2FrameHeader::new(settings.len() * 6, kind::SETTINGS, 0, CONNECTION).put(out);
     for (name, value) in settings {
         out.put_u16(*name);
         out.put_u32(*value);
@@ -123,14 +123,18 @@ mod tests {
 
     #[test]
     fn a_header_survives_the_wire() {
-        let header = Header::new((1 << 24) - 1, kind::DATA, flag::END_STREAM, STREAM);
+        let header = Http2FrameHeader::new((1 << 24) - 1, kind::DATA, flag::END_STREAM, STREAM);
         let mut out = BytesMut::new();
         header.put(&mut out);
         assert_eq!(out.len(), HEADER_BYTES);
-        assert_eq!(Header::parse(&out), Some(header));
-        assert_eq!(Header::parse(&out[1..]), None);
+        assert_eq!(Http2FrameHeader::parse(&out), Some(header));
+        assert_eq!(Http2FrameHeader::parse(&out[1..]), None);
         out[5] |= 0x80;
-        assert_eq!(Header::parse(&out), Some(header), "a reserved bit");
+        assert_eq!(
+            Http2FrameHeader::parse(&out),
+            Some(header),
+            "a reserved bit"
+        );
     }
 
     #[test]

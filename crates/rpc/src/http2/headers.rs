@@ -11,14 +11,14 @@ const FIELDS_MAX: usize = 64;
 
 /// The calls that have a connection of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Method {
+pub(crate) enum StreamingMethod {
     /// `Replicate` of `replication.proto`.
     Replicate,
     /// `Exchange` of `requests.proto`.
     Exchange,
 }
 
-impl Method {
+impl StreamingMethod {
     const ALL: [Self; 2] = [Self::Replicate, Self::Exchange];
 
     /// The call that a client's headers open; `None` for any other call.
@@ -65,7 +65,7 @@ mod table {
 const INDEXED: u8 = 0x80;
 
 /// The headers of a call to the server at this `host:port`, by which a proxy on the way may find it.
-pub(super) fn request(method: Method, authority: &str) -> BytesMut {
+pub(super) fn request(method: StreamingMethod, authority: &str) -> BytesMut {
     let mut out = BytesMut::new();
     out.put_u8(INDEXED | table::POST);
     out.put_u8(INDEXED | table::HTTP);
@@ -225,10 +225,13 @@ mod tests {
 
     #[test]
     fn only_calls_with_a_connection_of_their_own_are_recognised() {
-        for method in Method::ALL {
-            assert_eq!(Method::of(&request(method, "kafka-1:9092")), Some(method));
+        for method in StreamingMethod::ALL {
+            assert_eq!(
+                StreamingMethod::of(&request(method, "kafka-1:9092")),
+                Some(method)
+            );
         }
-        assert_eq!(Method::of(&response()), None);
+        assert_eq!(StreamingMethod::of(&response()), None);
     }
 
     #[test]

@@ -14,10 +14,10 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 
-use super::call::{Call, UNACCEPTED_BYTES_MAX};
-use super::headers::Method;
-use super::slices::Slices;
-use crate::transport::{Connection, Connector, TransportConfig};
+use super::call::{Http2Call, UNACCEPTED_BYTES_MAX};
+use super::headers::StreamingMethod;
+use super::slices::SliceQueue;
+use crate::transport::{PeerConnector, RpcConnection, TransportConfig};
 
 /// Size of the buffer for one read.
 const READ_BYTES: usize = 256 << 10;
@@ -26,14 +26,14 @@ const READ_BYTES_MIN: usize = 16 << 10;
 
 /// One end of a call. It is locked for moments only, and nothing waits while it is locked.
 #[derive(Debug)]
-pub(crate) struct Link {
-    pub(super) state: Mutex<State>,
+pub(crate) struct Http2Link {
+    pub(super) state: Mutex<Http2LinkState>,
 }
 
 #[derive(Debug)]
-pub(super) struct State {
-    pub(super) call: Call,
-    pub(super) connection: Connection,
+pub(super) struct Http2LinkState {
+    pub(super) call: Http2Call,
+    pub(super) connection: RpcConnection,
     inbox: BytesMut,
     pub(super) last_read_at: Instant,
     /// Whether the socket accepts no more bytes because it has failed.
@@ -50,10 +50,10 @@ pub(super) struct State {
     pub(super) keeper: Option<Waker>,
 }
 
-impl Link {
+impl Http2Link {
     /// `read` has the bytes that were already read from the connection, without the client's preface.
-    pub(super) fn new(call: Call, connection: Connection, read: BytesMut) -> Self {
-        let mut state = State {
+    pub(super) fn new(call: Http2Call, connection: RpcConnection, read: BytesMut) -> Self {
+        let mut state = Http2LinkState {
             call,
             connection,
             inbox: read,
@@ -79,13 +79,13 @@ impl Link {
     /// # Cancel safety
     /// Dropping the call closes its connection.
     pub(crate) async fn dial(
-        connector: &Connector,
-        method: Method,
+        connector: &PeerConnector,
+        method: StreamingMethod,
         config: &TransportConfig,
     ) -> io::Result<Arc<Self>> {
         let connection = timeout(config.connect_timeout, connector.connect()).await;
         let connection = connection.map_err(|_elapsed| io::ErrorKind::TimedOut)??;
-        let call = Call::client(method, connector.authority(), config);
+        let call = Http2Call::client(method, connector.authority(), config);
         let link = Arc::new(Self::new(call, connection, BytesMut::new()));
         let (kept, config) = (Arc::clone(&link), config.clone());
         tokio::spawn(async move { kept.keep(&config).await });
@@ -99,7 +99,7 @@ impl Link {
     pub(crate) fn poll_next<T, E: Into<Status>>(
         &self,
         cx: &mut Context<'_>,
-        decode: fn(&mut Slices, usize) -> Result<T, E>,
+        decode: fn(&mut SliceQueue, usize) -> Result<T, E>,
     ) -> Poll<Result<Option<T>, Status>> {
         let mut state = self.state.lock();
         state.has_unread_bytes = false;
@@ -113,7 +113,7 @@ impl Link {
 
     /// Ready when the socket has taken everything. The caller packs its next frame only then, so that the frame has
     /// everything that has accumulated. An error says that the call has ended.
-    pub(crate) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<Result<(), ()>> {
+    pub(crate) fn poll_capacity(&self, cx: &mut Context<'_>) -> Poll<Result<(), ()>> {
         let mut state = self.state.lock();
         loop {
             if state.is_broken || state.call.end().is_some() {
@@ -133,7 +133,7 @@ impl Link {
     }
 
     /// Sends a message of `len` bytes.
-    pub(crate) fn send(&self, len: usize, write: impl FnOnce(&mut Slices)) {
+    pub(crate) fn send(&self, len: usize, write: impl FnOnce(&mut SliceQueue)) {
         let mut state = self.state.lock();
         state.call.outbox.message(len, write);
         state.flush();
@@ -192,11 +192,11 @@ impl Link {
     }
 }
 
-impl State {
+impl Http2LinkState {
     fn poll_next<T, E: Into<Status>>(
         &mut self,
         cx: &mut Context<'_>,
-        decode: fn(&mut Slices, usize) -> Result<T, E>,
+        decode: fn(&mut SliceQueue, usize) -> Result<T, E>,
     ) -> Poll<Result<Option<T>, Status>> {
         loop {
             if let Some(message) = self.call.take(decode)? {

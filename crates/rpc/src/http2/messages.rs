@@ -7,24 +7,24 @@
 use bytes::{Buf as _, Bytes};
 use tonic::Status;
 
-use super::slices::Slices;
+use super::slices::SliceQueue;
 
 /// Size of a message's prefix: a flag (0: not compressed) and the length.
 const PREFIX_BYTES: usize = 5;
 
 /// Bytes that have arrived and were not taken yet.
 #[derive(Debug)]
-pub(super) struct Messages {
-    bytes: Slices,
+pub(super) struct GrpcMessageBuffer {
+    bytes: SliceQueue,
     /// Length of the next message, once its prefix was read.
     len: Option<usize>,
     message_bytes_max: usize,
 }
 
-impl Messages {
+impl GrpcMessageBuffer {
     pub(super) fn new(message_bytes_max: usize) -> Self {
         Self {
-            bytes: Slices::default(),
+            bytes: SliceQueue::default(),
             len: None,
             message_bytes_max,
         }
@@ -61,7 +61,7 @@ impl Messages {
     /// The start of the next message is unknown after an error.
     pub(super) fn take<T, E: Into<Status>>(
         &mut self,
-        decode: impl FnOnce(&mut Slices, usize) -> Result<T, E>,
+        decode: impl FnOnce(&mut SliceQueue, usize) -> Result<T, E>,
     ) -> Result<Option<T>, Status> {
         let len = match self.len {
             Some(len) => len,
@@ -107,7 +107,7 @@ mod tests {
         framed
     }
 
-    fn take(messages: &mut Messages) -> Result<Option<Bytes>, Status> {
+    fn take(messages: &mut GrpcMessageBuffer) -> Result<Option<Bytes>, Status> {
         messages.take(|bytes, len| Ok::<_, Status>(bytes.copy_to_bytes(len)))
     }
 
@@ -118,7 +118,7 @@ mod tests {
         bytes.unsplit(framed(0, b"three"));
         let bytes = bytes.freeze();
         for len in 1..=bytes.len() {
-            let mut messages = Messages::new(100);
+            let mut messages = GrpcMessageBuffer::new(100);
             let mut found = Vec::new();
             for (i, slice) in bytes.chunks(len).enumerate() {
                 if i % 2 == 0 {
@@ -141,7 +141,7 @@ mod tests {
             (framed(1, b"one"), Code::Unimplemented),
             (framed(0, &[b'x'; 101]), Code::OutOfRange),
         ] {
-            let mut messages = Messages::new(100);
+            let mut messages = GrpcMessageBuffer::new(100);
             messages.push_copied(&bytes[..5]);
             assert_eq!(take(&mut messages).expect_err("refused").code(), code);
         }

@@ -12,14 +12,14 @@ const SLICE_BYTES_MIN: usize = 16 << 10;
 
 /// A queue of bytes. No slice in it is empty.
 #[derive(Debug, Default)]
-pub(crate) struct Slices {
+pub(crate) struct SliceQueue {
     slices: VecDeque<Bytes>,
     /// Small slices that were copied together. They come after the others.
     copied: BytesMut,
     len: usize,
 }
 
-impl Slices {
+impl SliceQueue {
     pub(crate) fn push(&mut self, slice: Bytes) {
         if slice.is_empty() {
             return;
@@ -93,7 +93,7 @@ impl Slices {
     }
 }
 
-impl Buf for Slices {
+impl Buf for SliceQueue {
     fn remaining(&self) -> usize {
         self.len
     }

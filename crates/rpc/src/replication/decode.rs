@@ -15,7 +15,7 @@ use tonic::Status;
 
 use super::bounds::is_bounded;
 use super::wire::FRAME_ITEMS_MAX;
-use crate::http2::Slices;
+use crate::http2::SliceQueue;
 use crate::proto::replication::v1::leader_item::Item;
 use crate::proto::replication::v1::leader_message::Message;
 use crate::proto::replication::v1::{
@@ -35,7 +35,7 @@ pub(super) mod field {
 
 /// Why bytes cannot be decoded.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Fault {
+pub(super) enum FrameDecodeError {
     #[error(transparent)]
     Protobuf(#[from] DecodeError),
     #[error("a field is longer than the message that contains it")]
@@ -44,11 +44,13 @@ pub(super) enum Fault {
     TooMany,
 }
 
-impl From<Fault> for Status {
-    fn from(fault: Fault) -> Self {
+impl From<FrameDecodeError> for Status {
+    fn from(fault: FrameDecodeError) -> Self {
         match fault {
-            Fault::TooMany => Self::resource_exhausted(fault.to_string()),
-            Fault::Protobuf(_) | Fault::Length => Self::internal(fault.to_string()),
+            FrameDecodeError::TooMany => Self::resource_exhausted(fault.to_string()),
+            FrameDecodeError::Protobuf(_) | FrameDecodeError::Length => {
+                Self::internal(fault.to_string())
+            }
         }
     }
 }
@@ -57,10 +59,13 @@ impl From<Fault> for Status {
 const COUNTED_BYTES_MIN: usize = 2 << 10;
 
 /// Decodes and removes a message of the follower. It has no records, and is mostly short.
-pub(super) fn decode_follower(bytes: &mut Slices, len: usize) -> Result<FollowerMessage, Fault> {
+pub(super) fn decode_follower(
+    bytes: &mut SliceQueue,
+    len: usize,
+) -> Result<FollowerMessage, FrameDecodeError> {
     let decode = |message: &[u8]| match len < COUNTED_BYTES_MIN || is_bounded(message) {
         true => Ok(prost::Message::decode(message)?),
-        false => Err(Fault::TooMany),
+        false => Err(FrameDecodeError::TooMany),
     };
     let Some(message) = bytes.chunk().get(..len) else {
         return decode(&bytes.copy_to_bytes(len));
@@ -71,7 +76,10 @@ pub(super) fn decode_follower(bytes: &mut Slices, len: usize) -> Result<Follower
 }
 
 /// Decodes and removes a message of `len` bytes. After an error the start of the next message is unknown.
-pub(super) fn decode(bytes: &mut Slices, len: usize) -> Result<LeaderMessage, Fault> {
+pub(super) fn decode(
+    bytes: &mut SliceQueue,
+    len: usize,
+) -> Result<LeaderMessage, FrameDecodeError> {
     match bytes.take_whole(len) {
         // Most messages are short and in one slice, which is faster to decode.
         Some(mut bytes) => Decoder::new(&mut bytes).message(len),
@@ -85,7 +93,7 @@ trait Source: Buf {
     fn take_pieces(&mut self, len: usize, pieces: &mut Vec<Bytes>) -> Option<()>;
 }
 
-impl Source for Slices {
+impl Source for SliceQueue {
     fn take_pieces(&mut self, len: usize, pieces: &mut Vec<Bytes>) -> Option<()> {
         Self::take_pieces(self, len, pieces)
     }
@@ -119,7 +127,7 @@ impl<'a, B: Source> Decoder<'a, B> {
         Self { bytes, pieces: 0 }
     }
 
-    fn message(mut self, len: usize) -> Result<LeaderMessage, Fault> {
+    fn message(mut self, len: usize) -> Result<LeaderMessage, FrameDecodeError> {
         let mut message = LeaderMessage::default();
         self.fields(len, |decoder, field| {
             if !is(field, field::MESSAGE_FRAME) {
@@ -137,21 +145,21 @@ impl<'a, B: Source> Decoder<'a, B> {
         Ok(message)
     }
 
-    fn frame(&mut self, frame: &mut LeaderFrame) -> Result<(), Fault> {
+    fn frame(&mut self, frame: &mut LeaderFrame) -> Result<(), FrameDecodeError> {
         let len = self.len()?;
         self.fields(len, |decoder, field| {
             if !is(field, field::FRAME_ITEMS) {
                 return decoder.other(frame, field);
             }
             if frame.items.len() >= FRAME_ITEMS_MAX {
-                return Err(Fault::TooMany);
+                return Err(FrameDecodeError::TooMany);
             }
             frame.items.push(decoder.item()?);
             Ok(())
         })
     }
 
-    fn item(&mut self) -> Result<LeaderItem, Fault> {
+    fn item(&mut self) -> Result<LeaderItem, FrameDecodeError> {
         let mut item = LeaderItem::default();
         let len = self.len()?;
         self.fields(len, |decoder, field| {
@@ -169,7 +177,7 @@ impl<'a, B: Source> Decoder<'a, B> {
         Ok(item)
     }
 
-    fn append(&mut self, append: &mut Append) -> Result<(), Fault> {
+    fn append(&mut self, append: &mut Append) -> Result<(), FrameDecodeError> {
         let len = self.len()?;
         self.fields(len, |decoder, field| {
             if !is(field, field::APPEND_BATCHES) {
@@ -178,13 +186,13 @@ impl<'a, B: Source> Decoder<'a, B> {
             let before = append.batches.len();
             let len = decoder.len()?;
             let taken = decoder.bytes.take_pieces(len, &mut append.batches);
-            taken.ok_or(Fault::Length)?;
+            taken.ok_or(FrameDecodeError::Length)?;
             if len == 0 {
                 append.batches.push(Bytes::new());
             }
             decoder.pieces += append.batches.len() - before;
             if decoder.pieces > PIECES_MAX {
-                return Err(Fault::TooMany);
+                return Err(FrameDecodeError::TooMany);
             }
             Ok(())
         })
@@ -194,24 +202,24 @@ impl<'a, B: Source> Decoder<'a, B> {
     fn fields(
         &mut self,
         len: usize,
-        mut read: impl FnMut(&mut Self, (u32, WireType)) -> Result<(), Fault>,
-    ) -> Result<(), Fault> {
+        mut read: impl FnMut(&mut Self, (u32, WireType)) -> Result<(), FrameDecodeError>,
+    ) -> Result<(), FrameDecodeError> {
         let remaining = self.bytes.remaining();
-        let end = remaining.checked_sub(len).ok_or(Fault::Length)?;
+        let end = remaining.checked_sub(len).ok_or(FrameDecodeError::Length)?;
         while self.bytes.remaining() > end {
             let field = decode_key(self.bytes)?;
             read(self, field)?;
         }
         if self.bytes.remaining() < end {
-            return Err(Fault::Length);
+            return Err(FrameDecodeError::Length);
         }
         Ok(())
     }
 
     /// Reads the length in front of a field.
-    fn len(&mut self) -> Result<usize, Fault> {
+    fn len(&mut self) -> Result<usize, FrameDecodeError> {
         let len = decode_varint(self.bytes)?;
-        usize::try_from(len).map_err(|_too_long| Fault::Length)
+        usize::try_from(len).map_err(|_too_long| FrameDecodeError::Length)
     }
 
     /// Decodes or skips a small field with prost.
@@ -219,7 +227,7 @@ impl<'a, B: Source> Decoder<'a, B> {
         &mut self,
         message: &mut impl prost::Message,
         (number, wire_type): (u32, WireType),
-    ) -> Result<(), Fault> {
+    ) -> Result<(), FrameDecodeError> {
         let context = DecodeContext::default();
         Ok(message.merge_field(number, wire_type, self.bytes, context)?)
     }

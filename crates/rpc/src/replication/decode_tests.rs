@@ -62,8 +62,8 @@ fn message() -> impl Strategy<Value = LeaderMessage> {
 }
 
 /// The bytes in slices of these lengths, repeated as often as necessary.
-fn slices(mut bytes: Bytes, lens: &[usize]) -> Slices {
-    let mut slices = Slices::default();
+fn slices(mut bytes: Bytes, lens: &[usize]) -> SliceQueue {
+    let mut slices = SliceQueue::default();
     for len in lens.iter().cycle() {
         if bytes.is_empty() {
             break;
@@ -152,7 +152,7 @@ proptest! {
         parts in prop::collection::vec((any::<u8>(), 0_usize..40_000), 0..12),
         takes in prop::collection::vec((any::<bool>(), 0_usize..50_000), 0..12),
     ) {
-        let mut slices = Slices::default();
+        let mut slices = SliceQueue::default();
         let mut all = Vec::new();
         for (byte, len) in parts {
             slices.push(Bytes::from(vec![byte; len]));
@@ -199,7 +199,7 @@ fn is_taken(bytes: Bytes) -> bool {
     let len = bytes.len();
     match decode(&mut slices(bytes, &[usize::MAX]), len) {
         Ok(_) => true,
-        Err(Fault::TooMany) => false,
+        Err(FrameDecodeError::TooMany) => false,
         Err(fault) => panic!("{fault}"),
     }
 }

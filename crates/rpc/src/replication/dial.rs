@@ -11,19 +11,19 @@ use tonic::{Code, Status};
 
 use super::decode::decode_follower;
 use super::encode::encode;
-use super::stream::{Broken, Receiver, Sender};
-use super::values::{FollowerFrame, Hello, LeaderFrame};
-use super::wire::{self as convert, Malformed};
-use crate::http2::{Link, Method};
+use super::model::{FollowerFrame, LeaderFrame, StreamHello};
+use super::stream::{ReplicationStreamError, StreamReceiver, StreamSender};
+use super::wire::{self as convert, MalformedFrameError};
+use crate::http2::{Http2Link, StreamingMethod};
 use crate::proto::replication::v1 as wire;
-use crate::transport::{Connector, TransportConfig};
+use crate::transport::{PeerConnector, TransportConfig};
 use wire::follower_message::Message as FromFollower;
 use wire::leader_message::Message as FromLeader;
 
 /// Sends the leader's frames.
-pub type FrameSender = Sender<LeaderFrame>;
+pub type FrameSender = StreamSender<LeaderFrame>;
 /// Receives the follower's frames.
-pub type AckReceiver = Receiver<FollowerFrame>;
+pub type AckReceiver = StreamReceiver<FollowerFrame>;
 
 /// Why a stream could not be opened.
 #[derive(Debug, thiserror::Error)]
@@ -39,7 +39,7 @@ pub enum DialError {
     Failed(String),
     /// The follower's answer violates the protocol.
     #[error("malformed welcome: {0}")]
-    Malformed(#[from] Malformed),
+    Malformed(#[from] MalformedFrameError),
 }
 
 /// Opens a stream on a connection of its own, and returns once the follower has accepted it. `connect_timeout` applies
@@ -51,11 +51,11 @@ pub enum DialError {
 /// # Cancel safety
 /// Dropping the call closes its connection.
 pub async fn dial(
-    connector: &Connector,
+    connector: &PeerConnector,
     config: &TransportConfig,
-    hello: Hello,
+    hello: StreamHello,
 ) -> Result<(FrameSender, AckReceiver), DialError> {
-    let link = Link::dial(connector, Method::Replicate, config).await;
+    let link = Http2Link::dial(connector, StreamingMethod::Replicate, config).await;
     let link = link.map_err(DialError::Unreachable)?;
     let frames = FrameSender::new(Arc::clone(&link), put_frame);
     let acks = AckReceiver::new(Arc::clone(&link), poll_ack);
@@ -69,37 +69,44 @@ pub async fn dial(
         .map_err(|status| refused(&status))?;
     match first.and_then(|message| message.message) {
         Some(FromFollower::Welcome(_)) => Ok((frames, acks)),
-        _ => Err(Malformed::Field("the follower's first message").into()),
+        _ => Err(MalformedFrameError::Field("the follower's first message").into()),
     }
 }
 
 fn refused(status: &Status) -> DialError {
     match status.code() {
         Code::FailedPrecondition => DialError::Refused(status.message().to_owned()),
-        _ => DialError::Failed(Broken::from_status(status).to_string()),
+        _ => DialError::Failed(ReplicationStreamError::from_status(status).to_string()),
     }
 }
 
-fn put(link: &Link, message: FromLeader) {
+fn put(link: &Http2Link, message: FromLeader) {
     let message = wire::LeaderMessage {
         message: Some(message),
     };
     link.send(message.encoded_len(), |out| encode(message, out));
 }
 
-fn put_frame(link: &Link, frame: LeaderFrame) {
+fn put_frame(link: &Http2Link, frame: LeaderFrame) {
     put(
         link,
         FromLeader::Frame(convert::leader_frame_to_wire(frame)),
     );
 }
 
-fn poll_ack(link: &Link, cx: &mut Context<'_>) -> Poll<Result<FollowerFrame, Broken>> {
+fn poll_ack(
+    link: &Http2Link,
+    cx: &mut Context<'_>,
+) -> Poll<Result<FollowerFrame, ReplicationStreamError>> {
     let message = ready!(link.poll_next(cx, decode_follower));
-    let message = message.map_err(|status| Broken::from_status(&status))?;
-    Poll::Ready(match message.ok_or(Broken::Ended)?.message {
-        Some(FromFollower::Frame(frame)) => Ok(convert::follower_frame_from_wire(frame)?),
-        Some(FromFollower::Welcome(_)) => Err(Malformed::Field("duplicate welcome message").into()),
-        None => Err(Malformed::Field("a message without content").into()),
-    })
+    let message = message.map_err(|status| ReplicationStreamError::from_status(&status))?;
+    Poll::Ready(
+        match message.ok_or(ReplicationStreamError::Ended)?.message {
+            Some(FromFollower::Frame(frame)) => Ok(convert::follower_frame_from_wire(frame)?),
+            Some(FromFollower::Welcome(_)) => {
+                Err(MalformedFrameError::Field("duplicate welcome message").into())
+            }
+            None => Err(MalformedFrameError::Field("a message without content").into()),
+        },
+    )
 }

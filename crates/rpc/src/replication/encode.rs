@@ -11,7 +11,7 @@ use prost::Message as _;
 use prost::encoding::{WireType, encode_key, encode_varint, encoded_len_varint, key_len};
 
 use super::decode::field;
-use crate::http2::Slices;
+use crate::http2::SliceQueue;
 use crate::proto::replication::v1::leader_item::Item;
 use crate::proto::replication::v1::leader_message::Message;
 use crate::proto::replication::v1::{Append, LeaderFrame, LeaderItem, LeaderMessage};
@@ -21,7 +21,7 @@ use crate::proto::replication::v1::{Append, LeaderFrame, LeaderItem, LeaderMessa
 const PIECE_COPIED_MAX_BYTES: usize = 4 << 10;
 
 /// Writes a message of [`encoded_len`](prost::Message::encoded_len) bytes.
-pub(super) fn encode(message: LeaderMessage, out: &mut Slices) {
+pub(super) fn encode(message: LeaderMessage, out: &mut SliceQueue) {
     match message.message {
         Some(Message::Frame(content)) => {
             header(out, field::MESSAGE_FRAME, content.encoded_len());
@@ -31,7 +31,7 @@ pub(super) fn encode(message: LeaderMessage, out: &mut Slices) {
     }
 }
 
-fn frame(out: &mut Slices, frame: LeaderFrame) {
+fn frame(out: &mut SliceQueue, frame: LeaderFrame) {
     for item in frame.items {
         header(out, field::FRAME_ITEMS, item.encoded_len());
         match item.item {
@@ -44,7 +44,7 @@ fn frame(out: &mut Slices, frame: LeaderFrame) {
     }
 }
 
-fn append(out: &mut Slices, mut append: Append) {
+fn append(out: &mut SliceQueue, mut append: Append) {
     let batches: Vec<Bytes> = std::mem::take(&mut append.batches);
     put(out, &append);
     // Batches are the last field, so that the order is the same as in every other encoder.
@@ -59,7 +59,7 @@ fn append(out: &mut Slices, mut append: Append) {
 }
 
 /// Writes the tag and the length of a field.
-fn header(out: &mut Slices, field: u32, len: usize) {
+fn header(out: &mut SliceQueue, field: u32, len: usize) {
     let all = key_len(field) + encoded_len_varint(len as u64);
     out.write_exactly(all, |out| {
         encode_key(field, WireType::LengthDelimited, out);
@@ -67,7 +67,7 @@ fn header(out: &mut Slices, field: u32, len: usize) {
     });
 }
 
-fn put(out: &mut Slices, message: &impl prost::Message) {
+fn put(out: &mut SliceQueue, message: &impl prost::Message) {
     out.write_exactly(message.encoded_len(), |out| message.encode_raw(out));
 }
 
@@ -137,8 +137,8 @@ mod tests {
         ]
     }
 
-    fn encoded(message: LeaderMessage) -> Slices {
-        let mut out = Slices::default();
+    fn encoded(message: LeaderMessage) -> SliceQueue {
+        let mut out = SliceQueue::default();
         encode(message, &mut out);
         out
     }

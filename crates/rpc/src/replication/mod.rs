@@ -18,18 +18,21 @@ mod bounds;
 mod decode;
 mod dial;
 mod encode;
+mod model;
+mod pending_connections;
 mod service;
 mod stream;
-mod unaccepted;
-mod values;
 mod wire;
 
-pub use crate::token::Token;
+pub use crate::token::IncarnationToken;
 pub use ::replication::{
-    Acked, Lane, Offsets, Position, Reconcile, RefusalReason, Stock, ToLeader,
+    FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToLeader,
+    ReconcileAction, ReplicationLane,
 };
 pub use dial::{AckReceiver, DialError, FrameSender, dial};
-pub use service::{AckSender, FrameReceiver, Incoming, Listener, listen};
-pub use stream::{Broken, Closed, Permit, Receiver, Sender};
-pub use values::{FollowerFrame, Hello, LeaderFrame, ToFollower, Welcome};
-pub use wire::{FRAME_ITEMS_MAX, MISSING_MAX, Malformed};
+pub use model::{FollowerFrame, LeaderFrame, StreamHello, StreamWelcome, WireMessageToFollower};
+pub use service::{AckSender, FrameReceiver, IncomingStream, ReplicationListener, listen};
+pub use stream::{
+    ReplicationStreamError, SendPermit, StreamClosedError, StreamReceiver, StreamSender,
+};
+pub use wire::{FRAME_ITEMS_MAX, MISSING_MAX, MalformedFrameError};

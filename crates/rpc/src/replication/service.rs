@@ -24,14 +24,14 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use super::decode::decode;
-use super::stream::{Broken, Receiver, Sender};
-use super::unaccepted::{Eviction, Unaccepted};
-use super::values::{FollowerFrame, Hello, LeaderFrame, Welcome};
-use super::wire::{self as convert, Malformed};
-use crate::http2::{Detected, Link, Method, detect};
+use super::model::{FollowerFrame, LeaderFrame, StreamHello, StreamWelcome};
+use super::pending_connections::{EvictionSignal, PendingConnections};
+use super::stream::{ReplicationStreamError, StreamReceiver, StreamSender};
+use super::wire::{self as convert, MalformedFrameError};
+use crate::http2::{DetectedConnection, Http2Link, StreamingMethod, detect};
 use crate::proto::replication::v1 as wire;
-use crate::requests::{Admitted, Callee, Handler};
-use crate::transport::{self, Connection, IncomingSender, TransportConfig};
+use crate::requests::{AdmittedStream, InterBrokerHandler, InterBrokerServer};
+use crate::transport::{self, IncomingSender, RpcConnection, TransportConfig};
 use wire::follower_message::Message as FromFollower;
 use wire::leader_message::Message as FromLeader;
 
@@ -42,18 +42,18 @@ const OTHERS_MAX: usize = 16;
 /// How long a connection for tonic's server may be idle. Longer than it takes to read the part of a log that one answer
 /// covers.
 const OTHERS_IDLE_MAX: Duration = Duration::from_mins(10);
-/// How long a client may take to send its `Hello`.
+/// How long a client may take to send its `StreamHello`.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Receives the leader's frames.
-pub type FrameReceiver = Receiver<LeaderFrame>;
+pub type FrameReceiver = StreamReceiver<LeaderFrame>;
 /// Sends the follower's frames.
-pub type AckSender = Sender<FollowerFrame>;
+pub type AckSender = StreamSender<FollowerFrame>;
 
 /// Separates the connections. [`listen`] creates it, [`run`](Self::run) runs it.
 #[derive(Debug)]
-pub struct Listener {
-    connections: transport::Incoming,
+pub struct ReplicationListener {
+    connections: transport::IncomingConnections,
     config: Arc<TransportConfig>,
     destinations: Destinations,
 }
@@ -61,16 +61,16 @@ pub struct Listener {
 /// Where a connection goes, depending on its first call.
 #[derive(Clone, Debug)]
 struct Destinations {
-    sessions: mpsc::Sender<Incoming>,
-    callee: Option<Arc<Callee>>,
+    sessions: mpsc::Sender<IncomingStream>,
+    callee: Option<Arc<InterBrokerServer>>,
     others: Others,
 }
 
-/// A call whose `Hello` has arrived.
+/// A call whose `StreamHello` has arrived.
 enum Opened {
     /// The channel closes if the call is refused.
     Replication(oneshot::Receiver<()>),
-    Requests(Admitted),
+    Requests(AdmittedStream),
 }
 
 /// Passes connections on to tonic's server.
@@ -87,15 +87,19 @@ struct Others {
 #[must_use]
 pub fn listen(
     config: &TransportConfig,
-    connections: transport::Incoming,
-) -> (Listener, mpsc::Receiver<Incoming>, transport::Incoming) {
+    connections: transport::IncomingConnections,
+) -> (
+    ReplicationListener,
+    mpsc::Receiver<IncomingStream>,
+    transport::IncomingConnections,
+) {
     let (sessions, receiver) = mpsc::channel(SESSIONS_WAITING_MAX);
-    let (connections_of_others, rest) = transport::Incoming::queue(OTHERS_MAX);
+    let (connections_of_others, rest) = transport::IncomingConnections::queue(OTHERS_MAX);
     let others = Others {
         connections: connections_of_others,
         free: Arc::new(Semaphore::new(OTHERS_MAX)),
     };
-    let listener = Listener {
+    let listener = ReplicationListener {
         connections,
         config: Arc::new(config.clone()),
         destinations: Destinations {
@@ -107,11 +111,11 @@ pub fn listen(
     (listener, receiver, rest)
 }
 
-impl Listener {
+impl ReplicationListener {
     /// Passes the [requests](crate::requests) of other brokers to `handler`. Without one, their calls are refused.
     #[must_use]
-    pub fn serving(mut self, handler: Arc<dyn Handler>) -> Self {
-        self.destinations.callee = Some(Arc::new(Callee::new(handler)));
+    pub fn serving(mut self, handler: Arc<dyn InterBrokerHandler>) -> Self {
+        self.destinations.callee = Some(Arc::new(InterBrokerServer::new(handler)));
         self
     }
 
@@ -122,7 +126,7 @@ impl Listener {
     /// Dropping the future breaks the sessions.
     pub async fn run(mut self, stop: &CancellationToken) {
         let mut tasks = JoinSet::new();
-        let mut unaccepted = Unaccepted::default();
+        let mut unaccepted = PendingConnections::default();
         loop {
             let connection = tokio::select! {
                 () = stop.cancelled() => break,
@@ -156,7 +160,7 @@ impl Listener {
 }
 
 impl Others {
-    fn take(&self, connection: Connection) {
+    fn take(&self, connection: RpcConnection) {
         if connection.carries_only_replication() {
             return tracing::debug!(
                 "closing an HTTP/2 connection: it arrived on the wrong listener"
@@ -174,10 +178,10 @@ impl Others {
 
 /// Serves a connection until it ends, unless it is for tonic's server.
 async fn serve(
-    connection: Connection,
+    connection: RpcConnection,
     config: Arc<TransportConfig>,
     to: Destinations,
-    mut eviction: Eviction,
+    mut eviction: EvictionSignal,
     stop: CancellationToken,
 ) {
     let needs_token = connection.carries_only_replication();
@@ -186,18 +190,18 @@ async fn serve(
         _evicted = &mut eviction => return,
     };
     let (method, link) = match detected {
-        Detected::Own(method, link) => (method, Arc::<Link>::from(link)),
-        Detected::Other(connection) => return to.others.take(connection),
+        DetectedConnection::Own(method, link) => (method, Arc::<Http2Link>::from(link)),
+        DetectedConnection::Other(connection) => return to.others.take(connection),
     };
     let opening = async {
         match (method, &to.callee) {
-            (Method::Replicate, _) => open(&link, &to.sessions, needs_token)
+            (StreamingMethod::Replicate, _) => open(&link, &to.sessions, needs_token)
                 .await
                 .map(Opened::Replication),
-            (Method::Exchange, Some(callee)) => {
+            (StreamingMethod::Exchange, Some(callee)) => {
                 callee.admit(&link, &stop).await.map(Opened::Requests)
             }
-            (Method::Exchange, None) => Err(Status::unimplemented(
+            (StreamingMethod::Exchange, None) => Err(Status::unimplemented(
                 "this listener does not serve inter-broker requests",
             )),
         }
@@ -238,10 +242,10 @@ async fn serve(
     }
 }
 
-/// Reads the `Hello` and passes the session to the receiver. The returned channel closes if the call is refused.
+/// Reads the `StreamHello` and passes the session to the receiver. The returned channel closes if the call is refused.
 async fn open(
-    link: &Arc<Link>,
-    sessions: &mpsc::Sender<Incoming>,
+    link: &Arc<Http2Link>,
+    sessions: &mpsc::Sender<IncomingStream>,
     needs_token: bool,
 ) -> Result<oneshot::Receiver<()>, Status> {
     let first = poll_fn(|cx| link.poll_next(cx, decode)).await?;
@@ -250,7 +254,7 @@ async fn open(
             "the first message must be a hello",
         ));
     };
-    let malformed = |error: Malformed| Status::invalid_argument(error.to_string());
+    let malformed = |error: MalformedFrameError| Status::invalid_argument(error.to_string());
     let hello = convert::hello_from_wire(hello).map_err(malformed)?;
     if needs_token && hello.token.is_none() {
         return Err(Status::failed_precondition(
@@ -260,7 +264,7 @@ async fn open(
     let room = sessions.reserve().await;
     let room = room.map_err(|_closed| Status::unavailable(STOPPING))?;
     let (accepted, is_accepted) = oneshot::channel();
-    room.send(Incoming {
+    room.send(IncomingStream {
         hello,
         link: Some(Arc::clone(link)),
         accepted: Some(accepted),
@@ -272,23 +276,23 @@ const STOPPING: &str = "the follower is stopping";
 
 /// A leader that wants to open a stream. If this is dropped, the leader gets the answer that the follower is stopping.
 #[derive(Debug)]
-pub struct Incoming {
-    hello: Hello,
+pub struct IncomingStream {
+    hello: StreamHello,
     /// `None` once the leader has got an answer.
-    link: Option<Arc<Link>>,
+    link: Option<Arc<Http2Link>>,
     accepted: Option<oneshot::Sender<()>>,
 }
 
-impl Incoming {
+impl IncomingStream {
     /// The leader's ids and epochs.
     #[must_use]
-    pub const fn hello(&self) -> &Hello {
+    pub const fn hello(&self) -> &StreamHello {
         &self.hello
     }
 
     /// Accepts the session. If the leader is gone by now, both halves return an error when they are used.
     #[must_use]
-    pub fn accept(mut self, _welcome: Welcome) -> (AckSender, FrameReceiver) {
+    pub fn accept(mut self, _welcome: StreamWelcome) -> (AckSender, FrameReceiver) {
         let link = self.link.take().expect("there until it is answered");
         link.accept();
         if let Some(accepted) = self.accepted.take() {
@@ -306,38 +310,45 @@ impl Incoming {
         self.answer(&Status::failed_precondition(reason));
     }
 
-    fn answer(&mut self, refusal: &Status) {
+    fn answer(&mut self, error: &Status) {
         if let Some(link) = self.link.take() {
-            link.refuse(refusal);
+            link.refuse(error);
         }
     }
 }
 
-impl Drop for Incoming {
+impl Drop for IncomingStream {
     fn drop(&mut self) {
         self.answer(&Status::unavailable(STOPPING));
     }
 }
 
-fn put(link: &Link, message: FromFollower) {
+fn put(link: &Http2Link, message: FromFollower) {
     link.send_copied(&wire::FollowerMessage {
         message: Some(message),
     });
 }
 
-fn put_frame(link: &Link, frame: FollowerFrame) {
+fn put_frame(link: &Http2Link, frame: FollowerFrame) {
     put(
         link,
         FromFollower::Frame(convert::follower_frame_to_wire(frame)),
     );
 }
 
-fn poll_frame(link: &Link, cx: &mut Context<'_>) -> Poll<Result<LeaderFrame, Broken>> {
+fn poll_frame(
+    link: &Http2Link,
+    cx: &mut Context<'_>,
+) -> Poll<Result<LeaderFrame, ReplicationStreamError>> {
     let message = ready!(link.poll_next(cx, decode));
-    let message = message.map_err(|status| Broken::from_status(&status))?;
-    Poll::Ready(match message.ok_or(Broken::Ended)?.message {
-        Some(FromLeader::Frame(frame)) => Ok(convert::leader_frame_from_wire(frame)?),
-        Some(FromLeader::Hello(_)) => Err(Malformed::Field("duplicate hello message").into()),
-        None => Err(Malformed::Field("a message without content").into()),
-    })
+    let message = message.map_err(|status| ReplicationStreamError::from_status(&status))?;
+    Poll::Ready(
+        match message.ok_or(ReplicationStreamError::Ended)?.message {
+            Some(FromLeader::Frame(frame)) => Ok(convert::leader_frame_from_wire(frame)?),
+            Some(FromLeader::Hello(_)) => {
+                Err(MalformedFrameError::Field("duplicate hello message").into())
+            }
+            None => Err(MalformedFrameError::Field("a message without content").into()),
+        },
+    )
 }

@@ -7,17 +7,17 @@ use std::task::{Context, Poll};
 
 use tonic::{Code, Status};
 
-use super::wire::Malformed;
-use crate::http2::Link;
+use super::wire::MalformedFrameError;
+use crate::http2::Http2Link;
 
 /// The stream has ended. Its receiving half returns the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the replication stream has ended")]
-pub struct Closed;
+pub struct StreamClosedError;
 
 /// Why a stream ended.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Broken {
+pub enum ReplicationStreamError {
     /// The peer ended the stream normally.
     #[error("the peer has ended the replication stream")]
     Ended,
@@ -26,10 +26,10 @@ pub enum Broken {
     Failed(String),
     /// The peer has violated the protocol. The stream cannot continue, because its frames depend on each other.
     #[error("malformed replication frame: {0}")]
-    Malformed(#[from] Malformed),
+    Malformed(#[from] MalformedFrameError),
 }
 
-impl Broken {
+impl ReplicationStreamError {
     pub(super) fn from_status(status: &Status) -> Self {
         match (status.code(), status.message()) {
             (code, "") => Self::Failed(code.description().to_owned()),
@@ -40,30 +40,30 @@ impl Broken {
 }
 
 /// The sending half. Dropping it ends the stream.
-pub struct Sender<F> {
-    link: Arc<Link>,
-    put: fn(&Link, F),
+pub struct StreamSender<F> {
+    link: Arc<Http2Link>,
+    put: fn(&Http2Link, F),
 }
 
 /// The receiving half. It also processes what the sending half waits for, so one task has to use both.
-pub struct Receiver<F> {
-    link: Arc<Link>,
-    poll_next: fn(&Link, &mut Context<'_>) -> Poll<Result<F, Broken>>,
+pub struct StreamReceiver<F> {
+    link: Arc<Http2Link>,
+    poll_next: fn(&Http2Link, &mut Context<'_>) -> Poll<Result<F, ReplicationStreamError>>,
 }
 
 /// Permission to send one frame.
 #[derive(Debug)]
-pub struct Permit<'a, F>(&'a Sender<F>);
+pub struct SendPermit<'a, F>(&'a StreamSender<F>);
 
-impl<F> Permit<'_, F> {
+impl<F> SendPermit<'_, F> {
     /// Passes the frame to the connection.
     pub fn send(self, frame: F) {
         (self.0.put)(&self.0.link, frame);
     }
 }
 
-impl<F> Sender<F> {
-    pub(super) const fn new(link: Arc<Link>, put: fn(&Link, F)) -> Self {
+impl<F> StreamSender<F> {
+    pub(super) const fn new(link: Arc<Http2Link>, put: fn(&Http2Link, F)) -> Self {
         Self { link, put }
     }
 
@@ -75,7 +75,7 @@ impl<F> Sender<F> {
     ///
     /// # Cancel safety
     /// Cancel-safe.
-    pub async fn reserve(&self) -> Result<Permit<'_, F>, Closed> {
+    pub async fn reserve(&self) -> Result<SendPermit<'_, F>, StreamClosedError> {
         poll_fn(|cx| self.poll_reserve(cx)).await
     }
 
@@ -83,9 +83,15 @@ impl<F> Sender<F> {
     ///
     /// # Errors
     /// The stream has ended.
-    pub fn poll_reserve(&self, cx: &mut Context<'_>) -> Poll<Result<Permit<'_, F>, Closed>> {
-        let room = self.link.poll_room(cx);
-        room.map(|room| room.map(|()| Permit(self)).map_err(|()| Closed))
+    pub fn poll_reserve(
+        &self,
+        cx: &mut Context<'_>,
+    ) -> Poll<Result<SendPermit<'_, F>, StreamClosedError>> {
+        let room = self.link.poll_capacity(cx);
+        room.map(|room| {
+            room.map(|()| SendPermit(self))
+                .map_err(|()| StreamClosedError)
+        })
     }
 
     /// Waits until the socket has taken everything, then sends the frame.
@@ -95,16 +101,16 @@ impl<F> Sender<F> {
     ///
     /// # Cancel safety
     /// If the call is dropped, the frame was not sent.
-    pub async fn send(&self, frame: F) -> Result<(), Closed> {
+    pub async fn send(&self, frame: F) -> Result<(), StreamClosedError> {
         self.reserve().await?.send(frame);
         Ok(())
     }
 }
 
-impl<F> Receiver<F> {
+impl<F> StreamReceiver<F> {
     pub(super) const fn new(
-        link: Arc<Link>,
-        poll_next: fn(&Link, &mut Context<'_>) -> Poll<Result<F, Broken>>,
+        link: Arc<Http2Link>,
+        poll_next: fn(&Http2Link, &mut Context<'_>) -> Poll<Result<F, ReplicationStreamError>>,
     ) -> Self {
         Self { link, poll_next }
     }
@@ -116,7 +122,7 @@ impl<F> Receiver<F> {
     ///
     /// # Cancel safety
     /// Cancel-safe: no frame is lost.
-    pub async fn next(&mut self) -> Result<F, Broken> {
+    pub async fn next(&mut self) -> Result<F, ReplicationStreamError> {
         poll_fn(|cx| self.poll_next(cx)).await
     }
 
@@ -124,31 +130,31 @@ impl<F> Receiver<F> {
     ///
     /// # Errors
     /// The reason why the stream has ended. Do not call it again.
-    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<F, Broken>> {
+    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<F, ReplicationStreamError>> {
         (self.poll_next)(&self.link, cx)
     }
 }
 
-impl<F> Drop for Sender<F> {
+impl<F> Drop for StreamSender<F> {
     fn drop(&mut self) {
         self.link.finish();
     }
 }
 
-impl<F> Drop for Receiver<F> {
+impl<F> Drop for StreamReceiver<F> {
     fn drop(&mut self) {
         self.link.leave();
     }
 }
 
-impl<F> fmt::Debug for Sender<F> {
+impl<F> fmt::Debug for StreamSender<F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sender").finish_non_exhaustive()
+        f.debug_struct("StreamSender").finish_non_exhaustive()
     }
 }
 
-impl<F> fmt::Debug for Receiver<F> {
+impl<F> fmt::Debug for StreamReceiver<F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Receiver").finish_non_exhaustive()
+        f.debug_struct("StreamReceiver").finish_non_exhaustive()
     }
 }

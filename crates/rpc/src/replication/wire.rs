@@ -3,13 +3,16 @@
 
 use std::ops::Range;
 
-use ::replication::{Acked, Lane, Offsets, Position, Reconcile, RefusalReason, Stock, ToLeader};
+use ::replication::{
+    FollowerAck, FollowerRejection, LeaderOffsets, LeaderRanges, LogExtent, MessageToLeader,
+    ReconcileAction, ReplicationLane,
+};
 use bytes::Bytes;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicId, Uuid};
 
-use super::values::{FollowerFrame, Hello, LeaderFrame, ToFollower};
+use super::model::{FollowerFrame, LeaderFrame, StreamHello, WireMessageToFollower};
 use crate::proto::replication::v1 as wire;
-use crate::token::Token;
+use crate::token::IncarnationToken;
 use crate::wire_uuid::uuid_to_wire;
 use wire::follower_item::Item as FollowerItem;
 use wire::leader_item::Item as LeaderItem;
@@ -26,7 +29,7 @@ const APPEND_PIECES_MAX: usize = 1 << 16;
 
 /// A message that violates the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Malformed {
+pub enum MalformedFrameError {
     /// A field is missing or out of its range.
     #[error("invalid {0}")]
     Field(&'static str),
@@ -43,54 +46,57 @@ pub enum Malformed {
 }
 
 /// Checks that the count is within its limit.
-const fn bounded(what: &'static str, count: usize, max: usize) -> Result<(), Malformed> {
+const fn bounded(what: &'static str, count: usize, max: usize) -> Result<(), MalformedFrameError> {
     if count > max {
-        return Err(Malformed::TooMany { what, count, max });
+        return Err(MalformedFrameError::TooMany { what, count, max });
     }
     Ok(())
 }
 
-const fn offset(value: i64, field: &'static str) -> Result<Offset, Malformed> {
+const fn offset(value: i64, field: &'static str) -> Result<Offset, MalformedFrameError> {
     if value < 0 {
-        return Err(Malformed::Field(field));
+        return Err(MalformedFrameError::Field(field));
     }
     Ok(value)
 }
 
-fn offsets(high_watermark: i64, log_start_offset: i64) -> Result<Offsets, Malformed> {
-    Ok(Offsets {
+fn offsets(
+    high_watermark: i64,
+    log_start_offset: i64,
+) -> Result<LeaderOffsets, MalformedFrameError> {
+    Ok(LeaderOffsets {
         high_watermark: offset(high_watermark, "high watermark")?,
         log_start_offset: offset(log_start_offset, "log start offset")?,
     })
 }
 
-const fn leader_epoch(value: i32) -> Result<LeaderEpoch, Malformed> {
+const fn leader_epoch(value: i32) -> Result<LeaderEpoch, MalformedFrameError> {
     if value < 0 {
-        return Err(Malformed::Field("leader epoch"));
+        return Err(MalformedFrameError::Field("leader epoch"));
     }
     Ok(LeaderEpoch(value))
 }
 
-const fn node(value: i32, field: &'static str) -> Result<NodeId, Malformed> {
+const fn node(value: i32, field: &'static str) -> Result<NodeId, MalformedFrameError> {
     if value < 0 {
-        return Err(Malformed::Field(field));
+        return Err(MalformedFrameError::Field(field));
     }
     Ok(NodeId(value))
 }
 
-const fn broker_epoch(value: i64, field: &'static str) -> Result<BrokerEpoch, Malformed> {
+const fn broker_epoch(value: i64, field: &'static str) -> Result<BrokerEpoch, MalformedFrameError> {
     if value < 0 {
-        return Err(Malformed::Field(field));
+        return Err(MalformedFrameError::Field(field));
     }
     Ok(BrokerEpoch(value))
 }
 
-pub(super) fn hello_to_wire(hello: Hello) -> wire::Hello {
+pub(super) fn hello_to_wire(hello: StreamHello) -> wire::Hello {
     let lane = match hello.lane {
-        Lane::Live => wire::Lane::Live,
-        Lane::CatchUp => wire::Lane::CatchUp,
+        ReplicationLane::Live => wire::Lane::Live,
+        ReplicationLane::CatchUp => wire::Lane::CatchUp,
     };
-    let token = hello.token.as_ref().map(Token::as_bytes);
+    let token = hello.token.as_ref().map(IncarnationToken::as_bytes);
     wire::Hello {
         cluster_id: hello.cluster_id,
         leader_id: hello.leader.0,
@@ -102,20 +108,24 @@ pub(super) fn hello_to_wire(hello: Hello) -> wire::Hello {
     }
 }
 
-pub(super) fn hello_from_wire(hello: wire::Hello) -> Result<Hello, Malformed> {
+pub(super) fn hello_from_wire(hello: wire::Hello) -> Result<StreamHello, MalformedFrameError> {
     let id_bytes = hello.cluster_id.len();
     bounded("bytes of cluster id", id_bytes, CLUSTER_ID_BYTES_MAX)?;
     let lane = match hello.lane() {
-        wire::Lane::Live => Lane::Live,
-        wire::Lane::CatchUp => Lane::CatchUp,
-        wire::Lane::Unspecified => return Err(Malformed::Field("lane")),
+        wire::Lane::Live => ReplicationLane::Live,
+        wire::Lane::CatchUp => ReplicationLane::CatchUp,
+        wire::Lane::Unspecified => return Err(MalformedFrameError::Field("lane")),
     };
     let token = match &hello.token[..] {
         [] => None,
-        token => Some(token.try_into().map_err(|_len| Malformed::Field("token"))?),
+        token => Some(
+            token
+                .try_into()
+                .map_err(|_len| MalformedFrameError::Field("token"))?,
+        ),
     };
-    Ok(Hello {
-        token: token.map(Token::from_bytes),
+    Ok(StreamHello {
+        token: token.map(IncarnationToken::from_bytes),
         leader: node(hello.leader_id, "leader id")?,
         leader_broker_epoch: broker_epoch(hello.leader_broker_epoch, "leader broker epoch")?,
         follower: node(hello.follower_id, "follower id")?,
@@ -134,17 +144,17 @@ pub(super) fn leader_frame_to_wire(frame: LeaderFrame) -> wire::LeaderFrame {
     }
 }
 
-fn to_follower(item: ToFollower) -> LeaderItem {
+fn to_follower(item: WireMessageToFollower) -> LeaderItem {
     match item {
-        ToFollower::Open {
+        WireMessageToFollower::Open {
             handle,
             topic_id,
             partition,
             leader_epoch,
-            stock,
+            leader_ranges,
         } => {
-            let knows_missing = stock.is_some();
-            let stock = stock.unwrap_or_default();
+            let knows_missing = leader_ranges.is_some();
+            let stock = leader_ranges.unwrap_or_default();
             let missing = stock.missing.into_iter();
             LeaderItem::Open(wire::Open {
                 handle,
@@ -157,8 +167,8 @@ fn to_follower(item: ToFollower) -> LeaderItem {
                 is_certain: stock.is_certain,
             })
         }
-        ToFollower::Reconcile { handle, reconcile } => match reconcile {
-            Reconcile::Truncate {
+        WireMessageToFollower::Reconcile { handle, reconcile } => match reconcile {
+            ReconcileAction::Truncate {
                 leader_epoch,
                 end_offset,
             } => LeaderItem::Truncate(wire::Truncate {
@@ -166,15 +176,17 @@ fn to_follower(item: ToFollower) -> LeaderItem {
                 leader_epoch: leader_epoch.0,
                 end_offset,
             }),
-            Reconcile::StartAt { offset } => LeaderItem::StartAt(wire::StartAt { handle, offset }),
-            Reconcile::Follow { offset, offsets } => LeaderItem::Follow(wire::Follow {
+            ReconcileAction::StartAt { offset } => {
+                LeaderItem::StartAt(wire::StartAt { handle, offset })
+            }
+            ReconcileAction::Follow { offset, offsets } => LeaderItem::Follow(wire::Follow {
                 handle,
                 offset,
                 high_watermark: offsets.high_watermark,
                 log_start_offset: offsets.log_start_offset,
             }),
         },
-        ToFollower::Append {
+        WireMessageToFollower::Append {
             handle,
             base_offset,
             offsets,
@@ -186,19 +198,23 @@ fn to_follower(item: ToFollower) -> LeaderItem {
             log_start_offset: offsets.log_start_offset,
             batches,
         }),
-        ToFollower::Offsets { handle, offsets } => LeaderItem::HighWatermark(wire::HighWatermark {
-            handle,
-            high_watermark: offsets.high_watermark,
-            log_start_offset: offsets.log_start_offset,
-        }),
-        ToFollower::Close { handle } => LeaderItem::Close(wire::Close { handle }),
+        WireMessageToFollower::Offsets { handle, offsets } => {
+            LeaderItem::HighWatermark(wire::HighWatermark {
+                handle,
+                high_watermark: offsets.high_watermark,
+                log_start_offset: offsets.log_start_offset,
+            })
+        }
+        WireMessageToFollower::Close { handle } => LeaderItem::Close(wire::Close { handle }),
     }
 }
 
-pub(super) fn leader_frame_from_wire(frame: wire::LeaderFrame) -> Result<LeaderFrame, Malformed> {
+pub(super) fn leader_frame_from_wire(
+    frame: wire::LeaderFrame,
+) -> Result<LeaderFrame, MalformedFrameError> {
     bounded("items", frame.items.len(), FRAME_ITEMS_MAX)?;
     let items = frame.items.into_iter().map(|item| {
-        let item = item.item.ok_or(Malformed::Field("item"))?;
+        let item = item.item.ok_or(MalformedFrameError::Field("item"))?;
         from_leader(item)
     });
     Ok(LeaderFrame {
@@ -206,57 +222,57 @@ pub(super) fn leader_frame_from_wire(frame: wire::LeaderFrame) -> Result<LeaderF
     })
 }
 
-fn from_leader(item: LeaderItem) -> Result<ToFollower, Malformed> {
+fn from_leader(item: LeaderItem) -> Result<WireMessageToFollower, MalformedFrameError> {
     Ok(match item {
         LeaderItem::Open(open) => from_open(&open)?,
-        LeaderItem::Truncate(truncate) => ToFollower::Reconcile {
+        LeaderItem::Truncate(truncate) => WireMessageToFollower::Reconcile {
             handle: truncate.handle,
-            reconcile: Reconcile::Truncate {
+            reconcile: ReconcileAction::Truncate {
                 leader_epoch: leader_epoch(truncate.leader_epoch)?,
                 end_offset: offset(truncate.end_offset, "end offset")?,
             },
         },
-        LeaderItem::StartAt(start) => ToFollower::Reconcile {
+        LeaderItem::StartAt(start) => WireMessageToFollower::Reconcile {
             handle: start.handle,
-            reconcile: Reconcile::StartAt {
+            reconcile: ReconcileAction::StartAt {
                 offset: offset(start.offset, "start offset")?,
             },
         },
-        LeaderItem::Follow(follow) => ToFollower::Reconcile {
+        LeaderItem::Follow(follow) => WireMessageToFollower::Reconcile {
             handle: follow.handle,
-            reconcile: Reconcile::Follow {
+            reconcile: ReconcileAction::Follow {
                 offset: offset(follow.offset, "follow offset")?,
                 offsets: offsets(follow.high_watermark, follow.log_start_offset)?,
             },
         },
         LeaderItem::Append(append) => from_append(append)?,
-        LeaderItem::HighWatermark(moved) => ToFollower::Offsets {
+        LeaderItem::HighWatermark(moved) => WireMessageToFollower::Offsets {
             handle: moved.handle,
             offsets: offsets(moved.high_watermark, moved.log_start_offset)?,
         },
-        LeaderItem::Close(close) => ToFollower::Close {
+        LeaderItem::Close(close) => WireMessageToFollower::Close {
             handle: close.handle,
         },
     })
 }
 
-fn from_open(open: &wire::Open) -> Result<ToFollower, Malformed> {
-    let id =
-        <[u8; 16]>::try_from(&open.topic_id[..]).map_err(|_len| Malformed::Field("topic id"))?;
+fn from_open(open: &wire::Open) -> Result<WireMessageToFollower, MalformedFrameError> {
+    let id = <[u8; 16]>::try_from(&open.topic_id[..])
+        .map_err(|_len| MalformedFrameError::Field("topic id"))?;
     let id = Uuid::from_bytes(id);
     if id.is_zero() {
-        return Err(Malformed::Field("topic id"));
+        return Err(MalformedFrameError::Field("topic id"));
     }
     if open.partition < 0 {
-        return Err(Malformed::Field("partition"));
+        return Err(MalformedFrameError::Field("partition"));
     }
-    Ok(ToFollower::Open {
+    Ok(WireMessageToFollower::Open {
         handle: open.handle,
         topic_id: TopicId(id),
         partition: open.partition,
         leader_epoch: leader_epoch(open.leader_epoch)?,
-        stock: match open.knows_missing {
-            true => Some(Stock {
+        leader_ranges: match open.knows_missing {
+            true => Some(LeaderRanges {
                 log_start_offset: offset(open.log_start_offset, "log start offset")?,
                 missing: ranges(&open.missing)?,
                 is_certain: open.is_certain,
@@ -267,21 +283,21 @@ fn from_open(open: &wire::Open) -> Result<ToFollower, Malformed> {
 }
 
 /// Converts pairs of first offset and end. No number may be lower than the one before.
-fn ranges(bounds: &[i64]) -> Result<Vec<Range<Offset>>, Malformed> {
+fn ranges(bounds: &[i64]) -> Result<Vec<Range<Offset>>, MalformedFrameError> {
     let (pairs, rest) = bounds.as_chunks::<2>();
     bounded("ranges", pairs.len(), MISSING_MAX)?;
     if !rest.is_empty() || !bounds.is_sorted() || bounds.first().is_some_and(|first| *first < 0) {
-        return Err(Malformed::Field("a range of offsets"));
+        return Err(MalformedFrameError::Field("a range of offsets"));
     }
     Ok(pairs.iter().map(|[start, end]| *start..*end).collect())
 }
 
-fn from_append(append: wire::Append) -> Result<ToFollower, Malformed> {
+fn from_append(append: wire::Append) -> Result<WireMessageToFollower, MalformedFrameError> {
     bounded("pieces of batches", append.batches.len(), APPEND_PIECES_MAX)?;
     if append.batches.is_empty() || append.batches.iter().any(Bytes::is_empty) {
-        return Err(Malformed::Field("an append without records"));
+        return Err(MalformedFrameError::Field("an append without records"));
     }
-    Ok(ToFollower::Append {
+    Ok(WireMessageToFollower::Append {
         handle: append.handle,
         base_offset: offset(append.base_offset, "base offset")?,
         offsets: offsets(append.high_watermark, append.log_start_offset)?,
@@ -299,31 +315,33 @@ pub(super) fn follower_frame_to_wire(frame: FollowerFrame) -> wire::FollowerFram
     }
 }
 
-fn to_leader(item: ToLeader) -> FollowerItem {
+fn to_leader(item: MessageToLeader) -> FollowerItem {
     match item {
-        ToLeader::Position { handle, position } => FollowerItem::Position(wire::Position {
+        MessageToLeader::Position { handle, position } => FollowerItem::Position(wire::Position {
             handle,
             log_start_offset: position.log_start_offset,
             log_end_offset: position.log_end_offset,
             last_epoch: position.last_epoch.0,
         }),
-        ToLeader::Ack { handle, acked } => FollowerItem::Ack(wire::Ack {
+        MessageToLeader::Ack { handle, acked } => FollowerItem::Ack(wire::Ack {
             handle,
             log_end_offset: acked.log_end_offset,
             log_start_offset: acked.log_start_offset,
         }),
-        ToLeader::Refused { handle, reason } => FollowerItem::Refused(refused(handle, reason)),
+        MessageToLeader::Refused { handle, reason } => {
+            FollowerItem::Refused(refused(handle, reason))
+        }
     }
 }
 
-fn refused(handle: u32, reason: RefusalReason) -> wire::Refused {
+fn refused(handle: u32, reason: FollowerRejection) -> wire::Refused {
     let (reason, current) = match reason {
-        RefusalReason::StaleEpoch { current } => (Reason::StaleEpoch, current),
-        RefusalReason::Behind => (Reason::Behind, LeaderEpoch::NONE),
-        RefusalReason::NotReplica => (Reason::NotReplica, LeaderEpoch::NONE),
-        RefusalReason::Storage => (Reason::Storage, LeaderEpoch::NONE),
-        RefusalReason::Diverged => (Reason::Diverged, LeaderEpoch::NONE),
-        RefusalReason::Incomplete => (Reason::Incomplete, LeaderEpoch::NONE),
+        FollowerRejection::StaleEpoch { current } => (Reason::StaleEpoch, current),
+        FollowerRejection::Behind => (Reason::Behind, LeaderEpoch::NONE),
+        FollowerRejection::NotReplica => (Reason::NotReplica, LeaderEpoch::NONE),
+        FollowerRejection::Storage => (Reason::Storage, LeaderEpoch::NONE),
+        FollowerRejection::Diverged => (Reason::Diverged, LeaderEpoch::NONE),
+        FollowerRejection::Incomplete => (Reason::Incomplete, LeaderEpoch::NONE),
     };
     wire::Refused {
         handle,
@@ -334,10 +352,10 @@ fn refused(handle: u32, reason: RefusalReason) -> wire::Refused {
 
 pub(super) fn follower_frame_from_wire(
     frame: wire::FollowerFrame,
-) -> Result<FollowerFrame, Malformed> {
+) -> Result<FollowerFrame, MalformedFrameError> {
     bounded("items", frame.items.len(), FRAME_ITEMS_MAX)?;
     let items = frame.items.into_iter().map(|item| {
-        let item = item.item.ok_or(Malformed::Field("item"))?;
+        let item = item.item.ok_or(MalformedFrameError::Field("item"))?;
         from_follower(item)
     });
     Ok(FollowerFrame {
@@ -346,12 +364,12 @@ pub(super) fn follower_frame_from_wire(
     })
 }
 
-fn from_follower(item: FollowerItem) -> Result<ToLeader, Malformed> {
+fn from_follower(item: FollowerItem) -> Result<MessageToLeader, MalformedFrameError> {
     Ok(match item {
         FollowerItem::Position(position) => from_position(&position)?,
-        FollowerItem::Ack(ack) => ToLeader::Ack {
+        FollowerItem::Ack(ack) => MessageToLeader::Ack {
             handle: ack.handle,
-            acked: Acked {
+            acked: FollowerAck {
                 log_end_offset: offset(ack.log_end_offset, "log end offset")?,
                 log_start_offset: ack
                     .log_start_offset
@@ -359,25 +377,27 @@ fn from_follower(item: FollowerItem) -> Result<ToLeader, Malformed> {
                     .transpose()?,
             },
         },
-        FollowerItem::Refused(refused) => ToLeader::Refused {
+        FollowerItem::Refused(refused) => MessageToLeader::Refused {
             handle: refused.handle,
             reason: reason(&refused)?,
         },
     })
 }
 
-fn from_position(position: &wire::Position) -> Result<ToLeader, Malformed> {
+fn from_position(position: &wire::Position) -> Result<MessageToLeader, MalformedFrameError> {
     if position.last_epoch < -1 {
-        return Err(Malformed::Field("last epoch"));
+        return Err(MalformedFrameError::Field("last epoch"));
     }
     let log_start_offset = offset(position.log_start_offset, "log start offset")?;
     let log_end_offset = offset(position.log_end_offset, "log end offset")?;
     if log_end_offset < log_start_offset {
-        return Err(Malformed::Field("a log that ends before it starts"));
+        return Err(MalformedFrameError::Field(
+            "a log that ends before it starts",
+        ));
     }
-    Ok(ToLeader::Position {
+    Ok(MessageToLeader::Position {
         handle: position.handle,
-        position: Position {
+        position: LogExtent {
             log_start_offset,
             log_end_offset,
             last_epoch: LeaderEpoch(position.last_epoch),
@@ -385,17 +405,17 @@ fn from_position(position: &wire::Position) -> Result<ToLeader, Malformed> {
     })
 }
 
-fn reason(refused: &wire::Refused) -> Result<RefusalReason, Malformed> {
+fn reason(refused: &wire::Refused) -> Result<FollowerRejection, MalformedFrameError> {
     Ok(match refused.reason() {
-        Reason::StaleEpoch => RefusalReason::StaleEpoch {
+        Reason::StaleEpoch => FollowerRejection::StaleEpoch {
             current: leader_epoch(refused.current_leader_epoch)?,
         },
-        Reason::Behind => RefusalReason::Behind,
-        Reason::NotReplica => RefusalReason::NotReplica,
-        Reason::Storage => RefusalReason::Storage,
-        Reason::Diverged => RefusalReason::Diverged,
-        Reason::Incomplete => RefusalReason::Incomplete,
-        Reason::Unspecified => return Err(Malformed::Field("rejection reason")),
+        Reason::Behind => FollowerRejection::Behind,
+        Reason::NotReplica => FollowerRejection::NotReplica,
+        Reason::Storage => FollowerRejection::Storage,
+        Reason::Diverged => FollowerRejection::Diverged,
+        Reason::Incomplete => FollowerRejection::Incomplete,
+        Reason::Unspecified => return Err(MalformedFrameError::Field("rejection reason")),
     })
 }
 

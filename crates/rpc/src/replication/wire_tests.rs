@@ -5,97 +5,97 @@ use prost::Message as _;
 
 use super::*;
 
-fn every_leader_item() -> Vec<ToFollower> {
+fn every_leader_item() -> Vec<WireMessageToFollower> {
     vec![
-        ToFollower::Open {
+        WireMessageToFollower::Open {
             handle: u32::MAX,
             topic_id: TopicId(Uuid::ONE),
             partition: 7,
             leader_epoch: LeaderEpoch(0),
-            stock: None,
+            leader_ranges: None,
         },
-        ToFollower::Open {
+        WireMessageToFollower::Open {
             handle: 2,
             topic_id: TopicId(Uuid::ONE),
             partition: 0,
             leader_epoch: LeaderEpoch(1),
-            stock: Some(Stock::default()),
+            leader_ranges: Some(LeaderRanges::default()),
         },
-        ToFollower::Open {
+        WireMessageToFollower::Open {
             handle: 3,
             topic_id: TopicId(Uuid::ONE),
             partition: 0,
             leader_epoch: LeaderEpoch(1),
-            stock: Some(Stock {
+            leader_ranges: Some(LeaderRanges {
                 log_start_offset: 3,
                 missing: vec![5..7, 9..i64::MAX],
                 is_certain: Some(false),
             }),
         },
-        ToFollower::Reconcile {
+        WireMessageToFollower::Reconcile {
             handle: 1,
-            reconcile: Reconcile::Truncate {
+            reconcile: ReconcileAction::Truncate {
                 leader_epoch: LeaderEpoch(4),
                 end_offset: 0,
             },
         },
-        ToFollower::Reconcile {
+        WireMessageToFollower::Reconcile {
             handle: 1,
-            reconcile: Reconcile::StartAt { offset: i64::MAX },
+            reconcile: ReconcileAction::StartAt { offset: i64::MAX },
         },
-        ToFollower::Reconcile {
+        WireMessageToFollower::Reconcile {
             handle: 1,
-            reconcile: Reconcile::Follow {
+            reconcile: ReconcileAction::Follow {
                 offset: 20,
-                offsets: Offsets {
+                offsets: LeaderOffsets {
                     high_watermark: 10,
                     log_start_offset: 5,
                 },
             },
         },
-        ToFollower::Append {
+        WireMessageToFollower::Append {
             handle: 1,
             base_offset: 20,
-            offsets: Offsets {
+            offsets: LeaderOffsets {
                 high_watermark: 15,
                 log_start_offset: 5,
             },
             batches: vec![Bytes::from_static(b"prefix"), Bytes::from_static(b"rest")],
         },
-        ToFollower::Offsets {
+        WireMessageToFollower::Offsets {
             handle: 1,
-            offsets: Offsets {
+            offsets: LeaderOffsets {
                 high_watermark: 22,
                 log_start_offset: 6,
             },
         },
-        ToFollower::Close { handle: 1 },
+        WireMessageToFollower::Close { handle: 1 },
     ]
 }
 
-fn every_follower_item() -> Vec<ToLeader> {
+fn every_follower_item() -> Vec<MessageToLeader> {
     let reasons = [
-        RefusalReason::StaleEpoch {
+        FollowerRejection::StaleEpoch {
             current: LeaderEpoch(9),
         },
-        RefusalReason::Behind,
-        RefusalReason::NotReplica,
-        RefusalReason::Storage,
-        RefusalReason::Diverged,
-        RefusalReason::Incomplete,
+        FollowerRejection::Behind,
+        FollowerRejection::NotReplica,
+        FollowerRejection::Storage,
+        FollowerRejection::Diverged,
+        FollowerRejection::Incomplete,
     ];
-    let refusals = reasons.map(|reason| ToLeader::Refused { handle: 3, reason });
-    let position = ToLeader::Position {
+    let refusals = reasons.map(|reason| MessageToLeader::Refused { handle: 3, reason });
+    let position = MessageToLeader::Position {
         handle: 3,
-        position: Position {
+        position: LogExtent {
             log_start_offset: 0,
             log_end_offset: 0,
             last_epoch: LeaderEpoch::NONE,
         },
     };
-    let acks = [None, Some(0), Some(12)].map(|log_start_offset| ToLeader::Ack {
+    let acks = [None, Some(0), Some(12)].map(|log_start_offset| MessageToLeader::Ack {
         handle: 3,
-        acked: Acked {
+        acked: FollowerAck {
             log_end_offset: 12,
             log_start_offset,
         },
@@ -133,7 +133,7 @@ fn a_missing_log_start_of_an_older_version_is_not_zero() {
     let former = wire::Ack::decode(&[0x08, 3, 0x10, 12][..]).expect("an acknowledgement");
     let zero = wire::Ack::decode(&[0x08, 3, 0x10, 12, 0x18, 0][..]).expect("an acknowledgement");
     let told = [former, zero].map(|ack| match from_follower(FollowerItem::Ack(ack)) {
-        Ok(ToLeader::Ack { acked, .. }) => acked.log_start_offset,
+        Ok(MessageToLeader::Ack { acked, .. }) => acked.log_start_offset,
         other => panic!("{other:?}"),
     });
     assert_eq!(told, [None, Some(0)]);
@@ -143,22 +143,22 @@ fn a_missing_log_start_of_an_older_version_is_not_zero() {
     );
 }
 
-fn hello() -> Hello {
-    Hello {
+fn hello() -> StreamHello {
+    StreamHello {
         cluster_id: "c".to_owned(),
         leader: NodeId(1),
         leader_broker_epoch: BrokerEpoch(10),
         follower: NodeId(2),
         follower_broker_epoch: BrokerEpoch(11),
-        lane: Lane::CatchUp,
-        token: Some(Token::from_bytes([3; 16])),
+        lane: ReplicationLane::CatchUp,
+        token: Some(IncarnationToken::from_bytes([3; 16])),
     }
 }
 
 #[test]
 fn a_hello_survives_the_wire() {
     assert_eq!(hello_from_wire(hello_to_wire(hello())), Ok(hello()));
-    let without = Hello {
+    let without = StreamHello {
         token: None,
         ..hello()
     };
@@ -187,7 +187,7 @@ fn a_hello_out_of_range_is_refused() {
     }
 }
 
-fn read_leader(item: LeaderItem) -> Result<LeaderFrame, Malformed> {
+fn read_leader(item: LeaderItem) -> Result<LeaderFrame, MalformedFrameError> {
     let item = wire::LeaderItem { item: Some(item) };
     leader_frame_from_wire(wire::LeaderFrame { items: vec![item] })
 }
@@ -320,5 +320,5 @@ fn a_frame_of_too_many_items_is_refused() {
     };
     let items = vec![close; FRAME_ITEMS_MAX + 1];
     let read = leader_frame_from_wire(wire::LeaderFrame { items });
-    assert!(matches!(read, Err(Malformed::TooMany { .. })));
+    assert!(matches!(read, Err(MalformedFrameError::TooMany { .. })));
 }

@@ -12,13 +12,16 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use types::{BrokerEpoch, NodeId};
 
-use super::newest::{Newest, Rank, Turn};
-use super::values::{BODY_BYTES_MAX, Handler, IN_FLIGHT_MAX, Request, Response};
-use super::wire::{
-    self, Answer, CalleeMessage, Failure, Hello, MESSAGE_BYTES_MAX, Received, Welcome, item_bytes,
+use super::model::{
+    BODY_BYTES_MAX, IN_FLIGHT_MAX, InterBrokerHandler, InterBrokerRequest, InterBrokerResponse,
 };
-use crate::http2::Link;
-use crate::token::Token;
+use super::newest_streams::{NewestStreams, StreamLease, StreamRank};
+use super::wire::{
+    self, Answer, CalleeMessage, Failure, Hello, MESSAGE_BYTES_MAX, UndecodedMessage, Welcome,
+    item_bytes,
+};
+use crate::http2::Http2Link;
+use crate::token::IncarnationToken;
 
 /// Bytes of the requests of one stream that may be in progress.
 const IN_PROGRESS_BYTES_MAX: usize = 128 << 20;
@@ -27,22 +30,22 @@ const IN_PROGRESS_BYTES_MAX: usize = 128 << 20;
 const UNSENT_BYTES_MAX: usize = 1 << 20;
 
 /// What the streams of one listener share.
-pub(crate) struct Callee {
-    handler: Arc<dyn Handler>,
-    newest: Newest,
+pub(crate) struct InterBrokerServer {
+    handler: Arc<dyn InterBrokerHandler>,
+    newest: NewestStreams,
 }
 
 /// A stream that has shown the token, and is the only one of its node.
-pub(crate) struct Admitted {
-    handler: Arc<dyn Handler>,
-    turn: Turn,
+pub(crate) struct AdmittedStream {
+    handler: Arc<dyn InterBrokerHandler>,
+    turn: StreamLease,
 }
 
-impl Callee {
-    pub(crate) fn new(handler: Arc<dyn Handler>) -> Self {
+impl InterBrokerServer {
+    pub(crate) fn new(handler: Arc<dyn InterBrokerHandler>) -> Self {
         Self {
             handler,
-            newest: Newest::default(),
+            newest: NewestStreams::default(),
         }
     }
 
@@ -52,17 +55,17 @@ impl Callee {
     /// The status with which to refuse the call.
     pub(crate) async fn admit(
         &self,
-        link: &Link,
+        link: &Http2Link,
         stop: &CancellationToken,
-    ) -> Result<Admitted, Status> {
+    ) -> Result<AdmittedStream, Status> {
         let no_hello = || Status::invalid_argument("the first message must contain only a hello");
-        let first = poll_fn(|cx| link.poll_next(cx, Received::take)).await?;
+        let first = poll_fn(|cx| link.poll_next(cx, UndecodedMessage::take)).await?;
         let first = first.filter(|first| first.items::<wire::Request>().next().is_none());
         let hello: Hello = first
             .ok_or_else(no_hello)?
             .greeting()?
             .ok_or_else(no_hello)?;
-        let token = hello.token[..].try_into().map(Token::from_bytes);
+        let token = hello.token[..].try_into().map(IncarnationToken::from_bytes);
         if !token.is_ok_and(|token| self.handler.admits(token)) {
             return Err(Status::failed_precondition(
                 "the token does not match this broker's",
@@ -73,7 +76,7 @@ impl Callee {
                 "a negative node id or broker epoch",
             ));
         }
-        let rank = Rank {
+        let rank = StreamRank {
             broker_epoch: BrokerEpoch(hello.broker_epoch),
             dial_number: hello.dial_number,
         };
@@ -82,19 +85,19 @@ impl Callee {
             .take_turn(NodeId(hello.node_id), rank, stop)
             .await?;
         let handler = Arc::clone(&self.handler);
-        Ok(Admitted { handler, turn })
+        Ok(AdmittedStream { handler, turn })
     }
 }
 
-impl fmt::Debug for Callee {
+impl fmt::Debug for InterBrokerServer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Callee").finish_non_exhaustive()
+        f.debug_struct("InterBrokerServer").finish_non_exhaustive()
     }
 }
 
-impl Admitted {
+impl AdmittedStream {
     /// Accepts the call and serves it until it ends. The link's keeper has to run meanwhile.
-    pub(crate) async fn serve(self, link: &Link) {
+    pub(crate) async fn serve(self, link: &Http2Link) {
         link.limit_messages(MESSAGE_BYTES_MAX);
         link.accept();
         link.send_copied(&CalleeMessage {
@@ -115,8 +118,8 @@ impl Admitted {
 
 /// The requests of one stream, from their arrival until their answers are sent.
 struct Serving<'a> {
-    link: &'a Link,
-    handler: &'a dyn Handler,
+    link: &'a Http2Link,
+    handler: &'a dyn InterBrokerHandler,
     /// Has one more future than there are requests, which never ends. The set wakes its task whenever it has polled all of
     /// its futures, which would cost a wakeup for every request that is alone.
     in_progress: FuturesUnordered<InProgress>,
@@ -128,7 +131,7 @@ struct Serving<'a> {
 struct InProgress {
     id: u64,
     request_bytes: usize,
-    response: Response,
+    response: InterBrokerResponse,
 }
 
 impl Future for InProgress {
@@ -142,7 +145,7 @@ impl Future for InProgress {
 }
 
 impl<'a> Serving<'a> {
-    fn new(link: &'a Link, handler: &'a dyn Handler) -> Self {
+    fn new(link: &'a Http2Link, handler: &'a dyn InterBrokerHandler) -> Self {
         let endless = InProgress {
             id: 0,
             request_bytes: 0,
@@ -163,7 +166,9 @@ impl<'a> Serving<'a> {
         loop {
             self.collect_responses(cx);
             let is_full = self.is_full();
-            if !is_full && let Poll::Ready(message) = self.link.poll_next(cx, Received::take)? {
+            if !is_full
+                && let Poll::Ready(message) = self.link.poll_next(cx, UndecodedMessage::take)?
+            {
                 let Some(message) = message else {
                     return Poll::Ready(Ok(()));
                 };
@@ -173,7 +178,7 @@ impl<'a> Serving<'a> {
             if self.unsent.answers.is_empty() {
                 return Poll::Pending;
             }
-            if ready!(self.link.poll_room(cx)).is_err() {
+            if ready!(self.link.poll_capacity(cx)).is_err() {
                 return Poll::Ready(Ok(()));
             }
             self.link.send_copied(&self.unsent);
@@ -202,7 +207,7 @@ impl<'a> Serving<'a> {
         }
     }
 
-    fn on_requests(&mut self, message: &Received) -> Result<(), Status> {
+    fn on_requests(&mut self, message: &UndecodedMessage) -> Result<(), Status> {
         for (index, request) in message.items::<wire::Request>().enumerate() {
             // No caller has more, and each refusal takes memory until it is sent.
             if index >= IN_FLIGHT_MAX {
@@ -232,7 +237,7 @@ impl<'a> Serving<'a> {
             return Err(Failure::TooMany);
         }
         self.in_progress_bytes += request_bytes;
-        let response = self.handler.handle(Request {
+        let response = self.handler.handle(InterBrokerRequest {
             api_key,
             version,
             body: request.body,

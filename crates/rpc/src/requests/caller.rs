@@ -10,11 +10,11 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::calls::{Calls, closed};
-use super::outgoing::Outgoing;
-use super::values::{Failed, Origin, Request};
-use crate::token::Token;
-use crate::transport::Connector;
+use super::calls::{PendingCalls, closed};
+use super::model::{CallOrigin, InterBrokerError, InterBrokerRequest};
+use super::outgoing_stream::OutgoingStream;
+use crate::token::IncarnationToken;
+use crate::transport::PeerConnector;
 
 /// The pause after the second failed attempt in a row. It doubles each time, up to `PAUSE_MAX`.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -24,19 +24,19 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 ///
 /// A callee keeps one stream for each node, so two callers with the same origin and callee break each other's streams.
 #[derive(Clone, Debug)]
-pub struct Caller {
-    calls: Arc<Mutex<Calls>>,
+pub struct InterBrokerClient {
+    calls: Arc<Mutex<PendingCalls>>,
     _task: Arc<AbortOnDropHandle<()>>,
 }
 
-impl Caller {
+impl InterBrokerClient {
     /// A caller of the broker that has `token`. It connects at the first call, and again after a break. Its task ends
     /// when the last clone is dropped, and calls that still wait then fail.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
     #[must_use]
-    pub fn new(connector: Connector, origin: Origin, token: Token) -> Self {
+    pub fn new(connector: PeerConnector, origin: CallOrigin, token: IncarnationToken) -> Self {
         let calls = Arc::default();
         let task = Task {
             calls: Arc::clone(&calls),
@@ -54,15 +54,15 @@ impl Caller {
     /// before this returns, so requests reach the handler in the order of the calls.
     ///
     /// # Errors
-    /// See [`Failed`]. When no stream can be opened, all waiting calls fail. The next ones wait for the next attempt, for
+    /// See [`InterBrokerError`]. When no stream can be opened, all waiting calls fail. The next ones wait for the next attempt, for
     /// half a second at most.
     ///
     /// # Cancel safety
     /// Dropping the future forgets the call. If the request is still queued, it is not sent.
     pub fn call(
         &self,
-        request: Request,
-    ) -> impl Future<Output = Result<Bytes, Failed>> + Send + 'static + use<> {
+        request: InterBrokerRequest,
+    ) -> impl Future<Output = Result<Bytes, InterBrokerError>> + Send + 'static + use<> {
         let (reply, replied) = oneshot::channel();
         let queued = self.calls.lock().queue(request, reply);
         let awaited = queued.map(|(id, task)| {
@@ -85,7 +85,7 @@ impl Caller {
 
 /// Forgets a call when its future is dropped.
 struct Awaited {
-    calls: Arc<Mutex<Calls>>,
+    calls: Arc<Mutex<PendingCalls>>,
     /// `None` after the reply, which has removed the call.
     id: Option<u64>,
 }
@@ -106,10 +106,10 @@ impl Drop for Awaited {
 
 /// Opens one stream after the other. It has no timer while there is no stream and no call.
 struct Task {
-    calls: Arc<Mutex<Calls>>,
-    connector: Connector,
-    origin: Origin,
-    token: Token,
+    calls: Arc<Mutex<PendingCalls>>,
+    connector: PeerConnector,
+    origin: CallOrigin,
+    token: IncarnationToken,
 }
 
 impl Task {
@@ -134,7 +134,8 @@ impl Task {
     /// Opens a stream and uses it until it ends. Returns whether it has carried an answer: a callee that accepts streams
     /// only to end them must not be dialled in a tight loop.
     async fn attempt(&self) -> bool {
-        let mut stream = match Outgoing::open(&self.connector, self.origin, self.token).await {
+        let mut stream = match OutgoingStream::open(&self.connector, self.origin, self.token).await
+        {
             Ok(stream) => stream,
             Err(failed) => {
                 let waiting = self.calls.lock().take_all();

@@ -12,15 +12,17 @@ use std::task::{Context, Poll, Waker};
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-use super::values::{BODY_BYTES_MAX, Failed, IN_FLIGHT_MAX, QUEUED_BYTES_MAX, Request};
+use super::model::{
+    BODY_BYTES_MAX, IN_FLIGHT_MAX, InterBrokerError, InterBrokerRequest, QUEUED_BYTES_MAX,
+};
 use super::wire::{self, MESSAGE_BYTES_MAX, item_bytes};
 
 /// Where the result of a call goes.
-pub(super) type Reply = oneshot::Sender<Result<Bytes, Failed>>;
+pub(super) type CallResultSender = oneshot::Sender<Result<Bytes, InterBrokerError>>;
 
 /// Shared by a caller, its futures and its task, behind a lock. Tasks are woken after the lock was released.
 #[derive(Debug, Default)]
-pub(super) struct Calls {
+pub(super) struct PendingCalls {
     waiting: BTreeMap<u64, Call>,
     /// Exclusive.
     sent_end: u64,
@@ -35,17 +37,17 @@ pub(super) struct Calls {
 #[derive(Debug)]
 struct Call {
     /// `None` once it was sent.
-    request: Option<Request>,
-    reply: Reply,
+    request: Option<InterBrokerRequest>,
+    reply: CallResultSender,
 }
 
 /// Calls that get no answer.
 #[derive(Debug)]
 #[must_use]
-pub(super) struct Unanswered(BTreeMap<u64, Call>);
+pub(super) struct FailedCalls(BTreeMap<u64, Call>);
 
-impl Unanswered {
-    pub(super) fn fail(self, failed: &Failed) {
+impl FailedCalls {
+    pub(super) fn fail(self, failed: &InterBrokerError) {
         for call in self.0.into_values() {
             let _forgotten = call.reply.send(Err(failed.clone()));
         }
@@ -53,26 +55,26 @@ impl Unanswered {
 }
 
 /// The failure of calls whose task has ended.
-pub(super) fn closed() -> Failed {
-    Failed::Broke("the caller has stopped".to_owned())
+pub(super) fn closed() -> InterBrokerError {
+    InterBrokerError::Broke("the caller has stopped".to_owned())
 }
 
-impl Calls {
+impl PendingCalls {
     /// Queues a call. Returns its id, and the task if it has to be woken.
     pub(super) fn queue(
         &mut self,
-        request: Request,
-        reply: Reply,
-    ) -> Result<(u64, Option<Waker>), Failed> {
+        request: InterBrokerRequest,
+        reply: CallResultSender,
+    ) -> Result<(u64, Option<Waker>), InterBrokerError> {
         if self.is_closed {
             return Err(closed());
         }
         if request.body.len() > BODY_BYTES_MAX {
-            return Err(Failed::TooLarge(request.body.len()));
+            return Err(InterBrokerError::TooLarge(request.body.len()));
         }
         let queued_bytes = self.queued_bytes + item_bytes(&request.body);
         if self.waiting.len() >= IN_FLIGHT_MAX || queued_bytes > QUEUED_BYTES_MAX {
-            return Err(Failed::TooManyInFlight);
+            return Err(InterBrokerError::TooManyInFlight);
         }
         self.queued_bytes = queued_bytes;
         let (id, request) = (self.next_id, Some(request));
@@ -107,7 +109,7 @@ impl Calls {
     pub(super) fn pack(&mut self, requests: &mut Vec<wire::Request>) {
         let mut room_bytes = MESSAGE_BYTES_MAX;
         for (&id, call) in self.waiting.range_mut(self.sent_end..) {
-            let fits = |request: &mut Request| item_bytes(&request.body) <= room_bytes;
+            let fits = |request: &mut InterBrokerRequest| item_bytes(&request.body) <= room_bytes;
             let Some(request) = call.request.take_if(fits) else {
                 break;
             };
@@ -124,7 +126,7 @@ impl Calls {
     }
 
     /// Removes the call that an answer names. `None` if it was forgotten, or never sent.
-    pub(super) fn take_answered(&mut self, id: u64) -> Option<Reply> {
+    pub(super) fn take_answered(&mut self, id: u64) -> Option<CallResultSender> {
         if id >= self.sent_end {
             return None;
         }
@@ -132,19 +134,19 @@ impl Calls {
     }
 
     /// Removes the calls that were sent. The queued ones stay for the next stream.
-    pub(super) fn take_sent(&mut self) -> Unanswered {
+    pub(super) fn take_sent(&mut self) -> FailedCalls {
         let queued = self.waiting.split_off(&self.sent_end);
-        Unanswered(mem::replace(&mut self.waiting, queued))
+        FailedCalls(mem::replace(&mut self.waiting, queued))
     }
 
     /// Removes all calls.
-    pub(super) fn take_all(&mut self) -> Unanswered {
+    pub(super) fn take_all(&mut self) -> FailedCalls {
         self.queued_bytes = 0;
-        Unanswered(mem::take(&mut self.waiting))
+        FailedCalls(mem::take(&mut self.waiting))
     }
 
     /// Removes all calls, and refuses further ones.
-    pub(super) fn close(&mut self) -> Unanswered {
+    pub(super) fn close(&mut self) -> FailedCalls {
         self.is_closed = true;
         self.take_all()
     }
@@ -154,8 +156,8 @@ impl Calls {
 mod tests {
     use super::*;
 
-    fn queue(calls: &mut Calls, bytes: usize) -> u64 {
-        let request = Request {
+    fn queue(calls: &mut PendingCalls, bytes: usize) -> u64 {
+        let request = InterBrokerRequest {
             api_key: 27,
             version: 1,
             body: vec![0; bytes].into(),
@@ -163,7 +165,7 @@ mod tests {
         calls.queue(request, oneshot::channel().0).expect("room").0
     }
 
-    fn pack(calls: &mut Calls) -> Vec<u64> {
+    fn pack(calls: &mut PendingCalls) -> Vec<u64> {
         let mut requests = Vec::new();
         calls.pack(&mut requests);
         requests.iter().map(|request| request.id).collect()
@@ -171,7 +173,7 @@ mod tests {
 
     #[test]
     fn a_small_request_does_not_pass_a_large_one_that_waits_for_the_next_message() {
-        let mut calls = Calls::default();
+        let mut calls = PendingCalls::default();
         let ids = [BODY_BYTES_MAX, 1, BODY_BYTES_MAX, 1].map(|bytes| queue(&mut calls, bytes));
         assert_eq!(pack(&mut calls), ids[..2]);
         assert_eq!(pack(&mut calls), ids[2..]);
@@ -180,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_break_fails_what_was_sent_and_keeps_what_was_not() {
-        let mut calls = Calls::default();
+        let mut calls = PendingCalls::default();
         let sent = queue(&mut calls, 1);
         assert_eq!(pack(&mut calls), [sent]);
         let queued = queue(&mut calls, 1);

@@ -17,14 +17,15 @@
 mod callee;
 mod caller;
 mod calls;
-mod newest;
-mod outgoing;
-mod values;
+mod model;
+mod newest_streams;
+mod outgoing_stream;
 mod wire;
 
-pub use crate::token::Token;
-pub(crate) use callee::{Admitted, Callee};
-pub use caller::Caller;
-pub use values::{
-    BODY_BYTES_MAX, Failed, Handler, IN_FLIGHT_MAX, Origin, QUEUED_BYTES_MAX, Request, Response,
+pub use crate::token::IncarnationToken;
+pub(crate) use callee::{AdmittedStream, InterBrokerServer};
+pub use caller::InterBrokerClient;
+pub use model::{
+    BODY_BYTES_MAX, CallOrigin, IN_FLIGHT_MAX, InterBrokerError, InterBrokerHandler,
+    InterBrokerRequest, InterBrokerResponse, QUEUED_BYTES_MAX,
 };

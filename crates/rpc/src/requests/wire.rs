@@ -8,8 +8,8 @@ use prost::DecodeError;
 use prost::encoding::{DecodeContext, decode_key, message, skip_field};
 use tonic::Status;
 
-use super::values::BODY_BYTES_MAX;
-use crate::http2::Slices;
+use super::model::BODY_BYTES_MAX;
+use crate::http2::SliceQueue;
 pub(super) use crate::proto::requests::v1::{
     Answer, CalleeMessage, CallerMessage, Failure, Hello, Request, Welcome,
 };
@@ -30,11 +30,11 @@ pub(super) const fn item_bytes(body: &Bytes) -> usize {
 
 /// A message that is not decoded yet.
 #[derive(Debug)]
-pub(super) struct Received(Bytes);
+pub(super) struct UndecodedMessage(Bytes);
 
-impl Received {
+impl UndecodedMessage {
     /// Removes a message of `len` bytes. It is copied only if it has arrived in several slices.
-    pub(super) fn take(bytes: &mut Slices, len: usize) -> Result<Self, Status> {
+    pub(super) fn take(bytes: &mut SliceQueue, len: usize) -> Result<Self, Status> {
         let whole = bytes.take_whole(len);
         Ok(Self(whole.unwrap_or_else(|| bytes.copy_to_bytes(len))))
     }
@@ -45,12 +45,12 @@ impl Received {
     }
 
     /// The requests or the answers. Stop at the first error.
-    pub(super) fn items<T: prost::Message + Default>(&self) -> Fields<T> {
+    pub(super) fn items<T: prost::Message + Default>(&self) -> ProtobufFields<T> {
         self.fields(ITEMS)
     }
 
-    fn fields<T>(&self, number: u32) -> Fields<T> {
-        Fields {
+    fn fields<T>(&self, number: u32) -> ProtobufFields<T> {
+        ProtobufFields {
             rest: self.0.clone(),
             number,
             kind: PhantomData,
@@ -60,13 +60,13 @@ impl Received {
 
 /// The occurrences of one field. All other fields are skipped.
 #[derive(Debug)]
-pub(super) struct Fields<T> {
+pub(super) struct ProtobufFields<T> {
     rest: Bytes,
     number: u32,
     kind: PhantomData<T>,
 }
 
-impl<T: prost::Message + Default> Fields<T> {
+impl<T: prost::Message + Default> ProtobufFields<T> {
     fn decode_next(&mut self) -> Result<Option<T>, DecodeError> {
         while self.rest.has_remaining() {
             let (number, wire_type) = decode_key(&mut self.rest)?;
@@ -86,7 +86,7 @@ impl<T: prost::Message + Default> Fields<T> {
     }
 }
 
-impl<T: prost::Message + Default> Iterator for Fields<T> {
+impl<T: prost::Message + Default> Iterator for ProtobufFields<T> {
     type Item = Result<T, Status>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -128,7 +128,7 @@ mod tests {
             requests: vec![largest("one".into()), largest("two".into())],
         };
         let bytes = Bytes::from([&[0x78, 1], &sent.encode_to_vec()[..], &[0x78, 2]].concat());
-        let received = Received(bytes.clone());
+        let received = UndecodedMessage(bytes.clone());
         assert_eq!(received.greeting().expect("sound"), sent.hello);
         let requests: Result<Vec<Request>, _> = received.items().collect();
         let requests = requests.expect("sound");
@@ -147,7 +147,7 @@ mod tests {
             let requests = bodies.into_iter().map(|body| largest(body.into())).collect();
             let mut bytes = CallerMessage { hello: None, requests }.encode_to_vec();
             *at.get_mut(&mut bytes) = byte;
-            let ours: Result<Vec<Request>, _> = Received(bytes.clone().into()).items().collect();
+            let ours: Result<Vec<Request>, _> = UndecodedMessage(bytes.clone().into()).items().collect();
             if let Ok(theirs) = CallerMessage::decode(&bytes[..]) {
                 prop_assert_eq!(ours.ok(), Some(theirs.requests));
             }

@@ -12,17 +12,17 @@ use tokio::net::TcpStream;
 use tonic::transport::server::Connected;
 
 use super::first_bytes::FirstBytes;
-use super::idle::Idle;
+use super::idle_timer::IdleTimer;
 
 /// A stream of bytes in both directions.
 #[derive(Debug)]
-pub struct Connection {
+pub struct RpcConnection {
     /// Bytes that were read to recognise the protocol, and are read again first.
     read: Bytes,
     socket: Socket,
     /// Dropped when the connection ends, or when [`release`](Self::release) says that it belongs to another node.
     held: Vec<ConnectionGuard>,
-    idle: Option<Box<Idle>>,
+    idle: Option<Box<IdleTimer>>,
     /// Until the other end has sent something.
     first_bytes: Option<Box<FirstBytes>>,
     carries_only_replication: bool,
@@ -31,7 +31,7 @@ pub struct Connection {
 
 /// What services may know of the other end.
 #[derive(Clone, Copy, Debug)]
-pub struct Caller {
+pub struct PeerPermissions {
     /// Whether it may see what is in all topics.
     pub may_audit: bool,
 }
@@ -40,31 +40,34 @@ pub struct Caller {
 type ConnectionGuard = Box<dyn Any + Send + Sync>;
 
 /// An encrypted stream. What was written must be on its way without a flush, as with a socket.
-pub trait Encrypted: AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send + Sync + 'static {}
+pub trait EncryptedStream:
+    AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send + Sync + 'static
+{
+}
 
-impl<T: AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send + Sync + 'static> Encrypted for T {}
+impl<T: AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send + Sync + 'static> EncryptedStream for T {}
 
 #[derive(Debug)]
 enum Socket {
     Tcp(TcpStream),
     /// A pipe within the process.
     Pipe(DuplexStream),
-    Encrypted(Box<dyn Encrypted>),
+    Encrypted(Box<dyn EncryptedStream>),
 }
 
-impl From<TcpStream> for Connection {
+impl From<TcpStream> for RpcConnection {
     fn from(socket: TcpStream) -> Self {
         Self::new(Socket::Tcp(socket))
     }
 }
 
-impl From<DuplexStream> for Connection {
+impl From<DuplexStream> for RpcConnection {
     fn from(pipe: DuplexStream) -> Self {
         Self::new(Socket::Pipe(pipe))
     }
 }
 
-impl Connection {
+impl RpcConnection {
     const fn new(socket: Socket) -> Self {
         Self {
             read: Bytes::new(),
@@ -79,7 +82,7 @@ impl Connection {
 
     /// A connection over an encrypted stream.
     #[must_use]
-    pub fn encrypted(stream: impl Encrypted) -> Self {
+    pub fn encrypted(stream: impl EncryptedStream) -> Self {
         Self::new(Socket::Encrypted(Box::new(stream)))
     }
 
@@ -122,7 +125,7 @@ impl Connection {
 
     /// Makes the connection fail after it has been idle for `idle_max`.
     pub(crate) fn ending_after(mut self, idle_max: Duration) -> Self {
-        self.idle = Some(Box::new(Idle::new(idle_max)));
+        self.idle = Some(Box::new(IdleTimer::new(idle_max)));
         self
     }
 
@@ -140,7 +143,7 @@ impl Connection {
     }
 }
 
-impl AsyncRead for Connection {
+impl AsyncRead for RpcConnection {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -180,7 +183,7 @@ impl AsyncRead for Connection {
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for RpcConnection {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -240,11 +243,11 @@ impl AsyncWrite for Connection {
     }
 }
 
-impl Connected for Connection {
-    type ConnectInfo = Caller;
+impl Connected for RpcConnection {
+    type ConnectInfo = PeerPermissions;
 
-    fn connect_info(&self) -> Caller {
-        Caller {
+    fn connect_info(&self) -> PeerPermissions {
+        PeerPermissions {
             may_audit: !self.refuses_audits,
         }
     }
@@ -264,7 +267,7 @@ mod tests {
         dialled.write_all(b" * HTTP/2.0").await?;
         dialled.shutdown().await?;
 
-        let mut connection = Connection::from(socket).put_back(Bytes::from_static(b"PRI"));
+        let mut connection = RpcConnection::from(socket).put_back(Bytes::from_static(b"PRI"));
         let mut all = Vec::new();
         connection.read_to_end(&mut all).await?;
         assert_eq!(all, b"PRI * HTTP/2.0");
@@ -273,24 +276,24 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn pings_alone_do_not_keep_a_connection_open() {
-        const PATIENCE: Duration = Duration::from_secs(60);
+        const TIMEOUT: Duration = Duration::from_secs(60);
         let (mut near, far) = tokio::io::duplex(1 << 10);
         let held = std::sync::Arc::new(());
-        let far = Connection::from(far).holding(std::sync::Arc::clone(&held));
-        let mut far = far.ending_after(PATIENCE);
+        let far = RpcConnection::from(far).holding(std::sync::Arc::clone(&held));
+        let mut far = far.ending_after(TIMEOUT);
         let mut buffer = [0; 100];
         let began = tokio::time::Instant::now();
-        tokio::time::sleep(PATIENCE / 2).await;
+        tokio::time::sleep(TIMEOUT / 2).await;
         near.write_all(&[0; 100]).await.expect("open");
         far.read_exact(&mut buffer).await.expect("open");
         for _ in 0..3 {
-            tokio::time::sleep(PATIENCE / 8).await;
+            tokio::time::sleep(TIMEOUT / 8).await;
             near.write_all(&[0; 17]).await.expect("open");
             far.read_exact(&mut buffer[..17]).await.expect("open");
         }
         let ended = far.read_u8().await.expect_err("idle");
         assert_eq!(ended.kind(), io::ErrorKind::TimedOut);
-        assert!(began.elapsed() >= PATIENCE * 3 / 2 && began.elapsed() < PATIENCE * 2);
+        assert!(began.elapsed() >= TIMEOUT * 3 / 2 && began.elapsed() < TIMEOUT * 2);
         far.release();
         assert_eq!(std::sync::Arc::strong_count(&held), 1);
     }
@@ -298,7 +301,7 @@ mod tests {
     #[tokio::test]
     async fn bytes_that_are_put_back_twice_keep_their_order() -> io::Result<()> {
         let (socket, _) = tokio::io::duplex(1);
-        let mut connection = Connection::from(socket).put_back("abcd".into());
+        let mut connection = RpcConnection::from(socket).put_back("abcd".into());
         let mut start = [0; 2];
         connection.read_exact(&mut start).await?;
         let mut connection = connection.put_back(Bytes::copy_from_slice(&start));

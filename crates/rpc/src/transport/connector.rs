@@ -11,7 +11,8 @@ use tower::service_fn;
 
 use super::dialler::reach;
 use super::{
-    Connection, Dialler, Handshake, IncomingSender, TransportConfig, address, host_and_port,
+    IncomingSender, NodeDialler, NodeHandshake, RpcConnection, TransportConfig, address,
+    host_and_port,
 };
 
 /// Size of the buffer of a pipe within the process, in each direction.
@@ -22,33 +23,33 @@ const NO_HOST: &str = "raudal.invalid";
 
 /// Connects to one peer. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Connector {
+pub struct PeerConnector {
     target: Arc<Target>,
 }
 
 #[derive(Debug)]
 enum Target {
-    Tcp(String, Dialler),
+    Tcp(String, NodeDialler),
     Pipe(IncomingSender),
 }
 
-impl Connector {
+impl PeerConnector {
     /// Connects to `host:port` over TCP, without TLS. The name is resolved for each connection.
     #[must_use]
     pub fn tcp(address: impl Into<String>) -> Self {
-        Dialler::default().to(address)
+        NodeDialler::default().to(address)
     }
 
     /// Connects to `host:port` over TCP, with this handshake on each connection.
     #[must_use]
-    pub fn shaking_hands(host_and_port: &str, handshake: Handshake) -> Self {
+    pub fn with_handshake(host_and_port: &str, handshake: NodeHandshake) -> Self {
         // The dialler looks only whether there is a handshake for the protocol of the address.
         let protocol = SecurityProtocol::SaslSsl;
-        let dialler = Dialler::new([(protocol, handshake)]);
+        let dialler = NodeDialler::new([(protocol, handshake)]);
         dialler.to(address(host_and_port, protocol))
     }
 
-    pub(super) fn dialled(address: String, dialler: Dialler) -> Self {
+    pub(super) fn dialled(address: String, dialler: NodeDialler) -> Self {
         Self {
             target: Arc::new(Target::Tcp(address, dialler)),
         }
@@ -91,7 +92,7 @@ impl Connector {
     ///
     /// # Errors
     /// The error of the socket. `ConnectionRefused` means that no process listens there.
-    pub async fn connect(&self) -> io::Result<Connection> {
+    pub async fn connect(&self) -> io::Result<RpcConnection> {
         match &*self.target {
             Target::Tcp(address, dialler) => dialler.connect(address).await,
             Target::Pipe(sender) => {

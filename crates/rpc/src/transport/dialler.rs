@@ -8,20 +8,20 @@ use metadata::SecurityProtocol;
 use tokio::net::TcpStream;
 
 use super::first_bytes::FirstBytes;
-use super::news::warn_unreachable;
-use super::{Connection, Connector, Handshake, address};
+use super::log_throttle::warn_unreachable;
+use super::{NodeHandshake, PeerConnector, RpcConnection, address};
 
 /// Connects to nodes by their addresses. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct Dialler {
-    handshakes: Arc<BTreeMap<SecurityProtocol, Handshake>>,
+pub struct NodeDialler {
+    handshakes: Arc<BTreeMap<SecurityProtocol, NodeHandshake>>,
 }
 
-impl Dialler {
+impl NodeDialler {
     /// Calls listeners of these protocols with their handshakes, and plain ones without any. The default calls only plain
     /// ones.
     #[must_use]
-    pub fn new(handshakes: impl IntoIterator<Item = (SecurityProtocol, Handshake)>) -> Self {
+    pub fn new(handshakes: impl IntoIterator<Item = (SecurityProtocol, NodeHandshake)>) -> Self {
         Self {
             handshakes: Arc::new(handshakes.into_iter().collect()),
         }
@@ -29,16 +29,18 @@ impl Dialler {
 
     /// The way to the node at this [address](super::address()). The name is resolved for each connection.
     #[must_use]
-    pub fn to(&self, address: impl Into<String>) -> Connector {
-        Connector::dialled(address.into(), self.clone())
+    pub fn to(&self, address: impl Into<String>) -> PeerConnector {
+        PeerConnector::dialled(address.into(), self.clone())
     }
 
     /// Opens a connection.
-    pub(super) async fn connect(&self, address: &str) -> io::Result<Connection> {
+    pub(super) async fn connect(&self, address: &str) -> io::Result<RpcConnection> {
         let socket = reach(address).await?;
         let protocol = address::protocol(address);
         if protocol == SecurityProtocol::Plaintext {
-            return Ok(Connection::from(socket).expecting(FirstBytes::of_listener(address, None)));
+            return Ok(
+                RpcConnection::from(socket).expecting(FirstBytes::of_listener(address, None))
+            );
         }
         let Some(handshake) = self.handshakes.get(&protocol) else {
             let reason = format!(

@@ -4,7 +4,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use super::news::{is_news, warn_unreachable};
+use super::log_throttle::{should_log, warn_unreachable};
 
 /// TLS begins with a record of this type.
 const HANDSHAKE: u8 = 0x16;
@@ -18,20 +18,20 @@ const CODE: std::ops::Range<usize> = 13..17;
 const REFUSED_STREAM: [u8; 4] = 7_u32.to_be_bytes();
 
 /// Explains an error of a connection after its handshake.
-pub(super) type Explain = fn(&io::Error) -> String;
+pub(super) type ErrorExplainer = fn(&io::Error) -> String;
 
 /// What is known of a connection before the other end has said anything.
 #[derive(Debug)]
 pub(super) enum FirstBytes {
     /// This node has called the listener at that address. After a handshake, the function says why it closed the
     /// connection.
-    OfListener(String, Option<Explain>),
+    OfListener(String, Option<ErrorExplainer>),
     /// This node was called.
     OfCaller(SocketAddr),
 }
 
 impl FirstBytes {
-    pub(super) fn of_listener(address: &str, explain: Option<Explain>) -> Self {
+    pub(super) fn of_listener(address: &str, explain: Option<ErrorExplainer>) -> Self {
         Self::OfListener(address.to_owned(), explain)
     }
 
@@ -69,7 +69,7 @@ impl FirstBytes {
         match self {
             Self::OfListener(address, _) => warn_unreachable(address, reason),
             Self::OfCaller(peer) => {
-                if is_news(&peer.ip().to_string(), reason) {
+                if should_log(&peer.ip().to_string(), reason) {
                     tracing::warn!(%peer, reason, "rejected a connection from another node");
                 }
             }
@@ -84,7 +84,7 @@ impl FirstBytes {
         };
         // A listener looks at the certificate of a caller when that has finished its part of the handshake.
         let reason = explain(&error);
-        if is_news(address, &reason) {
+        if should_log(address, &reason) {
             tracing::warn!(
                 address,
                 reason,
@@ -101,14 +101,14 @@ mod tests {
     use tokio::net::{TcpListener, TcpStream};
     use tokio_stream::StreamExt as _;
 
-    use super::super::{Connection, Connector, Incoming};
+    use super::super::{IncomingConnections, PeerConnector, RpcConnection};
     use super::*;
 
     #[tokio::test]
     async fn both_ends_notice_that_only_the_other_one_has_tls_or_logins() -> io::Result<()> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let address = listener.local_addr()?;
-        let connector = Connector::tcp(address.to_string());
+        let connector = PeerConnector::tcp(address.to_string());
         let goaway = |code| [0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, code];
         for (answer, reason) in [
             (&[ALERT, 3, 3, 0, 2, 2, 10][..], "uses TLS"),
@@ -122,7 +122,7 @@ mod tests {
             assert!(refused.to_string().contains(reason), "{refused}");
         }
 
-        let mut incoming = Incoming::tcp(listener);
+        let mut incoming = IncomingConnections::tcp(listener);
         let mut caller = TcpStream::connect(address).await?;
         caller.write_all(&[HANDSHAKE, 3, 1]).await?;
         let mut accepted = incoming.next().await.expect("it goes on")?;
@@ -130,7 +130,7 @@ mod tests {
         assert!(refused.contains("uses TLS"), "{refused}");
 
         // Bytes that were put back are checked as well.
-        let accepted = Connection::from(tokio::io::duplex(1).0).put_back(vec![HANDSHAKE].into());
+        let accepted = RpcConnection::from(tokio::io::duplex(1).0).put_back(vec![HANDSHAKE].into());
         let mut accepted = accepted.expecting(FirstBytes::OfCaller(address));
         accepted.read_u8().await.expect_err("no TLS");
         Ok(())

@@ -7,27 +7,27 @@ use std::{fmt, io};
 
 use tokio::net::TcpStream;
 
-use super::Connection;
-use super::first_bytes::Explain;
+use super::RpcConnection;
+use super::first_bytes::ErrorExplainer;
 
 /// A handshake that is under way. An error says in words what to change.
-pub type Shaking = Pin<Box<dyn Future<Output = io::Result<Connection>> + Send>>;
+pub type HandshakeFuture = Pin<Box<dyn Future<Output = io::Result<RpcConnection>> + Send>>;
 
-type Shake = Box<dyn Fn(String, TcpStream) -> Shaking + Send + Sync>;
+type Shake = Box<dyn Fn(String, TcpStream) -> HandshakeFuture + Send + Sync>;
 
 /// The caller's end of a handshake with other nodes.
-pub struct Handshake {
+pub struct NodeHandshake {
     shake: Shake,
     /// Says why the other end closed the connection right after the handshake.
-    pub(super) explain: Explain,
+    pub(super) explain: ErrorExplainer,
 }
 
-impl Handshake {
+impl NodeHandshake {
     /// `shake` makes the handshake with the node at the host of that name. `explain` says in words why the other end
     /// closed the connection right after it.
     #[must_use]
     pub fn new(
-        shake: impl Fn(String, TcpStream) -> Shaking + Send + Sync + 'static,
+        shake: impl Fn(String, TcpStream) -> HandshakeFuture + Send + Sync + 'static,
         explain: fn(&io::Error) -> String,
     ) -> Self {
         Self {
@@ -36,13 +36,13 @@ impl Handshake {
         }
     }
 
-    pub(super) async fn make(&self, host: &str, socket: TcpStream) -> io::Result<Connection> {
+    pub(super) async fn make(&self, host: &str, socket: TcpStream) -> io::Result<RpcConnection> {
         (self.shake)(host.to_owned(), socket).await
     }
 }
 
-impl fmt::Debug for Handshake {
+impl fmt::Debug for NodeHandshake {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Handshake").finish_non_exhaustive()
+        f.debug_struct("NodeHandshake").finish_non_exhaustive()
     }
 }

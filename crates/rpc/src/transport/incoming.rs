@@ -15,9 +15,9 @@ use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio::time::{Sleep, sleep, timeout};
 use tokio_stream::Stream;
 
-use super::Connection;
+use super::RpcConnection;
 use super::first_bytes::FirstBytes;
-use super::news::is_news;
+use super::log_throttle::should_log;
 
 /// How long a caller may take for its handshake.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
@@ -29,7 +29,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Connections to be served, in the order in which they arrived.
 #[derive(Debug)]
-pub struct Incoming {
+pub struct IncomingConnections {
     source: Source,
 }
 
@@ -37,7 +37,7 @@ pub struct Incoming {
 enum Source {
     Tcp(Listener),
     Guarded(Box<Guarded>),
-    Queue(mpsc::Receiver<Connection>),
+    Queue(mpsc::Receiver<RpcConnection>),
 }
 
 /// A listening socket.
@@ -70,7 +70,7 @@ impl Listener {
                     }
                 }
                 Err(error) => {
-                    if is_news("", &error.to_string()) {
+                    if should_log("", &error.to_string()) {
                         tracing::warn!(
                             %error,
                             "cannot accept connections from other nodes at the moment"
@@ -84,15 +84,15 @@ impl Listener {
 }
 
 /// A handshake that is under way. Without a connection the caller was refused, or is gone.
-pub type Accepting = Pin<Box<dyn Future<Output = Option<Connection>> + Send>>;
+pub type AcceptFuture = Pin<Box<dyn Future<Output = Option<RpcConnection>> + Send>>;
 
 /// A handshake with its number in [`Guarded::order`].
-type Handshake = Pin<Box<dyn Future<Output = (u64, Option<Connection>)> + Send>>;
+type Handshake = Pin<Box<dyn Future<Output = (u64, Option<RpcConnection>)> + Send>>;
 
 /// A listening socket whose callers have to encrypt, to log in, or both.
 struct Guarded {
     listener: Listener,
-    accept: Box<dyn Fn(TcpStream, SocketAddr) -> Accepting + Send + Sync>,
+    accept: Box<dyn Fn(TcpStream, SocketAddr) -> AcceptFuture + Send + Sync>,
     /// All at once, so that a silent caller delays no other.
     handshakes: FuturesUnordered<Handshake>,
     /// Ends handshakes, the oldest first.
@@ -101,7 +101,7 @@ struct Guarded {
 }
 
 impl Guarded {
-    fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Connection> {
+    fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<RpcConnection> {
         loop {
             while let Poll::Ready(Some((number, accepted))) = self.handshakes.poll_next_unpin(cx) {
                 self.order.remove(&number);
@@ -127,7 +127,7 @@ impl Guarded {
         self.order.insert(number, handle);
         self.handshakes.push(Box::pin(async move {
             let accepted = accepting.await.ok().and_then(Result::ok).flatten();
-            let expecting = |it: Connection| it.expecting(FirstBytes::OfCaller(peer));
+            let expecting = |it: RpcConnection| it.expecting(FirstBytes::OfCaller(peer));
             (number, accepted.map(expecting))
         }));
     }
@@ -141,17 +141,17 @@ impl fmt::Debug for Guarded {
     }
 }
 
-/// Passes connections to an [`Incoming`]: pipes of this process, or sockets that a Kafka listener has accepted and that
+/// Passes connections to an [`IncomingConnections`]: pipes of this process, or sockets that a Kafka listener has accepted and that
 /// speak HTTP/2.
 #[derive(Debug, Clone)]
-pub struct IncomingSender(mpsc::Sender<Connection>);
+pub struct IncomingSender(mpsc::Sender<RpcConnection>);
 
 impl IncomingSender {
     /// Passes a connection on. Waits while too many are waiting already.
     ///
     /// # Errors
     /// `ConnectionRefused` if the server has stopped.
-    pub async fn send(&self, connection: Connection) -> io::Result<()> {
+    pub async fn send(&self, connection: RpcConnection) -> io::Result<()> {
         let gone = |_| io::Error::new(io::ErrorKind::ConnectionRefused, "the server has stopped");
         self.0.send(connection).await.map_err(gone)
     }
@@ -161,7 +161,7 @@ impl IncomingSender {
     /// # Errors
     /// `WouldBlock` if too many are waiting already, `ConnectionRefused` if the server has stopped. The connection is
     /// closed.
-    pub fn try_send(&self, connection: Connection) -> io::Result<()> {
+    pub fn try_send(&self, connection: RpcConnection) -> io::Result<()> {
         self.0.try_send(connection).map_err(|error| match error {
             TrySendError::Full(_) => io::Error::from(io::ErrorKind::WouldBlock),
             TrySendError::Closed(_) => io::Error::from(io::ErrorKind::ConnectionRefused),
@@ -169,7 +169,7 @@ impl IncomingSender {
     }
 }
 
-impl Incoming {
+impl IncomingConnections {
     /// Accepts connections from a listening socket.
     #[must_use]
     pub fn tcp(listener: TcpListener) -> Self {
@@ -182,7 +182,7 @@ impl Incoming {
     #[must_use]
     pub fn guarded(
         listener: TcpListener,
-        accept: impl Fn(TcpStream, SocketAddr) -> Accepting + Send + Sync + 'static,
+        accept: impl Fn(TcpStream, SocketAddr) -> AcceptFuture + Send + Sync + 'static,
     ) -> Self {
         Self {
             source: Source::Guarded(Box::new(Guarded {
@@ -204,13 +204,13 @@ impl Incoming {
     }
 }
 
-impl Stream for Incoming {
-    type Item = io::Result<Connection>;
+impl Stream for IncomingConnections {
+    type Item = io::Result<RpcConnection>;
 
     fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         match &mut self.get_mut().source {
             Source::Tcp(listener) => listener.poll_accept(cx).map(|(socket, peer)| {
-                let connection = Connection::from(socket);
+                let connection = RpcConnection::from(socket);
                 Some(Ok(connection.expecting(FirstBytes::OfCaller(peer))))
             }),
             Source::Guarded(guarded) => guarded.poll_next(cx).map(|it| Some(Ok(it))),
@@ -229,7 +229,7 @@ mod tests {
     async fn a_thousand_silent_callers_delay_no_other() -> io::Result<()> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let address = listener.local_addr()?;
-        let mut incoming = Incoming::guarded(listener, |mut socket, _peer| {
+        let mut incoming = IncomingConnections::guarded(listener, |mut socket, _peer| {
             Box::pin(async move {
                 socket.read_u8().await.ok()?;
                 Some(socket.into())

@@ -1,8 +1,8 @@
-//! Connections between nodes. The caller has a [`Connector`], the server an [`Incoming`]. Between them is TCP, TLS over
+//! Connections between nodes. The caller has a [`PeerConnector`], the server an [`IncomingConnections`]. Between them is TCP, TLS over
 //! it, or a pipe within the process.
 //!
-//! This crate knows neither TLS nor logins. It is given what does both on a new socket: a [`Handshake`] at the caller's
-//! end, a function for [`Incoming::guarded`] at the other.
+//! This crate knows neither TLS nor logins. It is given what does both on a new socket: a [`NodeHandshake`] at the caller's
+//! end, a function for [`IncomingConnections::guarded`] at the other.
 //!
 //! Channels connect at the first call, and reconnect by themselves. Every connection is checked with HTTP/2 pings, so
 //! that a peer that has vanished is noticed.
@@ -14,19 +14,19 @@ mod connector;
 mod dialler;
 mod first_bytes;
 mod handshake;
-mod idle;
+mod idle_timer;
 mod incoming;
-mod news;
+mod log_throttle;
 mod server;
 
 pub use address::{address, host_and_port, protocol};
 pub use config::TransportConfig;
-pub use connection::{Caller, Connection, Encrypted};
-pub use connector::Connector;
-pub use dialler::Dialler;
-pub use handshake::{Handshake, Shaking};
-pub use incoming::{Accepting, Incoming, IncomingSender};
-pub use news::is_news;
+pub use connection::{EncryptedStream, PeerPermissions, RpcConnection};
+pub use connector::PeerConnector;
+pub use dialler::NodeDialler;
+pub use handshake::{HandshakeFuture, NodeHandshake};
+pub use incoming::{AcceptFuture, IncomingConnections, IncomingSender};
+pub use log_throttle::should_log;
 pub use server::{builder, serve};
 pub use tonic::service::Routes;
 
@@ -35,7 +35,7 @@ const BACKLOG: usize = 64;
 
 /// A pipe within the process: each connection of the connector arrives at the other end.
 #[must_use]
-pub fn in_process() -> (Connector, Incoming) {
-    let (sender, incoming) = Incoming::queue(BACKLOG);
-    (Connector::in_process(sender), incoming)
+pub fn in_process() -> (PeerConnector, IncomingConnections) {
+    let (sender, incoming) = IncomingConnections::queue(BACKLOG);
+    (PeerConnector::in_process(sender), incoming)
 }

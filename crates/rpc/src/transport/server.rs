@@ -5,7 +5,7 @@ use std::future::Future;
 use tonic::service::Routes;
 use tonic::transport::Server;
 
-use super::{Incoming, TransportConfig};
+use super::{IncomingConnections, TransportConfig};
 
 /// A server builder with these timeouts and windows.
 pub fn builder(config: &TransportConfig) -> Server {
@@ -25,7 +25,7 @@ pub fn builder(config: &TransportConfig) -> Server {
 /// A failure to accept that does not concern a single connection only.
 pub async fn serve(
     routes: Routes,
-    incoming: Incoming,
+    incoming: IncomingConnections,
     config: &TransportConfig,
     stop: impl Future<Output = ()>,
 ) -> Result<(), tonic::transport::Error> {

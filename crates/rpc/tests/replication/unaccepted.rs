@@ -9,12 +9,12 @@ fn frame(kind: u8, payload: &[u8]) -> Vec<u8> {
 }
 
 /// What the server sends until it closes the connection.
-async fn answer(connector: &Connector, sent: &[u8]) -> Vec<u8> {
+async fn answer(connector: &PeerConnector, sent: &[u8]) -> Vec<u8> {
     let address = connector.address().expect("TCP");
     let mut socket = TcpStream::connect(address).await.expect("listening");
     socket.write_all(sent).await.expect("open");
     let mut answer = Vec::new();
-    let answered = timeout(PATIENCE, socket.read_to_end(&mut answer)).await;
+    let answered = timeout(TIMEOUT, socket.read_to_end(&mut answer)).await;
     answered.expect("in time").expect("closed in order");
     answer
 }

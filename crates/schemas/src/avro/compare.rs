@@ -2,11 +2,17 @@
 
 use std::collections::HashMap;
 
-use super::model::{Field, Id, Named, Primitive, Schema, Symbols, Type, split_name};
+use super::model::{
+    AvroField, AvroName, AvroPrimitive, AvroSchema, AvroSymbols, AvroType, AvroTypeId, split_name,
+};
 use crate::Result;
-use crate::findings::Findings;
+use crate::findings::CompatibilityFindings;
 
-pub(crate) fn compare(reader: &Schema, writer: &Schema, findings: &mut Findings<'_>) -> Result<()> {
+pub(crate) fn compare(
+    reader: &AvroSchema,
+    writer: &AvroSchema,
+    findings: &mut CompatibilityFindings<'_>,
+) -> Result<()> {
     let mut comparison = Comparison {
         reader,
         writer,
@@ -16,16 +22,16 @@ pub(crate) fn compare(reader: &Schema, writer: &Schema, findings: &mut Findings<
 }
 
 struct Comparison<'a, 'b> {
-    reader: &'a Schema,
-    writer: &'a Schema,
-    findings: &'a mut Findings<'b>,
+    reader: &'a AvroSchema,
+    writer: &'a AvroSchema,
+    findings: &'a mut CompatibilityFindings<'b>,
 }
 
 impl Comparison<'_, '_> {
-    fn types(&mut self, read: Id, written: Id) -> Result<()> {
+    fn types(&mut self, read: AvroTypeId, written: AvroTypeId) -> Result<()> {
         let (reader, writer) = (self.reader, self.writer);
         // All fields of a primitive type share it, and each gets its own finding.
-        if let (Type::Primitive(to), Type::Primitive(from)) =
+        if let (AvroType::Primitive(to), AvroType::Primitive(from)) =
             (&reader.types[read], &writer.types[written])
         {
             if !promotes(*from, *to) {
@@ -37,27 +43,30 @@ impl Comparison<'_, '_> {
             return Ok(());
         }
         match (&reader.types[read], &writer.types[written]) {
-            (_, Type::Union(branches)) => {
+            (_, AvroType::Union(branches)) => {
                 for branch in branches {
                     self.types(read, *branch)?;
                 }
             }
-            (Type::Union(branches), _) => self.any_of(branches, written)?,
-            (Type::Record(new, _), Type::Record(old, _))
-            | (Type::Enum(new, _), Type::Enum(old, _))
-            | (Type::Fixed(new, _), Type::Fixed(old, _))
+            (AvroType::Union(branches), _) => self.any_of(branches, written)?,
+            (AvroType::Record(new, _), AvroType::Record(old, _))
+            | (AvroType::Enum(new, _), AvroType::Enum(old, _))
+            | (AvroType::Fixed(new, _), AvroType::Fixed(old, _))
                 if !answers_to(new, old) =>
             {
                 self.mismatch("NAME_MISMATCH", read, written);
             }
-            (Type::Record(_, read), Type::Record(_, written)) => self.fields(read, written)?,
-            (Type::Enum(_, read), Type::Enum(_, written)) => self.symbols(read, written)?,
-            (Type::Fixed(_, read), Type::Fixed(_, written)) if read != written => {
+            (AvroType::Record(_, read), AvroType::Record(_, written)) => {
+                self.fields(read, written)?;
+            }
+            (AvroType::Enum(_, read), AvroType::Enum(_, written)) => self.symbols(read, written)?,
+            (AvroType::Fixed(_, read), AvroType::Fixed(_, written)) if read != written => {
                 let description = format_args!("{written} bytes cannot be read as {read}");
                 self.findings.add("FIXED_SIZE_MISMATCH", description);
             }
-            (Type::Fixed(..), Type::Fixed(..)) => {}
-            (Type::Array(read), Type::Array(written)) | (Type::Map(read), Type::Map(written)) => {
+            (AvroType::Fixed(..), AvroType::Fixed(..)) => {}
+            (AvroType::Array(read), AvroType::Array(written))
+            | (AvroType::Map(read), AvroType::Map(written)) => {
                 self.types(*read, *written)?;
             }
             _ => self.mismatch("TYPE_MISMATCH", read, written),
@@ -66,7 +75,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn any_of(&mut self, branches: &[Id], written: Id) -> Result<()> {
+    fn any_of(&mut self, branches: &[AvroTypeId], written: AvroTypeId) -> Result<()> {
         let name = self.writer.name_of(written);
         // The branch of the same name decides, as it does when records are read. Its findings say the most.
         self.findings.budget.spend(branches.len() / 4)?;
@@ -85,7 +94,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn fields(&mut self, read: &[Field], written: &[Field]) -> Result<()> {
+    fn fields(&mut self, read: &[AvroField], written: &[AvroField]) -> Result<()> {
         self.findings.budget.spend(read.len() + written.len())?;
         let written: HashMap<_, _> = written.iter().map(|it| (&it.name, it.of)).collect();
         for field in read {
@@ -104,7 +113,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn symbols(&mut self, read: &Symbols, written: &Symbols) -> Result<()> {
+    fn symbols(&mut self, read: &AvroSymbols, written: &AvroSymbols) -> Result<()> {
         self.findings.budget.spend(written.names.len())?;
         let names = written.names.iter().map(String::as_str);
         let missing: Vec<_> = names.filter(|it| !read.indexes.contains_key(*it)).collect();
@@ -116,7 +125,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn mismatch(&mut self, kind: &'static str, read: Id, written: Id) {
+    fn mismatch(&mut self, kind: &'static str, read: AvroTypeId, written: AvroTypeId) {
         let (read, written) = (self.reader.name_of(read), self.writer.name_of(written));
         let description = format_args!("{written} cannot be read as {read}");
         self.findings.add(kind, description);
@@ -124,13 +133,13 @@ impl Comparison<'_, '_> {
 }
 
 /// Namespaces do not count, except in aliases.
-fn answers_to(reader: &Named, writer: &Named) -> bool {
+fn answers_to(reader: &AvroName, writer: &AvroName) -> bool {
     split_name(&reader.name).1 == split_name(&writer.name).1
         || reader.aliases.contains(&writer.name)
 }
 
-fn promotes(from: Primitive, to: Primitive) -> bool {
-    use Primitive::{Bytes, Double, Float, Int, Long, String};
+fn promotes(from: AvroPrimitive, to: AvroPrimitive) -> bool {
+    use AvroPrimitive::{Bytes, Double, Float, Int, Long, String};
     from == to
         || matches!(
             (from, to),

@@ -7,7 +7,7 @@ mod read;
 mod write;
 
 pub(crate) use compare::compare;
-pub(crate) use model::Schema;
+pub(crate) use model::AvroSchema;
 pub(crate) use parse::parse;
 pub(crate) use read::{check, decode};
 pub(crate) use write::encode;

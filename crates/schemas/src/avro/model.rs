@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-pub(super) type Id = usize;
+pub(super) type AvroTypeId = usize;
 
 #[derive(Debug)]
-pub(crate) struct Schema {
-    pub(super) types: Vec<Type>,
-    pub(crate) root: Id,
+pub(crate) struct AvroSchema {
+    pub(super) types: Vec<AvroType>,
+    pub(crate) root: AvroTypeId,
     /// As Java's `Schema.toString` writes it.
     pub(super) text: String,
     /// The same with further properties in alphabetical order.
@@ -17,18 +17,18 @@ pub(crate) struct Schema {
 }
 
 #[derive(Debug)]
-pub(super) enum Type {
-    Primitive(Primitive),
-    Record(Named, Vec<Field>),
-    Enum(Named, Symbols),
-    Fixed(Named, usize),
-    Array(Id),
-    Map(Id),
-    Union(Vec<Id>),
+pub(super) enum AvroType {
+    Primitive(AvroPrimitive),
+    Record(AvroName, Vec<AvroField>),
+    Enum(AvroName, AvroSymbols),
+    Fixed(AvroName, usize),
+    Array(AvroTypeId),
+    Map(AvroTypeId),
+    Union(Vec<AvroTypeId>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Primitive {
+pub(super) enum AvroPrimitive {
     Null,
     Boolean,
     Int,
@@ -39,41 +39,41 @@ pub(super) enum Primitive {
     String,
 }
 
-/// They are the first types of every schema, in the order of [`Primitive`].
-pub(super) const PRIMITIVES: [(&str, Primitive); 8] = [
-    ("null", Primitive::Null),
-    ("boolean", Primitive::Boolean),
-    ("int", Primitive::Int),
-    ("long", Primitive::Long),
-    ("float", Primitive::Float),
-    ("double", Primitive::Double),
-    ("bytes", Primitive::Bytes),
-    ("string", Primitive::String),
+/// They are the first types of every schema, in the order of [`AvroPrimitive`].
+pub(super) const PRIMITIVES: [(&str, AvroPrimitive); 8] = [
+    ("null", AvroPrimitive::Null),
+    ("boolean", AvroPrimitive::Boolean),
+    ("int", AvroPrimitive::Int),
+    ("long", AvroPrimitive::Long),
+    ("float", AvroPrimitive::Float),
+    ("double", AvroPrimitive::Double),
+    ("bytes", AvroPrimitive::Bytes),
+    ("string", AvroPrimitive::String),
 ];
 
 /// The full name of a type, and the full names that it had before.
 #[derive(Clone, Debug)]
-pub(super) struct Named {
+pub(super) struct AvroName {
     pub(super) name: String,
     pub(super) aliases: Vec<String>,
 }
 
 #[derive(Debug)]
-pub(super) struct Field {
+pub(super) struct AvroField {
     pub(super) name: String,
     pub(super) aliases: Vec<String>,
-    pub(super) of: Id,
+    pub(super) of: AvroTypeId,
     pub(super) default: Option<Value>,
 }
 
 #[derive(Debug)]
-pub(super) struct Symbols {
+pub(super) struct AvroSymbols {
     pub(super) names: Vec<String>,
     pub(super) indexes: HashMap<String, usize>,
     pub(super) has_default: bool,
 }
 
-impl Schema {
+impl AvroSchema {
     pub(crate) fn canonical(&self, is_normalised: bool) -> String {
         if is_normalised {
             self.normalised.clone()
@@ -82,12 +82,12 @@ impl Schema {
         }
     }
 
-    pub(crate) fn name_of(&self, id: Id) -> &str {
+    pub(crate) fn name_of(&self, id: AvroTypeId) -> &str {
         self.types[id].name()
     }
 }
 
-impl Type {
+impl AvroType {
     /// What a branch of a union is called in JSON.
     pub(super) fn name(&self) -> &str {
         match self {

@@ -7,10 +7,12 @@ use std::collections::{HashMap, HashSet};
 
 use serde_json::{Map, Value, json};
 
-use super::model::{Field, Id, Named, PRIMITIVES, Schema, Symbols, Type, split_name};
+use super::model::{
+    AvroField, AvroName, AvroSchema, AvroSymbols, AvroType, AvroTypeId, PRIMITIVES, split_name,
+};
 use crate::budget::shown;
 use crate::json_text::{LiteralTree, without_comments};
-use crate::{Dependency, Error, Result};
+use crate::{Error, Result, SchemaDependency};
 
 type Object = Map<String, Value>;
 
@@ -21,14 +23,14 @@ const ALIASES_MAX: usize = 10_000;
 /// Of JSON's arrays and objects in the canonical text. `serde_json` could not read a deeper one again.
 const NESTING_MAX: usize = 127;
 
-pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
+pub(crate) fn parse(text: &str, dependencies: &[SchemaDependency]) -> Result<AvroSchema> {
     let read = |is_sorted| {
         let mut known = KnownTypes {
-            types: PRIMITIVES.map(|(_, it)| Type::Primitive(it)).into(),
+            types: PRIMITIVES.map(|(_, it)| AvroType::Primitive(it)).into(),
             names: HashMap::new(),
             alias_count: 0,
         };
-        for Dependency { name, text } in dependencies {
+        for SchemaDependency { name, text } in dependencies {
             document(text, &mut known, is_sorted).map_err(|error| error.within(name))?;
         }
         let (root, canonical) = document(text, &mut known, is_sorted)?;
@@ -36,7 +38,7 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
     };
     let (_, _, normalised) = read(true)?;
     let (types, root, text) = read(false)?;
-    Ok(Schema {
+    Ok(AvroSchema {
         types,
         root,
         text,
@@ -46,13 +48,13 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
 
 /// What a schema and its dependencies have defined so far.
 struct KnownTypes {
-    types: Vec<Type>,
-    names: HashMap<String, Id>,
+    types: Vec<AvroType>,
+    names: HashMap<String, AvroTypeId>,
     alias_count: usize,
 }
 
 /// Adds the types of one text, and returns its root and its canonical text.
-fn document(text: &str, known: &mut KnownTypes, is_sorted: bool) -> Result<(Id, String)> {
+fn document(text: &str, known: &mut KnownTypes, is_sorted: bool) -> Result<(AvroTypeId, String)> {
     let text = without_comments(text);
     let json = LiteralTree::parse(&text)?;
     let mut parser = Parser {
@@ -77,7 +79,7 @@ struct Parser<'d> {
     /// The named types of this text by their full names, each with the namespace around it.
     definitions: HashMap<String, (&'d Object, &'d str)>,
     /// The definitions that were moved to an earlier use of their name, by their place in memory.
-    moved: HashMap<*const Object, Id>,
+    moved: HashMap<*const Object, AvroTypeId>,
     /// At most the nesting of the canonical text at this point. Moved definitions may form a chain of any length.
     depth: usize,
     is_sorted: bool,
@@ -117,7 +119,7 @@ impl<'d> Parser<'d> {
     }
 
     /// A type, and its canonical form. `space` is the namespace around it.
-    fn any(&mut self, json: &Value, space: &str) -> Result<(Id, Value)> {
+    fn any(&mut self, json: &Value, space: &str) -> Result<(AvroTypeId, Value)> {
         let levels = usize::from(
             json.is_array()
                 || json
@@ -136,7 +138,7 @@ impl<'d> Parser<'d> {
         found
     }
 
-    fn by_name(&mut self, name: &str, space: &str) -> Result<(Id, Value)> {
+    fn by_name(&mut self, name: &str, space: &str) -> Result<(AvroTypeId, Value)> {
         if let Some(id) = PRIMITIVES.iter().position(|(it, _)| *it == name) {
             return Ok((id, json!(name)));
         }
@@ -157,16 +159,16 @@ impl<'d> Parser<'d> {
         self.named(object, around, space)
     }
 
-    fn reference(&self, id: Id, space: &str) -> (Id, Value) {
+    fn reference(&self, id: AvroTypeId, space: &str) -> (AvroTypeId, Value) {
         (id, json!(relative(self.known.types[id].name(), space)))
     }
 
-    fn union(&mut self, branches: &[Value], space: &str) -> Result<(Id, Value)> {
+    fn union(&mut self, branches: &[Value], space: &str) -> Result<(AvroTypeId, Value)> {
         let (mut ids, mut forms, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
         for branch in branches {
             let (id, form) = self.any(branch, space)?;
             let name = self.known.types[id].name();
-            if matches!(self.known.types[id], Type::Union(_)) {
+            if matches!(self.known.types[id], AvroType::Union(_)) {
                 return Err(Error::invalid(
                     "a union cannot directly contain another union",
                 ));
@@ -179,10 +181,10 @@ impl<'d> Parser<'d> {
             ids.push(id);
             forms.push(form);
         }
-        Ok((self.add(Type::Union(ids)), Value::Array(forms)))
+        Ok((self.add(AvroType::Union(ids)), Value::Array(forms)))
     }
 
-    fn object(&mut self, object: &Object, space: &str) -> Result<(Id, Value)> {
+    fn object(&mut self, object: &Object, space: &str) -> Result<(AvroTypeId, Value)> {
         let kind = text(object, "type")?;
         let mut form = Object::from_iter([("type".to_owned(), json!(kind))]);
         let id = match kind {
@@ -197,8 +199,8 @@ impl<'d> Parser<'d> {
                 let (id, inner) = self.any(member(object, key)?, space)?;
                 form.insert(key.to_owned(), inner);
                 self.add(match kind {
-                    "array" => Type::Array(id),
-                    _ => Type::Map(id),
+                    "array" => AvroType::Array(id),
+                    _ => AvroType::Map(id),
                 })
             }
             name => match self.by_name(name, space)? {
@@ -211,7 +213,12 @@ impl<'d> Parser<'d> {
     }
 
     /// `around` is the namespace around the definition, and `around_form` the one around its place in the canonical text.
-    fn named(&mut self, object: &Object, around: &str, around_form: &str) -> Result<(Id, Value)> {
+    fn named(
+        &mut self,
+        object: &Object,
+        around: &str,
+        around_form: &str,
+    ) -> Result<(AvroTypeId, Value)> {
         let mut form = Object::from_iter(copied(object, "type"));
         let own_space = object.get("namespace").and_then(Value::as_str);
         let name = full_name(text(object, "name")?, own_space.unwrap_or(around));
@@ -223,7 +230,7 @@ impl<'d> Parser<'d> {
         let aliases = self.aliases(object)?.into_iter();
         let aliases: Vec<String> = aliases.map(|it| full_name(&it, space)).collect();
         // It has its place before its fields are read, since they may refer to it.
-        let id = self.add(Type::Union(Vec::new()));
+        let id = self.add(AvroType::Union(Vec::new()));
         let is_primitive = PRIMITIVES.iter().any(|(it, _)| *it == name);
         if is_primitive || self.known.names.insert(name.clone(), id).is_some() {
             return Err(Error::invalid(format_args!("{name} is defined twice")));
@@ -233,7 +240,7 @@ impl<'d> Parser<'d> {
             form.insert("namespace".to_owned(), json!(space));
         }
         form.extend(copied(object, "doc"));
-        let named = Named {
+        let named = AvroName {
             name: name.clone(),
             aliases: aliases.clone(),
         };
@@ -247,32 +254,38 @@ impl<'d> Parser<'d> {
         Ok((id, Value::Object(form)))
     }
 
-    fn define(&mut self, id: Id, named: Named, object: &Object, form: &mut Object) -> Result<Type> {
+    fn define(
+        &mut self,
+        id: AvroTypeId,
+        named: AvroName,
+        object: &Object,
+        form: &mut Object,
+    ) -> Result<AvroType> {
         match text(object, "type")? {
             "enum" => {
                 form.extend(copied(object, "symbols"));
                 form.extend(copied(object, "default"));
-                Ok(Type::Enum(named, symbols(object)?))
+                Ok(AvroType::Enum(named, symbols(object)?))
             }
             "fixed" => {
                 let size = self.json.write(member(object, "size")?).parse().ok();
                 form.extend(copied(object, "size"));
                 let size = size.ok_or_else(|| Error::invalid("size must be a number of bytes"))?;
-                Ok(Type::Fixed(named, size))
+                Ok(AvroType::Fixed(named, size))
             }
             _ => {
-                self.known.types[id] = Type::Record(named.clone(), Vec::new());
+                self.known.types[id] = AvroType::Record(named.clone(), Vec::new());
                 // The record, the list of its fields, and a field.
                 self.depth += 3;
                 let (fields, forms) = self.fields(object, split_name(&named.name).0)?;
                 self.depth -= 3;
                 form.insert("fields".to_owned(), Value::Array(forms));
-                Ok(Type::Record(named, fields))
+                Ok(AvroType::Record(named, fields))
             }
         }
     }
 
-    fn fields(&mut self, record: &Object, space: &str) -> Result<(Vec<Field>, Vec<Value>)> {
+    fn fields(&mut self, record: &Object, space: &str) -> Result<(Vec<AvroField>, Vec<Value>)> {
         let no_list = || Error::invalid("fields must be a list of objects");
         let (mut fields, mut forms, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
         for field in member(record, "fields")?.as_array().ok_or_else(no_list)? {
@@ -300,7 +313,7 @@ impl<'d> Parser<'d> {
             }
             self.keep_properties(object, &mut form, &["doc", "order", "aliases"]);
             forms.push(Value::Object(form));
-            fields.push(Field {
+            fields.push(AvroField {
                 name: name.to_owned(),
                 aliases,
                 of,
@@ -338,7 +351,7 @@ impl<'d> Parser<'d> {
         form.extend(further);
     }
 
-    fn add(&mut self, new: Type) -> Id {
+    fn add(&mut self, new: AvroType) -> AvroTypeId {
         self.known.types.push(new);
         self.known.types.len() - 1
     }
@@ -353,7 +366,7 @@ fn nesting(json: &Value) -> usize {
     1 + inner.unwrap_or(0)
 }
 
-fn symbols(object: &Object) -> Result<Symbols> {
+fn symbols(object: &Object) -> Result<AvroSymbols> {
     let names = texts(object, "symbols")?;
     let mut indexes = HashMap::new();
     for (index, name) in names.iter().enumerate() {
@@ -366,7 +379,7 @@ fn symbols(object: &Object) -> Result<Symbols> {
     if default.is_some_and(|it| !indexes.contains_key(it)) {
         return Err(Error::invalid("the default is not one of the symbols"));
     }
-    Ok(Symbols {
+    Ok(AvroSymbols {
         names,
         indexes,
         has_default: default.is_some(),

@@ -1,42 +1,42 @@
 //! Reads Avro's binary encoding: to check it, which allocates nothing, or to convert it to Avro's JSON encoding.
 
-use super::model::{Id, Primitive, Schema, Type};
+use super::model::{AvroPrimitive, AvroSchema, AvroType, AvroTypeId};
 use crate::budget::DEPTH_MAX;
 use crate::memory::BoundedOutput;
 use crate::wire::read_long;
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 /// The limit of Java's library for an array or a map.
 const ITEMS_MAX: u64 = i32::MAX as u64;
 
-pub(crate) fn check(schema: &Schema, bytes: &[u8], budget: &mut Budget) -> Result<()> {
+pub(crate) fn check(schema: &AvroSchema, bytes: &[u8], budget: &mut WorkBudget) -> Result<()> {
     Reader::read_record(schema, bytes, None, budget)
 }
 
 pub(crate) fn decode(
-    schema: &Schema,
+    schema: &AvroSchema,
     bytes: &[u8],
     json: &mut Vec<u8>,
-    budget: &mut Budget,
+    budget: &mut WorkBudget,
 ) -> Result<()> {
     let json = BoundedOutput::for_decoding(json, bytes.len());
     Reader::read_record(schema, bytes, Some(json), budget)
 }
 
 struct Reader<'a> {
-    schema: &'a Schema,
+    schema: &'a AvroSchema,
     rest: &'a [u8],
     /// `None` if the record is only checked.
     json: Option<BoundedOutput<'a>>,
-    budget: &'a mut Budget,
+    budget: &'a mut WorkBudget,
 }
 
 impl<'a> Reader<'a> {
     fn read_record(
-        schema: &'a Schema,
+        schema: &'a AvroSchema,
         rest: &'a [u8],
         json: Option<BoundedOutput<'a>>,
-        budget: &'a mut Budget,
+        budget: &'a mut WorkBudget,
     ) -> Result<()> {
         let mut reader = Self {
             schema,
@@ -53,15 +53,15 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn value(&mut self, id: Id, depth: usize) -> Result<()> {
+    fn value(&mut self, id: AvroTypeId, depth: usize) -> Result<()> {
         self.budget.spend(1)?;
         if depth > DEPTH_MAX {
             return Err(Error::too_deep());
         }
         let schema = self.schema;
         match &schema.types[id] {
-            Type::Primitive(primitive) => self.primitive(*primitive),
-            Type::Record(_, fields) => {
+            AvroType::Primitive(primitive) => self.primitive(*primitive),
+            AvroType::Record(_, fields) => {
                 self.emit(|json| json.push(b"{"))?;
                 for field in fields {
                     self.emit(|json| json.push_json_name(&field.name))?;
@@ -70,20 +70,23 @@ impl<'a> Reader<'a> {
                 }
                 self.emit(|json| json.push(b"}"))
             }
-            Type::Enum(_, symbols) => {
+            AvroType::Enum(_, symbols) => {
                 let symbol = self.choose(&symbols.names, "symbol")?;
                 self.emit(|json| json.push_json_string(symbol))
             }
-            Type::Fixed(_, size) => {
+            AvroType::Fixed(_, size) => {
                 let bytes = self.take(*size)?;
                 self.emit(|json| push_json_bytes(json, bytes))
             }
-            Type::Array(items) => self.collection(*items, false, depth),
-            Type::Map(values) => self.collection(*values, true, depth),
-            Type::Union(branches) => {
+            AvroType::Array(items) => self.collection(*items, false, depth),
+            AvroType::Map(values) => self.collection(*values, true, depth),
+            AvroType::Union(branches) => {
                 let branch = *self.choose(branches, "branch")?;
-                if matches!(schema.types[branch], Type::Primitive(Primitive::Null)) {
-                    return self.primitive(Primitive::Null);
+                if matches!(
+                    schema.types[branch],
+                    AvroType::Primitive(AvroPrimitive::Null)
+                ) {
+                    return self.primitive(AvroPrimitive::Null);
                 }
                 self.emit(|json| json.push(b"{"))?;
                 self.emit(|json| json.push_json_name(schema.name_of(branch)))?;
@@ -93,35 +96,35 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn primitive(&mut self, primitive: Primitive) -> Result<()> {
+    fn primitive(&mut self, primitive: AvroPrimitive) -> Result<()> {
         match primitive {
-            Primitive::Null => self.emit(|json| json.push(b"null")),
-            Primitive::Boolean => match self.array()? {
+            AvroPrimitive::Null => self.emit(|json| json.push(b"null")),
+            AvroPrimitive::Boolean => match self.array()? {
                 [byte @ (0 | 1)] => self.emit(|json| json.push_text(byte == 1)),
                 _ => Err(Error::invalid("a boolean must be 0 or 1")),
             },
-            Primitive::Int => {
+            AvroPrimitive::Int => {
                 let number = i32::try_from(self.long()?);
                 let number = number.map_err(|_large| Error::invalid("an int exceeds 32 bits"))?;
                 self.emit(|json| json.push_text(number))
             }
-            Primitive::Long => {
+            AvroPrimitive::Long => {
                 let number = self.long()?;
                 self.emit(|json| json.push_text(number))
             }
-            Primitive::Float => {
+            AvroPrimitive::Float => {
                 let number = f32::from_le_bytes(self.array()?);
                 self.emit(|json| json.push_json_float(number))
             }
-            Primitive::Double => {
+            AvroPrimitive::Double => {
                 let number = f64::from_le_bytes(self.array()?);
                 self.emit(|json| json.push_json_double(number))
             }
-            Primitive::Bytes => {
+            AvroPrimitive::Bytes => {
                 let bytes = self.bytes()?;
                 self.emit(|json| push_json_bytes(json, bytes))
             }
-            Primitive::String => {
+            AvroPrimitive::String => {
                 let text = self.text()?;
                 self.emit(|json| json.push_json_string(text))
             }
@@ -129,7 +132,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Arrays and maps come in blocks, each with a count; a negative count is followed by the block's size.
-    fn collection(&mut self, of: Id, is_map: bool, depth: usize) -> Result<()> {
+    fn collection(&mut self, of: AvroTypeId, is_map: bool, depth: usize) -> Result<()> {
         self.emit(|json| json.push(if is_map { b"{" } else { b"[" }))?;
         let mut total = 0;
         loop {

@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 use serde_json::json;
 
-use crate::Format::Avro;
-use crate::testing::{check, decode, dependency, encode, evolutions, parse, refusal};
-use crate::{Error, Schema};
+use crate::SchemaFormat::Avro;
+use crate::testing::{check, decode, dependency, encode, error, evolutions, parse};
+use crate::{Error, ParsedSchema};
 
 const ORDER: &str = r#"{"type":"record","name":"Order","fields":[
     {"name":"id","type":"long"}, {"name":"note","type":["null","string"],"default":null},
@@ -64,11 +64,7 @@ fn mistakes_are_named_with_their_place() {
             "recursion limit",
         ),
     ] {
-        assert!(
-            refusal(Avro, text).contains(words),
-            "{}",
-            refusal(Avro, text)
-        );
+        assert!(error(Avro, text).contains(words), "{}", error(Avro, text));
     }
 }
 
@@ -78,7 +74,8 @@ fn a_type_of_a_dependency_stays_a_name() {
         "geo.Id",
         r#"{"type":"fixed","name":"geo.Id","size":2}"#,
     )];
-    let schema = Schema::parse(Avro, r#"{"type":"array","items":"geo.Id"}"#, &others).unwrap();
+    let schema =
+        ParsedSchema::parse(Avro, r#"{"type":"array","items":"geo.Id"}"#, &others).unwrap();
     assert_eq!(
         schema.canonical(false),
         r#"{"type":"array","items":"geo.Id"}"#

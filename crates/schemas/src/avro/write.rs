@@ -4,19 +4,19 @@
 
 use serde_json::Value;
 
-use super::model::{Field, Id, Primitive, Schema, Type};
+use super::model::{AvroField, AvroPrimitive, AvroSchema, AvroType, AvroTypeId};
 use crate::budget::DEPTH_MAX;
 use crate::json_document::{JsonDocument, JsonObject, JsonValue};
 use crate::memory::{BoundedOutput, is_exceeded};
 use crate::number::{self, FloatingPoint};
 use crate::wire::zigzag;
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 pub(crate) fn encode(
-    schema: &Schema,
+    schema: &AvroSchema,
     json: &str,
     out: &mut Vec<u8>,
-    budget: &mut Budget,
+    budget: &mut WorkBudget,
 ) -> Result<()> {
     let mut writer = Writer {
         schema,
@@ -28,9 +28,9 @@ pub(crate) fn encode(
 }
 
 struct Writer<'a> {
-    schema: &'a Schema,
+    schema: &'a AvroSchema,
     out: BoundedOutput<'a>,
-    budget: &'a mut Budget,
+    budget: &'a mut WorkBudget,
     /// An integer in a default is rounded to a `float` or `double` rather than refused, because the producer cannot
     /// change it.
     is_in_default: bool,
@@ -38,7 +38,7 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     /// Writes the record itself, or a default.
-    fn document(&mut self, id: Id, json: &str, depth: usize) -> Result<()> {
+    fn document(&mut self, id: AvroTypeId, json: &str, depth: usize) -> Result<()> {
         self.budget.spend(json.len() / 4)?;
         let document = JsonDocument::parse(json)?;
         self.out.take_memory(document.size_bytes())?;
@@ -47,7 +47,7 @@ impl Writer<'_> {
         written
     }
 
-    fn value(&mut self, id: Id, value: JsonValue<'_>, depth: usize) -> Result<()> {
+    fn value(&mut self, id: AvroTypeId, value: JsonValue<'_>, depth: usize) -> Result<()> {
         // A union may convert the same value once for each branch.
         let text_bytes = match value {
             JsonValue::String(text) | JsonValue::Number(text) => text.len(),
@@ -60,51 +60,53 @@ impl Writer<'_> {
         let schema = self.schema;
         let mismatch = || Error::invalid(format_args!("{} is expected", schema.name_of(id)));
         match (&schema.types[id], value) {
-            (Type::Primitive(primitive), _) => {
+            (AvroType::Primitive(primitive), _) => {
                 (self.primitive(*primitive, value)).unwrap_or_else(|| Err(mismatch()))
             }
-            (Type::Record(_, fields), JsonValue::Object(object)) => {
+            (AvroType::Record(_, fields), JsonValue::Object(object)) => {
                 self.record(fields, object, depth)
             }
-            (Type::Enum(_, symbols), JsonValue::String(symbol)) => {
+            (AvroType::Enum(_, symbols), JsonValue::String(symbol)) => {
                 self.count(*symbols.indexes.get(symbol).ok_or_else(mismatch)?)
             }
-            (Type::Fixed(_, size), JsonValue::String(text)) if text.chars().count() == *size => {
+            (AvroType::Fixed(_, size), JsonValue::String(text))
+                if text.chars().count() == *size =>
+            {
                 self.characters_as_bytes(text)
             }
-            (Type::Array(of), JsonValue::Array(array)) => {
+            (AvroType::Array(of), JsonValue::Array(array)) => {
                 self.block(*of, array.items().map(|item| (None, item)), depth)
             }
-            (Type::Map(of), JsonValue::Object(object)) => {
+            (AvroType::Map(of), JsonValue::Object(object)) => {
                 let entries = object.members().map(|(key, item)| (Some(key), item));
                 self.block(*of, entries, depth)
             }
-            (Type::Union(branches), _) => self.union(branches, value, depth),
+            (AvroType::Union(branches), _) => self.union(branches, value, depth),
             _ => Err(mismatch()),
         }
     }
 
     /// Returns `None` if the value has the wrong JSON type.
-    fn primitive(&mut self, primitive: Primitive, value: JsonValue<'_>) -> Option<Result<()>> {
+    fn primitive(&mut self, primitive: AvroPrimitive, value: JsonValue<'_>) -> Option<Result<()>> {
         // `1.0` and `-0` are left to the `double` branch of a union.
         let is_integer = |text: &str| !text.contains(['.', 'e', 'E']) && text != "-0";
         Some(match (primitive, value) {
-            (Primitive::Null, JsonValue::Null) => Ok(()),
-            (Primitive::Boolean, JsonValue::Bool(value)) => self.out.push(&[value.into()]),
-            (Primitive::Int, JsonValue::Number(text)) if is_integer(text) => {
+            (AvroPrimitive::Null, JsonValue::Null) => Ok(()),
+            (AvroPrimitive::Boolean, JsonValue::Bool(value)) => self.out.push(&[value.into()]),
+            (AvroPrimitive::Int, JsonValue::Number(text)) if is_integer(text) => {
                 number::integer::<i32>(text).and_then(|number| self.long(number.into()))
             }
-            (Primitive::Long, JsonValue::Number(text)) if is_integer(text) => {
+            (AvroPrimitive::Long, JsonValue::Number(text)) if is_integer(text) => {
                 number::integer(text).and_then(|number| self.long(number))
             }
-            (Primitive::Float, _) => (self.floating::<f32>(value)?)
+            (AvroPrimitive::Float, _) => (self.floating::<f32>(value)?)
                 .and_then(|number| self.out.push(&number.to_le_bytes())),
-            (Primitive::Double, _) => (self.floating::<f64>(value)?)
+            (AvroPrimitive::Double, _) => (self.floating::<f64>(value)?)
                 .and_then(|number| self.out.push(&number.to_le_bytes())),
-            (Primitive::Bytes, JsonValue::String(text)) => {
+            (AvroPrimitive::Bytes, JsonValue::String(text)) => {
                 (self.count(text.chars().count())).and_then(|()| self.characters_as_bytes(text))
             }
-            (Primitive::String, JsonValue::String(text)) => self.string(text),
+            (AvroPrimitive::String, JsonValue::String(text)) => self.string(text),
             _ => return None,
         })
     }
@@ -118,7 +120,7 @@ impl Writer<'_> {
         }
     }
 
-    fn record(&mut self, fields: &[Field], object: JsonObject<'_>, depth: usize) -> Result<()> {
+    fn record(&mut self, fields: &[AvroField], object: JsonObject<'_>, depth: usize) -> Result<()> {
         let mut given = 0;
         for field in fields {
             let written = match (object.get(&field.name), &field.default) {
@@ -143,7 +145,7 @@ impl Writer<'_> {
         Err(Error::invalid("the schema has no such field").within(unknown.unwrap_or_default()))
     }
 
-    fn default(&mut self, id: Id, default: &Value, depth: usize) -> Result<()> {
+    fn default(&mut self, id: AvroTypeId, default: &Value, depth: usize) -> Result<()> {
         if default.is_null() {
             return self.value(id, JsonValue::Null, depth);
         }
@@ -159,7 +161,7 @@ impl Writer<'_> {
 
     fn block<'v>(
         &mut self,
-        of: Id,
+        of: AvroTypeId,
         items: impl ExactSizeIterator<Item = (Option<&'v str>, JsonValue<'v>)>,
         depth: usize,
     ) -> Result<()> {
@@ -178,7 +180,7 @@ impl Writer<'_> {
 
     /// Writes the branch that the value names, else the first that keeps the bare value as it is, else the first that
     /// takes it.
-    fn union(&mut self, branches: &[Id], value: JsonValue<'_>, depth: usize) -> Result<()> {
+    fn union(&mut self, branches: &[AvroTypeId], value: JsonValue<'_>, depth: usize) -> Result<()> {
         self.budget.spend(branches.len())?;
         let (schema, start) = (self.schema, self.out.len());
         let named = branches
@@ -238,10 +240,13 @@ impl Writer<'_> {
 
 /// The order in which the branches of a union are tried for a bare value: 0 if the branch does not change the value, 1
 /// if it reads a string as a number, and 2 if it loses digits that a `double` keeps.
-fn rank(of: &Type, value: JsonValue<'_>) -> u8 {
+fn rank(of: &AvroType, value: JsonValue<'_>) -> u8 {
     match (of, value) {
-        (Type::Primitive(Primitive::Float | Primitive::Double), JsonValue::String(_)) => 1,
-        (Type::Primitive(Primitive::Float), JsonValue::Number(text)) => {
+        (
+            AvroType::Primitive(AvroPrimitive::Float | AvroPrimitive::Double),
+            JsonValue::String(_),
+        ) => 1,
+        (AvroType::Primitive(AvroPrimitive::Float), JsonValue::Number(text)) => {
             let is_exact = text
                 .parse()
                 .is_ok_and(|float: f32| number::is_exact(float, text));

@@ -5,12 +5,15 @@ use std::cmp::Ordering;
 use serde_json::{Number, Value};
 
 use super::identity::{parse_number, push_identity};
-use super::model::{Bound, Id, Keywords, Rule, Schema, is_multiple, order, types};
+use super::model::{
+    JsonRuleId, JsonSchema, JsonSchemaKeywords, JsonSchemaRule, NumberBound, is_multiple, order,
+    types,
+};
 use crate::budget::{DEPTH_MAX, shown};
 use crate::json_document::{JsonArray, JsonDocument, JsonObject, JsonValue};
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
-pub(crate) fn check(schema: &Schema, text: &str, budget: &mut Budget) -> Result<()> {
+pub(crate) fn check(schema: &JsonSchema, text: &str, budget: &mut WorkBudget) -> Result<()> {
     let document = JsonDocument::parse(text)?;
     let mut checker = Checker { schema, budget };
     match checker.rule(schema.root, document.root(), &mut None, 0) {
@@ -24,7 +27,12 @@ pub(crate) fn check(schema: &Schema, text: &str, budget: &mut Budget) -> Result<
 }
 
 /// Whether one rule of a schema allows a value of another schema.
-pub(super) fn allows(schema: &Schema, id: Id, value: &Value, budget: &mut Budget) -> Result<bool> {
+pub(super) fn allows(
+    schema: &JsonSchema,
+    id: JsonRuleId,
+    value: &Value,
+    budget: &mut WorkBudget,
+) -> Result<bool> {
     let text = value.to_string();
     budget.spend(text.len() / 4)?;
     let document = JsonDocument::parse(&text)?;
@@ -70,14 +78,14 @@ fn require(is_true: bool, otherwise: &'static str) -> Checked {
 type Evaluated = Option<Vec<u64>>;
 
 struct Checker<'a> {
-    schema: &'a Schema,
-    budget: &'a mut Budget,
+    schema: &'a JsonSchema,
+    budget: &'a mut WorkBudget,
 }
 
 impl Checker<'_> {
     fn rule(
         &mut self,
-        id: Id,
+        id: JsonRuleId,
         value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
@@ -88,27 +96,29 @@ impl Checker<'_> {
         }
         let (schema, depth) = (self.schema, depth + 1);
         match &schema.rules[id] {
-            Rule::Plain(keywords) => self.keywords(keywords, value, seen, depth),
-            Rule::All(ids) => (ids.iter()).try_for_each(|id| self.rule(*id, value, seen, depth)),
-            Rule::Any(ids) if ids.is_empty() => require(false, "it is not allowed"),
-            Rule::Any(ids) => {
+            JsonSchemaRule::Plain(keywords) => self.keywords(keywords, value, seen, depth),
+            JsonSchemaRule::All(ids) => {
+                (ids.iter()).try_for_each(|id| self.rule(*id, value, seen, depth))
+            }
+            JsonSchemaRule::Any(ids) if ids.is_empty() => require(false, "it is not allowed"),
+            JsonSchemaRule::Any(ids) => {
                 let enough = if seen.is_some() { usize::MAX } else { 1 };
                 let count = self.count_matching(ids, enough, value, seen, depth)?;
                 require(count > 0, "it matches no branch of anyOf")
             }
-            Rule::One(ids) => {
+            JsonSchemaRule::One(ids) => {
                 let count = self.count_matching(ids, 2, value, seen, depth)?;
                 require(count == 1, "it does not match exactly one branch of oneOf")
             }
-            Rule::Not(id) => {
+            JsonSchemaRule::Not(id) => {
                 let is_match = self.matches(*id, value, &mut None, depth)?;
                 require(!is_match, "it matches what \"not\" forbids")
             }
-            Rule::If([condition, then, otherwise]) => {
+            JsonSchemaRule::If([condition, then, otherwise]) => {
                 let is_match = self.matches(*condition, value, seen, depth)?;
                 self.rule(*if is_match { then } else { otherwise }, value, seen, depth)
             }
-            Rule::Unevaluated {
+            JsonSchemaRule::Unevaluated {
                 inner,
                 properties,
                 items,
@@ -125,7 +135,7 @@ impl Checker<'_> {
 
     fn matches(
         &mut self,
-        id: Id,
+        id: JsonRuleId,
         value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
@@ -146,7 +156,7 @@ impl Checker<'_> {
 
     fn count_matching(
         &mut self,
-        ids: &[Id],
+        ids: &[JsonRuleId],
         enough: usize,
         value: JsonValue<'_>,
         seen: &mut Evaluated,
@@ -164,8 +174,8 @@ impl Checker<'_> {
 
     fn unevaluated(
         &mut self,
-        inner: Id,
-        rest: Option<Id>,
+        inner: JsonRuleId,
+        rest: Option<JsonRuleId>,
         value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
@@ -198,7 +208,7 @@ impl Checker<'_> {
 
     fn keywords(
         &mut self,
-        rule: &Keywords,
+        rule: &JsonSchemaKeywords,
         value: JsonValue<'_>,
         seen: &mut Evaluated,
         depth: usize,
@@ -243,7 +253,7 @@ impl Checker<'_> {
         }
     }
 
-    fn string(&mut self, rule: &Keywords, text: &str) -> Checked {
+    fn string(&mut self, rule: &JsonSchemaKeywords, text: &str) -> Checked {
         if rule.length != Default::default() {
             self.budget.spend_bytes(text.len())?;
             let is_allowed = rule.length.allow(text.chars().count());
@@ -258,7 +268,7 @@ impl Checker<'_> {
 
     fn array(
         &mut self,
-        rule: &Keywords,
+        rule: &JsonSchemaKeywords,
         array: JsonArray<'_>,
         seen: &mut Evaluated,
         depth: usize,
@@ -310,7 +320,7 @@ impl Checker<'_> {
     /// which one they take.
     fn object(
         &mut self,
-        rule: &Keywords,
+        rule: &JsonSchemaKeywords,
         object: JsonObject<'_>,
         seen: &mut Evaluated,
         depth: usize,
@@ -342,7 +352,7 @@ impl Checker<'_> {
     /// Returns whether there is a rule for the property.
     fn property(
         &mut self,
-        rule: &Keywords,
+        rule: &JsonSchemaKeywords,
         name: &str,
         value: JsonValue<'_>,
         depth: usize,
@@ -382,8 +392,8 @@ fn note(seen: &mut Evaluated, index: usize) {
     }
 }
 
-fn check_number(rule: &Keywords, number: &Number) -> Checked {
-    let keeps = |bounds: &[Bound], side| {
+fn check_number(rule: &JsonSchemaKeywords, number: &Number) -> Checked {
+    let keeps = |bounds: &[NumberBound], side| {
         bounds
             .iter()
             .all(|bound| match order(number, &bound.limit) {

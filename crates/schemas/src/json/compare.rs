@@ -8,12 +8,17 @@ use std::collections::BTreeSet;
 
 use super::check::{allows, type_of};
 use super::model::{
-    ANYTHING, Bound, Counts, Id, Keywords, NOTHING, Rule, Schema, is_multiple, order, types,
+    ANYTHING, CountBounds, JsonRuleId, JsonSchema, JsonSchemaKeywords, JsonSchemaRule, NOTHING,
+    NumberBound, is_multiple, order, types,
 };
 use crate::Result;
-use crate::findings::Findings;
+use crate::findings::CompatibilityFindings;
 
-pub(crate) fn compare(reader: &Schema, writer: &Schema, findings: &mut Findings<'_>) -> Result<()> {
+pub(crate) fn compare(
+    reader: &JsonSchema,
+    writer: &JsonSchema,
+    findings: &mut CompatibilityFindings<'_>,
+) -> Result<()> {
     let mut comparison = Comparison {
         reader,
         writer,
@@ -24,16 +29,16 @@ pub(crate) fn compare(reader: &Schema, writer: &Schema, findings: &mut Findings<
 }
 
 struct Comparison<'a, 'b> {
-    reader: &'a Schema,
-    writer: &'a Schema,
+    reader: &'a JsonSchema,
+    writer: &'a JsonSchema,
     /// Below `not`, reader and writer change places.
     is_swapped: bool,
-    findings: &'a mut Findings<'b>,
+    findings: &'a mut CompatibilityFindings<'b>,
 }
 
 impl Comparison<'_, '_> {
     /// Compares two rules, for the values of the types in `only`.
-    fn rules(&mut self, read: Id, written: Id, only: u8) -> Result<()> {
+    fn rules(&mut self, read: JsonRuleId, written: JsonRuleId, only: u8) -> Result<()> {
         let key = (read << 8) | (usize::from(self.is_swapped) << 7) | usize::from(only);
         if self.findings.begin((key, written))? {
             self.combined(read, written, only)?;
@@ -42,14 +47,14 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn holds(&mut self, read: Id, written: Id, only: u8) -> Result<bool> {
+    fn holds(&mut self, read: JsonRuleId, written: JsonRuleId, only: u8) -> Result<bool> {
         let mark = self.findings.mark();
         self.rules(read, written, only)?;
         Ok(self.findings.has_passed(mark))
     }
 
     /// Whether the writer's rule allows all that the reader's does.
-    fn holds_in_reverse(&mut self, read: Id, written: Id) -> Result<bool> {
+    fn holds_in_reverse(&mut self, read: JsonRuleId, written: JsonRuleId) -> Result<bool> {
         let mut swapped = Comparison {
             reader: self.writer,
             writer: self.reader,
@@ -59,7 +64,12 @@ impl Comparison<'_, '_> {
         swapped.holds(written, read, types::ALL)
     }
 
-    fn below(&mut self, name: &str, read: Option<Id>, written: Option<Id>) -> Result<()> {
+    fn below(
+        &mut self,
+        name: &str,
+        read: Option<JsonRuleId>,
+        written: Option<JsonRuleId>,
+    ) -> Result<()> {
         self.findings.enter(name);
         let (read, written) = (read.unwrap_or(ANYTHING), written.unwrap_or(ANYTHING));
         self.rules(read, written, types::ALL)?;
@@ -67,30 +77,31 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn combined(&mut self, read: Id, written: Id, only: u8) -> Result<()> {
+    fn combined(&mut self, read: JsonRuleId, written: JsonRuleId, only: u8) -> Result<()> {
         let (reader, writer) = (self.reader, self.writer);
-        let unlimited = Keywords::default();
+        let unlimited = JsonSchemaKeywords::default();
         match (&reader.rules[read], &writer.rules[written]) {
-            (Rule::All(parts), _) => parts
+            (JsonSchemaRule::All(parts), _) => parts
                 .iter()
                 .try_for_each(|it| self.rules(*it, written, only)),
-            (_, Rule::Any(branches) | Rule::One(branches)) => {
+            (_, JsonSchemaRule::Any(branches) | JsonSchemaRule::One(branches)) => {
                 (branches.iter()).try_for_each(|it| self.rules(read, *it, only))
             }
             // A branch may need several parts of the writer's rule together.
-            (Rule::Any(branches) | Rule::One(branches), Rule::All(_))
-                if self.any_holds(branches, written, only)? =>
-            {
-                Ok(())
+            (
+                JsonSchemaRule::Any(branches) | JsonSchemaRule::One(branches),
+                JsonSchemaRule::All(_),
+            ) if self.any_holds(branches, written, only)? => Ok(()),
+            (_, JsonSchemaRule::All(parts)) if !parts.is_empty() => {
+                self.by_any_part(read, parts, only)
             }
-            (_, Rule::All(parts)) if !parts.is_empty() => self.by_any_part(read, parts, only),
-            (_, Rule::Plain(keywords)) if keywords.values.is_some() => {
+            (_, JsonSchemaRule::Plain(keywords)) if keywords.values.is_some() => {
                 self.values(read, keywords, only)
             }
-            (Rule::Any(branches) | Rule::One(branches), rule) => {
+            (JsonSchemaRule::Any(branches) | JsonSchemaRule::One(branches), rule) => {
                 self.by_any_branch(branches, written, only & types_of(rule))
             }
-            (Rule::Not(read), Rule::Not(written)) => {
+            (JsonSchemaRule::Not(read), JsonSchemaRule::Not(written)) => {
                 if !self.holds_in_reverse(*read, *written)? {
                     self.findings.add(
                         "NOT_TYPE_EXTENDED",
@@ -99,29 +110,33 @@ impl Comparison<'_, '_> {
                 }
                 Ok(())
             }
-            (Rule::If([condition, then, otherwise]), Rule::If([old, old_then, old_otherwise]))
-                if self.holds(*condition, *old, types::ALL)?
-                    && self.holds_in_reverse(*condition, *old)? =>
+            (
+                JsonSchemaRule::If([condition, then, otherwise]),
+                JsonSchemaRule::If([old, old_then, old_otherwise]),
+            ) if self.holds(*condition, *old, types::ALL)?
+                && self.holds_in_reverse(*condition, *old)? =>
             {
                 self.rules(*then, *old_then, only)?;
                 self.rules(*otherwise, *old_otherwise, only)
             }
-            (Rule::If([_, then, otherwise]), _) => {
+            (JsonSchemaRule::If([_, then, otherwise]), _) => {
                 self.rules(*then, written, only)?;
                 self.rules(*otherwise, written, only)
             }
             (
-                Rule::Unevaluated {
+                JsonSchemaRule::Unevaluated {
                     inner,
                     properties,
                     items,
                 },
                 rule,
             ) => self.unevaluated((*inner, *properties, *items), (written, rule), only),
-            (_, Rule::Unevaluated { inner, .. }) => self.rules(read, *inner, only),
-            (Rule::Plain(read), Rule::Plain(written)) => self.keywords(read, written, only),
-            (Rule::Plain(read), _) => self.keywords(read, &unlimited, only),
-            (Rule::Not(_), _) => {
+            (_, JsonSchemaRule::Unevaluated { inner, .. }) => self.rules(read, *inner, only),
+            (JsonSchemaRule::Plain(read), JsonSchemaRule::Plain(written)) => {
+                self.keywords(read, written, only)
+            }
+            (JsonSchemaRule::Plain(read), _) => self.keywords(read, &unlimited, only),
+            (JsonSchemaRule::Not(_), _) => {
                 self.findings
                     .add("NOT_TYPE_EXTENDED", "the reader has a new \"not\"");
                 Ok(())
@@ -130,7 +145,7 @@ impl Comparison<'_, '_> {
     }
 
     /// The writer's values satisfy all its parts, so one part that keeps within the reader's rule is enough.
-    fn by_any_part(&mut self, read: Id, parts: &[Id], mut only: u8) -> Result<()> {
+    fn by_any_part(&mut self, read: JsonRuleId, parts: &[JsonRuleId], mut only: u8) -> Result<()> {
         self.findings.budget.spend(parts.len())?;
         for part in parts {
             only &= types_of(&self.writer.rules[*part]);
@@ -143,7 +158,12 @@ impl Comparison<'_, '_> {
         self.rules(read, parts[0], only)
     }
 
-    fn any_holds(&mut self, branches: &[Id], written: Id, only: u8) -> Result<bool> {
+    fn any_holds(
+        &mut self,
+        branches: &[JsonRuleId],
+        written: JsonRuleId,
+        only: u8,
+    ) -> Result<bool> {
         for branch in branches {
             if self.holds(*branch, written, only)? {
                 return Ok(true);
@@ -152,7 +172,12 @@ impl Comparison<'_, '_> {
         Ok(false)
     }
 
-    fn by_any_branch(&mut self, branches: &[Id], written: Id, only: u8) -> Result<()> {
+    fn by_any_branch(
+        &mut self,
+        branches: &[JsonRuleId],
+        written: JsonRuleId,
+        only: u8,
+    ) -> Result<()> {
         // Each type may be read by another branch.
         for bit in (0..7).map(|shift| 1 << shift).filter(|bit| only & bit != 0) {
             if self.any_holds(branches, written, bit)? {
@@ -172,7 +197,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn values(&mut self, read: Id, written: &Keywords, only: u8) -> Result<()> {
+    fn values(&mut self, read: JsonRuleId, written: &JsonSchemaKeywords, only: u8) -> Result<()> {
         let only = only & written.types.unwrap_or(types::ALL);
         for value in written.values.iter().flat_map(|it| it.values()) {
             self.findings.budget.spend(1)?;
@@ -188,12 +213,12 @@ impl Comparison<'_, '_> {
 
     fn unevaluated(
         &mut self,
-        (inner, properties, items): (Id, Option<Id>, Option<Id>),
-        (written, rule): (Id, &Rule),
+        (inner, properties, items): (JsonRuleId, Option<JsonRuleId>, Option<JsonRuleId>),
+        (written, rule): (JsonRuleId, &JsonSchemaRule),
         only: u8,
     ) -> Result<()> {
         let (old_inner, old_properties, old_items) = match rule {
-            Rule::Unevaluated {
+            JsonSchemaRule::Unevaluated {
                 inner,
                 properties,
                 items,
@@ -213,26 +238,37 @@ impl Comparison<'_, '_> {
     }
 
     /// The names of the properties that a rule, or one that it is made of, has a rule for.
-    fn evaluated<'s>(&mut self, schema: &'s Schema, id: Id) -> Result<BTreeSet<&'s String>> {
+    fn evaluated<'s>(
+        &mut self,
+        schema: &'s JsonSchema,
+        id: JsonRuleId,
+    ) -> Result<BTreeSet<&'s String>> {
         let (mut names, mut waiting) = (BTreeSet::new(), vec![id]);
         while let Some(id) = waiting.pop() {
             let before = waiting.len();
             match &schema.rules[id] {
-                Rule::Plain(keywords) => {
+                JsonSchemaRule::Plain(keywords) => {
                     self.findings.budget.spend(keywords.properties.len())?;
                     names.extend(keywords.properties.keys());
                 }
-                Rule::All(ids) | Rule::Any(ids) | Rule::One(ids) => waiting.extend(ids),
-                Rule::If(ids) => waiting.extend(ids),
-                Rule::Unevaluated { inner, .. } => waiting.push(*inner),
-                Rule::Not(_) => {}
+                JsonSchemaRule::All(ids) | JsonSchemaRule::Any(ids) | JsonSchemaRule::One(ids) => {
+                    waiting.extend(ids);
+                }
+                JsonSchemaRule::If(ids) => waiting.extend(ids),
+                JsonSchemaRule::Unevaluated { inner, .. } => waiting.push(*inner),
+                JsonSchemaRule::Not(_) => {}
             }
             self.findings.budget.spend(waiting.len() - before)?;
         }
         Ok(names)
     }
 
-    fn keywords(&mut self, read: &Keywords, written: &Keywords, only: u8) -> Result<()> {
+    fn keywords(
+        &mut self,
+        read: &JsonSchemaKeywords,
+        written: &JsonSchemaKeywords,
+        only: u8,
+    ) -> Result<()> {
         let allowed = read.types.unwrap_or(types::ALL);
         let sent = only & written.types.unwrap_or(types::ALL);
         if sent & !allowed != 0 {
@@ -263,7 +299,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn numbers(&mut self, read: &Keywords, written: &Keywords) {
+    fn numbers(&mut self, read: &JsonSchemaKeywords, written: &JsonSchemaKeywords) {
         for (kind, read, written, side) in [
             (
                 "MINIMUM_INCREASED",
@@ -278,7 +314,8 @@ impl Comparison<'_, '_> {
                 Ordering::Less,
             ),
         ] {
-            let implies = |old: &Bound, new: &Bound| match order(&old.limit, &new.limit) {
+            let implies = |old: &NumberBound, new: &NumberBound| match order(&old.limit, &new.limit)
+            {
                 Ordering::Equal => old.is_exclusive || !new.is_exclusive,
                 other => other == side,
             };
@@ -296,7 +333,7 @@ impl Comparison<'_, '_> {
         }
     }
 
-    fn strings(&mut self, read: &Keywords, written: &Keywords) {
+    fn strings(&mut self, read: &JsonSchemaKeywords, written: &JsonSchemaKeywords) {
         let kinds = ["MIN_LENGTH_INCREASED", "MAX_LENGTH_DECREASED"];
         self.counts(kinds, "characters", read.length, written.length);
         if let Some(new) = &read.pattern
@@ -307,7 +344,7 @@ impl Comparison<'_, '_> {
         }
     }
 
-    fn arrays(&mut self, read: &Keywords, written: &Keywords) -> Result<()> {
+    fn arrays(&mut self, read: &JsonSchemaKeywords, written: &JsonSchemaKeywords) -> Result<()> {
         let kinds = ["MIN_ITEMS_INCREASED", "MAX_ITEMS_DECREASED"];
         self.counts(kinds, "items", read.item_count, written.item_count);
         if read.has_unique_items && !written.has_unique_items {
@@ -315,12 +352,15 @@ impl Comparison<'_, '_> {
                 .add("UNIQUE_ITEMS_ADDED", "the writer allows duplicate items");
         }
         for index in 0..read.prefix_items.len().max(written.prefix_items.len()) {
-            let item = |rule: &Keywords| rule.prefix_items.get(index).copied().or(rule.items);
+            let item =
+                |rule: &JsonSchemaKeywords| rule.prefix_items.get(index).copied().or(rule.items);
             self.below(&index.to_string(), item(read), item(written))?;
         }
         self.below("items", read.items, written.items)?;
         if let Some((rule, counts)) = read.contains {
-            let (old_rule, old_counts) = written.contains.unwrap_or((NOTHING, Counts::default()));
+            let (old_rule, old_counts) = written
+                .contains
+                .unwrap_or((NOTHING, CountBounds::default()));
             self.below("contains", Some(rule), Some(old_rule))?;
             let kinds = ["MIN_CONTAINS_INCREASED", "MAX_CONTAINS_DECREASED"];
             self.counts(kinds, "matching items", counts, old_counts);
@@ -328,7 +368,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn objects(&mut self, read: &Keywords, written: &Keywords) -> Result<()> {
+    fn objects(&mut self, read: &JsonSchemaKeywords, written: &JsonSchemaKeywords) -> Result<()> {
         let kinds = ["MIN_PROPERTIES_INCREASED", "MAX_PROPERTIES_DECREASED"];
         self.counts(
             kinds,
@@ -363,7 +403,12 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn property(&mut self, name: &str, read: &Keywords, written: &Keywords) -> Result<()> {
+    fn property(
+        &mut self,
+        name: &str,
+        read: &JsonSchemaKeywords,
+        written: &JsonSchemaKeywords,
+    ) -> Result<()> {
         let old = self.rules_for(name, written)?;
         self.findings.enter(name);
         for rule in self.rules_for(name, read)? {
@@ -386,7 +431,7 @@ impl Comparison<'_, '_> {
     }
 
     /// The rules for a property of this name, at least one.
-    fn rules_for(&mut self, name: &str, object: &Keywords) -> Result<Vec<Id>> {
+    fn rules_for(&mut self, name: &str, object: &JsonSchemaKeywords) -> Result<Vec<JsonRuleId>> {
         let mut rules = Vec::from_iter(object.properties.get(name).copied());
         self.findings
             .budget
@@ -403,8 +448,12 @@ impl Comparison<'_, '_> {
     }
 
     /// Those whose names neither schema lists.
-    fn other_properties(&mut self, read: &Keywords, written: &Keywords) -> Result<()> {
-        let by_pattern = |object: &Keywords, text: &str| {
+    fn other_properties(
+        &mut self,
+        read: &JsonSchemaKeywords,
+        written: &JsonSchemaKeywords,
+    ) -> Result<()> {
+        let by_pattern = |object: &JsonSchemaKeywords, text: &str| {
             let mut patterns = object.pattern_properties.iter();
             let same = patterns.find(|(pattern, _)| pattern.text == text);
             same.map(|(_, id)| *id).or(object.additional_properties)
@@ -429,7 +478,13 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn counts(&mut self, kinds: [&'static str; 2], of: &str, read: Counts, written: Counts) {
+    fn counts(
+        &mut self,
+        kinds: [&'static str; 2],
+        of: &str,
+        read: CountBounds,
+        written: CountBounds,
+    ) {
         if read.min > written.min {
             let description = format_args!("the writer allows fewer than {} {of}", read.min);
             self.findings.add(kinds[0], description);
@@ -442,9 +497,9 @@ impl Comparison<'_, '_> {
 }
 
 /// The types that a rule allows at most.
-fn types_of(rule: &Rule) -> u8 {
+fn types_of(rule: &JsonSchemaRule) -> u8 {
     match rule {
-        Rule::Plain(keywords) => keywords.types.unwrap_or(types::ALL),
+        JsonSchemaRule::Plain(keywords) => keywords.types.unwrap_or(types::ALL),
         _ => types::ALL,
     }
 }

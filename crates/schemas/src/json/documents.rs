@@ -27,15 +27,15 @@ const RECENT_META: &str = "urn:raudal:meta-schema:recent";
 
 /// A document, or a part of one that has an `$id`.
 #[derive(Debug)]
-pub(super) struct Scope {
+pub(super) struct JsonSchemaScope {
     address: String,
     /// Up to draft 7, the keywords beside a `$ref` do not count.
     pub(super) ignores_beside_ref: bool,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Documents<'v> {
-    scopes: Vec<Scope>,
+pub(super) struct JsonSchemaDocuments<'v> {
+    scopes: Vec<JsonSchemaScope>,
     /// By the place of each object in memory.
     scope_of: HashMap<*const Value, usize>,
     /// Up to draft 7, an `$id` beside a `$ref` is ignored. For such objects this has the scope around them.
@@ -44,13 +44,13 @@ pub(super) struct Documents<'v> {
     targets: HashMap<String, &'v Value>,
 }
 
-impl<'v> Documents<'v> {
+impl<'v> JsonSchemaDocuments<'v> {
     /// Adds a document under the name that others call it by.
     pub(super) fn add(&mut self, name: &str, document: &'v Value) -> Result<()> {
         let draft = document.get("$schema").and_then(Value::as_str);
         let address = name.trim_end_matches('#');
         self.targets.insert(address.to_owned(), document);
-        self.scopes.push(Scope {
+        self.scopes.push(JsonSchemaScope {
             address: address.to_owned(),
             ignores_beside_ref: !draft.is_some_and(is_recent),
         });
@@ -85,7 +85,7 @@ impl<'v> Documents<'v> {
             }
             if !id.contains('#') {
                 scope = self.scopes.len();
-                self.scopes.push(Scope {
+                self.scopes.push(JsonSchemaScope {
                     address: id,
                     ignores_beside_ref,
                 });
@@ -108,7 +108,7 @@ impl<'v> Documents<'v> {
         Ok(())
     }
 
-    pub(super) fn scope(&self, of: &Value) -> &Scope {
+    pub(super) fn scope(&self, of: &Value) -> &JsonSchemaScope {
         let index = self.scope_of.get(&std::ptr::from_ref(of));
         &self.scopes[index.copied().unwrap_or(0)]
     }

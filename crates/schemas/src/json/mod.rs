@@ -12,7 +12,7 @@ mod parse;
 
 pub(crate) use check::check;
 pub(crate) use compare::compare;
-pub(crate) use model::Schema;
+pub(crate) use model::JsonSchema;
 pub(crate) use parse::parse;
 
 #[cfg(test)]

@@ -7,40 +7,40 @@ use std::sync::Arc;
 use serde_json::{Number, Value};
 
 use crate::json_text::LiteralTree;
-use crate::pattern::{Pattern, PatternReport};
+use crate::pattern::{PatternReport, SchemaPattern};
 
-pub(super) type Id = usize;
+pub(super) type JsonRuleId = usize;
 
 /// The first two rules of every schema: `true` and `false`.
-pub(super) const ANYTHING: Id = 0;
-pub(super) const NOTHING: Id = 1;
+pub(super) const ANYTHING: JsonRuleId = 0;
+pub(super) const NOTHING: JsonRuleId = 1;
 
 #[derive(Debug)]
-pub(crate) struct Schema {
-    pub(super) rules: Vec<Rule>,
-    pub(super) root: Id,
+pub(crate) struct JsonSchema {
+    pub(super) rules: Vec<JsonSchemaRule>,
+    pub(super) root: JsonRuleId,
     pub(super) text: Box<str>,
     pub(super) title: Option<String>,
     pub(crate) patterns: PatternReport,
 }
 
 #[derive(Debug)]
-pub(super) enum Rule {
-    Plain(Box<Keywords>),
+pub(super) enum JsonSchemaRule {
+    Plain(Box<JsonSchemaKeywords>),
     /// `allOf`, `$ref`, and the several rules of one object. Without any it allows everything.
-    All(Vec<Id>),
+    All(Vec<JsonRuleId>),
     /// `anyOf`. Without any it allows nothing.
-    Any(Vec<Id>),
+    Any(Vec<JsonRuleId>),
     /// `oneOf`.
-    One(Vec<Id>),
-    Not(Id),
+    One(Vec<JsonRuleId>),
+    Not(JsonRuleId),
     /// `if`, `then` and `else`.
-    If([Id; 3]),
+    If([JsonRuleId; 3]),
     /// Rules for the properties and items that `inner` has no rule for.
     Unevaluated {
-        inner: Id,
-        properties: Option<Id>,
-        items: Option<Id>,
+        inner: JsonRuleId,
+        properties: Option<JsonRuleId>,
+        items: Option<JsonRuleId>,
     },
 }
 
@@ -80,62 +80,62 @@ pub(super) mod types {
 
 /// The keywords that look at one value by themselves.
 #[derive(Debug, Default)]
-pub(super) struct Keywords {
+pub(super) struct JsonSchemaKeywords {
     /// `None`: all.
     pub(super) types: Option<u8>,
     /// `enum` or `const`, by their [`identity`](super::identity::identity).
     pub(super) values: Option<BTreeMap<String, Value>>,
-    pub(super) minimum: Vec<Bound>,
-    pub(super) maximum: Vec<Bound>,
+    pub(super) minimum: Vec<NumberBound>,
+    pub(super) maximum: Vec<NumberBound>,
     pub(super) multiple_of: Option<Number>,
-    pub(super) length: Counts,
-    pub(super) pattern: Option<Arc<Pattern>>,
-    pub(super) prefix_items: Vec<Id>,
+    pub(super) length: CountBounds,
+    pub(super) pattern: Option<Arc<SchemaPattern>>,
+    pub(super) prefix_items: Vec<JsonRuleId>,
     /// For those after the prefix.
-    pub(super) items: Option<Id>,
-    pub(super) item_count: Counts,
+    pub(super) items: Option<JsonRuleId>,
+    pub(super) item_count: CountBounds,
     pub(super) has_unique_items: bool,
-    pub(super) contains: Option<(Id, Counts)>,
-    pub(super) properties: BTreeMap<String, Id>,
-    pub(super) pattern_properties: Vec<(Arc<Pattern>, Id)>,
-    pub(super) additional_properties: Option<Id>,
-    pub(super) property_names: Option<Id>,
-    pub(super) property_count: Counts,
+    pub(super) contains: Option<(JsonRuleId, CountBounds)>,
+    pub(super) properties: BTreeMap<String, JsonRuleId>,
+    pub(super) pattern_properties: Vec<(Arc<SchemaPattern>, JsonRuleId)>,
+    pub(super) additional_properties: Option<JsonRuleId>,
+    pub(super) property_names: Option<JsonRuleId>,
+    pub(super) property_count: CountBounds,
     pub(super) required: BTreeSet<String>,
     /// The properties that have a `default`.
     pub(super) defaults: BTreeSet<String>,
     /// What an object must satisfy if it has a property.
-    pub(super) dependencies: BTreeMap<String, Vec<Id>>,
+    pub(super) dependencies: BTreeMap<String, Vec<JsonRuleId>>,
 }
 
 /// A limit for numbers.
 #[derive(Debug)]
-pub(super) struct Bound {
+pub(super) struct NumberBound {
     pub(super) limit: Number,
     pub(super) is_exclusive: bool,
 }
 
 /// Limits for a count, both inclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Counts {
+pub(super) struct CountBounds {
     pub(super) min: usize,
     pub(super) max: usize,
 }
 
-impl Default for Counts {
+impl Default for CountBounds {
     fn default() -> Self {
         let (min, max) = (0, usize::MAX);
         Self { min, max }
     }
 }
 
-impl Counts {
+impl CountBounds {
     pub(super) fn allow(self, count: usize) -> bool {
         (self.min..=self.max).contains(&count)
     }
 }
 
-impl Schema {
+impl JsonSchema {
     pub(crate) fn canonical(&self, is_normalised: bool) -> String {
         let Ok(mut json) = LiteralTree::parse(&self.text) else {
             return self.text.to_string();
@@ -151,7 +151,7 @@ impl Schema {
     }
 
     pub(crate) fn size_bytes(&self) -> usize {
-        self.patterns.size_bytes + self.rules.len() * size_of::<Keywords>()
+        self.patterns.size_bytes + self.rules.len() * size_of::<JsonSchemaKeywords>()
     }
 }
 

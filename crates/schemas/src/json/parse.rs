@@ -4,24 +4,27 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde_json::{Map, Number, Value};
 
-use super::documents::Documents;
+use super::documents::JsonSchemaDocuments;
 use super::identity::identity;
-use super::model::{ANYTHING, Bound, Counts, Id, Keywords, NOTHING, Rule, Schema, types};
+use super::model::{
+    ANYTHING, CountBounds, JsonRuleId, JsonSchema, JsonSchemaKeywords, JsonSchemaRule, NOTHING,
+    NumberBound, types,
+};
 use crate::lexer::without_comments;
-use crate::pattern::{Dialect, Patterns};
-use crate::{Dependency, Error, Result};
+use crate::pattern::{Dialect, PatternCompiler};
+use crate::{Error, Result, SchemaDependency};
 
 type Object = Map<String, Value>;
 
 /// Each takes up to 400 bytes, and 3 bytes of text.
 const RULES_MAX: usize = 100_000;
-/// What makes an object have [`Keywords`].
+/// What makes an object have [`JsonSchemaKeywords`].
 const PLAIN: &str = "type enum const minimum maximum exclusiveMinimum exclusiveMaximum multipleOf minLength maxLength \
                      pattern items prefixItems minItems maxItems uniqueItems contains properties patternProperties \
                      additionalProperties propertyNames minProperties maxProperties required dependencies \
                      dependentRequired dependentSchemas";
 
-pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
+pub(crate) fn parse(text: &str, dependencies: &[SchemaDependency]) -> Result<JsonSchema> {
     let json = read(text)?;
     let others = dependencies.iter();
     let others = others.map(|it| read(&it.text).map_err(|error| error.within(&it.name)));
@@ -32,14 +35,17 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
     }
     parser.documents.add("", &json)?;
     parser.documents.add_meta_schemas()?;
-    parser.rules = vec![Rule::All(Vec::new()), Rule::Any(Vec::new())];
+    parser.rules = vec![
+        JsonSchemaRule::All(Vec::new()),
+        JsonSchemaRule::Any(Vec::new()),
+    ];
     let root = parser.id_of(&json)?;
     while let Some((id, value, object)) = parser.waiting.pop() {
         parser.rules[id] = parser.rule(value, object)?;
     }
     let (rules, patterns) = (parser.rules, parser.patterns.report);
     refuse_circles(&rules)?;
-    Ok(Schema {
+    Ok(JsonSchema {
         rules,
         root,
         text: text.into(),
@@ -60,17 +66,17 @@ fn read(text: &str) -> Result<Value> {
 
 #[derive(Default)]
 struct Parser<'v> {
-    documents: Documents<'v>,
-    rules: Vec<Rule>,
+    documents: JsonSchemaDocuments<'v>,
+    rules: Vec<JsonSchemaRule>,
     /// By the place of each object in memory.
-    ids: HashMap<*const Value, Id>,
+    ids: HashMap<*const Value, JsonRuleId>,
     /// Those that have an id and no rule yet. A chain of references may be longer than a stack is deep.
-    waiting: Vec<(Id, &'v Value, &'v Object)>,
-    patterns: Patterns,
+    waiting: Vec<(JsonRuleId, &'v Value, &'v Object)>,
+    patterns: PatternCompiler,
 }
 
 impl<'v> Parser<'v> {
-    fn id_of(&mut self, value: &'v Value) -> Result<Id> {
+    fn id_of(&mut self, value: &'v Value) -> Result<JsonRuleId> {
         let object = match value {
             Value::Bool(true) => return Ok(ANYTHING),
             Value::Bool(false) => return Ok(NOTHING),
@@ -80,13 +86,13 @@ impl<'v> Parser<'v> {
         if let Some(id) = self.ids.get(&std::ptr::from_ref(value)) {
             return Ok(*id);
         }
-        let id = self.add(Rule::All(Vec::new()))?;
+        let id = self.add(JsonSchemaRule::All(Vec::new()))?;
         self.ids.insert(value, id);
         self.waiting.push((id, value, object));
         Ok(id)
     }
 
-    fn add(&mut self, rule: Rule) -> Result<Id> {
+    fn add(&mut self, rule: JsonSchemaRule) -> Result<JsonRuleId> {
         if self.rules.len() >= RULES_MAX {
             return Err(Error::invalid(format_args!(
                 "it has more than {RULES_MAX} parts"
@@ -96,7 +102,7 @@ impl<'v> Parser<'v> {
         Ok(self.rules.len() - 1)
     }
 
-    fn rule(&mut self, value: &'v Value, object: &'v Object) -> Result<Rule> {
+    fn rule(&mut self, value: &'v Value, object: &'v Object) -> Result<JsonSchemaRule> {
         let mut all = Vec::new();
         for key in ["$ref", "$dynamicRef", "$recursiveRef"] {
             if let Some(reference) = typed(object, key, "a string", Value::as_str)? {
@@ -104,17 +110,17 @@ impl<'v> Parser<'v> {
             }
         }
         if !all.is_empty() && self.documents.scope(value).ignores_beside_ref {
-            return Ok(Rule::All(all));
+            return Ok(JsonSchemaRule::All(all));
         }
         all.extend(self.list(object, "allOf")?.into_iter().flatten());
-        let mut parts: Vec<Rule> = Vec::new();
-        parts.extend(self.list(object, "anyOf")?.map(Rule::Any));
-        parts.extend(self.list(object, "oneOf")?.map(Rule::One));
-        parts.extend(self.one(object, "not")?.map(Rule::Not));
+        let mut parts: Vec<JsonSchemaRule> = Vec::new();
+        parts.extend(self.list(object, "anyOf")?.map(JsonSchemaRule::Any));
+        parts.extend(self.list(object, "oneOf")?.map(JsonSchemaRule::One));
+        parts.extend(self.one(object, "not")?.map(JsonSchemaRule::Not));
         if let Some(condition) = self.one(object, "if")? {
             let then = self.one(object, "then")?.unwrap_or(ANYTHING);
             let otherwise = self.one(object, "else")?.unwrap_or(ANYTHING);
-            parts.push(Rule::If([condition, then, otherwise]));
+            parts.push(JsonSchemaRule::If([condition, then, otherwise]));
         }
         let properties = self.one(object, "unevaluatedProperties")?;
         let items = self.one(object, "unevaluatedItems")?;
@@ -126,24 +132,24 @@ impl<'v> Parser<'v> {
                 // With no other rule beside it, what is unevaluated is what is additional.
                 keywords.additional_properties = keywords.additional_properties.or(properties);
                 keywords.items = keywords.items.or(items);
-                return Ok(Rule::Plain(keywords));
+                return Ok(JsonSchemaRule::Plain(keywords));
             }
-            all.insert(0, self.add(Rule::Plain(keywords))?);
+            all.insert(0, self.add(JsonSchemaRule::Plain(keywords))?);
         }
         for part in parts {
             all.push(self.add(part)?);
         }
         if properties.is_none() && items.is_none() {
-            return Ok(Rule::All(all));
+            return Ok(JsonSchemaRule::All(all));
         }
-        Ok(Rule::Unevaluated {
-            inner: self.add(Rule::All(all))?,
+        Ok(JsonSchemaRule::Unevaluated {
+            inner: self.add(JsonSchemaRule::All(all))?,
             properties,
             items,
         })
     }
 
-    fn keywords(&mut self, object: &'v Object) -> Result<Keywords> {
+    fn keywords(&mut self, object: &'v Object) -> Result<JsonSchemaKeywords> {
         let listed = typed(object, "enum", "a list", Value::as_array)?.map(Vec::as_slice);
         let values = match (object.get("const"), listed) {
             // A value has to satisfy both keywords.
@@ -154,7 +160,7 @@ impl<'v> Parser<'v> {
         let positive = |it: &Value| it.as_number().filter(is_positive).cloned();
         let pattern = typed(object, "pattern", "a string", Value::as_str)?;
         let pattern = pattern.map(|text| self.patterns.compile(text, Dialect::Ecma));
-        let mut keywords = Keywords {
+        let mut keywords = JsonSchemaKeywords {
             types: typed(
                 object,
                 "type",
@@ -167,14 +173,14 @@ impl<'v> Parser<'v> {
             multiple_of: typed(object, "multipleOf", "a number above 0", positive)?,
             length: counts(object, "Length", 0)?,
             pattern,
-            ..Keywords::default()
+            ..JsonSchemaKeywords::default()
         };
         self.of_arrays(object, &mut keywords)?;
         self.of_objects(object, &mut keywords)?;
         Ok(keywords)
     }
 
-    fn of_arrays(&mut self, object: &'v Object, keywords: &mut Keywords) -> Result<()> {
+    fn of_arrays(&mut self, object: &'v Object, keywords: &mut JsonSchemaKeywords) -> Result<()> {
         let (prefix, rest) = match object.get("items") {
             Some(Value::Array(_)) => ("items", "additionalItems"),
             _ => ("prefixItems", "items"),
@@ -189,7 +195,7 @@ impl<'v> Parser<'v> {
         Ok(())
     }
 
-    fn of_objects(&mut self, object: &'v Object, keywords: &mut Keywords) -> Result<()> {
+    fn of_objects(&mut self, object: &'v Object, keywords: &mut JsonSchemaKeywords) -> Result<()> {
         for (name, value) in entries(object, "properties")? {
             let id = self.id_of(value).map_err(|it| it.within(name))?;
             keywords.properties.insert(name.clone(), id);
@@ -210,10 +216,12 @@ impl<'v> Parser<'v> {
         for key in ["dependencies", "dependentRequired", "dependentSchemas"] {
             for (name, value) in entries(object, key)? {
                 let id = match names(value) {
-                    Some(required) => self.add(Rule::Plain(Box::new(Keywords {
-                        required,
-                        ..Keywords::default()
-                    })))?,
+                    Some(required) => {
+                        self.add(JsonSchemaRule::Plain(Box::new(JsonSchemaKeywords {
+                            required,
+                            ..JsonSchemaKeywords::default()
+                        })))?
+                    }
                     None => self.id_of(value)?,
                 };
                 let rules = keywords.dependencies.entry(name.clone());
@@ -223,12 +231,12 @@ impl<'v> Parser<'v> {
         Ok(())
     }
 
-    fn one(&mut self, object: &'v Object, key: &str) -> Result<Option<Id>> {
+    fn one(&mut self, object: &'v Object, key: &str) -> Result<Option<JsonRuleId>> {
         let id = object.get(key).map(|it| self.id_of(it));
         id.transpose().map_err(|it| it.within(key))
     }
 
-    fn list(&mut self, object: &'v Object, key: &str) -> Result<Option<Vec<Id>>> {
+    fn list(&mut self, object: &'v Object, key: &str) -> Result<Option<Vec<JsonRuleId>>> {
         let list = typed(object, key, "a list", Value::as_array)?;
         let ids = list.map(|list| list.iter().map(|it| self.id_of(it)).collect::<Result<_>>());
         ids.transpose().map_err(|it| it.within(key))
@@ -236,16 +244,20 @@ impl<'v> Parser<'v> {
 }
 
 /// Refuses a rule that leads back to itself without going into the value: it would never end.
-fn refuse_circles(rules: &[Rule]) -> Result<()> {
-    let next = |rule: &Rule| match rule {
-        Rule::Plain(keywords) => keywords.dependencies.values().flatten().copied().collect(),
-        Rule::All(ids) | Rule::Any(ids) | Rule::One(ids) => ids.clone(),
-        Rule::If(ids) => ids.to_vec(),
-        Rule::Not(id) | Rule::Unevaluated { inner: id, .. } => vec![*id],
+fn refuse_circles(rules: &[JsonSchemaRule]) -> Result<()> {
+    let next = |rule: &JsonSchemaRule| match rule {
+        JsonSchemaRule::Plain(keywords) => {
+            keywords.dependencies.values().flatten().copied().collect()
+        }
+        JsonSchemaRule::All(ids) | JsonSchemaRule::Any(ids) | JsonSchemaRule::One(ids) => {
+            ids.clone()
+        }
+        JsonSchemaRule::If(ids) => ids.to_vec(),
+        JsonSchemaRule::Not(id) | JsonSchemaRule::Unevaluated { inner: id, .. } => vec![*id],
     };
     let mut incoming = vec![0_usize; rules.len()];
     rules.iter().flat_map(next).for_each(|id| incoming[id] += 1);
-    let mut free: Vec<Id> = (0..rules.len()).filter(|id| incoming[*id] == 0).collect();
+    let mut free: Vec<JsonRuleId> = (0..rules.len()).filter(|id| incoming[*id] == 0).collect();
     while let Some(id) = free.pop() {
         for id in next(&rules[id]) {
             incoming[id] -= 1;
@@ -297,11 +309,11 @@ fn names(value: &Value) -> Option<BTreeSet<String>> {
 }
 
 /// In draft 4 the exclusive keyword is true or false, and says how the other is meant.
-fn bounds(object: &Object, inclusive: &str, exclusive: &str) -> Result<Vec<Bound>> {
+fn bounds(object: &Object, inclusive: &str, exclusive: &str) -> Result<Vec<NumberBound>> {
     let flag = object.get(exclusive).and_then(Value::as_bool);
     let bound = |key, is_exclusive| {
         let limit = typed(object, key, "a number", Value::as_number)?.cloned();
-        Ok(limit.map(|limit| Bound {
+        Ok(limit.map(|limit| NumberBound {
             limit,
             is_exclusive,
         }))
@@ -313,7 +325,7 @@ fn bounds(object: &Object, inclusive: &str, exclusive: &str) -> Result<Vec<Bound
     Ok(bounds)
 }
 
-fn counts(object: &Object, of: &str, default_min: usize) -> Result<Counts> {
+fn counts(object: &Object, of: &str, default_min: usize) -> Result<CountBounds> {
     // 2.0 is a count, too.
     let count = |value: &Value| identity(value).parse::<usize>().ok();
     let read = |end| {
@@ -324,7 +336,7 @@ fn counts(object: &Object, of: &str, default_min: usize) -> Result<Counts> {
             count,
         )
     };
-    Ok(Counts {
+    Ok(CountBounds {
         min: read("min")?.unwrap_or(default_min),
         max: read("max")?.unwrap_or(usize::MAX),
     })

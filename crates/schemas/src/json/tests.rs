@@ -1,9 +1,9 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::Format::Json;
-use crate::testing::{check, dependency, evolutions, parse, refusal, verdict};
-use crate::{Error, Schema};
+use crate::SchemaFormat::Json;
+use crate::testing::{check, dependency, error, evolutions, parse, verdict};
+use crate::{Error, ParsedSchema};
 
 #[test]
 fn a_version_may_follow_if_it_allows_more() {
@@ -43,7 +43,7 @@ fn a_record_is_refused_with_the_place_of_its_mistake() {
     )];
     let text = r#"{"$id":"https://shop.example/order","required":["lines"],"additionalProperties":false,
         "properties":{"lines":{"items":{"properties":{"price":{"$ref":"price.json#/$defs/p"}}}}}}"#;
-    let schema = Schema::parse(Json, text, &others).unwrap();
+    let schema = ParsedSchema::parse(Json, text, &others).unwrap();
     assert_eq!(check(&schema, r#"{"lines":[{"price":19.99}]}"#), Ok(()));
     for (record, reason) in [
         (
@@ -59,10 +59,8 @@ fn a_record_is_refused_with_the_place_of_its_mistake() {
 
 #[test]
 fn no_schema_reaches_outside_or_goes_round() {
-    assert!(
-        refusal(Json, r#"{"$ref":"file:///schema.json"}"#).contains("neither in the schema nor")
-    );
-    assert!(refusal(Json, r##"{"anyOf":[{"$ref":"#"}]}"##).contains("leads back to itself"));
+    assert!(error(Json, r#"{"$ref":"file:///schema.json"}"#).contains("neither in the schema nor"));
+    assert!(error(Json, r##"{"anyOf":[{"$ref":"#"}]}"##).contains("leads back to itself"));
     let twice = r##"{"allOf":[{"items":{"$ref":"#"}},{"items":{"$ref":"#"}}]}"##;
     let nested = format!("{}{}", "[".repeat(60), "]".repeat(60));
     assert_eq!(check(&parse(Json, twice), nested), Err(Error::TooCostly));

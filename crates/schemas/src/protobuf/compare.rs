@@ -7,12 +7,12 @@ use prost_reflect::{Cardinality, FieldDescriptor, FileDescriptor, Kind, MessageD
 
 use super::print::type_name;
 use crate::Result;
-use crate::findings::Findings;
+use crate::findings::CompatibilityFindings;
 
 pub(crate) fn compare(
     reader: &FileDescriptor,
     writer: &FileDescriptor,
-    findings: &mut Findings<'_>,
+    findings: &mut CompatibilityFindings<'_>,
 ) -> Result<()> {
     let (new, old) = (reader.package_name(), writer.package_name());
     if new != old {
@@ -27,7 +27,7 @@ pub(crate) fn compare(
 }
 
 struct Comparison<'a, 'b> {
-    findings: &'a mut Findings<'b>,
+    findings: &'a mut CompatibilityFindings<'b>,
     /// A number for each full name of a message.
     numbers: HashMap<String, usize>,
 }

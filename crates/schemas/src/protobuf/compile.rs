@@ -12,13 +12,13 @@ use prost_reflect::{
 };
 use protox::file::File;
 
-use super::editions::{self, Edition};
+use super::editions::{self, ProtobufEdition};
 use super::imports::{self, CONFLUENT_META, DESCRIPTOR};
 use super::limits;
 use super::options::{OptionLinking, OptionsByElement, linking_of, restore};
-use super::source::{Source, rewrite};
+use super::source::{ProtobufSource, rewrite};
 use crate::budget::shown;
-use crate::{Dependency, Error, Result};
+use crate::{Error, Result, SchemaDependency};
 
 /// The name under which the schema itself is compiled.
 const OWN_NAME: &str = "schema";
@@ -41,13 +41,13 @@ pub(super) struct DeclaredFile {
     pub(super) options: OptionsByElement,
     pub(super) option_imports: HashSet<String>,
     /// The files that have an edition, among this one and all that it imports.
-    editions: HashMap<String, Edition>,
+    editions: HashMap<String, ProtobufEdition>,
     /// The imports that have no reference and are not built in.
     missing: Vec<String>,
 }
 
 impl DeclaredFile {
-    pub(super) fn compile(text: &str, dependencies: &[Dependency]) -> Result<Self> {
+    pub(super) fn compile(text: &str, dependencies: &[SchemaDependency]) -> Result<Self> {
         let texts = dependencies.iter();
         let mut compiler = FileCompiler {
             texts: texts
@@ -65,7 +65,7 @@ impl DeclaredFile {
         })
     }
 
-    pub(super) fn edition(&self) -> Option<Edition> {
+    pub(super) fn edition(&self) -> Option<ProtobufEdition> {
         self.editions.get(OWN_NAME).copied()
     }
 
@@ -118,7 +118,7 @@ struct FileCompiler<'d> {
     pool: DescriptorPool,
     /// The files whose imports are being compiled, outermost first.
     importers: Vec<String>,
-    editions: HashMap<String, Edition>,
+    editions: HashMap<String, ProtobufEdition>,
     missing: Vec<String>,
     public_count: usize,
 }
@@ -159,7 +159,7 @@ impl FileCompiler<'_> {
             let tree =
                 DynamicMessage::decode(file.descriptor(), &encoded[..]).map_err(malformed)?;
             let number = tree.get_field_by_number(EDITION_FIELD);
-            edition = Some(Edition::numbered(
+            edition = Some(ProtobufEdition::numbered(
                 number.and_then(|value| value.as_enum_number()).unwrap_or(0),
             )?);
             string::encode(
@@ -174,7 +174,11 @@ impl FileCompiler<'_> {
         added.map_err(|error| self.explained(&error))
     }
 
-    fn add_imports(&mut self, file: &FileDescriptorProto, edition: Option<Edition>) -> Result<()> {
+    fn add_imports(
+        &mut self,
+        file: &FileDescriptorProto,
+        edition: Option<ProtobufEdition>,
+    ) -> Result<()> {
         self.public_count += file.public_dependency.len();
         if self.public_count > PUBLIC_IMPORTS_MAX {
             return Err(Error::invalid(format_args!(
@@ -226,7 +230,11 @@ impl FileCompiler<'_> {
     }
 
     /// Adds a parsed file to the pool, with as many of its options compiled as possible.
-    fn link(&mut self, mut file: FileDescriptorProto, source: &Source) -> Result<OptionsByElement> {
+    fn link(
+        &mut self,
+        mut file: FileDescriptorProto,
+        source: &ProtobufSource,
+    ) -> Result<OptionsByElement> {
         // The custom options of other files are neither printed nor serialized.
         let is_own = file.name() == OWN_NAME;
         let is_needed = |linking| {

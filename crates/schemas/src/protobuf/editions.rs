@@ -17,24 +17,24 @@ use crate::budget::shown;
 use crate::{Error, Result};
 
 /// The editions with their numbers in a descriptor. Both have the same defaults for the features that affect records.
-const EDITIONS: [Edition; 2] = [
-    Edition {
+const EDITIONS: [ProtobufEdition; 2] = [
+    ProtobufEdition {
         name: "2023",
         number: 1000,
     },
-    Edition {
+    ProtobufEdition {
         name: "2024",
         number: 1001,
     },
 ];
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Edition {
+pub(super) struct ProtobufEdition {
     pub(super) name: &'static str,
     pub(super) number: i32,
 }
 
-impl Edition {
+impl ProtobufEdition {
     pub(super) fn named(name: &str) -> Result<Self> {
         let known = EDITIONS.into_iter().find(|edition| edition.name == name);
         known.ok_or_else(|| unsupported(shown(name)))
@@ -107,7 +107,7 @@ impl WireFeatures {
 /// Builds the second form of all files. `editions` has the names of those with an edition.
 pub(super) fn lower(
     declared: &DescriptorPool,
-    editions: &HashMap<String, Edition>,
+    editions: &HashMap<String, ProtobufEdition>,
 ) -> Result<DescriptorPool> {
     let mut pool = DescriptorPool::new();
     for file in declared.files() {

@@ -3,7 +3,7 @@
 use prost_reflect::prost::encoding::{WireType, decode_key, decode_varint};
 use prost_reflect::{ExtensionDescriptor, FieldDescriptor, Kind, MessageDescriptor};
 
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 /// Java's and C++'s libraries read at most 100 levels.
 pub(super) const DEPTH_MAX: usize = 90;
@@ -37,7 +37,7 @@ impl MessageField {
     pub(super) fn numbered(
         message: &MessageDescriptor,
         number: u32,
-        budget: &mut Budget,
+        budget: &mut WorkBudget,
     ) -> Result<Option<Self>> {
         if let Some(field) = message.get_field(number) {
             return Ok(Some(Self::Declared(field)));
@@ -131,7 +131,7 @@ pub(super) fn read_field<'r>(
     (number, wire): (u32, WireType),
     rest: &mut &'r [u8],
     depth: usize,
-    budget: &mut Budget,
+    budget: &mut WorkBudget,
 ) -> Result<&'r [u8]> {
     if wire != WireType::StartGroup {
         return read_value(wire, rest);

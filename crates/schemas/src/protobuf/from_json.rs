@@ -19,7 +19,7 @@ use crate::json_document::{JsonArray, JsonDocument, JsonObject, JsonValue};
 use crate::memory::BoundedOutput;
 use crate::number::{floating, integer};
 use crate::wire::zigzag;
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 const LENIENT: GeneralPurposeConfig = GeneralPurposeConfig::new()
     .with_decode_allow_trailing_bits(true)
@@ -34,7 +34,7 @@ pub(super) fn from_json(
     of: &MessageDescriptor,
     json: &str,
     out: &mut Vec<u8>,
-    budget: &mut Budget,
+    budget: &mut WorkBudget,
 ) -> Result<()> {
     budget.spend(json.len() / 4)?;
     let document = JsonDocument::parse(json)?;
@@ -45,7 +45,7 @@ pub(super) fn from_json(
 
 struct Writer<'a> {
     out: BoundedOutput<'a>,
-    budget: &'a mut Budget,
+    budget: &'a mut WorkBudget,
 }
 
 impl Writer<'_> {

@@ -16,7 +16,7 @@ mod walk;
 
 pub(crate) use compare::compare;
 pub use limits::protobuf_element_count;
-pub(crate) use schema::Schema;
+pub(crate) use schema::ProtobufSchema;
 
 #[cfg(test)]
 mod tests;

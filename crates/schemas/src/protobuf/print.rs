@@ -15,7 +15,7 @@ use prost_reflect::{
 
 use super::compile::DeclaredFile;
 use super::options::{OptionLinking, WrittenOptions, joined, linking_of, range_name};
-use crate::lexer::{Token, tokens};
+use crate::lexer::{LexerToken, tokens};
 
 /// In a descriptor, groups may form a chain of any length.
 const GROUP_DEPTH_MAX: usize = 32;
@@ -403,7 +403,7 @@ fn groups_of(extensions: impl Iterator<Item = ExtensionDescriptor>) -> HashSet<S
 fn loses_number(written: &[String], printed: &[String]) -> bool {
     fn numbers_in(options: &[String]) -> impl Iterator<Item = &str> {
         let all = options.iter().flat_map(|option| tokens(option));
-        all.filter(Token::is_number).map(|token| token.text)
+        all.filter(LexerToken::is_number).map(|token| token.text)
     }
     let kept: HashSet<_> = numbers_in(printed).collect();
     numbers_in(written).any(|number| !kept.contains(number))

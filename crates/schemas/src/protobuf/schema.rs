@@ -9,18 +9,18 @@ use super::from_json::from_json;
 use super::print::{PrintStyle, print};
 use super::to_json::to_json;
 use super::walk;
-use crate::wire::{Payload, read_long};
-use crate::{Budget, Dependency, Error, Result};
+use crate::wire::{SchemaPayload, read_long};
+use crate::{Error, Result, SchemaDependency, WorkBudget};
 
 #[derive(Debug)]
-pub(crate) struct Schema {
+pub(crate) struct ProtobufSchema {
     /// For records and comparisons: the features of editions have been applied to its fields.
     pub(crate) file: FileDescriptor,
     declared: DeclaredFile,
 }
 
-impl Schema {
-    pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self> {
+impl ProtobufSchema {
+    pub(crate) fn parse(text: &str, dependencies: &[SchemaDependency]) -> Result<Self> {
         // The printed text is what a registry stores, so that has to compile. A descriptor may say what no text can.
         let printed = print(
             &DeclaredFile::compile(text, dependencies)?,
@@ -44,20 +44,20 @@ impl Schema {
         STANDARD.encode(self.declared.encode())
     }
 
-    pub(crate) fn message_name(&self, payload: Payload<'_>) -> Option<String> {
+    pub(crate) fn message_name(&self, payload: SchemaPayload<'_>) -> Option<String> {
         let message = self.message(payload).map(|(message, _)| message);
         let message = message.or_else(|| self.file.messages().next())?;
         Some(message.full_name().to_owned())
     }
 
-    pub(crate) fn check(&self, payload: Payload<'_>, budget: &mut Budget) -> Result<()> {
+    pub(crate) fn check(&self, payload: SchemaPayload<'_>, budget: &mut WorkBudget) -> Result<()> {
         self.checked(payload, budget).map(drop)
     }
 
     fn checked<'p>(
         &self,
-        payload: Payload<'p>,
-        budget: &mut Budget,
+        payload: SchemaPayload<'p>,
+        budget: &mut WorkBudget,
     ) -> Result<(MessageDescriptor, &'p [u8])> {
         let no_message =
             || Error::invalid("its message indexes do not identify a message of the schema");
@@ -68,15 +68,20 @@ impl Schema {
 
     pub(crate) fn decode(
         &self,
-        payload: Payload<'_>,
+        payload: SchemaPayload<'_>,
         json: &mut Vec<u8>,
-        budget: &mut Budget,
+        budget: &mut WorkBudget,
     ) -> Result<()> {
         let (message, bytes) = self.checked(payload, budget)?;
         to_json(&message, bytes, json, budget)
     }
 
-    pub(crate) fn encode(&self, json: &str, out: &mut Vec<u8>, budget: &mut Budget) -> Result<()> {
+    pub(crate) fn encode(
+        &self,
+        json: &str,
+        out: &mut Vec<u8>,
+        budget: &mut WorkBudget,
+    ) -> Result<()> {
         let first = self.file.messages().next();
         let first = first.ok_or_else(|| Error::invalid("the schema has no message"))?;
         out.push(0);
@@ -88,7 +93,7 @@ impl Schema {
 
     /// The message that the indexes lead to, and its bytes. They are a count and a place on each level of nesting; the
     /// count 0 stands for the first message.
-    fn message<'p>(&self, payload: Payload<'p>) -> Option<(MessageDescriptor, &'p [u8])> {
+    fn message<'p>(&self, payload: SchemaPayload<'p>) -> Option<(MessageDescriptor, &'p [u8])> {
         let mut rest = payload.indexes.unwrap_or(payload.bytes);
         let mut next = || usize::try_from(read_long(&mut rest)?).ok();
         let count = next()?;

@@ -11,19 +11,19 @@ use std::collections::HashSet;
 
 use protox::file::File;
 
-use super::editions::Edition;
-use crate::lexer::{Token, TokenKind, push_blank, tokens, without_comments};
+use super::editions::ProtobufEdition;
+use crate::lexer::{LexerToken, LexerTokenKind, push_blank, tokens, without_comments};
 use crate::{Error, Result};
 
-/// The name of the option that stands for an item of [`Source::options`].
+/// The name of the option that stands for an item of [`ProtobufSource::options`].
 pub(super) const PLACEHOLDER: &str = "_";
 /// protox acts on these options while it parses, so they stay in the text.
 const PARSED_OPTIONS: [&str; 3] = ["default", "json_name", "message_set_wire_format"];
 
 #[derive(Default)]
-pub(super) struct Source {
+pub(super) struct ProtobufSource {
     pub(super) text: String,
-    pub(super) edition: Option<Edition>,
+    pub(super) edition: Option<ProtobufEdition>,
     /// Each is `name = value`, or the keyword `export` or `local` of the message or enum that has the placeholder.
     pub(super) options: Vec<String>,
     /// The files of `import option`.
@@ -33,20 +33,21 @@ pub(super) struct Source {
 struct Rewriter<'t> {
     original: &'t str,
     /// Without white space and comments.
-    tokens: Vec<Token<'t>>,
+    tokens: Vec<LexerToken<'t>>,
     /// How many bytes of `original` have been handled.
     copied: usize,
-    source: Source,
+    source: ProtobufSource,
 }
 
-pub(super) fn rewrite(text: &str) -> Result<Source> {
-    let is_significant =
-        |token: &Token<'_>| !matches!(token.kind, TokenKind::Space | TokenKind::Comment);
+pub(super) fn rewrite(text: &str) -> Result<ProtobufSource> {
+    let is_significant = |token: &LexerToken<'_>| {
+        !matches!(token.kind, LexerTokenKind::Space | LexerTokenKind::Comment)
+    };
     let mut rewriter = Rewriter {
         original: text,
         tokens: tokens(text).filter(is_significant).collect(),
         copied: 0,
-        source: Source::default(),
+        source: ProtobufSource::default(),
     };
     // The first keyword of each open block.
     let (mut blocks, mut at) = (Vec::new(), rewriter.edition()?);
@@ -63,7 +64,7 @@ impl<'t> Rewriter<'t> {
         if [self.text(0), self.text(1), self.text(3)] != ["edition", "=", ";"] {
             return Ok(0);
         }
-        self.source.edition = Some(Edition::named(unquoted(self.text(2)))?);
+        self.source.edition = Some(ProtobufEdition::named(unquoted(self.text(2)))?);
         self.replace(0, 4, "");
         Ok(4)
     }
@@ -161,7 +162,7 @@ impl<'t> Rewriter<'t> {
     /// the option is malformed.
     fn option(&mut self, first: usize, terminators: &[&str]) -> usize {
         let is_name =
-            |at: &usize| self.is(*at, TokenKind::Word) || matches!(self.text(*at), "(" | ")");
+            |at: &usize| self.is(*at, LexerTokenKind::Word) || matches!(self.text(*at), "(" | ")");
         let equals = (first..).find(|at| !is_name(at)).unwrap_or(first);
         let end = (equals > first && self.text(equals) == "=").then(|| self.value_end(equals + 1));
         let Some(end) = end
@@ -191,8 +192,10 @@ impl<'t> Rewriter<'t> {
     fn value_end(&self, at: usize) -> Option<usize> {
         let at = at + usize::from(matches!(self.text(at), "-" | "+"));
         match self.tokens.get(at)?.kind {
-            TokenKind::Word => return Some(at + 1),
-            TokenKind::String => return (at..).find(|next| !self.is(*next, TokenKind::String)),
+            LexerTokenKind::Word => return Some(at + 1),
+            LexerTokenKind::String => {
+                return (at..).find(|next| !self.is(*next, LexerTokenKind::String));
+            }
             _ => {}
         }
         let mut open = Vec::new();
@@ -203,7 +206,7 @@ impl<'t> Rewriter<'t> {
                 "<" => open.push(">"),
                 closing if open.last() == Some(&closing) => drop(open.pop()),
                 ":" | "," | ";" | "/" if !open.is_empty() => {}
-                _ if token.kind == TokenKind::Symbol => return None,
+                _ if token.kind == LexerTokenKind::Symbol => return None,
                 _ => {}
             }
             if open.is_empty() {
@@ -244,7 +247,7 @@ impl<'t> Rewriter<'t> {
         self.tokens.get(at).map_or("", |token| token.text)
     }
 
-    fn is(&self, at: usize, kind: TokenKind) -> bool {
+    fn is(&self, at: usize, kind: LexerTokenKind) -> bool {
         self.tokens.get(at).is_some_and(|token| token.kind == kind)
     }
 }
@@ -254,7 +257,7 @@ fn unquoted(literal: &str) -> &str {
 }
 
 /// Joins the tokens of a value, so that its layout makes no difference to the stored text.
-fn spaced(value: &[Token<'_>]) -> String {
+fn spaced(value: &[LexerToken<'_>]) -> String {
     let (mut out, mut previous) = (String::new(), "[");
     for token in value {
         let is_attached = matches!(previous, "[" | "/" | "-" | "+")

@@ -1,6 +1,6 @@
-use crate::Format::Protobuf;
-use crate::Schema;
-use crate::testing::{check, decode, dependency, encode, evolutions, parse, refusal};
+use crate::ParsedSchema;
+use crate::SchemaFormat::Protobuf;
+use crate::testing::{check, decode, dependency, encode, error, evolutions, parse};
 
 #[test]
 fn versions_follow_the_rules_for_updating_a_message() {
@@ -98,7 +98,7 @@ fn indexes_choose_the_message() {
         "syntax = 'proto3'; message Id { int32 n = 1; }",
     )];
     let text = "syntax = 'proto3'; import 'id.proto'; message A { Id id = 1; } message B { message C { string s = 1; } }";
-    let schema = Schema::parse(Protobuf, text, &others).unwrap();
+    let schema = ParsedSchema::parse(Protobuf, text, &others).unwrap();
     let bytes = encode(&schema, r#"{"id": {"n": 7}}"#).unwrap();
     assert_eq!(bytes, b"\0\x0a\x02\x08\x07");
     let inner = &b"\x04\x02\0\x0a\x01x"[..];
@@ -111,14 +111,14 @@ fn indexes_choose_the_message() {
 
 #[test]
 fn mistakes_have_their_line_and_no_file_is_read() {
-    assert!(refusal(Protobuf, "syntax = 'proto3';\nmessage M { strng a = 1; }").contains(":2:13"));
+    assert!(error(Protobuf, "syntax = 'proto3';\nmessage M { strng a = 1; }").contains(":2:13"));
     assert!(
-        refusal(Protobuf, &format!("option (r){} = 1;", ".r".repeat(50_000)))
+        error(Protobuf, &format!("option (r){} = 1;", ".r".repeat(50_000)))
             .contains("nested too deeply")
     );
     // A descriptor with the syntax "editions" and no edition.
-    assert!(refusal(Protobuf, "YghlZGl0aW9ucw==").contains("is not supported"));
-    let unresolved = refusal(
+    assert!(error(Protobuf, "YghlZGl0aW9ucw==").contains("is not supported"));
+    let unresolved = error(
         Protobuf,
         "import 'Cargo.toml'; message M { optional N n = 1; }",
     );
@@ -126,7 +126,7 @@ fn mistakes_have_their_line_and_no_file_is_read() {
         unresolved.contains("the import Cargo.toml has no reference"),
         "{unresolved}"
     );
-    assert!(refusal(Protobuf, &"message M { /* } */".repeat(10_000)).contains("nested too deeply"));
+    assert!(error(Protobuf, &"message M { /* } */".repeat(10_000)).contains("nested too deeply"));
 }
 
 #[test]

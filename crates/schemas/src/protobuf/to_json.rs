@@ -14,13 +14,13 @@ use super::field::{
 };
 use crate::memory::BoundedOutput;
 use crate::wire::from_zigzag;
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 pub(super) fn to_json(
     of: &MessageDescriptor,
     record: &[u8],
     json: &mut Vec<u8>,
-    budget: &mut Budget,
+    budget: &mut WorkBudget,
 ) -> Result<()> {
     let whole = Occurrence {
         number: 0,
@@ -50,7 +50,7 @@ struct Occurrence {
 struct Printer<'a> {
     record: &'a [u8],
     json: BoundedOutput<'a>,
-    budget: &'a mut Budget,
+    budget: &'a mut WorkBudget,
 }
 
 impl<'a> Printer<'a> {

@@ -5,14 +5,18 @@ use prost_reflect::prost_types::field_descriptor_proto::Label;
 use prost_reflect::{Kind, MessageDescriptor};
 
 use super::field::{DEPTH_MAX, MessageField, is_packed_run, read_field, read_key, read_value};
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
-pub(super) fn check(of: &MessageDescriptor, mut bytes: &[u8], budget: &mut Budget) -> Result<()> {
+pub(super) fn check(
+    of: &MessageDescriptor,
+    mut bytes: &[u8],
+    budget: &mut WorkBudget,
+) -> Result<()> {
     Walk { budget }.message(of, &mut bytes, None, 0)
 }
 
 struct Walk<'b> {
-    budget: &'b mut Budget,
+    budget: &'b mut WorkBudget,
 }
 
 impl Walk<'_> {

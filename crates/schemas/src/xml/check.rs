@@ -3,18 +3,21 @@
 use std::borrow::Cow;
 use std::cell::Cell;
 
-use super::content::{Position, next, next_named, start};
-use super::model::{ANY_TYPE, Complex, Element, Name, Processing, Schema, Term, Type, TypeId};
+use super::content::{ContentPosition, next, next_named, start};
+use super::model::{
+    ANY_TYPE, QualifiedName, TypeId, WildcardProcessing, XmlSchema, XsdComplexType, XsdElement,
+    XsdTerm, XsdType,
+};
 use super::reader::{StartTag, XmlEvent, XmlReader};
-use super::simple::Simple;
+use super::simple::XsdSimpleType;
 use crate::memory::MemoryAllowance;
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
 /// The copies of a text that may exist at once: with references replaced, joined, and with white space collapsed.
 const TEXT_COPIES_MAX: usize = 8;
 
-pub(crate) fn check(schema: &Schema, text: &str, budget: &mut Budget) -> Result<()> {
+pub(crate) fn check(schema: &XmlSchema, text: &str, budget: &mut WorkBudget) -> Result<()> {
     let mut memory = MemoryAllowance::for_record(text.len());
     memory.take(TEXT_COPIES_MAX * text.len())?;
     let (reader, root) = XmlReader::open(text, budget)?;
@@ -24,41 +27,43 @@ pub(crate) fn check(schema: &Schema, text: &str, budget: &mut Budget) -> Result<
         memory,
         budget,
     };
-    let checked = checker.global(&root, Processing::Strict);
+    let checked = checker.global(&root, WildcardProcessing::Strict);
     checked.map_err(|error| error.within(root.local))?;
     checker.reader.finish()
 }
 
 /// Each method that takes a tag is called right after the reader has returned that tag.
 struct Checker<'a> {
-    schema: &'a Schema,
+    schema: &'a XmlSchema,
     reader: XmlReader<'a>,
     memory: MemoryAllowance,
-    budget: &'a mut Budget,
+    budget: &'a mut WorkBudget,
 }
 
 impl<'a> Checker<'a> {
-    fn global(&mut self, tag: &StartTag<'_>, processing: Processing) -> Result<()> {
+    fn global(&mut self, tag: &StartTag<'_>, processing: WildcardProcessing) -> Result<()> {
         let (schema, space) = (self.schema, self.reader.namespace(tag.prefix)?);
         let declared = schema.roots.get(&paid_name(space, tag.local, self.budget)?);
         match (declared, processing) {
-            (_, Processing::Skip) | (None, Processing::Lax) => {
+            (_, WildcardProcessing::Skip) | (None, WildcardProcessing::Lax) => {
                 self.reader.skip_content(self.budget)
             }
             (Some(id), _) => self.element(tag, &schema.elements[*id]),
-            (None, Processing::Strict) => Err(Error::invalid("the schema has no such element")),
+            (None, WildcardProcessing::Strict) => {
+                Err(Error::invalid("the schema has no such element"))
+            }
         }
     }
 
-    fn element(&mut self, tag: &StartTag<'_>, element: &Element) -> Result<()> {
-        let (schema, plain) = (self.schema, Complex::default());
+    fn element(&mut self, tag: &StartTag<'_>, element: &XsdElement) -> Result<()> {
+        let (schema, plain) = (self.schema, XsdComplexType::default());
         let (complex, simple) = match &schema.types[self.type_of(tag, element.of)?] {
-            Type::Any => return self.reader.skip_content(self.budget),
-            Type::Simple(simple) => (&plain, Some(simple)),
-            Type::Complex(complex) if complex.is_abstract => {
+            XsdType::Any => return self.reader.skip_content(self.budget),
+            XsdType::Simple(simple) => (&plain, Some(simple)),
+            XsdType::Complex(complex) if complex.is_abstract => {
                 return Err(Error::invalid("its type is abstract, so it needs xsi:type"));
             }
-            Type::Complex(complex) => (&**complex, complex.text.as_ref()),
+            XsdType::Complex(complex) => (&**complex, complex.text.as_ref()),
         };
         self.attributes(tag, complex)?;
         if matches!(self.xsi(tag, "nil").map(str::trim), Some("true" | "1")) {
@@ -74,7 +79,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn nil_content(&mut self, element: &Element) -> Result<()> {
+    fn nil_content(&mut self, element: &XsdElement) -> Result<()> {
         loop {
             match self.reader.next(self.budget)? {
                 XmlEvent::Text(text) if text.is_empty() => {}
@@ -105,14 +110,14 @@ impl<'a> Checker<'a> {
         while let Some(id) = ancestor.filter(|id| *id != declared) {
             self.budget.spend(1)?;
             ancestor = match &self.schema.types[id] {
-                Type::Complex(complex) => Some(complex.base),
-                Type::Any | Type::Simple(_) => None,
+                XsdType::Complex(complex) => Some(complex.base),
+                XsdType::Any | XsdType::Simple(_) => None,
             };
         }
         match (ancestor.and(named), &self.schema.types[declared]) {
             (Some(id), _) => Ok(*id),
             // What a derived simple type allows, its base does.
-            (None, Type::Simple(_)) => Ok(declared),
+            (None, XsdType::Simple(_)) => Ok(declared),
             (None, _) => Err(Error::invalid("xsi:type is not derived from its type")),
         }
     }
@@ -124,7 +129,7 @@ impl<'a> Checker<'a> {
         found.map(|given| &*given.value)
     }
 
-    fn attributes(&mut self, tag: &StartTag<'_>, complex: &Complex) -> Result<()> {
+    fn attributes(&mut self, tag: &StartTag<'_>, complex: &XsdComplexType) -> Result<()> {
         for given in &tag.attributes {
             let space = self.reader.attribute_namespace(given)?;
             if space == XSI {
@@ -157,7 +162,7 @@ impl<'a> Checker<'a> {
         Ok(())
     }
 
-    fn value(&mut self, text: &str, of: &Simple, fixed: Option<&str>) -> Result<()> {
+    fn value(&mut self, text: &str, of: &XsdSimpleType, fixed: Option<&str>) -> Result<()> {
         self.budget.spend_bytes(fixed.map_or(0, str::len))?;
         match of.refuses(text, self.budget)? {
             Some(reason) => Err(Error::Invalid(reason)),
@@ -169,7 +174,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks the children of an element, up to its end. Returns its text if it has simple content.
-    fn content(&mut self, complex: &Complex, is_simple: bool) -> Result<Cow<'a, str>> {
+    fn content(&mut self, complex: &XsdComplexType, is_simple: bool) -> Result<Cow<'a, str>> {
         let (mut text, mut positions, mut held_bytes) =
             (Cow::from(""), vec![start(complex.children)], 0);
         loop {
@@ -194,7 +199,7 @@ impl<'a> Checker<'a> {
     fn child(
         &mut self,
         child: &StartTag<'_>,
-        positions: &mut Vec<Position>,
+        positions: &mut Vec<ContentPosition>,
         held_bytes: &mut usize,
     ) -> Result<()> {
         let schema = self.schema;
@@ -208,21 +213,21 @@ impl<'a> Checker<'a> {
         self.memory
             .release(std::mem::replace(held_bytes, next.size_bytes));
         match term {
-            Some(Term::Element(id)) => self.element(child, &schema.elements[*id]),
-            Some(Term::Any(wildcard)) => self.global(child, wildcard.processing),
+            Some(XsdTerm::Element(id)) => self.element(child, &schema.elements[*id]),
+            Some(XsdTerm::Any(wildcard)) => self.global(child, wildcard.processing),
             _ => Err(Error::invalid("this element is not expected here")),
         }
     }
 
-    fn end_of_content(&mut self, positions: &[Position]) -> Result<()> {
+    fn end_of_content(&mut self, positions: &[ContentPosition]) -> Result<()> {
         let schema = self.schema;
         if next_named(schema, positions, None, &mut self.memory, self.budget)?.may_end {
             return Ok(());
         }
         // Optional elements may come before the required one, so the last candidate is named.
         let last = Cell::new(None);
-        let note = |term: &Term| {
-            if let Term::Element(id) = term {
+        let note = |term: &XsdTerm| {
+            if let XsdTerm::Element(id) = term {
                 last.set(Some(*id));
             }
             false
@@ -235,7 +240,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-fn paid_name(space: &str, local: &str, budget: &mut Budget) -> Result<Name> {
+fn paid_name(space: &str, local: &str, budget: &mut WorkBudget) -> Result<QualifiedName> {
     budget.spend_bytes(space.len())?;
-    Ok(Name::new(Some(space), local))
+    Ok(QualifiedName::new(Some(space), local))
 }

@@ -5,13 +5,19 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use super::content::{Position, next, start, takes};
-use super::model::{Complex, ElementId, Particle, ParticleId, Schema, Term, Type, TypeId};
-use super::simple::Simple;
+use super::content::{ContentPosition, next, start, takes};
+use super::model::{
+    ElementId, ParticleId, TypeId, XmlSchema, XsdComplexType, XsdParticle, XsdTerm, XsdType,
+};
+use super::simple::XsdSimpleType;
 use crate::Result;
-use crate::findings::Findings;
+use crate::findings::CompatibilityFindings;
 
-pub(crate) fn compare(reader: &Schema, writer: &Schema, findings: &mut Findings<'_>) -> Result<()> {
+pub(crate) fn compare(
+    reader: &XmlSchema,
+    writer: &XmlSchema,
+    findings: &mut CompatibilityFindings<'_>,
+) -> Result<()> {
     let mut comparison = Comparison {
         reader,
         writer,
@@ -25,7 +31,7 @@ pub(crate) fn compare(reader: &Schema, writer: &Schema, findings: &mut Findings<
     }
     // Documents may name a derived type in `xsi:type`.
     for (name, written) in &writer.named_types {
-        if matches!(&writer.types[*written], Type::Complex(it) if matches!(writer.types[it.base], Type::Complex(_)))
+        if matches!(&writer.types[*written], XsdType::Complex(it) if matches!(writer.types[it.base], XsdType::Complex(_)))
         {
             match reader.named_types.get(name) {
                 Some(read) => comparison.types(*read, *written)?,
@@ -37,9 +43,9 @@ pub(crate) fn compare(reader: &Schema, writer: &Schema, findings: &mut Findings<
 }
 
 struct Comparison<'a, 'b> {
-    reader: &'a Schema,
-    writer: &'a Schema,
-    findings: &'a mut Findings<'b>,
+    reader: &'a XmlSchema,
+    writer: &'a XmlSchema,
+    findings: &'a mut CompatibilityFindings<'b>,
 }
 
 impl Comparison<'_, '_> {
@@ -85,7 +91,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn attributes(&mut self, read: &Complex, written: &Complex) -> Result<()> {
+    fn attributes(&mut self, read: &XsdComplexType, written: &XsdComplexType) -> Result<()> {
         self.findings
             .budget
             .spend(read.attributes.len() + written.attributes.len())?;
@@ -107,7 +113,7 @@ impl Comparison<'_, '_> {
                 None if (written.any_attribute.as_ref())
                     .is_some_and(|it| it.allows(&name.space)) =>
                 {
-                    self.values(&new.of, &Simple::any())?;
+                    self.values(&new.of, &XsdSimpleType::any())?;
                 }
                 None => {}
             }
@@ -135,10 +141,10 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn text(&mut self, read: &Complex, written: &Complex) -> Result<()> {
+    fn text(&mut self, read: &XsdComplexType, written: &XsdComplexType) -> Result<()> {
         match (&read.text, &written.text) {
             (Some(read), Some(written)) => self.values(read, written)?,
-            (Some(read), None) if written.is_mixed => self.values(read, &Simple::any())?,
+            (Some(read), None) if written.is_mixed => self.values(read, &XsdSimpleType::any())?,
             (Some(read), None) if read.refuses("", self.findings.budget)?.is_some() => {
                 self.findings.add(
                     "TYPE_CHANGED",
@@ -156,7 +162,7 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    fn values(&mut self, read: &Simple, written: &Simple) -> Result<()> {
+    fn values(&mut self, read: &XsdSimpleType, written: &XsdSimpleType) -> Result<()> {
         if !read.includes(written, self.findings.budget)? {
             self.findings.add(
                 "TYPE_NARROWED",
@@ -197,10 +203,9 @@ impl Comparison<'_, '_> {
             return Ok(false);
         }
         let (parts, mut left) = match (&new.term, &old.term) {
-            (Term::Sequence(new), Term::Sequence(old)) | (Term::Choice(new), Term::Choice(old)) => {
-                (new, &old[..])
-            }
-            (Term::Element(read), Term::Element(written)) => {
+            (XsdTerm::Sequence(new), XsdTerm::Sequence(old))
+            | (XsdTerm::Choice(new), XsdTerm::Choice(old)) => (new, &old[..]),
+            (XsdTerm::Element(read), XsdTerm::Element(written)) => {
                 pairs.push((*read, *written));
                 return Ok(reads(reader, &new.term, writer, &old.term));
             }
@@ -211,7 +216,7 @@ impl Comparison<'_, '_> {
             match left.split_first() {
                 Some((first, rest)) if self.has_shape_of(*part, *first, pairs)? => left = rest,
                 _ if reader.particles[*part].is_optional()
-                    || matches!(new.term, Term::Choice(_)) =>
+                    || matches!(new.term, XsdTerm::Choice(_)) =>
                 {
                     pairs.truncate(before);
                 }
@@ -228,7 +233,8 @@ impl Comparison<'_, '_> {
     ) -> Result<()> {
         let (reader, writer) = (self.reader, self.writer);
         // Each is a position of the writer, and all positions that the same elements lead the reader to.
-        let mut waiting: Vec<(Position, Vec<Position>)> = vec![(start(written), vec![start(read)])];
+        let mut waiting: Vec<(ContentPosition, Vec<ContentPosition>)> =
+            vec![(start(written), vec![start(read)])];
         let (mut seen, mut pairs) = (HashSet::new(), BTreeSet::new());
         while let Some((position, positions)) = waiting.pop() {
             let sent = next(writer, &[position], &|_| true, self.findings.budget)?;
@@ -240,19 +246,19 @@ impl Comparison<'_, '_> {
             }
             for (id, after) in sent.moves {
                 let old = &writer.particles[id].term;
-                let is_wanted = |new: &Term| reads(reader, new, writer, old);
+                let is_wanted = |new: &XsdTerm| reads(reader, new, writer, old);
                 let moves = next(reader, &positions, &is_wanted, self.findings.budget)?.moves;
                 match (
                     moves.first().map(|(id, _)| &reader.particles[*id].term),
                     old,
                 ) {
-                    (Some(Term::Element(new)), Term::Element(old)) => {
+                    (Some(XsdTerm::Element(new)), XsdTerm::Element(old)) => {
                         pairs.insert((*new, *old));
                     }
                     (Some(_), _) => {}
                     (None, _) => {
                         let name = match old {
-                            Term::Element(id) => &writer.elements[*id].name.local,
+                            XsdTerm::Element(id) => &writer.elements[*id].name.local,
                             _ => "*",
                         };
                         let description =
@@ -317,46 +323,46 @@ impl Comparison<'_, '_> {
     }
 }
 
-type Member<'s> = (ElementId, &'s Particle);
+type Member<'s> = (ElementId, &'s XsdParticle);
 
 /// The elements of a content model that is one `all`.
-fn unordered(schema: &Schema, content: Option<ParticleId>) -> Option<Vec<Member<'_>>> {
+fn unordered(schema: &XmlSchema, content: Option<ParticleId>) -> Option<Vec<Member<'_>>> {
     let whole = &schema.particles[content?];
     let member = |id: &ParticleId| match &schema.particles[*id] {
-        particle @ Particle {
-            term: Term::Element(id),
+        particle @ XsdParticle {
+            term: XsdTerm::Element(id),
             ..
         } => Some((*id, particle)),
         _ => None,
     };
     match &whole.term {
         _ if whole.max != 1 || (whole.min == 0 && !whole.may_be_empty) => None,
-        Term::All(parts) => parts.iter().map(member).collect(),
-        Term::Sequence(parts) if parts.len() == 1 => unordered(schema, parts.first().copied()),
+        XsdTerm::All(parts) => parts.iter().map(member).collect(),
+        XsdTerm::Sequence(parts) if parts.len() == 1 => unordered(schema, parts.first().copied()),
         _ => None,
     }
 }
 
 /// Whether the reader's term takes every element that the writer's does.
-fn reads(reader: &Schema, new: &Term, writer: &Schema, old: &Term) -> bool {
+fn reads(reader: &XmlSchema, new: &XsdTerm, writer: &XmlSchema, old: &XsdTerm) -> bool {
     match (new, old) {
-        (_, Term::Element(id)) => {
+        (_, XsdTerm::Element(id)) => {
             let name = &writer.elements[*id].name;
             takes(reader, new, &name.space, &name.local)
         }
-        (Term::Any(new), Term::Any(old)) => new.covers(old),
+        (XsdTerm::Any(new), XsdTerm::Any(old)) => new.covers(old),
         _ => false,
     }
 }
 
 /// A simple type as a complex one without attributes; `None` for the type that allows everything.
-fn as_complex(of: &Type) -> Option<Arc<Complex>> {
+fn as_complex(of: &XsdType) -> Option<Arc<XsdComplexType>> {
     match of {
-        Type::Any => None,
-        Type::Simple(simple) => Some(Arc::new(Complex {
+        XsdType::Any => None,
+        XsdType::Simple(simple) => Some(Arc::new(XsdComplexType {
             text: Some(Arc::clone(simple)),
-            ..Complex::default()
+            ..XsdComplexType::default()
         })),
-        Type::Complex(complex) => Some(Arc::clone(complex)),
+        XsdType::Complex(complex) => Some(Arc::clone(complex)),
     }
 }

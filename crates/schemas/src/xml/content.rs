@@ -5,15 +5,15 @@
 use std::ops::Range;
 
 use super::group_index::name_hash;
-use super::model::{ParticleId, Schema, Term};
+use super::model::{ParticleId, XmlSchema, XsdTerm};
 use crate::memory::MemoryAllowance;
-use crate::{Budget, Result};
+use crate::{Result, WorkBudget};
 
 /// The innermost is last.
-pub(super) type Position = Vec<Todo>;
+pub(super) type ContentPosition = Vec<RemainingContent>;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Todo {
+pub(super) enum RemainingContent {
     /// Further occurrences of a particle, after so many.
     Repeat(ParticleId, u32),
     /// The parts of a sequence from this one on.
@@ -24,32 +24,32 @@ pub(super) enum Todo {
 
 /// What may follow some positions.
 #[derive(Debug, Default)]
-pub(super) struct Next {
+pub(super) struct ContentTransitions {
     /// The particle of an element or a wildcard, and the position after it.
-    pub(super) moves: Vec<(ParticleId, Position)>,
+    pub(super) moves: Vec<(ParticleId, ContentPosition)>,
     pub(super) may_end: bool,
     /// The memory that was taken for the moves.
     pub(super) size_bytes: usize,
 }
 
-pub(super) fn start(content: Option<ParticleId>) -> Position {
-    Vec::from_iter(content.map(|id| Todo::Repeat(id, 0)))
+pub(super) fn start(content: Option<ParticleId>) -> ContentPosition {
+    Vec::from_iter(content.map(|id| RemainingContent::Repeat(id, 0)))
 }
 
 /// The moves from any of these positions over the elements and wildcards that are wanted.
 pub(super) fn next(
-    schema: &Schema,
-    positions: &[Position],
-    is_wanted: &dyn Fn(&Term) -> bool,
-    budget: &mut Budget,
-) -> Result<Next> {
+    schema: &XmlSchema,
+    positions: &[ContentPosition],
+    is_wanted: &dyn Fn(&XsdTerm) -> bool,
+    budget: &mut WorkBudget,
+) -> Result<ContentTransitions> {
     let walk = Walk {
         schema,
         is_wanted,
         name_hash: None,
         memory: &mut MemoryAllowance::unlimited(),
         budget,
-        next: Next::default(),
+        next: ContentTransitions::default(),
     };
     walk.run(positions)
 }
@@ -57,35 +57,35 @@ pub(super) fn next(
 /// Like [`next`] for an element with this namespace and local name, but visits only the parts of a group that can begin
 /// with the name. Without a name, it only finds out whether the content may end.
 pub(super) fn next_named(
-    schema: &Schema,
-    positions: &[Position],
+    schema: &XmlSchema,
+    positions: &[ContentPosition],
     name: Option<(&str, &str)>,
     memory: &mut MemoryAllowance,
-    budget: &mut Budget,
-) -> Result<Next> {
+    budget: &mut WorkBudget,
+) -> Result<ContentTransitions> {
     let walk = Walk {
         schema,
         is_wanted: &|term| name.is_some_and(|(space, local)| takes(schema, term, space, local)),
         name_hash: Some(name.map_or(0, |(_, local)| name_hash(local))),
         memory,
         budget,
-        next: Next::default(),
+        next: ContentTransitions::default(),
     };
     walk.run(positions)
 }
 
 struct Walk<'a> {
-    schema: &'a Schema,
-    is_wanted: &'a dyn Fn(&Term) -> bool,
+    schema: &'a XmlSchema,
+    is_wanted: &'a dyn Fn(&XsdTerm) -> bool,
     /// Of the only local name that is wanted. `None` if any may be.
     name_hash: Option<u64>,
     memory: &'a mut MemoryAllowance,
-    budget: &'a mut Budget,
-    next: Next,
+    budget: &'a mut WorkBudget,
+    next: ContentTransitions,
 }
 
 impl<'a> Walk<'a> {
-    fn run(mut self, positions: &[Position]) -> Result<Next> {
+    fn run(mut self, positions: &[ContentPosition]) -> Result<ContentTransitions> {
         for position in positions {
             self.next.may_end |= self.leave(position.clone())?;
         }
@@ -100,16 +100,16 @@ impl<'a> Walk<'a> {
     }
 
     /// Notes the moves from a position, and returns whether all that is to come is optional.
-    fn leave(&mut self, mut position: Position) -> Result<bool> {
+    fn leave(&mut self, mut position: ContentPosition) -> Result<bool> {
         while let Some(todo) = position.pop() {
             let may_pass = match todo {
-                Todo::Repeat(id, count) => {
+                RemainingContent::Repeat(id, count) => {
                     self.occur(id, count, &mut position)?;
                     let particle = &self.schema.particles[id];
                     count >= particle.min || particle.may_be_empty
                 }
-                Todo::Sequence(id, first) => self.sequence(id, first, &mut position)?,
-                Todo::All(id, used) => self.all(id, &used, &mut position)?,
+                RemainingContent::Sequence(id, first) => self.sequence(id, first, &mut position)?,
+                RemainingContent::All(id, used) => self.all(id, &used, &mut position)?,
             };
             if !may_pass {
                 return Ok(false);
@@ -119,51 +119,60 @@ impl<'a> Walk<'a> {
     }
 
     /// Notes the moves that begin another occurrence of a particle. `after` is what follows all its occurrences.
-    fn occur(&mut self, id: ParticleId, count: u32, after: &mut Position) -> Result<()> {
+    fn occur(&mut self, id: ParticleId, count: u32, after: &mut ContentPosition) -> Result<()> {
         self.budget.spend(1)?;
         let (particle, height) = (&self.schema.particles[id], after.len());
         match particle.max {
             // Beyond the minimum all counts are alike.
-            u32::MAX => after.push(Todo::Repeat(id, count.saturating_add(1).min(particle.min))),
+            u32::MAX => after.push(RemainingContent::Repeat(
+                id,
+                count.saturating_add(1).min(particle.min),
+            )),
             max if count >= max => return Ok(()),
-            max if count + 1 < max => after.push(Todo::Repeat(id, count + 1)),
+            max if count + 1 < max => after.push(RemainingContent::Repeat(id, count + 1)),
             _ => {}
         }
         match &particle.term {
-            term @ (Term::Element(_) | Term::Any(_)) if (self.is_wanted)(term) => {
-                let position_bytes: usize = after.iter().map(Todo::size_bytes).sum();
-                self.budget.spend(position_bytes / size_of::<Todo>())?;
+            term @ (XsdTerm::Element(_) | XsdTerm::Any(_)) if (self.is_wanted)(term) => {
+                let position_bytes: usize = after.iter().map(RemainingContent::size_bytes).sum();
+                self.budget
+                    .spend(position_bytes / size_of::<RemainingContent>())?;
                 // The vector of moves may be half empty.
-                let size_bytes = position_bytes + 2 * size_of::<(ParticleId, Position)>();
+                let size_bytes = position_bytes + 2 * size_of::<(ParticleId, ContentPosition)>();
                 self.memory.take(size_bytes)?;
                 self.next.size_bytes += size_bytes;
                 self.next.moves.push((id, after.clone()));
             }
-            Term::Element(_) | Term::Any(_) => {}
-            Term::Choice(parts) => {
+            XsdTerm::Element(_) | XsdTerm::Any(_) => {}
+            XsdTerm::Choice(parts) => {
                 for index in self.candidates(id, 0..parts.len()) {
                     self.occur(parts[index], 0, after)?;
                 }
             }
-            Term::Sequence(_) => drop(self.sequence(id, 0, after)?),
-            Term::All(parts) => drop(self.all(id, &vec![false; parts.len()], after)?),
+            XsdTerm::Sequence(_) => drop(self.sequence(id, 0, after)?),
+            XsdTerm::All(parts) => drop(self.all(id, &vec![false; parts.len()], after)?),
         }
         after.truncate(height);
         Ok(())
     }
 
-    fn sequence(&mut self, id: ParticleId, first: usize, after: &mut Position) -> Result<bool> {
+    fn sequence(
+        &mut self,
+        id: ParticleId,
+        first: usize,
+        after: &mut ContentPosition,
+    ) -> Result<bool> {
         let parts = parts_of(self.schema, id);
         let required = self.schema.groups[id].required_from(first).first();
         for index in self.candidates(id, first..required.map_or(parts.len(), |index| index + 1)) {
-            after.push(Todo::Sequence(id, index + 1));
+            after.push(RemainingContent::Sequence(id, index + 1));
             self.occur(parts[index], 0, after)?;
             after.pop();
         }
         Ok(required.is_none())
     }
 
-    fn all(&mut self, id: ParticleId, used: &[bool], after: &mut Position) -> Result<bool> {
+    fn all(&mut self, id: ParticleId, used: &[bool], after: &mut ContentPosition) -> Result<bool> {
         let parts = parts_of(self.schema, id);
         self.budget.spend(used.len() / 64)?;
         for index in self
@@ -173,7 +182,7 @@ impl<'a> Walk<'a> {
             let mut used = used.to_vec();
             used[index] = true;
             self.budget.spend(used.len() / 64)?;
-            after.push(Todo::All(id, used));
+            after.push(RemainingContent::All(id, used));
             self.occur(parts[index], 0, after)?;
             after.pop();
         }
@@ -199,7 +208,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-impl Todo {
+impl RemainingContent {
     fn size_bytes(&self) -> usize {
         match self {
             Self::All(_, used) => size_of::<Self>() + used.len(),
@@ -209,30 +218,29 @@ impl Todo {
 }
 
 /// Whether `position` allows all that `other` does, because it differs only in lower counts that have reached their minimum.
-fn covers(schema: &Schema, position: &Position, other: &Position) -> bool {
+fn covers(schema: &XmlSchema, position: &ContentPosition, other: &ContentPosition) -> bool {
     position.len() == other.len()
         && position.iter().zip(other).all(|pair| match pair {
-            (Todo::Repeat(id, count), Todo::Repeat(other_id, other_count))
-                if count < other_count =>
-            {
-                id == other_id && *count >= schema.particles[*id].min
-            }
+            (
+                RemainingContent::Repeat(id, count),
+                RemainingContent::Repeat(other_id, other_count),
+            ) if count < other_count => id == other_id && *count >= schema.particles[*id].min,
             (todo, other) => todo == other,
         })
 }
 
-fn parts_of(schema: &Schema, id: ParticleId) -> &[ParticleId] {
+fn parts_of(schema: &XmlSchema, id: ParticleId) -> &[ParticleId] {
     match &schema.particles[id].term {
-        Term::Sequence(parts) | Term::Choice(parts) | Term::All(parts) => parts,
-        Term::Element(_) | Term::Any(_) => &[],
+        XsdTerm::Sequence(parts) | XsdTerm::Choice(parts) | XsdTerm::All(parts) => parts,
+        XsdTerm::Element(_) | XsdTerm::Any(_) => &[],
     }
 }
 
 /// Whether a term allows an element of this name.
-pub(super) fn takes(schema: &Schema, term: &Term, space: &str, local: &str) -> bool {
+pub(super) fn takes(schema: &XmlSchema, term: &XsdTerm, space: &str, local: &str) -> bool {
     match term {
-        Term::Element(id) => schema.elements[*id].name.is(space, local),
-        Term::Any(wildcard) => wildcard.allows(space),
-        Term::Sequence(_) | Term::Choice(_) | Term::All(_) => false,
+        XsdTerm::Element(id) => schema.elements[*id].name.is(space, local),
+        XsdTerm::Any(wildcard) => wildcard.allows(space),
+        XsdTerm::Sequence(_) | XsdTerm::Choice(_) | XsdTerm::All(_) => false,
     }
 }

@@ -3,7 +3,7 @@
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 
-use super::model::{Schema, Term};
+use super::model::{XmlSchema, XsdTerm};
 
 /// A part that can begin with more names than this is always visited, which bounds the size of the index.
 const NAMES_MAX: usize = 16;
@@ -20,7 +20,7 @@ pub(super) struct GroupIndex {
 }
 
 impl GroupIndex {
-    pub(super) fn of_all_particles(schema: &Schema) -> Vec<Self> {
+    pub(super) fn of_all_particles(schema: &XmlSchema) -> Vec<Self> {
         // The names that each particle can begin with, or `None` if it is not indexed. Parts come before their group.
         let mut first_names: Vec<Option<Vec<u64>>> = Vec::with_capacity(schema.particles.len());
         let mut groups = Vec::with_capacity(schema.particles.len());
@@ -29,9 +29,9 @@ impl GroupIndex {
             .collect();
         for particle in &schema.particles {
             let (parts, mut names) = match &particle.term {
-                Term::Element(id) => (&[][..], Some(vec![hashes[*id]])),
-                Term::Any(_) => (&[][..], None),
-                Term::Sequence(parts) | Term::Choice(parts) | Term::All(parts) => {
+                XsdTerm::Element(id) => (&[][..], Some(vec![hashes[*id]])),
+                XsdTerm::Any(_) => (&[][..], None),
+                XsdTerm::Sequence(parts) | XsdTerm::Choice(parts) | XsdTerm::All(parts) => {
                     (&parts[..], Some(Vec::new()))
                 }
             };
@@ -42,7 +42,7 @@ impl GroupIndex {
                     Some(own) => group.by_name.extend(own.iter().map(|name| (*name, index))),
                     None => group.unindexed.push(index),
                 }
-                if group.required.is_empty() || !matches!(particle.term, Term::Sequence(_)) {
+                if group.required.is_empty() || !matches!(particle.term, XsdTerm::Sequence(_)) {
                     let joined = names
                         .zip(own)
                         .map(|(names, own)| [&names[..], own].concat());

@@ -17,7 +17,7 @@ mod simple;
 
 pub(crate) use check::check;
 pub(crate) use compare::compare;
-pub(crate) use model::Schema;
+pub(crate) use model::XmlSchema;
 pub(crate) use parse::parse;
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use roxmltree::Node;
 
 use super::group_index::GroupIndex;
-use super::simple::Simple;
+use super::simple::XsdSimpleType;
 use crate::pattern::PatternReport;
 
 pub(super) const XS: &str = "http://www.w3.org/2001/XMLSchema";
@@ -20,16 +20,16 @@ pub(super) type ParticleId = usize;
 pub(super) const ANY_TYPE: TypeId = 0;
 
 #[derive(Debug, Default)]
-pub(crate) struct Schema {
-    pub(super) types: Vec<Type>,
-    pub(super) elements: Vec<Element>,
-    pub(super) particles: Vec<Particle>,
+pub(crate) struct XmlSchema {
+    pub(super) types: Vec<XsdType>,
+    pub(super) elements: Vec<XsdElement>,
+    pub(super) particles: Vec<XsdParticle>,
     /// One for each particle.
     pub(super) groups: Vec<GroupIndex>,
     /// The elements that a document may begin with.
-    pub(super) roots: BTreeMap<Name, ElementId>,
+    pub(super) roots: BTreeMap<QualifiedName, ElementId>,
     /// The types that `xsi:type` may name.
-    pub(super) named_types: BTreeMap<Name, TypeId>,
+    pub(super) named_types: BTreeMap<QualifiedName, TypeId>,
     pub(super) first_root: Option<String>,
     pub(super) text: String,
     pub(super) normalised: String,
@@ -39,40 +39,40 @@ pub(crate) struct Schema {
 
 /// A name in a namespace, which is empty if there is none.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Name {
+pub(super) struct QualifiedName {
     pub(super) local: String,
     pub(super) space: Arc<str>,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Type {
+pub(super) enum XsdType {
     Any,
-    Simple(Arc<Simple>),
-    Complex(Arc<Complex>),
+    Simple(Arc<XsdSimpleType>),
+    Complex(Arc<XsdComplexType>),
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Complex {
+pub(super) struct XsdComplexType {
     pub(super) base: TypeId,
     pub(super) is_abstract: bool,
-    pub(super) attributes: BTreeMap<Name, Attribute>,
-    pub(super) any_attribute: Option<Wildcard>,
+    pub(super) attributes: BTreeMap<QualifiedName, XsdAttribute>,
+    pub(super) any_attribute: Option<XsdWildcard>,
     /// The type of its text, if it has simple content.
-    pub(super) text: Option<Arc<Simple>>,
+    pub(super) text: Option<Arc<XsdSimpleType>>,
     pub(super) children: Option<ParticleId>,
     pub(super) is_mixed: bool,
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Attribute {
-    pub(super) of: Arc<Simple>,
+pub(super) struct XsdAttribute {
+    pub(super) of: Arc<XsdSimpleType>,
     pub(super) is_required: bool,
     pub(super) fixed: Option<Arc<str>>,
 }
 
 #[derive(Debug)]
-pub(super) struct Element {
-    pub(super) name: Name,
+pub(super) struct XsdElement {
+    pub(super) name: QualifiedName,
     pub(super) of: TypeId,
     pub(super) is_nillable: bool,
     pub(super) fixed: Option<String>,
@@ -82,11 +82,11 @@ pub(super) struct Element {
 
 /// A part of a content model, and how often it occurs.
 #[derive(Debug)]
-pub(super) struct Particle {
+pub(super) struct XsdParticle {
     pub(super) min: u32,
     /// `u32::MAX` is unbounded.
     pub(super) max: u32,
-    pub(super) term: Term,
+    pub(super) term: XsdTerm,
     /// Whether one occurrence may consist of no element.
     pub(super) may_be_empty: bool,
     /// How many particles are within each other here.
@@ -94,9 +94,9 @@ pub(super) struct Particle {
 }
 
 #[derive(Debug)]
-pub(super) enum Term {
+pub(super) enum XsdTerm {
     Element(ElementId),
-    Any(Wildcard),
+    Any(XsdWildcard),
     Sequence(Vec<ParticleId>),
     Choice(Vec<ParticleId>),
     All(Vec<ParticleId>),
@@ -104,22 +104,22 @@ pub(super) enum Term {
 
 /// Allows names by their namespaces.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Wildcard {
+pub(super) struct XsdWildcard {
     pub(super) spaces: Arc<[String]>,
     /// Whether it allows all but these.
     pub(super) is_negated: bool,
-    pub(super) processing: Processing,
+    pub(super) processing: WildcardProcessing,
 }
 
 /// Whether an element that a wildcard allows is checked against its declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Processing {
+pub(super) enum WildcardProcessing {
     Skip,
     Lax,
     Strict,
 }
 
-impl Schema {
+impl XmlSchema {
     pub(crate) fn canonical(&self, is_normalised: bool) -> String {
         match is_normalised {
             true => self.normalised.clone(),
@@ -132,7 +132,7 @@ impl Schema {
     }
 }
 
-impl Name {
+impl QualifiedName {
     pub(super) fn new(space: Option<&str>, local: &str) -> Self {
         Self {
             local: local.to_owned(),
@@ -154,7 +154,7 @@ impl Name {
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for QualifiedName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.space.is_empty() {
             true => f.write_str(&self.local),
@@ -163,13 +163,13 @@ impl fmt::Display for Name {
     }
 }
 
-impl Particle {
+impl XsdParticle {
     pub(super) fn is_optional(&self) -> bool {
         self.min == 0 || self.may_be_empty
     }
 }
 
-impl Wildcard {
+impl XsdWildcard {
     pub(super) fn allows(&self, space: &str) -> bool {
         self.spaces.iter().any(|it| it == space) != self.is_negated
     }

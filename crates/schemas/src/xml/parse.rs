@@ -8,13 +8,13 @@ use roxmltree::Node;
 use super::document;
 use super::group_index::GroupIndex;
 use super::model::{
-    ANY_TYPE, Attribute, Complex, Element, ElementId, Name, Particle, ParticleId, Processing,
-    Schema, Term, Type, TypeId, Wildcard, XS,
+    ANY_TYPE, ElementId, ParticleId, QualifiedName, TypeId, WildcardProcessing, XS, XmlSchema,
+    XsdAttribute, XsdComplexType, XsdElement, XsdParticle, XsdTerm, XsdType, XsdWildcard,
 };
 use super::parse_simple::{built_in, restrict};
-use super::simple::{Simple, Variety};
-use crate::pattern::Patterns;
-use crate::{Budget, Dependency, Error, Result};
+use super::simple::{SimpleTypeVariety, XsdSimpleType};
+use crate::pattern::PatternCompiler;
+use crate::{Error, Result, SchemaDependency, WorkBudget};
 
 /// Of definitions that are made of each other. A definition that is made of itself ends here, too.
 const NESTING_MAX: usize = 64;
@@ -22,24 +22,24 @@ const NESTING_MAX: usize = 64;
 const STEPS: usize = 500_000;
 const NAME_BYTES_MAX: usize = 1000;
 
-pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
+pub(crate) fn parse(text: &str, dependencies: &[SchemaDependency]) -> Result<XmlSchema> {
     let own = document::read(text)?;
     let others = dependencies.iter();
     let others = others.map(|it| document::read(&it.text).map_err(|error| error.within(&it.name)));
     let others = others.collect::<Result<Vec<_>>>()?;
     let mut parser = Parser {
-        schema: Schema::default(),
+        schema: XmlSchema::default(),
         globals: BTreeMap::new(),
         substitutes: HashMap::new(),
         spaces: HashMap::new(),
         types: HashMap::new(),
         built: HashMap::new(),
         waiting: Vec::new(),
-        patterns: Patterns::default(),
-        budget: Budget::new(STEPS),
+        patterns: PatternCompiler::default(),
+        budget: WorkBudget::new(STEPS),
         depth: 0,
     };
-    parser.schema.types.push(Type::Any);
+    parser.schema.types.push(XsdType::Any);
     let space = own
         .root_element()
         .attribute("targetNamespace")
@@ -62,7 +62,7 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
     let groups = GroupIndex::of_all_particles(&parser.schema);
     let index_bytes: usize = groups.iter().map(GroupIndex::size_bytes).sum();
     let mut roots = children(own.root_element()).filter(|it| kind(*it) == "element");
-    Ok(Schema {
+    Ok(XmlSchema {
         first_root: roots.find_map(|it| it.attribute("name")).map(str::to_owned),
         text: text.replace("\r\n", "\n"),
         normalised: document::normalise(&own),
@@ -76,11 +76,11 @@ pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Schema> {
 }
 
 struct Parser<'a> {
-    schema: Schema,
+    schema: XmlSchema,
     /// By kind and name. Simple and complex types are both of the kind `type`.
-    globals: BTreeMap<(&'a str, Name), Node<'a, 'a>>,
+    globals: BTreeMap<(&'a str, QualifiedName), Node<'a, 'a>>,
     /// The elements that may stand for an element.
-    substitutes: HashMap<Name, Vec<Node<'a, 'a>>>,
+    substitutes: HashMap<QualifiedName, Vec<Node<'a, 'a>>>,
     /// The namespace of each document, by its root.
     spaces: HashMap<Node<'a, 'a>, Arc<str>>,
     types: HashMap<Node<'a, 'a>, TypeId>,
@@ -88,8 +88,8 @@ struct Parser<'a> {
     built: HashMap<Node<'a, 'a>, usize>,
     /// Elements that have no type yet, since a type may contain an element of itself.
     waiting: Vec<(ElementId, Node<'a, 'a>)>,
-    patterns: Patterns,
-    budget: Budget,
+    patterns: PatternCompiler,
+    budget: WorkBudget,
     depth: usize,
 }
 
@@ -142,7 +142,7 @@ impl<'a> Parser<'a> {
                     .map(|id| self.schema.roots.insert(name.clone(), id)),
                 "group" => self.group(node).map(Some),
                 _ => self
-                    .attributes([node].into_iter(), &mut Complex::default())
+                    .attributes([node].into_iter(), &mut XsdComplexType::default())
                     .map(|()| None),
             };
             built.map_err(|it| it.within(&name.local))?;
@@ -160,7 +160,7 @@ impl<'a> Parser<'a> {
             return Ok(*id);
         }
         let fixed = node.attribute("fixed").map(str::to_owned);
-        self.schema.elements.push(Element {
+        self.schema.elements.push(XsdElement {
             name: self.name_of(node, is_global)?,
             of: ANY_TYPE,
             is_nillable: is_true(node, "nillable"),
@@ -192,7 +192,7 @@ impl<'a> Parser<'a> {
         inner.map(|it| self.type_of(it)).transpose()
     }
 
-    fn type_named(&mut self, name: Name) -> Result<TypeId> {
+    fn type_named(&mut self, name: QualifiedName) -> Result<TypeId> {
         if name.is(XS, "anyType") {
             return Ok(ANY_TYPE);
         }
@@ -202,7 +202,7 @@ impl<'a> Parser<'a> {
         let Some(simple) = built_in(&name.local).filter(|_| *name.space == *XS) else {
             return self.type_of(self.global("type", name)?);
         };
-        self.schema.types.push(Type::Simple(Arc::new(simple)));
+        self.schema.types.push(XsdType::Simple(Arc::new(simple)));
         self.schema
             .named_types
             .insert(name, self.schema.types.len() - 1);
@@ -214,15 +214,15 @@ impl<'a> Parser<'a> {
             return Ok(*id);
         }
         let built = self.nested(|this| match kind(node) {
-            "simpleType" => Ok(Type::Simple(Arc::new(this.simple(node)?))),
-            _ => Ok(Type::Complex(Arc::new(this.complex(node)?))),
+            "simpleType" => Ok(XsdType::Simple(Arc::new(this.simple(node)?))),
+            _ => Ok(XsdType::Complex(Arc::new(this.complex(node)?))),
         })?;
         self.schema.types.push(built);
         self.types.insert(node, self.schema.types.len() - 1);
         Ok(self.schema.types.len() - 1)
     }
 
-    fn simple(&mut self, node: Node<'a, 'a>) -> Result<Simple> {
+    fn simple(&mut self, node: Node<'a, 'a>) -> Result<XsdSimpleType> {
         let how = children(node)
             .next()
             .ok_or_else(|| Error::invalid("the simple type is empty"))?;
@@ -231,7 +231,7 @@ impl<'a> Parser<'a> {
                 let base = self.declared_simple(how, "base")?;
                 return restrict(&base, children(how), &mut self.patterns, &mut self.budget);
             }
-            "list" => Variety::List(self.declared_simple(how, "itemType")?),
+            "list" => SimpleTypeVariety::List(self.declared_simple(how, "itemType")?),
             "union" => {
                 let mut ids = Vec::new();
                 for name in how
@@ -244,7 +244,7 @@ impl<'a> Parser<'a> {
                 for inner in children(how) {
                     ids.push(self.type_of(inner)?);
                 }
-                Variety::Union(
+                SimpleTypeVariety::Union(
                     ids.into_iter()
                         .map(|id| self.as_simple(id))
                         .collect::<Result<_>>()?,
@@ -252,29 +252,32 @@ impl<'a> Parser<'a> {
             }
             other => return Err(unexpected(other)),
         };
-        Some(Simple::new(variety))
+        Some(XsdSimpleType::new(variety))
             .filter(|it| it.height <= NESTING_MAX)
             .ok_or_else(Error::too_deep)
     }
 
-    fn declared_simple(&mut self, node: Node<'a, 'a>, key: &str) -> Result<Arc<Simple>> {
+    fn declared_simple(&mut self, node: Node<'a, 'a>, key: &str) -> Result<Arc<XsdSimpleType>> {
         let id = self.declared_type(node, key)?;
-        id.map_or_else(|| Ok(Arc::new(Simple::any())), |id| self.as_simple(id))
+        id.map_or_else(
+            || Ok(Arc::new(XsdSimpleType::any())),
+            |id| self.as_simple(id),
+        )
     }
 
-    fn as_simple(&self, id: TypeId) -> Result<Arc<Simple>> {
+    fn as_simple(&self, id: TypeId) -> Result<Arc<XsdSimpleType>> {
         match &self.schema.types[id] {
-            Type::Simple(simple) => Ok(Arc::clone(simple)),
+            XsdType::Simple(simple) => Ok(Arc::clone(simple)),
             _ => Err(Error::invalid("a simple type is expected")),
         }
     }
 
-    fn complex(&mut self, node: Node<'a, 'a>) -> Result<Complex> {
+    fn complex(&mut self, node: Node<'a, 'a>) -> Result<XsdComplexType> {
         let content = children(node).find(|it| kind(*it).ends_with("Content"));
-        let mut complex = Complex {
+        let mut complex = XsdComplexType {
             is_abstract: is_true(node, "abstract"),
             is_mixed: is_true(node, "mixed") || content.is_some_and(|it| is_true(it, "mixed")),
-            ..Complex::default()
+            ..XsdComplexType::default()
         };
         let Some(content) = content else {
             self.members(node, &mut complex)?;
@@ -289,9 +292,9 @@ impl<'a> Parser<'a> {
         let is_extension = kind(how) == "extension";
         complex.base = self.declared_type(how, "base")?.unwrap_or(ANY_TYPE);
         match &self.schema.types[complex.base] {
-            Type::Any => {}
-            Type::Simple(simple) => complex.text = Some(Arc::clone(simple)),
-            Type::Complex(base) => {
+            XsdType::Any => {}
+            XsdType::Simple(simple) => complex.text = Some(Arc::clone(simple)),
+            XsdType::Complex(base) => {
                 self.budget.spend(
                     base.attributes
                         .keys()
@@ -313,7 +316,7 @@ impl<'a> Parser<'a> {
         let base = complex
             .text
             .take()
-            .unwrap_or_else(|| Arc::new(Simple::any()));
+            .unwrap_or_else(|| Arc::new(XsdSimpleType::any()));
         complex.text = Some(Arc::new(restrict(
             &base,
             children(how),
@@ -325,11 +328,11 @@ impl<'a> Parser<'a> {
     }
 
     /// Adds the particle and the attributes among the children of a node.
-    fn members(&mut self, node: Node<'a, 'a>, complex: &mut Complex) -> Result<()> {
+    fn members(&mut self, node: Node<'a, 'a>, complex: &mut XsdComplexType) -> Result<()> {
         for child in children(node).filter(|it| !is_attribute(*it) && kind(*it) != "assert") {
             let own = self.particle(child)?;
             complex.children = Some(match complex.children {
-                Some(base) => self.add(1, 1, Term::Sequence(vec![base, own]))?,
+                Some(base) => self.add(1, 1, XsdTerm::Sequence(vec![base, own]))?,
                 None => own,
             });
         }
@@ -339,7 +342,7 @@ impl<'a> Parser<'a> {
     fn attributes(
         &mut self,
         nodes: impl Iterator<Item = Node<'a, 'a>>,
-        complex: &mut Complex,
+        complex: &mut XsdComplexType,
     ) -> Result<()> {
         for node in nodes {
             self.budget.spend(1)?;
@@ -363,8 +366,8 @@ impl<'a> Parser<'a> {
     fn attribute(
         &mut self,
         node: Node<'a, 'a>,
-        reference: Option<Name>,
-        complex: &mut Complex,
+        reference: Option<QualifiedName>,
+        complex: &mut XsdComplexType,
     ) -> Result<()> {
         let (name, declaration) = match reference {
             // `xml:lang` and the like need no import.
@@ -378,7 +381,7 @@ impl<'a> Parser<'a> {
         let fixed = node.attribute("fixed").or(declaration.attribute("fixed"));
         self.budget
             .spend((name.local.len() + fixed.map_or(0, str::len)) / 100)?;
-        let attribute = Attribute {
+        let attribute = XsdAttribute {
             is_required: node.attribute("use") == Some("required"),
             fixed: fixed.map(|it| of.identity(it).into()),
             of,
@@ -406,17 +409,19 @@ impl<'a> Parser<'a> {
             return Err(Error::invalid("minOccurs is above maxOccurs"));
         }
         let term = match (kind(node), self.reference(node, "ref")?) {
-            ("element", None) => Term::Element(self.element(node, false)?),
+            ("element", None) => XsdTerm::Element(self.element(node, false)?),
             ("element", Some(name)) => self.with_substitutes(name)?,
-            ("any", _) => Term::Any(self.wildcard(node)),
-            ("group", Some(name)) => Term::Sequence(vec![self.group(self.global("group", name)?)?]),
+            ("any", _) => XsdTerm::Any(self.wildcard(node)),
+            ("group", Some(name)) => {
+                XsdTerm::Sequence(vec![self.group(self.global("group", name)?)?])
+            }
             (how @ ("sequence" | "choice" | "all"), _) => {
                 let parts =
                     self.nested(|this| children(node).map(|it| this.particle(it)).collect())?;
                 match how {
-                    "sequence" => Term::Sequence(parts),
-                    "choice" => Term::Choice(parts),
-                    _ => Term::All(parts),
+                    "sequence" => XsdTerm::Sequence(parts),
+                    "choice" => XsdTerm::Choice(parts),
+                    _ => XsdTerm::All(parts),
                 }
             }
             (other, _) => return Err(unexpected(other)),
@@ -437,7 +442,7 @@ impl<'a> Parser<'a> {
     }
 
     /// A global element, or a choice of it and all that may stand for it.
-    fn with_substitutes(&mut self, name: Name) -> Result<Term> {
+    fn with_substitutes(&mut self, name: QualifiedName) -> Result<XsdTerm> {
         let (mut waiting, mut ids) = (vec![self.global("element", name)?], Vec::new());
         while let Some(node) = waiting.pop() {
             let members = self.substitutes.get(&self.name_of(node, true)?);
@@ -448,22 +453,24 @@ impl<'a> Parser<'a> {
             }
         }
         if let [id] = ids[..] {
-            return Ok(Term::Element(id));
+            return Ok(XsdTerm::Element(id));
         }
-        let choices = ids.into_iter().map(|id| self.add(1, 1, Term::Element(id)));
-        choices.collect::<Result<_>>().map(Term::Choice)
+        let choices = ids
+            .into_iter()
+            .map(|id| self.add(1, 1, XsdTerm::Element(id)));
+        choices.collect::<Result<_>>().map(XsdTerm::Choice)
     }
 
-    fn add(&mut self, min: u32, max: u32, term: Term) -> Result<ParticleId> {
+    fn add(&mut self, min: u32, max: u32, term: XsdTerm) -> Result<ParticleId> {
         self.budget.spend(1)?;
         let particles = &mut self.schema.particles;
         let (parts, may_be_empty) = match &term {
-            Term::Element(_) | Term::Any(_) => (&[][..], false),
-            Term::Choice(parts) => (
+            XsdTerm::Element(_) | XsdTerm::Any(_) => (&[][..], false),
+            XsdTerm::Choice(parts) => (
                 &parts[..],
                 parts.iter().any(|it| particles[*it].is_optional()),
             ),
-            Term::Sequence(parts) | Term::All(parts) => (
+            XsdTerm::Sequence(parts) | XsdTerm::All(parts) => (
                 &parts[..],
                 parts.iter().all(|it| particles[*it].is_optional()),
             ),
@@ -476,7 +483,7 @@ impl<'a> Parser<'a> {
         if height > NESTING_MAX {
             return Err(Error::too_deep());
         }
-        particles.push(Particle {
+        particles.push(XsdParticle {
             min,
             max,
             term,
@@ -486,7 +493,7 @@ impl<'a> Parser<'a> {
         Ok(particles.len() - 1)
     }
 
-    fn wildcard(&self, node: Node<'a, 'a>) -> Wildcard {
+    fn wildcard(&self, node: Node<'a, 'a>) -> XsdWildcard {
         let own = self.space_of(node);
         let listed = node.attribute("namespace").unwrap_or("##any").trim();
         let spaces = listed
@@ -499,13 +506,13 @@ impl<'a> Parser<'a> {
                 "##local" => vec![""],
                 space => vec![space],
             });
-        Wildcard {
+        XsdWildcard {
             spaces: spaces.map(str::to_owned).collect(),
             is_negated: ["##any", "##other"].contains(&listed),
             processing: match node.attribute("processContents") {
-                Some("skip") => Processing::Skip,
-                Some("lax") => Processing::Lax,
-                _ => Processing::Strict,
+                Some("skip") => WildcardProcessing::Skip,
+                Some("lax") => WildcardProcessing::Lax,
+                _ => WildcardProcessing::Strict,
             },
         }
     }
@@ -522,13 +529,13 @@ impl<'a> Parser<'a> {
         built
     }
 
-    fn name_of(&self, node: Node<'a, 'a>, is_global: bool) -> Result<Name> {
+    fn name_of(&self, node: Node<'a, 'a>, is_global: bool) -> Result<QualifiedName> {
         let no_name = || Error::invalid(format_args!("an {} has no name", kind(node)));
         let by_default = format!("{}FormDefault", kind(node));
         let form = node
             .attribute("form")
             .or(root_of(node).attribute(&*by_default));
-        Ok(Name {
+        Ok(QualifiedName {
             local: node
                 .attribute("name")
                 .ok_or_else(no_name)?
@@ -545,14 +552,14 @@ impl<'a> Parser<'a> {
         self.spaces.get(&root_of(node)).cloned().unwrap_or_default()
     }
 
-    fn reference(&self, node: Node<'a, 'a>, key: &str) -> Result<Option<Name>> {
+    fn reference(&self, node: Node<'a, 'a>, key: &str) -> Result<Option<QualifiedName>> {
         node.attribute(key)
             .map(|text| self.resolve(text, node))
             .transpose()
     }
 
-    fn resolve(&self, text: &str, at: Node<'a, 'a>) -> Result<Name> {
-        let name = Name::resolve(text, at);
+    fn resolve(&self, text: &str, at: Node<'a, 'a>) -> Result<QualifiedName> {
+        let name = QualifiedName::resolve(text, at);
         let mut name =
             name.ok_or_else(|| Error::invalid("its prefix is not declared").within(text))?;
         if name.space.is_empty() && !root_of(at).has_attribute("targetNamespace") {
@@ -561,7 +568,7 @@ impl<'a> Parser<'a> {
         Ok(name)
     }
 
-    fn global(&self, class: &'a str, name: Name) -> Result<Node<'a, 'a>> {
+    fn global(&self, class: &'a str, name: QualifiedName) -> Result<Node<'a, 'a>> {
         let key = (class, name);
         let reason =
             format_args!("the {class} is neither in the schema nor in one of its references");

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use roxmltree::Node;
 
-use super::simple::{Lexical, Simple, Variety, WhiteSpace};
-use crate::pattern::{Dialect, Patterns};
-use crate::{Budget, Error, Result};
+use super::simple::{LexicalForm, SimpleTypeVariety, WhiteSpace, XsdSimpleType};
+use crate::pattern::{Dialect, PatternCompiler};
+use crate::{Error, Result, WorkBudget};
 
 /// The smallest and the largest value of each kind of integer; empty if there is none.
 const INTEGERS: [(&str, &str, &str); 12] = [
@@ -25,25 +25,25 @@ const INTEGERS: [(&str, &str, &str); 12] = [
     ("negativeInteger", "", "-1"),
 ];
 
-pub(super) fn built_in(name: &str) -> Option<Simple> {
+pub(super) fn built_in(name: &str) -> Option<XsdSimpleType> {
     if let Some((_, minimum, maximum)) = INTEGERS.iter().find(|it| it.0 == name) {
         let limit = |text: &str| (!text.is_empty()).then(|| (text.into(), false));
-        return Some(Simple {
+        return Some(XsdSimpleType {
             minimum: limit(minimum),
             maximum: limit(maximum),
             ..built_in("integer")?
         });
     }
-    let spaced = |white_space| Simple {
+    let spaced = |white_space| XsdSimpleType {
         white_space,
-        ..Simple::any()
+        ..XsdSimpleType::any()
     };
-    let list = |item| Simple {
+    let list = |item| XsdSimpleType {
         min_length: 1,
-        ..Simple::new(Variety::List(Arc::new(item)))
+        ..XsdSimpleType::new(SimpleTypeVariety::List(Arc::new(item)))
     };
     Some(match name {
-        "string" | "anySimpleType" | "anyAtomicType" => Simple::any(),
+        "string" | "anySimpleType" | "anyAtomicType" => XsdSimpleType::any(),
         "normalizedString" => spaced(WhiteSpace::Replace),
         "token" => spaced(WhiteSpace::Collapse),
         "float" => built_in("double")?,
@@ -53,20 +53,20 @@ pub(super) fn built_in(name: &str) -> Option<Simple> {
         "NOTATION" => built_in("QName")?,
         "IDREFS" | "ENTITIES" => list(built_in("NCName")?),
         "NMTOKENS" => list(built_in("NMTOKEN")?),
-        _ => Simple::new(Variety::Atomic(Lexical::named(name)?)),
+        _ => XsdSimpleType::new(SimpleTypeVariety::Atomic(LexicalForm::named(name)?)),
     })
 }
 
 /// The base with the facets among these children of a `restriction`.
 pub(super) fn restrict<'a, 'i: 'a>(
-    base: &Simple,
+    base: &XsdSimpleType,
     children: impl Iterator<Item = Node<'a, 'i>>,
-    compiled: &mut Patterns,
-    budget: &mut Budget,
-) -> Result<Simple> {
+    compiled: &mut PatternCompiler,
+    budget: &mut WorkBudget,
+) -> Result<XsdSimpleType> {
     budget.spend(base.patterns.len())?;
     let (mut new, mut patterns, mut values) = (base.clone(), Vec::new(), BTreeSet::new());
-    let unlimited = Simple::new(base.variety.clone());
+    let unlimited = XsdSimpleType::new(base.variety.clone());
     for facet in children {
         let (name, value) = (facet.tag_name().name(), facet.attribute("value"));
         let value = || value.ok_or_else(|| Error::invalid("it has no value").within(name));

@@ -8,7 +8,7 @@ use roxmltree::NS_XML_URI;
 use xmlparser::{ElementEnd, Reference, Stream, Token, Tokenizer};
 
 use super::document::{ATTRIBUTES_MAX, DEPTH_MAX};
-use crate::{Budget, Error, Result};
+use crate::{Error, Result, WorkBudget};
 
 const NS_XMLNS_URI: &str = "http://www.w3.org/2000/xmlns/";
 
@@ -57,7 +57,7 @@ pub(super) struct XmlReader<'t> {
 
 impl<'t> XmlReader<'t> {
     /// Reads up to the start of the root element.
-    pub(super) fn open(text: &'t str, budget: &mut Budget) -> Result<(Self, StartTag<'t>)> {
+    pub(super) fn open(text: &'t str, budget: &mut WorkBudget) -> Result<(Self, StartTag<'t>)> {
         let mut reader = Self {
             tokens: Tokenizer::from(text),
             open: Vec::new(),
@@ -76,7 +76,7 @@ impl<'t> XmlReader<'t> {
             .try_for_each(|token| checked_token(token).map(drop))
     }
 
-    pub(super) fn next(&mut self, budget: &mut Budget) -> Result<XmlEvent<'t>> {
+    pub(super) fn next(&mut self, budget: &mut WorkBudget) -> Result<XmlEvent<'t>> {
         if std::mem::take(&mut self.is_empty_element) {
             return Ok(self.close());
         }
@@ -107,7 +107,7 @@ impl<'t> XmlReader<'t> {
     }
 
     /// Reads to the end of the innermost open element.
-    pub(super) fn skip_content(&mut self, budget: &mut Budget) -> Result<()> {
+    pub(super) fn skip_content(&mut self, budget: &mut WorkBudget) -> Result<()> {
         let depth = self.open.len();
         while self.open.len() >= depth {
             self.next(budget)?;
@@ -134,7 +134,7 @@ impl<'t> XmlReader<'t> {
         &mut self,
         prefix: &'t str,
         local: &'t str,
-        budget: &mut Budget,
+        budget: &mut WorkBudget,
     ) -> Result<StartTag<'t>> {
         let (outer_bindings, mut attributes) = (self.bindings.len(), Vec::new());
         let mut attribute_count = self.open.last().map_or(0, |open| open.attribute_count);
@@ -191,7 +191,11 @@ impl<'t> XmlReader<'t> {
         })
     }
 
-    fn check_distinct(&self, attributes: &[TagAttribute<'_>], budget: &mut Budget) -> Result<()> {
+    fn check_distinct(
+        &self,
+        attributes: &[TagAttribute<'_>],
+        budget: &mut WorkBudget,
+    ) -> Result<()> {
         for (index, attribute) in attributes.iter().enumerate() {
             let space = self.attribute_namespace(attribute)?;
             for earlier in attributes[..index]

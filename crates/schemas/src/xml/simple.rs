@@ -9,17 +9,17 @@ use std::sync::{Arc, LazyLock};
 
 use regex_automata::meta::Regex;
 
-use crate::pattern::Pattern;
-use crate::{Budget, Result};
+use crate::pattern::SchemaPattern;
+use crate::{Result, WorkBudget};
 
 /// A simple type with the facets of all types that it restricts.
 #[derive(Clone, Debug)]
-pub(super) struct Simple {
-    pub(super) variety: Variety,
+pub(super) struct XsdSimpleType {
+    pub(super) variety: SimpleTypeVariety,
     pub(super) white_space: WhiteSpace,
     /// A text has to match one pattern of each step of restriction.
-    pub(super) patterns: Vec<Arc<[Arc<Pattern>]>>,
-    /// As [`Simple::identity`] writes them.
+    pub(super) patterns: Vec<Arc<[Arc<SchemaPattern>]>>,
+    /// As [`XsdSimpleType::identity`] writes them.
     pub(super) values: Option<Arc<BTreeSet<String>>>,
     /// Each a limit, and whether it is exclusive.
     pub(super) minimum: Option<(Arc<str>, bool)>,
@@ -33,10 +33,10 @@ pub(super) struct Simple {
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Variety {
-    Atomic(Lexical),
-    List(Arc<Simple>),
-    Union(Arc<[Arc<Simple>]>),
+pub(super) enum SimpleTypeVariety {
+    Atomic(LexicalForm),
+    List(Arc<XsdSimpleType>),
+    Union(Arc<[Arc<XsdSimpleType>]>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(super) enum WhiteSpace {
 
 /// A way to write values: a row of [`FORMS`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Lexical(usize);
+pub(super) struct LexicalForm(usize);
 
 /// The name of a built-in type, and its form. `@` stands for a time zone, `Y`, `M`, `D` and `C` for a year, a month, a day
 /// and a time.
@@ -108,7 +108,7 @@ static REGEXES: LazyLock<[Option<Regex>; FORMS.len()]> = LazyLock::new(|| {
     })
 });
 
-impl Lexical {
+impl LexicalForm {
     pub(super) fn named(name: &str) -> Option<Self> {
         FORMS.iter().position(|(it, _)| *it == name).map(Self)
     }
@@ -147,13 +147,15 @@ impl Lexical {
     }
 }
 
-impl Simple {
+impl XsdSimpleType {
     /// Without facets.
-    pub(super) fn new(variety: Variety) -> Self {
+    pub(super) fn new(variety: SimpleTypeVariety) -> Self {
         let height = match &variety {
-            Variety::Atomic(_) => 0,
-            Variety::List(item) => item.height + 1,
-            Variety::Union(members) => members.iter().map(|it| it.height + 1).max().unwrap_or(0),
+            SimpleTypeVariety::Atomic(_) => 0,
+            SimpleTypeVariety::List(item) => item.height + 1,
+            SimpleTypeVariety::Union(members) => {
+                members.iter().map(|it| it.height + 1).max().unwrap_or(0)
+            }
         };
         Self {
             variety,
@@ -174,20 +176,20 @@ impl Simple {
     pub(super) fn any() -> Self {
         Self {
             white_space: WhiteSpace::Preserve,
-            ..Self::new(Variety::Atomic(Lexical(0)))
+            ..Self::new(SimpleTypeVariety::Atomic(LexicalForm(0)))
         }
     }
 
     /// Why the type does not allow the text, if it does not.
-    pub(super) fn refuses(&self, text: &str, budget: &mut Budget) -> Result<Option<String>> {
+    pub(super) fn refuses(&self, text: &str, budget: &mut WorkBudget) -> Result<Option<String>> {
         budget.spend(2 + text.len() / 4)?;
         let text = self.spaced(text);
         let length = match &self.variety {
-            Variety::Atomic(lexical) if !lexical.allows(&text) => {
+            SimpleTypeVariety::Atomic(lexical) if !lexical.allows(&text) => {
                 return Ok(Some(format!("it is not a valid {}", lexical.name())));
             }
-            Variety::Atomic(lexical) => length_of(*lexical, &text),
-            Variety::List(item) => {
+            SimpleTypeVariety::Atomic(lexical) => length_of(*lexical, &text),
+            SimpleTypeVariety::List(item) => {
                 for part in text.split_ascii_whitespace() {
                     if let Some(reason) = item.refuses(part, budget)? {
                         return Ok(Some(reason));
@@ -195,7 +197,7 @@ impl Simple {
                 }
                 text.split_ascii_whitespace().count()
             }
-            Variety::Union(members) => {
+            SimpleTypeVariety::Union(members) => {
                 if !any(members.iter(), |it| {
                     Ok(it.refuses(&text, budget)?.is_none())
                 })? {
@@ -240,7 +242,9 @@ impl Simple {
         limit: &Option<(Arc<str>, bool)>,
         side: Ordering,
     ) -> bool {
-        let (Some((limit, is_exclusive)), Variety::Atomic(lexical)) = (limit, &self.variety) else {
+        let (Some((limit, is_exclusive)), SimpleTypeVariety::Atomic(lexical)) =
+            (limit, &self.variety)
+        else {
             return true;
         };
         other.is_some_and(
@@ -252,23 +256,31 @@ impl Simple {
     }
 
     /// Whether this type allows every text that the other does.
-    pub(super) fn includes(&self, other: &Self, budget: &mut Budget) -> Result<bool> {
+    pub(super) fn includes(&self, other: &Self, budget: &mut WorkBudget) -> Result<bool> {
         budget.spend(4 + self.patterns.len() * other.patterns.len())?;
         if let Some(values) = &other.values {
             return any(values.iter(), |it| Ok(self.refuses(it, budget)?.is_some())).map(|it| !it);
         }
         let has_forms = match (&self.variety, &other.variety) {
-            (_, Variety::Union(members)) if !self.has_facets() => {
+            (_, SimpleTypeVariety::Union(members)) if !self.has_facets() => {
                 return any(members.iter(), |it| Ok(!self.includes(it, budget)?)).map(|it| !it);
             }
-            (Variety::Union(own), Variety::Union(others)) => {
-                let plain = Self::new(Variety::Union(Arc::clone(own)));
+            (SimpleTypeVariety::Union(own), SimpleTypeVariety::Union(others)) => {
+                let plain = Self::new(SimpleTypeVariety::Union(Arc::clone(own)));
                 !any(others.iter(), |it| Ok(!plain.includes(it, budget)?))?
             }
-            (Variety::Union(members), _) => any(members.iter(), |it| it.includes(other, budget))?,
-            (Variety::Atomic(own), Variety::Atomic(other)) => own.includes(*other),
-            (Variety::Atomic(own), Variety::List(_)) => *own == Lexical(0) && !self.has_facets(),
-            (Variety::List(own), Variety::List(other)) => own.includes(other, budget)?,
+            (SimpleTypeVariety::Union(members), _) => {
+                any(members.iter(), |it| it.includes(other, budget))?
+            }
+            (SimpleTypeVariety::Atomic(own), SimpleTypeVariety::Atomic(other)) => {
+                own.includes(*other)
+            }
+            (SimpleTypeVariety::Atomic(own), SimpleTypeVariety::List(_)) => {
+                *own == LexicalForm(0) && !self.has_facets()
+            }
+            (SimpleTypeVariety::List(own), SimpleTypeVariety::List(other)) => {
+                own.includes(other, budget)?
+            }
             _ => false,
         };
         Ok(has_forms && self.has_no_stricter_facet(other))
@@ -284,11 +296,12 @@ impl Simple {
                 .as_ref()
                 .map(|(text, is_exclusive)| (&**text, *is_exclusive))
         }
-        let is_implied = |step: &Arc<[Arc<Pattern>]>| {
-            let is_in_step = |old: &Arc<Pattern>| step.iter().any(|new| new.text == old.text);
+        let is_implied = |step: &Arc<[Arc<SchemaPattern>]>| {
+            let is_in_step = |old: &Arc<SchemaPattern>| step.iter().any(|new| new.text == old.text);
             other.patterns.iter().any(|old| old.iter().all(is_in_step))
         };
-        let is_integer = matches!(other.variety, Variety::Atomic(it) if it.name() == "integer");
+        let is_integer =
+            matches!(other.variety, SimpleTypeVariety::Atomic(it) if it.name() == "integer");
         self.values.is_none()
             && self.patterns.iter().all(is_implied)
             && self.is_within(limit(&other.minimum), &self.minimum, Ordering::Greater)
@@ -302,7 +315,7 @@ impl Simple {
     /// A text that is the same for the ways to write one value.
     pub(super) fn identity(&self, text: &str) -> String {
         let text = self.spaced(text).into_owned();
-        let Variety::Atomic(lexical) = self.variety else {
+        let SimpleTypeVariety::Atomic(lexical) = self.variety else {
             return text;
         };
         match lexical.name() {
@@ -318,7 +331,7 @@ impl Simple {
         let has_breaks = || text.contains(['\t', '\n', '\r']);
         match (self.white_space, &self.variety) {
             // Each member has its own rule.
-            (WhiteSpace::Preserve, _) | (_, Variety::Union(_)) => text.into(),
+            (WhiteSpace::Preserve, _) | (_, SimpleTypeVariety::Union(_)) => text.into(),
             (WhiteSpace::Replace, _) => text.replace(['\t', '\n', '\r'], " ").into(),
             (WhiteSpace::Collapse, _) if !has_breaks() && !text.contains("  ") => {
                 text.trim_ascii().into()
@@ -346,7 +359,7 @@ fn any<T>(
 }
 
 /// In characters, and for binary types in bytes.
-fn length_of(lexical: Lexical, text: &str) -> usize {
+fn length_of(lexical: LexicalForm, text: &str) -> usize {
     match lexical.name() {
         "hexBinary" => text.len() / 2,
         "base64Binary" => text.bytes().filter(|it| !b" =".contains(it)).count() * 3 / 4,

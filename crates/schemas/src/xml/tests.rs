@@ -1,6 +1,6 @@
-use crate::Format::Xml;
-use crate::testing::{check, dependency, evolutions, parse, refusal};
-use crate::{Error, Schema};
+use crate::SchemaFormat::Xml;
+use crate::testing::{check, dependency, error, evolutions, parse};
+use crate::{Error, ParsedSchema};
 
 /// With the namespace of XML Schema as the default one.
 fn schema(body: &str) -> String {
@@ -79,7 +79,7 @@ fn a_document_is_refused_with_the_place_of_its_mistake() {
         </extension></complexContent></complexType>";
     let text =
         with_content("<sequence><element name='item' type='t:Base' maxOccurs='2'/></sequence>");
-    let schema = Schema::parse(Xml, &text, &[dependency("base.xsd", &schema(base))]).unwrap();
+    let schema = ParsedSchema::parse(Xml, &text, &[dependency("base.xsd", &schema(base))]).unwrap();
     assert_eq!(
         check(
             &schema,
@@ -130,12 +130,12 @@ fn entities_circles_and_deep_documents_are_refused() {
         "<attributeGroup name='g'><attributeGroup ref='t:g'/></attributeGroup>",
     ] {
         assert!(
-            refusal(Xml, &schema(circle)).contains("is circular"),
+            error(Xml, &schema(circle)).contains("is circular"),
             "{circle}"
         );
     }
     assert!(
-        refusal(Xml, &schema("<element name='r' type='strng'/>"))
+        error(Xml, &schema("<element name='r' type='strng'/>"))
             .contains("strng: the type is neither")
     );
 }

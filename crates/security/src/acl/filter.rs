@@ -1,20 +1,20 @@
 //! Which rules are meant, as clients ask for them or remove them.
 
-use super::{Acl, Acls, Operation, PatternKind, Permission, ResourceKind};
+use super::{Acl, AclSet, Operation, PatternKind, Permission, ResourceKind};
 use crate::Principal;
 
 /// Kafka's number of what may be anything.
 const ANY: i8 = 1;
-/// Kafka's number of [`Patterns::About`].
+/// Kafka's number of [`PatternTypeFilter::About`].
 const MATCH: i8 = 2;
 
 /// A filter of rules. What is `None` may be anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Filter<'a> {
+pub struct AclBindingFilter<'a> {
     /// What kind of thing they are about.
     pub resource: Option<ResourceKind>,
     /// How their name is compared with that of the filter.
-    pub pattern: Patterns,
+    pub pattern: PatternTypeFilter,
     /// A name.
     pub name: Option<&'a str>,
     /// Whom they are about, with the type.
@@ -29,7 +29,7 @@ pub struct Filter<'a> {
 
 /// How the name of a filter is meant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Patterns {
+pub enum PatternTypeFilter {
     /// Rules that have this name, of either kind.
     Any,
     /// Rules that are about the resource of this name: also by the beginning of its name, or because they are about all.
@@ -40,7 +40,7 @@ pub enum Patterns {
 
 /// A number in a filter that stands for nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum UnknownWord {
+pub enum AclFilterError {
     /// The kind of resource or pattern.
     #[error("Unknown patternFilter.")]
     Pattern,
@@ -49,7 +49,7 @@ pub enum UnknownWord {
     Entry,
 }
 
-impl<'a> Filter<'a> {
+impl<'a> AclBindingFilter<'a> {
     /// A filter of Kafka's numbers, for any name, principal and host.
     ///
     /// # Errors
@@ -59,23 +59,23 @@ impl<'a> Filter<'a> {
         pattern: i8,
         operation: i8,
         permission: i8,
-    ) -> Result<Self, UnknownWord> {
+    ) -> Result<Self, AclFilterError> {
         Ok(Self {
-            resource: word(resource, ResourceKind::from_wire, UnknownWord::Pattern)?,
+            resource: word(resource, ResourceKind::from_wire, AclFilterError::Pattern)?,
             pattern: match pattern {
-                MATCH => Patterns::About,
-                _ => word(pattern, PatternKind::from_wire, UnknownWord::Pattern)?
-                    .map_or(Patterns::Any, Patterns::Of),
+                MATCH => PatternTypeFilter::About,
+                _ => word(pattern, PatternKind::from_wire, AclFilterError::Pattern)?
+                    .map_or(PatternTypeFilter::Any, PatternTypeFilter::Of),
             },
             name: None,
             principal: None,
             host: None,
-            operation: word(operation, Operation::from_wire, UnknownWord::Entry)?,
-            permission: word(permission, Permission::from_wire, UnknownWord::Entry)?,
+            operation: word(operation, Operation::from_wire, AclFilterError::Entry)?,
+            permission: word(permission, Permission::from_wire, AclFilterError::Entry)?,
         })
     }
 
-    /// Whether one of [`Acls::candidates`] is meant.
+    /// Whether one of [`AclSet::candidates`] is meant.
     #[must_use]
     pub fn has(&self, acl: &Acl) -> bool {
         self.principal.is_none_or(|it| it == acl.principal.as_str())
@@ -88,24 +88,24 @@ impl<'a> Filter<'a> {
 fn word<T>(
     number: i8,
     known: fn(i8) -> Option<T>,
-    unknown: UnknownWord,
-) -> Result<Option<T>, UnknownWord> {
+    unknown: AclFilterError,
+) -> Result<Option<T>, AclFilterError> {
     match number {
         ANY => Ok(None),
         _ => known(number).map(Some).ok_or(unknown),
     }
 }
 
-impl Acls {
+impl AclSet {
     /// The rules that a filter means.
-    pub fn matching<'a>(&'a self, filter: Filter<'a>) -> impl Iterator<Item = &'a Acl> {
+    pub fn matching<'a>(&'a self, filter: AclBindingFilter<'a>) -> impl Iterator<Item = &'a Acl> {
         let candidates = self.candidates(filter);
         candidates.filter(move |acl| filter.has(acl))
     }
 
     /// The rules to look at for a filter: all that it means, and others. With a name and a principal they are few,
     /// however many rules there are.
-    pub fn candidates<'a>(&'a self, filter: Filter<'a>) -> impl Iterator<Item = &'a Acl> {
+    pub fn candidates<'a>(&'a self, filter: AclBindingFilter<'a>) -> impl Iterator<Item = &'a Acl> {
         let kinds = ResourceKind::ALL.iter().copied();
         let kinds = kinds.filter(move |kind| filter.resource.is_none_or(|it| it == *kind));
         kinds.flat_map(move |kind| self.of_filter(kind, filter))
@@ -114,16 +114,16 @@ impl Acls {
     fn of_filter<'a>(
         &'a self,
         kind: ResourceKind,
-        filter: Filter<'a>,
+        filter: AclBindingFilter<'a>,
     ) -> Box<dyn Iterator<Item = &'a Acl> + 'a> {
         let patterns = PatternKind::ALL.iter().copied();
         let patterns = patterns.filter(move |pattern| match filter.pattern {
-            Patterns::Of(only) => only == *pattern,
-            Patterns::Any | Patterns::About => true,
+            PatternTypeFilter::Of(only) => only == *pattern,
+            PatternTypeFilter::Any | PatternTypeFilter::About => true,
         });
         match (filter.name, filter.pattern) {
             (None, _) => Box::new(patterns.flat_map(move |pattern| self.of_pattern(kind, pattern))),
-            (Some(name), Patterns::About) => Box::new(self.about(kind, name)),
+            (Some(name), PatternTypeFilter::About) => Box::new(self.about(kind, name)),
             (Some(name), _) => {
                 let principal = filter.principal.and_then(Principal::parse);
                 Box::new(
@@ -142,16 +142,18 @@ mod tests {
     use super::*;
 
     /// The rules that a filter finds by looking at each.
-    fn meant(acls: &Acls, filter: Filter<'_>) -> Vec<String> {
+    fn meant(acls: &AclSet, filter: AclBindingFilter<'_>) -> Vec<String> {
         let is_meant = |acl: &&Acl| {
             let is_named = |name: &str| match (filter.pattern, acl.pattern) {
-                (Patterns::About, PatternKind::Literal) => [name, "*"].contains(&&*acl.name),
-                (Patterns::About, PatternKind::Prefixed) => name.starts_with(&*acl.name),
+                (PatternTypeFilter::About, PatternKind::Literal) => {
+                    [name, "*"].contains(&&*acl.name)
+                }
+                (PatternTypeFilter::About, PatternKind::Prefixed) => name.starts_with(&*acl.name),
                 _ => name == &*acl.name,
             };
             let is_of_kind = match filter.pattern {
-                Patterns::Of(pattern) => pattern == acl.pattern,
-                Patterns::Any | Patterns::About => true,
+                PatternTypeFilter::Of(pattern) => pattern == acl.pattern,
+                PatternTypeFilter::Any | PatternTypeFilter::About => true,
             };
             is_of_kind
                 && filter.resource.is_none_or(|it| it == acl.resource)
@@ -178,7 +180,8 @@ mod tests {
         let mut found = 0;
         for numbers in (0..3 * 4 * 3 * 3).map(|n| (n % 3, n / 3 % 4, n / 12 % 3, n / 36)) {
             let (resource, pattern, operation, permission) = numbers;
-            let filter = Filter::of_wire(resource + 1, pattern + 1, operation + 1, permission + 1);
+            let filter =
+                AclBindingFilter::of_wire(resource + 1, pattern + 1, operation + 1, permission + 1);
             for name in [
                 None,
                 Some("a"),
@@ -188,7 +191,7 @@ mod tests {
                 Some(""),
             ] {
                 for principal in [None, Some("User:bob")] {
-                    let filter = Filter {
+                    let filter = AclBindingFilter {
                         name,
                         principal,
                         ..filter.expect("known numbers")
@@ -209,8 +212,8 @@ mod tests {
     #[test]
     fn unknown_numbers_are_refused() {
         let unknown = [[0, 1, 1, 1], [1, 5, 1, 1], [1, 1, 16, 1], [1, 1, 1, -1]];
-        let reasons = unknown.map(|[a, b, c, d]| Filter::of_wire(a, b, c, d).err());
-        let [pattern, entry] = [UnknownWord::Pattern, UnknownWord::Entry].map(Some);
+        let reasons = unknown.map(|[a, b, c, d]| AclBindingFilter::of_wire(a, b, c, d).err());
+        let [pattern, entry] = [AclFilterError::Pattern, AclFilterError::Entry].map(Some);
         assert_eq!(reasons, [pattern, pattern, entry, entry]);
     }
 }

@@ -13,15 +13,18 @@ type ByName = OrdMap<Arc<str>, OrdSet<Acl>>;
 
 /// Any number of rules. A clone costs a reference count.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Acls {
-    rules: OrdMap<(ResourceKind, PatternKind), ByName>,
+pub struct AclSet {
+    by_resource: OrdMap<(ResourceKind, PatternKind), ByName>,
     count: usize,
 }
 
-impl Acls {
+impl AclSet {
     /// Adds a rule. Returns whether it was not there.
     pub fn insert(&mut self, acl: Acl) -> bool {
-        let names = self.rules.entry((acl.resource, acl.pattern)).or_default();
+        let names = self
+            .by_resource
+            .entry((acl.resource, acl.pattern))
+            .or_default();
         let rules = names.entry(Arc::clone(&acl.name)).or_default();
         let is_new = rules.insert(acl).is_none();
         self.count += usize::from(is_new);
@@ -31,7 +34,7 @@ impl Acls {
     /// Removes a rule. Returns whether it was there.
     pub fn remove(&mut self, acl: &Acl) -> bool {
         let key = (acl.resource, acl.pattern);
-        let Some(names) = self.rules.get_mut(&key) else {
+        let Some(names) = self.by_resource.get_mut(&key) else {
             return false;
         };
         let Some(rules) = names.get_mut(&acl.name) else {
@@ -42,7 +45,7 @@ impl Acls {
             names.remove(&acl.name);
         }
         if names.is_empty() {
-            self.rules.remove(&key);
+            self.by_resource.remove(&key);
         }
         self.count -= usize::from(was_there);
         was_there
@@ -51,14 +54,14 @@ impl Acls {
     /// Whether this rule is there.
     #[must_use]
     pub fn contains(&self, acl: &Acl) -> bool {
-        let names = self.rules.get(&(acl.resource, acl.pattern));
+        let names = self.by_resource.get(&(acl.resource, acl.pattern));
         let rules = names.and_then(|names| names.get(&acl.name));
         rules.is_some_and(|rules| rules.contains(acl))
     }
 
     /// All rules, in their order.
     pub fn iter(&self) -> impl Iterator<Item = &Acl> {
-        let names = self.rules.values().flat_map(OrdMap::values);
+        let names = self.by_resource.values().flat_map(OrdMap::values);
         names.flatten()
     }
 
@@ -86,7 +89,7 @@ impl Acls {
         kind: ResourceKind,
         pattern: PatternKind,
     ) -> impl Iterator<Item = &Acl> {
-        let names = self.rules.get(&(kind, pattern)).into_iter();
+        let names = self.by_resource.get(&(kind, pattern)).into_iter();
         names.flat_map(OrdMap::values).flatten()
     }
 
@@ -98,7 +101,7 @@ impl Acls {
         name: &str,
         principal: Option<Principal>,
     ) -> impl Iterator<Item = &'a Acl> + use<'a> {
-        let names = self.rules.get(&(kind, pattern));
+        let names = self.by_resource.get(&(kind, pattern));
         let rules = names.and_then(|names| names.get_key_value(name));
         let found = rules.map(|(name, rules)| {
             // Sorts before all other rules of the principal.
@@ -124,11 +127,11 @@ impl Acls {
         kind: ResourceKind,
         name: &'a str,
     ) -> impl Iterator<Item = &'a Acl> {
-        let literal = self.rules.get(&(kind, PatternKind::Literal));
+        let literal = self.by_resource.get(&(kind, PatternKind::Literal));
         let same = literal.and_then(|names| names.get(name));
         let any = literal.filter(|_| name != ANY);
         let any = any.and_then(|names| names.get(ANY));
-        let prefixes = self.rules.get(&(kind, PatternKind::Prefixed));
+        let prefixes = self.by_resource.get(&(kind, PatternKind::Prefixed));
         let prefixed = prefixes.into_iter().flat_map(|names| Prefixes {
             names,
             name,
@@ -138,7 +141,7 @@ impl Acls {
     }
 }
 
-impl FromIterator<Acl> for Acls {
+impl FromIterator<Acl> for AclSet {
     fn from_iter<I: IntoIterator<Item = Acl>>(acls: I) -> Self {
         let mut all = Self::default();
         for acl in acls {

@@ -1,13 +1,13 @@
 //! Access control lists: what they say, and what follows from them.
 
-mod authorizer;
+mod enums;
 mod filter;
-mod guard;
 mod list;
 mod relay;
+mod request_authorizer;
+mod standard_authorizer;
 #[cfg(test)]
 mod testing;
-mod words;
 
 use std::fmt;
 use std::net::IpAddr;
@@ -15,11 +15,13 @@ use std::sync::Arc;
 
 use crate::Principal;
 
-pub use authorizer::{Decision, Policy, Question, Reason};
-pub use filter::{Filter, Patterns, UnknownWord};
-pub use guard::{Caller, Guard};
-pub use list::Acls;
-pub use words::{Operation, PatternKind, Permission, ResourceKind};
+pub use enums::{Operation, PatternKind, Permission, ResourceKind};
+pub use filter::{AclBindingFilter, AclFilterError, PatternTypeFilter};
+pub use list::AclSet;
+pub use request_authorizer::{AuthorizationContext, Authorizer};
+pub use standard_authorizer::{
+    AuthorizationAction, AuthorizationReason, AuthorizationResult, AuthorizerConfig,
+};
 
 /// Matches every name, host or user.
 pub const ANY: &str = "*";
@@ -28,6 +30,7 @@ pub const CLUSTER: &str = "kafka-cluster";
 
 /// One rule. Rules are sorted by what they are about, then by whom.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(alias = "AclBinding")]
 pub struct Acl {
     /// What kind of thing it is about.
     pub resource: ResourceKind,

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{ANY, Acl, Caller, Host, Permission};
+use super::{ANY, Acl, AuthorizationContext, Host, Permission};
 
-impl Caller<'_> {
+impl AuthorizationContext<'_> {
     /// A rule by which the caller might do more from another address than from its own. Without one, a node may act
     /// for the caller.
     #[must_use]
-    pub fn rule_that_binds_to_host(&self) -> Option<&Acl> {
+    pub fn host_bound_acl(&self) -> Option<&Acl> {
         if self.policy.super_users.contains(self.principal) {
             return None;
         }
@@ -35,11 +35,11 @@ impl Caller<'_> {
 mod tests {
     use super::*;
     use crate::Principal;
-    use crate::acl::{Acls, Operation, PatternKind, Policy, ResourceKind};
+    use crate::acl::{AclSet, AuthorizerConfig, Operation, PatternKind, ResourceKind};
 
     /// Whether these rules about one topic bind ana, who is at 10.0.0.1.
     fn binds(rules: &[(Permission, &str, &str)]) -> bool {
-        let mut acls = Acls::default();
+        let mut acls = AclSet::default();
         for (permission, user, host) in rules {
             acls.insert(Acl {
                 resource: ResourceKind::Topic,
@@ -51,13 +51,13 @@ mod tests {
                 permission: *permission,
             });
         }
-        let caller = Caller {
+        let caller = AuthorizationContext {
             acls: &acls,
-            policy: &Policy::default(),
+            policy: &AuthorizerConfig::default(),
             principal: &Principal::user("ana"),
             host: [10, 0, 0, 1].into(),
         };
-        caller.rule_that_binds_to_host().is_some()
+        caller.host_bound_acl().is_some()
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Short ways to write rules in tests.
 
-use super::{Acl, Acls, Host, Operation, PatternKind, Permission, ResourceKind};
+use super::{Acl, AclSet, Host, Operation, PatternKind, Permission, ResourceKind};
 use crate::Principal;
 
 /// A rule, written as `PERMISSION PRINCIPAL HOST OPERATION RESOURCE PATTERN NAME`
@@ -18,8 +18,8 @@ pub(super) fn acl(text: &str) -> Acl {
 }
 
 /// All of these rules.
-pub(super) fn acls(texts: &[&str]) -> Acls {
-    let mut acls = Acls::default();
+pub(super) fn acls(texts: &[&str]) -> AclSet {
+    let mut acls = AclSet::default();
     for text in texts {
         assert!(acls.insert(acl(text)), "{text} twice");
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 /// One name, or everyone without a limit of their own.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(alias = "EntityName")]
 pub enum Whom {
     /// Everyone without a limit of their own.
     Default,
@@ -39,6 +40,7 @@ impl Whom {
 
 /// The clients that a limit is for. What is `None` does not matter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(alias = "ClientQuotaEntity")]
 pub struct Clients {
     /// Their user.
     pub user: Option<Whom>,

@@ -4,6 +4,7 @@ use std::fmt;
 
 /// What is limited. The order is that of Kafka's names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(alias = "QuotaType")]
 pub enum Kind {
     /// New connections of an address.
     Connections,
@@ -60,6 +61,7 @@ impl Kind {
 
 /// So much in a second. A finite number.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
+#[doc(alias = "Quota")]
 pub struct Limit(f64);
 
 /// No limit is NaN.

@@ -8,6 +8,7 @@ use super::{Clients, Kind, Limit, Whom};
 
 /// Any number of limits. A clone costs a reference count.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[doc(alias = "ClientQuotasImage")]
 pub struct Quotas {
     limits: OrdMap<(Clients, Kind), Limit>,
 }

@@ -4,14 +4,14 @@
 //! who asks ─► Quotas: the limit that holds, and who shares it ─► Meters: how long the client has to pause
 //! ```
 
-mod bucket;
 mod clients;
 mod kind;
 mod list;
-mod meters;
+mod quota_buckets;
+mod token_bucket;
 
-pub use bucket::Bucket;
 pub use clients::{Clients, Whom};
 pub use kind::{Kind, Limit};
 pub use list::{Quotas, Share};
-pub use meters::Meters;
+pub use quota_buckets::QuotaBuckets;
+pub use token_bucket::TokenBucket;

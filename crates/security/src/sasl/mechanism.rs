@@ -4,7 +4,7 @@ use std::fmt;
 
 /// A way of logging in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Mechanism {
+pub enum SaslMechanism {
     /// The password itself. Only safe over TLS.
     Plain,
     /// A proof of the password.
@@ -12,12 +12,13 @@ pub enum Mechanism {
     /// A token of an identity provider. Only safe over TLS.
     OAuthBearer,
     /// EXTERNAL (RFC 4422): a super user with a client certificate names the user for whom it acts. Only the HTTP ports
-    /// use it, so it cannot be configured and is not in [`Mechanism::ALL`].
+    /// use it, so it cannot be configured and is not in [`SaslMechanism::ALL`].
     External,
 }
 
 /// The hash function of a SCRAM mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(alias = "ScramMechanism")]
 pub enum Hash {
     /// SHA-256.
     Sha256,
@@ -25,7 +26,7 @@ pub enum Hash {
     Sha512,
 }
 
-impl Mechanism {
+impl SaslMechanism {
     /// All of them, the best one first.
     pub const ALL: [Self; 4] = [
         Self::Scram(Hash::Sha512),
@@ -53,7 +54,7 @@ impl Mechanism {
     }
 }
 
-impl fmt::Display for Mechanism {
+impl fmt::Display for SaslMechanism {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }

@@ -15,14 +15,14 @@ mod plain;
 pub mod scram;
 mod server;
 
-pub use client::ClientLogin;
-pub use mechanism::{Hash, Mechanism};
+pub use client::SaslClient;
+pub use mechanism::{Hash, SaslMechanism};
 pub use plain::is_same_secret;
-pub use server::{Accounts, Login, Step, Visitor};
+pub use server::{AuthenticatedUser, CredentialProvider, SaslServer, SaslServerStep};
 
 /// Why a login does not go on.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
+pub enum SaslError {
     /// The other end does not keep to the mechanism.
     #[error("{0}")]
     Malformed(&'static str),

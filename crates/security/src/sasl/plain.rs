@@ -3,32 +3,33 @@
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
-use super::Refused;
+use super::SaslError;
 
 /// What a client says of itself.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Claim<'m> {
+pub(super) struct PlainMessage<'m> {
     pub(super) user: &'m str,
     pub(super) password: &'m str,
 }
 
-impl<'m> Claim<'m> {
-    pub(super) fn read(message: &'m [u8]) -> Result<Self, Refused> {
+impl<'m> PlainMessage<'m> {
+    pub(super) fn read(message: &'m [u8]) -> Result<Self, SaslError> {
         let text = std::str::from_utf8(message);
-        let text = text.map_err(|_error| Refused::Malformed("PLAIN: the message is not UTF-8"))?;
+        let text =
+            text.map_err(|_error| SaslError::Malformed("PLAIN: the message is not UTF-8"))?;
         let parts: Vec<&str> = text.split('\0').collect();
         let &[acts_as, user, password] = parts.as_slice() else {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "PLAIN: the message does not have three parts",
             ));
         };
         if user.is_empty() || password.is_empty() {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "PLAIN: the user name or the password is empty",
             ));
         }
         if !acts_as.is_empty() && acts_as != user {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "PLAIN: the authorization ID must match the user name",
             ));
         }
@@ -57,7 +58,7 @@ mod tests {
     #[test]
     fn a_claim_has_three_parts_and_names_one_user() {
         for right in ["\0alice\0secret", "alice\0alice\0secret"] {
-            let claim = Claim::read(right.as_bytes()).expect("a claim");
+            let claim = PlainMessage::read(right.as_bytes()).expect("a claim");
             assert_eq!((claim.user, claim.password), ("alice", "secret"));
         }
         for wrong in [
@@ -69,7 +70,10 @@ mod tests {
             "",
         ] {
             assert!(
-                matches!(Claim::read(wrong.as_bytes()), Err(Refused::Malformed(_))),
+                matches!(
+                    PlainMessage::read(wrong.as_bytes()),
+                    Err(SaslError::Malformed(_))
+                ),
                 "{wrong:?}"
             );
         }

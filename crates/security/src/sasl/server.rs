@@ -1,31 +1,35 @@
 //! The server's end of a login, whatever the mechanism.
 
-use super::bearer::{self, Identity};
-use super::plain::Claim;
-use super::scram::{Credential, ServerFinal, ServerFirst};
-use super::{Hash, Mechanism, Refused};
+use super::bearer::{self, BearerIdentity};
+use super::plain::PlainMessage;
+use super::scram::{ScramServerFinal, ScramServerFirst, StoredScramCredential};
+use super::{Hash, SaslError, SaslMechanism};
 use crate::Principal;
 
 /// Where the users of a listener are looked up.
-pub trait Accounts: Send + Sync {
+pub trait CredentialProvider: Send + Sync {
     /// Whether that user has that password.
     fn has_password(&self, user: &str, password: &str) -> bool;
 
-    /// The keys of that user; [made-up](Credential::made_up) ones if there are none.
-    fn credential(&self, hash: Hash, user: &str) -> Credential;
+    /// The keys of that user; [made-up](StoredScramCredential::decoy) ones if there are none.
+    fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential;
 
     /// The keys of the delegation token of that id, and who a client with it is. `None` with any keys if there is no such
     /// token.
-    fn delegation(&self, hash: Hash, id: &str) -> (Credential, Option<Visitor>) {
+    fn delegation(
+        &self,
+        hash: Hash,
+        id: &str,
+    ) -> (StoredScramCredential, Option<AuthenticatedUser>) {
         (self.credential(hash, id), None)
     }
 
     /// Whom this token of an identity provider names.
     ///
     /// # Errors
-    /// [`Refused::Token`], or [`Refused::NotYet`] if that may be different in a moment.
-    fn bearer(&self, _token: &str) -> Result<Identity, Refused> {
-        Err(Refused::Token(
+    /// [`SaslError::TokenInformation`], or [`SaslError::NotYet`] if that may be different in a moment.
+    fn bearer(&self, _token: &str) -> Result<BearerIdentity, SaslError> {
+        Err(SaslError::Token(
             "no identity provider is configured".to_owned(),
         ))
     }
@@ -33,7 +37,7 @@ pub trait Accounts: Send + Sync {
 
 /// Who has logged in.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Visitor {
+pub struct AuthenticatedUser {
     /// Who it is.
     pub principal: Principal,
     /// Until when that counts, in milliseconds since 1970. `None` for a password.
@@ -42,7 +46,7 @@ pub struct Visitor {
     pub has_delegation_token: bool,
 }
 
-impl Visitor {
+impl AuthenticatedUser {
     /// One with a password.
     fn user(name: &str) -> Self {
         Self {
@@ -55,17 +59,17 @@ impl Visitor {
 
 /// A login under way.
 #[derive(Debug)]
-pub struct Login(State);
+pub struct SaslServer(State);
 
 #[derive(Debug)]
 enum State {
     Plain,
-    First(ServerFirst),
-    Final(Box<ServerFinal>, Named),
+    First(ScramServerFirst),
+    Final(Box<ScramServerFinal>, Named),
     Bearer,
     External,
     /// The client has heard that its token is refused, and has to acknowledge it.
-    Refused(Refused),
+    Refused(SaslError),
 }
 
 /// Whom a client has named that logs in with SCRAM.
@@ -73,38 +77,38 @@ enum State {
 enum Named {
     User,
     /// `None` if there is no such token.
-    Delegation(Option<Visitor>),
+    Delegation(Option<AuthenticatedUser>),
 }
 
 /// What follows from a client's message.
 #[derive(Debug)]
-pub enum Step {
+pub enum SaslServerStep {
     /// The client has to answer this.
-    Next(Login, Vec<u8>),
+    Next(SaslServer, Vec<u8>),
     /// The client has shown who it is, and is told this.
     Done {
         /// Who it is.
-        visitor: Visitor,
+        visitor: AuthenticatedUser,
         /// The last message.
         answer: Vec<u8>,
     },
 }
 
-impl Login {
+impl SaslServer {
     /// Begins one. The nonce is random, never used twice, and has no comma.
     #[must_use]
-    pub fn new(mechanism: Mechanism, nonce: String) -> Self {
+    pub fn new(mechanism: SaslMechanism, nonce: String) -> Self {
         Self(match mechanism {
-            Mechanism::Plain => State::Plain,
-            Mechanism::Scram(hash) => State::First(ServerFirst { hash, nonce }),
-            Mechanism::OAuthBearer => State::Bearer,
-            Mechanism::External => State::External,
+            SaslMechanism::Plain => State::Plain,
+            SaslMechanism::Scram(hash) => State::First(ScramServerFirst { hash, nonce }),
+            SaslMechanism::OAuthBearer => State::Bearer,
+            SaslMechanism::External => State::External,
         })
     }
 
     /// Why the login has failed already, although the client has to say something more.
     #[must_use]
-    pub const fn failure(&self) -> Option<&Refused> {
+    pub const fn failure(&self) -> Option<&SaslError> {
         match &self.0 {
             State::Refused(reason) => Some(reason),
             _ => None,
@@ -115,15 +119,19 @@ impl Login {
     ///
     /// # Errors
     /// The login has failed.
-    pub fn on_message(self, message: &[u8], accounts: &dyn Accounts) -> Result<Step, Refused> {
+    pub fn on_message(
+        self,
+        message: &[u8],
+        accounts: &dyn CredentialProvider,
+    ) -> Result<SaslServerStep, SaslError> {
         match self.0 {
             State::Plain => {
-                let claim = Claim::read(message)?;
+                let claim = PlainMessage::read(message)?;
                 if !accounts.has_password(claim.user, claim.password) {
-                    return Err(Refused::Invalid);
+                    return Err(SaslError::Invalid);
                 }
-                Ok(Step::Done {
-                    visitor: Visitor::user(claim.user),
+                Ok(SaslServerStep::Done {
+                    visitor: AuthenticatedUser::user(claim.user),
                     answer: Vec::new(),
                 })
             }
@@ -138,7 +146,7 @@ impl Login {
                     named = Named::Delegation(visitor);
                     credential
                 })?;
-                Ok(Step::Next(
+                Ok(SaslServerStep::Next(
                     Self(State::Final(Box::new(state), named)),
                     answer,
                 ))
@@ -146,17 +154,17 @@ impl Login {
             State::Final(state, named) => {
                 let (name, answer) = state.answer(message)?;
                 let visitor = match named {
-                    Named::User => Visitor::user(&name),
-                    Named::Delegation(visitor) => visitor.ok_or(Refused::Invalid)?,
+                    Named::User => AuthenticatedUser::user(&name),
+                    Named::Delegation(visitor) => visitor.ok_or(SaslError::Invalid)?,
                 };
-                Ok(Step::Done { visitor, answer })
+                Ok(SaslServerStep::Done { visitor, answer })
             }
             State::Bearer => show(message, accounts),
             // The server has checked the client's certificate before it offered this mechanism.
             State::External => match str::from_utf8(message) {
-                Ok("") | Err(_) => Err(Refused::Malformed("EXTERNAL needs a user name in UTF-8")),
-                Ok(user) => Ok(Step::Done {
-                    visitor: Visitor::user(user),
+                Ok("") | Err(_) => Err(SaslError::Malformed("EXTERNAL needs a user name in UTF-8")),
+                Ok(user) => Ok(SaslServerStep::Done {
+                    visitor: AuthenticatedUser::user(user),
                     answer: Vec::new(),
                 }),
             },
@@ -165,27 +173,27 @@ impl Login {
     }
 }
 
-fn show(message: &[u8], accounts: &dyn Accounts) -> Result<Step, Refused> {
-    let claim = bearer::Claim::read(message)?;
+fn show(message: &[u8], accounts: &dyn CredentialProvider) -> Result<SaslServerStep, SaslError> {
+    let claim = bearer::BearerInitialResponse::read(message)?;
     let identity = accounts.bearer(claim.token).and_then(|identity| {
         match claim.acts_as.is_empty() || claim.acts_as == identity.user {
             true => Ok(identity),
-            false => Err(Refused::Token(
+            false => Err(SaslError::Token(
                 "the authorization ID must match the token's user".to_owned(),
             )),
         }
     });
     match identity {
-        Ok(Identity { user, expires_ms }) => Ok(Step::Done {
-            visitor: Visitor {
+        Ok(BearerIdentity { user, expires_ms }) => Ok(SaslServerStep::Done {
+            visitor: AuthenticatedUser {
                 expires_ms: Some(expires_ms),
-                ..Visitor::user(&user)
+                ..AuthenticatedUser::user(&user)
             },
             answer: Vec::new(),
         }),
-        Err(reason @ Refused::Token(_)) => {
-            let next = Login(State::Refused(reason));
-            Ok(Step::Next(next, bearer::FAILED.to_vec()))
+        Err(reason @ SaslError::Token(_)) => {
+            let next = SaslServer(State::Refused(reason));
+            Ok(SaslServerStep::Next(next, bearer::FAILED.to_vec()))
         }
         Err(other) => Err(other),
     }

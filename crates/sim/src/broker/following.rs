@@ -1,44 +1,49 @@
-//! The follower's ends of replication streams: the product's [`Receiver`] on simulated logs.
+//! The follower's ends of replication streams: the product's [`ReplicationReceiver`] on simulated logs.
 
 use replication::{
-    Acked, Cut, FollowedPartitions, Found, KnownPartition, Offsets, OnDisk, OpenFailure, Position,
-    Receiver, Refusal, RefusalReason, SessionId, Standing, Stock,
+    FollowedPartitions, FollowerAck, FollowerError, FollowerRejection, KnownPartition,
+    LeaderOffsets, LeaderRanges, LeaderStatus, LogCut, LogExtent, OpenFailure, PartitionLookup,
+    PendingLogCut, ReplicationReceiver, SessionId,
 };
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 
 use super::FromLeaderStream;
 use super::former::id_of;
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::log::Record;
-use crate::message::{Key, ToFollower, ToLeader};
-use crate::mutant::{self, Glue};
+use crate::event::SimTimer;
+use crate::log::SimRecord;
+use crate::message::{SimMessageToFollower, SimMessageToLeader, SimPartitionKey};
+use crate::mutant::{self, ModelMutant};
 use crate::net::ConnId;
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// The replicas of a broker, for one of its streams.
 struct FollowedHere<'a> {
-    world: &'a mut World,
+    world: &'a mut SimWorld,
     id: NodeId,
     conn: ConnId,
     leader: (NodeId, BrokerEpoch),
 }
 
 impl FollowedPartitions for FollowedHere<'_> {
-    type Partition = Key;
-    type Records = Vec<Record>;
+    type Partition = SimPartitionKey;
+    type Records = Vec<SimRecord>;
 
-    fn size(&self, records: &Vec<Record>) -> usize {
+    fn size(&self, records: &Vec<SimRecord>) -> usize {
         records.len()
     }
 
-    fn find(&mut self, topic_id: TopicId, index: PartitionIndex) -> Found<Key> {
+    fn find(
+        &mut self,
+        topic_id: TopicId,
+        index: PartitionIndex,
+    ) -> PartitionLookup<SimPartitionKey> {
         let (own, key) = (id_of(self.id), (topic_id, index));
-        let leader = self.world.standing(self.id, self.leader);
+        let leader = self.world.leader_status(self.id, self.leader);
         let broker = self.world.broker(self.id);
         let known = broker.image.partition(topic_id, index);
-        Found {
+        PartitionLookup {
             leader,
             registration: known.map(|known| KnownPartition {
                 leader_epoch: known.leader_epoch,
@@ -51,14 +56,14 @@ impl FollowedPartitions for FollowedHere<'_> {
 
     fn open(
         &mut self,
-        partition: &Key,
+        partition: &SimPartitionKey,
         handle: u32,
         leader_epoch: LeaderEpoch,
-    ) -> Result<(SessionId, Position), OpenFailure> {
+    ) -> Result<(SessionId, LogExtent), OpenFailure> {
         let (id, leader) = (self.id, self.leader.0);
         let broker = self.world.broker(id);
         if broker.is_full {
-            return Err(OpenFailure::Refused(RefusalReason::Storage));
+            return Err(OpenFailure::Refused(FollowerRejection::Storage));
         }
         let session = SessionId(broker.number());
         let Some((replica, log)) = self.world.replica(id, *partition) else {
@@ -77,21 +82,25 @@ impl FollowedPartitions for FollowedHere<'_> {
         Ok((session, position))
     }
 
-    fn lacks_from(&mut self, _partition: &Key, _leader: &Stock) -> Option<Offset> {
+    fn lacks_from(
+        &mut self,
+        _partition: &SimPartitionKey,
+        _leader: &LeaderRanges,
+    ) -> Option<Offset> {
         None
     }
 
     fn follow(
         &mut self,
-        partition: &Key,
+        partition: &SimPartitionKey,
         session: SessionId,
-        (offset, offsets): (Offset, Offsets),
-        _leader: Option<&Stock>,
-    ) -> Result<Option<Acked>, RefusalReason> {
+        (offset, offsets): (Offset, LeaderOffsets),
+        _leader: Option<&LeaderRanges>,
+    ) -> Result<Option<FollowerAck>, FollowerRejection> {
         let replica = self.world.replica(self.id, *partition);
-        let (replica, log) = replica.ok_or(RefusalReason::NotReplica)?;
+        let (replica, log) = replica.ok_or(FollowerRejection::NotReplica)?;
         let follower = replica.state.following_mut();
-        let follower = follower.ok_or(Refusal::OtherSession)?;
+        let follower = follower.ok_or(FollowerError::OtherSession)?;
         follower.on_follow(session, offset, log.end())?;
         self.on_offsets(partition, session, offsets)?;
         Ok(self.world.acknowledge(self.id, *partition).map(|it| it.1))
@@ -99,29 +108,29 @@ impl FollowedPartitions for FollowedHere<'_> {
 
     fn append(
         &mut self,
-        partition: &Key,
+        partition: &SimPartitionKey,
         session: SessionId,
-        (base_offset, offsets): (Offset, Offsets),
-        records: Vec<Record>,
-    ) -> Result<Option<Acked>, RefusalReason> {
+        (base_offset, offsets): (Offset, LeaderOffsets),
+        records: Vec<SimRecord>,
+    ) -> Result<Option<FollowerAck>, FollowerRejection> {
         let (world, id) = (&mut *self.world, self.id);
         let now_ms = world.wall_ms(id);
         let fits = world.fits(id, records.len());
         let (replica, log) = world
             .replica(id, *partition)
-            .ok_or(RefusalReason::NotReplica)?;
+            .ok_or(FollowerRejection::NotReplica)?;
         let follower = replica.state.following_mut();
-        let follower = follower.ok_or(Refusal::OtherSession)?;
+        let follower = follower.ok_or(FollowerError::OtherSession)?;
         follower.on_append(session, base_offset, log.end())?;
         if !fits {
             world.on_failed_write(id);
-            return Err(RefusalReason::Storage);
+            return Err(FollowerRejection::Storage);
         }
         for record in records {
             log.append(record, now_ms);
         }
-        if mutant::is(Glue::AckBeforeWrite) {
-            world.set_timer(id, ms(30), Timer::Write);
+        if mutant::is(ModelMutant::AckBeforeWrite) {
+            world.set_timer(id, ms(30), SimTimer::Write);
         }
         self.on_offsets(partition, session, offsets)?;
         Ok(self.world.acknowledge(id, *partition).map(|it| it.1))
@@ -129,12 +138,12 @@ impl FollowedPartitions for FollowedHere<'_> {
 
     fn on_offsets(
         &mut self,
-        partition: &Key,
+        partition: &SimPartitionKey,
         session: SessionId,
-        offsets: Offsets,
-    ) -> Result<(), RefusalReason> {
+        offsets: LeaderOffsets,
+    ) -> Result<(), FollowerRejection> {
         let replica = self.world.replica(self.id, *partition);
-        let (replica, log) = replica.ok_or(RefusalReason::NotReplica)?;
+        let (replica, log) = replica.ok_or(FollowerRejection::NotReplica)?;
         let (start, _moved) = replica.state.on_offsets(session, offsets, log.end())?;
         if start > log.start() {
             log.raise_start(start);
@@ -143,7 +152,7 @@ impl FollowedPartitions for FollowedHere<'_> {
         Ok(())
     }
 
-    fn close(&mut self, partition: &Key, session: SessionId) {
+    fn close(&mut self, partition: &SimPartitionKey, session: SessionId) {
         let replica = self.world.replica(self.id, *partition);
         if let Some(follower) = replica.and_then(|(replica, _)| replica.state.following_mut()) {
             follower.on_close(session);
@@ -151,32 +160,42 @@ impl FollowedPartitions for FollowedHere<'_> {
     }
 }
 
-impl World {
+impl SimWorld {
     /// What a broker's metadata say of a process that leads.
-    fn standing(&mut self, id: NodeId, (leader, epoch): (NodeId, BrokerEpoch)) -> Standing {
-        if mutant::is(Glue::FormerProcessGoesOn) {
-            return Standing::Registered;
+    fn leader_status(
+        &mut self,
+        id: NodeId,
+        (leader, epoch): (NodeId, BrokerEpoch),
+    ) -> LeaderStatus {
+        if mutant::is(ModelMutant::FormerProcessGoesOn) {
+            return LeaderStatus::Registered;
         }
         let image = &self.broker(id).image;
         let registered = image.broker(leader).map(|it| it.epoch);
-        Standing::of(epoch, registered, image.offset())
+        LeaderStatus::of(epoch, registered, image.offset())
     }
 
     /// A leader speaks.
-    pub fn on_leader_says(&mut self, id: NodeId, from: NodeId, conn: ConnId, says: ToFollower) {
+    pub fn on_leader_says(
+        &mut self,
+        id: NodeId,
+        from: NodeId,
+        conn: ConnId,
+        says: SimMessageToFollower,
+    ) {
         match says {
-            ToFollower::Hello(epoch, leader_epoch) => {
+            SimMessageToFollower::Hello(epoch, leader_epoch) => {
                 let leader = (id_of(from), leader_epoch);
                 let is_meant = self.broker(id).epoch == Some(epoch) && self.broker(id).is_serving;
-                if !is_meant || self.standing(id, leader) == Standing::Replaced {
-                    return self.answer(conn, ToLeader::NotMe);
+                if !is_meant || self.leader_status(id, leader) == LeaderStatus::Replaced {
+                    return self.answer(conn, SimMessageToLeader::NotMe);
                 }
-                let receiver = Receiver::default();
+                let receiver = ReplicationReceiver::default();
                 let stream = FromLeaderStream { leader, receiver };
                 self.broker(id).from_leaders.insert(conn, stream);
-                self.answer(conn, ToLeader::Welcome);
+                self.answer(conn, SimMessageToLeader::Welcome);
             }
-            ToFollower::Frame(items) => {
+            SimMessageToFollower::Frame(items) => {
                 let now = self.now;
                 self.on_receiver(id, conn, |receiver, mut followed| {
                     for item in items {
@@ -193,7 +212,7 @@ impl World {
         &mut self,
         id: NodeId,
         conn: ConnId,
-        act: impl FnOnce(&mut Receiver<Key>, FollowedHere<'_>),
+        act: impl FnOnce(&mut ReplicationReceiver<SimPartitionKey>, FollowedHere<'_>),
     ) {
         // Out of the map meanwhile: it looks at the rest of the broker.
         let Some(mut stream) = self.broker(id).from_leaders.remove(&conn) else {
@@ -207,7 +226,7 @@ impl World {
         };
         act(&mut stream.receiver, followed);
         while let Some((items, consumed)) = stream.receiver.take_answer() {
-            self.answer(conn, ToLeader::Frame(items, consumed));
+            self.answer(conn, SimMessageToLeader::Frame(items, consumed));
         }
         self.broker(id).from_leaders.insert(conn, stream);
     }
@@ -228,12 +247,16 @@ impl World {
     }
 
     /// Cuts a log as its leader wants it.
-    fn cut_log(&mut self, id: NodeId, work: &OnDisk<Key>) -> Result<Position, RefusalReason> {
+    fn cut_log(
+        &mut self,
+        id: NodeId,
+        work: &PendingLogCut<SimPartitionKey>,
+    ) -> Result<LogExtent, FollowerRejection> {
         let (key, session) = (work.partition, work.session);
-        let (replica, log) = self.replica(id, key).ok_or(RefusalReason::NotReplica)?;
+        let (replica, log) = self.replica(id, key).ok_or(FollowerRejection::NotReplica)?;
         let state = &mut replica.state;
         match work.cut {
-            Cut::Truncate {
+            LogCut::Truncate {
                 leader_epoch,
                 end_offset,
             } => {
@@ -243,8 +266,8 @@ impl World {
                 state.on_cut(state.high_watermark().min(log.end()));
                 self.check_cut(id, key, cut.is_below_high_watermark);
             }
-            Cut::StartAt { offset } | Cut::CopyFrom { offset } => {
-                let follower = state.following_mut().ok_or(Refusal::OtherSession)?;
+            LogCut::StartAt { offset } | LogCut::CopyFrom { offset } => {
+                let follower = state.following_mut().ok_or(FollowerError::OtherSession)?;
                 follower.on_start_at(session, offset)?;
                 log.restart_at(offset);
                 state.on_cut(offset);
@@ -252,18 +275,22 @@ impl World {
         }
         say!(self, id, "cuts {}: {:?}", self.name(key), work.cut);
         let left = self.replica(id, key).map(|(_, log)| log.position());
-        left.ok_or(RefusalReason::NotReplica)
+        left.ok_or(FollowerRejection::NotReplica)
     }
 
     /// What a follower has to acknowledge now, and on which session; in a durable topic the rest waits for a sync.
-    pub fn acknowledge(&mut self, id: NodeId, key: Key) -> Option<(SessionId, Acked)> {
+    pub fn acknowledge(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+    ) -> Option<(SessionId, FollowerAck)> {
         self.ask_sync(id, key);
         let is_durable = self.plan.is_durable;
         let (replica, log) = self.replica(id, key)?;
         let durable = is_durable.then(|| log.durable_end());
         let follower = replica.state.following_mut()?;
         let (session, log_end_offset) = follower.acknowledge(log.end(), durable)?;
-        let acked = Acked {
+        let acked = FollowerAck {
             log_end_offset,
             log_start_offset: Some(log.start()),
         };
@@ -271,7 +298,7 @@ impl World {
     }
 
     /// A follower's log is synced: its leader is told.
-    pub fn acknowledge_late(&mut self, id: NodeId, key: Key) {
+    pub fn acknowledge_late(&mut self, id: NodeId, key: SimPartitionKey) {
         let Some((session, acked)) = self.acknowledge(id, key) else {
             return;
         };
@@ -307,9 +334,9 @@ impl World {
 }
 
 fn carry_out(
-    receiver: &mut Receiver<Key>,
+    receiver: &mut ReplicationReceiver<SimPartitionKey>,
     followed: &mut FollowedHere<'_>,
-    work: Option<OnDisk<Key>>,
+    work: Option<PendingLogCut<SimPartitionKey>>,
 ) {
     if let Some(work) = work {
         let done = followed.world.cut_log(followed.id, &work);

@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use types::NodeId;
 
-use super::machine::Machine;
-use crate::draw::ms;
-use crate::event::{Event, Timer};
-use crate::mutant::{self, Glue};
+use super::machine::SimMachine;
+use crate::event::{SimEvent, SimTimer};
+use crate::mutant::{self, ModelMutant};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// Between a broker's id and the place where its former machine is kept.
 const FORMER: i32 = 50;
@@ -44,7 +44,7 @@ pub const fn is_former(place: NodeId) -> bool {
     place.0 > FORMER && place.0 <= 2 * FORMER
 }
 
-impl World {
+impl SimWorld {
     /// The broker's machine cannot be reached for a while, so that an operator puts another one in its place.
     pub fn replace(&mut self, node: NodeId, lasts: Duration) {
         let former = former_of(node);
@@ -62,7 +62,7 @@ impl World {
         self.break_all_of(node);
         self.break_session(node);
         let directory = self.uuid();
-        if let Some(machine) = self.machines.insert(node, Machine::new(directory)) {
+        if let Some(machine) = self.machines.insert(node, SimMachine::new(directory)) {
             self.machines.insert(former, machine);
         }
         if let Some(mut broker) = self.brokers.remove(&node) {
@@ -75,11 +75,16 @@ impl World {
             self.cut(former, other, lasts);
             self.cut(other, former, lasts);
         }
-        for timer in [Timer::Heartbeat, Timer::Tail, Timer::Apply, Timer::Isr] {
+        for timer in [
+            SimTimer::Heartbeat,
+            SimTimer::Tail,
+            SimTimer::Apply,
+            SimTimer::Isr,
+        ] {
             self.set_timer(former, ms(1), timer);
         }
-        self.set_timer(former, lasts.saturating_sub(ms(1)), Timer::Back);
-        self.queue.push(self.now + ms(200), Event::Start(node));
+        self.set_timer(former, lasts.saturating_sub(ms(1)), SimTimer::Back);
+        self.queue.push(self.now + ms(200), SimEvent::Start(node));
     }
 
     /// The machine is back. Where no other has taken its place so far, an operator switches it off before it can
@@ -93,8 +98,8 @@ impl World {
 
     /// The process there has learnt that its id is another process's.
     pub fn end_former(&mut self, place: NodeId) {
-        if mutant::is(Glue::FormerProcessGoesOn) {
-            self.set_timer(place, GOES_ON, Timer::Exit);
+        if mutant::is(ModelMutant::FormerProcessGoesOn) {
+            self.set_timer(place, GOES_ON, SimTimer::Exit);
         } else {
             self.kill_broker(place);
         }

@@ -2,33 +2,42 @@
 
 use types::{NodeId, Offset};
 
-use super::{Broker, Replica, Request};
-use crate::event::Envelope;
-use crate::log::{Log, Record};
-use crate::message::{Answer, Key, Message};
-use crate::world::World;
+use super::{AppendRequester, SimBroker, SimReplica};
+use crate::event::SimEnvelope;
+use crate::log::{SimLog, SimRecord};
+use crate::message::{SimControllerResponse, SimMessage, SimPartitionKey};
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// The broker of that id.
-    pub fn broker(&mut self, id: NodeId) -> &mut Broker {
+    pub fn broker(&mut self, id: NodeId) -> &mut SimBroker {
         self.brokers.get_mut(&id).expect("a broker of the plan")
     }
 
     /// A replica and its log.
-    pub fn replica(&mut self, node: NodeId, key: Key) -> Option<(&mut Replica, &mut Log)> {
+    pub fn replica(
+        &mut self,
+        node: NodeId,
+        key: SimPartitionKey,
+    ) -> Option<(&mut SimReplica, &mut SimLog)> {
         let replica = self.brokers.get_mut(&node)?.replicas.get_mut(&key)?;
         let log = self.machines.get_mut(&node)?.logs.get_mut(&replica.place)?;
         Some((replica, log))
     }
 
     /// The high watermark of a replica; 0 if the broker has none.
-    pub fn high_watermark(&mut self, node: NodeId, key: Key) -> Offset {
+    pub fn high_watermark(&mut self, node: NodeId, key: SimPartitionKey) -> Offset {
         let replica = self.replica(node, key);
         replica.map_or(0, |(replica, _)| replica.state.high_watermark())
     }
 
     /// The records of a replica below `end`.
-    pub fn records_below(&mut self, node: NodeId, key: Key, end: Offset) -> Vec<Record> {
+    pub fn records_below(
+        &mut self,
+        node: NodeId,
+        key: SimPartitionKey,
+        end: Offset,
+    ) -> Vec<SimRecord> {
         let Some((_, log)) = self.replica(node, key) else {
             return Vec::new();
         };
@@ -36,8 +45,8 @@ impl World {
     }
 
     /// Something arrived outside streams.
-    pub fn on_broker_message(&mut self, envelope: Envelope) {
-        let Envelope {
+    pub fn on_broker_message(&mut self, envelope: SimEnvelope) {
+        let SimEnvelope {
             from,
             from_process,
             to,
@@ -45,10 +54,10 @@ impl World {
             ..
         } = envelope;
         match message {
-            Message::Answer(number, answer) => self.on_answer(to, number, answer),
-            Message::Entries(offset, entries) => self.on_entries(to, offset, &entries),
-            Message::Snapshot(offset, records) => self.on_snapshot(to, offset, &records),
-            Message::Produce {
+            SimMessage::Answer(number, answer) => self.on_answer(to, number, answer),
+            SimMessage::Entries(offset, entries) => self.on_entries(to, offset, &entries),
+            SimMessage::Snapshot(offset, records) => self.on_snapshot(to, offset, &records),
+            SimMessage::Produce {
                 attempt,
                 key,
                 record,
@@ -56,7 +65,7 @@ impl World {
             } => {
                 self.on_produce(
                     to,
-                    Request {
+                    AppendRequester {
                         client: from,
                         attempt,
                         key,
@@ -65,21 +74,21 @@ impl World {
                     needs_all,
                 );
             }
-            Message::Fetch {
+            SimMessage::Fetch {
                 key,
                 offset,
                 from_follower,
             } => {
                 self.on_fetch(to, from, key, offset, from_follower);
             }
-            Message::AskGroup(question) => self.on_ask_group(to, from, question),
-            Message::Call(number, call) => self.on_call(to, (from, from_process), number, *call),
-            Message::Reply(number, reply) => self.on_broker_reply(to, number, Some(*reply)),
+            SimMessage::AskGroup(question) => self.on_ask_group(to, from, question),
+            SimMessage::Call(number, call) => self.on_call(to, (from, from_process), number, *call),
+            SimMessage::Reply(number, reply) => self.on_broker_reply(to, number, Some(*reply)),
             _ => {}
         }
     }
 
-    fn on_answer(&mut self, node: NodeId, number: u64, answer: Option<Answer>) {
+    fn on_answer(&mut self, node: NodeId, number: u64, answer: Option<SimControllerResponse>) {
         let now = self.now;
         let asked = self.broker(node).asked.remove(&number);
         let Some(answer) = answer else {
@@ -91,9 +100,9 @@ impl World {
         };
         self.broker(node).heard_at = now;
         match answer {
-            Answer::Registered(epoch) => self.on_registered(node, epoch),
-            Answer::RegistrationRefused | Answer::Done => {}
-            Answer::Beat(answer) => {
+            SimControllerResponse::Registered(epoch) => self.on_registered(node, epoch),
+            SimControllerResponse::RegistrationRefused | SimControllerResponse::Done => {}
+            SimControllerResponse::Beat(answer) => {
                 let session = self.plan.session_timeout;
                 let broker = self.broker(node);
                 let image_offset = broker.image.offset();
@@ -102,8 +111,8 @@ impl World {
                     .on_beat_heard(number, session, &answer, image_offset);
                 self.on_beat(node, answer);
             }
-            Answer::Unknown => self.on_unknown(node),
-            Answer::Altered(answers) => {
+            SimControllerResponse::Unknown => self.on_unknown(node),
+            SimControllerResponse::Altered(answers) => {
                 if let Some((_, proposals)) = asked {
                     self.on_altered(node, proposals, answers);
                 }

@@ -2,44 +2,45 @@
 
 use std::time::Duration;
 
-use replication::{Answer, Limits, Proposal, Registration};
-use rpc::{IsrMember, PartitionAnswer, PartitionState, PartitionUpdate};
+use replication::{CommittedPartition, IsrLimits, IsrProposal, IsrProposalFailure};
+use rpc::{AlterPartitionOutcome, IsrMember, PartitionState, PartitionUpdate};
 use types::{BrokerEpoch, NodeId};
 
-use super::Marks;
+use super::SendMarks;
 use super::former::id_of;
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::message::{Ask, Key, Message};
-use crate::mutant::{self, Glue};
+use crate::event::SimTimer;
+use crate::message::{SimControllerRequest, SimMessage, SimPartitionKey};
+use crate::mutant::{self, ModelMutant};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// How long an answer is waited for.
 const ANSWER_MAX: Duration = ms(600);
 
-impl World {
+impl SimWorld {
     /// Looks at the partitions led here that do not rest, and again a little later.
     pub fn on_isr_timer(&mut self, id: NodeId) {
         self.give_up_late_answers(id);
         let now = self.now;
-        let watched = self.broker(id).isr_watch.begin_look(now);
-        self.look_at_isrs(id, watched);
+        let watched = self.broker(id).isr_watch.begin_check(now);
+        self.check_isrs(id, watched);
         self.retry_parked(id);
         self.connect(id);
-        self.set_timer(id, ms(50), Timer::Isr);
+        self.set_timer(id, ms(50), SimTimer::Isr);
     }
 
     /// A follower of the partition may join the ISR, or must leave it.
-    pub fn look_at_isr_soon(&mut self, id: NodeId, key: Key) {
-        self.set_timer(id, Duration::ZERO, Timer::IsrOf(key));
+    pub fn schedule_isr_check(&mut self, id: NodeId, key: SimPartitionKey) {
+        self.set_timer(id, Duration::ZERO, SimTimer::IsrOf(key));
     }
 
     fn give_up_late_answers(&mut self, id: NodeId) {
         let now = self.now;
         let asked = &mut self.broker(id).asked;
         let late = asked.extract_if(.., |_, (at, _)| now.saturating_sub(*at) > ANSWER_MAX);
-        let late: Vec<(Key, Proposal)> = late.flat_map(|(_, (_, proposals))| proposals).collect();
+        let late: Vec<(SimPartitionKey, IsrProposal)> =
+            late.flat_map(|(_, (_, proposals))| proposals).collect();
         if !late.is_empty() {
             self.try_next_controller(id);
             self.on_isr_unanswered(id, late);
@@ -47,14 +48,24 @@ impl World {
     }
 
     /// What became of them is not known.
-    pub fn on_isr_unanswered(&mut self, id: NodeId, proposals: Vec<(Key, Proposal)>) {
+    pub fn on_isr_unanswered(
+        &mut self,
+        id: NodeId,
+        proposals: Vec<(SimPartitionKey, IsrProposal)>,
+    ) {
         for (key, proposal) in proposals {
-            self.tell_leader(id, key, &proposal, Answer::Unknown);
+            self.tell_leader(id, key, &proposal, IsrProposalFailure::Unknown);
         }
     }
 
-    fn tell_leader(&mut self, id: NodeId, key: Key, proposal: &Proposal, answer: Answer) {
-        let mut marks = Marks::new();
+    fn tell_leader(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        proposal: &IsrProposal,
+        answer: IsrProposalFailure,
+    ) {
+        let mut marks = SendMarks::new();
         if let Some((replica, _)) = self.replica(id, key) {
             let moved = replica.state.on_answer(proposal, answer, &mut marks);
             self.on_moved(id, key, moved, marks);
@@ -62,8 +73,8 @@ impl World {
     }
 
     /// Takes up an ISR that the image does not show yet: a mistake.
-    fn lead_with(&mut self, id: NodeId, key: Key, newer: Registration) {
-        let mut marks = Marks::new();
+    fn lead_with(&mut self, id: NodeId, key: SimPartitionKey, newer: CommittedPartition) {
+        let mut marks = SendMarks::new();
         if let Some((replica, _)) = self.replica(id, key) {
             let moved = replica.state.on_registration(newer, &mut marks);
             self.on_moved(id, key, moved, marks);
@@ -71,9 +82,9 @@ impl World {
     }
 
     /// Proposes what should change in these partitions, and asks again for what was not answered.
-    pub fn look_at_isrs(&mut self, id: NodeId, keys: impl IntoIterator<Item = Key>) {
+    pub fn check_isrs(&mut self, id: NodeId, keys: impl IntoIterator<Item = SimPartitionKey>) {
         let now = self.now;
-        let limits = Limits {
+        let limits = IsrLimits {
             lag_max: self.plan.lag_max,
             disconnected_max: self.plan.lag_max / 3,
         };
@@ -81,7 +92,7 @@ impl World {
         let Some(epoch) = broker.epoch else {
             return;
         };
-        let outstanding: Vec<Key> = broker
+        let outstanding: Vec<SimPartitionKey> = broker
             .asked
             .values()
             .flat_map(|(_, list)| list.iter().map(|(key, _)| *key))
@@ -95,7 +106,7 @@ impl World {
                 continue;
             };
             let is_eligible = |node, epoch| image.may_join_isr(known, node, epoch);
-            let fresh = leading.leader.look(now, limits, &is_eligible);
+            let fresh = leading.leader.check_isr(now, limits, &is_eligible);
             let proposal = fresh.or_else(|| leading.leader.in_flight().cloned());
             if let Some(proposal) = proposal.filter(|_| !outstanding.contains(&key)) {
                 proposals.push((key, proposal));
@@ -115,16 +126,16 @@ impl World {
         let broker = self.broker(id);
         let (number, controller) = (broker.number(), broker.controller);
         broker.asked.insert(number, (now, proposals));
-        let ask = Ask::AlterPartitions(id_of(id), epoch, updates);
-        self.send(id, controller, None, Message::Ask(number, ask));
+        let ask = SimControllerRequest::AlterPartitions(id_of(id), epoch, updates);
+        self.send(id, controller, None, SimMessage::Ask(number, ask));
     }
 
     /// The controller answered.
     pub fn on_altered(
         &mut self,
         id: NodeId,
-        proposals: Vec<(Key, Proposal)>,
-        answers: Vec<PartitionAnswer>,
+        proposals: Vec<(SimPartitionKey, IsrProposal)>,
+        answers: Vec<AlterPartitionOutcome>,
     ) {
         for ((key, proposal), answer) in proposals.into_iter().zip(answers) {
             let answer = match answer {
@@ -132,7 +143,7 @@ impl World {
                 // watermark may move only under the minimum that the controller decided under, and that
                 // may be news here.
                 Ok(state)
-                    if mutant::is(Glue::AnswerBeforeImage)
+                    if mutant::is(ModelMutant::AnswerBeforeImage)
                         && state.leader == Some(id_of(id))
                         && state.leader_epoch == proposal.leader_epoch =>
                 {
@@ -140,20 +151,25 @@ impl World {
                     self.lead_with(id, key, registration);
                     continue;
                 }
-                Err(refusal) if refusal.proves_not_applied() => Answer::NotApplied,
-                Ok(_) | Err(_) => Answer::Unknown,
+                Err(error) if error.proves_not_applied() => IsrProposalFailure::NotApplied,
+                Ok(_) | Err(_) => IsrProposalFailure::Unknown,
             };
             say!(self, id, "is told of {}: {answer:?}", self.name(key));
             self.tell_leader(id, key, &proposal, answer);
         }
     }
 
-    fn registration(&mut self, id: NodeId, key: Key, state: &PartitionState) -> Registration {
+    fn registration(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        state: &PartitionState,
+    ) -> CommittedPartition {
         let image = self.broker(id).image.clone();
         let min_isr = image.topic_by_id(key.0).map_or(1, |topic| {
             image.min_insync_replicas(topic.name(), state.replicas.len())
         });
-        Registration {
+        CommittedPartition {
             partition_epoch: state.partition_epoch,
             replicas: state.replicas.clone(),
             isr: state.isr.clone(),
@@ -162,7 +178,7 @@ impl World {
     }
 }
 
-fn update(key: Key, proposal: &Proposal) -> PartitionUpdate {
+fn update(key: SimPartitionKey, proposal: &IsrProposal) -> PartitionUpdate {
     let member = |(node, broker_epoch): &(NodeId, BrokerEpoch)| IsrMember {
         node: *node,
         broker_epoch: *broker_epoch,

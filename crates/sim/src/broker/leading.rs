@@ -1,23 +1,24 @@
-//! The leader's ends of replication streams: the product's [`Sender`] on simulated connections, clocks and disks.
+//! The leader's ends of replication streams: the product's [`ReplicationSender`] on simulated connections, clocks and disks.
 //!
 //! Each follower has two lanes, with a stream of its own while there is something to do.
 
 use std::time::Duration;
 
 use replication::{
-    AckError, Acked, Lane, LedPartitions, Next, Offsets, Opened, Opening, Pause, Position,
-    Reconcile, Records, RefusalReason, Sender, SenderLimits, SessionId, Take, Urgency,
+    AckError, FollowerAck, FollowerRejection, LeaderOffsets, LedPartitions, LogExtent, MarkUrgency,
+    NextSend, OpenDecision, OpenedPartition, OutboundData, OutboundRecords, ReadBackoff,
+    ReconcileAction, ReplicationLane, ReplicationSender, SenderLimits, SessionId,
 };
 use types::{BrokerEpoch, NodeId, Offset};
 
-use super::{Carrier, Marks, ToFollowerStream};
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::log::Record;
-use crate::message::{Key, ToFollower, ToLeader};
+use super::{FollowerStreamInfo, SendMarks, ToFollowerStream};
+use crate::event::SimTimer;
+use crate::log::SimRecord;
+use crate::message::{SimMessageToFollower, SimMessageToLeader, SimPartitionKey};
 use crate::net::ConnId;
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// A record counts as a byte.
 const LIMITS: SenderLimits = SenderLimits {
@@ -29,39 +30,39 @@ const NEAR: Offset = 16;
 
 /// The partitions led by a broker, for one of its streams.
 struct LedHere<'a> {
-    world: &'a mut World,
+    world: &'a mut SimWorld,
     id: NodeId,
-    carrier: Carrier,
+    carrier: FollowerStreamInfo,
 }
 
 impl LedPartitions for LedHere<'_> {
-    type Partition = Key;
-    type Records = Vec<Record>;
+    type Partition = SimPartitionKey;
+    type Records = Vec<SimRecord>;
 
-    fn key(&self, partition: &Key) -> Key {
+    fn key(&self, partition: &SimPartitionKey) -> SimPartitionKey {
         *partition
     }
 
-    fn open(&mut self, partition: &Key, handle: u32) -> Option<Opened> {
+    fn open(&mut self, partition: &SimPartitionKey, handle: u32) -> Option<OpenedPartition> {
         let session = SessionId(self.world.broker(self.id).number());
         let (replica, _) = self.world.replica(self.id, *partition)?;
         match replica.state.open_stream(self.carrier, session, handle) {
-            Opening::Open(leader_epoch) => Some(Opened {
+            OpenDecision::Open(leader_epoch) => Some(OpenedPartition {
                 session,
                 leader_epoch,
-                stock: None,
+                leader_ranges: None,
             }),
-            Opening::Elsewhere | Opening::NotLed => None,
+            OpenDecision::Elsewhere | OpenDecision::NotLed => None,
         }
     }
 
-    fn has(&mut self, partition: &Key, session: SessionId) -> bool {
+    fn has(&mut self, partition: &SimPartitionKey, session: SessionId) -> bool {
         let replica = self.world.replica(self.id, *partition);
         let leading = replica.and_then(|(replica, _)| replica.state.leading());
         leading.is_some_and(|leading| leading.has(session))
     }
 
-    fn close(&mut self, partition: &Key, session: SessionId) {
+    fn close(&mut self, partition: &SimPartitionKey, session: SessionId) {
         let replica = self.world.replica(self.id, *partition);
         if let Some(leading) = replica.and_then(|(replica, _)| replica.state.leading_mut()) {
             leading.close(session);
@@ -70,15 +71,15 @@ impl LedPartitions for LedHere<'_> {
 
     fn on_position(
         &mut self,
-        partition: &Key,
+        partition: &SimPartitionKey,
         session: SessionId,
-        position: &Position,
-    ) -> Result<Reconcile, AckError> {
+        position: &LogExtent,
+    ) -> Result<ReconcileAction, AckError> {
         let (world, id, follower) = (&mut *self.world, self.id, self.carrier.follower);
         let (replica, log) = world
             .replica(id, *partition)
             .ok_or(AckError::OtherSession)?;
-        let (start, mut marks) = (log.start(), Marks::new());
+        let (start, mut marks) = (log.start(), SendMarks::new());
         let by = (follower, session);
         let outcome = replica
             .state
@@ -96,29 +97,34 @@ impl LedPartitions for LedHere<'_> {
 
     fn on_ack(
         &mut self,
-        partition: &Key,
+        partition: &SimPartitionKey,
         session: SessionId,
-        acked: Acked,
+        acked: FollowerAck,
     ) -> Result<(), AckError> {
         let replica = self.world.replica(self.id, *partition);
         let (replica, _) = replica.ok_or(AckError::OtherSession)?;
-        let mut marks = Marks::new();
+        let mut marks = SendMarks::new();
         let by = (self.carrier.follower, session);
         let heard = replica.state.on_ack(by, acked, &mut marks)?;
         self.world.on_moved(self.id, *partition, heard.moved, marks);
         if heard.has_candidate {
-            self.world.look_at_isr_soon(self.id, *partition);
+            self.world.schedule_isr_check(self.id, *partition);
         }
         Ok(())
     }
 
-    fn on_refused(&mut self, partition: &Key, session: SessionId, reason: RefusalReason) {
+    fn on_refused(
+        &mut self,
+        partition: &SimPartitionKey,
+        session: SessionId,
+        reason: FollowerRejection,
+    ) {
         let follower = self.carrier.follower;
-        if reason == RefusalReason::Storage
+        if reason == FollowerRejection::Storage
             && let Some((replica, _)) = self.world.replica(self.id, *partition)
             && replica.state.on_write_failure(follower, session)
         {
-            self.world.look_at_isr_soon(self.id, *partition);
+            self.world.schedule_isr_check(self.id, *partition);
         }
         let name = self.world.name(*partition);
         say!(
@@ -128,33 +134,38 @@ impl LedPartitions for LedHere<'_> {
         );
     }
 
-    fn take(&mut self, partition: &Key, session: SessionId, bytes_max: usize) -> Take<Vec<Record>> {
+    fn take(
+        &mut self,
+        partition: &SimPartitionKey,
+        session: SessionId,
+        bytes_max: usize,
+    ) -> OutboundData<Vec<SimRecord>> {
         let lane = self.carrier.lane;
         let Some((replica, log)) = self.world.replica(self.id, *partition) else {
-            return Take::Gone;
+            return OutboundData::Gone;
         };
         let Some(leading) = replica.state.leading_mut() else {
-            return Take::Gone;
+            return OutboundData::Gone;
         };
         let start = log.start();
         let from = match leading.next(session, bytes_max > 0, start) {
-            Some(Next::Records { from }) => from,
-            Some(Next::Offsets(offsets)) => return Take::Offsets(offsets),
-            Some(Next::Nothing) => return Take::Nothing,
-            None => return Take::Gone,
+            Some(NextSend::Records { from }) => from,
+            Some(NextSend::Offsets(offsets)) => return OutboundData::Offsets(offsets),
+            Some(NextSend::Nothing) => return OutboundData::Nothing,
+            None => return OutboundData::Gone,
         };
         if from < start {
             // What the follower still needs was deleted.
-            return Take::Unreadable(Pause::Misfit);
+            return OutboundData::Unreadable(ReadBackoff::LogChanged);
         }
-        if lane == Lane::Live && log.end() - from > NEAR {
-            return Take::TooOld;
+        if lane == ReplicationLane::Live && log.end() - from > NEAR {
+            return OutboundData::TooOld;
         }
         let batches = log.read(from, bytes_max);
         let bytes = batches.len();
         let end_offset = from + Offset::try_from(bytes).unwrap_or(0);
         match leading.on_sent(session, from, end_offset, start) {
-            Some(sent) => Take::Records(Records {
+            Some(sent) => OutboundData::Records(OutboundRecords {
                 base_offset: from,
                 end_offset,
                 batches,
@@ -162,36 +173,45 @@ impl LedPartitions for LedHere<'_> {
                 offsets: sent.offsets,
                 has_more: sent.has_more,
             }),
-            None => Take::Gone,
+            None => OutboundData::Gone,
         }
     }
 
-    fn take_offsets(&mut self, partition: &Key, session: SessionId) -> Option<Offsets> {
+    fn take_offsets(
+        &mut self,
+        partition: &SimPartitionKey,
+        session: SessionId,
+    ) -> Option<LeaderOffsets> {
         let (replica, log) = self.world.replica(self.id, *partition)?;
         let leading = replica.state.leading_mut()?;
         leading.take_offsets(session, log.start())
     }
 
-    fn hand_over(&mut self, partition: Key) {
+    fn hand_over(&mut self, partition: SimPartitionKey) {
         let (follower, lane) = (self.carrier.follower, self.carrier.lane.other());
         self.world.touch(self.id, (follower, lane), partition);
     }
 
-    fn held_back(&mut self, _partition: &Key) -> Option<Duration> {
+    fn held_back(&mut self, _partition: &SimPartitionKey) -> Option<Duration> {
         None
     }
 }
 
-impl World {
+impl SimWorld {
     /// The stream to a follower has to look at a partition: it may have to be opened or closed.
-    pub fn touch(&mut self, id: NodeId, to: (NodeId, Lane), key: Key) {
+    pub fn touch(&mut self, id: NodeId, to: (NodeId, ReplicationLane), key: SimPartitionKey) {
         let broker = self.broker(id);
-        broker.to_look.touched.entry(to).or_default().insert(key);
+        broker
+            .pending_stream_work
+            .touched
+            .entry(to)
+            .or_default()
+            .insert(key);
         let mut streams = broker.to_followers.iter();
         let stream = streams.find(|(_, it)| (it.carrier.follower, it.carrier.lane) == to);
         match stream.map(|(conn, _)| *conn) {
             Some(conn) => self.wake_stream(id, conn, Duration::ZERO),
-            None => self.set_timer(id, Duration::ZERO, Timer::Connect),
+            None => self.set_timer(id, Duration::ZERO, SimTimer::Connect),
         }
     }
 
@@ -199,7 +219,7 @@ impl World {
     pub fn connect(&mut self, id: NodeId) {
         let broker = self.broker(id);
         let mut needed = Vec::new();
-        for (to, touched) in &mut broker.to_look.touched {
+        for (to, touched) in &mut broker.pending_stream_work.touched {
             let mut streams = broker.to_followers.values();
             if streams.any(|it| (it.carrier.follower, it.carrier.lane) == *to) {
                 continue;
@@ -218,7 +238,7 @@ impl World {
         }
         for ((follower, lane), broker_epoch) in needed {
             if let Some(conn) = self.dial(id, follower) {
-                let carrier = Carrier {
+                let carrier = FollowerStreamInfo {
                     conn,
                     follower,
                     broker_epoch,
@@ -231,21 +251,23 @@ impl World {
                 };
                 self.broker(id).to_followers.insert(conn, stream);
                 let own = self.broker(id).epoch.unwrap_or(BrokerEpoch::NONE);
-                self.tell(conn, ToFollower::Hello(broker_epoch, own));
+                self.tell(conn, SimMessageToFollower::Hello(broker_epoch, own));
             }
         }
     }
 
     /// A follower speaks.
-    pub fn on_follower_says(&mut self, id: NodeId, conn: ConnId, says: ToLeader) {
+    pub fn on_follower_says(&mut self, id: NodeId, conn: ConnId, says: SimMessageToLeader) {
         let now = self.now;
         let Some(stream) = self.broker(id).to_followers.get_mut(&conn) else {
             return;
         };
         match says {
-            ToLeader::Welcome => stream.sender = Some(Sender::new(stream.carrier.lane, LIMITS)),
-            ToLeader::NotMe => return self.end_stream(id, conn),
-            ToLeader::Frame(items, consumed) => {
+            SimMessageToLeader::Welcome => {
+                stream.sender = Some(ReplicationSender::new(stream.carrier.lane, LIMITS));
+            }
+            SimMessageToLeader::NotMe => return self.end_stream(id, conn),
+            SimMessageToLeader::Frame(items, consumed) => {
                 let carrier = stream.carrier;
                 let Some(mut sender) = stream.sender.take() else {
                     return;
@@ -265,7 +287,12 @@ impl World {
         self.on_stream_turn(id, conn);
     }
 
-    fn keep_sender(&mut self, id: NodeId, conn: ConnId, sender: Sender<Key, Vec<Record>>) {
+    fn keep_sender(
+        &mut self,
+        id: NodeId,
+        conn: ConnId,
+        sender: ReplicationSender<SimPartitionKey, Vec<SimRecord>>,
+    ) {
         if let Some(stream) = self.broker(id).to_followers.get_mut(&conn) {
             stream.sender = Some(sender);
         }
@@ -288,8 +315,16 @@ impl World {
             return;
         };
         let to = (carrier.follower, carrier.lane);
-        let touched = broker.to_look.touched.remove(&to).unwrap_or_default();
-        let (data, idle) = broker.to_look.ready.remove(&conn).unwrap_or_default();
+        let touched = broker
+            .pending_stream_work
+            .touched
+            .remove(&to)
+            .unwrap_or_default();
+        let (data, idle) = broker
+            .pending_stream_work
+            .ready
+            .remove(&conn)
+            .unwrap_or_default();
         let mut led = LedHere {
             world: self,
             id,
@@ -307,7 +342,7 @@ impl World {
         let (is_done, next) = (sender.is_done(), sender.next_deadline(now));
         self.keep_sender(id, conn, sender);
         for frame in frames.into_iter().filter(|frame| !frame.is_empty()) {
-            self.tell(conn, ToFollower::Frame(frame));
+            self.tell(conn, SimMessageToFollower::Frame(frame));
         }
         if is_done {
             return self.end_stream(id, conn);
@@ -325,29 +360,34 @@ impl World {
             && stream.due.is_none_or(|at| due < at)
         {
             stream.due = Some(due);
-            self.set_timer(id, delay, Timer::Stream(conn));
+            self.set_timer(id, delay, SimTimer::Stream(conn));
         }
     }
 
     /// Partitions have something to send.
-    pub fn wake_streams(&mut self, id: NodeId, marks: Marks) {
+    pub fn wake_streams(&mut self, id: NodeId, marks: SendMarks) {
         for (conn, handle, urgency) in marks {
-            let ready = self.broker(id).to_look.ready.entry(conn).or_default();
+            let ready = self
+                .broker(id)
+                .pending_stream_work
+                .ready
+                .entry(conn)
+                .or_default();
             match urgency {
-                Urgency::Data => ready.0.push(handle),
-                Urgency::Idle => ready.1.push(handle),
+                MarkUrgency::Data => ready.0.push(handle),
+                MarkUrgency::Idle => ready.1.push(handle),
             }
             self.wake_stream(id, conn, Duration::ZERO);
         }
     }
 
     /// The log start of a partition moved: its followers hear of it.
-    pub fn on_log_start(&mut self, id: NodeId, key: Key) {
-        let mut marks = Marks::new();
+    pub fn on_log_start(&mut self, id: NodeId, key: SimPartitionKey) {
+        let mut marks = SendMarks::new();
         if let Some((replica, _)) = self.replica(id, key)
             && let Some(leading) = replica.state.leading_mut()
         {
-            leading.mark(Urgency::Idle, &mut marks);
+            leading.mark(MarkUrgency::Idle, &mut marks);
         }
         self.wake_streams(id, marks);
     }
@@ -386,7 +426,7 @@ impl World {
     fn end_stream(&mut self, id: NodeId, conn: ConnId) {
         self.close_conn(conn, id);
         let broker = self.broker(id);
-        broker.to_look.ready.remove(&conn);
+        broker.pending_stream_work.ready.remove(&conn);
         let Some(stream) = broker.to_followers.remove(&conn) else {
             return;
         };
@@ -398,11 +438,11 @@ impl World {
         };
         let left = stream.sender.map(|sender| sender.end(&mut led));
         let to = (carrier.follower, carrier.lane);
-        let touched = &mut self.broker(id).to_look.touched;
+        let touched = &mut self.broker(id).pending_stream_work.touched;
         touched
             .entry(to)
             .or_default()
             .extend(left.unwrap_or_default());
-        self.set_timer(id, ms(20), Timer::Connect);
+        self.set_timer(id, ms(20), SimTimer::Connect);
     }
 }

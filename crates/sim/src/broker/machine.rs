@@ -5,21 +5,21 @@ use std::collections::BTreeMap;
 use metadata::v1::Restart;
 use types::{BrokerEpoch, DirectoryId, PartitionIndex, Uuid};
 
-use crate::log::Log;
-use crate::mutant::{self, Glue};
+use crate::log::SimLog;
+use crate::mutant::{self, ModelMutant};
 use crate::transaction::is_internal;
 
 /// A folder: topic by name, partition.
-pub type Place = (u8, PartitionIndex);
+pub type SimFolderKey = (u8, PartitionIndex);
 
 /// Records that a disk holds at least before it is full.
 const RECORDS_MIN: usize = 100;
 /// Share of a disk that has to be free before it counts as usable again.
-const ROOM_SHARE: usize = 20;
+const FREE_SPACE_SHARE: usize = 20;
 
 /// A broker's machine and disk.
 #[derive(Clone, Debug)]
-pub struct Machine {
+pub struct SimMachine {
     boot: u64,
     /// `directory.id`; another one after the disk was lost.
     pub directory: DirectoryId,
@@ -31,14 +31,14 @@ pub struct Machine {
     /// An fsync has failed since: what the page cache shows may not be on the disk.
     is_in_doubt: bool,
     /// The logs.
-    pub logs: BTreeMap<Place, Log>,
+    pub logs: BTreeMap<SimFolderKey, SimLog>,
     /// How many records fit, if something else has taken the rest of the disk.
     capacity: Option<usize>,
     /// The disk as it was after the last orderly stop.
     backup: Option<Box<Self>>,
 }
 
-impl Machine {
+impl SimMachine {
     /// A new machine.
     #[must_use]
     pub const fn new(directory: Uuid) -> Self {
@@ -61,10 +61,14 @@ impl Machine {
         let restart = match (marker, self.stored_boot) {
             (Some(epoch), _) => (Restart::Clean, epoch),
             (None, None) => (Restart::Clean, BrokerEpoch::NONE),
-            (None, Some(_)) if self.is_in_doubt && !mutant::is(Glue::FailedSyncForgotten) => {
+            (None, Some(_))
+                if self.is_in_doubt && !mutant::is(ModelMutant::FailedSyncForgotten) =>
+            {
                 (Restart::Lossy, BrokerEpoch::NONE)
             }
-            (None, Some(boot)) if boot == self.boot || mutant::is(Glue::NewBootIsProcessCrash) => {
+            (None, Some(boot))
+                if boot == self.boot || mutant::is(ModelMutant::NewBootIsProcessCrash) =>
+            {
                 (Restart::ProcessCrash, BrokerEpoch::NONE)
             }
             (None, Some(_)) => (Restart::Lossy, BrokerEpoch::NONE),
@@ -74,10 +78,10 @@ impl Machine {
         }
         // The old boot id stays until the cluster knows: a start that is killed before that must not
         // turn what came before it into a process crash.
-        if mutant::is(Glue::BootIdStoredTooEarly) {
+        if mutant::is(ModelMutant::BootIdStoredTooEarly) {
             self.stored_boot = Some(self.boot);
         }
-        if mutant::is(Glue::MarkerUsedByFailedStart) {
+        if mutant::is(ModelMutant::MarkerUsedByFailedStart) {
             self.use_marker();
         }
         restart
@@ -91,11 +95,11 @@ impl Machine {
     }
 
     fn use_marker(&mut self) {
-        if mutant::is(Glue::MarkerNotDeleted) {
+        if mutant::is(ModelMutant::MarkerNotDeleted) {
             return;
         }
         self.marker = None;
-        if !mutant::is(Glue::MarkerDeletionNotSynced) {
+        if !mutant::is(ModelMutant::MarkerDeletionNotSynced) {
             self.synced_marker = None;
         }
     }
@@ -155,7 +159,7 @@ impl Machine {
     }
 
     /// Whatever had filled the disk is gone.
-    pub const fn make_room(&mut self) {
+    pub const fn free_disk_space(&mut self) {
         self.capacity = None;
     }
 
@@ -168,8 +172,8 @@ impl Machine {
 
     /// Whether more than a little fits.
     #[must_use]
-    pub fn has_room(&self) -> bool {
-        self.fits(self.capacity.unwrap_or(0) / ROOM_SHARE + 1)
+    pub fn has_free_space(&self) -> bool {
+        self.fits(self.capacity.unwrap_or(0) / FREE_SPACE_SHARE + 1)
     }
 
     /// Without the coordinators' logs, which are compacted and take no room to speak of.
@@ -179,7 +183,7 @@ impl Machine {
     }
 
     /// Its logs, and those that a rollback would bring back.
-    pub fn logs_and_backups(&self) -> impl Iterator<Item = (&Place, &Log)> {
+    pub fn logs_and_backups(&self) -> impl Iterator<Item = (&SimFolderKey, &SimLog)> {
         let backups = self.backup.iter().flat_map(|backup| &backup.logs);
         self.logs.iter().chain(backups)
     }

@@ -18,6 +18,7 @@
 
 pub mod following;
 pub mod former;
+mod full_disk;
 mod inbox;
 pub mod isr;
 pub mod leading;
@@ -25,7 +26,6 @@ pub mod machine;
 pub mod observer;
 pub mod process;
 mod retention;
-mod room;
 pub mod serving;
 mod syncing;
 
@@ -33,34 +33,37 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Delta, MetadataImage};
-use replication::{IsrWatch, Lane, Leader, Link, Proposal, Receiver, Sender, Urgency};
-use rpc::Registration;
+use metadata::{MetadataDelta, MetadataImage};
+use replication::{
+    FollowerLink, IsrProposal, IsrWatch, LeaderState, MarkUrgency, ReplicationLane,
+    ReplicationReceiver, ReplicationSender,
+};
+use rpc::RegistrationParams;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 
 use crate::group::BrokerGroups;
-use crate::log::Record;
-use crate::message::Key;
+use crate::log::SimRecord;
+use crate::message::SimPartitionKey;
 use crate::net::ConnId;
 use crate::transaction;
 
 /// A broker's process: all of it dies with it.
 #[derive(Debug)]
-pub struct Broker {
+pub struct SimBroker {
     /// What it says of itself.
-    pub registration: Registration,
+    pub registration: RegistrationParams,
     /// Its epoch, once it is registered.
     pub epoch: Option<BrokerEpoch>,
     /// The newest metadata that were received.
     pub received: MetadataImage,
     /// What is to be acted upon, each entry by itself once the broker serves.
-    pub unapplied: VecDeque<(MetadataImage, Delta)>,
+    pub unapplied: VecDeque<(MetadataImage, MetadataDelta)>,
     /// The metadata in force.
     pub image: MetadataImage,
     /// Whether it has reached its own registration and acts on metadata.
     pub is_serving: bool,
     /// Its partitions.
-    pub replicas: BTreeMap<Key, Replica>,
+    pub replicas: BTreeMap<SimPartitionKey, SimReplica>,
     /// Streams to followers.
     pub to_followers: BTreeMap<ConnId, ToFollowerStream>,
     /// Streams from leaders.
@@ -70,15 +73,15 @@ pub struct Broker {
     /// When an active controller was last heard.
     pub heard_at: Duration,
     /// Proposals that were sent, by the number of the question.
-    pub asked: BTreeMap<u64, (Duration, Vec<(Key, Proposal)>)>,
+    pub asked: BTreeMap<u64, (Duration, Vec<(SimPartitionKey, IsrProposal)>)>,
     /// The partitions whose ISR is to be looked at at the next turn.
     pub isr_watch: Arc<IsrWatch>,
     /// What streams to followers have to look at.
-    pub to_look: ToLook,
+    pub pending_stream_work: PendingStreamWork,
     /// A write has failed for want of room, and there is none yet.
     pub is_full: bool,
     /// Partitions that it was elected for and could not lead.
-    pub unled: BTreeSet<Key>,
+    pub unled: BTreeSet<SimPartitionKey>,
     /// When it was asked to stop.
     pub stops_since: Option<Duration>,
     /// The groups that it coordinates.
@@ -90,37 +93,39 @@ pub struct Broker {
 
 /// One partition on this broker.
 #[derive(Debug)]
-pub struct Replica {
+pub struct SimReplica {
     /// Where its log is.
-    pub place: machine::Place,
+    pub place: machine::SimFolderKey,
     /// What it is now.
-    pub state: replication::Replica<Carrier>,
+    pub state: replication::LocalReplica<FollowerStreamInfo>,
     /// Producers that wait for the high watermark.
-    pub waiters: Vec<Waiter>,
+    pub waiters: Vec<ProduceWaiter>,
     /// A sync of its log is under way.
     pub is_syncing: bool,
     /// Where acknowledgements go that come with a sync: a stream, and its handle for the partition.
     pub route: Option<(ConnId, u32)>,
 }
 
-impl Replica {
+impl SimReplica {
     /// The leader, if it leads.
     #[must_use]
-    pub fn leader(&self) -> Option<&Leader> {
+    pub fn leader(&self) -> Option<&LeaderState> {
         self.state.leading().map(|leading| &*leading.leader)
     }
 
     /// The epoch since which it leads without a break, if it leads.
     #[must_use]
     pub fn elected_epoch(&self) -> Option<LeaderEpoch> {
-        self.state.leading().map(replication::Leadership::since)
+        self.state
+            .leading()
+            .map(replication::PartitionLeadership::since)
     }
 }
 
-impl Broker {
+impl SimBroker {
     /// A process that has just started.
     #[must_use]
-    pub fn new(registration: Registration, controller: NodeId) -> Self {
+    pub fn new(registration: RegistrationParams, controller: NodeId) -> Self {
         Self {
             registration,
             epoch: None,
@@ -135,7 +140,7 @@ impl Broker {
             heard_at: Duration::ZERO,
             asked: BTreeMap::new(),
             isr_watch: Arc::default(),
-            to_look: ToLook::default(),
+            pending_stream_work: PendingStreamWork::default(),
             is_full: false,
             unled: BTreeSet::new(),
             stops_since: None,
@@ -154,36 +159,36 @@ impl Broker {
 
 /// Who asked for an append.
 #[derive(Clone, Copy, Debug)]
-pub struct Request {
+pub struct AppendRequester {
     /// The client.
     pub client: NodeId,
     /// Its attempt.
     pub attempt: u64,
     /// The partition.
-    pub key: Key,
+    pub key: SimPartitionKey,
 }
 
 /// A producer that waits for the high watermark.
 #[derive(Clone, Copy, Debug)]
-pub struct Waiter {
-    request: Request,
+pub struct ProduceWaiter {
+    request: AppendRequester,
     offset: Offset,
 }
 
 /// A stream to a follower, as the partitions see it that it carries.
 #[derive(Clone, Copy, Debug)]
-pub struct Carrier {
+pub struct FollowerStreamInfo {
     conn: ConnId,
     follower: NodeId,
     broker_epoch: BrokerEpoch,
-    lane: Lane,
+    lane: ReplicationLane,
 }
 
 /// Partitions that have something to send: the stream, its handle for them, and how soon.
-pub type Marks = Vec<(ConnId, u32, Urgency)>;
+pub type SendMarks = Vec<(ConnId, u32, MarkUrgency)>;
 
-impl Link for Carrier {
-    type Wakes = Marks;
+impl FollowerLink for FollowerStreamInfo {
+    type Wakes = SendMarks;
 
     fn follower(&self) -> NodeId {
         self.follower
@@ -193,11 +198,11 @@ impl Link for Carrier {
         self.broker_epoch
     }
 
-    fn lane(&self) -> Lane {
+    fn lane(&self) -> ReplicationLane {
         self.lane
     }
 
-    fn mark(&self, handle: u32, urgency: Urgency, wakes: &mut Marks) {
+    fn mark(&self, handle: u32, urgency: MarkUrgency, wakes: &mut SendMarks) {
         wakes.push((self.conn, handle, urgency));
     }
 }
@@ -205,18 +210,18 @@ impl Link for Carrier {
 /// A stream to a follower.
 #[derive(Debug)]
 pub struct ToFollowerStream {
-    carrier: Carrier,
+    carrier: FollowerStreamInfo,
     /// `None` until the follower has let it in.
-    sender: Option<Sender<Key, Vec<Record>>>,
+    sender: Option<ReplicationSender<SimPartitionKey, Vec<SimRecord>>>,
     /// Its next turn.
     due: Option<Duration>,
 }
 
 /// What streams to followers are to look at.
 #[derive(Debug, Default)]
-pub struct ToLook {
+pub struct PendingStreamWork {
     /// Partitions that may have to be opened or closed, by follower and lane.
-    touched: BTreeMap<(NodeId, Lane), BTreeSet<Key>>,
+    touched: BTreeMap<(NodeId, ReplicationLane), BTreeSet<SimPartitionKey>>,
     /// Handles with records, and with offsets that moved.
     ready: BTreeMap<ConnId, (Vec<u32>, Vec<u32>)>,
 }
@@ -226,5 +231,5 @@ pub struct ToLook {
 pub struct FromLeaderStream {
     /// Who leads, and which process of it.
     leader: (NodeId, BrokerEpoch),
-    receiver: Receiver<Key>,
+    receiver: ReplicationReceiver<SimPartitionKey>,
 }

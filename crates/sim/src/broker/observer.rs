@@ -5,31 +5,33 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::{Change, Delta, MetadataImage, MetadataRecord, PartitionRegistration, replay, v1};
-use replication::{Lane, Registration, Role, Start, Step};
+use metadata::{
+    ChangeKind, MetadataDelta, MetadataImage, MetadataRecord, PartitionRegistration, replay, v1,
+};
+use replication::{CommittedPartition, LeaderStart, ReplicaRole, ReplicationLane, RoleTransition};
 use types::{NodeId, Offset};
 
-use super::Marks;
-use super::Replica;
+use super::SendMarks;
+use super::SimReplica;
 use super::former::id_of;
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::log::Log;
-use crate::message::{Entry, Key, Message};
-use crate::mutant::{self, Glue};
+use crate::event::SimTimer;
+use crate::log::SimLog;
+use crate::message::{SimMessage, SimMetadataEntry, SimPartitionKey};
+use crate::mutant::{self, ModelMutant};
 use crate::plan::{FAULTS_END, topic_number};
 use crate::quorum::active::CLUSTER_ID;
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// A controller of another cluster.
 const STRANGER: NodeId = NodeId(999);
 
 fn is_of_another_cluster(image: &MetadataImage) -> bool {
-    image.cluster_id() != Some(CLUSTER_ID) && !mutant::is(Glue::AnyClusterBelieved)
+    image.cluster_id() != Some(CLUSTER_ID) && !mutant::is(ModelMutant::AnyClusterBelieved)
 }
 
-impl World {
+impl SimWorld {
     /// Asks some controller for what follows.
     pub fn on_tail_timer(&mut self, id: NodeId) {
         if self.plan.has_stray_address && self.now < FAULTS_END && self.draw.one_in(8) {
@@ -38,8 +40,8 @@ impl World {
         let controllers: Vec<NodeId> = self.plan.controllers().collect();
         let controller = *self.draw.of(&controllers);
         let next = self.broker(id).received.offset() + 1;
-        self.send(id, controller, None, Message::Tail(next));
-        self.set_timer(id, ms(400), Timer::Tail);
+        self.send(id, controller, None, SimMessage::Tail(next));
+        self.set_timer(id, ms(400), SimTimer::Tail);
     }
 
     /// One of the addresses is a controller's of another cluster, whose log is further on.
@@ -48,12 +50,12 @@ impl World {
         let cluster = v1::ClusterId {
             id: "another".to_owned(),
         };
-        let image = Message::Snapshot(offset, [cluster.into()].into());
+        let image = SimMessage::Snapshot(offset, [cluster.into()].into());
         self.send(STRANGER, id, None, image);
     }
 
     /// Entries arrived. Those that are known, or do not follow, are passed over.
-    pub fn on_entries(&mut self, id: NodeId, from: Offset, entries: &[Entry]) {
+    pub fn on_entries(&mut self, id: NodeId, from: Offset, entries: &[SimMetadataEntry]) {
         for (offset, entry) in (from..).zip(entries) {
             let broker = self.broker(id);
             if offset != broker.received.offset() + 1 {
@@ -73,7 +75,7 @@ impl World {
         if next > from {
             let controllers: Vec<NodeId> = self.plan.controllers().collect();
             let controller = *self.draw.of(&controllers);
-            self.send(id, controller, None, Message::Tail(next));
+            self.send(id, controller, None, SimMessage::Tail(next));
         }
     }
 
@@ -89,7 +91,7 @@ impl World {
                 say!(self, id, "does not believe the metadata of another cluster");
             }
             Ok((image, _)) => {
-                let delta = Delta::between(&former, &image);
+                let delta = MetadataDelta::between(&former, &image);
                 self.receive(id, image, delta);
                 self.ask_for_more(id, former.offset() + 1);
             }
@@ -97,7 +99,7 @@ impl World {
         }
     }
 
-    fn receive(&mut self, id: NodeId, image: MetadataImage, delta: Delta) {
+    fn receive(&mut self, id: NodeId, image: MetadataImage, delta: MetadataDelta) {
         self.truth.on_image(id, &image);
         let broker = self.broker(id);
         broker.received = image.clone();
@@ -126,7 +128,7 @@ impl World {
             lag_max.min(Duration::from_micros(100))
         };
         let lag = self.draw.duration(ms(0), lag_max);
-        self.set_timer(id, lag, Timer::Apply);
+        self.set_timer(id, lag, SimTimer::Apply);
     }
 
     /// Acts on the next entry, once what was received reaches the broker's own registration (M3).
@@ -142,8 +144,8 @@ impl World {
             return;
         };
         let registered = image.broker(id_of(id)).map(|known| known.epoch);
-        let is_careless =
-            mutant::is(Glue::FormerProcessGoesOn) || mutant::is(Glue::AnyClusterBelieved);
+        let is_careless = mutant::is(ModelMutant::FormerProcessGoesOn)
+            || mutant::is(ModelMutant::AnyClusterBelieved);
         if registered != Some(epoch) && !is_careless {
             // The next heartbeat will be told so as well.
             return self.on_unknown(id);
@@ -155,7 +157,7 @@ impl World {
         broker.is_serving = true;
         broker.image = image.clone();
         for (topic_id, topic) in &delta.topics {
-            if topic.change == Change::Removed {
+            if topic.change == ChangeKind::Removed {
                 self.drop_replicas(id, |key| key.0 == *topic_id);
             }
         }
@@ -179,8 +181,8 @@ impl World {
         self.connect(id);
     }
 
-    fn drop_replicas(&mut self, id: NodeId, goes: impl Fn(&Key) -> bool) {
-        let keys: Vec<Key> = self
+    fn drop_replicas(&mut self, id: NodeId, goes: impl Fn(&SimPartitionKey) -> bool) {
+        let keys: Vec<SimPartitionKey> = self
             .broker(id)
             .replicas
             .keys()
@@ -196,7 +198,7 @@ impl World {
             self.refuse_waiters(id, replica.waiters);
             self.touch_all(id, key, followers);
             if let Some(machine) = self.machines.get_mut(&id)
-                && !mutant::is(Glue::LogByName)
+                && !mutant::is(ModelMutant::LogByName)
                 && machine
                     .logs
                     .get(&replica.place)
@@ -214,7 +216,7 @@ impl World {
         };
         machine.logs.retain(|place, log| {
             let partition = image.partition(log.topic_id(), place.1);
-            mutant::is(Glue::LogByName)
+            mutant::is(ModelMutant::LogByName)
                 || partition.is_some_and(|p| p.replicas.contains(&id_of(id)))
         });
     }
@@ -222,7 +224,7 @@ impl World {
     pub(super) fn assign(
         &mut self,
         id: NodeId,
-        key: Key,
+        key: SimPartitionKey,
         topic: u8,
         partition: &PartitionRegistration,
         min_isr: usize,
@@ -237,8 +239,8 @@ impl World {
         let mut nodes = followers(replica);
         let leads = partition.leader == Some(id_of(id));
         match replica.state.step(partition.leader_epoch, leads) {
-            Step::Ignore => return,
-            Step::Follow => {
+            RoleTransition::Ignore => return,
+            RoleTransition::Follow => {
                 let (epoch, leader) = (partition.leader_epoch, partition.leader);
                 if replica.state.follow(epoch, leader).is_some() {
                     say!(
@@ -250,35 +252,35 @@ impl World {
                     self.on_left(id, key);
                 }
             }
-            Step::LeadOn => {
-                let mut marks = Marks::new();
+            RoleTransition::LeadOn => {
+                let mut marks = SendMarks::new();
                 let registration = to_registration(partition, min_isr);
                 let moved = replica.state.on_registration(registration, &mut marks);
                 self.on_moved(id, key, moved, marks);
             }
-            Step::Lead => self.lead(id, key, partition, min_isr),
+            RoleTransition::Lead => self.lead(id, key, partition, min_isr),
         }
         nodes.extend(partition.replicas.iter().filter(|_| leads));
         self.touch_all(id, key, nodes);
     }
 
     /// Connections to these nodes look at the partition.
-    fn touch_all(&mut self, id: NodeId, key: Key, nodes: Vec<NodeId>) {
+    fn touch_all(&mut self, id: NodeId, key: SimPartitionKey, nodes: Vec<NodeId>) {
         let nodes: BTreeSet<NodeId> = nodes.into_iter().collect();
         for node in nodes.into_iter().filter(|node| *node != id_of(id)) {
-            self.touch(id, (node, Lane::Live), key);
+            self.touch(id, (node, ReplicationLane::Live), key);
         }
     }
 
     /// This broker does not lead the partition any more, or never did: clients that wait look elsewhere.
-    fn on_left(&mut self, id: NodeId, key: Key) {
+    fn on_left(&mut self, id: NodeId, key: SimPartitionKey) {
         let replica = self.replica(id, key);
         let waiters = replica.map(|(replica, _)| std::mem::take(&mut replica.waiters));
         self.unload_coordinator(id, key);
         self.refuse_waiters(id, waiters.unwrap_or_default());
     }
 
-    fn create_replica(&mut self, id: NodeId, key: Key, topic: u8) {
+    fn create_replica(&mut self, id: NodeId, key: SimPartitionKey, topic: u8) {
         if self.broker(id).replicas.contains_key(&key) {
             return;
         }
@@ -289,16 +291,16 @@ impl World {
         let is_ours = machine
             .logs
             .get(&place)
-            .is_some_and(|log| log.topic_id() == key.0 || mutant::is(Glue::LogByName));
+            .is_some_and(|log| log.topic_id() == key.0 || mutant::is(ModelMutant::LogByName));
         if !is_ours {
-            machine.logs.insert(place, Log::new(key.0));
+            machine.logs.insert(place, SimLog::new(key.0));
         }
         let log = &machine.logs[&place];
         let high_watermark = log.high_watermark_checkpoint.clamp(log.start(), log.end());
         let watch = Arc::clone(&self.broker(id).isr_watch);
-        let replica = Replica {
+        let replica = SimReplica {
             place,
-            state: replication::Replica::new(key, watch, high_watermark),
+            state: replication::LocalReplica::new(key, watch, high_watermark),
             waiters: Vec::new(),
             is_syncing: false,
             route: None,
@@ -306,7 +308,13 @@ impl World {
         self.broker(id).replicas.insert(key, replica);
     }
 
-    fn lead(&mut self, id: NodeId, key: Key, partition: &PartitionRegistration, min_isr: usize) {
+    fn lead(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        partition: &PartitionRegistration,
+        min_isr: usize,
+    ) {
         let (is_durable, has_room) = (self.plan.is_durable, self.fits(id, 1));
         let epoch = partition.leader_epoch;
         let Some((replica, log)) = self.replica(id, key) else {
@@ -321,7 +329,7 @@ impl World {
         }
         log.start_epoch(epoch);
         let (start, end) = (log.start(), log.end());
-        let (former, moved) = replica.state.lead(Start {
+        let (former, moved) = replica.state.lead(LeaderStart {
             local: id_of(id),
             leader_epoch: epoch,
             registration: to_registration(partition, min_isr),
@@ -329,7 +337,7 @@ impl World {
             high_watermark: replica.state.high_watermark(),
             durable_offset: is_durable.then(|| log.durable_end()),
         });
-        let leads_on = matches!(former, Role::Leader(_));
+        let leads_on = matches!(former, ReplicaRole::Leader(_));
         say!(
             self,
             id,
@@ -345,11 +353,11 @@ impl World {
         if !leads_on {
             self.load_coordinator(id, key, epoch);
         }
-        self.on_moved(id, key, Some(moved), Marks::new());
+        self.on_moved(id, key, Some(moved), SendMarks::new());
     }
 
     fn apply_min_isr(&mut self, id: NodeId, image: &MetadataImage) {
-        let keys: Vec<Key> = self.broker(id).replicas.keys().copied().collect();
+        let keys: Vec<SimPartitionKey> = self.broker(id).replicas.keys().copied().collect();
         for key in keys {
             let Some(topic) = image.topic_by_id(key.0) else {
                 continue;
@@ -361,7 +369,7 @@ impl World {
             let Some((replica, _)) = self.replica(id, key) else {
                 continue;
             };
-            let mut marks = Marks::new();
+            let mut marks = SendMarks::new();
             let known = replica.leader().map(|leader| leader.registration().min_isr);
             if known.is_some_and(|known| known != min_isr) {
                 let moved = replica.state.on_min_isr(min_isr, &mut marks);
@@ -372,15 +380,15 @@ impl World {
 }
 
 /// The nodes that follow this broker in a partition, if it leads it.
-fn followers(replica: &Replica) -> Vec<NodeId> {
+fn followers(replica: &SimReplica) -> Vec<NodeId> {
     let leader = replica.leader().into_iter();
     leader
         .flat_map(|it| it.followers().map(|(node, _)| node))
         .collect()
 }
 
-fn to_registration(partition: &PartitionRegistration, min_isr: usize) -> Registration {
-    Registration {
+fn to_registration(partition: &PartitionRegistration, min_isr: usize) -> CommittedPartition {
+    CommittedPartition {
         partition_epoch: partition.partition_epoch,
         replicas: partition.replicas.clone(),
         isr: partition.isr.clone(),

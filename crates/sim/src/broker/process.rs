@@ -5,27 +5,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::feature::FEATURES;
-use metadata::{Listener, SecurityProtocol, SupportedLevels};
-use rpc::{HeartbeatAnswer, HeartbeatState, Registration};
+use metadata::{RegisteredListener, SecurityProtocol, SupportedLevels};
+use rpc::{HeartbeatResult, HeartbeatState, RegistrationParams};
 use types::{BrokerEpoch, NodeId, Uuid};
 
-use super::Broker;
+use super::SimBroker;
 use super::former::{id_of, is_former};
-use crate::draw::ms;
-use crate::event::{Event, Timer};
+use crate::event::{SimEvent, SimTimer};
 use crate::group::BrokerGroups;
-use crate::message::{Ask, Message};
-use crate::mutant::{self, Glue};
+use crate::message::{SimControllerRequest, SimMessage};
+use crate::mutant::{self, ModelMutant};
+use crate::random::ms;
 use crate::say;
 use crate::transaction;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// Between two heartbeats.
 const BEAT: Duration = ms(120);
 /// A broker that is not allowed to stop by then stops all the same.
-const PATIENCE: Duration = ms(4000);
+const SHUTDOWN_TIMEOUT: Duration = ms(4000);
 
-impl World {
+impl SimWorld {
     /// A broker starts.
     pub fn start_broker(&mut self, id: NodeId) {
         if self.brokers.contains_key(&id) {
@@ -36,7 +36,7 @@ impl World {
         self.hear_of_registration(id);
         let machine = self.machines.get_mut(&id).expect("a broker of the plan");
         // Where nothing can be written the directory would be offline, and what is old would not be deleted.
-        let fails = fails || !machine.fits(1) && mutant::is(Glue::FullDiskEndsStart);
+        let fails = fails || !machine.fits(1) && mutant::is(ModelMutant::FullDiskEndsStart);
         let (restart, previous_broker_epoch) = machine.start();
         let directory = machine.directory;
         let incarnation_id = self.uuid();
@@ -50,13 +50,13 @@ impl World {
         if fails {
             say!(self, id, "cannot start yet");
             self.set_down(id);
-            return self.queue.push(self.now + ms(100), Event::Start(id));
+            return self.queue.push(self.now + ms(100), SimEvent::Start(id));
         }
-        let registration = Registration {
+        let registration = RegistrationParams {
             broker_id: id,
             incarnation_id,
             cluster_id: None,
-            listeners: vec![Listener {
+            listeners: vec![RegisteredListener {
                 name: "PLAINTEXT".into(),
                 host: format!("host{id}").into(),
                 port: 9092,
@@ -69,11 +69,11 @@ impl World {
             restart,
         };
         self.brokers
-            .insert(id, Broker::new(registration, controller));
-        self.set_timer(id, ms(1), Timer::Register);
-        self.set_timer(id, ms(1), Timer::Tail);
-        self.set_timer(id, ms(50), Timer::Isr);
-        self.set_timer(id, ms(500), Timer::Housekeeping);
+            .insert(id, SimBroker::new(registration, controller));
+        self.set_timer(id, ms(1), SimTimer::Register);
+        self.set_timer(id, ms(1), SimTimer::Tail);
+        self.set_timer(id, ms(50), SimTimer::Isr);
+        self.set_timer(id, ms(500), SimTimer::Housekeeping);
         self.clean_later(id);
     }
 
@@ -94,15 +94,15 @@ impl World {
         if broker.epoch.is_some() {
             return;
         }
-        let ask = Ask::Register(Box::new(broker.registration.clone()));
+        let ask = SimControllerRequest::Register(Box::new(broker.registration.clone()));
         let known = self.truth.newest.broker(id_of(id));
         self.truth.has_spent_claim |=
             known.is_some_and(|it| self.truth.unheard.contains(&it.incarnation));
         let broker = self.broker(id);
         let (number, controller) = (broker.number(), broker.controller);
-        self.send(id, controller, None, Message::Ask(number, ask));
+        self.send(id, controller, None, SimMessage::Ask(number, ask));
         self.try_next_controller(id);
-        self.set_timer(id, ms(150), Timer::Register);
+        self.set_timer(id, ms(150), SimTimer::Register);
     }
 
     /// The broker is registered.
@@ -116,14 +116,14 @@ impl World {
             machine.on_registered();
         }
         say!(self, id, "is registered with epoch {epoch}");
-        self.set_timer(id, ms(1), Timer::Heartbeat);
-        self.set_timer(id, ms(1), Timer::Apply);
+        self.set_timer(id, ms(1), SimTimer::Heartbeat);
+        self.set_timer(id, ms(1), SimTimer::Apply);
     }
 
     /// Tells the active controller that it lives.
     pub fn on_heartbeat_timer(&mut self, id: NodeId) {
         let now = self.now;
-        self.look_for_room(id);
+        self.check_free_space(id);
         let want_fence = self.wants_fencing(id);
         let broker = self.broker(id);
         let Some(epoch) = broker.epoch else {
@@ -143,24 +143,27 @@ impl World {
         };
         let waits_too_long = broker
             .stops_since
-            .is_some_and(|since| now.saturating_sub(since) > PATIENCE);
+            .is_some_and(|since| now.saturating_sub(since) > SHUTDOWN_TIMEOUT);
         let (number, controller) = (broker.number(), broker.controller);
         broker.groups.on_beat_sent(number, now, want_fence);
-        let message = Message::Ask(number, Ask::Heartbeat(id_of(id), epoch, state));
+        let message = SimMessage::Ask(
+            number,
+            SimControllerRequest::Heartbeat(id_of(id), epoch, state),
+        );
         self.send(id, controller, None, message);
         if has_lost_controller {
             self.try_next_controller(id);
         }
-        self.set_timer(id, BEAT, Timer::Heartbeat);
+        self.set_timer(id, BEAT, SimTimer::Heartbeat);
         if waits_too_long {
             self.stop_cleanly(id);
         }
     }
 
     /// The controller answered.
-    pub fn on_beat(&mut self, id: NodeId, answer: HeartbeatAnswer) {
+    pub fn on_beat(&mut self, id: NodeId, answer: HeartbeatResult) {
         if answer.should_shutdown && self.broker(id).stops_since.is_some() {
-            self.set_timer(id, ms(1), Timer::Exit);
+            self.set_timer(id, ms(1), SimTimer::Exit);
         }
     }
 
@@ -172,7 +175,7 @@ impl World {
         if self.broker(id).epoch.is_some() {
             say!(self, id, "is not the registered process, and ends");
             self.kill_broker(id);
-            self.queue.push(self.now + ms(100), Event::Start(id));
+            self.queue.push(self.now + ms(100), SimEvent::Start(id));
         }
     }
 
@@ -209,7 +212,7 @@ impl World {
         say!(self, id, "stops cleanly");
         let down = self.down_after_stop.remove(&id).unwrap_or(ms(300));
         self.end_process(id);
-        self.queue.push(self.now + down, Event::Start(id));
+        self.queue.push(self.now + down, SimEvent::Start(id));
     }
 
     /// The process is killed: the page cache stays.
@@ -262,7 +265,7 @@ impl World {
         self.checkpoint(id, flushes);
         let pause_max = self.plan.housekeeping_max;
         let pause = self.draw.duration(ms(200), pause_max);
-        self.set_timer(id, pause, Timer::Housekeeping);
+        self.set_timer(id, pause, SimTimer::Housekeeping);
     }
 
     fn checkpoint(&mut self, id: NodeId, flushes: bool) {

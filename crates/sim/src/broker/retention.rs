@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use types::{NodeId, Offset, TimestampMs};
 
-use crate::event::{Event, Heal};
-use crate::message::Key;
+use crate::event::{FaultEnd, SimEvent};
+use crate::message::SimPartitionKey;
 use crate::say;
 use crate::transaction::is_internal;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// What clocks show when the world begins.
 const BEGINNING: TimestampMs = 1_800_000_000_000;
 
-impl World {
+impl SimWorld {
     /// The time, as a clock shows it that is right.
     #[must_use]
     pub fn true_ms(&self) -> TimestampMs {
@@ -37,7 +37,7 @@ impl World {
         }
         self.wrong_clocks.insert(node, off_ms);
         self.queue
-            .push(self.now + lasts, Event::Heal(Heal::Clock(node)));
+            .push(self.now + lasts, SimEvent::Heal(FaultEnd::Clock(node)));
     }
 
     /// An operator sets the broker's clock.
@@ -54,7 +54,7 @@ impl World {
         let now_ms = self.wall_ms(id);
         let replicas = self.broker(id).replicas.iter();
         let keys = replicas.filter(|(_, replica)| !is_internal(replica.place.0));
-        let keys: Vec<Key> = keys.map(|(key, _)| *key).collect();
+        let keys: Vec<SimPartitionKey> = keys.map(|(key, _)| *key).collect();
         for key in keys {
             let Some((replica, log)) = self.replica(id, key) else {
                 continue;
@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    fn delete_below(&mut self, id: NodeId, key: Key, start: Offset) {
+    fn delete_below(&mut self, id: NodeId, key: SimPartitionKey, start: Offset) {
         self.check_retention(id, key, start);
         self.truth.on_deleted(key, start);
         if let Some((_, log)) = self.replica(id, key) {

@@ -1,22 +1,27 @@
 //! Producers and consumers are served.
 
-use replication::{Moved, Role};
+use replication::{HighWatermarkAdvance, ReplicaRole};
 use types::{NodeId, Offset};
 
-use super::Marks;
+use super::SendMarks;
 use super::former::is_former;
-use super::{Replica, Request, Waiter};
-use crate::log::{Record, Verdict};
-use crate::message::{Key, Message, ProduceError};
-use crate::mutant::{self, Glue};
-use crate::world::World;
+use super::{AppendRequester, ProduceWaiter, SimReplica};
+use crate::log::{SequenceVerdict, SimRecord};
+use crate::message::{SimMessage, SimPartitionKey, SimProduceError};
+use crate::mutant::{self, ModelMutant};
+use crate::world::SimWorld;
 
 /// Most records of one answer.
 const FETCH_MAX: usize = 20;
 
-impl World {
-    fn produced(&mut self, id: NodeId, to: Request, result: Result<Offset, ProduceError>) {
-        let Request {
+impl SimWorld {
+    fn produced(
+        &mut self,
+        id: NodeId,
+        to: AppendRequester,
+        result: Result<Offset, SimProduceError>,
+    ) {
+        let AppendRequester {
             client,
             attempt,
             key,
@@ -25,7 +30,7 @@ impl World {
             id,
             client,
             None,
-            Message::Produced {
+            SimMessage::Produced {
                 attempt,
                 key,
                 result,
@@ -34,39 +39,45 @@ impl World {
     }
 
     /// A producer sends a record.
-    pub fn on_produce(&mut self, id: NodeId, request: Request, record: Record, needs_all: bool) {
+    pub fn on_produce(
+        &mut self,
+        id: NodeId,
+        request: AppendRequester,
+        record: SimRecord,
+        needs_all: bool,
+    ) {
         let is_stopping = self.broker(id).epoch.is_none();
         let has_room = self.fits(id, 1);
         let Some((replica, log)) = self.replica(id, request.key).filter(|_| !is_stopping) else {
-            return self.produced(id, request, Err(ProduceError::NotLeader));
+            return self.produced(id, request, Err(SimProduceError::NotLeader));
         };
         let Some(leader) = replica.leader() else {
-            return self.produced(id, request, Err(ProduceError::NotLeader));
+            return self.produced(id, request, Err(SimProduceError::NotLeader));
         };
         if needs_all && leader.is_below_min_isr() {
-            return self.produced(id, request, Err(ProduceError::TooFewInSync));
+            return self.produced(id, request, Err(SimProduceError::TooFewInSync));
         }
         let offset = match log.check(&record) {
-            Verdict::Append if !has_room => {
+            SequenceVerdict::Append if !has_room => {
                 self.on_failed_write(id);
-                return self.produced(id, request, Err(ProduceError::NoRoom));
+                return self.produced(id, request, Err(SimProduceError::NoRoom));
             }
-            Verdict::Append => match self.append_as_leader(id, request.key, record) {
+            SequenceVerdict::Append => match self.append_as_leader(id, request.key, record) {
                 Some(offset) => offset,
-                None => return self.produced(id, request, Err(ProduceError::NotLeader)),
+                None => return self.produced(id, request, Err(SimProduceError::NotLeader)),
             },
-            Verdict::Duplicate(offset) => {
+            SequenceVerdict::Duplicate(offset) => {
                 let found = log.get(offset).map(|found| found.value);
                 let is_kept = offset >= log.start();
                 self.truth.on_duplicate(offset, &record, is_kept, found);
                 offset
             }
-            Verdict::OutOfOrder if is_former(id) => {
+            SequenceVerdict::OutOfOrder if is_former(id) => {
                 // It misses what others have acknowledged since, which is no mistake.
-                return self.produced(id, request, Err(ProduceError::NotLeader));
+                return self.produced(id, request, Err(SimProduceError::NotLeader));
             }
-            Verdict::OutOfOrder => {
-                return self.produced(id, request, Err(ProduceError::OutOfOrder));
+            SequenceVerdict::OutOfOrder => {
+                return self.produced(id, request, Err(SimProduceError::OutOfOrder));
             }
         };
         let Some((replica, _)) = self.replica(id, request.key) else {
@@ -75,17 +86,22 @@ impl World {
         if !needs_all || offset < replica.state.high_watermark() {
             return self.produced(id, request, Ok(offset));
         }
-        replica.waiters.push(Waiter { request, offset });
+        replica.waiters.push(ProduceWaiter { request, offset });
     }
 
     /// Appends a record to a partition that is led here. Returns its offset.
-    pub fn append_as_leader(&mut self, id: NodeId, key: Key, record: Record) -> Option<Offset> {
+    pub fn append_as_leader(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        record: SimRecord,
+    ) -> Option<Offset> {
         let now_ms = self.wall_ms(id);
         let (replica, log) = self.replica(id, key)?;
         let epoch = replica.leader()?.leader_epoch();
-        let offset = log.append(Record { epoch, ..record }, now_ms);
+        let offset = log.append(SimRecord { epoch, ..record }, now_ms);
         log.write();
-        let mut marks = Marks::new();
+        let mut marks = SendMarks::new();
         let moved = replica.state.on_append(log.end(), true, &mut marks);
         self.ask_sync(id, key);
         self.on_moved(id, key, moved, marks);
@@ -94,9 +110,15 @@ impl World {
 
     /// The high watermark of a partition led here moved, if it did: producers are answered, and streams to followers have
     /// something to send.
-    pub fn on_moved(&mut self, id: NodeId, key: Key, moved: Option<Moved>, marks: Marks) {
+    pub fn on_moved(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        moved: Option<HighWatermarkAdvance>,
+        marks: SendMarks,
+    ) {
         self.wake_streams(id, marks);
-        let Some(Moved { high_watermark, .. }) = moved else {
+        let Some(HighWatermarkAdvance { high_watermark, .. }) = moved else {
             return;
         };
         let Some((replica, _)) = self.replica(id, key) else {
@@ -105,7 +127,7 @@ impl World {
         let committed = replica
             .waiters
             .extract_if(.., |waiter| waiter.offset < high_watermark);
-        let committed: Vec<Waiter> = committed.collect();
+        let committed: Vec<ProduceWaiter> = committed.collect();
         self.check_moved(id, key, high_watermark);
         for waiter in committed {
             self.produced(id, waiter.request, Ok(waiter.offset));
@@ -114,9 +136,9 @@ impl World {
     }
 
     /// Clients that wait are told that the outcome is unknown.
-    pub fn refuse_waiters(&mut self, id: NodeId, waiters: Vec<Waiter>) {
+    pub fn refuse_waiters(&mut self, id: NodeId, waiters: Vec<ProduceWaiter>) {
         for waiter in waiters {
-            self.produced(id, waiter.request, Err(ProduceError::NotLeader));
+            self.produced(id, waiter.request, Err(SimProduceError::NotLeader));
         }
     }
 
@@ -125,7 +147,7 @@ impl World {
         &mut self,
         id: NodeId,
         client: NodeId,
-        key: Key,
+        key: SimPartitionKey,
         offset: Offset,
         from_follower: bool,
     ) {
@@ -142,7 +164,7 @@ impl World {
             id,
             client,
             None,
-            Message::Fetched {
+            SimMessage::Fetched {
                 key,
                 offset,
                 result,
@@ -153,13 +175,15 @@ impl World {
 
 /// Exclusive end of what the replica shows to consumers, if it serves them.
 #[must_use]
-pub fn readable_end(replica: &Replica, log_end: Offset, from_follower: bool) -> Option<Offset> {
+pub fn readable_end(replica: &SimReplica, log_end: Offset, from_follower: bool) -> Option<Offset> {
     let high_watermark = replica.state.high_watermark();
     match replica.state.role() {
-        Role::Leader(_) => Some(high_watermark),
-        Role::Follower(_) if !from_follower => None,
-        Role::Follower(_) if mutant::is(Glue::FollowerReadAboveHighWatermark) => Some(log_end),
-        Role::Follower(follower) => follower.leader().map(|_| high_watermark),
-        Role::Stopped(_) => None,
+        ReplicaRole::Leader(_) => Some(high_watermark),
+        ReplicaRole::Follower(_) if !from_follower => None,
+        ReplicaRole::Follower(_) if mutant::is(ModelMutant::FollowerReadAboveHighWatermark) => {
+            Some(log_end)
+        }
+        ReplicaRole::Follower(follower) => follower.leader().map(|_| high_watermark),
+        ReplicaRole::Stopped(_) => None,
     }
 }

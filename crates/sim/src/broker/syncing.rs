@@ -2,15 +2,15 @@
 
 use types::NodeId;
 
-use super::Marks;
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::message::Key;
-use crate::world::World;
+use super::SendMarks;
+use crate::event::SimTimer;
+use crate::message::SimPartitionKey;
+use crate::random::ms;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// The partition has more to sync, if its topic is durable.
-    pub fn ask_sync(&mut self, id: NodeId, key: Key) {
+    pub fn ask_sync(&mut self, id: NodeId, key: SimPartitionKey) {
         if !self.plan.is_durable {
             return;
         }
@@ -19,18 +19,18 @@ impl World {
         };
         if log.durable_end() < log.end() && !replica.is_syncing {
             replica.is_syncing = true;
-            self.set_timer(id, ms(4), Timer::Sync(key));
+            self.set_timer(id, ms(4), SimTimer::Sync(key));
         }
     }
 
     /// A sync returns: what was written meanwhile is the next one's.
-    pub fn on_sync(&mut self, id: NodeId, key: Key) {
+    pub fn on_sync(&mut self, id: NodeId, key: SimPartitionKey) {
         let Some((replica, log)) = self.replica(id, key) else {
             return;
         };
         replica.is_syncing = false;
         log.sync();
-        let (durable, mut marks) = (log.durable_end(), Marks::new());
+        let (durable, mut marks) = (log.durable_end(), SendMarks::new());
         let moved = replica.state.on_synced(durable, true, &mut marks);
         self.on_moved(id, key, moved, marks);
         self.acknowledge_late(id, key);

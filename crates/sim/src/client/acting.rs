@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use types::{LeaderEpoch, NodeId, Offset};
 
-use super::{Consumer, LAST_RECORD, Outstanding, Producer, client_of, node_of};
+use super::{Consumer, LAST_RECORD, Outstanding, SimProducer, client_of, node_of};
 use crate::broker::former::is_former;
-use crate::draw::ms;
-use crate::event::{Envelope, Event};
+use crate::event::{SimEnvelope, SimEvent};
 use crate::group::FIRST_MEMBER;
-use crate::log::Record;
-use crate::message::{Key, Message, ProduceError};
+use crate::log::SimRecord;
+use crate::message::{SimMessage, SimPartitionKey, SimProduceError};
 use crate::plan::{FAULTS_END, topic_number};
+use crate::random::ms;
 use crate::say;
 use crate::transaction::{FIRST_READER, is_internal};
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// Producers are clients 0 and up, consumers these and up.
 const FIRST_CONSUMER: u32 = 500;
@@ -22,12 +22,12 @@ const FIRST_CONSUMER: u32 = 500;
 const CONSUMERS: u32 = 3;
 /// How long an answer is waited for.
 const ANSWER_MAX: Duration = ms(700);
-impl World {
+impl SimWorld {
     /// All clients begin.
     pub fn start_clients(&mut self) {
         for number in 0..self.plan.producer_count {
             let needs_all = number % 16 >= u32::from(self.plan.acks_one) || number == 0;
-            let producer = Producer {
+            let producer = SimProducer {
                 needs_all,
                 key: None,
                 leader_epoch: LeaderEpoch::NONE,
@@ -37,11 +37,11 @@ impl World {
                 has_acked_after: false,
             };
             self.clients.producers.insert(number, producer);
-            self.queue.push(ms(1600), Event::Client(number));
+            self.queue.push(ms(1600), SimEvent::Client(number));
         }
         for number in FIRST_CONSUMER..FIRST_CONSUMER + CONSUMERS {
             self.clients.consumers.insert(number, Consumer::default());
-            self.queue.push(ms(1600), Event::Client(number));
+            self.queue.push(ms(1600), SimEvent::Client(number));
         }
     }
 
@@ -56,12 +56,12 @@ impl World {
         if number >= FIRST_CONSUMER {
             self.consume(number);
             let pause = self.draw.duration(ms(5), ms(60));
-            return self.queue.push(self.now + pause, Event::Client(number));
+            return self.queue.push(self.now + pause, SimEvent::Client(number));
         }
         self.produce(number);
         let pause_max = self.plan.produce_pause_max;
         let pause = self.draw.duration(ms(1), pause_max);
-        self.queue.push(self.now + pause, Event::Client(number));
+        self.queue.push(self.now + pause, SimEvent::Client(number));
     }
 
     fn produce(&mut self, number: u32) {
@@ -85,10 +85,10 @@ impl World {
         } else if now < LAST_RECORD || !producer.has_acked_after {
             clients.next_attempt += 1;
             clients.next_value += 1;
-            let record = Record {
+            let record = SimRecord {
                 producer: producer.id,
                 sequence: producer.sequence,
-                ..Record::plain(clients.next_value, timestamp)
+                ..SimRecord::plain(clients.next_value, timestamp)
             };
             let attempt = clients.next_attempt;
             producer.outstanding = Some(Outstanding {
@@ -106,7 +106,7 @@ impl World {
         };
         let needs_all = producer.needs_all;
         let leader = self.reached_by_clients(leader);
-        let message = Message::Produce {
+        let message = SimMessage::Produce {
             attempt,
             key,
             record,
@@ -117,7 +117,7 @@ impl World {
 
     /// The producer's partition and its leader, as some broker says. A producer whose topic is gone
     /// begins anew with another.
-    fn choose(&mut self, number: u32) -> Option<(Key, NodeId)> {
+    fn choose(&mut self, number: u32) -> Option<(SimPartitionKey, NodeId)> {
         let serving: Vec<NodeId> = self.serving_brokers();
         let broker = *self.draw.maybe_of(&serving)?;
         let image = self.broker(broker).image.clone();
@@ -127,7 +127,7 @@ impl World {
             .key
             .is_some_and(|key| self.truth.newest.partition(key.0, key.1).is_none());
         if producer.key.is_none() || is_gone {
-            let keys: Vec<Key> = image
+            let keys: Vec<SimPartitionKey> = image
                 .topics()
                 .flat_map(|topic| topic.partitions().map(|(index, _)| (topic.id(), index)))
                 .filter(|key| self.truth.newest.partition(key.0, key.1).is_some())
@@ -153,7 +153,7 @@ impl World {
         Some((key, partition.leader?))
     }
 
-    fn is_internal(&self, key: Key) -> bool {
+    fn is_internal(&self, key: SimPartitionKey) -> bool {
         let topic = self.truth.newest.topic_by_id(key.0);
         topic.is_some_and(|topic| is_internal(topic_number(topic.name())))
     }
@@ -172,7 +172,7 @@ impl World {
             return;
         };
         let image = self.broker(broker).image.clone();
-        let keys: Vec<Key> = image
+        let keys: Vec<SimPartitionKey> = image
             .topics()
             .flat_map(|topic| topic.partitions().map(|(index, _)| (topic.id(), index)))
             .collect();
@@ -199,7 +199,7 @@ impl World {
             partition.leader
         };
         if let Some(reader) = reader {
-            let message = Message::Fetch {
+            let message = SimMessage::Fetch {
                 key,
                 offset,
                 from_follower,
@@ -209,20 +209,20 @@ impl World {
     }
 
     /// An answer arrived at a client.
-    pub fn on_client_message(&mut self, envelope: Envelope) {
+    pub fn on_client_message(&mut self, envelope: SimEnvelope) {
         let number = client_of(envelope.to);
         if number >= FIRST_READER {
             return self.on_client_reply(envelope);
         }
         match envelope.message {
-            Message::Produced {
+            SimMessage::Produced {
                 attempt,
                 key,
                 result,
             } => {
                 self.on_produced(number, attempt, key, result);
             }
-            Message::Fetched {
+            SimMessage::Fetched {
                 key,
                 offset,
                 result: Some((records, _)),
@@ -236,7 +236,7 @@ impl World {
                 }
                 self.truth.on_read(key, offset, &records, envelope.from);
             }
-            Message::GroupAnswer { number, answer } => {
+            SimMessage::GroupAnswer { number, answer } => {
                 self.on_group_answer(envelope.to, number, *answer);
             }
             _ => {}
@@ -247,8 +247,8 @@ impl World {
         &mut self,
         number: u32,
         attempt: u64,
-        key: Key,
-        result: Result<Offset, ProduceError>,
+        key: SimPartitionKey,
+        result: Result<Offset, SimProduceError>,
     ) {
         let now = self.now;
         let Some(producer) = self.clients.producers.get_mut(&number) else {
@@ -272,7 +272,7 @@ impl World {
                         .on_acked(key, offset, record.value, outstanding.floor);
                 }
             }
-            Err(ProduceError::OutOfOrder) if producer.needs_all => {
+            Err(SimProduceError::OutOfOrder) if producer.needs_all => {
                 // Nothing that it has counted so far is of any use.
                 producer.key = None;
                 let text = format!("{record:?} of client {number} has a gap before it");

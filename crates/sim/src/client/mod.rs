@@ -11,17 +11,17 @@ use std::time::Duration;
 
 use types::{LeaderEpoch, NodeId, Offset};
 
-use crate::log::Record;
-use crate::message::Key;
+use crate::log::SimRecord;
+use crate::message::SimPartitionKey;
 
 /// When producers begin nothing more.
 pub const LAST_RECORD: Duration = Duration::from_millis(16_500);
 
 /// All clients.
 #[derive(Debug, Default)]
-pub struct Clients {
+pub struct SimClients {
     /// By number.
-    pub producers: BTreeMap<u32, Producer>,
+    pub producers: BTreeMap<u32, SimProducer>,
     consumers: BTreeMap<u32, Consumer>,
     next_value: u64,
     next_producer: u32,
@@ -30,10 +30,10 @@ pub struct Clients {
 
 /// A producer.
 #[derive(Debug)]
-pub struct Producer {
+pub struct SimProducer {
     needs_all: bool,
     /// The partition it writes to.
-    pub key: Option<Key>,
+    pub key: Option<SimPartitionKey>,
     /// The newest leader epoch it was told of: it never goes back to an older leader (KIP-320).
     leader_epoch: LeaderEpoch,
     /// 0 if it does not count.
@@ -46,7 +46,7 @@ pub struct Producer {
 
 #[derive(Clone, Copy, Debug)]
 struct Outstanding {
-    record: Record,
+    record: SimRecord,
     attempt: u64,
     sent_at: Duration,
     /// The newest offset that was acknowledged when it was first sent.
@@ -55,11 +55,11 @@ struct Outstanding {
 
 #[derive(Debug, Default)]
 struct Consumer {
-    key: Option<Key>,
+    key: Option<SimPartitionKey>,
     offset: Offset,
 }
 
-impl Clients {
+impl SimClients {
     /// A value that no client has written.
     pub const fn fresh_value(&mut self) -> u64 {
         self.next_value += 1;
@@ -67,7 +67,7 @@ impl Clients {
     }
 }
 
-impl Producer {
+impl SimProducer {
     /// Whether it has nothing on its way, and got something through since the faults ended.
     #[must_use]
     pub const fn is_content(&self) -> bool {

@@ -6,7 +6,7 @@ use client::GroupConfig;
 use client::group::Assignor;
 use client::group::member::{Classic, Member, Patience};
 
-use crate::draw::ms;
+use crate::random::ms;
 
 /// A member that is in no group yet. `timeouts`: of its session and of a rebalance, in milliseconds.
 pub(super) fn machine(
@@ -27,8 +27,8 @@ pub(super) fn machine(
         poll_interval_max: duration(timeouts.1),
         ..GroupConfig::default()
     };
-    let patience = Patience::new(ms(30), ms(200));
-    Member::Classic(Classic::new(config, String::new(), patience))
+    let timeout = Patience::new(ms(30), ms(200));
+    Member::Classic(Classic::new(config, String::new(), timeout))
 }
 
 /// Milliseconds as the plan and the protocol count them.

@@ -17,18 +17,18 @@ use std::time::Duration;
 use client::group::member::{Identity, Member as Machine};
 use types::{LeaderEpoch, NodeId, Offset, PartitionIndex};
 
-use crate::draw::ms;
-use crate::message::Key;
+use crate::message::SimPartitionKey;
 use crate::plan::MemberPlan;
+use crate::random::ms;
 
 /// How long an answer is waited for, unless the group may make it wait.
-pub(super) const PATIENCE: Duration = ms(600);
+pub(super) const REQUEST_TIMEOUT: Duration = ms(600);
 /// Joins and syncs wait for others.
-const PATIENCE_WITH_OTHERS: Duration = ms(3000);
+const REBALANCE_TIMEOUT: Duration = ms(3000);
 
 /// A member.
 #[derive(Debug)]
-pub struct Member {
+pub struct SimGroupMember {
     /// What it was meant to be.
     pub plan: MemberPlan,
     /// The member id by which its application commits; empty if it has none.
@@ -65,7 +65,7 @@ pub struct Member {
     /// Zero once a commit was refused because the member is unknown.
     pub(super) beat_at: Duration,
     /// Whom it asks, until that one sends it away or is silent.
-    coordinator: Option<(Key, NodeId)>,
+    coordinator: Option<(SimPartitionKey, NodeId)>,
     /// The newest leader epoch of its coordinator that it was told of.
     coordinator_epoch: LeaderEpoch,
 }
@@ -75,8 +75,8 @@ pub struct Member {
 struct Asked {
     number: u64,
     sent_at: Duration,
-    patience: Duration,
-    what: What,
+    timeout: Duration,
+    what: GroupRequestKind,
     /// Who asked.
     identity: Identity,
     /// Which of the groups of that name was there then.
@@ -85,7 +85,7 @@ struct Asked {
 
 /// What a question was about, as far as its answer needs it.
 #[derive(Clone, Debug)]
-pub enum What {
+pub enum GroupRequestKind {
     /// To be in the group, or to stay.
     Membership,
     /// An offset.
@@ -106,7 +106,7 @@ pub enum What {
     },
 }
 
-impl Member {
+impl SimGroupMember {
     fn new(plan: MemberPlan, machine: Machine, id: String) -> Self {
         Self {
             plan,

@@ -24,15 +24,15 @@ use std::time::Duration;
 
 use coordinator::GroupShard;
 use metadata::MetadataImage;
-use replication::{Heard, Lease};
-use rpc::HeartbeatAnswer;
+use replication::{BrokerLease, LeaseRenewal};
+use rpc::HeartbeatResult;
 use types::{NodeId, Offset, PartitionIndex};
 
 use crate::coordinators::ShardSlots;
-use crate::draw::ms;
-use crate::log::Batch;
-use crate::message::Key;
+use crate::log::SimBatch;
+use crate::message::SimPartitionKey;
 use crate::plan::topic_name;
+use crate::random::ms;
 
 /// The topic of that number is the groups' log.
 pub const OFFSETS: u8 = 9;
@@ -45,16 +45,16 @@ pub const FIRST_MEMBER: u32 = 700;
 
 /// Everything about groups that is not on a broker.
 #[derive(Debug, Default)]
-pub struct Groups {
+pub struct SimGroups {
     /// By client number.
-    pub members: BTreeMap<u32, member::Member>,
+    pub members: BTreeMap<u32, member::SimGroupMember>,
     /// What the records of the groups' log stand for.
-    pub batches: BTreeMap<u64, Batch>,
+    pub batches: BTreeMap<u64, SimBatch>,
     next_question: u64,
     next_offset: i64,
 }
 
-impl Groups {
+impl SimGroups {
     /// A number for a question.
     pub const fn question(&mut self) -> u64 {
         self.next_question += 1;
@@ -72,7 +72,7 @@ impl Groups {
 #[derive(Debug, Default)]
 pub struct BrokerGroups {
     shards: ShardSlots<GroupShard>,
-    pub(crate) lease: Lease,
+    pub(crate) lease: BrokerLease,
     /// When heartbeats were sent that were not answered yet.
     beats: BTreeMap<u64, Duration>,
 }
@@ -93,13 +93,13 @@ impl BrokerGroups {
         &mut self,
         number: u64,
         session: Duration,
-        answer: &HeartbeatAnswer,
+        answer: &HeartbeatResult,
         image_offset: Offset,
     ) {
         let Some(sent) = self.beats.remove(&number) else {
             return;
         };
-        let heard = Heard {
+        let heard = LeaseRenewal {
             sent,
             session,
             is_fenced: answer.fenced,
@@ -122,7 +122,7 @@ pub fn group_name(group: u8) -> String {
 
 /// The partition of the groups' log that a group belongs to, and who leads it, as that image says.
 #[must_use]
-pub fn coordinator(image: &MetadataImage, group: u8) -> Option<(Key, Option<NodeId>)> {
+pub fn coordinator(image: &MetadataImage, group: u8) -> Option<(SimPartitionKey, Option<NodeId>)> {
     let topic = image.topic(&topic_name(OFFSETS))?;
     let index = PartitionIndex::from(group) % 2;
     let partition = topic.partition(index)?;

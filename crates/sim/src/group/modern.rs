@@ -5,7 +5,7 @@ use std::time::Duration;
 use client::GroupConfig;
 use client::group::member::{Member, Modern, Patience};
 
-use crate::draw::ms;
+use crate::random::ms;
 
 /// So long a member may take to give up what it must.
 pub(super) const POLL_INTERVAL_MAX: Duration = ms(1500);
@@ -18,6 +18,6 @@ pub(super) fn machine(group_id: String, member_id: String) -> Member {
         poll_interval_max: POLL_INTERVAL_MAX,
         ..GroupConfig::default()
     };
-    let patience = Patience::new(ms(30), ms(200));
-    Member::Modern(Modern::new(config, String::new(), member_id, patience))
+    let timeout = Patience::new(ms(30), ms(200));
+    Member::Modern(Modern::new(config, String::new(), member_id, timeout))
 }

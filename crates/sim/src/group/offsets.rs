@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use coordinator::Request;
+use coordinator::GroupRequest;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use types::{ErrorCode, Offset, PartitionIndex};
 
-use super::member::{PATIENCE, What};
+use super::member::{GroupRequestKind, REQUEST_TIMEOUT};
 use super::{READ, READ_PARTITIONS, group_name};
 use crate::client::node_of;
 use crate::plan::{FAULTS_END, topic_name};
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     pub(super) fn use_offsets(&mut self, number: u32) {
         let owned: Vec<PartitionIndex> = self.member(number).owned.iter().copied().collect();
         let commits = self.draw.one_in(2);
@@ -47,12 +47,18 @@ impl World {
             }],
             ..OffsetCommitRequest::default()
         };
-        let what = What::Commit {
+        let what = GroupRequestKind::Commit {
             partition,
             offset,
             epoch: member.epoch,
         };
-        self.ask_group(number, 9, Request::OffsetCommit(request), what, PATIENCE);
+        self.ask_group(
+            number,
+            9,
+            GroupRequest::OffsetCommit(request),
+            what,
+            REQUEST_TIMEOUT,
+        );
     }
 
     pub(super) fn fetch_offset(&mut self, number: u32, partition: PartitionIndex) {
@@ -61,7 +67,7 @@ impl World {
             return;
         };
         let floor = self.truth.register.floor(key, partition);
-        let request = Request::OffsetFetch {
+        let request = GroupRequest::OffsetFetch {
             group: OffsetFetchRequestGroup {
                 group_id: group_name(group).into(),
                 topics: Some(vec![OffsetFetchRequestTopics {
@@ -73,8 +79,8 @@ impl World {
             },
             require_stable: true,
         };
-        let what = What::Fetch { partition, floor };
-        self.ask_group(number, 9, request, what, PATIENCE);
+        let what = GroupRequestKind::Fetch { partition, floor };
+        self.ask_group(number, 9, request, what, REQUEST_TIMEOUT);
     }
 
     pub(super) fn on_commit_answer(

@@ -1,27 +1,27 @@
 //! What differs in a run with groups: a log for them, a topic to read, members; less of the rest.
 
-use coordinator::{Choice, Settings};
+use coordinator::{GroupConfigBounds, GroupCoordinatorConfig};
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 use types::NodeId;
 
 use super::{OFFSETS, READ};
-use crate::draw::{Draw, ms};
-use crate::plan::{FAULTS_END, Fault, GroupPlan, MemberPlan, Plan};
+use crate::plan::{FAULTS_END, GroupPlan, MemberPlan, RunPlan, SimFault};
+use crate::random::{SimRandom, ms};
 
 /// Draws of groups do not disturb those of the plan.
 const SALT: u64 = 0x67_72_6f_75_70_73;
 
-impl Plan {
+impl RunPlan {
     /// The plan of a seed, with groups.
     #[must_use]
     pub fn with_groups(seed: u64) -> Self {
         let mut plan = Self::of(seed);
-        let mut draw = Draw::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
+        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
         plan.producer_count = 1;
         // The groups' log is as good a target as any other, but for what would take records from it.
         for (_, fault) in &mut plan.faults {
-            if let Fault::Reassign { topic, .. } | Fault::Cancel { topic } = fault
+            if let SimFault::Reassign { topic, .. } | SimFault::Cancel { topic } = fault
                 && draw.one_in(2)
             {
                 *topic = OFFSETS;
@@ -34,7 +34,7 @@ impl Plan {
         }
         let topics = [OFFSETS, READ].into_iter();
         for topic in topics.filter(|topic| *topic != READ || !waits_for_topic) {
-            let create = Fault::Create {
+            let create = SimFault::Create {
                 topic,
                 factor,
                 min_isr: factor.min(2),
@@ -53,20 +53,20 @@ impl Plan {
     }
 }
 
-impl Plan {
+impl RunPlan {
     /// The topic is created when one broker is left: its coordinators hear of it, and have too few replicas in sync
     /// to act on it.
     fn create_while_nothing_can_be_written(&mut self, topic: u8) {
-        let mut draw = Draw::new(Xoshiro256PlusPlus::seed_from_u64(self.seed ^ !SALT));
+        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(self.seed ^ !SALT));
         let at = draw.duration(ms(4000), FAULTS_END - ms(3000));
         let left = NodeId(1 + draw.below(self.broker_count));
         let down = ms(2500);
         let others = self.brokers().filter(|node| *node != left);
         let kills: Vec<_> = others
-            .map(|node| (at, Fault::Kill { node, down }))
+            .map(|node| (at, SimFault::Kill { node, down }))
             .collect();
         self.faults.extend(kills);
-        let create = Fault::Create {
+        let create = SimFault::Create {
             topic,
             factor: 1,
             min_isr: 1,
@@ -77,24 +77,24 @@ impl Plan {
     }
 
     /// What makes coordinators move, or believe that they are still needed.
-    fn trouble_for_coordinators(&self, draw: &mut Draw) -> Fault {
+    fn trouble_for_coordinators(&self, draw: &mut SimRandom) -> SimFault {
         let node = NodeId(1 + draw.below(self.broker_count));
         let lasts = *draw.of(&[ms(300), ms(1500), ms(3000)]);
         match draw.below(6) {
-            0 | 1 => Fault::Kill {
+            0 | 1 => SimFault::Kill {
                 node,
                 down: ms(300),
             },
-            2 => Fault::Isolate { node, lasts },
-            3 => Fault::Pause { node, pause: lasts },
-            4 => Fault::BreakSession { node },
-            _ => Fault::Elect,
+            2 => SimFault::Isolate { node, lasts },
+            3 => SimFault::Pause { node, pause: lasts },
+            4 => SimFault::BreakSession { node },
+            _ => SimFault::Elect,
         }
     }
 }
 
 impl GroupPlan {
-    fn of(draw: &mut Draw) -> Self {
+    fn of(draw: &mut SimRandom) -> Self {
         let mut members = Vec::new();
         for group in 0..2 {
             let is_modern = group == 1;
@@ -119,19 +119,19 @@ impl GroupPlan {
 }
 
 /// Everything ten times as fast as usual, so that a run of some seconds has many generations.
-fn settings(draw: &mut Draw) -> Settings {
-    let choice = |default| Choice {
+fn settings(draw: &mut SimRandom) -> GroupCoordinatorConfig {
+    let choice = |default| GroupConfigBounds {
         default,
         min: ms(0),
         max: ms(60_000),
     };
-    Settings {
+    GroupCoordinatorConfig {
         min_session_timeout: ms(100),
         initial_rebalance_delay: *draw.of(&[ms(0), ms(300)]),
         consumer_session_timeout: choice(*draw.of(&[ms(900), ms(1800)])),
         consumer_heartbeat_interval: choice(ms(200)),
         consumer_assignment_interval: choice(*draw.of(&[ms(0), ms(200)])),
         commit_timeout: ms(1000),
-        ..Settings::default()
+        ..GroupCoordinatorConfig::default()
     }
 }

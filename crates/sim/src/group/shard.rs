@@ -2,39 +2,42 @@
 
 use std::time::Duration;
 
-use coordinator::{Caller, ConsumerPart, GroupResponse, GroupShard, Record, Request, Settings};
-use protocol::records::Marker;
-use storage::Admission;
+use coordinator::{
+    ConsumerGroupPart, GroupCaller, GroupCoordinatorConfig, GroupRecord, GroupRequest,
+    GroupResponse, GroupShard,
+};
+use protocol::records::TxnMarkerEntry;
+use storage::TxnVerification;
 use types::{ErrorCode, NodeId, Offset};
 
 use super::OFFSETS;
-use crate::broker::Broker;
+use crate::broker::SimBroker;
 use crate::client::client_of;
 use crate::coordinators::{ShardSlots, SimulatedShard};
-use crate::draw::ms;
-use crate::log::Batch;
-use crate::message::{Key, Message, Question};
+use crate::log::SimBatch;
+use crate::message::{SimGroupRequest, SimMessage, SimPartitionKey};
+use crate::random::ms;
 use crate::transaction::FIRST_READER;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// A client that waits for a group's response.
 #[derive(Debug)]
 pub(crate) struct GroupClient {
     id: NodeId,
     number: u64,
-    request: Box<Request>,
+    request: Box<GroupRequest>,
 }
 
 impl SimulatedShard for GroupShard {
     type Client = GroupClient;
     const TOPIC_NUMBER: u8 = OFFSETS;
 
-    fn shards(broker: &mut Broker) -> &mut ShardSlots<Self> {
+    fn shards(broker: &mut SimBroker) -> &mut ShardSlots<Self> {
         &mut broker.groups.shards
     }
 
-    fn settings(world: &World) -> Option<Settings> {
-        Some(Settings {
+    fn settings(world: &SimWorld) -> Option<GroupCoordinatorConfig> {
+        Some(GroupCoordinatorConfig {
             // A tenth of the product's, like all times of groups here.
             pause_grace: ms(500),
             pause_poll_interval: ms(20),
@@ -42,15 +45,21 @@ impl SimulatedShard for GroupShard {
         })
     }
 
-    fn load_max(world: &World) -> Duration {
+    fn load_max(world: &SimWorld) -> Duration {
         (world.plan.groups.as_ref()).map_or(Duration::ZERO, |plan| plan.load_max)
     }
 
-    fn show(batch: &Batch) -> String {
+    fn show(batch: &SimBatch) -> String {
         show(&decode(batch))
     }
 
-    fn on_appended(world: &mut World, key: Key, offset: Offset, value: u64, batch: &Batch) {
+    fn on_appended(
+        world: &mut SimWorld,
+        key: SimPartitionKey,
+        offset: Offset,
+        value: u64,
+        batch: &SimBatch,
+    ) {
         let records = decode(batch);
         for record in &records {
             world.note_appended(key, offset, value, record);
@@ -60,14 +69,19 @@ impl SimulatedShard for GroupShard {
         }
     }
 
-    fn perform(_world: &mut World, _id: NodeId, _key: Key, action: Self::Action<'_>) {
+    fn perform(
+        _world: &mut SimWorld,
+        _id: NodeId,
+        _key: SimPartitionKey,
+        action: Self::Action<'_>,
+    ) {
         match action {}
     }
 
     fn respond(
-        world: &mut World,
+        world: &mut SimWorld,
         id: NodeId,
-        key: Key,
+        key: SimPartitionKey,
         client: GroupClient,
         response: Option<GroupResponse>,
     ) {
@@ -84,16 +98,16 @@ impl SimulatedShard for GroupShard {
     }
 }
 
-impl World {
+impl SimWorld {
     fn answer_group(&mut self, id: NodeId, client: NodeId, number: u64, answer: GroupResponse) {
         let answer = Box::new(answer);
-        self.send(id, client, None, Message::GroupAnswer { number, answer });
+        self.send(id, client, None, SimMessage::GroupAnswer { number, answer });
     }
 
     /// A client asks a group.
-    pub fn on_ask_group(&mut self, id: NodeId, client: NodeId, question: Question) {
-        let asker = self.groups.members.get(&client_of(client));
-        if asker.is_some_and(|member| question.number < member.newest_question) {
+    pub fn on_ask_group(&mut self, id: NodeId, client: NodeId, question: SimGroupRequest) {
+        let caller = self.groups.members.get(&client_of(client));
+        if caller.is_some_and(|member| question.number < member.newest_question) {
             // A client that does not wait any more closes its connection, and the request with it. Kafka's
             // protocols rely on that: a late first heartbeat would say that its member owns nothing.
             return;
@@ -106,11 +120,11 @@ impl World {
         &mut self,
         id: NodeId,
         client: NodeId,
-        question: Question,
-        admitted: Option<(Admission, usize)>,
+        question: SimGroupRequest,
+        admitted: Option<(TxnVerification, usize)>,
     ) {
-        let Question { number, key, .. } = question;
-        let caller = Caller {
+        let SimGroupRequest { number, key, .. } = question;
+        let caller = GroupCaller {
             client_id: question.client_id.into(),
             client_host: "/client".into(),
             version: question.version,
@@ -141,8 +155,8 @@ impl World {
     pub fn mark_groups(
         &mut self,
         id: NodeId,
-        key: Key,
-        marker: Marker,
+        key: SimPartitionKey,
+        marker: TxnMarkerEntry,
     ) -> Result<Offset, ErrorCode> {
         let mut appended = Err(ErrorCode::NotLeaderOrFollower);
         self.with_shard::<GroupShard>(id, key, |runtime, writer, cx| {
@@ -160,9 +174,15 @@ impl World {
     }
 
     /// Tells the invariants about an appended record.
-    fn note_appended(&mut self, key: Key, offset: Offset, batch: u64, record: &Record) {
+    fn note_appended(
+        &mut self,
+        key: SimPartitionKey,
+        offset: Offset,
+        batch: u64,
+        record: &GroupRecord,
+    ) {
         match record {
-            Record::OffsetCommit {
+            GroupRecord::OffsetCommit {
                 partition,
                 value: Some(value),
                 ..
@@ -170,45 +190,45 @@ impl World {
                 .truth
                 .register
                 .on_appended(key, *partition, value.offset, offset, batch),
-            Record::ConsumerGroup {
-                part: ConsumerPart::Member(member, None),
+            GroupRecord::ConsumerGroup {
+                part: ConsumerGroupPart::Member(member, None),
                 ..
             } => self.truth.owners.on_buried(member),
-            Record::OffsetCommit { .. }
-            | Record::ClassicGroup { .. }
-            | Record::ConsumerGroup { .. } => {}
+            GroupRecord::OffsetCommit { .. }
+            | GroupRecord::ClassicGroup { .. }
+            | GroupRecord::ConsumerGroup { .. } => {}
         }
     }
 }
 
-fn decode(batch: &Batch) -> Vec<Record> {
+fn decode(batch: &SimBatch) -> Vec<GroupRecord> {
     let records = batch
         .iter()
-        .map(|(key, value)| Record::decode(key, value.as_ref()));
+        .map(|(key, value)| GroupRecord::decode(key, value.as_ref()));
     let records = records.filter_map(|record| record.expect("the real code wrote it"));
     records.collect()
 }
 
 /// The group that the batch ends. It goes on if a later record is about it, perhaps in the other protocol.
-fn ended(records: &[Record]) -> Option<u8> {
+fn ended(records: &[GroupRecord]) -> Option<u8> {
     let mut last = None;
     for record in records {
         match record {
-            Record::ConsumerGroup {
+            GroupRecord::ConsumerGroup {
                 group,
-                part: ConsumerPart::Metadata(value),
+                part: ConsumerGroupPart::Metadata(value),
             } => last = Some((group, value.is_some())),
-            Record::ClassicGroup { group, value } => last = Some((group, value.is_some())),
-            Record::ConsumerGroup { .. } | Record::OffsetCommit { .. } => {}
+            GroupRecord::ClassicGroup { group, value } => last = Some((group, value.is_some())),
+            GroupRecord::ConsumerGroup { .. } | GroupRecord::OffsetCommit { .. } => {}
         }
     }
     let (group, _) = last.filter(|(_, is_there)| !is_there)?;
     group.trim_start_matches('g').parse().ok()
 }
 
-fn show(records: &[Record]) -> String {
+fn show(records: &[GroupRecord]) -> String {
     let lines = records.iter().map(|record| match record {
-        Record::OffsetCommit {
+        GroupRecord::OffsetCommit {
             group,
             partition,
             value,
@@ -217,7 +237,7 @@ fn show(records: &[Record]) -> String {
             let offset = value.as_ref().map(|value| value.offset);
             format!("{group} {partition} = {offset:?}")
         }
-        Record::ClassicGroup { group, value } => {
+        GroupRecord::ClassicGroup { group, value } => {
             let members = value.as_ref().map(|value| {
                 let members = value.members.iter();
                 let ids = members.map(|it| format!("{}:{:?}", it.member_id, it.assignment));
@@ -225,7 +245,7 @@ fn show(records: &[Record]) -> String {
             });
             format!("{group} {members:?}")
         }
-        Record::ConsumerGroup { group, part } => format!("{group} {part:?}"),
+        GroupRecord::ConsumerGroup { group, part } => format!("{group} {part:?}"),
     });
     lines.collect::<Vec<_>>().join("; ")
 }

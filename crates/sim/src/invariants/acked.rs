@@ -2,17 +2,17 @@
 
 use types::Offset;
 
-use super::Truth;
-use crate::log::Log;
-use crate::message::Key;
+use super::GroundTruth;
+use crate::log::SimLog;
+use crate::message::SimPartitionKey;
 
 /// Its name in reports.
 pub const NAME: &str = "acked records stay";
 
-impl Truth {
+impl GroundTruth {
     /// The newest offset that was acknowledged, -1 for none.
     #[must_use]
-    pub fn newest_acked(&self, key: Key) -> Offset {
+    pub fn newest_acked(&self, key: SimPartitionKey) -> Offset {
         let acked = self
             .partitions
             .get(&key)
@@ -21,7 +21,7 @@ impl Truth {
     }
 
     /// That log must have everything that was acknowledged, and everything that was read.
-    pub fn check_complete(&mut self, key: Key, log: &Log, whose: &str) {
+    pub fn check_complete(&mut self, key: SimPartitionKey, log: &SimLog, whose: &str) {
         let Some(truth) = self.partitions.get(&key).filter(|truth| !truth.is_excused) else {
             return;
         };
@@ -54,7 +54,7 @@ impl Truth {
     }
 }
 
-impl Truth {
+impl GroundTruth {
     /// How many records were acknowledged with acks=all.
     #[must_use]
     pub fn acked_count(&self) -> u64 {

@@ -3,20 +3,20 @@
 
 use types::{NodeId, Offset};
 
-use crate::message::Key;
-use crate::world::World;
+use crate::message::SimPartitionKey;
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "candidates have everything";
 
-impl World {
+impl SimWorld {
     /// Looks at all partitions of the newest image. Replicas that may have lost something are passed over:
     /// that the cluster finds out is what the other invariants are about.
     pub fn check_candidates(&mut self) {
         let mut found = None;
         for topic in self.truth.newest.topics() {
             for (index, partition) in topic.partitions() {
-                let key: Key = (topic.id(), index);
+                let key: SimPartitionKey = (topic.id(), index);
                 let exposed = self.truth.exposed(key);
                 for node in partition.isr.iter().chain(&partition.elr) {
                     let end = self.log_end(*node, key);
@@ -34,7 +34,7 @@ impl World {
         }
     }
 
-    fn log_end(&self, node: NodeId, key: Key) -> Offset {
+    fn log_end(&self, node: NodeId, key: SimPartitionKey) -> Offset {
         let logs = self
             .machines
             .get(&node)
@@ -45,7 +45,7 @@ impl World {
     }
 
     /// A follower cuts its log.
-    pub fn check_cut(&mut self, id: NodeId, key: Key, is_below_high_watermark: bool) {
+    pub fn check_cut(&mut self, id: NodeId, key: SimPartitionKey, is_below_high_watermark: bool) {
         let may = self.truth.is_suspect(key, id)
             || self.truth.is_excused(key)
             || self.truth.may_elect_uncleanly;

@@ -3,9 +3,9 @@
 use crate::group::{OFFSETS, READ};
 use crate::plan::topic_name;
 use crate::transaction::{OUTPUT, TRANSACTIONS};
-use crate::world::World;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// What is not well yet about transactions.
     #[must_use]
     pub fn unwell_transactions(&self) -> Option<String> {

@@ -3,16 +3,16 @@
 use metadata::{MetadataImage, PartitionRegistration};
 use types::{LeaderEpoch, NodeId};
 
-use super::Truth;
-use crate::message::Key;
-use crate::world::World;
+use super::GroundTruth;
+use crate::message::SimPartitionKey;
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "one leader per epoch, of isr or elr";
 
-impl Truth {
+impl GroundTruth {
     /// A broker begins to lead.
-    pub fn on_leader(&mut self, key: Key, epoch: LeaderEpoch, node: NodeId) {
+    pub fn on_leader(&mut self, key: SimPartitionKey, epoch: LeaderEpoch, node: NodeId) {
         let known = *self.partition(key).leaders.entry(epoch).or_insert(node);
         if known != node {
             self.violated(
@@ -25,7 +25,7 @@ impl Truth {
     /// A partition changed by a committed entry.
     pub(super) fn on_partition(
         &mut self,
-        key: Key,
+        key: SimPartitionKey,
         before: Option<&PartitionRegistration>,
         after: &PartitionRegistration,
         image: &MetadataImage,
@@ -107,9 +107,9 @@ impl Truth {
     }
 }
 
-impl World {
+impl SimWorld {
     /// A broker begins to lead: it must have everything.
-    pub fn check_new_leader(&mut self, id: NodeId, key: Key, epoch: LeaderEpoch) {
+    pub fn check_new_leader(&mut self, id: NodeId, key: SimPartitionKey, epoch: LeaderEpoch) {
         self.truth.on_leader(key, epoch, id);
         let Some(replica) = self
             .brokers

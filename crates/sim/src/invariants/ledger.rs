@@ -8,34 +8,34 @@ use coordinator::transaction::TransactionVersion;
 use protocol::records::Outcome;
 use types::{Offset, ProducerId, ProducerIdAndEpoch};
 
-use crate::log::Batch;
-use crate::message::Key;
-use crate::transaction::call::{Content, Write};
+use crate::log::SimBatch;
+use crate::message::SimPartitionKey;
+use crate::transaction::call::{SimTxnContent, SimTxnWrite};
 
 /// What happened to transactions in truth.
 #[derive(Debug, Default)]
-pub struct Ledger {
+pub struct TransactionLedger {
     /// By number.
-    pub(super) transactions: Vec<Transaction>,
+    pub(super) transactions: Vec<LedgerTransaction>,
     /// By the value of a record: its transaction, and what it is there.
-    pub(super) writes: BTreeMap<u64, (usize, Written)>,
-    pub(super) partitions: BTreeMap<Key, History>,
+    pub(super) writes: BTreeMap<u64, (usize, LedgerWrite)>,
+    pub(super) partitions: BTreeMap<SimPartitionKey, CommittedHistory>,
     /// The client that each answer to `InitProducerId` went to.
     pub(super) holders: BTreeMap<ProducerIdAndEpoch, u32>,
-    pub(super) ids: BTreeMap<u8, Id>,
+    pub(super) ids: BTreeMap<u8, LedgerTransactionalId>,
     pub(super) committed_count: u64,
 }
 
 /// One write of a transaction. A position has no sequence, and may be in the log twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Written {
+pub(super) enum LedgerWrite {
     Record(u64),
     Position,
 }
 
 /// A transaction as its producer means it.
 #[derive(Debug)]
-pub(super) struct Transaction {
+pub(super) struct LedgerTransaction {
     pub(super) id: u8,
     pub(super) producer: ProducerIdAndEpoch,
     pub(super) protocol: TransactionVersion,
@@ -48,14 +48,14 @@ pub(super) struct Transaction {
     pub(super) is_told: bool,
     /// Its producer has begun another one.
     pub(super) has_successor: bool,
-    pub(super) acked: BTreeSet<(Key, Written)>,
+    pub(super) acked: BTreeSet<(SimPartitionKey, LedgerWrite)>,
     /// Its writes that a marker has decided.
-    pub(super) decided: BTreeSet<(Key, Written)>,
+    pub(super) decided: BTreeSet<(SimPartitionKey, LedgerWrite)>,
 }
 
 /// A transactional id.
 #[derive(Debug, Default)]
-pub(super) struct Id {
+pub(super) struct LedgerTransactionalId {
     /// The newest answer to `InitProducerId`. Producer ids grow.
     pub(super) newest: Option<ProducerIdAndEpoch>,
     /// Exclusive end of the inputs of its committed transactions.
@@ -65,7 +65,7 @@ pub(super) struct Id {
 
 /// What is committed in one partition.
 #[derive(Debug, Default)]
-pub(super) struct History {
+pub(super) struct CommittedHistory {
     /// Exclusive.
     pub(super) end: Offset,
     /// Offsets and values of records that wait for a marker.
@@ -76,7 +76,7 @@ pub(super) struct History {
     pub(super) newest: BTreeMap<Bytes, Offset>,
 }
 
-impl Ledger {
+impl TransactionLedger {
     /// A producer begins a transaction. Returns its number.
     pub fn on_begin(
         &mut self,
@@ -89,7 +89,7 @@ impl Ledger {
         if let Some(before) = earlier.rfind(|it| it.producer == producer) {
             before.has_successor = true;
         }
-        self.transactions.push(Transaction {
+        self.transactions.push(LedgerTransaction {
             id,
             producer,
             protocol,
@@ -107,19 +107,20 @@ impl Ledger {
     /// The record of that value belongs to the transaction.
     pub fn on_record(&mut self, value: u64, transaction: usize) {
         self.writes
-            .insert(value, (transaction, Written::Record(value)));
+            .insert(value, (transaction, LedgerWrite::Record(value)));
     }
 
     /// The batch of that value has the transaction's position.
     pub fn on_position(&mut self, value: u64, transaction: usize) {
-        self.writes.insert(value, (transaction, Written::Position));
+        self.writes
+            .insert(value, (transaction, LedgerWrite::Position));
     }
 
     /// A write was acknowledged to its producer.
-    pub fn on_acked(&mut self, write: &Write) {
+    pub fn on_acked(&mut self, write: &SimTxnWrite) {
         let written = match write.content {
-            Content::Record(value, _) => Written::Record(value),
-            Content::Position(_) => Written::Position,
+            SimTxnContent::Record(value, _) => LedgerWrite::Record(value),
+            SimTxnContent::Position(_) => LedgerWrite::Position,
         };
         let acked = &mut self.transactions[write.transaction].acked;
         acked.insert((write.key, written));
@@ -147,15 +148,15 @@ impl Ledger {
 
     /// The partitions that have seen transactions.
     #[must_use]
-    pub fn keys(&self) -> Vec<Key> {
+    pub fn keys(&self) -> Vec<SimPartitionKey> {
         let partitions = self.partitions.iter();
         let seen = partitions.filter(|(_, it)| !it.outcomes.is_empty() || !it.open.is_empty());
         seen.map(|(key, _)| *key).collect()
     }
 }
 
-impl History {
-    pub(super) fn count(&mut self, offset: Offset, batch: Option<&Batch>) {
+impl CommittedHistory {
+    pub(super) fn count(&mut self, offset: Offset, batch: Option<&SimBatch>) {
         for (key, _) in batch.into_iter().flat_map(|batch| batch.iter()) {
             let newest = self.newest.entry(key.clone()).or_insert(offset);
             *newest = offset.max(*newest);

@@ -2,14 +2,14 @@
 
 use types::{NodeId, Offset};
 
-use super::Truth;
-use crate::message::Key;
-use crate::world::World;
+use super::GroundTruth;
+use crate::message::SimPartitionKey;
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "everything heals";
 
-impl Truth {
+impl GroundTruth {
     fn unwell(&self, brokers: impl Iterator<Item = NodeId>) -> Option<String> {
         for broker in brokers {
             if !self.newest.is_live(broker) {
@@ -34,7 +34,7 @@ impl Truth {
     }
 }
 
-impl World {
+impl SimWorld {
     /// What is not well yet.
     #[must_use]
     pub fn unwell(&self) -> Option<String> {
@@ -49,7 +49,7 @@ impl World {
     fn unwell_replicas(&self) -> Option<String> {
         for topic in self.truth.newest.topics() {
             for (index, partition) in topic.partitions() {
-                let key: Key = (topic.id(), index);
+                let key: SimPartitionKey = (topic.id(), index);
                 if self.truth.is_excused(key) {
                     continue;
                 }

@@ -3,18 +3,18 @@
 use types::{LeaderEpoch, NodeId, Offset};
 
 use crate::broker::former::is_former;
-use crate::log::{Log, Record};
-use crate::message::Key;
-use crate::world::World;
+use crate::log::{SimLog, SimRecord};
+use crate::message::SimPartitionKey;
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "logs match";
 
-impl World {
+impl SimWorld {
     /// Compares all replicas of all running brokers that are registered.
     pub fn check_matching(&mut self) {
         let mut found = None;
-        let mut seen: Vec<(Key, NodeId, Offset, &Log)> = Vec::new();
+        let mut seen: Vec<(SimPartitionKey, NodeId, Offset, &SimLog)> = Vec::new();
         let registered = self.brokers.iter().filter(|(id, _)| !is_former(**id));
         for (id, broker) in registered.filter(|(id, _)| self.is_up(**id)) {
             for (key, replica) in &broker.replicas {
@@ -49,13 +49,13 @@ impl World {
     }
 }
 
-fn differs(a: &Log, b: &Log, end: Offset) -> Option<Offset> {
-    let written = |log: &Log, offset| log.get(offset).map(Record::as_written);
+fn differs(a: &SimLog, b: &SimLog, end: Offset) -> Option<Offset> {
+    let written = |log: &SimLog, offset| log.get(offset).map(SimRecord::as_written);
     (a.start().max(b.start())..end).find(|offset| written(a, *offset) != written(b, *offset))
 }
 
 /// Epochs grow along a log.
-fn grows(log: &Log) -> Option<String> {
+fn grows(log: &SimLog) -> Option<String> {
     let mut last = LeaderEpoch::NONE;
     for offset in log.start()..log.end() {
         let record = log.get(offset)?;

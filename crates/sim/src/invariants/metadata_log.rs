@@ -1,17 +1,17 @@
 //! M1–M3 and M7: the metadata log is one, for ever, and says the same to everybody.
 
-use metadata::{Delta, MetadataImage, TopicImage, content_hash, replay, replay_more};
+use metadata::{MetadataDelta, MetadataImage, TopicImage, content_hash, replay, replay_more};
 use types::{NodeId, Offset};
 
-use super::Truth;
-use crate::message::{Entry, Key};
+use super::GroundTruth;
+use crate::message::{SimMetadataEntry, SimPartitionKey};
 
 /// Its name in reports.
 pub const NAME: &str = "one metadata log";
 /// Every so many offsets images are compared; it costs a walk over the image.
 const HASH_EVERY: Offset = 4;
 
-impl Truth {
+impl GroundTruth {
     /// A candidate won.
     pub fn on_term_leader(&mut self, term: u64, node: NodeId) {
         let known = *self.term_leaders.entry(term).or_insert(node);
@@ -47,10 +47,10 @@ impl Truth {
     pub fn on_committed(
         &mut self,
         offset: Offset,
-        entry: &Entry,
+        entry: &SimMetadataEntry,
         before: &MetadataImage,
         after: &MetadataImage,
-        delta: &Delta,
+        delta: &MetadataDelta,
     ) -> Option<Vec<String>> {
         if let Some(known) = self.entries.get(&offset) {
             if known.term != entry.term || known.records != entry.records {
@@ -95,7 +95,7 @@ impl Truth {
     fn check_steps(
         &mut self,
         offset: Offset,
-        entry: &Entry,
+        entry: &SimMetadataEntry,
         before: &MetadataImage,
         after: &MetadataImage,
     ) {
@@ -129,7 +129,7 @@ impl Truth {
         }
     }
 
-    fn check_broker_epochs(&mut self, after: &MetadataImage, delta: &Delta) {
+    fn check_broker_epochs(&mut self, after: &MetadataImage, delta: &MetadataDelta) {
         for broker in delta.brokers.keys() {
             let Some(epoch) = after.broker(*broker).map(|broker| broker.epoch) else {
                 continue;
@@ -145,9 +145,9 @@ impl Truth {
     }
 }
 
-fn partitions(image: &MetadataImage) -> Vec<Key> {
+fn partitions(image: &MetadataImage) -> Vec<SimPartitionKey> {
     let topics = image.topics();
-    let of = |topic: &TopicImage| -> Vec<Key> {
+    let of = |topic: &TopicImage| -> Vec<SimPartitionKey> {
         topic
             .partitions()
             .map(|(index, _)| (topic.id(), index))

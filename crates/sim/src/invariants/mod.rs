@@ -19,8 +19,8 @@
 //! | [`retention`] | no committed record is deleted because it is old before it is | when a broker deletes old segments |
 //! | [`liveness`] | everything is well a while after the faults ended | at the end |
 //!
-//! To add one: a module with a function on [`Truth`] (what was observed) or
-//! [`World`](crate::world::World) (everything), a line in this table, and a mutant that it catches.
+//! To add one: a module with a function on [`GroundTruth`] (what was observed) or
+//! [`SimWorld`](crate::world::SimWorld) (everything), a line in this table, and a mutant that it catches.
 
 pub mod acked;
 pub mod candidates;
@@ -47,18 +47,18 @@ use std::time::Duration;
 use metadata::MetadataImage;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex};
 
-use crate::message::{Entry, Key};
+use crate::message::{SimMetadataEntry, SimPartitionKey};
 
 /// A promise that was broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
+pub struct InvariantViolation {
     /// Which invariant.
     pub invariant: &'static str,
     /// What was seen.
     pub text: String,
 }
 
-impl fmt::Display for Violation {
+impl fmt::Display for InvariantViolation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.invariant, self.text)
     }
@@ -66,12 +66,12 @@ impl fmt::Display for Violation {
 
 /// What happened in truth, as no part of the world can know.
 #[derive(Debug)]
-pub struct Truth {
+pub struct GroundTruth {
     /// The first promise that was broken.
-    pub violation: Option<Violation>,
+    pub violation: Option<InvariantViolation>,
     /// The newest committed image.
     pub newest: MetadataImage,
-    entries: BTreeMap<Offset, Entry>,
+    entries: BTreeMap<Offset, SimMetadataEntry>,
     hashes: BTreeMap<Offset, u64>,
     term_leaders: BTreeMap<u64, NodeId>,
     broker_epochs: BTreeMap<NodeId, BrokerEpoch>,
@@ -82,13 +82,13 @@ pub struct Truth {
     /// Such a registration was committed after its process had ended, and the next one claimed the clean shutdown before
     /// it: the cluster takes that for a loss, until an operator says otherwise.
     pub has_spent_claim: bool,
-    partitions: BTreeMap<Key, PartitionTruth>,
+    partitions: BTreeMap<SimPartitionKey, PartitionTruth>,
     /// What groups committed.
-    pub register: Register,
+    pub register: OffsetRegister,
     /// What members own.
-    pub owners: Owners,
+    pub owners: PartitionOwners,
     /// What became of transactions.
-    pub ledger: ledger::Ledger,
+    pub ledger: ledger::TransactionLedger,
     /// Brokers that lost something, and the epoch that they have not replaced since.
     lost: BTreeMap<NodeId, BrokerEpoch>,
 }
@@ -119,11 +119,11 @@ struct PartitionTruth {
 }
 
 /// What happened to the offsets of one partition of a group.
-type OffsetsOf = (Key, PartitionIndex);
+type OffsetsOf = (SimPartitionKey, PartitionIndex);
 
 /// What was committed in truth.
 #[derive(Debug, Default)]
-pub struct Register {
+pub struct OffsetRegister {
     /// Where each committed offset stands in the log, and the number of its batch.
     appended: BTreeMap<(OffsetsOf, Offset), (Offset, u64)>,
     /// Where the newest one that was acknowledged stands.
@@ -136,7 +136,7 @@ type GroupPartition = (u8, PartitionIndex);
 
 /// Who owned what in truth.
 #[derive(Debug, Default)]
-pub struct Owners {
+pub struct PartitionOwners {
     /// To whom partitions of classic groups were given, by generation.
     generations: BTreeMap<(GroupPartition, i32), u32>,
     /// When clients learnt that they own a partition, and in which generation or epoch.
@@ -149,7 +149,7 @@ pub struct Owners {
     lives: BTreeMap<u8, u32>,
 }
 
-impl Default for Truth {
+impl Default for GroundTruth {
     fn default() -> Self {
         Self {
             violation: None,
@@ -162,23 +162,24 @@ impl Default for Truth {
             unheard: BTreeSet::new(),
             has_spent_claim: false,
             partitions: BTreeMap::new(),
-            register: Register::default(),
-            owners: Owners::default(),
-            ledger: ledger::Ledger::default(),
+            register: OffsetRegister::default(),
+            owners: PartitionOwners::default(),
+            ledger: ledger::TransactionLedger::default(),
             lost: BTreeMap::new(),
         }
     }
 }
 
-impl Truth {
+impl GroundTruth {
     /// Notes a broken promise; the first one counts.
     pub fn violated(&mut self, invariant: &'static str, text: String) {
-        self.violation.get_or_insert(Violation { invariant, text });
+        self.violation
+            .get_or_insert(InvariantViolation { invariant, text });
     }
 
     /// A partition's name in the trace.
     #[must_use]
-    pub fn name(&self, key: Key) -> String {
+    pub fn name(&self, key: SimPartitionKey) -> String {
         let [first, second, ..] = *key.0.0.as_bytes();
         let topic = self.newest.topic_by_id(key.0);
         format!(
@@ -190,7 +191,7 @@ impl Truth {
 
     /// Whether that replica may have lost something since it was in sync.
     #[must_use]
-    pub fn is_suspect(&self, key: Key, node: NodeId) -> bool {
+    pub fn is_suspect(&self, key: SimPartitionKey, node: NodeId) -> bool {
         self.partitions
             .get(&key)
             .is_some_and(|truth| truth.suspects.contains(&node))
@@ -198,7 +199,7 @@ impl Truth {
 
     /// Whether nothing is held against the partition's records.
     #[must_use]
-    pub fn is_excused(&self, key: Key) -> bool {
+    pub fn is_excused(&self, key: SimPartitionKey) -> bool {
         self.partitions
             .get(&key)
             .is_some_and(|truth| truth.is_excused)
@@ -206,11 +207,11 @@ impl Truth {
 
     /// The largest high watermark that any leader had.
     #[must_use]
-    pub fn exposed(&self, key: Key) -> Offset {
+    pub fn exposed(&self, key: SimPartitionKey) -> Offset {
         self.partitions.get(&key).map_or(0, |truth| truth.exposed)
     }
 
-    fn partition(&mut self, key: Key) -> &mut PartitionTruth {
+    fn partition(&mut self, key: SimPartitionKey) -> &mut PartitionTruth {
         self.partitions.entry(key).or_default()
     }
 
@@ -228,7 +229,7 @@ impl Truth {
         })
     }
 
-    fn held_by(&self, broker: NodeId) -> impl Iterator<Item = (&Key, &PartitionTruth)> {
+    fn held_by(&self, broker: NodeId) -> impl Iterator<Item = (&SimPartitionKey, &PartitionTruth)> {
         self.partitions.iter().filter(move |(key, _)| {
             let partition = self.newest.partition(key.0, key.1);
             partition.is_some_and(|partition| partition.replicas.contains(&broker))
@@ -237,7 +238,7 @@ impl Truth {
 
     /// A broker's replicas may have lost something.
     pub fn on_loss(&mut self, broker: NodeId) {
-        let keys: Vec<Key> = self.held_by(broker).map(|(key, _)| *key).collect();
+        let keys: Vec<SimPartitionKey> = self.held_by(broker).map(|(key, _)| *key).collect();
         for key in keys {
             self.partition(key).suspects.insert(broker);
         }
@@ -247,7 +248,7 @@ impl Truth {
     }
 
     /// Records below `offset` were deleted on purpose.
-    pub fn on_deleted(&mut self, key: Key, offset: Offset) {
+    pub fn on_deleted(&mut self, key: SimPartitionKey, offset: Offset) {
         let truth = self.partition(key);
         truth.deleted_below = truth.deleted_below.max(offset);
     }

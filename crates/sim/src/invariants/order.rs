@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 
 use types::Offset;
 
-use super::Truth;
-use crate::log::{Log, Record};
-use crate::message::Key;
+use super::GroundTruth;
+use crate::log::{SimLog, SimRecord};
+use crate::message::SimPartitionKey;
 
 /// Its name in reports.
 pub const NAME: &str = "one order, each record once";
 
-impl Truth {
+impl GroundTruth {
     /// A record was acknowledged to its producer. `floor` is the newest offset that had been
     /// acknowledged when it was first sent.
-    pub fn on_acked(&mut self, key: Key, offset: Offset, value: u64, floor: Offset) {
+    pub fn on_acked(&mut self, key: SimPartitionKey, offset: Offset, value: u64, floor: Offset) {
         let truth = self.partition(key);
         if truth.is_excused {
             return;
@@ -36,7 +36,7 @@ impl Truth {
     }
 
     /// A producer that had everything acknowledged was told of a gap.
-    pub fn on_gap(&mut self, key: Key, text: String) {
+    pub fn on_gap(&mut self, key: SimPartitionKey, text: String) {
         let is_excused = self.partition(key).is_excused;
         if !is_excused && self.newest.partition(key.0, key.1).is_some() {
             self.violated(NAME, text);
@@ -47,7 +47,7 @@ impl Truth {
     pub fn on_duplicate(
         &mut self,
         offset: Offset,
-        record: &Record,
+        record: &SimRecord,
         is_kept: bool,
         found: Option<u64>,
     ) {
@@ -63,7 +63,7 @@ impl Truth {
     }
 
     /// No record of a counting producer is twice in the log.
-    pub fn check_duplicates(&mut self, log: &Log) {
+    pub fn check_duplicates(&mut self, log: &SimLog) {
         let mut seen = BTreeMap::new();
         for offset in log.start()..log.end() {
             let Some(record) = log.get(offset).filter(|record| record.producer != 0) else {

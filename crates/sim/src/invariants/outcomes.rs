@@ -11,12 +11,12 @@ use std::time::Duration;
 use protocol::records::Outcome;
 use types::{NodeId, Offset, ProducerIdAndEpoch};
 
-use super::Truth;
-use super::ledger::Written;
-use crate::log::{Batch, Part, Record};
-use crate::message::Key;
+use super::GroundTruth;
+use super::ledger::LedgerWrite;
+use crate::log::{SimBatch, SimRecord, TransactionRole};
+use crate::message::SimPartitionKey;
 use crate::plan::FAULTS_END;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// T1 in reports.
 pub const ATOMIC: &str = "transactions are atomic";
@@ -29,7 +29,7 @@ pub const LATE: &str = "late requests leave the next transaction alone";
 /// T7.
 pub const ONCE: &str = "each input exactly once";
 
-impl Truth {
+impl GroundTruth {
     /// Whether an operator has taken away what some partition's records rest on. Transactions span partitions, so nothing
     /// is held against any of them.
     #[must_use]
@@ -87,17 +87,22 @@ impl Truth {
     }
 
     /// The partition's next record is committed.
-    fn on_next_record(&mut self, key: Key, record: &Record, batches: &BTreeMap<u64, Batch>) {
+    fn on_next_record(
+        &mut self,
+        key: SimPartitionKey,
+        record: &SimRecord,
+        batches: &BTreeMap<u64, SimBatch>,
+    ) {
         let history = self.ledger.partitions.entry(key).or_default();
         let offset = history.end;
         history.end += 1;
         match record.part {
-            Part::Plain => history.count(offset, batches.get(&record.value)),
-            Part::Of(producer) => {
+            TransactionRole::Plain => history.count(offset, batches.get(&record.value)),
+            TransactionRole::Of(producer) => {
                 let open = history.open.entry(producer.id).or_default();
                 open.push((offset, record.value));
             }
-            Part::Marker(producer, end) => {
+            TransactionRole::Marker(producer, end) => {
                 let decided = history.open.remove(&producer.id).unwrap_or_default();
                 for (offset, value) in &decided {
                     history.outcomes.insert(*offset, end.outcome);
@@ -109,7 +114,13 @@ impl Truth {
         }
     }
 
-    fn on_marker(&mut self, key: Key, at: Offset, outcome: Outcome, decided: &[(Offset, u64)]) {
+    fn on_marker(
+        &mut self,
+        key: SimPartitionKey,
+        at: Offset,
+        outcome: Outcome,
+        decided: &[(Offset, u64)],
+    ) {
         let place = format!("by the marker at offset {at} of {}", self.name(key));
         let mut numbers = BTreeSet::new();
         for (_, value) in decided {
@@ -118,7 +129,7 @@ impl Truth {
             let is_new = self.ledger.transactions[number]
                 .decided
                 .insert((key, written));
-            if !is_new && outcome == Outcome::Commit && written != Written::Position {
+            if !is_new && outcome == Outcome::Commit && written != LedgerWrite::Position {
                 self.violated_by_transaction(ONCE, format!("{value} is committed again {place}"));
             }
         }
@@ -148,14 +159,19 @@ impl Truth {
         }
     }
 
-    pub(super) fn has_partition(&self, key: Key) -> bool {
+    pub(super) fn has_partition(&self, key: SimPartitionKey) -> bool {
         self.newest.partition(key.0, key.1).is_some()
     }
 }
 
-impl World {
+impl SimWorld {
     /// A leader's high watermark moved: the ledger reads what is newly committed.
-    pub fn follow_transactions(&mut self, id: NodeId, key: Key, high_watermark: Offset) {
+    pub fn follow_transactions(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        high_watermark: Offset,
+    ) {
         if self.plan.transactions.is_none() || self.truth.has_excuse() {
             return;
         }

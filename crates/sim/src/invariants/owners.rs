@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use types::{Offset, PartitionIndex};
 
-use super::{GroupPartition, Owners};
-use crate::world::World;
+use super::{GroupPartition, PartitionOwners};
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "one owner per partition and generation";
 
-impl Owners {
+impl PartitionOwners {
     /// A client owns nothing any more, and knows it.
     pub fn on_dropped(&mut self, client: u32) {
         self.owned.remove(&client);
@@ -41,7 +41,7 @@ impl Owners {
     }
 }
 
-impl World {
+impl SimWorld {
     /// A client learns what it owns.
     pub fn check_given(
         &mut self,

@@ -2,16 +2,22 @@
 
 use types::{NodeId, Offset};
 
-use super::Truth;
-use crate::log::Record;
-use crate::message::Key;
+use super::GroundTruth;
+use crate::log::SimRecord;
+use crate::message::SimPartitionKey;
 
 /// Its name in reports.
 pub const NAME: &str = "read records stay";
 
-impl Truth {
+impl GroundTruth {
     /// A consumer was given records. (That they stay is looked at with those that were acknowledged.)
-    pub fn on_read(&mut self, key: Key, offset: Offset, records: &[Record], from: NodeId) {
+    pub fn on_read(
+        &mut self,
+        key: SimPartitionKey,
+        offset: Offset,
+        records: &[SimRecord],
+        from: NodeId,
+    ) {
         for (offset, record) in (offset..).zip(records) {
             let truth = self.partition(key);
             if offset < truth.deleted_below || truth.is_excused {

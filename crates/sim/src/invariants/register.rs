@@ -4,21 +4,21 @@
 //! Every committed offset has a number of its own, and stands in the log once. So the place in the log
 //! tells which of two is newer.
 
-use coordinator::{GroupResponse, Request};
+use coordinator::{GroupRequest, GroupResponse};
 use types::{NodeId, Offset, PartitionIndex};
 
-use super::Register;
-use crate::message::Key;
-use crate::world::World;
+use super::OffsetRegister;
+use crate::message::SimPartitionKey;
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "committed offsets stay and never go back";
 
-impl Register {
+impl OffsetRegister {
     /// A committed offset was appended at `at`.
     pub fn on_appended(
         &mut self,
-        key: Key,
+        key: SimPartitionKey,
         partition: PartitionIndex,
         offset: Offset,
         at: Offset,
@@ -30,7 +30,7 @@ impl Register {
 
     /// Where the newest acknowledged commit stands in the log; -1 for none.
     #[must_use]
-    pub fn floor(&self, key: Key, partition: PartitionIndex) -> Offset {
+    pub fn floor(&self, key: SimPartitionKey, partition: PartitionIndex) -> Offset {
         self.acked.get(&(key, partition)).copied().unwrap_or(-1)
     }
 
@@ -41,16 +41,17 @@ impl Register {
     }
 }
 
-impl World {
+impl SimWorld {
     /// A coordinator answers: what it shows must be in its log, below what any leader called committed.
     pub fn check_group_answer(
         &mut self,
         id: NodeId,
-        key: Key,
-        request: &Request,
+        key: SimPartitionKey,
+        request: &GroupRequest,
         answer: &GroupResponse,
     ) {
-        let (Request::OffsetFetch { .. }, GroupResponse::OffsetFetch(answer)) = (request, answer)
+        let (GroupRequest::OffsetFetch { .. }, GroupResponse::OffsetFetch(answer)) =
+            (request, answer)
         else {
             return;
         };
@@ -87,7 +88,7 @@ impl World {
         }
     }
 
-    /// A member learns what is committed. `floor`: see [`Register::floor`], when it asked.
+    /// A member learns what is committed. `floor`: see [`OffsetRegister::floor`], when it asked.
     pub fn check_fetched(
         &mut self,
         group: u8,
@@ -117,7 +118,12 @@ impl World {
     }
 
     /// A commit was acknowledged: from now on it is a record like any other.
-    pub fn note_committed(&mut self, key: Key, partition: PartitionIndex, offset: Offset) {
+    pub fn note_committed(
+        &mut self,
+        key: SimPartitionKey,
+        partition: PartitionIndex,
+        offset: Offset,
+    ) {
         let register = &mut self.truth.register;
         register.count += 1;
         let Some((at, batch)) = register.appended.get(&((key, partition), offset)).copied() else {

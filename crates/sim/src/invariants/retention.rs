@@ -3,15 +3,15 @@
 
 use types::{NodeId, Offset};
 
-use crate::message::Key;
-use crate::world::World;
+use crate::message::SimPartitionKey;
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "young records are kept";
 
-impl World {
+impl SimWorld {
     /// A broker is about to delete what is below `start`, because it is old.
-    pub fn check_retention(&mut self, id: NodeId, key: Key, start: Offset) {
+    pub fn check_retention(&mut self, id: NodeId, key: SimPartitionKey, start: Offset) {
         let Some(retention_ms) = self.plan.retention_ms else {
             return;
         };

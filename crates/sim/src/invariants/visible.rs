@@ -1,32 +1,38 @@
 //! T1 and T2: `read_committed` shows all records of committed transactions and no others, before and after compaction.
 
 use bytes::Bytes;
-use coordinator::{GroupResponse, Request};
+use coordinator::{GroupRequest, GroupResponse};
 use protocol::records::Outcome;
 use types::{NodeId, Offset};
 
-use super::Truth;
-use crate::log::{Part, Record};
-use crate::message::Key;
-use crate::transaction::call::{Reply, of_group};
+use super::GroundTruth;
+use crate::log::{SimRecord, TransactionRole};
+use crate::message::SimPartitionKey;
+use crate::transaction::call::{SimTxnResponse, of_group};
 
 /// T2 in reports.
 pub const NAME: &str = "only what is committed is read";
 /// What compaction promises.
 pub const KEPT: &str = "compaction keeps the newest committed value";
 
-impl Truth {
+impl GroundTruth {
     /// The outcome of the record there, once its marker is committed.
-    fn outcome_at(&self, key: Key, offset: Offset) -> Option<Outcome> {
+    fn outcome_at(&self, key: SimPartitionKey, offset: Offset) -> Option<Outcome> {
         let history = self.ledger.partitions.get(&key)?;
         history.outcomes.get(&offset).copied()
     }
 
     /// A broker serves these records with `read_committed`.
-    pub fn on_served(&mut self, id: NodeId, key: Key, from: Offset, records: &[Record]) {
+    pub fn on_served(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        from: Offset,
+        records: &[SimRecord],
+    ) {
         let mut records = (from..).zip(records);
         let open = records.find(|(offset, record)| {
-            matches!(record.part, Part::Of(_)) && self.outcome_at(key, *offset).is_none()
+            matches!(record.part, TransactionRole::Of(_)) && self.outcome_at(key, *offset).is_none()
         });
         if let Some((offset, _)) = open {
             let name = self.name(key);
@@ -36,7 +42,13 @@ impl Truth {
     }
 
     /// A consumer gave a transaction's record to its application, or dropped it as aborted.
-    pub fn on_consumed(&mut self, from: NodeId, key: Key, offset: Offset, is_delivered: bool) {
+    pub fn on_consumed(
+        &mut self,
+        from: NodeId,
+        key: SimPartitionKey,
+        offset: Offset,
+        is_delivered: bool,
+    ) {
         let outcome = self.outcome_at(key, offset);
         let (invariant, what) = match (outcome == Some(Outcome::Commit), is_delivered) {
             (false, true) => (NAME, "delivered"),
@@ -49,8 +61,13 @@ impl Truth {
     }
 
     /// A coordinator answers about a chain's group: an offset that it shows is one of a committed transaction.
-    pub fn on_position_shown(&mut self, id: NodeId, request: &Request, answer: &GroupResponse) {
-        let Reply::Position(shown) = of_group(answer) else {
+    pub fn on_position_shown(
+        &mut self,
+        id: NodeId,
+        request: &GroupRequest,
+        answer: &GroupResponse,
+    ) {
+        let SimTxnResponse::Position(shown) = of_group(answer) else {
             return;
         };
         let group = request.group_id();
@@ -63,7 +80,7 @@ impl Truth {
     }
 
     /// Compaction removed these keys at these offsets: each was aborted, or has a later value that counts.
-    pub fn on_compacted(&mut self, id: NodeId, key: Key, removed: &[(Offset, Bytes)]) {
+    pub fn on_compacted(&mut self, id: NodeId, key: SimPartitionKey, removed: &[(Offset, Bytes)]) {
         let history = self.ledger.partitions.get(&key);
         let needed = removed.iter().find(|(offset, name)| {
             let newest = history.and_then(|it| it.newest.get(name));

@@ -2,16 +2,16 @@
 
 use types::{NodeId, Offset};
 
-use super::Truth;
-use crate::log::Record;
-use crate::message::Key;
-use crate::world::World;
+use super::GroundTruth;
+use crate::log::SimRecord;
+use crate::message::SimPartitionKey;
+use crate::world::SimWorld;
 
 /// Its name in reports.
 pub const NAME: &str = "high watermark";
 
-impl Truth {
-    fn on_exposed(&mut self, key: Key, high_watermark: Offset) {
+impl GroundTruth {
+    fn on_exposed(&mut self, key: SimPartitionKey, high_watermark: Offset) {
         let truth = self.partition(key);
         if !truth.is_excused {
             truth.exposed = truth.exposed.max(high_watermark);
@@ -19,16 +19,16 @@ impl Truth {
     }
 }
 
-impl World {
+impl SimWorld {
     /// A leader's high watermark moved: replicas that are in its ISR and follow it now must have all below.
-    pub fn check_moved(&mut self, id: NodeId, key: Key, high_watermark: Offset) {
+    pub fn check_moved(&mut self, id: NodeId, key: SimPartitionKey, high_watermark: Offset) {
         self.truth.on_exposed(key, high_watermark);
         self.follow_transactions(id, key, high_watermark);
         let Some((replica, log)) = self.replica(id, key) else {
             return;
         };
         let (start, end) = (log.start(), log.end());
-        let last = log.get(high_watermark - 1).map(Record::as_written);
+        let last = log.get(high_watermark - 1).map(SimRecord::as_written);
         let Some(leader) = replica.leader() else {
             return;
         };
@@ -48,7 +48,7 @@ impl World {
             if theirs.state.leader_epoch() != epoch || log.start() >= high_watermark {
                 continue;
             }
-            let found = log.get(high_watermark - 1).map(Record::as_written);
+            let found = log.get(high_watermark - 1).map(SimRecord::as_written);
             if last.is_some() && found != last {
                 let text = format!(
                     "{id} commits below {high_watermark} in epoch {epoch}, where it has {last:?} and {member} of its isr {found:?}"

@@ -9,14 +9,14 @@ use bytes::Bytes;
 use storage::compact::{CleanedTransactions, MarkerFate};
 use types::{Offset, TimestampMs};
 
-use super::Log;
-use super::record::{Batch, Part, bit};
+use super::SimLog;
+use super::record::{SimBatch, TransactionRole, bit};
 
 /// One run of the cleaner.
 #[derive(Clone, Copy, Debug)]
-pub struct Pass<'a> {
+pub struct CleanerPass<'a> {
     /// What records stand for. The others have no key, and stay.
-    pub batches: &'a BTreeMap<u64, Batch>,
+    pub batches: &'a BTreeMap<u64, SimBatch>,
     /// How far it goes. Exclusive.
     pub end: Offset,
     /// The broker's clock.
@@ -28,9 +28,9 @@ pub struct Pass<'a> {
     pub copied_end: Offset,
 }
 
-impl Log {
+impl SimLog {
     /// Compacts the log. Returns the offsets and keys of what it removed.
-    pub fn compact(&mut self, pass: Pass<'_>) -> Vec<(Offset, Bytes)> {
+    pub fn compact(&mut self, pass: CleanerPass<'_>) -> Vec<(Offset, Bytes)> {
         let newest = self.newest_of_keys(pass);
         let last_batches = self.transactions.producers.last_batches();
         let mut transactions = self.cleaned_transactions();
@@ -38,7 +38,7 @@ impl Log {
         let records = (self.start..pass.end).zip(&mut self.records);
         for (offset, record) in records.filter(|(_, record)| !record.cleaned.is_gone) {
             let header = record.header(offset);
-            if matches!(record.part, Part::Marker(..)) {
+            if matches!(record.part, TransactionRole::Marker(..)) {
                 let fate = transactions.on_marker(&header, pass.now_ms);
                 if fate != MarkerFate::Needed {
                     let aborted = &mut self.transactions.aborted;
@@ -65,7 +65,7 @@ impl Log {
         removed
     }
 
-    fn newest_of_keys<'a>(&self, pass: Pass<'a>) -> BTreeMap<&'a Bytes, Offset> {
+    fn newest_of_keys<'a>(&self, pass: CleanerPass<'a>) -> BTreeMap<&'a Bytes, Offset> {
         let mut transactions = self.cleaned_transactions();
         let mut newest = BTreeMap::new();
         for (offset, record) in (self.start..pass.end).zip(&self.records) {

@@ -8,11 +8,11 @@ use protocol::records::{BatchHeader, EndTxnMarker, MAGIC};
 use types::{LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
 
 /// One batch: keys and values.
-pub type Batch = Arc<[(Bytes, Option<Bytes>)]>;
+pub type SimBatch = Arc<[(Bytes, Option<Bytes>)]>;
 
 /// A batch of one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Record {
+pub struct SimRecord {
     /// The epoch of the leader that appended it.
     pub epoch: LeaderEpoch,
     /// What it says: unique among all that is ever sent.
@@ -26,14 +26,14 @@ pub struct Record {
     /// Whether a power cut left only half of it on disk.
     pub is_torn: bool,
     /// What it is to transactions, whose producers are not counted in `producer`.
-    pub part: Part,
+    pub part: TransactionRole,
     /// What compaction has done to it.
-    pub cleaned: Cleaned,
+    pub cleaned: CompactionEffect,
 }
 
 /// What a record is to transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
+pub enum TransactionRole {
     /// Nothing.
     Plain,
     /// It belongs to that producer's transaction.
@@ -44,7 +44,7 @@ pub enum Part {
 
 /// What compaction has done to a record, which stands for a batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Cleaned {
+pub struct CompactionEffect {
     /// A bit for each of its first 64 entries that was removed.
     pub(super) removed: u64,
     /// Not even its header is left.
@@ -53,7 +53,7 @@ pub struct Cleaned {
     pub(super) horizon_ms: Option<TimestampMs>,
 }
 
-impl Record {
+impl SimRecord {
     /// One without a producer, which no leader has appended yet.
     #[must_use]
     pub fn plain(value: u64, timestamp: TimestampMs) -> Self {
@@ -64,8 +64,8 @@ impl Record {
             sequence: 0,
             timestamp,
             is_torn: false,
-            part: Part::Plain,
-            cleaned: Cleaned::default(),
+            part: TransactionRole::Plain,
+            cleaned: CompactionEffect::default(),
         }
     }
 
@@ -73,8 +73,8 @@ impl Record {
     #[must_use]
     pub fn header(&self, offset: Offset) -> BatchHeader {
         let producer = match self.part {
-            Part::Plain => ProducerIdAndEpoch::NONE,
-            Part::Of(producer) | Part::Marker(producer, _) => producer,
+            TransactionRole::Plain => ProducerIdAndEpoch::NONE,
+            TransactionRole::Of(producer) | TransactionRole::Marker(producer, _) => producer,
         };
         let mut header = BatchHeader {
             base_offset: offset,
@@ -91,8 +91,8 @@ impl Record {
             base_sequence: self.sequence,
             record_count: 1,
         };
-        header.set_transactional(self.part != Part::Plain);
-        header.set_control(matches!(self.part, Part::Marker(..)));
+        header.set_transactional(self.part != TransactionRole::Plain);
+        header.set_control(matches!(self.part, TransactionRole::Marker(..)));
         if let Some(horizon_ms) = self.cleaned.horizon_ms {
             header.set_delete_horizon(horizon_ms);
         }
@@ -103,7 +103,7 @@ impl Record {
     #[must_use]
     pub fn as_written(&self) -> Self {
         Self {
-            cleaned: Cleaned::default(),
+            cleaned: CompactionEffect::default(),
             ..*self
         }
     }
@@ -111,7 +111,7 @@ impl Record {
     /// The keys and values that compaction has left of its batch, with their indexes.
     pub fn entries<'a>(
         &self,
-        batches: &'a BTreeMap<u64, Batch>,
+        batches: &'a BTreeMap<u64, SimBatch>,
     ) -> impl Iterator<Item = (usize, &'a (Bytes, Option<Bytes>))> + use<'a> {
         let cleaned = self.cleaned;
         let batch = batches.get(&self.value).into_iter();
@@ -120,7 +120,7 @@ impl Record {
     }
 }
 
-impl Cleaned {
+impl CompactionEffect {
     /// Whether the batch's entry of that index is still there.
     #[must_use]
     pub const fn has(self, index: usize) -> bool {

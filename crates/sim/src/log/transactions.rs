@@ -1,26 +1,26 @@
-//! The transactions of one log, by the product's rules: [`Producers`] is shown the header that each record would have.
+//! The transactions of one log, by the product's rules: [`ProducerStateManager`] is shown the header that each record would have.
 
-use storage::producers::{AbortedSearch, AbortedTransaction, Producers};
+use storage::producers::{AbortedSearch, AbortedTransaction, ProducerStateManager};
 use types::{Offset, TimestampMs};
 
-use super::record::{Part, Record};
+use super::record::{SimRecord, TransactionRole};
 
 /// What a log knows of its transactions.
 #[derive(Clone, Debug, Default)]
-pub struct Transactions {
+pub struct LogTransactions {
     /// The transactional producers.
-    pub producers: Producers,
+    pub producers: ProducerStateManager,
     /// The entries of the `.txnindex` files, in the order of their markers.
     pub(super) aborted: Vec<AbortedTransaction>,
 }
 
-impl Transactions {
-    pub(super) fn note(&mut self, record: &Record, offset: Offset, seen_ms: TimestampMs) {
+impl LogTransactions {
+    pub(super) fn note(&mut self, record: &SimRecord, offset: Offset, seen_ms: TimestampMs) {
         match record.part {
             _ if record.cleaned.is_gone => {}
-            Part::Plain => {}
-            Part::Of(_) => self.producers.on_batch(&record.header(offset), seen_ms),
-            Part::Marker(_, end) => {
+            TransactionRole::Plain => {}
+            TransactionRole::Of(_) => self.producers.on_batch(&record.header(offset), seen_ms),
+            TransactionRole::Marker(_, end) => {
                 let header = record.header(offset);
                 let aborted = self.producers.on_marker(&header, end, seen_ms);
                 self.aborted.extend(aborted);

@@ -5,20 +5,22 @@ use std::time::Duration;
 
 use types::NodeId;
 
-use super::{Conn, ConnId, End, is_client, is_controller};
-use crate::draw::ms;
-use crate::event::{Envelope, Event, Heal};
-use crate::message::{Ask, Message, StreamMessage, ToFollower, ToLeader};
+use super::{ConnId, SimConnection, StreamEnd, is_client, is_controller};
+use crate::event::{FaultEnd, SimEnvelope, SimEvent};
+use crate::message::{
+    SimControllerRequest, SimMessage, SimMessageToFollower, SimMessageToLeader, StreamMessage,
+};
 use crate::plan::FAULTS_END;
-use crate::world::World;
+use crate::random::ms;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// Sends a message outside streams.
-    pub fn send(&mut self, from: NodeId, to: NodeId, to_process: Option<u32>, message: Message) {
+    pub fn send(&mut self, from: NodeId, to: NodeId, to_process: Option<u32>, message: SimMessage) {
         let mut delay = self.latency();
         // A Raft message that is so late is as good as lost; nothing is learnt from it.
         let is_late = self.now < FAULTS_END && self.draw.per_mille(self.plan.late);
-        if is_late && !matches!(message, Message::Raft(_)) {
+        if is_late && !matches!(message, SimMessage::Raft(_)) {
             delay += self.draw.duration(Duration::ZERO, ms(3000));
         }
         self.send_at(self.now + delay, from, to, to_process, message);
@@ -31,17 +33,17 @@ impl World {
         from: NodeId,
         to: NodeId,
         to_process: Option<u32>,
-        message: Message,
+        message: SimMessage,
     ) {
         let from_process = self.process_number(from);
-        let envelope = Envelope {
+        let envelope = SimEnvelope {
             from,
             from_process,
             to,
             to_process,
             message,
         };
-        self.queue.push(at, Event::Message(envelope));
+        self.queue.push(at, SimEvent::Message(envelope));
     }
 
     /// The usual delay of a message.
@@ -51,8 +53,8 @@ impl World {
     }
 
     /// A message arrives, unless its link is cut or no process is there.
-    pub fn on_message(&mut self, envelope: Envelope) {
-        let Envelope {
+    pub fn on_message(&mut self, envelope: SimEnvelope) {
+        let SimEnvelope {
             from,
             from_process,
             to,
@@ -61,8 +63,10 @@ impl World {
         } = envelope;
         let is_gone = to_process.is_some_and(|process| process != self.process_number(to));
         // The connection of a process that has ended is closed, so its registration is not decided any more.
-        let is_void = matches!(message, Message::Ask(_, Ask::Register(_)))
-            && (!self.is_up(from) || from_process != self.process_number(from));
+        let is_void = matches!(
+            message,
+            SimMessage::Ask(_, SimControllerRequest::Register(_))
+        ) && (!self.is_up(from) || from_process != self.process_number(from));
         if self.net.is_cut(from, to) || !self.is_up(to) || is_gone || is_void {
             return;
         }
@@ -85,7 +89,7 @@ impl World {
         }
         self.net.next += 1;
         let id = self.net.next;
-        let ends = [leader, follower].map(|node| End {
+        let ends = [leader, follower].map(|node| StreamEnd {
             node,
             process: self.process_number(node),
             inbox: VecDeque::new(),
@@ -94,7 +98,7 @@ impl World {
         });
         self.net.conns.insert(
             id,
-            Conn {
+            SimConnection {
                 ends,
                 is_broken: false,
             },
@@ -103,12 +107,12 @@ impl World {
     }
 
     /// Leader to follower.
-    pub fn tell(&mut self, conn: ConnId, message: ToFollower) {
+    pub fn tell(&mut self, conn: ConnId, message: SimMessageToFollower) {
         self.send_on(conn, 0, StreamMessage::ToFollower(message));
     }
 
     /// Follower to leader.
-    pub fn answer(&mut self, conn: ConnId, message: ToLeader) {
+    pub fn answer(&mut self, conn: ConnId, message: SimMessageToLeader) {
         self.send_on(conn, 1, StreamMessage::ToLeader(message));
     }
 
@@ -121,7 +125,7 @@ impl World {
         let to = &mut conn.ends[1 - from];
         to.last_at = to.last_at.max(now + delay);
         to.inbox.push_back(message);
-        self.queue.push(to.last_at, Event::Stream(id, to.node));
+        self.queue.push(to.last_at, SimEvent::Stream(id, to.node));
     }
 
     /// A message on a stream arrives.
@@ -140,7 +144,7 @@ impl World {
             return;
         };
         if is_cut {
-            return self.queue.push(again, Event::Stream(id, node));
+            return self.queue.push(again, SimEvent::Stream(id, node));
         }
         match end.inbox.pop_front() {
             Some(StreamMessage::ToFollower(message)) => {
@@ -164,7 +168,8 @@ impl World {
         for node in nodes {
             let longest = if is_cut { ms(2000) } else { ms(3) };
             let delay = self.draw.duration(Duration::ZERO, longest);
-            self.queue.push(self.now + delay, Event::Broken(id, node));
+            self.queue
+                .push(self.now + delay, SimEvent::Broken(id, node));
         }
     }
 
@@ -212,7 +217,7 @@ impl World {
         })
     }
 
-    fn conns_where(&self, is: impl Fn(&Conn) -> bool) -> Vec<ConnId> {
+    fn conns_where(&self, is: impl Fn(&SimConnection) -> bool) -> Vec<ConnId> {
         let conns = self.net.conns.iter().filter(|(_, conn)| is(conn));
         conns.map(|(id, _)| *id).collect()
     }
@@ -224,11 +229,11 @@ impl World {
         }
         *self.net.cuts.entry((from, to)).or_insert(0) += 1;
         self.queue
-            .push(self.now + lasts, Event::Heal(Heal::Link(from, to)));
+            .push(self.now + lasts, SimEvent::Heal(FaultEnd::Link(from, to)));
         // Keep-alives give up on streams that stay cut.
         for id in self.conns_between(from, to) {
-            let patience = self.draw.duration(ms(300), ms(3000));
-            self.queue.push(self.now + patience, Event::KeepAlive(id));
+            let timeout = self.draw.duration(ms(300), ms(3000));
+            self.queue.push(self.now + timeout, SimEvent::KeepAlive(id));
         }
     }
 

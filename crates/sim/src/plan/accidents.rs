@@ -4,8 +4,8 @@
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 
-use super::{FAULTS_END, Fault, Plan};
-use crate::draw::{Draw, ms};
+use super::{FAULTS_END, RunPlan, SimFault};
+use crate::random::{SimRandom, ms};
 
 /// Draws of accidents do not disturb those of the plan. Any number would do; with this one, the seeds that show other
 /// mistakes have no accident.
@@ -13,10 +13,10 @@ const SALT: u64 = 6097;
 /// One run in so many has an accident of each kind.
 const RUNS: i32 = 12;
 
-impl Plan {
+impl RunPlan {
     /// The accident of that seed, if it has one.
     pub(super) fn draw_accident(&mut self, seed: u64) {
-        let mut draw = Draw::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
+        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
         match draw.below(RUNS) {
             0 => self.lose_first_controller(&mut draw),
             1 => self.let_clocks_be_wrong(&mut draw),
@@ -26,20 +26,21 @@ impl Plan {
         self.faults.sort_by_key(|(at, _)| *at);
     }
 
-    fn lose_first_controller(&mut self, draw: &mut Draw) {
+    fn lose_first_controller(&mut self, draw: &mut SimRandom) {
         self.controller_count = 3;
         let down = *draw.of(&[ms(20), ms(300), ms(2500)]);
         let at = draw.duration(ms(2000), FAULTS_END);
-        self.faults.push((at, Fault::LoseFirstController { down }));
+        self.faults
+            .push((at, SimFault::LoseFirstController { down }));
     }
 
     /// Old records go, and some clocks do not know what is old.
-    fn let_clocks_be_wrong(&mut self, draw: &mut Draw) {
+    fn let_clocks_be_wrong(&mut self, draw: &mut SimRandom) {
         self.retention_ms = Some(*draw.of(&[2000, 5000]));
         for _ in 0..draw.between(1, 5) {
             // Up to an hour is a difference that a record's timestamp may have.
             let off_ms = *draw.of(&[-6_000, -1_800_000, -10_800_000, 6_000, 10_800_000]);
-            let wrong = Fault::WrongClock {
+            let wrong = SimFault::WrongClock {
                 node: self.broker(draw),
                 off_ms,
                 lasts: *draw.of(&[ms(500), ms(2000), ms(5000)]),
@@ -51,7 +52,7 @@ impl Plan {
 
     /// Disks are full, and their brokers may be stopped meanwhile. Old records go, which often is all that makes
     /// room.
-    fn fill_disks(&mut self, draw: &mut Draw) {
+    fn fill_disks(&mut self, draw: &mut SimRandom) {
         self.retention_ms = Some(*draw.of(&[2000, 5000]));
         self.produce_pause_max = ms(5);
         // Producers that wait for no replica write on with too few in sync. None of that is committed, so retention would
@@ -62,11 +63,11 @@ impl Plan {
             let node = self.broker(draw);
             let at = draw.duration(ms(4000), FAULTS_END);
             let lasts = draw.one_in(3).then_some(ms(2500));
-            self.faults.push((at, Fault::FillDisk { node, lasts }));
+            self.faults.push((at, SimFault::FillDisk { node, lasts }));
             let down = *draw.of(&[ms(20), ms(300)]);
             let stop = match draw.below(4) {
-                0 | 1 => Fault::Kill { node, down },
-                2 => Fault::Shutdown { node, down },
+                0 | 1 => SimFault::Kill { node, down },
+                2 => SimFault::Shutdown { node, down },
                 _ => continue,
             };
             self.faults

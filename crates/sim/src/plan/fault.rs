@@ -6,7 +6,7 @@ use types::NodeId;
 
 /// A fault or an administrator's request. Nodes are drawn here; what cannot happen then is skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub enum SimFault {
     /// The process is killed; the machine stays up.
     Kill {
         /// Broker or controller.

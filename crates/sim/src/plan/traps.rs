@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
-use super::{Fault, Plan};
-use crate::draw::{Draw, ms};
+use super::{RunPlan, SimFault};
+use crate::random::{SimRandom, ms};
 
 /// How many kinds there are.
 pub(super) const TRAPS: usize = 4;
 
-impl Plan {
+impl RunPlan {
     /// Several faults in a row, each of which is rare enough: what some mistake needs to matter.
     pub(super) fn draw_trap(
         &self,
-        draw: &mut Draw,
+        draw: &mut SimRandom,
         at: Duration,
         trap: usize,
-    ) -> Vec<(Duration, Fault)> {
+    ) -> Vec<(Duration, SimFault)> {
         let node = self.broker(draw);
         let down = ms(20);
         match trap {
@@ -23,11 +23,11 @@ impl Plan {
             0 => {
                 let undecided = at + draw.duration(ms(100), ms(900));
                 let lost = undecided + draw.duration(ms(20), ms(500));
-                let mut faults = vec![(at, Fault::Kill { node, down })];
+                let mut faults = vec![(at, SimFault::Kill { node, down })];
                 for node in self.controllers() {
                     faults.push((
                         undecided,
-                        Fault::Kill {
+                        SimFault::Kill {
                             node,
                             down: ms(900),
                         },
@@ -36,7 +36,7 @@ impl Plan {
                 let is_torn = false;
                 faults.push((
                     lost,
-                    Fault::PowerCut {
+                    SimFault::PowerCut {
                         node,
                         down,
                         survives: 0,
@@ -49,7 +49,7 @@ impl Plan {
             1 => {
                 let to = self.broker(draw);
                 let again = at + self.lag_max + draw.duration(ms(500), ms(1800));
-                let cut = |lasts| Fault::Cut {
+                let cut = |lasts| SimFault::Cut {
                     from: node,
                     to,
                     both_ways: true,
@@ -59,7 +59,7 @@ impl Plan {
             }
             // A reassignment is cancelled and started again, while some broker is late with what was decided.
             2 => {
-                let reassign = Fault::Reassign {
+                let reassign = SimFault::Reassign {
                     topic: 0,
                     index: 0,
                     from: u8::try_from(draw.below(self.broker_count)).unwrap_or(0),
@@ -67,20 +67,20 @@ impl Plan {
                 };
                 let cancelled = at + draw.duration(ms(50), ms(600));
                 let again = cancelled + draw.duration(ms(1), ms(300));
-                let cancel = Fault::Cancel { topic: 0 };
+                let cancel = SimFault::Cancel { topic: 0 };
                 vec![(at, reassign), (cancelled, cancel), (again, reassign)]
             }
             // Its disk goes back to what it was while it alone may lead.
             _ => {
                 let later = at + draw.duration(ms(800), ms(2500));
-                let all = Fault::KillAll {
+                let all = SimFault::KillAll {
                     controllers: false,
                     down: ms(200),
                 };
                 let faults = [
-                    Fault::Shutdown { node, down },
+                    SimFault::Shutdown { node, down },
                     all,
-                    Fault::Rollback { node, down },
+                    SimFault::Rollback { node, down },
                 ];
                 let [stop, all, back] = faults;
                 vec![(at, stop), (later, all), (later + ms(5), back)]

@@ -4,30 +4,33 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use controller::active::{Batch, Check, Engine, EngineConfig, Event, Needs, Now, Refusal};
-use metadata::{Delta, MetadataImage, MetadataRecord};
+use controller::active::{
+    BackgroundCheck, BatchRequirement, ControllerEngine, ControllerEvent, ControllerRequestError,
+    DecisionBatch, DecisionTime, EngineConfig,
+};
+use metadata::{MetadataDelta, MetadataImage, MetadataRecord};
 use rand::RngExt;
 use types::{BrokerEpoch, NodeId, Offset, TimestampMs};
 
-use super::question::Question;
-use super::{Active, Role, Step};
+use super::pending_call::PendingControllerCall;
+use super::{SimActiveController, SimRaftRole, Step};
 use crate::broker::former::id_of;
-use crate::broker::machine::Machine;
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::message::{Ask, Entry, Message};
-use crate::mutant::{self, Glue};
+use crate::broker::machine::SimMachine;
+use crate::event::SimTimer;
+use crate::message::{SimControllerRequest, SimMessage, SimMetadataEntry};
+use crate::mutant::{self, ModelMutant};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// The cluster's id.
 pub const CLUSTER_ID: &str = "J7s9e8PPTKOO47PxzI39VA";
 /// Between two attempts to reach the process of a broker without a session.
 const DIAL_AGAIN: Duration = ms(100);
 
-impl World {
+impl SimWorld {
     /// The engine of a controller's process.
-    pub fn engine(&mut self, id: NodeId) -> Engine {
+    pub fn engine(&mut self, id: NodeId) -> ControllerEngine {
         let config = EngineConfig {
             settings: self.settings.clone(),
             cluster_id: Some(CLUSTER_ID.to_owned()),
@@ -35,26 +38,32 @@ impl World {
             session_timeout: self.plan.session_timeout,
         };
         let seed = self.draw.random().random();
-        Engine::new(id, config, seed, self.now)
+        ControllerEngine::new(id, config, seed, self.now)
     }
 
-    fn active(&mut self, id: NodeId) -> Option<(&mut Engine, &mut Active)> {
+    fn active(&mut self, id: NodeId) -> Option<(&mut ControllerEngine, &mut SimActiveController)> {
         let controller = self.controller(id);
         match &mut controller.role {
-            Role::Leader(leading) => Some((&mut controller.engine, &mut leading.active)),
-            Role::Follower | Role::Candidate { .. } => None,
+            SimRaftRole::Leader(leading) => Some((&mut controller.engine, &mut leading.active)),
+            SimRaftRole::Follower | SimRaftRole::Candidate { .. } => None,
         }
     }
 
     /// A question arrived.
-    pub fn on_ask(&mut self, id: NodeId, from: (NodeId, u32), number: u64, ask: Ask) {
+    pub fn on_ask(
+        &mut self,
+        id: NodeId,
+        from: (NodeId, u32),
+        number: u64,
+        ask: SimControllerRequest,
+    ) {
         if let Some((_, active)) = self.active(id) {
-            let (question, event) = Question::new(from, number, ask);
+            let (question, event) = PendingControllerCall::new(from, number, ask);
             active.questions.push(question);
             active.mailbox.push_back(event);
             self.run_active(id);
         } else {
-            self.send(id, from.0, Some(from.1), Message::Answer(number, None));
+            self.send(id, from.0, Some(from.1), SimMessage::Answer(number, None));
         }
     }
 
@@ -99,7 +108,7 @@ impl World {
     /// Decides all questions that wait, and proposes the decisions as one entry.
     fn decide_batch(&mut self, id: NodeId) {
         self.forget_requesters_that_are_gone(id);
-        let now = Now {
+        let now = DecisionTime {
             monotonic: self.now,
             wall_ms: TimestampMs::try_from(self.now.as_millis()).unwrap_or(TimestampMs::MAX),
         };
@@ -121,7 +130,7 @@ impl World {
         engine.on_stall(active.stalls.take(now.monotonic), now.monotonic);
         batch.set_time(now.wall_ms);
         let mut checks = Vec::new();
-        while batch.has_room()
+        while batch.has_capacity()
             && let Some(event) = active.mailbox.pop_front()
         {
             checks.extend(engine.decide(&mut batch, event, now));
@@ -131,15 +140,15 @@ impl World {
         self.start_checks(id, checks);
         self.deliver(id);
         match needs {
-            Needs::Nothing => self.settle(id, batch, image),
-            Needs::Commit(records) => self.commit_batch(id, batch, records),
+            BatchRequirement::Nothing => self.settle(id, batch, image),
+            BatchRequirement::Commit(records) => self.commit_batch(id, batch, records),
             // The product asks a majority; here an empty entry does.
-            Needs::Confirmation => self.commit_batch(id, batch, Vec::new()),
+            BatchRequirement::Confirmation => self.commit_batch(id, batch, Vec::new()),
         }
     }
 
-    fn commit_batch(&mut self, id: NodeId, batch: Batch, records: Vec<MetadataRecord>) {
-        let batch = if mutant::is(Glue::AnswerBeforeCommit) {
+    fn commit_batch(&mut self, id: NodeId, batch: DecisionBatch, records: Vec<MetadataRecord>) {
+        let batch = if mutant::is(ModelMutant::AnswerBeforeCommit) {
             let image = batch.image().clone();
             self.settle(id, batch, image);
             None
@@ -158,7 +167,7 @@ impl World {
         }
     }
 
-    fn settle(&mut self, id: NodeId, batch: Batch, image: MetadataImage) {
+    fn settle(&mut self, id: NodeId, batch: DecisionBatch, image: MetadataImage) {
         // The product asks the quorum; here it is known who leads.
         let surely_leads = self.truth.leads_newest_term(id);
         let now = self.now;
@@ -179,7 +188,11 @@ impl World {
     }
 
     /// Returns the questions that have no answer yet.
-    fn answer_all(&mut self, id: NodeId, questions: Vec<Question>) -> Vec<Question> {
+    fn answer_all(
+        &mut self,
+        id: NodeId,
+        questions: Vec<PendingControllerCall>,
+    ) -> Vec<PendingControllerCall> {
         let mut left = Vec::new();
         for mut question in questions {
             let Some(answer) = question.answer() else {
@@ -189,7 +202,10 @@ impl World {
             let (from, process, number) = (question.from, question.process, question.number);
             if let Err(refusal) = &answer {
                 say!(self, id, "does not answer {from}: {refusal}");
-                if !matches!(refusal, Refusal::NotActive | Refusal::Busy) {
+                if !matches!(
+                    refusal,
+                    ControllerRequestError::NotActive | ControllerRequestError::Busy
+                ) {
                     self.violated("decisions fit", refusal.to_string());
                 }
             }
@@ -197,7 +213,7 @@ impl World {
                 id,
                 from,
                 Some(process),
-                Message::Answer(number, answer.ok()),
+                SimMessage::Answer(number, answer.ok()),
             );
         }
         left
@@ -218,12 +234,12 @@ impl World {
             self.is_up(question.from) && self.process_number(question.from) == question.process
         });
         mailbox.retain(|event| match event {
-            Event::Register {
+            ControllerEvent::Register {
                 registration,
                 reply,
             } => {
                 let machine = self.machines.get(&registration.broker_id);
-                !(reply.is_closed() && machine.is_some_and(Machine::is_clean))
+                !(reply.is_closed() && machine.is_some_and(SimMachine::is_clean))
             }
             _ => true,
         });
@@ -233,24 +249,24 @@ impl World {
     }
 
     /// No question is left waiting at a controller that no longer leads.
-    pub fn refuse_all(&mut self, id: NodeId, active: Active) {
+    pub fn refuse_all(&mut self, id: NodeId, active: SimActiveController) {
         if let Step::Committing(Some(batch)) = active.step {
             self.controller(id).engine.on_lost(*batch);
         }
         for event in active.mailbox {
-            event.refuse(Refusal::NotActive);
+            event.refuse(ControllerRequestError::NotActive);
         }
         self.answer_all(id, active.questions);
     }
 
-    fn start_checks(&mut self, id: NodeId, checks: Vec<Check>) {
+    fn start_checks(&mut self, id: NodeId, checks: Vec<BackgroundCheck>) {
         for check in checks {
             match check {
-                Check::Process { broker, epoch, .. } => {
+                BackgroundCheck::Process { broker, epoch, .. } => {
                     let until = self.now + self.plan.session_timeout;
-                    self.set_timer(id, ms(1), Timer::Dial(broker, epoch, until));
+                    self.set_timer(id, ms(1), SimTimer::Dial(broker, epoch, until));
                 }
-                Check::Image(comparison) => comparison.run(),
+                BackgroundCheck::Image(comparison) => comparison.run(),
             }
         }
     }
@@ -266,18 +282,18 @@ impl World {
         let is_refused =
             !self.is_up(broker) && !self.net.is_cut(id, broker) && !self.net.is_cut(broker, id);
         if is_refused {
-            self.tell_active(id, Event::DialRefused { broker, epoch });
+            self.tell_active(id, ControllerEvent::DialRefused { broker, epoch });
         } else if self.now < until {
-            self.set_timer(id, DIAL_AGAIN, Timer::Dial(broker, epoch, until));
+            self.set_timer(id, DIAL_AGAIN, SimTimer::Dial(broker, epoch, until));
         }
     }
 
     /// The stream with a broker's heartbeats ended.
     pub fn on_session_broken(&mut self, id: NodeId, broker: NodeId, epoch: BrokerEpoch) {
-        self.tell_active(id, Event::SessionBroken { broker, epoch });
+        self.tell_active(id, ControllerEvent::SessionBroken { broker, epoch });
     }
 
-    fn tell_active(&mut self, id: NodeId, event: Event) {
+    fn tell_active(&mut self, id: NodeId, event: ControllerEvent) {
         if let Some((_, active)) = self.active(id) {
             active.mailbox.push_back(event);
             self.run_active(id);
@@ -292,7 +308,7 @@ impl World {
         for id in self.plan.controllers() {
             if self.is_up(id) {
                 let delay = self.draw.duration(Duration::ZERO, ms(20));
-                self.set_timer(id, delay, Timer::SessionBroken(id_of(broker), epoch));
+                self.set_timer(id, delay, SimTimer::SessionBroken(id_of(broker), epoch));
             }
         }
     }
@@ -302,10 +318,10 @@ impl World {
         &mut self,
         id: NodeId,
         offset: Offset,
-        entry: &Entry,
+        entry: &SimMetadataEntry,
         before: &MetadataImage,
         after: &MetadataImage,
-        delta: &Delta,
+        delta: &MetadataDelta,
     ) {
         let result = self.truth.on_committed(offset, entry, before, after, delta);
         if let Some(lines) = result {

@@ -7,15 +7,15 @@ use types::{NodeId, Offset};
 
 use super::image_of;
 use super::raft::ENTRIES_MAX;
-use super::store::Snapshot;
-use crate::message::Message;
+use super::store::SimSnapshot;
+use crate::message::SimMessage;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// Entries after which a snapshot is taken.
 const SNAPSHOT_ENTRIES: i64 = 40;
 
-impl World {
+impl SimWorld {
     /// Everything below `end` is committed.
     pub(super) fn commit(&mut self, id: NodeId, end: Offset) {
         while self.controller(id).committed < end {
@@ -42,7 +42,7 @@ impl World {
     }
 
     /// Takes another controller's snapshot, if it is ahead.
-    pub(super) fn install(&mut self, id: NodeId, snapshot: Snapshot) {
+    pub(super) fn install(&mut self, id: NodeId, snapshot: SimSnapshot) {
         let controller = self.controller(id);
         if snapshot.end <= controller.committed {
             return;
@@ -69,7 +69,7 @@ impl World {
         }
         let last_term = controller.store.term_at(end - 1).unwrap_or(0);
         let records = Arc::from(snapshot(&controller.image));
-        controller.store.take_snapshot(Snapshot {
+        controller.store.take_snapshot(SimSnapshot {
             end,
             last_term,
             records,
@@ -94,10 +94,10 @@ impl World {
             let store = &controller.store;
             let message = if *offset >= store.start {
                 let count = usize::try_from(committed - offset).unwrap_or(0);
-                Message::Entries(*offset, store.from(*offset, count.min(ENTRIES_MAX)))
+                SimMessage::Entries(*offset, store.from(*offset, count.min(ENTRIES_MAX)))
             } else {
                 let records = Arc::from(snapshot(&controller.image));
-                Message::Snapshot(committed - 1, records)
+                SimMessage::Snapshot(committed - 1, records)
             };
             fed.push((*broker, message));
         }

@@ -13,32 +13,32 @@
 
 pub mod active;
 mod apply;
-pub mod question;
+pub mod pending_call;
 pub mod raft;
-pub mod seat;
 pub mod store;
+pub mod voting_role;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use controller::active::{Batch, Engine, Event};
-use controller::session::Stalls;
+use controller::active::{ControllerEngine, ControllerEvent, DecisionBatch};
+use controller::session::StallDetector;
 use metadata::{MetadataImage, replay};
 use types::{NodeId, Offset};
 
-use self::question::Question;
-use self::seat::Seat;
-use self::store::{Snapshot, Store};
+use self::pending_call::PendingControllerCall;
+use self::store::{SimQuorumStore, SimSnapshot};
+use self::voting_role::VotingRole;
 
 /// A controller's process.
 #[derive(Debug)]
-pub struct Controller {
+pub struct SimController {
     /// Its disk.
-    pub store: Store,
+    pub store: SimQuorumStore,
     /// What its word counts for.
-    pub seat: Seat,
+    pub voting_role: VotingRole,
     /// What it believes to be.
-    pub role: Role,
+    pub role: SimRaftRole,
     /// Exclusive end of what it knows to be committed.
     pub committed: Offset,
     /// What is committed and applied.
@@ -46,14 +46,14 @@ pub struct Controller {
     /// When it stands for election, if it hears nothing.
     pub election_at: Duration,
     /// Decides while it leads.
-    pub engine: Engine,
+    pub engine: ControllerEngine,
     /// Brokers that wait for entries from an offset on.
     pub tails: BTreeMap<(NodeId, u32), Offset>,
 }
 
 /// What a controller believes to be.
 #[derive(Debug)]
-pub enum Role {
+pub enum SimRaftRole {
     /// Neither of the others.
     Follower,
     /// Wants to lead.
@@ -62,29 +62,34 @@ pub enum Role {
         votes: BTreeSet<NodeId>,
     },
     /// Leads.
-    Leader(Box<Leading>),
+    Leader(Box<SimRaftLeader>),
 }
 
 /// What a Raft leader knows.
 #[derive(Debug)]
-pub struct Leading {
+pub struct SimRaftLeader {
     next: BTreeMap<NodeId, Offset>,
     matched: BTreeMap<NodeId, Offset>,
     beat_at: Duration,
     /// The deciding part.
-    pub active: Active,
+    pub active: SimActiveController,
 }
 
-impl Controller {
+impl SimController {
     /// A start on that disk.
     #[must_use]
-    pub fn start(store: Store, seat: Seat, election_at: Duration, engine: Engine) -> Self {
+    pub fn start(
+        store: SimQuorumStore,
+        voting_role: VotingRole,
+        election_at: Duration,
+        engine: ControllerEngine,
+    ) -> Self {
         let committed = store.snapshot.end;
         let image = image_of(&store.snapshot);
         Self {
             store,
-            seat,
-            role: Role::Follower,
+            voting_role,
+            role: SimRaftRole::Follower,
             committed,
             image,
             election_at,
@@ -94,7 +99,7 @@ impl Controller {
     }
 }
 
-fn image_of(snapshot: &Snapshot) -> MetadataImage {
+fn image_of(snapshot: &SimSnapshot) -> MetadataImage {
     if snapshot.end == 0 {
         return MetadataImage::empty();
     }
@@ -104,13 +109,13 @@ fn image_of(snapshot: &Snapshot) -> MetadataImage {
 
 /// What a controller does while it leads.
 #[derive(Debug)]
-pub struct Active {
+pub struct SimActiveController {
     step: Step,
     /// The step ends once everything below that offset is committed.
     until: Offset,
-    mailbox: VecDeque<Event>,
-    questions: Vec<Question>,
-    stalls: Stalls,
+    mailbox: VecDeque<ControllerEvent>,
+    questions: Vec<PendingControllerCall>,
+    stalls: StallDetector,
 }
 
 #[derive(Debug)]
@@ -122,10 +127,10 @@ enum Step {
     /// Nothing is under way.
     Deciding,
     /// A batch waits for its commit; `None` if a mutant has answered it already.
-    Committing(Option<Box<Batch>>),
+    Committing(Option<Box<DecisionBatch>>),
 }
 
-impl Active {
+impl SimActiveController {
     /// The first entry of the term is about to be proposed at that offset.
     #[must_use]
     pub fn new(first: Offset, now: Duration) -> Self {
@@ -134,7 +139,7 @@ impl Active {
             until: first + 1,
             mailbox: VecDeque::new(),
             questions: Vec::new(),
-            stalls: Stalls::new(now),
+            stalls: StallDetector::new(now),
         }
     }
 }

@@ -7,23 +7,23 @@ use std::time::Duration;
 use metadata::MetadataRecord;
 use types::{NodeId, Offset};
 
-use super::seat::Seat;
-use super::store::Snapshot;
-use super::{Active, Controller, Leading, Role};
-use crate::draw::ms;
-use crate::event::{Envelope, Timer};
-use crate::message::{Entry, Message, Raft};
+use super::store::SimSnapshot;
+use super::voting_role::VotingRole;
+use super::{SimActiveController, SimController, SimRaftLeader, SimRaftRole};
+use crate::event::{SimEnvelope, SimTimer};
+use crate::message::{SimMessage, SimMetadataEntry, SimRaftMessage};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// Most entries of one message.
 pub(super) const ENTRIES_MAX: usize = 64;
 /// How often a leader speaks.
 const BEAT: Duration = ms(60);
 
-impl World {
+impl SimWorld {
     /// The controller of that id.
-    pub fn controller(&mut self, id: NodeId) -> &mut Controller {
+    pub fn controller(&mut self, id: NodeId) -> &mut SimController {
         self.controllers
             .get_mut(&id)
             .expect("a controller of the plan")
@@ -33,11 +33,11 @@ impl World {
     pub fn start_controller(&mut self, id: NodeId) {
         let election_at = self.election_time();
         let store = std::mem::take(&mut self.controller(id).store);
-        let seat = Seat::on(&store, id);
+        let seat = VotingRole::on(&store, id);
         let engine = self.engine(id);
-        *self.controller(id) = Controller::start(store, seat, election_at, engine);
-        self.set_timer(id, ms(5), Timer::Tick);
-        if seat == Seat::Founder {
+        *self.controller(id) = SimController::start(store, seat, election_at, engine);
+        self.set_timer(id, ms(5), SimTimer::Tick);
+        if seat == VotingRole::Founder {
             self.stand(id);
         }
     }
@@ -47,8 +47,8 @@ impl World {
     }
 
     /// Something arrived at a controller.
-    pub fn on_controller_message(&mut self, envelope: Envelope) {
-        let Envelope {
+    pub fn on_controller_message(&mut self, envelope: SimEnvelope) {
+        let SimEnvelope {
             from,
             from_process,
             to,
@@ -56,26 +56,26 @@ impl World {
             ..
         } = envelope;
         match message {
-            Message::Raft(raft) => self.on_raft(to, from, raft),
-            Message::Ask(id, ask) => self.on_ask(to, (from, from_process), id, ask),
-            Message::Tail(offset) => self.on_tail(to, (from, from_process), offset),
+            SimMessage::Raft(raft) => self.on_raft(to, from, raft),
+            SimMessage::Ask(id, ask) => self.on_ask(to, (from, from_process), id, ask),
+            SimMessage::Tail(offset) => self.on_tail(to, (from, from_process), offset),
             _ => {}
         }
     }
 
     /// A controller looks around.
     pub fn on_tick(&mut self, id: NodeId) {
-        self.set_timer(id, ms(10), Timer::Tick);
+        self.set_timer(id, ms(10), SimTimer::Tick);
         let now = self.now;
         match &mut self.controller(id).role {
-            Role::Leader(leading) if now >= leading.beat_at => {
+            SimRaftRole::Leader(leading) if now >= leading.beat_at => {
                 leading.beat_at = now + BEAT;
                 self.replicate(id);
             }
-            Role::Leader(_) => {}
-            Role::Follower | Role::Candidate { .. } => {
+            SimRaftRole::Leader(_) => {}
+            SimRaftRole::Follower | SimRaftRole::Candidate { .. } => {
                 let controller = self.controller(id);
-                if now >= controller.election_at && controller.seat != Seat::Learner {
+                if now >= controller.election_at && controller.voting_role != VotingRole::Learner {
                     self.stand(id);
                 }
             }
@@ -90,7 +90,7 @@ impl World {
         let term = controller.store.vote.0 + 1;
         controller.store.vote = (term, Some(id));
         controller.store.sync_vote();
-        controller.role = Role::Candidate {
+        controller.role = SimRaftRole::Candidate {
             votes: BTreeSet::from([id]),
         };
         let end = controller.store.end();
@@ -101,62 +101,62 @@ impl World {
             "stands for election in term {term}, log end {end}"
         );
         for peer in self.peers(id) {
-            let vote = Raft::Vote {
+            let vote = SimRaftMessage::Vote {
                 term,
                 end,
                 last_term,
             };
-            self.send(id, peer, None, Message::Raft(vote));
+            self.send(id, peer, None, SimMessage::Raft(vote));
         }
         self.count_votes(id);
     }
 
     fn peers(&self, id: NodeId) -> Vec<NodeId> {
-        let is_founder = self.controllers[&id].seat == Seat::Founder;
+        let is_founder = self.controllers[&id].voting_role == VotingRole::Founder;
         let others = self.plan.controllers();
         others.filter(|peer| *peer != id && !is_founder).collect()
     }
 
     fn majority(&self, id: NodeId) -> usize {
-        match self.controllers[&id].seat {
-            Seat::Founder => 1,
-            Seat::Voter | Seat::Learner => self.controllers.len() / 2 + 1,
+        match self.controllers[&id].voting_role {
+            VotingRole::Founder => 1,
+            VotingRole::Voter | VotingRole::Learner => self.controllers.len() / 2 + 1,
         }
     }
 
     fn is_voter(&self, id: NodeId) -> bool {
-        self.controllers[&id].seat == Seat::Voter
+        self.controllers[&id].voting_role == VotingRole::Voter
     }
 
-    fn on_raft(&mut self, id: NodeId, from: NodeId, raft: Raft) {
-        let (Raft::Vote { term, .. }
-        | Raft::Voted { term, .. }
-        | Raft::Append { term, .. }
-        | Raft::Install { term, .. }
-        | Raft::Appended { term, .. }) = raft;
+    fn on_raft(&mut self, id: NodeId, from: NodeId, raft: SimRaftMessage) {
+        let (SimRaftMessage::Vote { term, .. }
+        | SimRaftMessage::Voted { term, .. }
+        | SimRaftMessage::Append { term, .. }
+        | SimRaftMessage::Install { term, .. }
+        | SimRaftMessage::Appended { term, .. }) = raft;
         if term > self.controller(id).store.vote.0 {
             self.step_down(id, term);
         }
         let current = self.controller(id).store.vote.0;
         match raft {
-            Raft::Vote { end, last_term, .. } => {
+            SimRaftMessage::Vote { end, last_term, .. } => {
                 let granted = term == current && self.may_vote(id, from, end, last_term);
-                let voted = Raft::Voted {
+                let voted = SimRaftMessage::Voted {
                     term: current,
                     granted,
                 };
-                self.send(id, from, None, Message::Raft(voted));
+                self.send(id, from, None, SimMessage::Raft(voted));
             }
-            Raft::Voted { granted, .. } => {
+            SimRaftMessage::Voted { granted, .. } => {
                 if granted
                     && term == current
-                    && let Role::Candidate { votes } = &mut self.controller(id).role
+                    && let SimRaftRole::Candidate { votes } = &mut self.controller(id).role
                 {
                     votes.insert(from);
                     self.count_votes(id);
                 }
             }
-            Raft::Append {
+            SimRaftMessage::Append {
                 from: at,
                 previous_term,
                 entries,
@@ -173,14 +173,14 @@ impl World {
                 if ok {
                     self.commit(id, committed.min(end));
                 }
-                let appended = Raft::Appended {
+                let appended = SimRaftMessage::Appended {
                     term: current,
                     end,
                     ok,
                 };
-                self.send(id, from, None, Message::Raft(appended));
+                self.send(id, from, None, SimMessage::Raft(appended));
             }
-            Raft::Install {
+            SimRaftMessage::Install {
                 end,
                 last_term,
                 records,
@@ -190,22 +190,22 @@ impl World {
                     self.follow(id);
                     self.install(
                         id,
-                        Snapshot {
+                        SimSnapshot {
                             end,
                             last_term,
                             records,
                         },
                     );
                     let end = self.controller(id).committed;
-                    let appended = Raft::Appended {
+                    let appended = SimRaftMessage::Appended {
                         term,
                         end,
                         ok: true,
                     };
-                    self.send(id, from, None, Message::Raft(appended));
+                    self.send(id, from, None, SimMessage::Raft(appended));
                 }
             }
-            Raft::Appended { end, ok, .. } => {
+            SimRaftMessage::Appended { end, ok, .. } => {
                 if term == current {
                     self.on_appended(id, from, end, ok);
                 }
@@ -224,11 +224,11 @@ impl World {
         let election_at = self.election_time();
         let controller = self.controller(id);
         controller.election_at = election_at;
-        if matches!(controller.role, Role::Leader(_)) {
+        if matches!(controller.role, SimRaftRole::Leader(_)) {
             say!(self, id, "no longer leads the quorum");
         }
-        let former = std::mem::replace(&mut self.controller(id).role, Role::Follower);
-        if let Role::Leader(leading) = former {
+        let former = std::mem::replace(&mut self.controller(id).role, SimRaftRole::Follower);
+        if let SimRaftRole::Leader(leading) = former {
             self.refuse_all(id, leading.active);
         }
     }
@@ -243,7 +243,7 @@ impl World {
             .vote
             .1
             .is_none_or(|voted| voted == candidate);
-        let is_voter = controller.seat == Seat::Voter;
+        let is_voter = controller.voting_role == VotingRole::Voter;
         if !is_voter || !is_free || (last_term, end) < (own_term, own_end) {
             return false;
         }
@@ -258,7 +258,7 @@ impl World {
         let now = self.now;
         let peers = self.peers(id);
         let controller = self.controller(id);
-        let Role::Candidate { votes } = &controller.role else {
+        let SimRaftRole::Candidate { votes } = &controller.role else {
             return;
         };
         if votes.len() < majority {
@@ -266,11 +266,11 @@ impl World {
         }
         let end = controller.store.end();
         let term = controller.store.vote.0;
-        controller.role = Role::Leader(Box::new(Leading {
+        controller.role = SimRaftRole::Leader(Box::new(SimRaftLeader {
             next: peers.iter().map(|peer| (*peer, end)).collect(),
             matched: BTreeMap::new(),
             beat_at: now,
-            active: Active::new(end, now),
+            active: SimActiveController::new(end, now),
         }));
         say!(self, id, "leads the quorum in term {term}");
         self.truth.on_term_leader(term, id);
@@ -282,7 +282,7 @@ impl World {
         let controller = self.controller(id);
         let offset = controller.store.end();
         let term = controller.store.vote.0;
-        controller.store.entries.push(Entry {
+        controller.store.entries.push(SimMetadataEntry {
             term,
             records: records.into(),
         });
@@ -300,28 +300,28 @@ impl World {
 
     fn replicate_to(&mut self, id: NodeId, peer: NodeId) {
         let controller = self.controller(id);
-        let Role::Leader(leading) = &mut controller.role else {
+        let SimRaftRole::Leader(leading) = &mut controller.role else {
             return;
         };
         let next = leading.next.get(&peer).copied().unwrap_or(0);
         let store = &controller.store;
         let term = store.vote.0;
         let raft = match store.term_at(next - 1) {
-            Some(previous_term) if next >= store.start => Raft::Append {
+            Some(previous_term) if next >= store.start => SimRaftMessage::Append {
                 term,
                 from: next,
                 previous_term,
                 entries: store.from(next, ENTRIES_MAX),
                 committed: controller.committed,
             },
-            Some(_) | None => Raft::Install {
+            Some(_) | None => SimRaftMessage::Install {
                 term,
                 end: store.snapshot.end,
                 last_term: store.snapshot.last_term,
                 records: Arc::clone(&store.snapshot.records),
             },
         };
-        self.send(id, peer, None, Message::Raft(raft));
+        self.send(id, peer, None, SimMessage::Raft(raft));
     }
 
     /// Returns whether the logs agree, and up to where, or where to try next.
@@ -330,7 +330,7 @@ impl World {
         id: NodeId,
         from: Offset,
         previous_term: u64,
-        entries: Vec<Entry>,
+        entries: Vec<SimMetadataEntry>,
     ) -> (bool, Offset) {
         let controller = self.controller(id);
         let committed = controller.committed;
@@ -356,7 +356,7 @@ impl World {
     }
 
     fn on_appended(&mut self, id: NodeId, from: NodeId, end: Offset, ok: bool) {
-        let Role::Leader(leading) = &mut self.controller(id).role else {
+        let SimRaftRole::Leader(leading) = &mut self.controller(id).role else {
             return;
         };
         if !ok {
@@ -377,7 +377,7 @@ impl World {
     fn advance_commit(&mut self, id: NodeId) {
         let majority = self.majority(id);
         let controller = &self.controllers[&id];
-        let Role::Leader(leading) = &controller.role else {
+        let SimRaftRole::Leader(leading) = &controller.role else {
             return;
         };
         let matched = leading.matched.iter();

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use metadata::MetadataRecord;
 use types::{NodeId, Offset};
 
-use crate::message::Entry;
-use crate::mutant::{self, Glue};
+use crate::message::SimMetadataEntry;
+use crate::mutant::{self, ModelMutant};
 
 /// An image as records, up to but without `end`.
 #[derive(Clone, Debug)]
-pub struct Snapshot {
+pub struct SimSnapshot {
     /// Exclusive end.
     pub end: Offset,
     /// Term of the last entry in it.
@@ -19,7 +19,7 @@ pub struct Snapshot {
     pub records: Arc<[MetadataRecord]>,
 }
 
-impl Default for Snapshot {
+impl Default for SimSnapshot {
     fn default() -> Self {
         Self {
             end: 0,
@@ -31,23 +31,23 @@ impl Default for Snapshot {
 
 /// Vote, log and snapshot.
 #[derive(Clone, Debug, Default)]
-pub struct Store {
+pub struct SimQuorumStore {
     /// The newest term that was heard of, and who got the vote in it.
     pub vote: (u64, Option<NodeId>),
     /// Offset of the first entry.
     pub start: Offset,
     /// The entries.
-    pub entries: Vec<Entry>,
+    pub entries: Vec<SimMetadataEntry>,
     /// The newest snapshot.
-    pub snapshot: Snapshot,
+    pub snapshot: SimSnapshot,
     /// The controller was formatted to join a cluster that exists.
     pub is_to_join: bool,
     synced_vote: (u64, Option<NodeId>),
     synced_end: Offset,
-    synced_snapshot: Snapshot,
+    synced_snapshot: SimSnapshot,
 }
 
-impl Store {
+impl SimQuorumStore {
     /// An empty one, of a controller that was formatted to join a cluster that exists.
     #[must_use]
     pub fn to_join() -> Self {
@@ -78,7 +78,7 @@ impl Store {
 
     /// The entry at an offset.
     #[must_use]
-    pub fn get(&self, offset: Offset) -> Option<&Entry> {
+    pub fn get(&self, offset: Offset) -> Option<&SimMetadataEntry> {
         usize::try_from(offset - self.start)
             .ok()
             .and_then(|index| self.entries.get(index))
@@ -86,7 +86,7 @@ impl Store {
 
     /// The entries from an offset on, at most `count`.
     #[must_use]
-    pub fn from(&self, offset: Offset, count: usize) -> Vec<Entry> {
+    pub fn from(&self, offset: Offset, count: usize) -> Vec<SimMetadataEntry> {
         let skipped = usize::try_from(offset - self.start).unwrap_or(usize::MAX);
         self.entries
             .iter()
@@ -98,14 +98,14 @@ impl Store {
 
     /// The vote is about to be told.
     pub fn sync_vote(&mut self) {
-        if !mutant::is(Glue::VoteNotSynced) {
+        if !mutant::is(ModelMutant::VoteNotSynced) {
             self.synced_vote = self.vote;
         }
     }
 
     /// The log's end is about to be told.
     pub fn sync_log(&mut self) {
-        if !mutant::is(Glue::AppendNotSynced) {
+        if !mutant::is(ModelMutant::AppendNotSynced) {
             self.synced_end = self.end();
         }
     }
@@ -118,11 +118,11 @@ impl Store {
     }
 
     /// Takes a snapshot of what is applied, and purges the log below it.
-    pub fn take_snapshot(&mut self, snapshot: Snapshot) {
+    pub fn take_snapshot(&mut self, snapshot: SimSnapshot) {
         let purged = usize::try_from(snapshot.end - self.start).unwrap_or(0);
         let end = snapshot.end;
         self.snapshot = snapshot;
-        if !mutant::is(Glue::PurgeBeforeSync) {
+        if !mutant::is(ModelMutant::PurgeBeforeSync) {
             self.synced_snapshot = self.snapshot.clone();
         }
         self.entries.drain(..purged.min(self.entries.len()));
@@ -131,7 +131,7 @@ impl Store {
     }
 
     /// Takes another controller's snapshot in place of everything.
-    pub fn install(&mut self, snapshot: Snapshot) {
+    pub fn install(&mut self, snapshot: SimSnapshot) {
         self.entries.clear();
         self.start = snapshot.end;
         self.synced_end = snapshot.end;

@@ -1,10 +1,10 @@
-//! What a running broker does with metadata. Mirrors `broker::observer::apply` and `broker::replica::tell_logs`.
+//! What a running broker does with metadata. Mirrors `broker::observer::apply` and `broker::replica::log_reports`.
 
 use coordinator::OFFSETS_TOPIC;
 use metadata::recovery::{LogPosition, LogReport};
-use replication::{Leader, PartitionKey, Registration, Start};
+use replication::{CommittedPartition, LeaderStart, LeaderState, PartitionKey};
 use rpc::DirectoryAssignment;
-use rpc::tell_logs::BrokerLogReport;
+use rpc::log_reports::BrokerLogReport;
 use types::NodeId;
 
 use super::cluster::{RecoveryCluster, StoredReplica, log_config};
@@ -54,7 +54,7 @@ impl RecoveryCluster<'_> {
             return;
         }
         let (partition, is_durable) = (self.partition(key), self.plan.is_durable);
-        let registration = Registration {
+        let registration = CommittedPartition {
             partition_epoch: partition.partition_epoch,
             replicas: partition.replicas.clone(),
             isr: partition.isr.clone(),
@@ -77,7 +77,7 @@ impl RecoveryCluster<'_> {
         if is_durable {
             log.flush().expect("the disk works");
         }
-        replica.leader = Some(Leader::new(Start {
+        replica.leader = Some(LeaderState::new(LeaderStart {
             local: id,
             leader_epoch,
             registration,

@@ -6,22 +6,22 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use controller::decide::{LogReports, Settings};
+use controller::decide::{ControllerSettings, LogReports};
 use coordinator::runtime::ShardRuntime;
 use coordinator::{GroupShard, OFFSETS_TOPIC};
 use metadata::recovery::RecoveryState;
 use metadata::{MetadataImage, PartitionRegistration};
-use replication::{Leader, PartitionKey};
+use replication::{LeaderState, PartitionKey};
 use storage::disk::FaultDisk;
 use storage::{LogConfig, LogDirs, SharedLog};
 use types::{BrokerEpoch, Clock, ManualClock, NodeId, Offset, TimestampMs, TopicPartition, Uuid};
 
 use super::ledger::PartitionLedger;
 use super::plan::{RecoveryPlan, draw_of};
-use crate::draw::Draw;
-use crate::invariants::Violation;
+use crate::invariants::InvariantViolation;
 use crate::mutant::Mutant;
-use crate::trace::Trace;
+use crate::random::SimRandom;
+use crate::trace::RunTrace;
 
 /// The topic that producers write to.
 pub(super) const TOPIC: &str = "t";
@@ -35,10 +35,10 @@ const START_MS: TimestampMs = 1_800_000_000_000;
 pub(super) struct RecoveryCluster<'a> {
     pub(super) plan: &'a RecoveryPlan,
     pub(super) mutant: Option<Mutant>,
-    pub(super) draw: Draw,
+    pub(super) draw: SimRandom,
     pub(super) clock: Arc<ManualClock>,
     pub(super) image: MetadataImage,
-    pub(super) settings: Settings,
+    pub(super) settings: ControllerSettings,
     pub(super) reports: LogReports,
     /// Each with the time at which it was taken.
     pub(super) backups: Vec<(TimestampMs, MetadataImage)>,
@@ -48,10 +48,10 @@ pub(super) struct RecoveryCluster<'a> {
     pub(super) ledgers: BTreeMap<PartitionKey, PartitionLedger>,
     /// What has happened to the disks since all replicas were last in sync.
     pub(super) damage: DiskDamage,
-    pub(super) violation: Option<Violation>,
+    pub(super) violation: Option<InvariantViolation>,
     pub(super) acked_count: u64,
     pub(super) counts: BTreeMap<&'static str, u64>,
-    pub(super) trace: Trace,
+    pub(super) trace: RunTrace,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -95,7 +95,7 @@ pub(super) struct StoredReplica {
     pub(super) name: TopicPartition,
     pub(super) log: SharedLog,
     pub(super) high_watermark: Offset,
-    pub(super) leader: Option<Leader>,
+    pub(super) leader: Option<LeaderState>,
 }
 
 impl BrokerProcess {
@@ -144,7 +144,7 @@ impl<'a> RecoveryCluster<'a> {
             violation: None,
             acked_count: 0,
             counts: BTreeMap::new(),
-            trace: Trace::new(is_traced),
+            trace: RunTrace::new(is_traced),
         }
     }
 
@@ -154,7 +154,8 @@ impl<'a> RecoveryCluster<'a> {
 
     pub(super) fn violated(&mut self, invariant: &'static str, text: String) {
         self.say(NodeId(0), format_args!("VIOLATED {invariant}: {text}"));
-        self.violation.get_or_insert(Violation { invariant, text });
+        self.violation
+            .get_or_insert(InvariantViolation { invariant, text });
     }
 
     pub(super) fn count(&mut self, what: &'static str) {

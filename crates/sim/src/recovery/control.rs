@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
-use controller::decide::{self, Election, LogReports, Sender, Target};
+use controller::decide::{self, LeaderElectionType, LogReports, ProposingBroker, TopicToDelete};
 use metadata::v1::Restart as RegisteredRestart;
-use metadata::{Listener, MetadataRecord, SecurityProtocol, replay, restored};
+use metadata::{MetadataRecord, RegisteredListener, SecurityProtocol, replay, restored};
 use protocol::Str;
 use protocol::messages::alter_partition_reassignments::{ReassignablePartition, ReassignableTopic};
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
-use replication::{Answer, Limits, PartitionKey};
-use rpc::{HeartbeatState, IsrMember, PartitionUpdate, Registration};
-use storage::{LogDirs, Restart};
+use replication::{IsrLimits, IsrProposalFailure, PartitionKey};
+use rpc::{HeartbeatState, IsrMember, PartitionUpdate, RegistrationParams};
+use storage::{LogDirs, RestartKind};
 use types::{BrokerEpoch, Clock, NodeId, TopicId};
 
 use super::cluster::{CLUSTER_ID, CONTROLLER, RecoveryCluster, TOPIC};
@@ -64,19 +64,19 @@ impl RecoveryCluster<'_> {
 
     pub(super) fn register(&mut self, id: NodeId, dirs: &LogDirs) {
         let (restart, previous_broker_epoch) = match dirs.restart() {
-            Restart::Clean { broker_epoch } => {
+            RestartKind::Clean { broker_epoch } => {
                 (RegisteredRestart::Clean, BrokerEpoch(broker_epoch))
             }
-            Restart::ProcessCrash => (RegisteredRestart::ProcessCrash, BrokerEpoch::NONE),
-            Restart::MachineCrash => (RegisteredRestart::Lossy, BrokerEpoch::NONE),
+            RestartKind::ProcessCrash => (RegisteredRestart::ProcessCrash, BrokerEpoch::NONE),
+            RestartKind::MachineCrash => (RegisteredRestart::Lossy, BrokerEpoch::NONE),
         };
-        let listener = Listener {
+        let listener = RegisteredListener {
             name: "PLAINTEXT".into(),
             host: format!("broker{id}").into(),
             port: 9092,
             security_protocol: SecurityProtocol::Plaintext,
         };
-        let registration = Registration {
+        let registration = RegistrationParams {
             broker_id: id,
             incarnation_id: self.uuid(),
             cluster_id: None,
@@ -91,9 +91,9 @@ impl RecoveryCluster<'_> {
         self.commit(&decision.expect("the registration is valid").records);
     }
 
-    fn sender(&mut self, broker: NodeId) -> Sender {
+    fn sender(&mut self, broker: NodeId) -> ProposingBroker {
         let epoch = self.process_mut(broker).epoch;
-        Sender { broker, epoch }
+        ProposingBroker { broker, epoch }
     }
 
     pub(super) fn unfence(&mut self, id: NodeId) {
@@ -152,7 +152,12 @@ impl RecoveryCluster<'_> {
             self.fence(id);
         }
         self.run_controller();
-        let decision = decide::elect_leaders(&self.image, &self.reports, Election::Unclean, None);
+        let decision = decide::elect_leaders(
+            &self.image,
+            &self.reports,
+            LeaderElectionType::Unclean,
+            None,
+        );
         self.commit_election(&decision.records, ElectionClaim::Unclean);
     }
 
@@ -163,7 +168,7 @@ impl RecoveryCluster<'_> {
         };
         let (image, partition) = (self.image.clone(), self.partition(key));
         let (sender, now) = (self.sender(id), self.clock.monotonic());
-        let limits = Limits {
+        let limits = IsrLimits {
             lag_max,
             disconnected_max: lag_max,
         };
@@ -190,7 +195,7 @@ impl RecoveryCluster<'_> {
         let decision = decide::alter_partition(&image, sender, &[update]);
         let records = decision.expect("the broker is registered").records;
         if records.is_empty() {
-            leader.on_answer(&proposal, Answer::NotApplied);
+            leader.on_answer(&proposal, IsrProposalFailure::NotApplied);
         }
         self.commit(&records);
     }
@@ -227,7 +232,7 @@ impl RecoveryCluster<'_> {
                 ..PartitionLedger::default()
             };
         }
-        let targets = [Target {
+        let targets = [TopicToDelete {
             name: Some(Str::from(TOPIC)),
             id: TopicId::ZERO,
         }];

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use metadata::recovery::{LogPlacement, RecoveryState, wanted_stray};
 use replication::PartitionKey;
 use storage::disk::{Disk, FaultDisk};
-use storage::{LoadDecision, LogDeps, LogDirs, LogDirsOptions, Restart};
+use storage::{LoadDecision, LogDeps, LogDirs, LogDirsOptions, RestartKind};
 use types::{DirectoryId, NodeId};
 
 use super::cluster::{BrokerMachine, BrokerProcess, CLUSTER_ID, RecoveryCluster, log_config};
@@ -97,7 +97,7 @@ impl RecoveryCluster<'_> {
         let copies = dirs.read_recovery_state();
         let copies = copies.iter().filter_map(|text| RecoveryState::parse(text));
         let directories = dirs.status().into_iter().map(|dir| dir.directory_id);
-        let is_lossy = dirs.restart() == Restart::MachineCrash;
+        let is_lossy = dirs.restart() == RestartKind::MachineCrash;
         let mut state =
             RecoveryState::at_start(&copies.collect::<Vec<_>>(), directories.collect(), is_lossy);
         state.add_brokers(&image);

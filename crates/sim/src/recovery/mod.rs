@@ -23,24 +23,24 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use types::Clock;
 
-use crate::invariants::Violation;
+use crate::invariants::InvariantViolation;
 use crate::mutant::{self, Mutant};
-use crate::outcome::{Outcome, panic_text};
+use crate::outcome::{RunOutcome, panic_text};
 use cluster::RecoveryCluster;
 use plan::RecoveryPlan;
 
 /// Plays the plan.
 #[must_use]
-pub fn run(plan: &RecoveryPlan, mutant: Option<Mutant>, is_traced: bool) -> Outcome {
+pub fn run(plan: &RecoveryPlan, mutant: Option<Mutant>, is_traced: bool) -> RunOutcome {
     mutant::set(mutant);
     let mut cluster = RecoveryCluster::new(plan, mutant, is_traced);
     let result = catch_unwind(AssertUnwindSafe(|| cluster.play()));
     mutant::set(None);
-    let panicked = result.err().map(|panic| Violation {
+    let panicked = result.err().map(|panic| InvariantViolation {
         invariant: "no panic",
         text: panic_text(&*panic),
     });
-    Outcome {
+    RunOutcome {
         violation: cluster.violation.or(panicked),
         step_count: cluster.trace.step_count,
         committed_count: 0,

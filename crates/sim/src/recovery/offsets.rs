@@ -8,7 +8,9 @@ use coordinator::runtime::{
     AppendFailed, CoordinatorShard, CoordinatorTime, EncodedRecords, PartitionWriter, ShardContext,
     ShardRuntime, read_entries,
 };
-use coordinator::{Caller, GroupResponse, GroupShard, OFFSETS_TOPIC, Request, Settings};
+use coordinator::{
+    GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard, OFFSETS_TOPIC,
+};
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -114,10 +116,10 @@ impl RecoveryCluster<'_> {
         event: impl FnOnce(
             &mut ShardRuntime<GroupShard, i64>,
             &mut RecoveryWriter<'_, '_>,
-            &ShardContext<'_, Settings>,
+            &ShardContext<'_, GroupCoordinatorConfig>,
         ),
     ) -> Vec<(i64, Option<GroupResponse>)> {
-        let (image, settings) = (self.image.clone(), Settings::default());
+        let (image, settings) = (self.image.clone(), GroupCoordinatorConfig::default());
         let cx = ShardContext {
             now: CoordinatorTime {
                 monotonic: self.clock.monotonic(),
@@ -138,8 +140,8 @@ impl RecoveryCluster<'_> {
     }
 
     /// The response, unless it has to wait for the high watermark.
-    fn ask_coordinator(&mut self, request: &Request) -> Option<GroupResponse> {
-        let caller = Caller {
+    fn ask_coordinator(&mut self, request: &GroupRequest) -> Option<GroupResponse> {
+        let caller = GroupCaller {
             client_id: GROUP.into(),
             client_host: "/client".into(),
             version: 9,
@@ -175,7 +177,7 @@ impl RecoveryCluster<'_> {
             }],
             ..OffsetCommitRequest::default()
         };
-        self.ask_coordinator(&Request::OffsetCommit(request));
+        self.ask_coordinator(&GroupRequest::OffsetCommit(request));
         if let Some((_, key)) = self.coordinator() {
             self.catch_up(key);
         }
@@ -200,7 +202,7 @@ impl RecoveryCluster<'_> {
     }
 
     fn fetch_offset(&mut self, key: PartitionKey) -> Option<Offset> {
-        let request = Request::OffsetFetch {
+        let request = GroupRequest::OffsetFetch {
             group: OffsetFetchRequestGroup {
                 group_id: GROUP.into(),
                 topics: Some(vec![OffsetFetchRequestTopics {

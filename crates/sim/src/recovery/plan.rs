@@ -5,7 +5,7 @@ use std::fmt;
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 
-use crate::draw::Draw;
+use crate::random::SimRandom;
 
 /// What happens in a step. The step chooses its broker or partition when it runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,7 +120,7 @@ impl RecoveryPlan {
             let is_absent = action != RecoveryAction::WriteToAll && draw.one_in(3);
             if is_absent { 0 } else { weight }
         });
-        let history = |draw: &mut Draw, count_max| -> Vec<_> {
+        let history = |draw: &mut SimRandom, count_max| -> Vec<_> {
             let indexes = (0..draw.between(0, count_max)).filter_map(|_| draw.weighted(&weights));
             indexes.map(|index| HISTORY[index].0).collect()
         };
@@ -188,7 +188,7 @@ const RETURNS: [RecoveryAction; 5] = [
     RecoveryAction::Restart,
 ];
 
-fn disaster(draw: &mut Draw) -> Vec<RecoveryAction> {
+fn disaster(draw: &mut SimRandom) -> Vec<RecoveryAction> {
     let mut actions = match draw.below(5) {
         0 | 1 => vec![RecoveryAction::Restore],
         2 | 3 => vec![RecoveryAction::PowerCut],
@@ -200,8 +200,8 @@ fn disaster(draw: &mut Draw) -> Vec<RecoveryAction> {
     actions
 }
 
-pub(super) fn draw_of(seed: u64) -> Draw {
-    Draw::new(Xoshiro256PlusPlus::seed_from_u64(seed))
+pub(super) fn draw_of(seed: u64) -> SimRandom {
+    SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed))
 }
 
 impl fmt::Display for RecoveryPlan {

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use protocol::records::{BatchBuilder, Compression};
 use replication::{
-    EpochHistory, Follower, Leader, PartitionKey, Position, Reconcile, Session, SessionId,
+    EpochHistory, FollowerState, LeaderState, LogExtent, PartitionKey, ReconcileAction,
+    ReplicationSession, SessionId,
 };
 use storage::{Log, ValidatedBatch};
 use types::{Clock, LeaderEpoch, NodeId, Offset};
@@ -21,8 +22,8 @@ impl EpochHistory for LogEpochs<'_> {
     }
 }
 
-fn position_of(log: &Log) -> Position {
-    Position {
+fn position_of(log: &Log) -> LogExtent {
+    LogExtent {
         log_start_offset: log.log_start_offset(),
         log_end_offset: log.log_end_offset(),
         last_epoch: log.latest_epoch(),
@@ -33,7 +34,7 @@ fn position_of(log: &Log) -> Position {
 const TRUNCATIONS_MAX: usize = 32;
 
 impl RecoveryCluster<'_> {
-    pub(super) fn leading(&mut self, id: NodeId, key: PartitionKey) -> &mut Leader {
+    pub(super) fn leading(&mut self, id: NodeId, key: PartitionKey) -> &mut LeaderState {
         let leader = self.replica_mut(id, key).leader.as_mut();
         leader.expect("the broker leads")
     }
@@ -119,7 +120,7 @@ impl RecoveryCluster<'_> {
         let Some(id) = self.leader_of(key) else {
             return;
         };
-        let session = Session {
+        let session = ReplicationSession {
             id: SessionId(self.tick().unsigned_abs()),
             broker_epoch: self.process_mut(follower).epoch,
         };
@@ -134,7 +135,7 @@ impl RecoveryCluster<'_> {
             let leader = self.leading(id, key);
             let response = leader.on_position(follower, session.id, &position, start, &epochs);
             let response = response.expect("the position fits the leader's log").0;
-            let Reconcile::Follow { offset, offsets } = response else {
+            let ReconcileAction::Follow { offset, offsets } = response else {
                 drop(source);
                 self.truncate(key, follower, response);
                 continue;
@@ -168,28 +169,28 @@ impl RecoveryCluster<'_> {
         self.violated("followers catch up", text);
     }
 
-    fn truncate(&mut self, key: PartitionKey, id: NodeId, request: Reconcile) {
+    fn truncate(&mut self, key: PartitionKey, id: NodeId, request: ReconcileAction) {
         let (partition, session) = (self.partition(key), SessionId(0));
         let replica = self.replica_mut(id, key);
         let committed = replica.high_watermark;
-        let mut follower = Follower::new(partition.leader_epoch, partition.leader, committed);
+        let mut follower = FollowerState::new(partition.leader_epoch, partition.leader, committed);
         let opened = follower.on_open(session, partition.leader_epoch);
         opened.expect("the epoch is current");
         let mut log = replica.log.lock();
         let (position, epochs) = (position_of(&log), LogEpochs(&log));
         let cut = match request {
-            Reconcile::Truncate {
+            ReconcileAction::Truncate {
                 leader_epoch,
                 end_offset,
             } => follower.on_truncate(session, leader_epoch, end_offset, &position, &epochs),
-            Reconcile::StartAt { offset } => follower.on_start_at(session, offset),
-            Reconcile::Follow { .. } => return,
+            ReconcileAction::StartAt { offset } => follower.on_start_at(session, offset),
+            ReconcileAction::Follow { .. } => return,
         };
         let cut = cut.expect("the follower knows the epoch");
         if cut.is_below_high_watermark {
             log.note_lost(cut.offset..committed);
         }
-        let truncated = if matches!(request, Reconcile::StartAt { .. }) {
+        let truncated = if matches!(request, ReconcileAction::StartAt { .. }) {
             log.truncate_fully_and_start_at(cut.offset)
         } else {
             log.truncate_to(cut.offset)

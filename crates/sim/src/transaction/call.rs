@@ -1,51 +1,51 @@
 //! What clients and brokers ask of brokers about transactions.
 
-use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
-use protocol::records::Marker;
+use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
+use protocol::records::TxnMarkerEntry;
 use storage::AbortedTransaction;
 use types::{ErrorCode, NodeId, Offset, ProducerIdAndEpoch, TopicId, TopicPartition};
 
-use crate::log::Record;
-use crate::message::Key;
+use crate::log::SimRecord;
+use crate::message::SimPartitionKey;
 
 /// A request to a broker.
 #[derive(Clone, Debug)]
-pub enum Call {
+pub enum SimTxnRequest {
     /// To a coordinator of transactions.
     Coordinate {
         /// Its partition.
-        key: Key,
+        key: SimPartitionKey,
         /// The transactional id.
         id: u8,
         /// What is asked.
-        request: Request,
+        request: TransactionRequest,
         /// The number of the transaction that an `EndTxn` is meant for, which no broker knows.
         ends: Option<usize>,
         /// The topic of a leader that asks, which names it by id.
         topic: Option<TopicId>,
     },
     /// `Produce` or `TxnOffsetCommit`.
-    Write(Write),
+    Write(SimTxnWrite),
     /// `WriteTxnMarkers`.
-    Markers(Marker, Vec<TopicPartition>),
+    Markers(TxnMarkerEntry, Vec<TopicPartition>),
     /// `OffsetFetch` for a chain's group.
     Position {
         /// The group's partition.
-        key: Key,
+        key: SimPartitionKey,
         /// The chain's transactional id.
         id: u8,
         /// Whether an offset is refused that an open transaction may replace.
         require_stable: bool,
     },
     /// `Fetch` from that offset on, with `read_committed`.
-    Fetch(Key, Offset),
+    Fetch(SimPartitionKey, Offset),
 }
 
 /// Something that a transaction writes to one partition.
 #[derive(Clone, Copy, Debug)]
-pub struct Write {
+pub struct SimTxnWrite {
     /// The partition.
-    pub key: Key,
+    pub key: SimPartitionKey,
     /// The transactional id.
     pub id: u8,
     /// Who writes.
@@ -55,21 +55,21 @@ pub struct Write {
     /// The number of the transaction, which no broker knows.
     pub transaction: usize,
     /// What is written.
-    pub content: Content,
+    pub content: SimTxnContent,
 }
 
 /// What is written.
 #[derive(Clone, Copy, Debug)]
-pub enum Content {
+pub enum SimTxnContent {
     /// A record with that value and sequence.
     Record(u64, i32),
     /// How far a chain has consumed. Exclusive.
     Position(Offset),
 }
 
-/// The answer to a [`Call`].
+/// The answer to a [`SimTxnRequest`].
 #[derive(Clone, Debug)]
-pub enum Reply {
+pub enum SimTxnResponse {
     /// A coordinator's.
     Coordinated(TransactionResponse),
     /// A code for each partition.
@@ -77,12 +77,17 @@ pub enum Reply {
     /// The committed offset, -1 if there is none.
     Position(Offset),
     /// Records from that offset on, and the aborted transactions among them.
-    Records(Key, Offset, Vec<Record>, Vec<AbortedTransaction>),
+    Records(
+        SimPartitionKey,
+        Offset,
+        Vec<SimRecord>,
+        Vec<AbortedTransaction>,
+    ),
 }
 
 /// The process that waits for an answer.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Caller {
+pub(crate) struct SimTxnCaller {
     pub(super) node: NodeId,
     pub(super) process: u32,
     /// Its number of the call.
@@ -90,7 +95,7 @@ pub(crate) struct Caller {
 }
 
 /// What a group's answer says of the one partition that a chain consumes.
-pub(crate) fn of_group(answer: &coordinator::GroupResponse) -> Reply {
+pub(crate) fn of_group(answer: &coordinator::GroupResponse) -> SimTxnResponse {
     let (code, offset) = match answer {
         coordinator::GroupResponse::OffsetCommit(answer) => {
             let mut partitions = answer.topics.iter().flat_map(|it| &it.partitions);
@@ -106,7 +111,7 @@ pub(crate) fn of_group(answer: &coordinator::GroupResponse) -> Reply {
         _ => (-1, None),
     };
     match (ErrorCode::from_wire(code), offset) {
-        (Some(ErrorCode::None), Some(offset)) => Reply::Position(offset),
-        (code, _) => Reply::Codes(vec![code.unwrap_or(ErrorCode::UnknownServerError)]),
+        (Some(ErrorCode::None), Some(offset)) => SimTxnResponse::Position(offset),
+        (code, _) => SimTxnResponse::Codes(vec![code.unwrap_or(ErrorCode::UnknownServerError)]),
     }
 }

@@ -5,23 +5,29 @@ use std::time::Duration;
 use types::{ErrorCode, NodeId};
 
 use super::FIRST_PRODUCER;
-use super::call::{Call, Caller, Reply, of_group};
+use super::call::{SimTxnCaller, SimTxnRequest, SimTxnResponse, of_group};
 use crate::client::client_of;
-use crate::draw::ms;
-use crate::event::Envelope;
-use crate::message::{Key, Message};
+use crate::event::SimEnvelope;
+use crate::message::{SimMessage, SimPartitionKey};
 use crate::plan::FAULTS_END;
-use crate::world::World;
+use crate::random::ms;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// Sends a call. It may arrive long after its sender has given up on it.
-    pub(super) fn call(&mut self, from: NodeId, to: NodeId, number: u64, call: Call) {
+    pub(super) fn call(&mut self, from: NodeId, to: NodeId, number: u64, call: SimTxnRequest) {
         let at = self.now + self.delay_of_call();
-        self.send_at(at, from, to, None, Message::Call(number, Box::new(call)));
+        self.send_at(at, from, to, None, SimMessage::Call(number, Box::new(call)));
     }
 
     /// Sends a call behind the earlier ones between these two brokers.
-    pub(super) fn call_in_order(&mut self, from: NodeId, to: NodeId, number: u64, call: Call) {
+    pub(super) fn call_in_order(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        number: u64,
+        call: SimTxnRequest,
+    ) {
         let delay = match from == to {
             true => Duration::ZERO,
             false => self.delay_of_call(),
@@ -30,7 +36,13 @@ impl World {
         let at = at.or_default();
         *at = (self.now + delay).max(*at);
         let (at, process) = (*at, Some(self.process_number(to)));
-        self.send_at(at, from, to, process, Message::Call(number, Box::new(call)));
+        self.send_at(
+            at,
+            from,
+            to,
+            process,
+            SimMessage::Call(number, Box::new(call)),
+        );
     }
 
     fn delay_of_call(&mut self) -> Duration {
@@ -41,54 +53,63 @@ impl World {
         }
     }
 
-    pub(super) fn reply(&mut self, id: NodeId, to: Caller, reply: Reply) {
-        let message = Message::Reply(to.number, Box::new(reply));
+    pub(super) fn reply(&mut self, id: NodeId, to: SimTxnCaller, reply: SimTxnResponse) {
+        let message = SimMessage::Reply(to.number, Box::new(reply));
         self.send(id, to.node, Some(to.process), message);
     }
 
-    pub(super) fn refuse(&mut self, id: NodeId, to: Caller, code: ErrorCode) {
-        self.reply(id, to, Reply::Codes(vec![code]));
+    pub(super) fn refuse(&mut self, id: NodeId, to: SimTxnCaller, code: ErrorCode) {
+        self.reply(id, to, SimTxnResponse::Codes(vec![code]));
     }
 
     /// A call arrives at a broker, from that node and process.
-    pub fn on_call(&mut self, id: NodeId, (node, process): (NodeId, u32), number: u64, call: Call) {
-        let caller = Caller {
+    pub fn on_call(
+        &mut self,
+        id: NodeId,
+        (node, process): (NodeId, u32),
+        number: u64,
+        call: SimTxnRequest,
+    ) {
+        let caller = SimTxnCaller {
             node,
             process,
             number,
         };
         match call {
-            Call::Coordinate { ends, .. } if ends.is_some_and(|it| self.is_late_end(it)) => {}
-            Call::Coordinate {
+            SimTxnRequest::Coordinate { ends, .. }
+                if ends.is_some_and(|it| self.is_late_end(it)) => {}
+            SimTxnRequest::Coordinate {
                 topic: Some(topic), ..
             } if self.broker(id).image.topic_by_id(topic).is_none() => {
                 self.refuse(id, caller, ErrorCode::UnknownTopicOrPartition);
             }
-            Call::Coordinate {
+            SimTxnRequest::Coordinate {
                 key,
                 id: name,
                 request,
                 ..
             } => self.on_coordinate(id, caller, (key, name), request),
-            Call::Write(write) => self.on_transactional_write(id, caller, write),
-            Call::Markers(marker, partitions) => self.on_markers(id, caller, marker, &partitions),
-            Call::Position {
+            SimTxnRequest::Write(write) => self.on_transactional_write(id, caller, write),
+            SimTxnRequest::Markers(marker, partitions) => {
+                self.on_markers(id, caller, marker, &partitions);
+            }
+            SimTxnRequest::Position {
                 key,
                 id: name,
                 require_stable,
             } => self.on_position(id, caller, (key, name), require_stable),
-            Call::Fetch(key, offset) => self.on_committed_fetch(id, caller, key, offset),
+            SimTxnRequest::Fetch(key, offset) => self.on_committed_fetch(id, caller, key, offset),
         }
     }
 
     /// A broker has the answer to its call of that number. `None`: it does not wait any longer.
-    pub fn on_broker_reply(&mut self, id: NodeId, number: u64, reply: Option<Reply>) {
+    pub fn on_broker_reply(&mut self, id: NodeId, number: u64, reply: Option<SimTxnResponse>) {
         let host = &mut self.broker(id).transactions;
         if let Some(joining) = host.joining.remove(&number) {
             self.on_joined(id, joining, reply);
         } else if let Some((key, markers)) = host.sent.remove(&number) {
             let codes = match reply {
-                Some(Reply::Codes(codes)) => codes,
+                Some(SimTxnResponse::Codes(codes)) => codes,
                 _ => Vec::new(),
             };
             self.on_markers_written(id, key, &markers, &codes);
@@ -96,11 +117,11 @@ impl World {
     }
 
     /// An answer arrives at a client of transactions.
-    pub fn on_client_reply(&mut self, envelope: Envelope) {
+    pub fn on_client_reply(&mut self, envelope: SimEnvelope) {
         let client = client_of(envelope.to);
         let (number, reply) = match envelope.message {
-            Message::Reply(number, reply) => (number, *reply),
-            Message::GroupAnswer { number, answer } => (number, of_group(&answer)),
+            SimMessage::Reply(number, reply) => (number, *reply),
+            SimMessage::GroupAnswer { number, answer } => (number, of_group(&answer)),
             _ => return,
         };
         match client >= FIRST_PRODUCER {
@@ -126,7 +147,7 @@ impl World {
     }
 
     /// The leader of a partition, as some broker says.
-    pub(super) fn look_up_leader(&mut self, key: Key) -> Option<NodeId> {
+    pub(super) fn look_up_leader(&mut self, key: SimPartitionKey) -> Option<NodeId> {
         let serving = self.serving_brokers();
         let broker = *self.draw.maybe_of(&serving)?;
         self.broker(broker).image.partition(key.0, key.1)?.leader

@@ -2,23 +2,23 @@
 
 use types::{NodeId, Offset};
 
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::log::compact::Pass;
-use crate::message::Key;
-use crate::mutant::{self, Glue};
+use crate::event::SimTimer;
+use crate::log::compact::CleanerPass;
+use crate::message::SimPartitionKey;
+use crate::mutant::{self, ModelMutant};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// `delete.retention.ms`.
 const MARKERS_STAY_MS: i64 = 300;
 
-impl World {
+impl SimWorld {
     /// The cleaner of a broker runs in a while, in a run with transactions.
     pub fn clean_later(&mut self, id: NodeId) {
         if self.plan.transactions.is_some() {
             let pause = self.draw.duration(ms(100), ms(1500));
-            self.set_timer(id, pause, Timer::Clean);
+            self.set_timer(id, pause, SimTimer::Clean);
         }
     }
 
@@ -27,7 +27,7 @@ impl World {
         let plan = self.transaction_plan();
         let (compacts, expiration_ms) = (plan.compacts, plan.producer_expiration_ms);
         let now_ms = self.wall_ms(id);
-        let keys: Vec<Key> = self.broker(id).replicas.keys().copied().collect();
+        let keys: Vec<SimPartitionKey> = self.broker(id).replicas.keys().copied().collect();
         for key in keys {
             if let Some((replica, log)) = self.replica(id, key) {
                 let producers = &mut log.transactions.producers;
@@ -41,14 +41,14 @@ impl World {
         self.clean_later(id);
     }
 
-    fn compact(&mut self, id: NodeId, key: Key) -> Option<()> {
+    fn compact(&mut self, id: NodeId, key: SimPartitionKey) -> Option<()> {
         let (replica, log) = self.replica(id, key)?;
         let (place, high_watermark) = (replica.place, replica.state.high_watermark());
-        let end = match mutant::is(Glue::CompactionAboveStable) {
+        let end = match mutant::is(ModelMutant::CompactionAboveStable) {
             true => high_watermark,
             false => log.last_stable_offset(high_watermark),
         };
-        let pass = Pass {
+        let pass = CleanerPass {
             batches: &self.groups.batches,
             end,
             now_ms: self.wall_ms(id),
@@ -67,7 +67,7 @@ impl World {
     }
 
     /// Exclusive end of what all disks and their backups have of the partition for good.
-    fn copied_end(&self, key: Key) -> Offset {
+    fn copied_end(&self, key: SimPartitionKey) -> Offset {
         let logs = self.machines.values().flat_map(|it| it.logs_and_backups());
         let ours = logs.filter(|(place, log)| (log.topic_id(), place.1) == key);
         let ends = ours.map(|(_, log)| log.durable_end().min(log.high_watermark_checkpoint));

@@ -7,42 +7,49 @@
 
 use std::time::Duration;
 
-use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
-use storage::{Admission, Standing};
+use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
+use storage::{ProducerStatus, TxnVerification};
 use types::{ErrorCode, NodeId, TopicPartition};
 
-use super::call::{Call, Caller, Content, Reply, Write};
-use super::state::Joining;
+use super::call::{SimTxnCaller, SimTxnContent, SimTxnRequest, SimTxnResponse, SimTxnWrite};
+use super::state::WriteInVerification;
 use super::{TRANSACTIONS, key_in};
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::mutant::{self, Glue};
-use crate::world::World;
+use crate::event::SimTimer;
+use crate::mutant::{self, ModelMutant};
+use crate::random::ms;
+use crate::world::SimWorld;
 
 /// How long the coordinator's answer is waited for.
 const ANSWER_WAIT: Duration = ms(2000);
 
-impl World {
+impl SimWorld {
     /// `Produce` or `TxnOffsetCommit` arrives.
-    pub(super) fn on_transactional_write(&mut self, id: NodeId, caller: Caller, write: Write) {
+    pub(super) fn on_transactional_write(
+        &mut self,
+        id: NodeId,
+        caller: SimTxnCaller,
+        write: SimTxnWrite,
+    ) {
         let elected_epoch = self.elected_epoch(id, write.key);
         let (Some(elected_epoch), Some((_, log))) = (elected_epoch, self.replica(id, write.key))
         else {
             return self.refuse(id, caller, ErrorCode::NotLeaderOrFollower);
         };
-        let joining = Joining {
+        let joining = WriteInVerification {
             caller,
             write,
             elected_epoch,
             asked_at: log.end(),
         };
-        match log.transactions.producers.standing(write.producer) {
-            Standing::Open => self.admit(id, caller, write, Admission::Unasked),
-            Standing::Fenced => self.refuse(id, caller, ErrorCode::InvalidProducerEpoch),
-            _ if write.protocol == TransactionVersion::V1 && mutant::is(Glue::NoVerification) => {
-                self.admit(id, caller, write, Admission::Unchecked);
+        match log.transactions.producers.producer_status(write.producer) {
+            ProducerStatus::Open => self.admit(id, caller, write, TxnVerification::Unasked),
+            ProducerStatus::Fenced => self.refuse(id, caller, ErrorCode::InvalidProducerEpoch),
+            _ if write.protocol == TransactionVersion::V1
+                && mutant::is(ModelMutant::NoVerification) =>
+            {
+                self.admit(id, caller, write, TxnVerification::Unchecked);
             }
-            Standing::Outside { coordinator_epoch } => {
+            ProducerStatus::Outside { coordinator_epoch } => {
                 if self
                     .ask_coordinator(id, joining, coordinator_epoch)
                     .is_none()
@@ -54,8 +61,13 @@ impl World {
     }
 
     /// `None` if the broker knows no coordinator, or only one that is older than the producer's last marker.
-    fn ask_coordinator(&mut self, id: NodeId, joining: Joining, marker_epoch: i32) -> Option<()> {
-        let Write {
+    fn ask_coordinator(
+        &mut self,
+        id: NodeId,
+        joining: WriteInVerification,
+        marker_epoch: i32,
+    ) -> Option<()> {
+        let SimTxnWrite {
             producer, protocol, ..
         } = joining.write;
         let broker = self.broker(id);
@@ -67,11 +79,11 @@ impl World {
         let topic = broker.image.topic_by_id(topic)?;
         let partitions = vec![TopicPartition::new(&**topic.name(), index)];
         let request = match protocol {
-            TransactionVersion::V1 => Request::Verify {
+            TransactionVersion::V1 => TransactionRequest::Verify {
                 producer,
                 partitions,
             },
-            TransactionVersion::V2 => Request::Add {
+            TransactionVersion::V2 => TransactionRequest::Add {
                 producer,
                 partitions,
                 protocol,
@@ -79,26 +91,32 @@ impl World {
         };
         let number = broker.number();
         broker.transactions.joining.insert(number, joining);
-        let call = Call::Coordinate {
+        let call = SimTxnRequest::Coordinate {
             key,
             id: joining.write.id,
             request,
             ends: None,
-            topic: Some(joining.write.key.0).filter(|_| !mutant::is(Glue::TopicNameTakenOver)),
+            topic: Some(joining.write.key.0)
+                .filter(|_| !mutant::is(ModelMutant::TopicNameTakenOver)),
         };
         self.call(id, coordinator, number, call);
-        self.set_timer(id, ANSWER_WAIT, Timer::Unanswered(number));
+        self.set_timer(id, ANSWER_WAIT, SimTimer::Unanswered(number));
         Some(())
     }
 
     /// The coordinator has answered, or will not.
-    pub(super) fn on_joined(&mut self, id: NodeId, joining: Joining, reply: Option<Reply>) {
-        let Joining { caller, write, .. } = joining;
+    pub(super) fn on_joined(
+        &mut self,
+        id: NodeId,
+        joining: WriteInVerification,
+        reply: Option<SimTxnResponse>,
+    ) {
+        let WriteInVerification { caller, write, .. } = joining;
         if self.elected_epoch(id, write.key) != Some(joining.elected_epoch) {
             return self.refuse(id, caller, ErrorCode::NotLeaderOrFollower);
         }
         let answer = match reply {
-            Some(Reply::Coordinated(answer)) => answer,
+            Some(SimTxnResponse::Coordinated(answer)) => answer,
             _ => TransactionResponse::Refused(ErrorCode::CoordinatorNotAvailable),
         };
         let code = match answer {
@@ -106,7 +124,7 @@ impl World {
                 ErrorCode::InvalidTxnState
             }
             TransactionResponse::Added | TransactionResponse::Verified(_) => {
-                let admission = Admission::Verified {
+                let admission = TxnVerification::Verified {
                     asked_at: joining.asked_at,
                     bumps_epoch: write.protocol == TransactionVersion::V2,
                 };
@@ -122,9 +140,9 @@ impl World {
         self.refuse(id, caller, code);
     }
 
-    fn note_unverified(&mut self, id: NodeId, write: Write) {
+    fn note_unverified(&mut self, id: NodeId, write: SimTxnWrite) {
         let now_ms = self.wall_ms(id);
-        if let Content::Record(_, sequence) = write.content
+        if let SimTxnContent::Record(_, sequence) = write.content
             && let Some((_, log)) = self.replica(id, write.key)
         {
             let producers = &mut log.transactions.producers;

@@ -27,9 +27,9 @@ mod writing;
 use metadata::MetadataImage;
 use types::PartitionIndex;
 
-pub use self::state::{BrokerTransactions, Transactions};
+pub use self::state::{BrokerTransactions, SimTransactions};
 use crate::group::OFFSETS;
-use crate::message::Key;
+use crate::message::SimPartitionKey;
 use crate::plan::topic_name;
 
 /// The topic of that number is the coordinators' log.
@@ -53,7 +53,7 @@ fn id_name(id: u8) -> String {
 }
 
 /// The partition of one of the two internal logs that keeps an id or its group.
-fn key_in(image: &MetadataImage, topic: u8, id: u8) -> Option<Key> {
+fn key_in(image: &MetadataImage, topic: u8, id: u8) -> Option<SimPartitionKey> {
     let topic = image.topic(&topic_name(topic))?;
     Some((topic.id(), PartitionIndex::from(id % 2)))
 }

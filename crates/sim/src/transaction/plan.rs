@@ -6,19 +6,19 @@ use rand::rngs::Xoshiro256PlusPlus;
 use types::NodeId;
 
 use super::{OUTPUT, TRANSACTIONS};
-use crate::draw::{Draw, ms};
 use crate::group::{OFFSETS, READ};
-use crate::plan::{FAULTS_END, Fault, IdPlan, Plan, TransactionPlan};
+use crate::plan::{FAULTS_END, IdPlan, RunPlan, SimFault, TransactionPlan};
+use crate::random::{SimRandom, ms};
 
 /// Draws of transactions do not disturb those of the plan.
 const SALT: u64 = 0x74_78_6e_73;
 
-impl Plan {
+impl RunPlan {
     /// The plan of a seed, with transactions.
     #[must_use]
     pub fn with_transactions(seed: u64) -> Self {
         let mut plan = Self::with_groups(seed);
-        let mut draw = Draw::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
+        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
         let transactions = TransactionPlan::of(&mut draw);
         if let Some(groups) = &mut plan.groups {
             groups.load_max = transactions.load_max;
@@ -28,7 +28,7 @@ impl Plan {
         }
         let factor = u8::try_from(plan.broker_count).unwrap_or(u8::MAX).min(3);
         for topic in [TRANSACTIONS, OUTPUT, OFFSETS, READ] {
-            let create = Fault::Create {
+            let create = SimFault::Create {
                 topic,
                 factor,
                 min_isr: factor.min(2),
@@ -41,8 +41,8 @@ impl Plan {
             let level = *draw.of(&[0, 1]);
             let raised_at = draw.duration(ms(4000), FAULTS_END);
             plan.faults.extend([
-                (ms(1500), Fault::SetTransactionVersion { level }),
-                (raised_at, Fault::SetTransactionVersion { level: 2 }),
+                (ms(1500), SimFault::SetTransactionVersion { level }),
+                (raised_at, SimFault::SetTransactionVersion { level: 2 }),
             ]);
         }
         for _ in 0..draw.below(5) {
@@ -52,7 +52,7 @@ impl Plan {
             plan.leave_the_one_that_is_behind(&mut draw);
         }
         if draw.one_in(4) {
-            plan.create_anew(&mut draw, factor);
+            plan.recreate(&mut draw, factor);
         }
         plan.faults.sort_by_key(|(at, _)| *at);
         plan.transactions = Some(transactions);
@@ -60,50 +60,50 @@ impl Plan {
     }
 
     /// One broker hears nothing from the others, which die one after the other: what they had not committed is gone.
-    fn leave_the_one_that_is_behind(&mut self, draw: &mut Draw) {
+    fn leave_the_one_that_is_behind(&mut self, draw: &mut SimRandom) {
         let at = draw.duration(ms(2500), FAULTS_END - ms(1000));
         let (left, lasts) = (NodeId(1 + draw.below(self.broker_count)), ms(500));
         for node in self.brokers().filter(|node| *node != left) {
-            let cut = Fault::Cut {
+            let cut = SimFault::Cut {
                 from: node,
                 to: left,
                 both_ways: false,
                 lasts,
             };
             let dies_at = at + draw.duration(ms(10), ms(250));
-            let kill = Fault::Kill { node, down: lasts };
+            let kill = SimFault::Kill { node, down: lasts };
             self.faults.extend([(at, cut), (dies_at, kill)]);
         }
     }
 
     /// A topic is deleted, and another one gets its name: transactions know partitions by name.
-    fn create_anew(&mut self, draw: &mut Draw, factor: u8) {
+    fn recreate(&mut self, draw: &mut SimRandom, factor: u8) {
         let at = draw.duration(ms(3000), FAULTS_END - ms(500));
-        let create = Fault::Create {
+        let create = SimFault::Create {
             topic: 0,
             factor,
             min_isr: factor.min(2),
         };
-        let delete = Fault::Delete { topic: 0 };
+        let delete = SimFault::Delete { topic: 0 };
         self.faults.extend([(at, delete), (at + ms(150), create)]);
     }
 
     /// A partition gets another leader while the former one is alive and well.
-    fn move_leader(&mut self, draw: &mut Draw, count: u8) {
+    fn move_leader(&mut self, draw: &mut SimRandom, count: u8) {
         let at = draw.duration(ms(3000), FAULTS_END - ms(500));
-        let reassign = Fault::Reassign {
+        let reassign = SimFault::Reassign {
             topic: *draw.of(&[TRANSACTIONS, TRANSACTIONS, OFFSETS, OUTPUT]),
             index: draw.below(2),
             from: u8::try_from(draw.below(self.broker_count)).unwrap_or(0),
             count,
         };
         self.faults
-            .extend([(at, reassign), (at + ms(400), Fault::Elect)]);
+            .extend([(at, reassign), (at + ms(400), SimFault::Elect)]);
     }
 }
 
 impl TransactionPlan {
-    fn of(draw: &mut Draw) -> Self {
+    fn of(draw: &mut SimRandom) -> Self {
         let protocols: &[TransactionVersion] = match draw.below(3) {
             0 => &[TransactionVersion::V1],
             1 => &[TransactionVersion::V2],

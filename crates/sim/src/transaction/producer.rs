@@ -17,24 +17,24 @@ mod open;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use coordinator::transaction::{Request, TransactionVersion};
+use coordinator::transaction::{TransactionRequest, TransactionVersion};
 use metadata::feature::TRANSACTION_VERSION;
 
-use super::call::Call;
-use super::state::{Pending, Producer, Stage};
+use super::call::SimTxnRequest;
+use super::state::{PendingTxnRequest, SimProducerStage, SimTxnProducer};
 use super::{FIRST_PRODUCER, TRANSACTIONS, key_in};
 use crate::client::{LAST_RECORD, node_of};
-use crate::draw::ms;
-use crate::event::Event;
+use crate::event::SimEvent;
 use crate::group::OFFSETS;
-use crate::message::Key;
+use crate::message::SimPartitionKey;
 use crate::plan::{FAULTS_END, IdPlan};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
-impl Producer {
-    fn push(&mut self, key: Key, call: Call) {
-        self.pending.push(Pending {
+impl SimTxnProducer {
+    fn push(&mut self, key: SimPartitionKey, call: SimTxnRequest) {
+        self.pending.push(PendingTxnRequest {
             key,
             call,
             number: None,
@@ -43,7 +43,7 @@ impl Producer {
     }
 }
 
-impl World {
+impl SimWorld {
     pub(super) fn start_producers(&mut self) {
         for (id, plan) in (0..).zip(self.transaction_plan().ids.clone()) {
             self.start_producer(id, plan, ms(1700));
@@ -54,35 +54,35 @@ impl World {
         let producers = &mut self.transactions.producers;
         let last = producers.last_key_value();
         let number = last.map_or(FIRST_PRODUCER, |(number, _)| number + 1);
-        let producer = Producer {
+        let producer = SimTxnProducer {
             id,
             plan,
             protocol: None,
             current: None,
             sequences: BTreeMap::new(),
             position: None,
-            stage: Stage::New,
+            stage: SimProducerStage::New,
             pending: Vec::new(),
             hangs_until: Duration::ZERO,
             is_replaced: false,
         };
         producers.insert(number, producer);
-        self.queue.push(self.now + delay, Event::Client(number));
+        self.queue.push(self.now + delay, SimEvent::Client(number));
     }
 
-    fn producer(&mut self, number: u32) -> &mut Producer {
+    fn producer(&mut self, number: u32) -> &mut SimTxnProducer {
         let producer = self.transactions.producers.get_mut(&number);
         producer.expect("a producer that was started")
     }
 
     /// A producer acts, and again a little later.
     pub(super) fn on_producer(&mut self, number: u32) {
-        if matches!(self.producer(number).stage, Stage::Over) {
+        if matches!(self.producer(number).stage, SimProducerStage::Over) {
             return;
         }
         self.advance(number);
         let pause = self.draw.duration(ms(10), ms(70));
-        self.queue.push(self.now + pause, Event::Client(number));
+        self.queue.push(self.now + pause, SimEvent::Client(number));
     }
 
     /// Takes the next step if all calls are answered, and sends those that are due.
@@ -111,19 +111,19 @@ impl World {
         }
     }
 
-    fn send_pending(&mut self, number: u32, pending: &mut Pending) {
+    fn send_pending(&mut self, number: u32, pending: &mut PendingTxnRequest) {
         let Some(mut leader) = self.look_up_leader(pending.key) else {
             return;
         };
-        if matches!(pending.call, Call::Write(_)) {
+        if matches!(pending.call, SimTxnRequest::Write(_)) {
             leader = self.reached_by_clients(leader);
         }
         let copy = *pending.number.insert(self.groups.question());
-        let patience = match self.now < FAULTS_END {
+        let timeout = match self.now < FAULTS_END {
             true => *self.draw.of(&[ms(100), ms(400), ms(1200)]),
             false => ms(1200),
         };
-        pending.again_at = self.now + patience + self.plan.latency_max * 4;
+        pending.again_at = self.now + timeout + self.plan.latency_max * 4;
         self.call(node_of(number), leader, copy, pending.call.clone());
     }
 
@@ -153,7 +153,7 @@ impl World {
 
     fn retire(&mut self, number: u32) {
         let producer = self.producer(number);
-        producer.stage = Stage::Over;
+        producer.stage = SimProducerStage::Over;
         producer.pending.clear();
     }
 
@@ -177,34 +177,34 @@ impl World {
         let is_done = self.is_done(id);
         let producer = self.producer(number);
         match producer.stage {
-            Stage::Over => {}
-            Stage::New | Stage::Idle if is_done => self.retire(number),
-            Stage::New => {
+            SimProducerStage::Over => {}
+            SimProducerStage::New | SimProducerStage::Idle if is_done => self.retire(number),
+            SimProducerStage::New => {
                 let key = key_in(&image, TRANSACTIONS, id)?;
                 let level = image.feature_level(TRANSACTION_VERSION);
                 let protocol =
                     TransactionVersion::of_level(level.min(producer.plan.protocol.level().into()));
                 producer.protocol.get_or_insert(protocol);
-                let request = Request::Init {
+                let request = TransactionRequest::Init {
                     timeout_ms: producer.plan.timeout_ms,
                     current: producer.current,
                 };
                 producer.push(key, coordinate(key, id, request, None));
             }
-            Stage::Idle if producer.plan.is_chain && producer.position.is_none() => {
+            SimProducerStage::Idle if producer.plan.is_chain && producer.position.is_none() => {
                 let key = key_in(&image, OFFSETS, id)?;
-                let call = Call::Position {
+                let call = SimTxnRequest::Position {
                     key,
                     id,
                     require_stable: true,
                 };
                 producer.push(key, call);
             }
-            Stage::Idle => {
+            SimProducerStage::Idle => {
                 self.begin(number)?;
                 self.go_on(number)?;
             }
-            Stage::Open(_) => self.go_on(number)?,
+            SimProducerStage::Open(_) => self.go_on(number)?,
         }
         Some(())
     }
@@ -213,13 +213,18 @@ impl World {
     #[must_use]
     pub fn busy_producer(&self) -> Option<String> {
         let mut producers = self.transactions.producers.iter();
-        let busy = producers.find(|(_, it)| !matches!(it.stage, Stage::Over));
+        let busy = producers.find(|(_, it)| !matches!(it.stage, SimProducerStage::Over));
         busy.map(|(number, it)| format!("producer {number} is not done: {it:?}"))
     }
 }
 
-const fn coordinate(key: Key, id: u8, request: Request, ends: Option<usize>) -> Call {
-    Call::Coordinate {
+const fn coordinate(
+    key: SimPartitionKey,
+    id: u8,
+    request: TransactionRequest,
+    ends: Option<usize>,
+) -> SimTxnRequest {
+    SimTxnRequest::Coordinate {
         key,
         id,
         request,

@@ -3,34 +3,36 @@
 
 use std::collections::BTreeSet;
 
-use coordinator::Request;
+use coordinator::GroupRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use protocol::records::Outcome;
 use storage::AbortedTransaction;
 use types::{NodeId, Offset};
 
-use super::call::{Call, Caller, Reply};
-use super::state::Reader;
+use super::call::{SimTxnCaller, SimTxnRequest, SimTxnResponse};
+use super::state::SimTxnConsumer;
 use super::writing::question;
 use super::{FIRST_READER, id_name, key_in};
 use crate::broker::serving::readable_end;
 use crate::client::node_of;
-use crate::draw::ms;
-use crate::event::Event;
+use crate::event::SimEvent;
 use crate::group::{OFFSETS, READ};
-use crate::log::{Part, Record};
-use crate::message::Key;
+use crate::log::{SimRecord, TransactionRole};
+use crate::message::SimPartitionKey;
 use crate::plan::topic_name;
-use crate::world::World;
+use crate::random::ms;
+use crate::world::SimWorld;
 
 /// How many consumers there are.
 const READERS: u32 = 3;
 
-impl World {
+impl SimWorld {
     pub(super) fn start_readers(&mut self) {
         for number in FIRST_READER..FIRST_READER + READERS {
-            self.transactions.readers.insert(number, Reader::default());
-            self.queue.push(ms(1700), Event::Client(number));
+            self.transactions
+                .readers
+                .insert(number, SimTxnConsumer::default());
+            self.queue.push(ms(1700), SimEvent::Client(number));
         }
     }
 
@@ -41,14 +43,14 @@ impl World {
             false => self.read(number),
         };
         let pause = self.draw.duration(ms(5), ms(60));
-        self.queue.push(self.now + pause, Event::Client(number));
+        self.queue.push(self.now + pause, SimEvent::Client(number));
     }
 
     fn look_at_position(&mut self, number: u32) -> Option<()> {
         let id = *self.draw.of(&[0, 1, 2, 3]);
         let key = key_in(&self.truth.newest, OFFSETS, id)?;
         let leader = self.look_up_leader(key)?;
-        let call = Call::Position {
+        let call = SimTxnRequest::Position {
             key,
             id,
             require_stable: false,
@@ -72,11 +74,22 @@ impl World {
             true => *self.draw.maybe_of(&partition.replicas)?,
             false => self.look_up_leader(key)?,
         };
-        self.call(node_of(number), broker, 0, Call::Fetch(key, offset));
+        self.call(
+            node_of(number),
+            broker,
+            0,
+            SimTxnRequest::Fetch(key, offset),
+        );
         Some(())
     }
 
-    pub(super) fn on_committed_fetch(&mut self, id: NodeId, caller: Caller, key: Key, at: Offset) {
+    pub(super) fn on_committed_fetch(
+        &mut self,
+        id: NodeId,
+        caller: SimTxnCaller,
+        key: SimPartitionKey,
+        at: Offset,
+    ) {
         let count_max = *self.draw.of(&[1, 3, 20]);
         let Some((replica, log)) = self.replica(id, key) else {
             return;
@@ -90,11 +103,15 @@ impl World {
         let aborted = log.transactions.aborted_between(from, end);
         // An outcome that is committed while the answer travels would hide that it was served too early.
         self.truth.on_served(id, key, from, &records);
-        self.reply(id, caller, Reply::Records(key, from, records, aborted));
+        self.reply(
+            id,
+            caller,
+            SimTxnResponse::Records(key, from, records, aborted),
+        );
     }
 
-    pub(super) fn on_reader_reply(&mut self, number: u32, broker: NodeId, reply: Reply) {
-        let Reply::Records(key, from, records, aborted) = reply else {
+    pub(super) fn on_reader_reply(&mut self, number: u32, broker: NodeId, reply: SimTxnResponse) {
+        let SimTxnResponse::Records(key, from, records, aborted) = reply else {
             return;
         };
         for (offset, is_delivered) in deliver(from, &records, aborted) {
@@ -111,8 +128,8 @@ impl World {
     pub(super) fn on_position(
         &mut self,
         id: NodeId,
-        caller: Caller,
-        (key, name): (Key, u8),
+        caller: SimTxnCaller,
+        (key, name): (SimPartitionKey, u8),
         require_stable: bool,
     ) {
         let topic = OffsetFetchRequestTopics {
@@ -125,7 +142,7 @@ impl World {
             topics: Some(vec![topic]),
             ..OffsetFetchRequestGroup::default()
         };
-        let request = Request::OffsetFetch {
+        let request = GroupRequest::OffsetFetch {
             group,
             require_stable,
         };
@@ -136,7 +153,7 @@ impl World {
 /// For each record of a transaction that compaction has left, whether the application gets it.
 fn deliver(
     from: Offset,
-    records: &[Record],
+    records: &[SimRecord],
     mut aborted: Vec<AbortedTransaction>,
 ) -> Vec<(Offset, bool)> {
     let (mut aborting, mut delivered) = (BTreeSet::new(), Vec::new());
@@ -144,10 +161,10 @@ fn deliver(
         let begun = aborted.extract_if(.., |it| it.first_offset <= offset);
         aborting.extend(begun.map(|it| it.producer_id));
         match record.part {
-            Part::Marker(producer, end) if end.outcome == Outcome::Abort => {
+            TransactionRole::Marker(producer, end) if end.outcome == Outcome::Abort => {
                 aborting.remove(&producer.id);
             }
-            Part::Of(producer) if record.cleaned.has(0) => {
+            TransactionRole::Of(producer) if record.cleaned.has(0) => {
                 delivered.push((offset, !aborting.contains(&producer.id)));
             }
             _ => {}

@@ -3,25 +3,26 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use coordinator::runtime::KeyAndValue;
+use coordinator::runtime::EncodedKeyValue;
 use coordinator::transaction::{
-    Markers, Phase, Record, Request, Table, Transaction, TransactionAction, TransactionResponse,
-    TransactionSettings, TransactionShard, TransactionVersion,
+    TransactionAction, TransactionMetadata, TransactionPhase, TransactionRecord,
+    TransactionRequest, TransactionResponse, TransactionSettings, TransactionShard,
+    TransactionTable, TransactionVersion, TxnMarkerBatch,
 };
 use metadata::MetadataImage;
 use types::{ErrorCode, NodeId, ProducerId, ProducerIdAndEpoch};
 
-use super::call::{Call, Caller, Reply};
+use super::call::{SimTxnCaller, SimTxnRequest, SimTxnResponse};
 use super::{TRANSACTIONS, id_name};
-use crate::broker::Broker;
+use crate::broker::SimBroker;
 use crate::coordinators::{ShardSlots, SimulatedShard};
-use crate::draw::ms;
-use crate::event::Timer;
-use crate::log::Batch;
-use crate::message::Key;
+use crate::event::SimTimer;
+use crate::log::SimBatch;
+use crate::message::SimPartitionKey;
 use crate::plan::{FAULTS_END, TransactionPlan};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// How long the answer to markers is waited for.
 const MARKERS_WAIT: Duration = ms(700);
@@ -29,38 +30,38 @@ const MARKERS_WAIT: Duration = ms(700);
 const FIRST_PRODUCER_ID: i64 = 10;
 
 impl SimulatedShard for TransactionShard {
-    type Client = Caller;
+    type Client = SimTxnCaller;
     const TOPIC_NUMBER: u8 = TRANSACTIONS;
 
-    fn shards(broker: &mut Broker) -> &mut ShardSlots<Self> {
+    fn shards(broker: &mut SimBroker) -> &mut ShardSlots<Self> {
         &mut broker.transactions.shards
     }
 
-    fn settings(world: &World) -> Option<TransactionSettings> {
+    fn settings(world: &SimWorld) -> Option<TransactionSettings> {
         Some(world.plan.transactions.as_ref()?.settings)
     }
 
-    fn load_max(world: &World) -> Duration {
+    fn load_max(world: &SimWorld) -> Duration {
         world.transaction_plan().load_max
     }
 
     /// Ids that have few epochs left.
-    fn initial_records(world: &World, key: Key) -> Vec<KeyAndValue> {
+    fn initial_records(world: &SimWorld, key: SimPartitionKey) -> Vec<EncodedKeyValue> {
         let ids = (0..).zip(&world.transaction_plan().ids);
         let here = ids.filter(|(id, _)| i32::from(*id % 2) == key.1);
         let records = here.filter_map(|(id, plan)| {
-            let transaction = Transaction {
+            let transaction = TransactionMetadata {
                 producer: ProducerIdAndEpoch::new(i64::from(id), plan.old_epoch?),
                 former: None,
                 next_id: None,
                 timeout_ms: plan.timeout_ms,
-                phase: Phase::Empty,
+                phase: TransactionPhase::Empty,
                 partitions: BTreeSet::new(),
                 started_ms: -1,
                 updated_ms: world.true_ms(),
                 protocol: TransactionVersion::V1,
             };
-            let record = Record {
+            let record = TransactionRecord {
                 id: id_name(id).into(),
                 transaction: Some(transaction),
             };
@@ -69,11 +70,16 @@ impl SimulatedShard for TransactionShard {
         records.collect()
     }
 
-    fn show(batch: &Batch) -> String {
+    fn show(batch: &SimBatch) -> String {
         show(batch)
     }
 
-    fn perform(world: &mut World, id: NodeId, key: Key, action: TransactionAction<'_>) {
+    fn perform(
+        world: &mut SimWorld,
+        id: NodeId,
+        key: SimPartitionKey,
+        action: TransactionAction<'_>,
+    ) {
         match action {
             TransactionAction::AllocateProducerId(allocated) => {
                 if world.now >= FAULTS_END || !world.draw.one_in(4) {
@@ -86,9 +92,9 @@ impl SimulatedShard for TransactionShard {
                 say!(world, id, "sends {markers:?}");
                 world.check_decided(id, key, &markers);
                 let number = world.broker(id).number();
-                let call = Call::Markers(markers.marker, markers.partitions.clone());
+                let call = SimTxnRequest::Markers(markers.marker, markers.partitions.clone());
                 world.call_in_order(id, markers.leader, number, call);
-                world.set_timer(id, MARKERS_WAIT, Timer::Unanswered(number));
+                world.set_timer(id, MARKERS_WAIT, SimTimer::Unanswered(number));
                 let sent = &mut world.broker(id).transactions.sent;
                 sent.insert(number, (key, markers));
             }
@@ -99,18 +105,18 @@ impl SimulatedShard for TransactionShard {
     }
 
     fn respond(
-        world: &mut World,
+        world: &mut SimWorld,
         id: NodeId,
-        _key: Key,
-        client: Caller,
+        _key: SimPartitionKey,
+        client: SimTxnCaller,
         response: Option<TransactionResponse>,
     ) {
         let response = response.unwrap_or(TransactionResponse::Refused(ErrorCode::NotCoordinator));
-        world.reply(id, client, Reply::Coordinated(response));
+        world.reply(id, client, SimTxnResponse::Coordinated(response));
     }
 }
 
-impl World {
+impl SimWorld {
     pub(super) const fn transaction_plan(&self) -> &TransactionPlan {
         let plan = self.plan.transactions.as_ref();
         plan.expect("only a run with transactions has their clients and their log")
@@ -120,9 +126,9 @@ impl World {
     pub(super) fn on_coordinate(
         &mut self,
         id: NodeId,
-        caller: Caller,
-        (key, name): (Key, u8),
-        request: Request,
+        caller: SimTxnCaller,
+        (key, name): (SimPartitionKey, u8),
+        request: TransactionRequest,
     ) {
         let broker = self.broker(id);
         if broker.epoch.is_none() || !broker.transactions.shards.contains_key(&key) {
@@ -140,7 +146,9 @@ impl World {
         self.with_shard::<TransactionShard>(id, key, |runtime, writer, cx| {
             if let Err(code) = runtime.handle(writer, cx, (&id_name(name), request), caller) {
                 let response = TransactionResponse::Refused(code);
-                writer.world.reply(id, caller, Reply::Coordinated(response));
+                writer
+                    .world
+                    .reply(id, caller, SimTxnResponse::Coordinated(response));
             }
         });
     }
@@ -148,8 +156,8 @@ impl World {
     pub(super) fn on_markers_written(
         &mut self,
         id: NodeId,
-        key: Key,
-        markers: &Markers,
+        key: SimPartitionKey,
+        markers: &TxnMarkerBatch,
         codes: &[ErrorCode],
     ) {
         let (name, number) = (&markers.id, markers.number);
@@ -167,16 +175,19 @@ impl World {
         let brokers = self.brokers.values();
         let shards = brokers.flat_map(|broker| broker.transactions.shards.values());
         let tables = shards.filter_map(|slot| Some(slot.runtime.active_shard().ok()?.table()));
-        let unfinished = tables
-            .flat_map(Table::iter)
-            .filter(|(_, it)| matches!(it.phase, Phase::Ongoing | Phase::Prepare(_)));
+        let unfinished = tables.flat_map(TransactionTable::iter).filter(|(_, it)| {
+            matches!(
+                it.phase,
+                TransactionPhase::Ongoing | TransactionPhase::Prepare(_)
+            )
+        });
         unfinished.map(|(id, it)| format!("{id} is {it:?}")).min()
     }
 }
 
 /// Whether the partitions exist that the request adds.
-fn has_partitions(image: &MetadataImage, request: &Request) -> bool {
-    let Request::Add { partitions, .. } = request else {
+fn has_partitions(image: &MetadataImage, request: &TransactionRequest) -> bool {
+    let TransactionRequest::Add { partitions, .. } = request else {
         return true;
     };
     partitions.iter().all(|it| {
@@ -185,9 +196,10 @@ fn has_partitions(image: &MetadataImage, request: &Request) -> bool {
     })
 }
 
-fn show(entries: &[KeyAndValue]) -> String {
+fn show(entries: &[EncodedKeyValue]) -> String {
     let records = entries.iter().filter_map(|(key, value)| {
-        let Record { id, transaction } = Record::decode(key, value.as_ref()).ok()??;
+        let TransactionRecord { id, transaction } =
+            TransactionRecord::decode(key, value.as_ref()).ok()??;
         let Some(it) = transaction else {
             return Some(format!("{id} expires"));
         };

@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use coordinator::transaction::{Markers, TransactionShard, TransactionVersion};
+use coordinator::transaction::{TransactionShard, TransactionVersion, TxnMarkerBatch};
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch};
 
-use super::call::{Call, Caller, Write};
+use super::call::{SimTxnCaller, SimTxnRequest, SimTxnWrite};
 use crate::coordinators::ShardSlots;
-use crate::message::Key;
+use crate::message::SimPartitionKey;
 use crate::plan::IdPlan;
 
 /// Everything about transactions that is not on a broker.
 #[derive(Debug, Default)]
-pub struct Transactions {
+pub struct SimTransactions {
     /// By client number.
-    pub(super) producers: BTreeMap<u32, Producer>,
-    pub(super) readers: BTreeMap<u32, Reader>,
+    pub(super) producers: BTreeMap<u32, SimTxnProducer>,
+    pub(super) readers: BTreeMap<u32, SimTxnConsumer>,
     /// When the newest markers arrive that one broker has sent to another.
     pub(super) markers_arrive: BTreeMap<(NodeId, NodeId), Duration>,
     pub(super) last_producer_id: i64,
@@ -27,17 +27,17 @@ pub struct Transactions {
 pub struct BrokerTransactions {
     pub(super) shards: ShardSlots<TransactionShard>,
     /// Markers without an answer, by the number of their call, each with its shard.
-    pub(super) sent: BTreeMap<u64, (Key, Markers)>,
+    pub(super) sent: BTreeMap<u64, (SimPartitionKey, TxnMarkerBatch)>,
     /// Writes about which a coordinator was asked, by the number of that call.
-    pub(super) joining: BTreeMap<u64, Joining>,
-    pub(super) writing: Vec<Writing>,
+    pub(super) joining: BTreeMap<u64, WriteInVerification>,
+    pub(super) writing: Vec<WriteInReplication>,
 }
 
 /// A write about which the coordinator was asked.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Joining {
-    pub(super) caller: Caller,
-    pub(super) write: Write,
+pub(super) struct WriteInVerification {
+    pub(super) caller: SimTxnCaller,
+    pub(super) write: SimTxnWrite,
     pub(super) elected_epoch: LeaderEpoch,
     /// Where the log ended then.
     pub(super) asked_at: Offset,
@@ -45,26 +45,26 @@ pub(super) struct Joining {
 
 /// A call that waits for high watermarks.
 #[derive(Debug)]
-pub(super) struct Writing {
-    pub(super) caller: Caller,
+pub(super) struct WriteInReplication {
+    pub(super) caller: SimTxnCaller,
     /// For each of its partitions, where it was appended; or the code that it is answered with.
-    pub(super) parts: Vec<Result<(Key, Offset), ErrorCode>>,
+    pub(super) parts: Vec<Result<(SimPartitionKey, Offset), ErrorCode>>,
 }
 
 /// One process of a transactional id.
 #[derive(Debug)]
-pub(super) struct Producer {
+pub(super) struct SimTxnProducer {
     pub(super) id: u8,
     pub(super) plan: IdPlan,
     /// Chosen with its first call, by the cluster's level.
     pub(super) protocol: Option<TransactionVersion>,
     pub(super) current: Option<ProducerIdAndEpoch>,
     /// The next sequence for each partition, in this epoch.
-    pub(super) sequences: BTreeMap<Key, i32>,
+    pub(super) sequences: BTreeMap<SimPartitionKey, i32>,
     /// A chain's next input, if it knows it.
     pub(super) position: Option<Offset>,
-    pub(super) stage: Stage,
-    pub(super) pending: Vec<Pending>,
+    pub(super) stage: SimProducerStage,
+    pub(super) pending: Vec<PendingTxnRequest>,
     /// It does and hears nothing until then.
     pub(super) hangs_until: Duration,
     pub(super) is_replaced: bool,
@@ -72,20 +72,20 @@ pub(super) struct Producer {
 
 /// Where a producer stands.
 #[derive(Debug)]
-pub(super) enum Stage {
+pub(super) enum SimProducerStage {
     /// It needs an epoch.
     New,
     Idle,
-    Open(Open),
+    Open(SimOpenTransaction),
     Over,
 }
 
 /// A call without an answer.
 #[derive(Debug)]
-pub(super) struct Pending {
+pub(super) struct PendingTxnRequest {
     /// It goes to the leader of this partition.
-    pub(super) key: Key,
-    pub(super) call: Call,
+    pub(super) key: SimPartitionKey,
+    pub(super) call: SimTxnRequest,
     /// The number of its newest copy.
     pub(super) number: Option<u64>,
     pub(super) again_at: Duration,
@@ -93,13 +93,13 @@ pub(super) struct Pending {
 
 /// A transaction that its producer has not heard the end of.
 #[derive(Debug)]
-pub(super) struct Open {
+pub(super) struct SimOpenTransaction {
     /// In the ledger.
     pub(super) number: usize,
     /// Where it still has to write; a chain's position is last.
-    pub(super) todo: Vec<Key>,
+    pub(super) todo: Vec<SimPartitionKey>,
     /// The partitions that a producer of the first protocol has added.
-    pub(super) added: BTreeSet<Key>,
+    pub(super) added: BTreeSet<SimPartitionKey>,
     /// A chain's position after it.
     pub(super) position: Option<Offset>,
     /// A call was given up or refused, so that it cannot commit.
@@ -109,7 +109,7 @@ pub(super) struct Open {
 
 /// A consumer.
 #[derive(Debug, Default)]
-pub(super) struct Reader {
-    pub(super) key: Option<Key>,
+pub(super) struct SimTxnConsumer {
+    pub(super) key: Option<SimPartitionKey>,
     pub(super) offset: Offset,
 }

@@ -1,47 +1,57 @@
 //! Records, offsets and markers of transactions are appended, and answered once they are committed.
 
-use coordinator::Request;
+use coordinator::GroupRequest;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use protocol::records::Marker;
-use storage::producers::Verdict;
-use storage::{Admission, AppendError, Origin};
+use protocol::records::TxnMarkerEntry;
+use storage::producers::AppendDecision;
+use storage::{AppendError, AppendOrigin, TxnVerification};
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 
-use super::call::{Caller, Content, Reply, Write};
+use super::call::{SimTxnCaller, SimTxnContent, SimTxnResponse, SimTxnWrite};
 use super::id_name;
-use super::state::Writing;
+use super::state::WriteInReplication;
 use crate::group::{OFFSETS, READ};
-use crate::log::{Part, Record};
-use crate::message::{Key, Question};
+use crate::log::{SimRecord, TransactionRole};
+use crate::message::{SimGroupRequest, SimPartitionKey};
 use crate::plan::{topic_name, topic_number};
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// The epoch since which a registered broker leads the partition, if it does.
-    pub(super) fn elected_epoch(&mut self, id: NodeId, key: Key) -> Option<LeaderEpoch> {
+    pub(super) fn elected_epoch(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+    ) -> Option<LeaderEpoch> {
         self.broker(id).epoch?;
         self.replica(id, key)?.0.elected_epoch()
     }
 
     /// The write goes to the log, whose rules have the last word.
-    pub(super) fn admit(&mut self, id: NodeId, caller: Caller, write: Write, admission: Admission) {
+    pub(super) fn admit(
+        &mut self,
+        id: NodeId,
+        caller: SimTxnCaller,
+        write: SimTxnWrite,
+        admission: TxnVerification,
+    ) {
         match write.content {
-            Content::Record(..) if self.is_forgotten_repeat(id, &write) => {}
-            Content::Record(value, sequence) => {
-                let record = Record {
+            SimTxnContent::Record(..) if self.is_forgotten_repeat(id, &write) => {}
+            SimTxnContent::Record(value, sequence) => {
+                let record = SimRecord {
                     sequence,
-                    part: Part::Of(write.producer),
-                    ..Record::plain(value, self.true_ms())
+                    part: TransactionRole::Of(write.producer),
+                    ..SimRecord::plain(value, self.true_ms())
                 };
                 let appended = self.append_record(id, write.key, record, admission);
                 let parts = vec![appended.map(|offset| (write.key, offset))];
-                self.await_commit(id, Writing { caller, parts });
+                self.await_commit(id, WriteInReplication { caller, parts });
             }
-            Content::Position(_) if self.is_late_position(write.transaction) => {}
-            Content::Position(offset) => {
+            SimTxnContent::Position(_) if self.is_late_position(write.transaction) => {}
+            SimTxnContent::Position(offset) => {
                 let request = commit(write, offset);
                 let question = question(caller, write.key, 5, request);
                 let admitted = Some((admission, write.transaction));
@@ -53,14 +63,14 @@ impl World {
     fn append_record(
         &mut self,
         id: NodeId,
-        key: Key,
-        record: Record,
-        admission: Admission,
+        key: SimPartitionKey,
+        record: SimRecord,
+        admission: TxnVerification,
     ) -> Result<Offset, ErrorCode> {
         self.check_writable(id, key)?;
-        match self.judge(id, key, &record, Origin::Producer(admission))? {
-            Verdict::Duplicate(batch) => Ok(batch.last_offset),
-            Verdict::Append => self.append_part(id, key, record),
+        match self.judge(id, key, &record, AppendOrigin::Producer(admission))? {
+            AppendDecision::Duplicate(batch) => Ok(batch.last_offset),
+            AppendDecision::Append => self.append_part(id, key, record),
         }
     }
 
@@ -71,10 +81,10 @@ impl World {
     pub fn judge(
         &mut self,
         id: NodeId,
-        key: Key,
-        record: &Record,
-        origin: Origin,
-    ) -> Result<Verdict, ErrorCode> {
+        key: SimPartitionKey,
+        record: &SimRecord,
+        origin: AppendOrigin,
+    ) -> Result<AppendDecision, ErrorCode> {
         let replica = self.replica(id, key);
         let (_, log) = replica.ok_or(ErrorCode::NotLeaderOrFollower)?;
         let header = record.header(log.end());
@@ -82,7 +92,7 @@ impl World {
         verdict.map_err(|error| code_of(&error))
     }
 
-    fn check_writable(&mut self, id: NodeId, key: Key) -> Result<(), ErrorCode> {
+    fn check_writable(&mut self, id: NodeId, key: SimPartitionKey) -> Result<(), ErrorCode> {
         let has_room = self.fits(id, 1);
         let replica = self.replica(id, key);
         match replica.and_then(|(replica, _)| replica.leader()) {
@@ -96,10 +106,15 @@ impl World {
         }
     }
 
-    fn append_part(&mut self, id: NodeId, key: Key, record: Record) -> Result<Offset, ErrorCode> {
+    fn append_part(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        record: SimRecord,
+    ) -> Result<Offset, ErrorCode> {
         let offset = self.append_as_leader(id, key, record);
         let offset = offset.ok_or(ErrorCode::NotLeaderOrFollower)?;
-        let Record { value, part, .. } = record;
+        let SimRecord { value, part, .. } = record;
         say!(self, id, "{} {offset}: {value} {part:?}", self.name(key));
         Ok(offset)
     }
@@ -108,23 +123,23 @@ impl World {
     pub(super) fn on_markers(
         &mut self,
         id: NodeId,
-        caller: Caller,
-        marker: Marker,
+        caller: SimTxnCaller,
+        marker: TxnMarkerEntry,
         partitions: &[TopicPartition],
     ) {
         let parts = partitions
             .iter()
             .map(|it| self.write_marker(id, marker, it));
         let parts = parts.collect();
-        self.await_commit(id, Writing { caller, parts });
+        self.await_commit(id, WriteInReplication { caller, parts });
     }
 
     fn write_marker(
         &mut self,
         id: NodeId,
-        marker: Marker,
+        marker: TxnMarkerEntry,
         partition: &TopicPartition,
-    ) -> Result<(Key, Offset), ErrorCode> {
+    ) -> Result<(SimPartitionKey, Offset), ErrorCode> {
         let topic = self.broker(id).image.topic(&partition.topic);
         let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let key = (topic.id(), partition.partition);
@@ -142,18 +157,18 @@ impl World {
     pub fn append_marker(
         &mut self,
         id: NodeId,
-        key: Key,
-        marker: Marker,
+        key: SimPartitionKey,
+        marker: TxnMarkerEntry,
     ) -> Result<Offset, ErrorCode> {
         self.check_writable(id, key)?;
         if let Some((_, log)) = self.replica(id, key) {
             let checked = log.transactions.producers.check_marker(marker);
             checked.map_err(|error| code_of(&error))?;
         }
-        let record = Record {
+        let record = SimRecord {
             sequence: -1,
-            part: Part::Marker(marker.producer, marker.end),
-            ..Record::plain(self.clients.fresh_value(), self.true_ms())
+            part: TransactionRole::Marker(marker.producer, marker.end),
+            ..SimRecord::plain(self.clients.fresh_value(), self.true_ms())
         };
         let offset = self.append_part(id, key, record)?;
         if let Some((_, log)) = self.replica(id, key).filter(|_| !marker.bumps_epoch) {
@@ -164,8 +179,8 @@ impl World {
         Ok(offset)
     }
 
-    fn await_commit(&mut self, id: NodeId, writing: Writing) {
-        let keys: Vec<Key> = writing.parts.iter().flatten().map(|it| it.0).collect();
+    fn await_commit(&mut self, id: NodeId, writing: WriteInReplication) {
+        let keys: Vec<SimPartitionKey> = writing.parts.iter().flatten().map(|it| it.0).collect();
         self.broker(id).transactions.writing.push(writing);
         for key in keys {
             let high_watermark = self.high_watermark(id, key);
@@ -175,7 +190,12 @@ impl World {
     }
 
     /// The partition has that high watermark. `None`: it is not led here any more.
-    pub(crate) fn settle_writes(&mut self, id: NodeId, key: Key, high_watermark: Option<Offset>) {
+    pub(crate) fn settle_writes(
+        &mut self,
+        id: NodeId,
+        key: SimPartitionKey,
+        high_watermark: Option<Offset>,
+    ) {
         let writing = self.broker(id).transactions.writing.iter_mut();
         for part in writing.flat_map(|it| &mut it.parts) {
             match (*part, high_watermark) {
@@ -192,16 +212,21 @@ impl World {
     fn answer_writes(&mut self, id: NodeId) {
         let writing = &mut self.broker(id).transactions.writing;
         let done = writing.extract_if(.., |it| it.parts.iter().all(Result::is_err));
-        for Writing { caller, parts } in done.collect::<Vec<_>>() {
+        for WriteInReplication { caller, parts } in done.collect::<Vec<_>>() {
             let codes = parts.into_iter().filter_map(Result::err).collect();
-            self.reply(id, caller, Reply::Codes(codes));
+            self.reply(id, caller, SimTxnResponse::Codes(codes));
         }
     }
 }
 
 /// A chain's request to its group.
-pub(super) fn question(caller: Caller, key: Key, version: i16, request: Request) -> Question {
-    Question {
+pub(super) fn question(
+    caller: SimTxnCaller,
+    key: SimPartitionKey,
+    version: i16,
+    request: GroupRequest,
+) -> SimGroupRequest {
+    SimGroupRequest {
         number: caller.number,
         key,
         client_id: "chain".to_owned(),
@@ -211,7 +236,7 @@ pub(super) fn question(caller: Caller, key: Key, version: i16, request: Request)
 }
 
 /// A chain assigns itself its one partition, so its transactional id alone fences it.
-fn commit(write: Write, offset: Offset) -> Request {
+fn commit(write: SimTxnWrite, offset: Offset) -> GroupRequest {
     let partition = OffsetCommitRequestPartition {
         committed_offset: offset,
         ..OffsetCommitRequestPartition::default()
@@ -227,7 +252,7 @@ fn commit(write: Write, offset: Offset) -> Request {
         }],
         ..OffsetCommitRequest::default()
     };
-    Request::TxnOffsetCommit { producer, commit }
+    GroupRequest::TxnOffsetCommit { producer, commit }
 }
 
 const fn code_of(error: &AppendError) -> ErrorCode {

@@ -4,14 +4,14 @@ use std::io;
 use std::time::Duration;
 
 use metadata::MetadataOffset;
-use storage::disk::fault::{Fault, Op};
+use storage::disk::fault::{DiskFault, DiskOperation};
 use tokio::time::{sleep, timeout};
 use types::NodeId;
 
-use super::machine::{Cluster, nodes};
-use super::plan::{Accident, Plan, Victim};
+use super::machine::{VoterCluster, nodes};
+use super::plan::{VoterFault, VoterFaultTarget, VoterPlan};
 use super::truth::FATE;
-use crate::draw::ms;
+use crate::random::ms;
 
 /// How long after the last accident a leader may be missing, and anything that was decided on some voter.
 const HEALED_BY: Duration = ms(20_000);
@@ -22,10 +22,10 @@ const FAILURE_MAX: Duration = ms(200);
 /// In this time two voters elect one of them, if they may.
 const ELECTION: Duration = ms(2000);
 /// Pause between two looks.
-const LOOK: Duration = ms(20);
+const POLL_INTERVAL: Duration = ms(20);
 
 /// Starts all voters and lets the plan happen to them.
-pub(super) async fn play(cluster: &Cluster, plan: &Plan) {
+pub(super) async fn play(cluster: &VoterCluster, plan: &VoterPlan) {
     for node in nodes() {
         cluster.start(node).await;
     }
@@ -33,8 +33,8 @@ pub(super) async fn play(cluster: &Cluster, plan: &Plan) {
         sleep(step.pause).await;
         cluster.orders.add_permits(step.topics as usize);
         let victim = step.accident.victim().map(|victim| match victim {
-            Victim::Voter(node) => node,
-            Victim::LeaderOr(node) => cluster.leader().unwrap_or(node),
+            VoterFaultTarget::Voter(node) => node,
+            VoterFaultTarget::LeaderOr(node) => cluster.leader().unwrap_or(node),
         });
         let node = victim.unwrap_or(FATE);
         cluster
@@ -44,8 +44,8 @@ pub(super) async fn play(cluster: &Cluster, plan: &Plan) {
     }
 }
 
-impl Accident {
-    const fn victim(&self) -> Option<Victim> {
+impl VoterFault {
+    const fn victim(&self) -> Option<VoterFaultTarget> {
         match self {
             Self::Kill { victim, .. }
             | Self::PowerCut { victim, .. }
@@ -60,14 +60,14 @@ impl Accident {
     }
 }
 
-async fn happen(cluster: &Cluster, node: NodeId, accident: Accident) {
+async fn happen(cluster: &VoterCluster, node: NodeId, accident: VoterFault) {
     let disk = || cluster.disk(node);
     match accident {
-        Accident::Kill { calls, down, .. } => {
+        VoterFault::Kill { calls, down, .. } => {
             until_call(cluster, node, calls).await;
             restart(cluster, node, None, down).await;
         }
-        Accident::PowerCut {
+        VoterFault::PowerCut {
             calls,
             survives,
             down,
@@ -76,7 +76,7 @@ async fn happen(cluster: &Cluster, node: NodeId, accident: Accident) {
             until_call(cluster, node, calls).await;
             restart(cluster, node, Some(survives), down).await;
         }
-        Accident::Blackout {
+        VoterFault::Blackout {
             calls,
             survives,
             downs,
@@ -98,7 +98,7 @@ async fn happen(cluster: &Cluster, node: NodeId, accident: Accident) {
                 cluster.start(node).await;
             }
         }
-        Accident::FailSync {
+        VoterFault::FailSync {
             syncs,
             keeps_lost,
             down,
@@ -106,18 +106,18 @@ async fn happen(cluster: &Cluster, node: NodeId, accident: Accident) {
         } => {
             cluster.expect_stop(node);
             disk().set_keeps_lost(keeps_lost);
-            let error = Fault::Error(io::ErrorKind::Other);
-            disk().plan(Some(Op::Sync), syncs, 1, error);
+            let error = DiskFault::Error(io::ErrorKind::Other);
+            disk().plan(Some(DiskOperation::Sync), syncs, 1, error);
             cluster.until_stopped(node, FAILURE_MAX).await;
             restart(cluster, node, None, down).await;
         }
-        Accident::FillDisk { bytes, lasts, .. } => {
+        VoterFault::FillDisk { bytes, lasts, .. } => {
             cluster.expect_stop(node);
             disk().set_capacity(Some(bytes));
             cluster.until_stopped(node, lasts).await;
             restart(cluster, node, None, Duration::ZERO).await;
         }
-        Accident::CutOff { from, lasts, .. } => {
+        VoterFault::CutOff { from, lasts, .. } => {
             let cut = |is_cut| match from.filter(|from| *from != node) {
                 Some(from) => cluster.cut(node, from, is_cut),
                 None => cluster.cut_off(node, is_cut),
@@ -126,14 +126,14 @@ async fn happen(cluster: &Cluster, node: NodeId, accident: Accident) {
             sleep(lasts).await;
             cut(false);
         }
-        Accident::Copy { .. } => cluster.copy(node),
-        Accident::SetBack {
+        VoterFault::Copy { .. } => cluster.copy(node),
+        VoterFault::SetBack {
             survives,
             down,
             is_trap,
             ..
         } => set_back(cluster, node, survives, down, is_trap).await,
-        Accident::HandOver => {
+        VoterFault::HandOver => {
             if let Some(leader) = cluster.leader().and_then(|node| cluster.voter(node)) {
                 leader.hand_over().await;
             }
@@ -142,7 +142,7 @@ async fn happen(cluster: &Cluster, node: NodeId, accident: Accident) {
 }
 
 /// Ends the process, and starts it again. If the machine goes down, the seed says what survives of what was not synced.
-async fn restart(cluster: &Cluster, node: NodeId, survives: Option<u64>, down: Duration) {
+async fn restart(cluster: &VoterCluster, node: NodeId, survives: Option<u64>, down: Duration) {
     cluster.end(node).await;
     if survives.is_some() {
         cluster.disk(node).crash(survives);
@@ -151,7 +151,13 @@ async fn restart(cluster: &Cluster, node: NodeId, survives: Option<u64>, down: D
     cluster.start(node).await;
 }
 
-async fn set_back(cluster: &Cluster, node: NodeId, survives: u64, down: Duration, is_trap: bool) {
+async fn set_back(
+    cluster: &VoterCluster,
+    node: NodeId,
+    survives: u64,
+    down: Duration,
+    is_trap: bool,
+) {
     // A second voter that lacks something would be one too many.
     if until_level(cluster).await.is_none() {
         return;
@@ -190,21 +196,21 @@ async fn set_back(cluster: &Cluster, node: NodeId, survives: u64, down: Duration
 }
 
 /// Waits until the voter has called its disk so often, for a while at most. From then on every call fails.
-async fn until_call(cluster: &Cluster, node: NodeId, calls: u64) {
+async fn until_call(cluster: &VoterCluster, node: NodeId, calls: u64) {
     cluster.expect_stop(node);
     cluster
         .disk(node)
-        .plan(None, calls, u64::MAX, Fault::Killed);
+        .plan(None, calls, u64::MAX, DiskFault::Killed);
     cluster.until_stopped(node, FAILURE_MAX).await;
 }
 
 /// Waits until another topic is created. Returns whether that happens in time; if not, a promise is broken.
-async fn create_topic(cluster: &Cluster) -> bool {
+async fn create_topic(cluster: &VoterCluster) -> bool {
     let before = cluster.truth.acked_count();
     cluster.orders.add_permits(1);
     let created = async {
         while cluster.truth.acked_count() == before {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     let is_in_time = timeout(HEALED_BY, created).await.is_ok();
@@ -217,7 +223,7 @@ async fn create_topic(cluster: &Cluster) -> bool {
 
 /// Waits until another topic is created, and all voters have what was decided until then. Returns its offset; `None`, and
 /// a promise is broken, if that takes too long.
-async fn until_level(cluster: &Cluster) -> Option<MetadataOffset> {
+async fn until_level(cluster: &VoterCluster) -> Option<MetadataOffset> {
     if !create_topic(cluster).await {
         return None;
     }
@@ -225,7 +231,7 @@ async fn until_level(cluster: &Cluster) -> Option<MetadataOffset> {
     let goal = nodes().filter_map(offset).max();
     let have_all = async {
         while nodes().any(|node| offset(node) < goal) {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     if timeout(HEALED_BY, have_all).await.is_err() {
@@ -238,7 +244,7 @@ async fn until_level(cluster: &Cluster) -> Option<MetadataOffset> {
 }
 
 /// Looks whether all voters get well and have all that was acknowledged.
-pub(super) async fn settle(cluster: &Cluster) {
+pub(super) async fn settle(cluster: &VoterCluster) {
     cluster.truth.note(FATE, &"* all is whole");
     let Some(goal) = until_level(cluster).await else {
         return;

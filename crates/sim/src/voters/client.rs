@@ -6,17 +6,17 @@ use metadata::{MetadataOffset, v1};
 use tokio::time::{sleep, timeout};
 use types::Uuid;
 
-use super::machine::Cluster;
-use crate::draw::{Draw, ms};
+use super::machine::VoterCluster;
+use crate::random::{SimRandom, ms};
 
 /// How long one decision may take. What becomes of it after that is not known.
-const PATIENCE: Duration = ms(3000);
+const REQUEST_TIMEOUT: Duration = ms(3000);
 /// Pause between two looks for a leader or an order.
-const LOOK: Duration = ms(10);
+const POLL_INTERVAL: Duration = ms(10);
 
 /// Creates a topic as soon as a voter leads, as an active controller begins with a decision, and then as many as are
 /// ordered, one after the other. Notes which were acknowledged.
-pub(super) async fn decide(cluster: &Cluster, mut draw: Draw, pause_max: Duration) {
+pub(super) async fn decide(cluster: &VoterCluster, mut draw: SimRandom, pause_max: Duration) {
     let mut number = 0;
     let mut active = None;
     loop {
@@ -27,13 +27,13 @@ pub(super) async fn decide(cluster: &Cluster, mut draw: Draw, pause_max: Duratio
         let is_new = leader != active;
         let voter = leader.and_then(|(node, _)| cluster.voter(node));
         let (Some((node, term)), Some(voter)) = (leader, voter) else {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
             continue;
         };
         if is_new {
             active = None;
-            if !matches!(timeout(PATIENCE, voter.catch_up()).await, Ok(Ok(()))) {
-                sleep(LOOK).await;
+            if !matches!(timeout(REQUEST_TIMEOUT, voter.catch_up()).await, Ok(Ok(()))) {
+                sleep(POLL_INTERVAL).await;
                 continue;
             }
             let image = voter.image();
@@ -43,12 +43,12 @@ pub(super) async fn decide(cluster: &Cluster, mut draw: Draw, pause_max: Duratio
             order.forget();
             sleep(draw.duration(ms(0), pause_max)).await;
         } else {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
             continue;
         }
         number += 1;
         let (name, topic) = topic(number, &mut draw);
-        let decided = timeout(PATIENCE, voter.decide(term, vec![topic.into()])).await;
+        let decided = timeout(REQUEST_TIMEOUT, voter.decide(term, vec![topic.into()])).await;
         match decided {
             Ok(Ok(())) => {
                 let offset = voter.image().offset();
@@ -75,7 +75,7 @@ pub(super) async fn decide(cluster: &Cluster, mut draw: Draw, pause_max: Duratio
 }
 
 /// Names differ in length, and so do the entries.
-fn topic(number: u64, draw: &mut Draw) -> (String, v1::Topic) {
+fn topic(number: u64, draw: &mut SimRandom) -> (String, v1::Topic) {
     let length = *draw.of(&[1, 1, 1, 30, 200]);
     let name = format!("{number:0length$}");
     let id = Uuid::from_bytes((u128::from(number) + 1).to_be_bytes());

@@ -7,18 +7,18 @@ use std::rc::Rc;
 use tracing_subscriber::fmt;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use super::truth::{FATE, Truth};
+use super::truth::{FATE, VoterGroundTruth};
 
 thread_local! {
-    static READER: RefCell<Option<Rc<Truth>>> = const { RefCell::new(None) };
+    static READER: RefCell<Option<Rc<VoterGroundTruth>>> = const { RefCell::new(None) };
 }
 
 /// Until it is dropped, the trace gets what this thread logs.
-pub(super) struct Logs {
+pub(super) struct LogCapture {
     _guard: tracing::subscriber::DefaultGuard,
 }
 
-pub(super) fn follow(truth: &Rc<Truth>) -> Logs {
+pub(super) fn follow(truth: &Rc<VoterGroundTruth>) -> LogCapture {
     READER.set(Some(Rc::clone(truth)));
     let lines = fmt()
         .without_time()
@@ -26,12 +26,12 @@ pub(super) fn follow(truth: &Rc<Truth>) -> Logs {
         .with_target(false)
         .with_env_filter(std::env::var("RUST_LOG").unwrap_or("controller=info".to_owned()))
         .with_writer(|| Line);
-    Logs {
+    LogCapture {
         _guard: lines.set_default(),
     }
 }
 
-impl Drop for Logs {
+impl Drop for LogCapture {
     fn drop(&mut self) {
         READER.set(None);
     }

@@ -5,17 +5,19 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use controller::simulation::{self, Errands, Link, Reign, SimulatedVoter};
-use rpc::transport::{Connector, in_process};
+use controller::simulation::{
+    self, DeferredStoreJobs, InProcessLink, SimulatedVoter, VoterLeadership,
+};
+use rpc::transport::{PeerConnector, in_process};
 use storage::disk::FaultDisk;
-use storage::disk::fault::Fault;
+use storage::disk::fault::DiskFault;
 use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, spawn_local};
 use tokio::time::timeout;
 use types::{ManualClock, NodeId};
 
 use super::plan::VOTERS;
-use super::truth::Truth;
+use super::truth::VoterGroundTruth;
 
 /// A disk, and the process that runs on it, if one does.
 struct Machine {
@@ -34,15 +36,15 @@ struct Process {
 }
 
 /// All machines.
-pub(super) struct Cluster {
-    pub(super) truth: Rc<Truth>,
+pub(super) struct VoterCluster {
+    pub(super) truth: Rc<VoterGroundTruth>,
     /// Topics that the client is to create.
     pub(super) orders: Semaphore,
     luck: u64,
-    errands: Arc<Errands>,
+    errands: Arc<DeferredStoreJobs>,
     machines: Vec<Machine>,
     /// `links[from][to]`.
-    links: Vec<Vec<Link>>,
+    links: Vec<Vec<InProcessLink>>,
 }
 
 fn index(node: NodeId) -> usize {
@@ -54,9 +56,13 @@ pub(super) fn nodes() -> impl Iterator<Item = NodeId> {
     (1..=VOTERS).map(NodeId)
 }
 
-impl Cluster {
+impl VoterCluster {
     /// Machines that were formatted and never started.
-    pub(super) fn new(truth: Rc<Truth>, luck: u64, errands: Arc<Errands>) -> Result<Self, String> {
+    pub(super) fn new(
+        truth: Rc<VoterGroundTruth>,
+        luck: u64,
+        errands: Arc<DeferredStoreJobs>,
+    ) -> Result<Self, String> {
         let machine = |node| {
             let disk = FaultDisk::new(Arc::new(ManualClock::default()));
             simulation::format(&disk, node)?;
@@ -68,7 +74,7 @@ impl Cluster {
                 starts: Cell::default(),
             })
         };
-        let links = || nodes().map(|_| Link::new(None)).collect();
+        let links = || nodes().map(|_| InProcessLink::new(None)).collect();
         Ok(Self {
             truth,
             orders: Semaphore::new(0),
@@ -96,7 +102,10 @@ impl Cluster {
     /// Takes a snapshot of the volume, once the voter has voted: an empty store counts as that of a new voter.
     pub(super) fn copy(&self, node: NodeId) {
         let machine = self.machine(node);
-        if self.voter(node).is_some_and(|voter| voter.reign().term > 0) {
+        if self
+            .voter(node)
+            .is_some_and(|voter| voter.known_leadership().term > 0)
+        {
             *machine.copy.borrow_mut() = Some(machine.disk.borrow().copy());
         }
     }
@@ -127,9 +136,9 @@ impl Cluster {
         let start = machine.starts.get() + 1;
         machine.starts.set(start);
         let luck = self.luck ^ (u64::from(node.0.unsigned_abs()) << 32) ^ start;
-        let ways: Vec<Connector> = self.links[index(node)]
+        let ways: Vec<PeerConnector> = self.links[index(node)]
             .iter()
-            .map(Link::connector)
+            .map(InProcessLink::connector)
             .collect();
         let (connector, incoming) = in_process();
         let disk = self.disk(node);
@@ -186,7 +195,7 @@ impl Cluster {
         self.expect_stop(node);
         let disk = self.disk(node);
         disk.heal();
-        disk.plan(None, 0, u64::MAX, Fault::Killed);
+        disk.plan(None, 0, u64::MAX, DiskFault::Killed);
         let process = self.machine(node).process.borrow_mut().take();
         for links in &self.links {
             links[index(node)].lead_to(None);
@@ -229,8 +238,8 @@ impl Cluster {
     }
 
     /// Who leads, as far as each running voter knows.
-    pub(super) fn reigns(&self) -> Vec<(NodeId, Reign)> {
-        let reign = |node| Some((node, self.voter(node)?.reign()));
+    pub(super) fn reigns(&self) -> Vec<(NodeId, VoterLeadership)> {
+        let reign = |node| Some((node, self.voter(node)?.known_leadership()));
         let reigns: Vec<_> = nodes().filter_map(reign).collect();
         self.truth.on_reigns(&reigns);
         reigns

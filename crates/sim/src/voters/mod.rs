@@ -20,27 +20,27 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use controller::simulation::Errands;
+use controller::simulation::DeferredStoreJobs;
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 use tokio::runtime::Builder;
 use tokio::task::LocalSet;
 
-use crate::draw::Draw;
 use crate::mutant::{self, Mutant};
-use crate::outcome::Outcome;
-use machine::Cluster;
-use plan::Plan;
-use truth::Truth;
+use crate::outcome::RunOutcome;
+use crate::random::SimRandom;
+use machine::VoterCluster;
+use plan::VoterPlan;
+use truth::VoterGroundTruth;
 
 /// Plays the plan.
 ///
 /// # Panics
 /// This process gets no more threads.
 #[must_use]
-pub fn run(plan: &Plan, mutant: Option<Mutant>, is_traced: bool) -> Outcome {
+pub fn run(plan: &VoterPlan, mutant: Option<Mutant>, is_traced: bool) -> RunOutcome {
     mutant::set(mutant);
-    let errands = Arc::<Errands>::default();
+    let errands = Arc::<DeferredStoreJobs>::default();
     let (waiting, first) = (Arc::clone(&errands), Arc::clone(&errands));
     let mut builder = Builder::new_current_thread();
     // As `make sim` builds it: what tokio takes first of what is ready hangs on the seed, too.
@@ -67,11 +67,11 @@ pub fn run(plan: &Plan, mutant: Option<Mutant>, is_traced: bool) -> Outcome {
     let panics = panics::watch();
     let outcome = LocalSet::new().block_on(&runtime, async {
         let errands = Arc::clone(&errands);
-        let truth = Rc::new(Truth::new(is_traced));
+        let truth = Rc::new(VoterGroundTruth::new(is_traced));
         let _logs = is_traced.then(|| logs::follow(&truth));
         play(plan, &truth, &panics, errands).await;
         let (violation, trace) = truth.end();
-        Outcome {
+        RunOutcome {
             violation,
             step_count: plan.steps.len() as u64,
             committed_count: 0,
@@ -87,9 +87,14 @@ pub fn run(plan: &Plan, mutant: Option<Mutant>, is_traced: bool) -> Outcome {
     outcome
 }
 
-async fn play(plan: &Plan, truth: &Rc<Truth>, panics: &panics::Panics, errands: Arc<Errands>) {
-    let mut draw = Draw::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed));
-    let cluster = match Cluster::new(Rc::clone(truth), draw.number(), errands) {
+async fn play(
+    plan: &VoterPlan,
+    truth: &Rc<VoterGroundTruth>,
+    panics: &panics::PanicCapture,
+    errands: Arc<DeferredStoreJobs>,
+) {
+    let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed));
+    let cluster = match VoterCluster::new(Rc::clone(truth), draw.number(), errands) {
         Ok(cluster) => cluster,
         Err(error) => return truth.violated("an empty disk can be formatted", error),
     };

@@ -19,10 +19,10 @@ struct Seen {
 
 /// Panics of this thread from [`watch`] on, until it is dropped.
 #[derive(Debug)]
-pub(super) struct Panics(Rc<Seen>);
+pub(super) struct PanicCapture(Rc<Seen>);
 
 /// Begins to watch this thread. Others panic as before.
-pub(super) fn watch() -> Panics {
+pub(super) fn watch() -> PanicCapture {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let before = panic::take_hook();
@@ -39,10 +39,10 @@ pub(super) fn watch() -> Panics {
     });
     let seen = Rc::<Seen>::default();
     WATCHED.set(Some(Rc::clone(&seen)));
-    Panics(seen)
+    PanicCapture(seen)
 }
 
-impl Panics {
+impl PanicCapture {
     /// Resolves with the first one's place and message.
     pub(super) async fn first(&self) -> String {
         loop {
@@ -54,7 +54,7 @@ impl Panics {
     }
 }
 
-impl Drop for Panics {
+impl Drop for PanicCapture {
     fn drop(&mut self) {
         WATCHED.set(None);
     }

@@ -7,14 +7,14 @@ use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 use types::NodeId;
 
-use crate::draw::{Draw, ms};
+use crate::random::{SimRandom, ms};
 
 /// How many voters there are: 1, 2 and 3.
 pub const VOTERS: i32 = 3;
 
 /// Whom an accident hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Victim {
+pub enum VoterFaultTarget {
     /// That voter.
     Voter(NodeId),
     /// The leader; that voter if there is none.
@@ -23,11 +23,11 @@ pub enum Victim {
 
 /// Something that happens to one voter, or to all. After it all run and reach each other, with what they have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Accident {
+pub enum VoterFault {
     /// The process is killed at a call to its disk.
     Kill {
         /// Which.
-        victim: Victim,
+        victim: VoterFaultTarget,
         /// After so many more.
         calls: u64,
         /// How long it stays down.
@@ -36,7 +36,7 @@ pub enum Accident {
     /// The machine loses power at a call to its disk.
     PowerCut {
         /// Which.
-        victim: Victim,
+        victim: VoterFaultTarget,
         /// After so many more.
         calls: u64,
         /// Says which of the writes that were not synced survive.
@@ -47,7 +47,7 @@ pub enum Accident {
     /// All machines lose power when one of them calls its disk.
     Blackout {
         /// Which.
-        victim: Victim,
+        victim: VoterFaultTarget,
         /// After so many more.
         calls: u64,
         /// Says which of the writes that were not synced survive.
@@ -58,7 +58,7 @@ pub enum Accident {
     /// A sync fails, which ends the process.
     FailSync {
         /// Whose.
-        victim: Victim,
+        victim: VoterFaultTarget,
         /// After so many that succeed.
         syncs: u64,
         /// Whether memory keeps what the disk has lost.
@@ -69,7 +69,7 @@ pub enum Accident {
     /// The disk has room for so many more bytes. A simulated voter that needs more ends.
     FillDisk {
         /// Whose.
-        victim: Victim,
+        victim: VoterFaultTarget,
         /// How many.
         bytes: u64,
         /// For how long.
@@ -78,7 +78,7 @@ pub enum Accident {
     /// Nothing passes between a voter and the others.
     CutOff {
         /// Which.
-        victim: Victim,
+        victim: VoterFaultTarget,
         /// Only between it and this one, if that is another.
         from: Option<NodeId>,
         /// For how long.
@@ -87,12 +87,12 @@ pub enum Accident {
     /// A snapshot of the voter's volume is made.
     Copy {
         /// Whose.
-        victim: Victim,
+        victim: VoterFaultTarget,
     },
     /// The voter's volume is set back to its last snapshot, if it has one.
     SetBack {
         /// Whose.
-        victim: Victim,
+        victim: VoterFaultTarget,
         /// Says which of the writes that were not synced are in the snapshot.
         survives: u64,
         /// How long it stays down.
@@ -108,34 +108,34 @@ pub enum Accident {
 
 /// An accident, and what goes with it.
 #[derive(Clone, Copy, Debug)]
-pub struct Step {
+pub struct VoterPlanStep {
     /// How long nothing happens before it.
     pub pause: Duration,
     /// How many topics the client is to create meanwhile.
     pub topics: u32,
     /// What happens.
-    pub accident: Accident,
+    pub accident: VoterFault,
 }
 
 /// A run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct VoterPlan {
     /// Draws what the voters and their client decide.
     pub seed: u64,
     /// The longest pause of the client between two topics.
     pub topic_pause_max: Duration,
     /// What happens, one after the other.
-    pub steps: Vec<Step>,
+    pub steps: Vec<VoterPlanStep>,
 }
 
 /// How many kinds of accidents there are.
 const KINDS: usize = 9;
 
-impl Plan {
+impl VoterPlan {
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
-        let mut draw = Draw::new(Xoshiro256PlusPlus::seed_from_u64(seed));
+        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed));
         let weights: Vec<u32> = (0..KINDS).map(|_| *draw.of(&[0, 1, 1, 2, 8])).collect();
         let pause_max = *draw.of(&[ms(10), ms(100), ms(500)]);
         let mut plan = Self {
@@ -149,7 +149,7 @@ impl Plan {
             let topics = draw.between(0, topics_max);
             if let Some(kind) = draw.weighted(&weights) {
                 let accident = accident(&mut draw, kind);
-                plan.steps.push(Step {
+                plan.steps.push(VoterPlanStep {
                     pause,
                     topics,
                     accident,
@@ -160,68 +160,69 @@ impl Plan {
     }
 }
 
-fn accident(draw: &mut Draw, kind: usize) -> Accident {
+fn accident(draw: &mut SimRandom, kind: usize) -> VoterFault {
     let voter = NodeId(1 + draw.below(VOTERS));
     let victim = match draw.one_in(2) {
-        true => Victim::LeaderOr(voter),
-        false => Victim::Voter(voter),
+        true => VoterFaultTarget::LeaderOr(voter),
+        false => VoterFaultTarget::Voter(voter),
     };
-    let down = |draw: &mut Draw| *draw.of(&[ms(1), ms(1), ms(100), ms(100), ms(700), ms(1500)]);
+    let down =
+        |draw: &mut SimRandom| *draw.of(&[ms(1), ms(1), ms(100), ms(100), ms(700), ms(1500)]);
     let calls = *draw.of(&[0, 3, 10, 40]) + u64::from(draw.between(0, 10));
     let survives = draw.number();
     match kind {
-        0 => Accident::Kill {
+        0 => VoterFault::Kill {
             victim,
             calls,
             down: down(draw),
         },
-        1 => Accident::PowerCut {
+        1 => VoterFault::PowerCut {
             victim,
             calls,
             survives,
             down: down(draw),
         },
-        2 => Accident::Blackout {
+        2 => VoterFault::Blackout {
             victim,
             calls,
             survives,
             downs: [down(draw), down(draw), down(draw)],
         },
-        3 => Accident::FailSync {
+        3 => VoterFault::FailSync {
             victim,
             syncs: calls / 4,
             keeps_lost: draw.one_in(2),
             down: down(draw),
         },
-        4 => Accident::FillDisk {
+        4 => VoterFault::FillDisk {
             victim,
             bytes: calls * 40,
             lasts: down(draw),
         },
-        5 => Accident::CutOff {
+        5 => VoterFault::CutOff {
             victim,
             from: draw.one_in(3).then(|| NodeId(1 + draw.below(VOTERS))),
             lasts: *draw.of(&[ms(100), ms(900), ms(1500)]),
         },
-        6 => Accident::Copy { victim },
-        7 if draw.one_in(3) => Accident::SetBack {
+        6 => VoterFault::Copy { victim },
+        7 if draw.one_in(3) => VoterFault::SetBack {
             victim,
             survives,
             // Alone the leader steps down after a while, and forgets what the voter had.
             down: *draw.of(&[ms(1), ms(100)]),
             is_trap: true,
         },
-        7 => Accident::SetBack {
+        7 => VoterFault::SetBack {
             victim,
             survives,
             down: down(draw),
             is_trap: false,
         },
-        _ => Accident::HandOver,
+        _ => VoterFault::HandOver,
     }
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for VoterPlanStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             pause,
@@ -232,7 +233,7 @@ impl fmt::Display for Step {
     }
 }
 
-impl fmt::Display for Plan {
+impl fmt::Display for VoterPlan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,

@@ -13,24 +13,24 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use controller::simulation::Reign;
+use controller::simulation::VoterLeadership;
 use metadata::{MetadataImage, MetadataOffset};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use types::NodeId;
 
-use crate::invariants::Violation;
-use crate::trace::Trace;
+use crate::invariants::InvariantViolation;
+use crate::trace::RunTrace;
 
 /// Who is to blame for accidents.
 pub(super) const FATE: NodeId = NodeId(0);
 
 /// Shared by all that happens in a run.
 #[derive(Debug)]
-pub(super) struct Truth {
+pub(super) struct VoterGroundTruth {
     began: Instant,
-    trace: RefCell<Trace>,
-    violation: RefCell<Option<Violation>>,
+    trace: RefCell<RunTrace>,
+    violation: RefCell<Option<InvariantViolation>>,
     broken: Notify,
     /// The names of the topics whose creation was acknowledged, and where.
     acked: RefCell<BTreeMap<String, MetadataOffset>>,
@@ -38,11 +38,11 @@ pub(super) struct Truth {
     leaders: RefCell<BTreeMap<u64, NodeId>>,
 }
 
-impl Truth {
+impl VoterGroundTruth {
     pub(super) fn new(is_traced: bool) -> Self {
         Self {
             began: Instant::now(),
-            trace: RefCell::new(Trace::new(is_traced)),
+            trace: RefCell::new(RunTrace::new(is_traced)),
             violation: RefCell::default(),
             broken: Notify::new(),
             acked: RefCell::default(),
@@ -64,7 +64,7 @@ impl Truth {
     pub(super) fn violated(&self, invariant: &'static str, text: String) {
         self.note(FATE, &format_args!("* broken: {invariant}: {text}"));
         let mut violation = self.violation.borrow_mut();
-        violation.get_or_insert(Violation { invariant, text });
+        violation.get_or_insert(InvariantViolation { invariant, text });
         self.broken.notify_one();
     }
 
@@ -109,7 +109,7 @@ impl Truth {
     }
 
     /// What all voters think of who leads, at one moment.
-    pub(super) fn on_reigns(&self, reigns: &[(NodeId, Reign)]) {
+    pub(super) fn on_reigns(&self, reigns: &[(NodeId, VoterLeadership)]) {
         for (node, reign) in reigns.iter().filter(|(_, reign)| reign.is_self) {
             let known = *self
                 .leaders
@@ -131,7 +131,7 @@ impl Truth {
     }
 
     /// The broken promise, and the lines.
-    pub(super) fn end(&self) -> (Option<Violation>, Vec<String>) {
+    pub(super) fn end(&self) -> (Option<InvariantViolation>, Vec<String>) {
         let trace = std::mem::take(&mut *self.trace.borrow_mut());
         (self.violation.borrow_mut().take(), trace.into_lines())
     }

@@ -1,25 +1,25 @@
 //! What the tests of seeds and of groups have in common: runs, on both cores.
 
-use sim::run::{Options, Outcome, run};
-use sim::scene::Scene;
+use sim::run::{RunOptions, RunOutcome, run};
+use sim::scene::SimScene;
 
-pub(crate) fn outcome(seed: u64, scene: Scene) -> (Options, Outcome) {
-    let options = Options {
+pub(crate) fn outcome(seed: u64, scene: SimScene) -> (RunOptions, RunOutcome) {
+    let options = RunOptions {
         seed,
         scene,
-        ..Options::default()
+        ..RunOptions::default()
     };
     let outcome = run(&options);
     (options, outcome)
 }
 
 /// One seed, run twice, gives the same bytes.
-pub(crate) fn assert_repeats(seed: u64, scene: Scene) {
-    let options = Options {
+pub(crate) fn assert_repeats(seed: u64, scene: SimScene) {
+    let options = RunOptions {
         seed,
         is_traced: true,
         scene,
-        ..Options::default()
+        ..RunOptions::default()
     };
     let (one, other) = (run(&options).trace, run(&options).trace);
     assert!(one.len() > 100, "seed {seed} does something");

@@ -29,7 +29,7 @@ pub struct FoundBatch {
 
 /// Why a file cannot be read on.
 #[derive(Debug)]
-pub(super) enum Stop {
+pub(super) enum BatchFileError {
     Disk(Error),
     Damage(BatchError),
 }
@@ -74,24 +74,24 @@ impl BatchFile {
     /// The disk's, or [`Error::Corrupt`].
     pub fn next_batch(&mut self) -> Result<Option<FoundBatch>, Error> {
         self.read().map_err(|stop| match stop {
-            Stop::Disk(error) => error,
-            Stop::Damage(damage) => self.corrupt(-1, damage.to_string()),
+            BatchFileError::Disk(error) => error,
+            BatchFileError::Damage(damage) => self.corrupt(-1, damage.to_string()),
         })
     }
 
-    pub(super) fn read(&mut self) -> Result<Option<FoundBatch>, Stop> {
+    pub(super) fn read(&mut self) -> Result<Option<FoundBatch>, BatchFileError> {
         if self.position == self.size_bytes {
             return Ok(None);
         }
         self.fill(LOG_OVERHEAD)?;
-        let size = size_of_first(&self.window).map_err(Stop::Damage)?;
+        let size = size_of_first(&self.window).map_err(BatchFileError::Damage)?;
         self.fill(size)?;
         let is_old = is_legacy(&self.window);
         let batch = match is_old {
             true => upgrade_message(&self.window, self.epoch, self.levels, WRAPPER_BYTES_MAX),
             false => Batch::parse(&self.window).and_then(|it| it.check_crc().map(|()| it)),
         };
-        let batch = batch.map_err(Stop::Damage)?;
+        let batch = batch.map_err(BatchFileError::Damage)?;
         self.epoch = self.epoch.max(batch.header.partition_leader_epoch);
         self.window = self.window.slice(size..);
         self.position += size as u64;
@@ -117,18 +117,19 @@ impl BatchFile {
     }
 
     /// Sees to it that the window has so many bytes. Never allocates more than the file has.
-    fn fill(&mut self, needed: usize) -> Result<(), Stop> {
+    fn fill(&mut self, needed: usize) -> Result<(), BatchFileError> {
         if self.window.len() >= needed {
             return Ok(());
         }
         let left = usize::try_from(self.size_bytes - self.position).unwrap_or(usize::MAX);
-        let incomplete = |available| Stop::Damage(BatchError::Incomplete { needed, available });
+        let incomplete =
+            |available| BatchFileError::Damage(BatchError::Incomplete { needed, available });
         if left < needed {
             return Err(incomplete(left));
         }
         let mut bytes = vec![0; needed.max(WINDOW_BYTES).min(left)];
         let read = self.file.read_at(&mut bytes, self.position);
-        let read = read.map_err(|e| Stop::Disk(Error::io(&self.path, e)))?;
+        let read = read.map_err(|e| BatchFileError::Disk(Error::io(&self.path, e)))?;
         if read < needed {
             return Err(incomplete(read));
         }

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use types::{Offset, TopicPartition};
 
-use super::ending::Ending;
+use super::kafka_shutdown::KafkaShutdown;
 use super::rewrite::{SEGMENT_BYTES_MAX, rewrite};
 use super::survey::LogSurvey;
 use crate::disk::Disk;
-use crate::files::names::{self, Kind};
+use crate::files::names::{self, LogFileKind};
 use crate::files::{SMALL_FILE_BYTES_MAX, boot_id, checkpoint, clean_shutdown, meta_properties};
 use crate::log::EPOCHS_FILE;
 use crate::{Error, MetaProperties};
@@ -26,7 +26,7 @@ pub struct KafkaDir {
     /// Where it is.
     pub path: PathBuf,
     /// How Kafka has ended.
-    pub ending: Ending,
+    pub ending: KafkaShutdown,
     /// The names of its folders.
     pub folders: Vec<String>,
     /// How far each log was durable.
@@ -40,14 +40,14 @@ impl KafkaDir {
     ///
     /// # Errors
     /// The disk's, or [`Error::Corrupt`] for a checkpoint.
-    pub fn read(disk: &Arc<dyn Disk>, path: &Path, crash: Ending) -> Result<Self, Error> {
+    pub fn read(disk: &Arc<dyn Disk>, path: &Path, crash: KafkaShutdown) -> Result<Self, Error> {
         let entries = disk.list(path).map_err(|e| Error::io(path, e))?;
         let folders = entries.into_iter().filter(|it| it.is_dir);
         let marker = read(&**disk, &path.join(clean_shutdown::NAME))?;
         Ok(Self {
             disk: Arc::clone(disk),
             path: path.to_owned(),
-            ending: marker.map_or(crash, |text| Ending::Clean {
+            ending: marker.map_or(crash, |text| KafkaShutdown::Clean {
                 broker_epoch: clean_shutdown::parse(&text).filter(|epoch| *epoch >= 0),
             }),
             folders: folders.map(|it| it.name).collect(),
@@ -95,7 +95,7 @@ impl KafkaDir {
     /// Makes all of the log durable, cuts its torn tail, and removes the caches that are wrong or are about to be. A start
     /// makes them anew.
     fn settle(&self, log: &LogSurvey, recovery_point: Offset) -> io::Result<()> {
-        let is_clean = matches!(self.ending, Ending::Clean { .. });
+        let is_clean = matches!(self.ending, KafkaShutdown::Clean { .. });
         let has_old = log.old_segments().next().is_some();
         if is_clean && !has_old {
             return Ok(());
@@ -105,15 +105,15 @@ impl KafkaDir {
             let next = log.segments.get(i + 1);
             let is_durable = is_clean || next.is_some_and(|it| it.base_offset <= recovery_point);
             if !is_durable {
-                let file = self.disk.open(&path(Kind::Log))?;
+                let file = self.disk.open(&path(LogFileKind::Log))?;
                 if next.is_none() && log.torn_bytes > 0 {
                     file.set_len(segment.whole_bytes)?;
                 }
                 file.sync()?;
             }
             if !is_durable || segment.has_old {
-                self.disk.remove(&path(Kind::OffsetIndex))?;
-                self.disk.remove(&path(Kind::TimeIndex))?;
+                self.disk.remove(&path(LogFileKind::OffsetIndex))?;
+                self.disk.remove(&path(LogFileKind::TimeIndex))?;
             }
         }
         if has_old {
@@ -133,10 +133,10 @@ impl KafkaDir {
         let lines = recovery_points.iter().map(|(tp, offset)| (tp, *offset));
         write(RECOVERY_POINTS, &checkpoint::format_offsets(lines))?;
         match (self.ending, self.disk.boot_id()) {
-            (Ending::Clean { broker_epoch: None }, _) => {
+            (KafkaShutdown::Clean { broker_epoch: None }, _) => {
                 write(clean_shutdown::NAME, &clean_shutdown::format(broker_epoch))
             }
-            (Ending::Killed, Some(boot)) => write(boot_id::NAME, boot.as_bytes()),
+            (KafkaShutdown::Killed, Some(boot)) => write(boot_id::NAME, boot.as_bytes()),
             _ => {
                 self.disk.remove(&self.path.join(boot_id::NAME))?;
                 self.disk.sync_dir(&self.path)

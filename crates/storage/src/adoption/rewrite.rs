@@ -14,7 +14,7 @@ use super::batches::BatchFile;
 use super::survey::SegmentSurvey;
 use crate::Error;
 use crate::disk::{Disk, DiskFile, write_all_at};
-use crate::files::names::{self, Kind};
+use crate::files::names::{self, LogFileKind};
 
 /// Indexes have positions of 31 bits.
 pub(super) const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
@@ -38,7 +38,7 @@ pub(super) fn rewrite(
         return Err(error);
     }
     for base in bases.into_iter().rev() {
-        let path = names::path(dir, base, Kind::Log);
+        let path = names::path(dir, base, LogFileKind::Log);
         let renamed = disk.rename(&unfinished(dir, base), &path);
         let durable = renamed.and_then(|()| disk.sync_dir(dir));
         durable.map_err(|e| Error::io(&path, e))?;
@@ -48,7 +48,7 @@ pub(super) fn rewrite(
 
 /// Both Kafka and Raudal remove such a file when they open the log.
 fn unfinished(dir: &Path, base: Offset) -> PathBuf {
-    dir.join(names::file_name(base, Kind::Log) + names::CLEANED)
+    dir.join(names::file_name(base, LogFileKind::Log) + names::CLEANED)
 }
 
 fn write_parts(
@@ -59,7 +59,7 @@ fn write_parts(
     bases: &mut Vec<Offset>,
     progress: &dyn Fn(u64),
 ) -> Result<(), Error> {
-    let path = names::path(dir, segment.base_offset, Kind::Log);
+    let path = names::path(dir, segment.base_offset, LogFileKind::Log);
     let failed = |error| Error::io(&path, error);
     let mut old = BatchFile::open(disk, &path)?;
     old.epoch = segment.epoch_before;

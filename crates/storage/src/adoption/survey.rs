@@ -6,11 +6,11 @@ use std::sync::Arc;
 use protocol::records::{BatchHeader, CompressionLevels};
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
 
-use super::batches::{BatchFile, FoundBatch, Stop};
-use super::ending::Ending;
+use super::batches::{BatchFile, BatchFileError, FoundBatch};
+use super::kafka_shutdown::KafkaShutdown;
 use crate::Error;
 use crate::disk::Disk;
-use crate::files::names::{self, Kind};
+use crate::files::names::{self, LogFileKind};
 use crate::log::read_topic_id;
 
 /// What a log has.
@@ -73,7 +73,7 @@ impl LogSurvey {
 pub fn survey_log(
     disk: &Arc<dyn Disk>,
     path: &Path,
-    ending: Ending,
+    ending: KafkaShutdown,
     recovery_point: Offset,
     levels: CompressionLevels,
     act: &mut dyn FnMut(&FoundBatch),
@@ -87,7 +87,7 @@ pub fn survey_log(
     }
     let segments = entries.iter().filter_map(|entry| {
         let (base, kind) = names::parse(&entry.name)?;
-        (kind == Kind::Log).then_some((base, entry))
+        (kind == LogFileKind::Log).then_some((base, entry))
     });
     let segments: Vec<_> = segments.collect();
     let mut log = LogSurvey {
@@ -113,15 +113,15 @@ pub fn survey_log(
         };
         match log.read_segment(&mut file, &mut segment, next_base, act) {
             Ok(()) => {}
-            Err(Stop::Disk(error)) => return Err(error),
-            Err(Stop::Damage(damage))
+            Err(BatchFileError::Disk(error)) => return Err(error),
+            Err(BatchFileError::Damage(damage))
                 if next_base.is_none()
                     && log.end_offset >= recovery_point
                     && ending.explains(&damage) =>
             {
                 log.torn_bytes = entry.size_bytes.saturating_sub(file.position());
             }
-            Err(Stop::Damage(damage)) => {
+            Err(BatchFileError::Damage(damage)) => {
                 return Err(file.corrupt(log.end_offset, damage.to_string()));
             }
         }
@@ -147,7 +147,7 @@ impl LogSurvey {
         segment: &mut SegmentSurvey,
         next_base: Option<Offset>,
         act: &mut dyn FnMut(&FoundBatch),
-    ) -> Result<(), Stop> {
+    ) -> Result<(), BatchFileError> {
         self.end_offset = segment.base_offset;
         while let Some(found) = file.read()? {
             let header = &found.batch.header;
@@ -159,7 +159,7 @@ impl LogSurvey {
             if !self.continues_with(header, segment.base_offset, next_base) {
                 let (base, last) = (header.base_offset, header.last_offset());
                 let reason = format!("offsets {base} to {last} do not continue the log");
-                return Err(Stop::Disk(file.corrupt(self.end_offset, reason)));
+                return Err(BatchFileError::Disk(file.corrupt(self.end_offset, reason)));
             }
             self.end_offset = header.next_offset();
             if !header.is_control() {

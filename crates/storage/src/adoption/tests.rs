@@ -8,7 +8,7 @@ use types::{LeaderEpoch, ManualClock, Offset, TopicPartition};
 
 use super::*;
 use crate::Error;
-use crate::disk::fault::Fault;
+use crate::disk::fault::DiskFault;
 use crate::disk::{Disk, FaultDisk, write_all_at};
 
 const LOG: &str = "/data/t-0";
@@ -53,7 +53,10 @@ fn kafkas(tail: &[u8]) -> FaultDisk {
 }
 
 /// The directory, its log, and the batches of that.
-fn survey(disk: &FaultDisk, crash: Ending) -> Result<(KafkaDir, LogSurvey, Vec<Bytes>), Error> {
+fn survey(
+    disk: &FaultDisk,
+    crash: KafkaShutdown,
+) -> Result<(KafkaDir, LogSurvey, Vec<Bytes>), Error> {
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
     let dir = KafkaDir::read(&disk, Path::new("/data"), crash)?;
     let durable = dir.recovery_points.values().next().copied().unwrap_or(0);
@@ -73,14 +76,14 @@ fn survey(disk: &FaultDisk, crash: Ending) -> Result<(KafkaDir, LogSurvey, Vec<B
 
 /// With segments so small that the old one becomes three.
 fn prepare(disk: &FaultDisk) -> Result<(), Error> {
-    let (dir, log, _) = survey(disk, Ending::Killed)?;
+    let (dir, log, _) = survey(disk, KafkaShutdown::Killed)?;
     dir.prepare_with(&[(TopicPartition::new("t", 0), log)], 7, 170, &|_| {})
 }
 
 #[test]
 fn compressed_messages_are_converted_at_the_given_level() {
     let disk = kafkas(&[]);
-    let (dir, _, at_default_level) = survey(&disk, Ending::Killed).unwrap();
+    let (dir, _, at_default_level) = survey(&disk, KafkaShutdown::Killed).unwrap();
     let levels = CompressionLevels {
         gzip: 1,
         ..CompressionLevels::DEFAULT
@@ -89,7 +92,7 @@ fn compressed_messages_are_converted_at_the_given_level() {
     let log = survey_log(&shared, Path::new(LOG), dir.ending, 0, levels, &mut |_| {}).unwrap();
     dir.prepare(&[(TopicPartition::new("t", 0), log)], 7, &|_| {})
         .unwrap();
-    let (_, _, converted) = survey(&disk, Ending::Killed).unwrap();
+    let (_, _, converted) = survey(&disk, KafkaShutdown::Killed).unwrap();
     assert_eq!(converted.len(), at_default_level.len());
     assert_ne!(converted, at_default_level);
 }
@@ -97,21 +100,25 @@ fn compressed_messages_are_converted_at_the_given_level() {
 #[test]
 fn a_failure_or_a_power_cut_at_any_step_loses_nothing_and_the_next_try_finishes() {
     let torn = &batch(13)[..40];
-    let (_, log, expected) = survey(&kafkas(torn), Ending::Killed).unwrap();
+    let (_, log, expected) = survey(&kafkas(torn), KafkaShutdown::Killed).unwrap();
     assert_eq!(
         (log.record_count, log.end_offset, log.torn_bytes),
         (10, 13, 40)
     );
-    for fault in [Fault::Killed, Fault::Error(ErrorKind::StorageFull)] {
+    for fault in [DiskFault::Killed, DiskFault::Error(ErrorKind::StorageFull)] {
         for step in 0.. {
             let disk = kafkas(torn);
             disk.plan(None, step, u64::MAX, fault);
             let is_done = prepare(&disk).is_ok();
             disk.crash(Some(step));
-            assert_eq!(survey(&disk, Ending::Killed).unwrap().2, expected, "{step}");
+            assert_eq!(
+                survey(&disk, KafkaShutdown::Killed).unwrap().2,
+                expected,
+                "{step}"
+            );
             prepare(&disk).unwrap();
             disk.crash(None);
-            let (dir, log, batches) = survey(&disk, Ending::Killed).unwrap();
+            let (dir, log, batches) = survey(&disk, KafkaShutdown::Killed).unwrap();
             assert_eq!(batches, expected, "{step}");
             assert_eq!((log.old_segments().count(), log.torn_bytes), (0, 0));
             assert_eq!(log.segments.len(), 4);
@@ -130,14 +137,14 @@ fn a_failure_or_a_power_cut_at_any_step_loses_nothing_and_the_next_try_finishes(
 fn only_what_the_ending_explains_is_a_torn_tail() {
     let mut flipped = batch(13);
     flipped[30] ^= 1;
-    let clean = Ending::Clean { broker_epoch: None };
+    let clean = KafkaShutdown::Clean { broker_epoch: None };
     for (tail, ending, is_torn) in [
         (&flipped[..40], clean, false),
-        (&flipped[..40], Ending::Killed, true),
-        (&[0; 100][..], Ending::Killed, true),
-        (&flipped[..], Ending::Killed, false),
-        (&flipped[..], Ending::MachineDown, true),
-        (&batch(12)[..], Ending::MachineDown, false),
+        (&flipped[..40], KafkaShutdown::Killed, true),
+        (&[0; 100][..], KafkaShutdown::Killed, true),
+        (&flipped[..], KafkaShutdown::Killed, false),
+        (&flipped[..], KafkaShutdown::MachineDown, true),
+        (&batch(12)[..], KafkaShutdown::MachineDown, false),
     ] {
         match survey(&kafkas(tail), ending) {
             Ok((_, log, _)) => assert!(is_torn && log.torn_bytes == tail.len() as u64),
@@ -155,7 +162,7 @@ fn durable_records_are_never_taken_for_a_torn_tail() {
         let disk = kafkas(tail);
         let checkpoint = b"0\n1\nt 0 14\n";
         write(&disk, "/data/recovery-point-offset-checkpoint", checkpoint);
-        let error = survey(&disk, Ending::MachineDown).unwrap_err();
+        let error = survey(&disk, KafkaShutdown::MachineDown).unwrap_err();
         assert!(
             matches!(error, Error::Corrupt { offset: 13, .. }),
             "{error}"
@@ -169,6 +176,6 @@ fn a_clean_shutdown_without_an_epoch_gets_one() {
     write(&disk, "/data/.kafka_cleanshutdown", b"");
     prepare(&disk).unwrap();
     let broker_epoch = Some(7);
-    let ending = survey(&disk, Ending::Killed).unwrap().0.ending;
-    assert_eq!(ending, Ending::Clean { broker_epoch });
+    let ending = survey(&disk, KafkaShutdown::Killed).unwrap().0.ending;
+    assert_eq!(ending, KafkaShutdown::Clean { broker_epoch });
 }

@@ -6,15 +6,15 @@ use bytes::Bytes;
 use protocol::records::{Batch, BatchError};
 use types::Offset;
 
-use super::pace::{Pace, Stopped};
+use super::throttler::{CleanerThrottler, CleaningAborted};
 use crate::disk::DiskFile;
-use crate::segment::Segment;
-use crate::segment::scan::Stop;
+use crate::segment::LogSegment;
+use crate::segment::scan::ScanStopReason;
 
 /// The batches of a segment. Each one's checksum is verified, and that its offsets follow those of the batch before.
 #[derive(Debug)]
-pub(super) struct Batches {
-    segment: Arc<Segment>,
+pub(super) struct SegmentBatches {
+    segment: Arc<LogSegment>,
     file: Arc<dyn DiskFile>,
     step_bytes: usize,
     /// Bytes that were read and not returned yet.
@@ -25,14 +25,14 @@ pub(super) struct Batches {
     next_offset: Offset,
 }
 
-impl Batches {
+impl SegmentBatches {
     /// Starts at the batch at `position`, the first one with offsets of `next_offset` or more.
     pub(super) fn new(
-        segment: &Arc<Segment>,
+        segment: &Arc<LogSegment>,
         position: u64,
         next_offset: Offset,
         step_bytes: usize,
-    ) -> Result<Self, Stopped> {
+    ) -> Result<Self, CleaningAborted> {
         let file = segment.file().map_err(|e| segment.corrupt(e.into()))?;
         Ok(Self {
             segment: Arc::clone(segment),
@@ -51,7 +51,10 @@ impl Batches {
     }
 
     /// The next batch, `None` at the end.
-    pub(super) fn next(&mut self, pace: &mut Pace<'_>) -> Result<Option<Batch>, Stopped> {
+    pub(super) fn next(
+        &mut self,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<Option<Batch>, CleaningAborted> {
         if self.position >= self.end {
             return Ok(None);
         }
@@ -79,7 +82,11 @@ impl Batches {
     }
 
     /// Reads from the current position on: at least `needed` bytes, and fails if the segment has fewer.
-    fn fill(&mut self, needed: usize, pace: &mut Pace<'_>) -> Result<(), Stopped> {
+    fn fill(
+        &mut self,
+        needed: usize,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         let rest = usize::try_from(self.end - self.position).unwrap_or(usize::MAX);
         if needed > rest {
             let reason = format!("the batch needs {needed} bytes, but the segment has {rest} left");
@@ -87,7 +94,7 @@ impl Batches {
         }
         let mut buffer = vec![0; needed.max(self.step_bytes).min(rest)];
         let read = self.file.read_at(&mut buffer, self.position);
-        let read = read.map_err(|e| self.stopped(Stop::Io(e)))?;
+        let read = read.map_err(|e| self.stopped(ScanStopReason::Io(e)))?;
         if read < buffer.len() {
             return Err(self.bad("unexpected end of file"));
         }
@@ -95,7 +102,7 @@ impl Batches {
         pace.spend(read)
     }
 
-    fn check(&self, batch: &Batch) -> Result<(), Stopped> {
+    fn check(&self, batch: &Batch) -> Result<(), CleaningAborted> {
         let header = &batch.header;
         if header.base_offset < self.next_offset || header.last_offset_delta < 0 {
             let (base, last) = (header.base_offset, header.last_offset());
@@ -108,13 +115,13 @@ impl Batches {
     }
 
     /// The error for a damaged batch at the current position.
-    pub(super) fn bad(&self, reason: &str) -> Stopped {
+    pub(super) fn bad(&self, reason: &str) -> CleaningAborted {
         self.bad_at(self.position, self.next_offset, reason)
     }
 
     /// The error for a damaged batch.
-    pub(super) fn bad_at(&self, position: u64, offset: Offset, reason: &str) -> Stopped {
-        self.stopped(Stop::Bad {
+    pub(super) fn bad_at(&self, position: u64, offset: Offset, reason: &str) -> CleaningAborted {
+        self.stopped(ScanStopReason::Bad {
             position,
             offset,
             reason: reason.to_owned(),
@@ -123,9 +130,9 @@ impl Batches {
 
     /// A segment that was truncated or deleted meanwhile may contain anything, so its errors say nothing about the
     /// disk.
-    fn stopped(&self, stop: Stop) -> Stopped {
+    fn stopped(&self, stop: ScanStopReason) -> CleaningAborted {
         if self.segment.is_changed() {
-            return Stopped::Changed;
+            return CleaningAborted::Changed;
         }
         self.segment.corrupt(stop).into()
     }

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use types::Offset;
 
 use crate::LogConfig;
-use crate::log::{CleaningView, Group};
-use crate::segment::Segment;
+use crate::log::{CleaningView, SegmentGroup};
+use crate::segment::LogSegment;
 
 /// Groups neighbours as long as the result fits into one segment: by `segment.bytes`, by `segment.index.bytes`, and
 /// because an offset is stored as a difference of 32 bits from the segment's first.
 pub(super) fn group<'a>(
-    sealed: impl Iterator<Item = (&'a Arc<Segment>, Offset)>,
+    sealed: impl Iterator<Item = (&'a Arc<LogSegment>, Offset)>,
     view: &CleaningView,
-) -> Vec<Group> {
-    let mut groups: Vec<(Group, Sizes)> = Vec::new();
+) -> Vec<SegmentGroup> {
+    let mut groups: Vec<(SegmentGroup, Sizes)> = Vec::new();
     for (segment, end_offset) in sealed {
         let sizes = Sizes::of(segment);
         if let Some((group, sum)) = groups.last_mut()
@@ -27,7 +27,7 @@ pub(super) fn group<'a>(
             *sum = sum.plus(sizes);
             continue;
         }
-        let group = Group {
+        let group = SegmentGroup {
             segments: vec![Arc::clone(segment)],
             end_offset,
         };
@@ -44,7 +44,7 @@ struct Sizes {
 }
 
 impl Sizes {
-    fn of(segment: &Segment) -> Self {
+    fn of(segment: &LogSegment) -> Self {
         let indexes = segment.indexes.read();
         Self {
             log: segment.size_bytes(),

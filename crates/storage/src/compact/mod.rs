@@ -17,14 +17,14 @@
 //! than `min.compaction.lag.ms`.
 
 mod batches;
-mod cleaned;
+mod cleaned_segment;
 mod group;
-mod key_map;
+mod offset_map;
 mod outcomes;
-mod pace;
 mod rewrite;
 mod round;
 mod rules;
+mod throttler;
 mod transactions;
 
 #[cfg(test)]
@@ -35,7 +35,7 @@ use types::{Offset, TimestampMs};
 
 use crate::{Error, Log};
 
-pub use pace::{Pace, Stopped};
+pub use throttler::{CleanerThrottler, CleaningAborted};
 pub use transactions::{CleanedTransactions, MarkerFate};
 
 /// Limits on what a round of compaction may use.
@@ -92,14 +92,14 @@ pub struct CleanReport {
 /// again.
 ///
 /// # Errors
-/// See [`Stopped`].
+/// See [`CleaningAborted`].
 pub fn clean(
     log: &Mutex<Log>,
     high_watermark: Offset,
     now_ms: TimestampMs,
     options: &CleanOptions,
-    pace: &mut Pace<'_>,
-) -> Result<Option<CleanReport>, Stopped> {
+    pace: &mut CleanerThrottler<'_>,
+) -> Result<Option<CleanReport>, CleaningAborted> {
     let Some(view) = log.lock().begin_cleaning(high_watermark) else {
         return Ok(None);
     };
@@ -109,7 +109,9 @@ pub fn clean(
         running.result = Some(report.clean_offset);
     }
     drop(running);
-    if let Err(Stopped::Storage(error @ (Error::Corrupt { .. } | Error::Invalid(_)))) = &result {
+    if let Err(CleaningAborted::Storage(error @ (Error::Corrupt { .. } | Error::Invalid(_)))) =
+        &result
+    {
         log.lock().mark_uncleanable(error.to_string());
     }
     result

@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use protocol::records::BatchHeader;
 use types::{Offset, TimestampMs};
 
-use super::{CleanedTransactions, MarkerFate, Stopped};
+use super::{CleanedTransactions, CleaningAborted, MarkerFate};
 use crate::log::aborted_for_cleaning;
 use crate::{AbortedTransaction, Log, ReadError};
 
@@ -12,14 +12,14 @@ use crate::{AbortedTransaction, Log, ReadError};
 const WINDOW_OFFSETS: Offset = 1 << 16;
 
 /// [`CleanedTransactions`] over a log. It reads nothing until it meets a transactional batch.
-pub(super) struct Outcomes<'a> {
+pub(super) struct TxnOutcomeReader<'a> {
     log: &'a Mutex<Log>,
     transactions: CleanedTransactions,
     /// End of the offsets whose aborted transactions are known. Exclusive.
     window_end: Offset,
 }
 
-impl<'a> Outcomes<'a> {
+impl<'a> TxnOutcomeReader<'a> {
     pub(super) fn new(log: &'a Mutex<Log>) -> Self {
         Self {
             log,
@@ -29,7 +29,7 @@ impl<'a> Outcomes<'a> {
     }
 
     /// Notes a batch of records. Returns whether it was aborted.
-    pub(super) fn is_aborted(&mut self, header: &BatchHeader) -> Result<bool, Stopped> {
+    pub(super) fn is_aborted(&mut self, header: &BatchHeader) -> Result<bool, CleaningAborted> {
         self.reach(header)?;
         Ok(self.transactions.on_batch(header))
     }
@@ -41,12 +41,12 @@ impl<'a> Outcomes<'a> {
     pub(super) fn aborted_by(
         &mut self,
         marker: &BatchHeader,
-    ) -> Result<Option<AbortedTransaction>, Stopped> {
+    ) -> Result<Option<AbortedTransaction>, CleaningAborted> {
         self.reach(marker)?;
         Ok(self.transactions.aborted_by(marker))
     }
 
-    fn reach(&mut self, header: &BatchHeader) -> Result<(), Stopped> {
+    fn reach(&mut self, header: &BatchHeader) -> Result<(), CleaningAborted> {
         if !header.is_transactional() || header.base_offset < self.window_end {
             return Ok(());
         }
@@ -54,7 +54,7 @@ impl<'a> Outcomes<'a> {
         match aborted_for_cleaning(self.log, header.base_offset, self.window_end) {
             Ok(aborted) => self.transactions.set_aborted(aborted),
             Err(ReadError::Storage(error)) => return Err(error.into()),
-            Err(_) => return Err(Stopped::Changed),
+            Err(_) => return Err(CleaningAborted::Changed),
         }
         Ok(())
     }

@@ -6,25 +6,25 @@ use protocol::records::{Batch, BatchHeader, ControlRecord, empty_batch};
 use types::{Offset, TimestampMs};
 
 use super::MarkerFate;
-use super::batches::Batches;
-use super::cleaned::Cleaned;
-use super::pace::{Pace, Stopped};
-use super::round::{Worker, bad};
-use super::rules::Round;
+use super::batches::SegmentBatches;
+use super::cleaned_segment::CleanedSegment;
+use super::round::{CleanerWorker, bad};
+use super::rules::CleaningRound;
+use super::throttler::{CleanerThrottler, CleaningAborted};
 use crate::Error;
 use crate::disk::is_short_of_resources;
-use crate::files::names::Kind;
-use crate::log::Group;
+use crate::files::names::LogFileKind;
+use crate::log::SegmentGroup;
 use crate::producers::LastBatches;
-use crate::segment::Segment;
+use crate::segment::LogSegment;
 
-impl Worker<'_> {
+impl CleanerWorker<'_> {
     pub(super) fn clean_group(
         &mut self,
-        group: &Group,
-        round: &Round,
-        pace: &mut Pace<'_>,
-    ) -> Result<(), Stopped> {
+        group: &SegmentGroup,
+        round: &CleaningRound,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         let result = self.try_group(group, round, pace);
         if result.is_err() {
             self.log.lock().discard_cleaned(group.base_offset());
@@ -34,14 +34,14 @@ impl Worker<'_> {
 
     fn try_group(
         &mut self,
-        group: &Group,
-        round: &Round,
-        pace: &mut Pace<'_>,
-    ) -> Result<(), Stopped> {
+        group: &SegmentGroup,
+        round: &CleaningRound,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         let mut task = Task {
             last_dropped_marker: None,
             last_batches: self.log.lock().last_batches_of_producers(),
-            cleaned: Cleaned::new(group, &self.view.config, self.io_buffer_bytes),
+            cleaned: CleanedSegment::new(group, &self.view.config, self.io_buffer_bytes),
             group,
             round,
         };
@@ -51,7 +51,7 @@ impl Worker<'_> {
         let last = group.segments.iter().rposition(|s| !s.is_empty());
         for (i, segment) in group.segments.iter().enumerate() {
             let base = segment.base_offset();
-            let mut batches = Batches::new(segment, 0, base, self.io_buffer_bytes)?;
+            let mut batches = SegmentBatches::new(segment, 0, base, self.io_buffer_bytes)?;
             while let Some(batch) = batches.next(pace)? {
                 self.report.read_bytes += batch.bytes.len() as u64;
                 let is_last = Some(i) == last && batches.position() >= segment.size_bytes();
@@ -75,11 +75,11 @@ impl Worker<'_> {
     fn clean_batch(
         &mut self,
         task: &mut Task<'_>,
-        batches: &Batches,
+        batches: &SegmentBatches,
         batch: &Batch,
         must_stay: bool,
-        pace: &mut Pace<'_>,
-    ) -> Result<(), Stopped> {
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         let (header, round) = (&batch.header, task.round);
         if header.base_offset >= round.end_offset {
             return task.cleaned.put(header, &batch.bytes, pace);
@@ -115,11 +115,11 @@ impl Worker<'_> {
     fn put_selected(
         &mut self,
         task: &mut Task<'_>,
-        batches: &Batches,
+        batches: &SegmentBatches,
         batch: &Batch,
         horizon: Option<TimestampMs>,
-        pace: &mut Pace<'_>,
-    ) -> Result<(), Stopped> {
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         self.change(task, pace)?;
         let rewritten = self.filter.rewrite(batch, horizon);
         let (header, bytes) = rewritten.map_err(|e| bad(batches, batch, &e.to_string()))?;
@@ -131,8 +131,8 @@ impl Worker<'_> {
         task: &mut Task<'_>,
         header: &BatchHeader,
         must_stay: bool,
-        pace: &mut Pace<'_>,
-    ) -> Result<(), Stopped> {
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         self.change(task, pace)?;
         if !must_stay {
             return Ok(());
@@ -145,11 +145,11 @@ impl Worker<'_> {
     fn clean_marker(
         &mut self,
         task: &mut Task<'_>,
-        batches: &Batches,
+        batches: &SegmentBatches,
         batch: &Batch,
         must_stay: bool,
-        pace: &mut Pace<'_>,
-    ) -> Result<(), Stopped> {
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         let (header, round) = (&batch.header, task.round);
         let is_kept = header.base_offset >= round.end_offset || self.view.has_missing();
         let fate = match batch.control_record() {
@@ -179,7 +179,11 @@ impl Worker<'_> {
     }
 
     /// Called before the first change to the group: creates the files of the new segment.
-    fn change(&self, task: &mut Task<'_>, pace: &mut Pace<'_>) -> Result<(), Stopped> {
+    fn change(
+        &self,
+        task: &mut Task<'_>,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         if task.cleaned.files().is_some() {
             return Ok(());
         }
@@ -188,7 +192,11 @@ impl Worker<'_> {
         task.cleaned.change(files.map_err(gone_if_offline)?, pace)
     }
 
-    fn swap(&self, mut task: Task<'_>, pace: &mut Pace<'_>) -> Result<(), Stopped> {
+    fn swap(
+        &self,
+        mut task: Task<'_>,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
         let group = task.group;
         let Some(newest) = group.segments.last() else {
             return Ok(());
@@ -197,7 +205,7 @@ impl Worker<'_> {
         let has_transactions = group.segments.iter().any(|it| it.has_abort_index());
         let create = || {
             let log = self.log.lock();
-            log.create_cleaned_file(group.base_offset(), Kind::TransactionIndex)
+            log.create_cleaned_file(group.base_offset(), LogFileKind::TransactionIndex)
         };
         let aborts_file = has_transactions.then(create).transpose();
         let aborts_file = aborts_file.map_err(gone_if_offline)?;
@@ -209,7 +217,7 @@ impl Worker<'_> {
         }
         let committed = self.log.lock().commit_cleaned(group, has_transactions);
         if !committed.map_err(gone_if_offline)? {
-            return Err(Stopped::Changed);
+            return Err(CleaningAborted::Changed);
         }
         let synced = newest.disk().sync_dir(newest.dir());
         synced.map_err(|e| self.on_failed_sync(newest, e))?;
@@ -217,14 +225,14 @@ impl Worker<'_> {
         let mut log = self.log.lock();
         let is_swapped = log.finish_swap(group, segment, task.round.now_ms);
         let is_swapped = is_swapped.map_err(gone_if_offline)?;
-        is_swapped.then_some(()).ok_or(Stopped::Changed)
+        is_swapped.then_some(()).ok_or(CleaningAborted::Changed)
     }
 
     /// A failed fsync is never repeated: it takes the directory offline, unless the file could not even be opened.
-    fn on_failed_sync(&self, segment: &Segment, error: io::Error) -> Stopped {
+    fn on_failed_sync(&self, segment: &LogSegment, error: io::Error) -> CleaningAborted {
         let log = self.log.lock();
         if log.is_offline() {
-            return Stopped::Changed;
+            return CleaningAborted::Changed;
         }
         if is_short_of_resources(&error) {
             return Error::io(segment.dir(), error).into();
@@ -236,17 +244,17 @@ impl Worker<'_> {
 
 /// The state of a group while it is rewritten.
 struct Task<'a> {
-    group: &'a Group,
-    round: &'a Round,
+    group: &'a SegmentGroup,
+    round: &'a CleaningRound,
     last_dropped_marker: Option<Offset>,
     last_batches: LastBatches,
-    cleaned: Cleaned,
+    cleaned: CleanedSegment,
 }
 
 /// If the log was closed or deleted, or went offline and reported that itself, this round just ends.
-fn gone_if_offline(error: Error) -> Stopped {
+fn gone_if_offline(error: Error) -> CleaningAborted {
     if error.is_offline() {
-        return Stopped::Changed;
+        return CleaningAborted::Changed;
     }
     error.into()
 }

@@ -7,15 +7,15 @@ use parking_lot::Mutex;
 use protocol::records::{Batch, RecordFilter};
 use types::{Offset, TimestampMs};
 
-use super::batches::Batches;
+use super::batches::SegmentBatches;
 use super::group::group;
-use super::key_map::KeyMap;
-use super::outcomes::Outcomes;
-use super::pace::{Pace, Stopped};
-use super::rules::Round;
+use super::offset_map::OffsetMap;
+use super::outcomes::TxnOutcomeReader;
+use super::rules::CleaningRound;
+use super::throttler::{CleanerThrottler, CleaningAborted};
 use super::{CleanOptions, CleanReport};
 use crate::log::CleaningView;
-use crate::segment::Segment;
+use crate::segment::LogSegment;
 use crate::{Error, Log};
 
 /// The smallest buffer for reading and writing.
@@ -26,19 +26,19 @@ pub(super) fn run(
     view: &CleaningView,
     now_ms: TimestampMs,
     options: &CleanOptions,
-    pace: &mut Pace<'_>,
-) -> Result<Option<CleanReport>, Stopped> {
+    pace: &mut CleanerThrottler<'_>,
+) -> Result<Option<CleanReport>, CleaningAborted> {
     let bound = view.upper_bound(now_ms).map_err(|e| stopped(view, e))?;
     if bound <= view.first_dirty_offset {
         return Ok(None);
     }
-    let mut worker = Worker {
+    let mut worker = CleanerWorker {
         log,
         view,
         io_buffer_bytes: options.io_buffer_bytes.max(IO_BUFFER_BYTES_MIN),
         filter: RecordFilter::new(options.decompressed_bytes_max)
             .with_levels(view.config.compression_levels),
-        outcomes: Outcomes::new(log),
+        outcomes: TxnOutcomeReader::new(log),
         report: CleanReport {
             first_dirty_offset: view.first_dirty_offset,
             ..CleanReport::default()
@@ -46,7 +46,7 @@ pub(super) fn run(
     };
     let round = worker.collect_keys(bound, now_ms, options, pace)?;
     worker.report.clean_offset = round.end_offset;
-    worker.outcomes = Outcomes::new(log);
+    worker.outcomes = TxnOutcomeReader::new(log);
     let sealed = view.sealed();
     let cleaned = sealed.take_while(|(segment, _)| segment.base_offset() < round.end_offset);
     for group in group(cleaned, view) {
@@ -56,33 +56,33 @@ pub(super) fn run(
 }
 
 /// Errors from segments that were deleted meanwhile are no damage.
-fn stopped(view: &CleaningView, error: Error) -> Stopped {
+fn stopped(view: &CleaningView, error: Error) -> CleaningAborted {
     if view.segments.iter().any(|segment| segment.is_changed()) {
-        return Stopped::Changed;
+        return CleaningAborted::Changed;
     }
     error.into()
 }
 
 /// The state of a round.
-pub(super) struct Worker<'a> {
+pub(super) struct CleanerWorker<'a> {
     pub(super) log: &'a Mutex<Log>,
     pub(super) view: &'a CleaningView,
     pub(super) io_buffer_bytes: usize,
     pub(super) filter: RecordFilter,
     /// Of the pass that is under way.
-    pub(super) outcomes: Outcomes<'a>,
+    pub(super) outcomes: TxnOutcomeReader<'a>,
     pub(super) report: CleanReport,
 }
 
-impl Worker<'_> {
+impl CleanerWorker<'_> {
     /// Collects the last offset of each key of the dirty segments below `bound`, as far as memory allows.
     fn collect_keys(
         &mut self,
         bound: Offset,
         now_ms: TimestampMs,
         options: &CleanOptions,
-        pace: &mut Pace<'_>,
-    ) -> Result<Round, Stopped> {
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<CleaningRound, CleaningAborted> {
         let first = self.view.first_dirty_offset;
         let dirty = self.view.sealed();
         let dirty: Vec<_> = dirty
@@ -90,8 +90,8 @@ impl Worker<'_> {
             .map(|(segment, _)| Arc::clone(segment))
             .collect();
         let count = self.count_records(&dirty, options)?;
-        let mut round = Round {
-            keys: KeyMap::new(count, options.dedupe_buffer_bytes, options.load_factor),
+        let mut round = CleaningRound {
+            keys: OffsetMap::new(count, options.dedupe_buffer_bytes, options.load_factor),
             end_offset: bound,
             now_ms,
             delete_retention_ms: self.view.config.delete_retention_ms,
@@ -110,10 +110,10 @@ impl Worker<'_> {
     /// anyway.
     fn count_records(
         &self,
-        dirty: &[Arc<Segment>],
+        dirty: &[Arc<LogSegment>],
         options: &CleanOptions,
-    ) -> Result<u64, Stopped> {
-        let enough = options.dedupe_buffer_bytes / super::key_map::ENTRY_BYTES as u64;
+    ) -> Result<u64, CleaningAborted> {
+        let enough = options.dedupe_buffer_bytes / super::offset_map::ENTRY_BYTES as u64;
         let mut count = 0u64;
         for segment in dirty {
             let failed = |stop| stopped(self.view, segment.corrupt(stop));
@@ -134,13 +134,13 @@ impl Worker<'_> {
     /// If the map is full, returns the first offset that did not fit.
     fn collect_segment(
         &mut self,
-        segment: &Arc<Segment>,
-        keys: &mut KeyMap,
-        pace: &mut Pace<'_>,
-    ) -> Result<Option<Offset>, Stopped> {
+        segment: &Arc<LogSegment>,
+        keys: &mut OffsetMap,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<Option<Offset>, CleaningAborted> {
         let first = self.view.first_dirty_offset;
         let base = segment.base_offset();
-        let mut batches = Batches::new(segment, 0, base, self.io_buffer_bytes)?;
+        let mut batches = SegmentBatches::new(segment, 0, base, self.io_buffer_bytes)?;
         while let Some(batch) = batches.next(pace)? {
             self.report.read_bytes += batch.bytes.len() as u64;
             let header = &batch.header;
@@ -171,7 +171,7 @@ impl Worker<'_> {
 }
 
 /// The error for a damaged batch that was just read.
-pub(super) fn bad(batches: &Batches, batch: &Batch, reason: &str) -> Stopped {
+pub(super) fn bad(batches: &SegmentBatches, batch: &Batch, reason: &str) -> CleaningAborted {
     let position = batches.position() - batch.bytes.len() as u64;
     batches.bad_at(position, batch.header.base_offset, reason)
 }

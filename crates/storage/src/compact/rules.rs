@@ -17,19 +17,19 @@
 use protocol::records::{BatchHeader, KeyedRecord};
 use types::{Offset, TimestampMs};
 
-use super::key_map::KeyMap;
+use super::offset_map::OffsetMap;
 
 /// What one round of compaction knows when it decides.
 #[derive(Debug)]
-pub(super) struct Round {
-    pub(super) keys: KeyMap,
+pub(super) struct CleaningRound {
+    pub(super) keys: OffsetMap,
     /// Where the search for keys ended, exclusive.
     pub(super) end_offset: Offset,
     pub(super) now_ms: TimestampMs,
     pub(super) delete_retention_ms: i64,
 }
 
-impl Round {
+impl CleaningRound {
     /// Whether a record stays that was not aborted.
     pub(super) fn keeps(&self, header: &BatchHeader, record: &KeyedRecord<'_>) -> bool {
         if record.offset >= self.end_offset {

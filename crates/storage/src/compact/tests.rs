@@ -11,7 +11,7 @@ use types::{LeaderEpoch, ManualClock, Offset, ProducerEpoch, ProducerId, TopicPa
 
 use super::*;
 use crate::disk::{Disk, FaultDisk};
-use crate::{LogConfig, LogDeps, OpenOptions, Shutdown, ValidatedBatch};
+use crate::{LastShutdown, LogConfig, LogDeps, LogOpenOptions, ValidatedBatch};
 
 mod crash;
 mod model;
@@ -51,7 +51,7 @@ impl Bench {
         let disk = FaultDisk::new(Arc::clone(&clock) as _);
         disk.create_dir(Path::new("/data")).unwrap();
         disk.sync_dir(Path::new("/")).unwrap();
-        let log = open(&disk, &clock, &config, 0, Shutdown::Clean).unwrap();
+        let log = open(&disk, &clock, &config, 0, LastShutdown::Clean).unwrap();
         Self {
             disk,
             clock,
@@ -81,7 +81,7 @@ impl Bench {
         log.flush().unwrap();
     }
 
-    fn try_clean(&self) -> Result<Option<CleanReport>, Stopped> {
+    fn try_clean(&self) -> Result<Option<CleanReport>, CleaningAborted> {
         let end = self.log.lock().log_end_offset();
         self.clean_up_to(end, &CleanOptions::default())
     }
@@ -90,9 +90,9 @@ impl Bench {
         &self,
         high_watermark: Offset,
         options: &CleanOptions,
-    ) -> Result<Option<CleanReport>, Stopped> {
+    ) -> Result<Option<CleanReport>, CleaningAborted> {
         let mut spend = |_| ControlFlow::Continue(());
-        let mut pace = Pace::new(&mut spend);
+        let mut pace = CleanerThrottler::new(&mut spend);
         let now_ms = types::Clock::wall_ms(&*self.clock);
         clean(&self.log, high_watermark, now_ms, options, &mut pace)
     }
@@ -122,10 +122,10 @@ impl Bench {
     }
 
     /// Opens the log again, as after `shutdown`.
-    fn reopen(&mut self, shutdown: Shutdown) {
+    fn reopen(&mut self, shutdown: LastShutdown) {
         let recovery_point = {
             let mut log = self.log.lock();
-            if shutdown == Shutdown::Clean {
+            if shutdown == LastShutdown::Clean {
                 log.close().unwrap();
             }
             log.recovery_point()
@@ -141,9 +141,9 @@ fn open(
     clock: &Arc<ManualClock>,
     config: &LogConfig,
     recovery_point: Offset,
-    shutdown: Shutdown,
+    shutdown: LastShutdown,
 ) -> Result<Log, Error> {
-    let options = OpenOptions {
+    let options = LogOpenOptions {
         dir: PathBuf::from(DIR),
         topic_partition: TopicPartition::new("t", 0),
         topic_id: None,

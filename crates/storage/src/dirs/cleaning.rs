@@ -4,21 +4,21 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs, TopicPartition};
 
-use super::dir::{Checkpoint, Dir};
+use super::dir::{CheckpointKind, LogDirectory};
 use super::{LogDirs, SharedLog};
-use crate::compact::{CleanOptions, CleanReport, Pace, Stopped, clean};
-use crate::{Dirtiness, Error};
+use crate::compact::{CleanOptions, CleanReport, CleanerThrottler, CleaningAborted, clean};
+use crate::{CleanableBytes, Error};
 
 /// Up to so many logs in a directory, the clean offsets are written after each compaction. That looks at all of them.
 const FEW_LOGS_MAX: usize = 1000;
 
 /// A log that needs compaction.
 #[derive(Debug, Clone)]
-pub struct Dirty {
+pub struct LogToClean {
     /// Its partition.
     pub topic_partition: TopicPartition,
     /// How much there is to compact.
-    pub dirtiness: Dirtiness,
+    pub dirtiness: CleanableBytes,
     /// The log.
     pub log: SharedLog,
     high_watermark: Offset,
@@ -33,7 +33,7 @@ impl LogDirs {
         &self,
         now_ms: TimestampMs,
         high_watermark: &dyn Fn(&TopicPartition) -> Option<Offset>,
-    ) -> Vec<Dirty> {
+    ) -> Vec<LogToClean> {
         let mut dirty = Vec::new();
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
             for (topic_partition, log) in self.logs_in(dir) {
@@ -51,7 +51,7 @@ impl LogDirs {
                 };
                 match assess(&log, high_watermark, now_ms) {
                     Ok(None) => {}
-                    Ok(Some(dirtiness)) => dirty.push(Dirty {
+                    Ok(Some(dirtiness)) => dirty.push(LogToClean {
                         topic_partition,
                         dirtiness,
                         log,
@@ -76,14 +76,14 @@ impl LogDirs {
     /// the next checkpoint. Without it, the next start compacts more than necessary.
     ///
     /// # Errors
-    /// See [`Stopped`].
+    /// See [`CleaningAborted`].
     pub fn clean(
         &self,
-        dirty: &Dirty,
+        dirty: &LogToClean,
         now_ms: TimestampMs,
         options: &CleanOptions,
-        pace: &mut Pace<'_>,
-    ) -> Result<Option<CleanReport>, Stopped> {
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<Option<CleanReport>, CleaningAborted> {
         let report = clean(&dirty.log, dirty.high_watermark, now_ms, options, pace)?;
         if report.is_some() {
             let dir = {
@@ -114,8 +114,8 @@ impl LogDirs {
         given_up.count()
     }
 
-    pub(super) fn write_clean_offsets(&self, dir: &Arc<Dir>) -> Result<(), Error> {
-        dir.write(Checkpoint::Clean, || {
+    pub(super) fn write_clean_offsets(&self, dir: &Arc<LogDirectory>) -> Result<(), Error> {
+        dir.write(CheckpointKind::Clean, || {
             let logs = self.logs_in(dir).into_iter();
             logs.filter_map(|(tp, log)| Some((tp, log.lock().clean_offset()?)))
                 .collect()
@@ -128,7 +128,7 @@ fn assess(
     log: &SharedLog,
     high_watermark: Offset,
     now_ms: TimestampMs,
-) -> Result<Option<Dirtiness>, Error> {
+) -> Result<Option<CleanableBytes>, Error> {
     let view = {
         let mut log = log.lock();
         log.roll_for_cleaning(now_ms)?;

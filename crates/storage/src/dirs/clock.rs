@@ -6,7 +6,7 @@
 use types::TimestampMs;
 
 use super::LogDirs;
-use super::dir::{Checkpoint, Dir};
+use super::dir::{CheckpointKind, LogDirectory};
 use crate::disk::DirEntry;
 
 /// Start of 2026, the year of the first release.
@@ -18,7 +18,7 @@ const HOUR_MS: TimestampMs = 3_600_000;
 fn hours_behind(entries: &[DirEntry], now_ms: TimestampMs) -> i64 {
     let checkpoints = entries
         .iter()
-        .filter(|entry| Checkpoint::is_file(&entry.name));
+        .filter(|entry| CheckpointKind::is_file(&entry.name));
     let written_ms = checkpoints.map(|entry| entry.modified_ms);
     let latest_ms = written_ms.fold(FIRST_RELEASE_MS, TimestampMs::max);
     latest_ms.saturating_sub(now_ms).max(0) / HOUR_MS
@@ -26,7 +26,7 @@ fn hours_behind(entries: &[DirEntry], now_ms: TimestampMs) -> i64 {
 
 impl LogDirs {
     /// Logs a warning if the clock is behind.
-    pub(super) fn check_clock(&self, dir: &Dir, now_ms: TimestampMs) {
+    pub(super) fn check_clock(&self, dir: &LogDirectory, now_ms: TimestampMs) {
         // If the directory cannot be listed, other code reports that.
         let entries = self.deps.disk.list(dir.path()).unwrap_or_default();
         let hours = hours_behind(&entries, now_ms);

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use types::{Offset, TopicPartition};
 
-use super::dir::Dir;
+use super::dir::LogDirectory;
 use super::flush::flush;
 use super::parallel::for_each;
 use super::{LogDirs, SharedLog};
 use crate::Error;
-use crate::log::Completion;
+use crate::log::CloseMode;
 
 /// From so many logs on, the files of all are completed first and then synced together. Closing a log by itself takes
 /// four syncs.
@@ -43,7 +43,7 @@ impl LogDirs {
 
     fn close_dir(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         broker_epoch: i64,
         high_watermark: &dyn Fn(&TopicPartition) -> Option<Offset>,
     ) -> Result<(), Error> {
@@ -53,7 +53,7 @@ impl LogDirs {
         if logs.len() >= MANY_LOGS_MIN {
             // What fails here fails again below, and is reported there.
             for_each(&logs, self.recovery_threads_per_dir, |(_, log)| {
-                drop(log.lock().complete_files(Completion::WhatSavesTime));
+                drop(log.lock().complete_files(CloseMode::WhatSavesTime));
             });
             flush(dir, &logs);
             self.summarize_all(dir, &logs);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use types::{DirectoryId, TopicId, TopicPartition};
 
-use super::dir::Dir;
+use super::dir::LogDirectory;
 use super::duplicate_logs::no_known_directory;
 use super::{LogDirs, OpenLog, SharedLog};
 use crate::{Error, LogConfig};
@@ -66,7 +66,7 @@ impl LogDirs {
     /// Whether the partition has a folder. A log without records may have one too, after a first write that failed.
     pub(super) fn has_folder(
         &self,
-        dir: &Dir,
+        dir: &LogDirectory,
         topic_partition: &TopicPartition,
     ) -> Result<bool, Error> {
         self.exists(&dir.path().join(topic_partition.to_string()))
@@ -83,13 +83,13 @@ impl LogDirs {
         &self,
         topic_partition: &TopicPartition,
         directory: Option<DirectoryId>,
-    ) -> Result<(Arc<Dir>, bool), Error> {
+    ) -> Result<(Arc<LogDirectory>, bool), Error> {
         if let Some(directory) = directory {
             // If that directory is offline, the log may be in it. It must not begin again elsewhere, empty or with an
             // outdated copy.
             self.check_directory(directory)?;
         }
-        let is_wanted = |dir: &&Arc<Dir>| Some(dir.directory_id()) == directory;
+        let is_wanted = |dir: &&Arc<LogDirectory>| Some(dir.directory_id()) == directory;
         let mut holders = Vec::new();
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
             if self.has_folder(dir, topic_partition)? {

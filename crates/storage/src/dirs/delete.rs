@@ -15,7 +15,7 @@ use std::sync::atomic::Ordering;
 use types::{Offset, TopicPartition};
 
 use super::LogDirs;
-use super::dir::Dir;
+use super::dir::LogDirectory;
 use super::set_aside::{deleted_name, stray_name, unique_stray_name};
 use crate::Error;
 
@@ -26,7 +26,7 @@ const FEW_MAX: usize = 100;
 
 /// A log that was closed and has a folder.
 struct Retired {
-    dir: Arc<Dir>,
+    dir: Arc<LogDirectory>,
     file_delete_delay_ms: i64,
 }
 
@@ -71,7 +71,7 @@ impl LogDirs {
         }
     }
 
-    pub(super) fn finish_deletions_or_warn(&self, dir: &Dir, on_sync: impl Fn()) {
+    pub(super) fn finish_deletions_or_warn(&self, dir: &LogDirectory, on_sync: impl Fn()) {
         if let Err(error) = self.finish_deletions(dir, on_sync) {
             tracing::warn!(path = %dir.path().display(), %error, "cannot delete a log");
         }
@@ -79,7 +79,7 @@ impl LogDirs {
 
     /// Renames all folders that wait for it. Returns the first error; those folders keep their names. `on_sync` is
     /// called each time the disk has answered.
-    fn finish_deletions(&self, dir: &Dir, on_sync: impl Fn()) -> Result<(), Error> {
+    fn finish_deletions(&self, dir: &LogDirectory, on_sync: impl Fn()) -> Result<(), Error> {
         let mut result = Ok(());
         while !dir.deleting.lock().is_empty() {
             let _renaming = dir.state().lock(&dir.reopening)?;
@@ -100,7 +100,11 @@ impl LogDirs {
     }
 
     /// Lines are removed from the checkpoints only after the sync: as long as a folder exists, it needs them.
-    fn rename_deleted(&self, dir: &Dir, logs: &[(TopicPartition, i64)]) -> Result<(), Error> {
+    fn rename_deleted(
+        &self,
+        dir: &LogDirectory,
+        logs: &[(TopicPartition, i64)],
+    ) -> Result<(), Error> {
         let now_ms = self.deps.clock.wall_ms();
         let (mut renamed, mut result) = (Vec::new(), Ok(()));
         for (tp, delay_ms) in logs {
@@ -142,7 +146,7 @@ impl LogDirs {
 
     pub(super) fn rename_stray(
         &self,
-        dir: &Dir,
+        dir: &LogDirectory,
         topic_partition: &TopicPartition,
     ) -> Result<PathBuf, Error> {
         let name = match stray_name(topic_partition) {
@@ -177,14 +181,19 @@ impl LogDirs {
         }))
     }
 
-    fn rename(&self, dir: &Dir, tp: &TopicPartition, name: &str) -> Result<PathBuf, Error> {
+    fn rename(
+        &self,
+        dir: &LogDirectory,
+        tp: &TopicPartition,
+        name: &str,
+    ) -> Result<PathBuf, Error> {
         let (from, to) = (dir.path().join(tp.to_string()), dir.path().join(name));
         let renamed = self.deps.disk.rename(&from, &to);
         renamed.map_err(|e| dir.state().on_error(Error::io(&from, e)))?;
         Ok(to)
     }
 
-    pub(super) fn sync_names(&self, dir: &Dir) -> Result<(), Error> {
+    pub(super) fn sync_names(&self, dir: &LogDirectory) -> Result<(), Error> {
         let synced = self.deps.disk.sync_dir(dir.path());
         synced.map_err(|e| dir.state().on_error(Error::io(dir.path(), e)))
     }

@@ -9,31 +9,31 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use types::{DirectoryId, Offset, TopicPartition};
 
-use super::hang::Watch;
-use super::rounds::Rounds;
-use super::values::{DirStatus, Restart, SharedLog};
+use super::hang::DiskWatchdog;
+use super::model::{DirStatus, RestartKind, SharedLog};
+use super::rounds::HousekeepingSchedule;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskLock};
-use crate::files::summaries::Summaries;
+use crate::files::summaries::EncodedSummaries;
 use crate::files::{SMALL_FILE_BYTES_MAX, boot_id, checkpoint, clean_shutdown};
-use crate::removals::Removals;
-use crate::{Error, LogDeps, MetaProperties, Shutdown};
+use crate::removals::DelayedRemovals;
+use crate::{Error, LastShutdown, LogDeps, MetaProperties};
 
 pub(super) const LOCK: &str = ".lock";
 
 /// Summaries on their way to the file. Only housekeeping and closing use it.
 #[derive(Debug, Default)]
-pub(super) struct Summarizing {
+pub(super) struct PendingSummaries {
     pub(super) due: Vec<(TopicPartition, SharedLog)>,
-    pub(super) made: Summaries,
+    pub(super) made: EncodedSummaries,
 }
 
 /// Offsets by partition, as in a checkpoint file.
-pub(super) type Offsets = HashMap<TopicPartition, Offset>;
+pub(super) type CheckpointOffsets = HashMap<TopicPartition, Offset>;
 
 /// Kafka's four checkpoint files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Checkpoint {
+pub(super) enum CheckpointKind {
     RecoveryPoint,
     LogStart,
     HighWatermark,
@@ -41,7 +41,7 @@ pub(super) enum Checkpoint {
     Clean,
 }
 
-impl Checkpoint {
+impl CheckpointKind {
     const ALL: [Self; 4] = [
         Self::RecoveryPoint,
         Self::LogStart,
@@ -67,7 +67,7 @@ impl Checkpoint {
 /// The lines of a checkpoint file. Lines of logs that are not open are kept.
 #[derive(Debug, Default)]
 struct Lines {
-    offsets: Offsets,
+    offsets: CheckpointOffsets,
     /// Partitions that were deleted, and still have their line in the file.
     stale: HashSet<TopicPartition>,
 }
@@ -78,12 +78,12 @@ struct Checkpoints {
 }
 
 impl Checkpoints {
-    fn of(&mut self, which: Checkpoint) -> &mut Lines {
+    fn of(&mut self, which: CheckpointKind) -> &mut Lines {
         match (which, &mut self.lines) {
-            (Checkpoint::RecoveryPoint, [lines, ..])
-            | (Checkpoint::LogStart, [_, lines, ..])
-            | (Checkpoint::HighWatermark, [_, _, lines, _])
-            | (Checkpoint::Clean, [.., lines]) => lines,
+            (CheckpointKind::RecoveryPoint, [lines, ..])
+            | (CheckpointKind::LogStart, [_, lines, ..])
+            | (CheckpointKind::HighWatermark, [_, _, lines, _])
+            | (CheckpointKind::Clean, [.., lines]) => lines,
         }
     }
 }
@@ -107,14 +107,14 @@ struct Boot {
 /// never overwrite newer ones, and a deleted log leaves no offsets behind. It is never taken while one of the other two
 /// is held. While one of the other locks here is held, no further lock is taken.
 #[derive(Debug)]
-pub(super) struct Dir {
+pub(super) struct LogDirectory {
     directory_id: DirectoryId,
     state: DirState,
     pub(super) disk: Option<Arc<dyn Disk>>,
     /// Locks the directory against other processes until it is dropped.
     pub(super) lock: Option<Box<dyn DiskLock>>,
-    restart: Restart,
-    shutdown: Shutdown,
+    restart: RestartKind,
+    shutdown: LastShutdown,
     checkpoints: Mutex<Checkpoints>,
     /// Whether a sync of the file system that succeeds shows that all logs are durable. Not once one has failed: its error
     /// is reported once, and may be that of any log. Nor with a log on another file system.
@@ -126,7 +126,7 @@ pub(super) struct Dir {
     /// Logs whose high watermark may differ from their line in its checkpoint, now or later without a write.
     pub(super) unsettled: Mutex<HashSet<TopicPartition>>,
     /// Deleted folders.
-    pub(super) removals: Mutex<Removals>,
+    pub(super) removals: Mutex<DelayedRemovals>,
     /// Whether the marker of the last clean shutdown is still there.
     has_marker: AtomicBool,
     /// Logs in this directory that could not be opened. As long as there are any, no shutdown counts as clean, and the
@@ -138,12 +138,12 @@ pub(super) struct Dir {
     is_reported_offline: AtomicBool,
     /// Held while a log is reopened, so that it is not deleted meanwhile, and while deleted logs are renamed.
     pub(super) reopening: Mutex<()>,
-    pub(super) rounds: Mutex<Rounds>,
-    pub(super) summarizing: Mutex<Summarizing>,
-    pub(super) watch: Watch,
+    pub(super) rounds: Mutex<HousekeepingSchedule>,
+    pub(super) summarizing: Mutex<PendingSummaries>,
+    pub(super) watch: DiskWatchdog,
 }
 
-impl Dir {
+impl LogDirectory {
     /// Locks the directory and reads what the last run left. Changes nothing, so that a start that fails before the
     /// cluster knows of it does not use up a clean shutdown.
     pub(super) fn open(
@@ -157,7 +157,7 @@ impl Dir {
         let marker = read(disk, &path.join(clean_shutdown::NAME))?;
         let mut checkpoints = Checkpoints::default();
         let mut has_checkpoint = false;
-        for which in Checkpoint::ALL {
+        for which in CheckpointKind::ALL {
             let file = path.join(which.file_name());
             let Some(text) = read(disk, &file)? else {
                 continue;
@@ -165,7 +165,7 @@ impl Dir {
             has_checkpoint = true;
             match parse(&file, &text) {
                 Ok(offsets) => checkpoints.of(which).offsets = offsets,
-                Err(error) if which == Checkpoint::Clean => {
+                Err(error) if which == CheckpointKind::Clean => {
                     tracing::warn!(
                         %error,
                         "cannot read the cleaner offset checkpoint; all logs will be compacted \
@@ -174,7 +174,7 @@ impl Dir {
                 }
                 // This file is not synced, so a power failure may damage it. A partition without a line has the high
                 // watermark 0.
-                Err(error) if which == Checkpoint::HighWatermark => {
+                Err(error) if which == CheckpointKind::HighWatermark => {
                     tracing::warn!(
                         %error,
                         "cannot read the high watermark checkpoint; ignoring it"
@@ -188,12 +188,12 @@ impl Dir {
         let (restart, shutdown) = match marker {
             Some(text) => {
                 let broker_epoch = clean_shutdown::parse(&text).unwrap_or(-1);
-                (Restart::Clean { broker_epoch }, Shutdown::Clean)
+                (RestartKind::Clean { broker_epoch }, LastShutdown::Clean)
             }
-            None if is_new => (Restart::Clean { broker_epoch: -1 }, Shutdown::Clean),
+            None if is_new => (RestartKind::Clean { broker_epoch: -1 }, LastShutdown::Clean),
             None => after_crash(last_boot.as_deref(), disk.boot_id()),
         };
-        if shutdown == Shutdown::FailedSync {
+        if shutdown == LastShutdown::FailedSync {
             // The error that ended the last run waits for the next sync of the file system, and must not end this one.
             drop(lock.sync_file_system());
         }
@@ -220,9 +220,9 @@ impl Dir {
             },
             is_reported_offline: AtomicBool::new(false),
             reopening: Mutex::default(),
-            rounds: Mutex::new(Rounds::new(deps.clock.wall_ms())),
+            rounds: Mutex::new(HousekeepingSchedule::new(deps.clock.wall_ms())),
             summarizing: Mutex::default(),
-            watch: Watch::default(),
+            watch: DiskWatchdog::default(),
         })
     }
 
@@ -235,8 +235,8 @@ impl Dir {
             state,
             disk: None,
             lock: None,
-            restart: Restart::MachineCrash,
-            shutdown: Shutdown::Unclean,
+            restart: RestartKind::MachineCrash,
+            shutdown: LastShutdown::Unclean,
             checkpoints: Mutex::default(),
             trusts_sync_all: AtomicBool::new(true),
             log_count: AtomicUsize::new(0),
@@ -249,15 +249,15 @@ impl Dir {
             boot: Boot::default(),
             is_reported_offline: AtomicBool::new(false),
             reopening: Mutex::default(),
-            rounds: Mutex::new(Rounds::new(0)),
+            rounds: Mutex::new(HousekeepingSchedule::new(0)),
             summarizing: Mutex::default(),
-            watch: Watch::default(),
+            watch: DiskWatchdog::default(),
         }
     }
 
     /// Called once the cluster knows that the last run ended cleanly, and before logs are opened. Removes the
     /// clean-shutdown marker, and stores the boot id. After an unclean end the old boot id stays for now: see
-    /// [`Dir::on_recovered`].
+    /// [`LogDirectory::on_recovered`].
     pub(super) fn on_registered(&self) -> Result<(), Error> {
         let Some(disk) = &self.disk else {
             return Ok(());
@@ -316,12 +316,12 @@ impl Dir {
         &self.state
     }
 
-    pub(super) fn restart(&self) -> Restart {
+    pub(super) fn restart(&self) -> RestartKind {
         self.restart
     }
 
     /// How the last run left the logs in this directory.
-    pub(super) fn shutdown(&self) -> Shutdown {
+    pub(super) fn shutdown(&self) -> LastShutdown {
         self.shutdown
     }
 
@@ -364,12 +364,12 @@ impl Dir {
         }
     }
 
-    pub(super) fn offset(&self, which: Checkpoint, tp: &TopicPartition) -> Option<Offset> {
+    pub(super) fn offset(&self, which: CheckpointKind, tp: &TopicPartition) -> Option<Offset> {
         self.checkpoints.lock().of(which).offsets.get(tp).copied()
     }
 
     pub(super) fn high_watermark(&self, tp: &TopicPartition) -> Option<Offset> {
-        self.offset(Checkpoint::HighWatermark, tp)
+        self.offset(CheckpointKind::HighWatermark, tp)
     }
 
     /// Writes a checkpoint with the offsets of open logs, if they changed. Durable on return, except for high
@@ -377,8 +377,8 @@ impl Dir {
     /// current logs.
     pub(super) fn write(
         &self,
-        which: Checkpoint,
-        open: impl FnOnce() -> Offsets,
+        which: CheckpointKind,
+        open: impl FnOnce() -> CheckpointOffsets,
     ) -> Result<(), Error> {
         self.state.check()?;
         let mut checkpoints = self.checkpoints.lock();
@@ -403,7 +403,7 @@ impl Dir {
     /// updates the files.
     pub(super) fn forget(&self, tp: &TopicPartition) {
         let mut checkpoints = self.checkpoints.lock();
-        for which in Checkpoint::ALL {
+        for which in CheckpointKind::ALL {
             let lines = checkpoints.of(which);
             let removed = lines.offsets.remove_entry(tp);
             lines.stale.extend(removed.map(|(tp, _)| tp));
@@ -415,7 +415,7 @@ impl Dir {
     pub(super) fn forget_durably(&self, tp: &TopicPartition) -> Result<(), Error> {
         self.forget(tp);
         let mut checkpoints = self.checkpoints.lock();
-        for which in Checkpoint::ALL {
+        for which in CheckpointKind::ALL {
             let lines = checkpoints.of(which);
             if lines.stale.contains(tp) {
                 self.write_file(which, &lines.offsets, true)?;
@@ -427,15 +427,15 @@ impl Dir {
 
     /// Writes the checkpoints that still have lines which [`forget`](Self::forget) has removed.
     pub(super) fn write_forgotten(&self) -> Result<(), Error> {
-        let mut all = Checkpoint::ALL.into_iter();
-        all.try_for_each(|which| self.write(which, Offsets::new))
+        let mut all = CheckpointKind::ALL.into_iter();
+        all.try_for_each(|which| self.write(which, CheckpointOffsets::new))
     }
 
     /// `removes_lines` makes even high watermarks durable: a power cut would hand a removed line to the next log of that name.
     fn write_file(
         &self,
-        which: Checkpoint,
-        offsets: &Offsets,
+        which: CheckpointKind,
+        offsets: &CheckpointOffsets,
         removes_lines: bool,
     ) -> Result<(), Error> {
         let Some(disk) = &self.disk else {
@@ -446,7 +446,7 @@ impl Dir {
         sorted.sort_unstable();
         let entries = sorted.iter().map(|(tp, offset)| (*tp, **offset));
         let text = checkpoint::format_offsets(entries);
-        let is_durable = which != Checkpoint::HighWatermark || removes_lines;
+        let is_durable = which != CheckpointKind::HighWatermark || removes_lines;
         disk.replace(&path, &text, is_durable)
             .map_err(|e| self.state.on_error(Error::io(&path, e)))
     }
@@ -463,20 +463,20 @@ impl Dir {
     }
 }
 
-fn after_crash(last_boot: Option<&[u8]>, boot: Option<String>) -> (Restart, Shutdown) {
+fn after_crash(last_boot: Option<&[u8]>, boot: Option<String>) -> (RestartKind, LastShutdown) {
     match (last_boot, boot) {
         (Some(last), _) if last == boot_id::WRITES_LOST.as_bytes() => {
-            (Restart::MachineCrash, Shutdown::FailedSync)
+            (RestartKind::MachineCrash, LastShutdown::FailedSync)
         }
         (Some(last), Some(now)) if !last.is_empty() => {
             if last == now.as_bytes() {
-                (Restart::ProcessCrash, Shutdown::Killed)
+                (RestartKind::ProcessCrash, LastShutdown::Killed)
             } else {
-                (Restart::MachineCrash, Shutdown::PowerLoss)
+                (RestartKind::MachineCrash, LastShutdown::PowerLoss)
             }
         }
         // It is unknown whether writes were lost. So damage is refused, and what may be lost is reported as lost.
-        _ => (Restart::MachineCrash, Shutdown::Unclean),
+        _ => (RestartKind::MachineCrash, LastShutdown::Unclean),
     }
 }
 
@@ -499,7 +499,7 @@ fn read(disk: &Arc<dyn Disk>, path: &Path) -> Result<Option<Vec<u8>>, Error> {
     }
 }
 
-fn parse(path: &Path, text: &[u8]) -> Result<Offsets, Error> {
+fn parse(path: &Path, text: &[u8]) -> Result<CheckpointOffsets, Error> {
     let entries = checkpoint::parse_offsets(text).map_err(|error| Error::Corrupt {
         path: path.to_owned(),
         position: 0,

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use types::{DirectoryId, TopicPartition};
 
 use super::LogDirs;
-use super::dir::Dir;
-use super::load::{Decide, LoadDecision};
+use super::dir::LogDirectory;
+use super::load::{LoadDecider, LoadDecision};
 use crate::Error;
 
 /// The partitions that have several logs, with the directories of these logs.
@@ -32,14 +32,14 @@ impl LogDirs {
     /// Finds the partitions with several logs that could each be the replica. That includes logs that cannot be read.
     pub(super) fn find_duplicates(
         &self,
-        found: &[(&Arc<Dir>, Vec<TopicPartition>)],
-        decide: Decide<'_>,
+        found: &[(&Arc<LogDirectory>, Vec<TopicPartition>)],
+        decide: LoadDecider<'_>,
     ) -> DuplicateLogs {
         let mut duplicates = DuplicateLogs::new();
         if found.len() < 2 {
             return duplicates;
         }
-        let mut holders: HashMap<&TopicPartition, Vec<&Arc<Dir>>> = HashMap::new();
+        let mut holders: HashMap<&TopicPartition, Vec<&Arc<LogDirectory>>> = HashMap::new();
         for (dir, names) in found {
             for name in names {
                 holders.entry(name).or_default().push(dir);
@@ -66,7 +66,7 @@ impl LogDirs {
     /// log on a disk that has failed.
     pub(super) fn is_replica(
         &self,
-        dir: &Dir,
+        dir: &LogDirectory,
         topic_partition: &TopicPartition,
         directory: Option<DirectoryId>,
         duplicates: &DuplicateLogs,

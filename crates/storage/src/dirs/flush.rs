@@ -13,8 +13,8 @@ use std::sync::atomic::Ordering;
 
 use types::TopicPartition;
 
-use super::dir::Dir;
-use super::values::SharedLog;
+use super::dir::LogDirectory;
+use super::model::SharedLog;
 use crate::disk::{is_device_failure, is_short_of_resources};
 use crate::log::FlushJob;
 use crate::{Error, Log};
@@ -30,7 +30,7 @@ struct StartedFlush<'a> {
 }
 
 /// Syncs the logs with new records, without holding their locks. Returns how many there were.
-pub(super) fn flush<'a>(dir: &Dir, logs: &'a [(TopicPartition, SharedLog)]) -> usize {
+pub(super) fn flush<'a>(dir: &LogDirectory, logs: &'a [(TopicPartition, SharedLog)]) -> usize {
     let sync = |started: StartedFlush<'_>| {
         dir.watch.note_progress();
         let result = started.job.run();
@@ -87,7 +87,7 @@ impl StartedFlush<'_> {
     }
 }
 
-impl Dir {
+impl LogDirectory {
     /// Syncs the whole file system. Returns whether everything in the directory is durable now. After a failure the
     /// directory goes offline, unless syncing each file by itself can still find out what was lost.
     fn sync_all(&self) -> bool {

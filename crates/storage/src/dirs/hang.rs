@@ -24,7 +24,7 @@ pub(super) const BETWEEN_CHECKS_MAX: Duration = Duration::from_secs(5);
 
 /// How long a directory's housekeeping thread has been busy with one log, as the other threads see it.
 #[derive(Debug, Default)]
-pub(super) struct Watch {
+pub(super) struct DiskWatchdog {
     wait: Mutex<Option<Wait>>,
 }
 
@@ -37,19 +37,19 @@ struct Wait {
 }
 
 /// The directory is no longer watched once this is dropped.
-pub(super) struct Watched<'a>(&'a Watch);
+pub(super) struct DiskWatchdogGuard<'a>(&'a DiskWatchdog);
 
-impl Drop for Watched<'_> {
+impl Drop for DiskWatchdogGuard<'_> {
     fn drop(&mut self) {
         *self.0.wait.lock() = None;
     }
 }
 
-impl Watch {
+impl DiskWatchdog {
     /// Called when a round of housekeeping begins.
-    pub(super) fn begin(&self) -> Watched<'_> {
+    pub(super) fn begin(&self) -> DiskWatchdogGuard<'_> {
         self.note_progress();
-        Watched(self)
+        DiskWatchdogGuard(self)
     }
 
     /// Called when the disk has answered, before the next call that may wait for it.

@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs, TopicPartition};
 
-use super::dir::{Checkpoint, Dir};
+use super::dir::{CheckpointKind, LogDirectory};
 use super::flush::flush;
-use super::rounds::{Due, Intervals};
+use super::rounds::{DueTasks, HousekeepingIntervals};
 use super::{DirStatus, LogDirs, SharedLog};
 use crate::segment::buffers;
 use crate::{Error, Log, RetiredSegment};
@@ -36,7 +36,7 @@ pub struct HousekeepingReport {
     /// Logs that are offline while their directory is online, and that could not be reopened in this round. A log that
     /// has to wait for the next start is reported at least once.
     pub offline_logs: Vec<TopicPartition>,
-    /// Logs that have lost the file of a segment. [`take_stock`](crate::take_stock) finds out what is missing.
+    /// Logs that have lost the file of a segment. [`verify_segment_files`](crate::verify_segment_files) finds out what is missing.
     pub damaged_logs: Vec<TopicPartition>,
 }
 
@@ -53,7 +53,7 @@ type HighWatermark<'a> = &'a dyn Fn(&TopicPartition) -> Option<Offset>;
 
 impl LogDirs {
     /// Sets the intervals of [`housekeep`](Self::housekeep).
-    pub fn set_intervals(&self, intervals: Intervals) {
+    pub fn set_intervals(&self, intervals: HousekeepingIntervals) {
         for dir in &self.dirs {
             dir.rounds.lock().intervals = intervals;
         }
@@ -112,7 +112,7 @@ impl LogDirs {
 
     /// Takes other directories offline if their disks hang. Called about once a second by the housekeeping thread of
     /// `dir`, whose own disk has just answered.
-    fn check_other_disks(&self, dir: &Arc<Dir>) {
+    fn check_other_disks(&self, dir: &Arc<LogDirectory>) {
         let now = self.deps.clock.monotonic();
         let others = self.dirs.iter().filter(|other| !Arc::ptr_eq(other, dir));
         for other in others.filter(|other| !other.is_offline() && other.watch.check(now)) {
@@ -123,7 +123,7 @@ impl LogDirs {
 
     fn run_chores(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         now_ms: TimestampMs,
         high_watermark: HighWatermark<'_>,
         report: &mut HousekeepingReport,
@@ -183,7 +183,7 @@ impl LogDirs {
     /// Takes expired segments out of the logs, writes the new log start offsets durably, then removes the files.
     fn apply_retention(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         logs: &[(TopicPartition, SharedLog)],
         now_ms: TimestampMs,
         high_watermark: HighWatermark<'_>,
@@ -231,7 +231,7 @@ impl LogDirs {
     /// # Errors
     /// If one of these disks returns an error, or its directory is offline.
     pub fn checkpoint_log_starts(&self, partitions: &[TopicPartition]) -> Result<(), Error> {
-        let has_any = |dir: &&Arc<Dir>| {
+        let has_any = |dir: &&Arc<LogDirectory>| {
             let logs = self.logs.read();
             let mut opened = partitions.iter().filter_map(|tp| logs.get(tp));
             opened.any(|open| Arc::ptr_eq(&open.dir, dir))
@@ -240,10 +240,10 @@ impl LogDirs {
         dirs.try_for_each(|dir| self.write_log_starts(dir))
     }
 
-    fn write_log_starts(&self, dir: &Arc<Dir>) -> Result<(), Error> {
+    fn write_log_starts(&self, dir: &Arc<LogDirectory>) -> Result<(), Error> {
         let mut cut = Vec::new();
         // A log that starts at 0 gets a line too: after a truncation its old line may have a larger offset.
-        dir.write(Checkpoint::LogStart, || {
+        dir.write(CheckpointKind::LogStart, || {
             let logs = self.logs_in(dir).into_iter();
             let start_of = |(tp, log): (TopicPartition, SharedLog)| {
                 let (start, cut_of_start) = on_disk(&log, |log| {
@@ -259,7 +259,7 @@ impl LogDirs {
     }
 
     /// Writes log start offsets, clean offsets and recovery points to their checkpoints.
-    pub(super) fn checkpoint(&self, dir: &Arc<Dir>) -> Result<(), Error> {
+    pub(super) fn checkpoint(&self, dir: &Arc<LogDirectory>) -> Result<(), Error> {
         let synced_bytes = dir.state().synced_bytes();
         // A log that is truncated from here on may have its new offsets in one checkpoint and not in another.
         let logs = self.logs_in(dir).into_iter();
@@ -270,7 +270,7 @@ impl LogDirs {
         let cut: Vec<_> = cut.collect();
         self.write_log_starts(dir)?;
         self.write_clean_offsets(dir)?;
-        dir.write(Checkpoint::RecoveryPoint, || {
+        dir.write(CheckpointKind::RecoveryPoint, || {
             let logs = self.logs_in(dir).into_iter();
             logs.filter_map(|(tp, log)| Some((tp, on_disk(&log, Log::recovery_point)?)))
                 .collect()
@@ -288,7 +288,7 @@ impl LogDirs {
     /// `high_watermark` is called while no lock is held. Its answers for logs that were deleted meanwhile are dropped.
     pub(super) fn checkpoint_high_watermarks(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         logs: Vec<(TopicPartition, SharedLog)>,
         high_watermark: HighWatermark<'_>,
     ) -> Result<(), Error> {
@@ -303,7 +303,7 @@ impl LogDirs {
             }
             known.extend(offset.map(|offset| (tp, log, offset)));
         }
-        let written = dir.write(Checkpoint::HighWatermark, || {
+        let written = dir.write(CheckpointKind::HighWatermark, || {
             let is_open = |tp: &TopicPartition, log: &SharedLog| {
                 self.log(tp).is_some_and(|open| Arc::ptr_eq(&open, log))
             };
@@ -322,7 +322,7 @@ impl LogDirs {
         &self,
         tp: &TopicPartition,
         log: &SharedLog,
-        due: Due,
+        due: DueTasks,
         now_ms: TimestampMs,
         high_watermark: HighWatermark<'_>,
     ) {
@@ -358,7 +358,7 @@ impl LogDirs {
     /// because a sync of this file system says nothing about it.
     fn logs_of(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         names: impl IntoIterator<Item = TopicPartition>,
     ) -> Vec<(TopicPartition, SharedLog)> {
         let logs = self.logs.read();
@@ -370,7 +370,7 @@ impl LogDirs {
     }
 
     /// Removes deleted folders whose delay is over.
-    fn remove_folders(&self, dir: &Dir, now_ms: TimestampMs) {
+    fn remove_folders(&self, dir: &LogDirectory, now_ms: TimestampMs) {
         let due = dir.removals.lock().take_due(now_ms);
         for path in due {
             dir.watch.note_progress();

@@ -6,7 +6,7 @@ use std::path::Path;
 use types::DirectoryId;
 
 use super::dir::LOCK;
-use super::values::LogDirsOptions;
+use super::model::LogDirsOptions;
 use crate::files::SMALL_FILE_BYTES_MAX;
 use crate::files::meta_properties::NAME;
 use crate::{Error, LogDeps, MetaProperties};

@@ -10,14 +10,14 @@ use std::thread;
 use parking_lot::Mutex;
 use types::{DirectoryId, Offset, TopicId, TopicPartition};
 
-use super::dir::{Checkpoint, Dir};
+use super::dir::{CheckpointKind, LogDirectory};
 use super::duplicate_logs::DuplicateLogs;
 use super::parallel::{LISTING_THREADS, for_each};
 use super::set_aside::{DELETE_SUFFIX, parse_deleted_name};
-use super::{LogDirs, OpenLog, Restart};
-use crate::files::names::{self, Kind};
-use crate::log::{Summary, read_topic_id};
-use crate::{Error, Log, LogConfig, OpenOptions, RecoveryReport, Shutdown};
+use super::{LogDirs, OpenLog, RestartKind};
+use crate::files::names::{self, LogFileKind};
+use crate::log::{LogStateSummary, read_topic_id};
+use crate::{Error, LastShutdown, Log, LogConfig, LogOpenOptions, RecoveryReport};
 
 /// The name of Kafka's metadata log, which looks like a partition and is none of ours.
 const METADATA_LOG: &str = "__cluster_metadata";
@@ -55,10 +55,11 @@ pub struct LoadReport {
 }
 
 /// Decides for each log found how to open it.
-pub(super) type Decide<'a> = &'a (dyn Fn(&TopicPartition, Option<TopicId>) -> LoadDecision + Sync);
+pub(super) type LoadDecider<'a> =
+    &'a (dyn Fn(&TopicPartition, Option<TopicId>) -> LoadDecision + Sync);
 
 /// What says whether a log is this node's replica.
-type Rules<'a> = (Decide<'a>, &'a DuplicateLogs);
+type Rules<'a> = (LoadDecider<'a>, &'a DuplicateLogs);
 
 impl LogDirs {
     /// Opens every log found, several at a time: `num.recovery.threads.per.data.dir`, or more of those with a summary.
@@ -109,7 +110,7 @@ impl LogDirs {
     }
 
     /// The partitions that have a folder in the directory. Also notes the folders that wait for their removal.
-    fn find_logs(&self, dir: &Dir) -> Vec<TopicPartition> {
+    fn find_logs(&self, dir: &LogDirectory) -> Vec<TopicPartition> {
         let entries = match self.deps.disk.list(dir.path()) {
             Ok(entries) => entries,
             Err(error) => {
@@ -139,7 +140,7 @@ impl LogDirs {
     /// Opens the logs whose folders are as their summaries say, then the others.
     fn load_dir(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         found: Vec<TopicPartition>,
         rules: Rules<'_>,
         report: &Mutex<LoadReport>,
@@ -151,7 +152,7 @@ impl LogDirs {
         for_each(summarized, LISTING_THREADS, |topic_partition| {
             let files = (self.deps.disk).list(&dir.path().join(topic_partition.to_string()));
             let both = summaries.get(&topic_partition).zip(files.ok());
-            match both.and_then(|(bytes, files)| Summary::of_folder(bytes, &files)) {
+            match both.and_then(|(bytes, files)| LogStateSummary::of_folder(bytes, &files)) {
                 None => others.lock().push(topic_partition),
                 summary => self.load_one(dir, topic_partition, summary, rules, report),
             }
@@ -162,9 +163,9 @@ impl LogDirs {
 
     fn load_one(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         topic_partition: TopicPartition,
-        summary: Option<Summary>,
+        summary: Option<LogStateSummary>,
         (decide, duplicates): Rules<'_>,
         report: &Mutex<LoadReport>,
     ) {
@@ -226,9 +227,9 @@ impl LogDirs {
     /// The topic id in the folder, and what to do with the log if the partition has no other.
     pub(super) fn decide_on(
         &self,
-        dir: &Dir,
+        dir: &LogDirectory,
         topic_partition: &TopicPartition,
-        decide: Decide<'_>,
+        decide: LoadDecider<'_>,
     ) -> Result<(Option<TopicId>, LoadDecision), Error> {
         let path = dir.path().join(topic_partition.to_string());
         let topic_id = read_topic_id(&self.deps.disk, &path)?;
@@ -245,17 +246,17 @@ impl LogDirs {
     /// Other folders without a topic id are empty, or older than topic ids.
     fn is_lost(
         &self,
-        dir: &Dir,
+        dir: &LogDirectory,
         topic_partition: &TopicPartition,
         path: &Path,
     ) -> Result<bool, Error> {
-        let flushed = dir.offset(Checkpoint::RecoveryPoint, topic_partition);
-        if dir.restart() != Restart::MachineCrash || flushed.is_some_and(|offset| offset > 0) {
+        let flushed = dir.offset(CheckpointKind::RecoveryPoint, topic_partition);
+        if dir.restart() != RestartKind::MachineCrash || flushed.is_some_and(|offset| offset > 0) {
             return Ok(false);
         }
         let entries = self.deps.disk.list(path).map_err(|e| Error::io(path, e))?;
         Ok(entries.iter().any(|entry| {
-            let is_log = matches!(names::parse(&entry.name), Some((_, Kind::Log)));
+            let is_log = matches!(names::parse(&entry.name), Some((_, LogFileKind::Log)));
             is_log && entry.size_bytes > 0
         }))
     }
@@ -263,11 +264,11 @@ impl LogDirs {
     /// Opens the log in its folder, with the offsets from the checkpoints, and adds it to the map of logs.
     pub(super) fn open_log(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         topic_partition: &TopicPartition,
         topic_id: Option<TopicId>,
         config: LogConfig,
-        summary: Option<Summary>,
+        summary: Option<LogStateSummary>,
     ) -> Result<RecoveryReport, Error> {
         let options = options(dir, topic_partition, topic_id, config);
         let (deps, state) = (self.deps.clone(), dir.state().clone());
@@ -288,7 +289,7 @@ impl LogDirs {
             dir.trusts_sync_all.store(false, Ordering::Relaxed);
         }
         dir.unsettled.lock().insert(topic_partition.clone());
-        if let Some(clean_offset) = dir.offset(Checkpoint::Clean, topic_partition) {
+        if let Some(clean_offset) = dir.offset(CheckpointKind::Clean, topic_partition) {
             log.restore_clean_offset(clean_offset);
         }
         self.add_log(dir, log);
@@ -298,7 +299,7 @@ impl LogDirs {
     /// Adds a log that has neither a folder nor lines in the checkpoints.
     pub(super) fn add_in_memory(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         topic_partition: &TopicPartition,
         topic_id: TopicId,
         config: LogConfig,
@@ -308,7 +309,7 @@ impl LogDirs {
         self.add_log(dir, log);
     }
 
-    fn add_log(&self, dir: &Arc<Dir>, log: Log) {
+    fn add_log(&self, dir: &Arc<LogDirectory>, log: Log) {
         let topic_partition = log.topic_partition().clone();
         let open = OpenLog {
             log: Arc::new(Mutex::new(log)),
@@ -321,22 +322,22 @@ impl LogDirs {
 
 /// The options for opening a log, with the offsets from the checkpoints.
 fn options(
-    dir: &Dir,
+    dir: &LogDirectory,
     topic_partition: &TopicPartition,
     topic_id: Option<TopicId>,
     config: LogConfig,
-) -> OpenOptions {
+) -> LogOpenOptions {
     let offset = |which| dir.offset(which, topic_partition).unwrap_or(0);
-    OpenOptions {
+    LogOpenOptions {
         dir: dir.path().join(topic_partition.to_string()),
         topic_partition: topic_partition.clone(),
         topic_id,
         config,
-        recovery_point: offset(Checkpoint::RecoveryPoint),
-        log_start_offset: offset(Checkpoint::LogStart),
+        recovery_point: offset(CheckpointKind::RecoveryPoint),
+        log_start_offset: offset(CheckpointKind::LogStart),
         shutdown: match dir.shutdown() {
-            Shutdown::FailedSync => Shutdown::FailedSync,
-            _ if dir.returned_strays.lock().contains(topic_partition) => Shutdown::PowerLoss,
+            LastShutdown::FailedSync => LastShutdown::FailedSync,
+            _ if dir.returned_strays.lock().contains(topic_partition) => LastShutdown::PowerLoss,
             shutdown => shutdown,
         },
     }

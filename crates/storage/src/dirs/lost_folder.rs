@@ -8,13 +8,13 @@
 
 use types::{Offset, TopicPartition};
 
-use super::dir::{Checkpoint, Dir};
+use super::dir::{CheckpointKind, LogDirectory};
 use super::{LogDirs, SharedLog};
 
-impl Dir {
+impl LogDirectory {
     /// The end of the partition's records according to the checkpoints; 0 if they have none.
     fn known_end(&self, topic_partition: &TopicPartition) -> Offset {
-        let known = [Checkpoint::RecoveryPoint, Checkpoint::HighWatermark];
+        let known = [CheckpointKind::RecoveryPoint, CheckpointKind::HighWatermark];
         let known = known.map(|which| self.offset(which, topic_partition));
         known.into_iter().flatten().max().unwrap_or(0)
     }
@@ -55,7 +55,7 @@ impl LogDirs {
     /// Takes a log offline if its folder is gone.
     pub(super) fn check_folder(
         &self,
-        dir: &Dir,
+        dir: &LogDirectory,
         topic_partition: &TopicPartition,
         log: &SharedLog,
     ) {

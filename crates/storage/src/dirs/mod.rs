@@ -27,6 +27,7 @@ mod housekeeping;
 mod identity;
 mod load;
 mod lost_folder;
+mod model;
 mod parallel;
 mod recovery;
 mod reopen;
@@ -35,7 +36,6 @@ mod set_aside;
 mod summaries;
 #[cfg(test)]
 mod tests;
-mod values;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -45,22 +45,22 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use parking_lot::{Mutex, RwLock};
 use types::{DirectoryId, Offset, TopicPartition};
 
-use crate::disk::Space;
+use crate::disk::FileSystemSpace;
 use crate::{Error, LogDeps, MetaProperties};
-use dir::Dir;
+use dir::LogDirectory;
 
-pub use cleaning::Dirty;
+pub use cleaning::LogToClean;
 pub use housekeeping::HousekeepingReport;
 pub use identity::{format, renew, write as write_identity};
 pub use load::{LoadDecision, LoadReport};
-pub use rounds::Intervals;
-pub use values::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, Restart, SharedLog};
+pub use model::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, RestartKind, SharedLog};
+pub use rounds::HousekeepingIntervals;
 
 /// An open log and its directory.
 #[derive(Debug, Clone)]
 struct OpenLog {
     log: SharedLog,
-    dir: Arc<Dir>,
+    dir: Arc<LogDirectory>,
 }
 
 /// How far [`LogDirs::load`] is. Only shown to people, so the numbers need not fit together at each moment.
@@ -75,7 +75,7 @@ struct Opening {
 #[derive(Debug)]
 pub struct LogDirs {
     deps: LogDeps,
-    dirs: Vec<Arc<Dir>>,
+    dirs: Vec<Arc<LogDirectory>>,
     logs: RwLock<HashMap<TopicPartition, OpenLog>>,
     /// Held while a log is created or deleted, so that this happens to one log at a time.
     changing: Mutex<()>,
@@ -98,11 +98,11 @@ impl LogDirs {
             let directory_id = identity
                 .as_ref()
                 .map_or(DirectoryId::ZERO, |identity| identity.directory_id);
-            match identity.and_then(|identity| Dir::open(path, &identity, &deps)) {
+            match identity.and_then(|identity| LogDirectory::open(path, &identity, &deps)) {
                 Ok(dir) => dirs.push(Arc::new(dir)),
                 Err(error @ Error::Refused { .. }) => return Err(error),
                 Err(error) => {
-                    dirs.push(Arc::new(Dir::offline(path, directory_id, &error)));
+                    dirs.push(Arc::new(LogDirectory::offline(path, directory_id, &error)));
                     first_error.get_or_insert(error);
                 }
             }
@@ -137,31 +137,32 @@ impl LogDirs {
 
     /// How the last run on these directories ended: the worst result of all directories.
     #[must_use]
-    pub fn restart(&self) -> Restart {
-        let mut worst: Option<Restart> = None;
+    pub fn restart(&self) -> RestartKind {
+        let mut worst: Option<RestartKind> = None;
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
             worst = Some(match (worst, dir.restart()) {
                 (None, restart) => restart,
-                (Some(Restart::Clean { broker_epoch: a }), Restart::Clean { broker_epoch: b }) => {
-                    Restart::Clean {
-                        broker_epoch: a.max(b),
-                    }
+                (
+                    Some(RestartKind::Clean { broker_epoch: a }),
+                    RestartKind::Clean { broker_epoch: b },
+                ) => RestartKind::Clean {
+                    broker_epoch: a.max(b),
+                },
+                (Some(RestartKind::MachineCrash), _) | (_, RestartKind::MachineCrash) => {
+                    RestartKind::MachineCrash
                 }
-                (Some(Restart::MachineCrash), _) | (_, Restart::MachineCrash) => {
-                    Restart::MachineCrash
-                }
-                _ => Restart::ProcessCrash,
+                _ => RestartKind::ProcessCrash,
             });
         }
-        worst.unwrap_or(Restart::MachineCrash)
+        worst.unwrap_or(RestartKind::MachineCrash)
     }
 
     /// The broker epoch of the last clean shutdown, if every directory was closed cleanly.
     #[must_use]
     pub fn clean_shutdown_broker_epoch(&self) -> Option<i64> {
         match self.restart() {
-            Restart::Clean { broker_epoch } => Some(broker_epoch).filter(|epoch| *epoch >= 0),
-            Restart::ProcessCrash | Restart::MachineCrash => None,
+            RestartKind::Clean { broker_epoch } => Some(broker_epoch).filter(|epoch| *epoch >= 0),
+            RestartKind::ProcessCrash | RestartKind::MachineCrash => None,
         }
     }
 
@@ -189,7 +190,7 @@ impl LogDirs {
     }
 
     /// The open logs of one directory.
-    fn logs_in(&self, dir: &Arc<Dir>) -> Vec<(TopicPartition, SharedLog)> {
+    fn logs_in(&self, dir: &Arc<LogDirectory>) -> Vec<(TopicPartition, SharedLog)> {
         let logs = self.logs.read();
         logs.iter()
             .filter(|(_, open)| Arc::ptr_eq(&open.dir, dir))
@@ -222,8 +223,8 @@ impl LogDirs {
 
     /// The directories with the space on their file systems, which are asked unless they are offline. Locks no log.
     #[must_use]
-    pub fn spaces(&self) -> Vec<(DirStatus, Option<Space>)> {
-        let space = |dir: &Dir| match dir.is_offline() {
+    pub fn spaces(&self) -> Vec<(DirStatus, Option<FileSystemSpace>)> {
+        let space = |dir: &LogDirectory| match dir.is_offline() {
             true => None,
             false => self.deps.disk.space(dir.path()).ok(),
         };
@@ -238,7 +239,7 @@ impl LogDirs {
     }
 
     /// Nothing is read from a directory that is offline, because its disk may not answer.
-    fn size_of(&self, dir: &Arc<Dir>) -> DirectorySize {
+    fn size_of(&self, dir: &Arc<LogDirectory>) -> DirectorySize {
         if dir.is_offline() {
             return DirectorySize {
                 status: dir.status(),

@@ -11,7 +11,7 @@ use std::time::Duration;
 use types::{Offset, PartitionIndex, TopicId, TopicPartition};
 
 use super::LogDirs;
-use super::dir::{Checkpoint, Dir};
+use super::dir::{CheckpointKind, LogDirectory};
 use super::set_aside::parse_stray_name;
 use crate::log::read_topic_id;
 use crate::{DiscardedRecords, Error};
@@ -24,7 +24,7 @@ const OFFLINE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A stray folder that is to be opened again.
 struct StrayFolder<'a> {
-    dir: &'a Dir,
+    dir: &'a LogDirectory,
     path: PathBuf,
     topic_id: TopicId,
     /// Greater for a folder that was set aside later.
@@ -32,7 +32,7 @@ struct StrayFolder<'a> {
 }
 
 impl LogDirs {
-    fn online(&self) -> impl Iterator<Item = &Dir> {
+    fn online(&self) -> impl Iterator<Item = &LogDirectory> {
         self.dirs
             .iter()
             .map(AsRef::as_ref)
@@ -42,7 +42,7 @@ impl LogDirs {
     /// The readable copies of the file `recovery-state`.
     #[must_use]
     pub fn read_recovery_state(&self) -> Vec<String> {
-        let read = |dir: &Dir| {
+        let read = |dir: &LogDirectory| {
             let bytes = self
                 .deps
                 .disk
@@ -55,7 +55,7 @@ impl LogDirs {
     /// Writes the file `recovery-state` to each online directory, durably. Returns whether all have it now. A copy that
     /// cannot be replaced is removed, which also works on a full disk: an outdated one would be believed.
     pub fn write_recovery_state(&self, text: &str) -> bool {
-        let write = |dir: &Dir| {
+        let write = |dir: &LogDirectory| {
             let (disk, text) = (Arc::clone(&self.deps.disk), text.to_owned());
             let folder = dir.path().to_owned();
             let (sender, result) = mpsc::channel();
@@ -122,7 +122,7 @@ impl LogDirs {
                 .try_for_each(|dir| dir.forget_durably(&name))?;
             if let Some(start) = self.kept_log_start(&stray.path) {
                 let line = || [(name.clone(), start)].into();
-                stray.dir.write(Checkpoint::LogStart, line)?;
+                stray.dir.write(CheckpointKind::LogStart, line)?;
             }
             let path = stray.dir.path().join(name.to_string());
             let renamed = self.deps.disk.rename(&stray.path, &path);
@@ -136,8 +136,8 @@ impl LogDirs {
 
     /// Stores the log start offset in a folder that was just set aside, so that deleted records stay deleted if it is
     /// opened again. A failure is logged.
-    pub(super) fn keep_log_start(&self, dir: &Dir, name: &TopicPartition, folder: &Path) {
-        let start = dir.offset(Checkpoint::LogStart, name).unwrap_or(0);
+    pub(super) fn keep_log_start(&self, dir: &LogDirectory, name: &TopicPartition, folder: &Path) {
+        let start = dir.offset(CheckpointKind::LogStart, name).unwrap_or(0);
         if self.kept_log_start(folder).unwrap_or(0) == start {
             return;
         }

@@ -10,12 +10,17 @@ use std::sync::Arc;
 
 use types::TopicPartition;
 
-use super::dir::Dir;
+use super::dir::LogDirectory;
 use super::{LogDirs, SharedLog};
 use crate::Log;
 
 impl LogDirs {
-    pub(super) fn reopen(&self, dir: &Arc<Dir>, topic_partition: &TopicPartition, log: &SharedLog) {
+    pub(super) fn reopen(
+        &self,
+        dir: &Arc<LogDirectory>,
+        topic_partition: &TopicPartition,
+        log: &SharedLog,
+    ) {
         // The log must not be deleted meanwhile. The lock is the directory's, so that a hanging disk does not block
         // other directories.
         let _reopening = dir.reopening.lock();

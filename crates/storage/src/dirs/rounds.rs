@@ -4,7 +4,7 @@ use types::TimestampMs;
 
 /// How often each task is due. The flush is due at every call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Intervals {
+pub struct HousekeepingIntervals {
     /// `log.retention.check.interval.ms`.
     pub retention_check_ms: i64,
     /// `log.flush.offset.checkpoint.interval.ms`, also for log start offsets.
@@ -15,7 +15,7 @@ pub struct Intervals {
     pub producer_expiration_check_ms: i64,
 }
 
-impl Default for Intervals {
+impl Default for HousekeepingIntervals {
     /// Kafka's defaults.
     fn default() -> Self {
         Self {
@@ -29,8 +29,8 @@ impl Default for Intervals {
 
 /// When each task was last done.
 #[derive(Debug)]
-pub(super) struct Rounds {
-    pub(super) intervals: Intervals,
+pub(super) struct HousekeepingSchedule {
+    pub(super) intervals: HousekeepingIntervals,
     retention_ms: TimestampMs,
     checkpoint_ms: TimestampMs,
     high_watermark_ms: TimestampMs,
@@ -39,24 +39,24 @@ pub(super) struct Rounds {
 
 /// Which tasks are due now.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Due {
+pub(super) struct DueTasks {
     pub(super) retention: bool,
     pub(super) checkpoint: bool,
     pub(super) high_watermark: bool,
     pub(super) producers: bool,
 }
 
-impl Due {
+impl DueTasks {
     /// Whether all logs are visited; otherwise only those that have changed.
     pub(super) fn concerns_all(self) -> bool {
         self.retention || self.checkpoint || self.producers
     }
 }
 
-impl Rounds {
+impl HousekeepingSchedule {
     pub(super) fn new(now_ms: TimestampMs) -> Self {
         Self {
-            intervals: Intervals::default(),
+            intervals: HousekeepingIntervals::default(),
             retention_ms: now_ms,
             checkpoint_ms: now_ms,
             high_watermark_ms: now_ms,
@@ -64,7 +64,7 @@ impl Rounds {
         }
     }
 
-    pub(super) fn take_due(&mut self, now_ms: TimestampMs) -> Due {
+    pub(super) fn take_due(&mut self, now_ms: TimestampMs) -> DueTasks {
         let is_due = |last: &mut TimestampMs, interval: i64| {
             let elapsed = now_ms.saturating_sub(*last);
             // A clock that was set back must not stop the tasks.
@@ -75,7 +75,7 @@ impl Rounds {
             is_due
         };
         let intervals = self.intervals;
-        Due {
+        DueTasks {
             retention: is_due(&mut self.retention_ms, intervals.retention_check_ms),
             checkpoint: is_due(&mut self.checkpoint_ms, intervals.checkpoint_ms),
             high_watermark: is_due(

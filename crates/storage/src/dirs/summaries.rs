@@ -1,4 +1,4 @@
-//! Keeps the [summaries](crate::log::Summary) of logs that have come to rest, so that a start lists their folders and reads none of their
+//! Keeps the [summaries](crate::log::LogStateSummary) of logs that have come to rest, so that a start lists their folders and reads none of their
 //! files. That is one read from the disk instead of four to seven, and no sync.
 //!
 //! ```text
@@ -13,12 +13,12 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use types::{TimestampMs, TopicPartition};
 
-use super::dir::Dir;
+use super::dir::LogDirectory;
 use super::parallel::{LISTING_THREADS, for_each};
 use super::{LogDirs, SharedLog};
 use crate::files::SMALL_FILE_BYTES_MAX;
-use crate::files::summaries::{self, NAME, Summaries};
-use crate::{Error, Shutdown};
+use crate::files::summaries::{self, EncodedSummaries, NAME};
+use crate::{Error, LastShutdown};
 
 /// The file is written when it saves the opening of this many logs, a tenth of a second, and of 1 % of all.
 pub(super) const LOGS_MIN: usize = 300;
@@ -33,14 +33,16 @@ const FOLDERS_PER_ROUND: usize = 5000;
 
 impl LogDirs {
     /// The summaries for a start. After lost writes there are none: a file's size and time may have outlived its contents.
-    pub(super) fn summaries_at_start(&self, dir: &Dir) -> Summaries {
+    pub(super) fn summaries_at_start(&self, dir: &LogDirectory) -> EncodedSummaries {
         match dir.shutdown() {
-            Shutdown::Clean | Shutdown::Killed => self.read_summaries(dir),
-            Shutdown::Unclean | Shutdown::PowerLoss | Shutdown::FailedSync => Summaries::new(),
+            LastShutdown::Clean | LastShutdown::Killed => self.read_summaries(dir),
+            LastShutdown::Unclean | LastShutdown::PowerLoss | LastShutdown::FailedSync => {
+                EncodedSummaries::new()
+            }
         }
     }
 
-    fn read_summaries(&self, dir: &Dir) -> Summaries {
+    fn read_summaries(&self, dir: &LogDirectory) -> EncodedSummaries {
         let read = (self.deps.disk).read(&dir.path().join(NAME), SMALL_FILE_BYTES_MAX);
         let parsed = read.ok().and_then(|it| summaries::parse(it.into()));
         parsed.unwrap_or_default()
@@ -49,7 +51,7 @@ impl LogDirs {
     /// A round of housekeeping. `all` has the directory's logs whenever it is time to look for those at rest.
     pub(super) fn summarize_some(
         &self,
-        dir: &Arc<Dir>,
+        dir: &Arc<LogDirectory>,
         all: Option<&[(TopicPartition, SharedLog)]>,
         now_ms: TimestampMs,
     ) {
@@ -72,7 +74,11 @@ impl LogDirs {
     }
 
     /// For a clean stop: nothing more is written to the logs.
-    pub(super) fn summarize_all(&self, dir: &Arc<Dir>, all: &[(TopicPartition, SharedLog)]) {
+    pub(super) fn summarize_all(
+        &self,
+        dir: &Arc<LogDirectory>,
+        all: &[(TopicPartition, SharedLog)],
+    ) {
         let made = Mutex::new(std::mem::take(&mut dir.summarizing.lock().made));
         let due = at_rest(all, TimestampMs::MAX);
         for_each(due, LISTING_THREADS, |(tp, log)| {
@@ -84,7 +90,7 @@ impl LogDirs {
 
     fn summarize(
         &self,
-        dir: &Dir,
+        dir: &LogDirectory,
         tp: TopicPartition,
         log: &SharedLog,
         quiet_since_ms: TimestampMs,
@@ -98,7 +104,7 @@ impl LogDirs {
     }
 
     /// Adds them to those in the file, and drops those of deleted logs. After an error they wait for the next time.
-    fn store_summaries(&self, dir: &Dir, made: Summaries) {
+    fn store_summaries(&self, dir: &LogDirectory, made: EncodedSummaries) {
         if made.is_empty() {
             return;
         }
@@ -108,7 +114,7 @@ impl LogDirs {
         let (disk, path) = (&self.deps.disk, dir.path().join(NAME));
         let bytes = summaries::format(&all);
         let replace = |()| (disk.replace(&path, &bytes, false)).map_err(|e| Error::io(&path, e));
-        let has_room = dir.state().take_room(&**disk, bytes.len() as u64);
+        let has_room = dir.state().reserve_space(&**disk, bytes.len() as u64);
         if let Err(error) = has_room.and_then(replace) {
             tracing::warn!(%error, "cannot write log summaries; the next start will take longer");
             dir.summarizing.lock().made = made;

@@ -9,7 +9,7 @@ use protocol::records::{BatchBuilder, Compression};
 use types::{DirectoryId, LeaderEpoch, ManualClock, NodeId, Offset, TopicId, TopicPartition, Uuid};
 
 use super::*;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::fault::{DiskFault, DiskOperation};
 use crate::disk::{Disk, FaultDisk};
 use crate::{LogConfig, ValidatedBatch};
 
@@ -150,7 +150,7 @@ fn one(bench: &Bench) -> LogDirs {
 fn empty_directories_are_formatted_and_known_again() {
     let bench = Bench::new();
     let dirs = bench.open();
-    assert_eq!(dirs.restart(), Restart::Clean { broker_epoch: -1 });
+    assert_eq!(dirs.restart(), RestartKind::Clean { broker_epoch: -1 });
     drop(dirs);
     let paths: Vec<PathBuf> = ["/d/a", "/d/missing"].map(PathBuf::from).to_vec();
     let found = LogDirs::identities(&paths, &bench.deps()).unwrap();
@@ -233,7 +233,7 @@ fn logs_are_spread_over_the_directories_and_found_again() {
     close(&dirs, 77);
     drop(dirs);
     let dirs = bench.open_and_load();
-    assert_eq!(dirs.restart(), Restart::Clean { broker_epoch: 77 });
+    assert_eq!(dirs.restart(), RestartKind::Clean { broker_epoch: 77 });
     assert_eq!(dirs.clean_shutdown_broker_epoch(), Some(77));
     assert_eq!(dirs.logs().len(), 5, "those with records have folders");
     for partition in 1..6 {
@@ -267,7 +267,7 @@ fn a_clean_shutdown_counts_for_one_start() {
             .contains(&".kafka_cleanshutdown".to_owned())
     );
     let dirs = bench.open();
-    assert_eq!(dirs.restart(), Restart::ProcessCrash);
+    assert_eq!(dirs.restart(), RestartKind::ProcessCrash);
     assert_eq!(dirs.clean_shutdown_broker_epoch(), None);
 }
 
@@ -281,12 +281,15 @@ fn a_start_that_fails_before_the_cluster_knows_of_it_does_not_undo_a_clean_shutd
     // The machine is restarted, and the controllers are not reachable yet.
     bench.disk.crash(None);
     for _ in 0..2 {
-        assert_eq!(bench.open().restart(), Restart::Clean { broker_epoch: 1 });
+        assert_eq!(
+            bench.open().restart(),
+            RestartKind::Clean { broker_epoch: 1 }
+        );
     }
     bench.open().on_registered();
-    assert_eq!(bench.open().restart(), Restart::ProcessCrash);
+    assert_eq!(bench.open().restart(), RestartKind::ProcessCrash);
     bench.disk.crash(None);
-    assert_eq!(bench.open().restart(), Restart::MachineCrash);
+    assert_eq!(bench.open().restart(), RestartKind::MachineCrash);
 }
 
 #[test]
@@ -297,14 +300,14 @@ fn a_killed_process_is_distinguished_from_a_machine_crash() {
     drop(dirs);
     bench.disk.kill();
     let dirs = bench.open_and_load();
-    assert_eq!(dirs.restart(), Restart::ProcessCrash);
+    assert_eq!(dirs.restart(), RestartKind::ProcessCrash);
     assert_eq!(dirs.log(&tp(0)).unwrap().lock().log_end_offset(), 3);
     dirs.housekeep(NOW_MS, &no_high_watermark);
     append(&dirs.log(&tp(0)).unwrap(), 2);
     drop(dirs);
     bench.disk.crash(None);
     let dirs = bench.open_and_load();
-    assert_eq!(dirs.restart(), Restart::MachineCrash);
+    assert_eq!(dirs.restart(), RestartKind::MachineCrash);
     assert_eq!(dirs.log(&tp(0)).unwrap().lock().log_end_offset(), 3);
 }
 
@@ -316,11 +319,11 @@ fn a_machine_crash_is_reported_until_a_start_has_opened_all_logs() {
     // Killed twice before the cluster knew. This must not count as a crash of the process.
     for _ in 0..2 {
         let dirs = bench.open();
-        assert_eq!(dirs.restart(), Restart::MachineCrash);
+        assert_eq!(dirs.restart(), RestartKind::MachineCrash);
         drop(dirs);
     }
     drop(bench.open_and_load());
-    assert_eq!(bench.open().restart(), Restart::ProcessCrash);
+    assert_eq!(bench.open().restart(), RestartKind::ProcessCrash);
 }
 
 #[test]
@@ -361,9 +364,12 @@ fn a_failed_directory_does_not_take_the_others_offline() {
     let dirs = bench.open_and_load();
     let (a, b) = (create(&dirs, 0), create(&dirs, 1));
     append(&a, 1);
-    bench
-        .disk
-        .plan(Some(Op::Sync), 0, 1, Fault::Error(ErrorKind::Other));
+    bench.disk.plan(
+        Some(DiskOperation::Sync),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
     let report = dirs.housekeep(NOW_MS, &no_high_watermark);
     assert_eq!(report.newly_offline.len(), 1);
     assert!(
@@ -431,7 +437,9 @@ fn a_directory_whose_identity_cannot_be_read_is_offline_and_the_others_are_not()
     let bench = Bench::new();
     drop(bench.open());
     // The first file that is read is the first directory's `meta.properties`.
-    bench.disk.plan(Some(Op::Read), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Read), 0, 1, DiskFault::Errno(5));
     let dirs = bench.open_and_load();
     let [a, b] = &dirs.status()[..] else {
         panic!("two directories");
@@ -441,7 +449,7 @@ fn a_directory_whose_identity_cannot_be_read_is_offline_and_the_others_are_not()
     drop(dirs);
     bench
         .disk
-        .plan(Some(Op::Read), 0, u64::MAX, Fault::Errno(5));
+        .plan(Some(DiskOperation::Read), 0, u64::MAX, DiskFault::Errno(5));
     bench.try_open(options(&["/d/a", "/d/b"])).unwrap_err();
 }
 
@@ -457,7 +465,9 @@ fn a_replica_of_a_directory_that_is_offline_is_not_created_empty_elsewhere() {
     create(&dirs, Some(ids[0])).unwrap();
     drop(dirs);
     // At the next start its disk cannot be read, so its directory id is unknown.
-    bench.disk.plan(Some(Op::Read), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Read), 0, 1, DiskFault::Errno(5));
     let dirs = bench.open_and_load();
     assert!(create(&dirs, Some(ids[0])).unwrap_err().is_offline());
     assert!(dirs.log(&tp(0)).is_none());

@@ -29,17 +29,17 @@ use types::Clock;
 
 use super::real::temporary_name;
 use super::{
-    DirEntry, Disk, DiskFile, DiskLock, NAME_BYTES_MAX, Space, fsync_failed, fsync_of_new_failed,
-    is_device_failure, syncfs_failed, write_all_at,
+    DirEntry, Disk, DiskFile, DiskLock, FileSystemSpace, NAME_BYTES_MAX, fsync_failed,
+    fsync_of_new_failed, is_device_failure, syncfs_failed, write_all_at,
 };
-use contents::{Contents, Names, Node};
-use plan::{Killed, Planned};
+use contents::{FaultDirEntries, FaultFileContents, FaultInode};
+use plan::{PlannedFault, ProcessKilledError};
 
-pub use plan::{Fault, Op};
+pub use plan::{DiskFault, DiskOperation};
 
 /// An action of another thread or process just before a call.
 struct ConcurrentAction {
-    op: Op,
+    op: DiskOperation,
     action: Box<dyn FnOnce() + Send>,
 }
 
@@ -51,7 +51,7 @@ impl fmt::Debug for ConcurrentAction {
 
 #[derive(Debug, Default)]
 struct Faults {
-    planned: Vec<Planned>,
+    planned: Vec<PlannedFault>,
     meanwhile: Option<ConcurrentAction>,
     calls: u64,
     capacity_bytes: Option<u64>,
@@ -64,7 +64,7 @@ struct Faults {
 
 #[derive(Debug)]
 struct State {
-    root: Arc<Mutex<Names>>,
+    root: Arc<Mutex<FaultDirEntries>>,
     faults: Mutex<Faults>,
     clock: Arc<dyn Clock>,
 }
@@ -102,8 +102,8 @@ impl FaultDisk {
     }
 
     /// Lets `skip` calls of kind `op` (any kind for `None`) pass, then fails `times` of them.
-    pub fn plan(&self, op: Option<Op>, skip: u64, times: u64, fault: Fault) {
-        self.state.faults.lock().planned.push(Planned {
+    pub fn plan(&self, op: Option<DiskOperation>, skip: u64, times: u64, fault: DiskFault) {
+        self.state.faults.lock().planned.push(PlannedFault {
             op,
             skip,
             times,
@@ -112,7 +112,7 @@ impl FaultDisk {
     }
 
     /// Runs `action` just before the next call of kind `op`, to test a race with a fixed outcome.
-    pub fn meanwhile(&self, op: Op, action: impl FnOnce() + Send + 'static) {
+    pub fn meanwhile(&self, op: DiskOperation, action: impl FnOnce() + Send + 'static) {
         self.state.faults.lock().meanwhile = Some(ConcurrentAction {
             op,
             action: Box::new(action),
@@ -182,7 +182,7 @@ impl FaultDisk {
             let mut names = names.lock();
             let node = names.current.get(&name).cloned();
             let file = match node {
-                Some(Node::File(file)) => file,
+                Some(FaultInode::File(file)) => file,
                 _ => Arc::default(),
             };
             {
@@ -194,8 +194,8 @@ impl FaultDisk {
             }
             names
                 .current
-                .insert(name.clone(), Node::File(Arc::clone(&file)));
-            names.durable.insert(name, Node::File(file));
+                .insert(name.clone(), FaultInode::File(Arc::clone(&file)));
+            names.durable.insert(name, FaultInode::File(file));
         }
     }
 
@@ -204,7 +204,7 @@ impl FaultDisk {
     pub fn crash(&self, seed: Option<u64>) {
         self.kill();
         self.state.faults.lock().boots += 1;
-        let mut random = seed.map(crash::Random);
+        let mut random = seed.map(crash::SplitMix64);
         crash::crash_dir(&self.state.root, &mut random);
     }
 
@@ -214,7 +214,7 @@ impl FaultDisk {
         self.state.faults.lock().locked.clear();
     }
 
-    fn before(&self, op: Op) -> io::Result<Option<usize>> {
+    fn before(&self, op: DiskOperation) -> io::Result<Option<usize>> {
         let meanwhile = {
             let mut faults = self.state.faults.lock();
             faults.meanwhile.take_if(|meanwhile| meanwhile.op == op)
@@ -237,26 +237,29 @@ impl FaultDisk {
         }
         planned.times -= 1;
         match planned.fault {
-            Fault::Error(kind) => Err(kind.into()),
-            Fault::Errno(errno) => Err(io::Error::from_raw_os_error(errno)),
-            Fault::Short(bytes) => Ok(Some(bytes)),
-            Fault::Killed => Err(io::Error::other(Killed)),
+            DiskFault::Error(kind) => Err(kind.into()),
+            DiskFault::Errno(errno) => Err(io::Error::from_raw_os_error(errno)),
+            DiskFault::Short(bytes) => Ok(Some(bytes)),
+            DiskFault::Killed => Err(io::Error::other(ProcessKilledError)),
         }
     }
 
     /// Applies the consequences of a failed sync to a file.
-    fn on_failed_sync(&self, file: &mut Contents, error: &io::Error) {
-        if !error.get_ref().is_some_and(|error| error.is::<Killed>()) {
+    fn on_failed_sync(&self, file: &mut FaultFileContents, error: &io::Error) {
+        if !error
+            .get_ref()
+            .is_some_and(|error| error.is::<ProcessKilledError>())
+        {
             file.fail_to_sync(self.state.faults.lock().keeps_lost);
         }
     }
 
-    fn dir(&self, path: &Path) -> io::Result<Arc<Mutex<Names>>> {
+    fn dir(&self, path: &Path) -> io::Result<Arc<Mutex<FaultDirEntries>>> {
         let mut dir = Arc::clone(&self.state.root);
         for name in parts(path)? {
             let next = match dir.lock().current.get(&name) {
-                Some(Node::Dir(next)) => Arc::clone(next),
-                Some(Node::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
+                Some(FaultInode::Dir(next)) => Arc::clone(next),
+                Some(FaultInode::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
                 None => return Err(io::ErrorKind::NotFound.into()),
             };
             dir = next;
@@ -264,23 +267,23 @@ impl FaultDisk {
         Ok(dir)
     }
 
-    fn parent(&self, path: &Path) -> io::Result<(Arc<Mutex<Names>>, String)> {
+    fn parent(&self, path: &Path) -> io::Result<(Arc<Mutex<FaultDirEntries>>, String)> {
         let name = parts(path)?.pop().ok_or(io::ErrorKind::InvalidInput)?;
         let parent = path.parent().unwrap_or(Path::new(""));
         Ok((self.dir(parent)?, name))
     }
 
-    fn file(&self, path: &Path) -> io::Result<Arc<Mutex<Contents>>> {
+    fn file(&self, path: &Path) -> io::Result<Arc<Mutex<FaultFileContents>>> {
         let (names, name) = self.parent(path)?;
         let names = names.lock();
         match names.current.get(&name) {
-            Some(Node::File(file)) => Ok(Arc::clone(file)),
-            Some(Node::Dir(_)) => Err(io::ErrorKind::IsADirectory.into()),
+            Some(FaultInode::File(file)) => Ok(Arc::clone(file)),
+            Some(FaultInode::Dir(_)) => Err(io::ErrorKind::IsADirectory.into()),
             None => Err(io::ErrorKind::NotFound.into()),
         }
     }
 
-    fn handle(&self, contents: Arc<Mutex<Contents>>) -> Arc<dyn DiskFile> {
+    fn handle(&self, contents: Arc<Mutex<FaultFileContents>>) -> Arc<dyn DiskFile> {
         Arc::new(file::FaultFile {
             disk: self.clone(),
             contents,
@@ -310,7 +313,7 @@ struct FaultLock {
 impl DiskLock for FaultLock {
     fn sync_file_system(&self) -> io::Result<()> {
         let root = &self.disk.state.root;
-        if let Err(error) = self.disk.before(Op::SyncFileSystem) {
+        if let Err(error) = self.disk.before(DiskOperation::SyncFileSystem) {
             if is_device_failure(&error) {
                 crash::for_each_file(root, &|file| self.disk.on_failed_sync(file, &error));
             }
@@ -330,7 +333,7 @@ impl Drop for FaultLock {
 
 impl Disk for FaultDisk {
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
-        self.before(Op::Open)?;
+        self.before(DiskOperation::Open)?;
         Ok(self.handle(self.file(path)?))
     }
 
@@ -338,17 +341,17 @@ impl Disk for FaultDisk {
         if let Ok(file) = self.file(path) {
             return Ok(self.handle(file));
         }
-        self.before(Op::Names)?;
+        self.before(DiskOperation::Names)?;
         let (names, name) = self.parent(path)?;
-        let contents: Arc<Mutex<Contents>> = Arc::default();
+        let contents: Arc<Mutex<FaultFileContents>> = Arc::default();
         contents.lock().modified_ms = self.state.clock.wall_ms();
-        let node = Node::File(Arc::clone(&contents));
+        let node = FaultInode::File(Arc::clone(&contents));
         names.lock().current.insert(name, node);
         Ok(self.handle(contents))
     }
 
     fn read(&self, path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
-        self.before(Op::Read)?;
+        self.before(DiskOperation::Read)?;
         let contents = self.file(path)?.lock().current.clone();
         if contents.len() as u64 > max_bytes {
             return Err(io::ErrorKind::FileTooLarge.into());
@@ -372,7 +375,7 @@ impl Disk for FaultDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.before(Op::Names)?;
+        self.before(DiskOperation::Names)?;
         let (from_names, from_name) = self.parent(from)?;
         let (to_names, to_name) = self.parent(to)?;
         let node = from_names.lock().current.remove(&from_name);
@@ -382,7 +385,7 @@ impl Disk for FaultDisk {
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        self.before(Op::Names)?;
+        self.before(DiskOperation::Names)?;
         let (names, name) = self.parent(path)?;
         names.lock().current.remove(&name);
         Ok(())
@@ -393,17 +396,17 @@ impl Disk for FaultDisk {
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
-        self.before(Op::Names)?;
+        self.before(DiskOperation::Names)?;
         let mut dir = Arc::clone(&self.state.root);
         for name in parts(path)? {
             let next = match dir
                 .lock()
                 .current
                 .entry(name)
-                .or_insert_with(|| Node::Dir(Arc::default()))
+                .or_insert_with(|| FaultInode::Dir(Arc::default()))
             {
-                Node::Dir(next) => Arc::clone(next),
-                Node::File(_) => return Err(io::ErrorKind::NotADirectory.into()),
+                FaultInode::Dir(next) => Arc::clone(next),
+                FaultInode::File(_) => return Err(io::ErrorKind::NotADirectory.into()),
             };
             dir = next;
         }
@@ -413,10 +416,10 @@ impl Disk for FaultDisk {
     fn list(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
         let dir = self.dir(path)?;
         let dir = dir.lock();
-        let entry = |(name, node): (&String, &Node)| {
+        let entry = |(name, node): (&String, &FaultInode)| {
             let (is_dir, size_bytes, modified_ms) = match node {
-                Node::Dir(_) => (true, 0, 0),
-                Node::File(file) => {
+                FaultInode::Dir(_) => (true, 0, 0),
+                FaultInode::File(file) => {
                     let file = file.lock();
                     (false, file.current.len() as u64, file.modified_ms)
                 }
@@ -437,18 +440,18 @@ impl Disk for FaultDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.before(Op::Open)?;
+        self.before(DiskOperation::Open)?;
         let dir = self.dir(path)?;
-        self.before(Op::SyncDir).map_err(fsync_failed)?;
+        self.before(DiskOperation::SyncDir).map_err(fsync_failed)?;
         let mut dir = dir.lock();
         dir.durable = dir.current.clone();
         Ok(())
     }
 
-    fn space(&self, _path: &Path) -> io::Result<Space> {
+    fn space(&self, _path: &Path) -> io::Result<FileSystemSpace> {
         let faults = self.state.faults.lock();
         let total_bytes = faults.capacity_bytes.unwrap_or(1 << 40);
-        Ok(Space {
+        Ok(FileSystemSpace {
             total_bytes,
             usable_bytes: total_bytes.saturating_sub(faults.used_bytes),
         })

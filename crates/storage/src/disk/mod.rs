@@ -34,7 +34,7 @@ pub struct DirEntry {
 
 /// Space on the file system of a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Space {
+pub struct FileSystemSpace {
     /// Size of the file system.
     pub total_bytes: u64,
     /// Free space that this process may use.
@@ -146,7 +146,7 @@ pub trait Disk: fmt::Debug + Send + Sync {
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
 
     /// Space of the file system.
-    fn space(&self, path: &Path) -> io::Result<Space>;
+    fn space(&self, path: &Path) -> io::Result<FileSystemSpace>;
 
     /// The id of the machine's current boot. As long as it stays the same, written data that was not synced is still
     /// there. `None` if the system does not provide it.

@@ -7,18 +7,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use metrics::Durations;
+use metrics::DurationHistogram;
 use rustix::fs::{FallocateFlags, FlockOperation, Mode, OFlags, Timespec, Timestamps};
 use rustix::io::{Errno, ReadWriteFlags};
 use rustix::process::{Resource, getrlimit};
 use types::{Clock as _, SystemClock};
 
 use super::{
-    DirEntry, Disk, DiskFile, DiskLock, Space, fsync_failed, fsync_of_new_failed, syncfs_failed,
+    DirEntry, Disk, DiskFile, DiskLock, FileSystemSpace, fsync_failed, fsync_of_new_failed,
+    syncfs_failed,
 };
 
 /// How long `fdatasync` of files and `fsync` of directories have taken in this process.
-pub static SYNCS: Durations = Durations::new();
+pub static SYNCS: DurationHistogram = DurationHistogram::new();
 
 /// The operating system's files.
 #[derive(Debug, Clone, Copy, Default)]
@@ -41,7 +42,7 @@ impl DiskLock for RealLock {
         let fd = &self.fd;
         let release = fs::read_to_string("/proc/sys/kernel/osrelease")?;
         let file_system = rustix::fs::fstatfs(fd)?.f_type;
-        if !tells_losses(&release) || !SYNCED_AS_A_WHOLE.contains(&file_system) {
+        if !reports_write_errors(&release) || !SYNCED_AS_A_WHOLE.contains(&file_system) {
             return Err(io::ErrorKind::Unsupported.into());
         }
         rustix::fs::syncfs(fd).map_err(|errno| syncfs_failed(errno.into()))
@@ -53,7 +54,7 @@ impl DiskLock for RealLock {
 const SYNCED_AS_A_WHOLE: [i64; 2] = [0xef53, 0x5846_5342];
 
 /// Whether `syncfs` of that kernel release reports data that could not be written. Linux does since 5.8.
-fn tells_losses(release: &str) -> bool {
+fn reports_write_errors(release: &str) -> bool {
     let mut numbers = release.split('.').map(|number| number.parse::<u32>().ok());
     let version = numbers.next().flatten().zip(numbers.next().flatten());
     version.is_some_and(|version| version >= (5, 8))
@@ -296,9 +297,9 @@ impl Disk for RealDisk {
         timed_sync(|| rustix::fs::fsync(&fd))
     }
 
-    fn space(&self, path: &Path) -> io::Result<Space> {
+    fn space(&self, path: &Path) -> io::Result<FileSystemSpace> {
         let stat = uninterrupted(|| rustix::fs::statvfs(path))?;
-        Ok(Space {
+        Ok(FileSystemSpace {
             total_bytes: stat.f_blocks.saturating_mul(stat.f_frsize),
             usable_bytes: stat.f_bavail.saturating_mul(stat.f_frsize),
         })
@@ -342,10 +343,10 @@ mod tests {
     #[test]
     fn kernels_whose_syncfs_reports_lost_writes_are_known_by_their_release() {
         for release in ["5.8.0", "5.10.0-21-amd64", "6.18.44-fc", "10.0"] {
-            assert!(tells_losses(release), "{release}");
+            assert!(reports_write_errors(release), "{release}");
         }
         for release in ["5.7.19", "4.19.0-27", "5", "", "six.one"] {
-            assert!(!tells_losses(release), "{release}");
+            assert!(!reports_write_errors(release), "{release}");
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use types::ManualClock;
 
-use super::fault::{Fault, Op};
+use super::fault::{DiskFault, DiskOperation};
 use super::{Disk, FaultDisk, RealDisk, write_all_at};
 
 fn fault_disk() -> (FaultDisk, PathBuf) {
@@ -180,12 +180,17 @@ fn a_seeded_crash_keeps_some_writes_and_not_others() {
 #[test]
 fn faults_come_when_planned_and_the_disk_fills_up() {
     let (disk, dir) = fault_disk();
-    disk.plan(Some(Op::Sync), 1, 1, Fault::Error(ErrorKind::Other));
+    disk.plan(
+        Some(DiskOperation::Sync),
+        1,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
     let file = disk.create(&dir.join("f")).unwrap();
     file.sync().unwrap();
     file.sync().unwrap_err();
     file.sync().unwrap();
-    disk.plan(Some(Op::Write), 0, 1, Fault::Short(2));
+    disk.plan(Some(DiskOperation::Write), 0, 1, DiskFault::Short(2));
     assert_eq!(file.write_at(&[IoSlice::new(b"hello")], 0).unwrap(), 2);
     disk.set_capacity(Some(4));
     assert_eq!(file.write_at(&[IoSlice::new(b"hello!")], 0).unwrap(), 6);
@@ -204,7 +209,7 @@ fn writes_lost_by_a_failed_sync_stay_lost_after_later_syncs() {
         file.sync().unwrap();
         disk.sync_dir(&dir).unwrap();
         write_all_at(&*file, &mut [IoSlice::new(b"lost")], 4).unwrap();
-        disk.plan(Some(Op::Sync), 0, 1, Fault::Errno(5));
+        disk.plan(Some(DiskOperation::Sync), 0, 1, DiskFault::Errno(5));
         file.sync().unwrap_err();
         let in_memory = if keeps_lost {
             b"keptlost"

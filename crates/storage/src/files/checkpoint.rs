@@ -12,12 +12,12 @@ use std::str::FromStr;
 
 use types::{LeaderEpoch, Offset, TopicPartition};
 
-use super::ParseError;
+use super::ParseFileError;
 
 const VERSION: &str = "0";
 
 /// Parses `recovery-point-offset-checkpoint` and the other checkpoints with offsets by partition.
-pub(crate) fn parse_offsets(text: &[u8]) -> Result<Vec<(TopicPartition, Offset)>, ParseError> {
+pub(crate) fn parse_offsets(text: &[u8]) -> Result<Vec<(TopicPartition, Offset)>, ParseFileError> {
     parse(text, |words| {
         let [topic, partition, offset] = words else {
             return None;
@@ -41,7 +41,7 @@ pub(crate) fn format_offsets<'a>(
 }
 
 /// Parses `leader-epoch-checkpoint`.
-pub(crate) fn parse_epochs(text: &[u8]) -> Result<Vec<(LeaderEpoch, Offset)>, ParseError> {
+pub(crate) fn parse_epochs(text: &[u8]) -> Result<Vec<(LeaderEpoch, Offset)>, ParseFileError> {
     parse(text, |words| {
         let [epoch, start] = words else { return None };
         Some((LeaderEpoch(number(epoch)?), number(start)?))
@@ -57,7 +57,7 @@ pub(crate) fn format_epochs(entries: &[(LeaderEpoch, Offset)]) -> Vec<u8> {
 }
 
 /// Parses `known-segments`, whose lines have one number or two.
-pub(crate) fn parse_segments(text: &[u8]) -> Result<Vec<(Offset, Option<Offset>)>, ParseError> {
+pub(crate) fn parse_segments(text: &[u8]) -> Result<Vec<(Offset, Option<Offset>)>, ParseFileError> {
     parse(text, |words| match words {
         [base] => Some((number(base)?, None)),
         [from, to] => Some((number(from)?, Some(number(to)?))),
@@ -93,16 +93,16 @@ fn number<T: FromStr + PartialOrd + Default>(word: &str) -> Option<T> {
     (value >= T::default()).then_some(value)
 }
 
-fn parse<T>(text: &[u8], entry: impl Fn(&[&str]) -> Option<T>) -> Result<Vec<T>, ParseError> {
+fn parse<T>(text: &[u8], entry: impl Fn(&[&str]) -> Option<T>) -> Result<Vec<T>, ParseFileError> {
     // Kafka creates some of these files empty.
     if text.is_empty() {
         return Ok(Vec::new());
     }
-    let text = std::str::from_utf8(text).map_err(|e| ParseError::new(1, e.to_string()))?;
+    let text = std::str::from_utf8(text).map_err(|e| ParseFileError::new(1, e.to_string()))?;
     let mut lines = text.lines().enumerate().map(|(i, line)| (i + 1, line));
     let (_, version) = lines.next().unwrap_or((1, ""));
     if version != VERSION {
-        return Err(ParseError::new(
+        return Err(ParseFileError::new(
             1,
             format!("version {version:?}, expected {VERSION}"),
         ));
@@ -110,18 +110,18 @@ fn parse<T>(text: &[u8], entry: impl Fn(&[&str]) -> Option<T>) -> Result<Vec<T>,
     let count = lines
         .next()
         .and_then(|(_, count)| count.parse::<usize>().ok());
-    let count = count.ok_or_else(|| ParseError::new(2, "the entry count is missing"))?;
+    let count = count.ok_or_else(|| ParseFileError::new(2, "the entry count is missing"))?;
     let mut entries = Vec::new();
     let mut words = Vec::new();
     for (number, line) in lines {
         words.clear();
         words.extend(line.split_ascii_whitespace().take(4));
-        let parsed = entry(&words).ok_or_else(|| ParseError::new(number, "malformed entry"))?;
+        let parsed = entry(&words).ok_or_else(|| ParseFileError::new(number, "malformed entry"))?;
         entries.push(parsed);
     }
     if entries.len() != count {
         let reason = format!("found {} entries, expected {count}", entries.len());
-        return Err(ParseError::new(2, reason));
+        return Err(ParseFileError::new(2, reason));
     }
     Ok(entries)
 }

@@ -2,7 +2,7 @@
 
 use types::{DirectoryId, NodeId};
 
-use super::ParseError;
+use super::ParseFileError;
 
 pub(crate) const NAME: &str = "meta.properties";
 
@@ -31,20 +31,20 @@ impl MetaProperties {
         text.into_bytes()
     }
 
-    pub(crate) fn parse(text: &[u8]) -> Result<Self, ParseError> {
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, ParseFileError> {
         Self::parse_version(text, "1", "node.id")
     }
 
     /// The file of a broker that was formatted for `ZooKeeper`. It stays so when the broker is migrated to KRaft.
-    pub(crate) fn parse_version_0(text: &[u8]) -> Result<Self, ParseError> {
+    pub(crate) fn parse_version_0(text: &[u8]) -> Result<Self, ParseFileError> {
         Self::parse_version(text, "0", "broker.id")
     }
 
-    fn parse_version(text: &[u8], wanted: &str, id_key: &str) -> Result<Self, ParseError> {
+    fn parse_version(text: &[u8], wanted: &str, id_key: &str) -> Result<Self, ParseFileError> {
         // Editors on Windows may write a byte order mark at the beginning.
         let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
         let text = std::str::from_utf8(text).map_err(|_other_encoding| {
-            ParseError::new(0, "it is not in UTF-8; save it as UTF-8")
+            ParseFileError::new(0, "it is not in UTF-8; save it as UTF-8")
         })?;
         let mut version = None;
         let mut cluster_id = None;
@@ -54,7 +54,8 @@ impl MetaProperties {
             let Some((key, value)) = property(line) else {
                 continue;
             };
-            let malformed = || ParseError::new(number + 1, format!("{key}={value} is malformed"));
+            let malformed =
+                || ParseFileError::new(number + 1, format!("{key}={value} is malformed"));
             match key {
                 "version" => version = Some(value),
                 "cluster.id" => cluster_id = Some(value),
@@ -66,11 +67,11 @@ impl MetaProperties {
                 _ => {}
             }
         }
-        let missing = |key: &str| ParseError::new(0, format!("{key} is missing"));
+        let missing = |key: &str| ParseFileError::new(0, format!("{key} is missing"));
         let version = version.ok_or_else(|| missing("version"))?;
         if version != wanted {
             let reason = format!("version is {version}, only 1 (KRaft) is supported");
-            return Err(ParseError::new(0, reason));
+            return Err(ParseFileError::new(0, reason));
         }
         Ok(Self {
             cluster_id: cluster_id.ok_or_else(|| missing("cluster.id"))?,

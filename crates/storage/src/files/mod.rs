@@ -13,14 +13,14 @@ use std::fmt;
 
 /// The contents of a file are invalid.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ParseError {
+pub(crate) struct ParseFileError {
     /// Line number, beginning with 1; 0 if the error is not about a line.
     pub(crate) line: usize,
     /// What is wrong with it.
     pub(crate) reason: String,
 }
 
-impl fmt::Display for ParseError {
+impl fmt::Display for ParseFileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { line, reason } = self;
         match line {
@@ -30,7 +30,7 @@ impl fmt::Display for ParseError {
     }
 }
 
-impl ParseError {
+impl ParseFileError {
     pub(crate) fn new(line: usize, reason: impl Into<String>) -> Self {
         Self {
             line,

@@ -9,7 +9,7 @@ const OFFSET_DIGITS: usize = 20;
 
 /// Kinds of files that have an offset in their name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Kind {
+pub(crate) enum LogFileKind {
     /// `.log`: the batches.
     Log,
     /// `.index`: offset to position.
@@ -22,7 +22,7 @@ pub(crate) enum Kind {
     Snapshot,
 }
 
-impl Kind {
+impl LogFileKind {
     pub(crate) const ALL: [Self; 5] = [
         Self::Log,
         Self::OffsetIndex,
@@ -52,19 +52,21 @@ pub(crate) const SWAP: &str = ".swap";
 pub(crate) const TEMPORARY: &str = ".tmp";
 
 /// `00000000000000000025.log`
-pub(crate) fn file_name(offset: Offset, kind: Kind) -> String {
+pub(crate) fn file_name(offset: Offset, kind: LogFileKind) -> String {
     format!("{offset:0OFFSET_DIGITS$}{}", kind.suffix())
 }
 
-pub(crate) fn path(dir: &Path, offset: Offset, kind: Kind) -> PathBuf {
+pub(crate) fn path(dir: &Path, offset: Offset, kind: LogFileKind) -> PathBuf {
     dir.join(file_name(offset, kind))
 }
 
 /// Parses a file name; `None` for names of other files.
-pub(crate) fn parse(name: &str) -> Option<(Offset, Kind)> {
+pub(crate) fn parse(name: &str) -> Option<(Offset, LogFileKind)> {
     let digits = name.get(..OFFSET_DIGITS)?;
     let suffix = name.get(OFFSET_DIGITS..)?;
-    let kind = Kind::ALL.into_iter().find(|k| k.suffix() == suffix)?;
+    let kind = LogFileKind::ALL
+        .into_iter()
+        .find(|k| k.suffix() == suffix)?;
     if !digits.bytes().all(|b| b.is_ascii_digit()) {
         return None;
     }
@@ -80,10 +82,10 @@ mod tests {
     #[test]
     fn names_are_kafkas_and_come_back() {
         assert_eq!(
-            file_name(25, Kind::TimeIndex),
+            file_name(25, LogFileKind::TimeIndex),
             "00000000000000000025.timeindex"
         );
-        for kind in Kind::ALL {
+        for kind in LogFileKind::ALL {
             for offset in [0, 25, Offset::MAX - 1] {
                 assert_eq!(parse(&file_name(offset, kind)), Some((offset, kind)));
             }

@@ -2,7 +2,7 @@
 
 use types::TopicId;
 
-use super::ParseError;
+use super::ParseFileError;
 
 pub(crate) const NAME: &str = "partition.metadata";
 
@@ -11,18 +11,20 @@ pub(crate) fn format(topic_id: TopicId) -> Vec<u8> {
     format!("version: 0\ntopic_id: {topic_id}").into_bytes()
 }
 
-pub(crate) fn parse(text: &[u8]) -> Result<TopicId, ParseError> {
-    let text = std::str::from_utf8(text).map_err(|e| ParseError::new(1, e.to_string()))?;
+pub(crate) fn parse(text: &[u8]) -> Result<TopicId, ParseFileError> {
+    let text = std::str::from_utf8(text).map_err(|e| ParseFileError::new(1, e.to_string()))?;
     let mut lines = text.lines();
     let version = lines.next().and_then(|line| line.strip_prefix("version: "));
     if version != Some("0") {
-        return Err(ParseError::new(1, "expected \"version: 0\""));
+        return Err(ParseFileError::new(1, "expected \"version: 0\""));
     }
     let id = lines
         .next()
         .and_then(|line| line.strip_prefix("topic_id: "));
-    let id = id.ok_or_else(|| ParseError::new(2, "expected \"topic_id: …\""))?;
-    let id = id.parse().map_err(|e| ParseError::new(2, format!("{e}")))?;
+    let id = id.ok_or_else(|| ParseFileError::new(2, "expected \"topic_id: …\""))?;
+    let id = id
+        .parse()
+        .map_err(|e| ParseFileError::new(2, format!("{e}")))?;
     Ok(TopicId(id))
 }
 

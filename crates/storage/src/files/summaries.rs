@@ -1,4 +1,4 @@
-//! `log-summaries`: the [summaries](crate::log::Summary) of a directory's logs. Raudal's own file; Kafka and older
+//! `log-summaries`: the [summaries](crate::log::LogStateSummary) of a directory's logs. Raudal's own file; Kafka and older
 //! versions ignore it, and it can be removed at any time.
 //!
 //! ```text
@@ -17,9 +17,9 @@ pub(crate) const NAME: &str = "log-summaries";
 const VERSION: i16 = 0;
 
 /// The bytes of each log's summary.
-pub(crate) type Summaries = HashMap<TopicPartition, Bytes>;
+pub(crate) type EncodedSummaries = HashMap<TopicPartition, Bytes>;
 
-pub(crate) fn format(summaries: &Summaries) -> Vec<u8> {
+pub(crate) fn format(summaries: &EncodedSummaries) -> Vec<u8> {
     let mut body = Vec::new();
     body.put_i16(VERSION);
     for (log, summary) in summaries {
@@ -35,11 +35,11 @@ pub(crate) fn format(summaries: &Summaries) -> Vec<u8> {
 }
 
 /// `None` if the bytes are damaged, or of an unknown version.
-pub(crate) fn parse(mut bytes: Bytes) -> Option<Summaries> {
+pub(crate) fn parse(mut bytes: Bytes) -> Option<EncodedSummaries> {
     if bytes.try_get_u32().ok()? != crc32c(&bytes) || bytes.try_get_i16().ok()? != VERSION {
         return None;
     }
-    let mut summaries = Summaries::new();
+    let mut summaries = EncodedSummaries::new();
     while bytes.has_remaining() {
         let topic = Arc::<str>::from(str::from_utf8(&take_field(&mut bytes)?).ok()?);
         let log = TopicPartition::new(topic, bytes.try_get_i32().ok()?);

@@ -21,10 +21,10 @@ use types::Offset;
 
 use super::Log;
 use super::known_aborts::{KnownAborts, NAME};
-use super::listing::Listing;
+use super::listing::LogFolderListing;
 use crate::files::SMALL_FILE_BYTES_MAX;
-use crate::files::names::Kind;
-use crate::segment::abort_index::Tally;
+use crate::files::names::LogFileKind;
+use crate::segment::abort_index::AbortIndexDigest;
 use crate::{AbortedTransaction, Error};
 
 impl Log {
@@ -32,7 +32,7 @@ impl Log {
     /// Returns whether `known-aborts` speaks of records that the log has lost.
     pub(super) fn open_aborts(
         &mut self,
-        listing: &Listing,
+        listing: &LogFolderListing,
         replay_from: Offset,
     ) -> Result<bool, Error> {
         let known = match listing.has_known_aborts {
@@ -46,10 +46,11 @@ impl Log {
         };
         for (i, segment) in self.segments.iter().enumerate() {
             let base = segment.base_offset();
-            let mut found = Tally::default();
+            let mut found = AbortIndexDigest::default();
             if listing.segments.get(&base).is_some_and(|it| it.has_aborts) {
                 let opened = segment.open_aborts(replay_from, complete.end);
-                found = opened.map_err(|e| Error::io(&segment.path(Kind::TransactionIndex), e))?;
+                found = opened
+                    .map_err(|e| Error::io(&segment.path(LogFileKind::TransactionIndex), e))?;
                 self.aborts.is_kept = true;
             }
             let listed = known.as_ref().and_then(|known| known.tallies.get(&base));
@@ -154,7 +155,7 @@ impl Log {
         }
         for segment in self.aborts.segments.iter().flat_map(|it| it.iter()) {
             if segment.take_unsynced_aborts() {
-                (self.unsynced.files).insert(segment.path(Kind::TransactionIndex));
+                (self.unsynced.files).insert(segment.path(LogFileKind::TransactionIndex));
             }
         }
         let path = self.dir.join(NAME);

@@ -8,8 +8,8 @@ use types::Offset;
 
 use super::Log;
 use super::replay::replay;
-use crate::producers::Producers;
-use crate::segment::Segment;
+use crate::producers::ProducerStateManager;
+use crate::segment::LogSegment;
 use crate::{AbortedTransaction, Error, ReadError};
 
 /// Passes without the log's lock. The second one reads what was appended during the first, so that little is left for
@@ -64,7 +64,7 @@ fn scan(log: &Mutex<Log>) -> Result<(), ReadError> {
     let mut log = log.lock();
     // Retention may have taken the oldest segments. That changes no entry of the others.
     let first = log.first_base_offset();
-    let is_replaced = |it: &Arc<Segment>| it.base_offset() >= first && it.is_changed();
+    let is_replaced = |it: &Arc<LogSegment>| it.base_offset() >= first && it.is_changed();
     if log.truncation_count != truncation_count
         || log.is_offline()
         || scanned.segments.iter().any(is_replaced)
@@ -81,13 +81,13 @@ fn scan(log: &Mutex<Log>) -> Result<(), ReadError> {
 struct Scanned {
     /// Exclusive.
     end_offset: Offset,
-    segments: Vec<Arc<Segment>>,
-    producers: Producers,
+    segments: Vec<Arc<LogSegment>>,
+    producers: ProducerStateManager,
     entries: Vec<AbortedTransaction>,
 }
 
 impl Scanned {
-    fn go_on(&mut self, segments: &[Arc<Segment>], end_offset: Offset) -> Result<(), Error> {
+    fn go_on(&mut self, segments: &[Arc<LogSegment>], end_offset: Offset) -> Result<(), Error> {
         let first = segments.partition_point(|it| it.base_offset() <= self.end_offset);
         for segment in segments.iter().skip(first.saturating_sub(1)) {
             let replayed = replay(

@@ -7,8 +7,8 @@ use types::Offset;
 use super::aborts_scan::scan_for_aborts;
 use super::{Log, LogReader, ReadResult};
 use crate::producers::AbortedSearch;
-use crate::segment::Mode;
-use crate::segment::aborts::Unanswered;
+use crate::segment::SegmentReadMode;
+use crate::segment::aborts::AbortSearchError;
 use crate::{AbortedTransaction, ReadError};
 
 impl LogReader {
@@ -24,10 +24,10 @@ impl LogReader {
         read: &ReadResult,
         log: &Mutex<Log>,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
-        match self.search_read(read, Mode::Blocking) {
+        match self.search_read(read, SegmentReadMode::Blocking) {
             Ok(found) => Ok(found),
-            Err(Unanswered::Read(error)) => Err(self.on_error(error)),
-            Err(Unanswered::Unindexed) => {
+            Err(AbortSearchError::Read(error)) => Err(self.on_error(error)),
+            Err(AbortSearchError::Unindexed) => {
                 scan_for_aborts(log).map_err(|error| self.on_error(error))?;
                 Err(ReadError::Changed)
             }
@@ -42,15 +42,15 @@ impl LogReader {
         &self,
         read: &ReadResult,
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
-        let found = self.search_read(read, Mode::Cached);
+        let found = self.search_read(read, SegmentReadMode::Cached);
         found.map_err(|_needs_files| ReadError::WouldBlock)
     }
 
     fn search_read(
         &self,
         read: &ReadResult,
-        mode: Mode,
-    ) -> Result<Vec<AbortedTransaction>, Unanswered> {
+        mode: SegmentReadMode,
+    ) -> Result<Vec<AbortedTransaction>, AbortSearchError> {
         // After a start, every log without transactions is doubted up to its last snapshot. None of them is scanned.
         let from = match read.first_offset < self.aborts_doubted_below {
             true => first_transactional(&read.bytes),
@@ -65,10 +65,10 @@ impl LogReader {
         &self,
         from: Offset,
         end: Offset,
-        mode: Mode,
-    ) -> Result<Vec<AbortedTransaction>, Unanswered> {
+        mode: SegmentReadMode,
+    ) -> Result<Vec<AbortedTransaction>, AbortSearchError> {
         if from < self.aborts_doubted_below {
-            return Err(Unanswered::Unindexed);
+            return Err(AbortSearchError::Unindexed);
         }
         let segments = self.aborting_segments.as_deref().unwrap_or_default();
         let first = segments.partition_point(|it| it.base_offset() <= from);
@@ -96,20 +96,20 @@ pub(crate) fn aborted_for_cleaning(
     let search = || {
         let reader = match log.lock() {
             log if log.is_cleaning_outdated() || log.may_lack_markers() => {
-                return Err(Unanswered::Read(ReadError::Changed));
+                return Err(AbortSearchError::Read(ReadError::Changed));
             }
             log => log.reader(),
         };
-        reader.search_aborted(from, end, Mode::Blocking)
+        reader.search_aborted(from, end, SegmentReadMode::Blocking)
     };
     let mut found = search();
-    if matches!(found, Err(Unanswered::Unindexed)) {
+    if matches!(found, Err(AbortSearchError::Unindexed)) {
         scan_for_aborts(log)?;
         found = search();
     }
     found.map_err(|why| match why {
-        Unanswered::Read(error) => error,
-        Unanswered::Unindexed => ReadError::Changed,
+        AbortSearchError::Read(error) => error,
+        AbortSearchError::Unindexed => ReadError::Changed,
     })
 }
 

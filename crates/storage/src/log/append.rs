@@ -16,10 +16,10 @@ use protocol::records::{
 use smallvec::SmallVec;
 use types::{LeaderEpoch, TimestampMs};
 
-use super::reserve::Reservation;
+use super::reserve::BlockReservation;
 use super::{AppendInfo, EpochsFile, Log, ValidatedBatch};
-use crate::producers::Verdict;
-use crate::{AppendError, Error, Origin};
+use crate::producers::AppendDecision;
+use crate::{AppendError, AppendOrigin, Error};
 
 /// A batch with the header that it gets in the log.
 struct Placed<'a> {
@@ -58,7 +58,7 @@ impl Log {
     ///
     /// A retry of one of a producer's last five batches writes nothing, and returns the offsets of the first attempt
     /// with `duplicate` set. Several batches in one call must be from one producer, and either all of them are retries
-    /// or none is. A marker comes alone. Transactions are checked by each batch's [`Origin`].
+    /// or none is. A marker comes alone. Transactions are checked by each batch's [`AppendOrigin`].
     ///
     /// # Errors
     /// See [`AppendError`]; the log is unchanged. A full disk only refuses the append; a failing one takes the whole
@@ -76,7 +76,7 @@ impl Log {
                 latest,
             });
         }
-        let placed = self.place(batches, leader_epoch)?;
+        let placed = self.assign_offsets(batches, leader_epoch)?;
         self.check_markers(batches)?;
         if let Some(duplicate) = self.find_duplicate(batches, &placed)? {
             return Ok(duplicate);
@@ -90,7 +90,7 @@ impl Log {
         }
         self.write(&placed)?;
         if let [marker] = batches
-            && marker.origin == (Origin::Marker { bumps_epoch: false })
+            && marker.origin == (AppendOrigin::Marker { bumps_epoch: false })
         {
             self.producers
                 .on_marker_of_same_epoch(marker.header().producer_id);
@@ -147,7 +147,7 @@ impl Log {
     }
 
     /// Assigns offsets and the leader epoch.
-    fn place<'a>(
+    fn assign_offsets<'a>(
         &self,
         batches: &'a [ValidatedBatch],
         leader_epoch: LeaderEpoch,
@@ -191,8 +191,8 @@ impl Log {
             let mut earlier = placed.iter().take(i).map(|p| &p.header);
             let earlier = earlier.rfind(|it| it.producer_id == header.producer_id);
             match self.producers.check_after(earlier, header, batch.origin)? {
-                Verdict::Append => {}
-                Verdict::Duplicate(meta) => duplicates.push(meta),
+                AppendDecision::Append => {}
+                AppendDecision::Duplicate(meta) => duplicates.push(meta),
             }
         }
         let (Some(first), Some(last)) = (duplicates.first(), duplicates.last()) else {
@@ -295,7 +295,7 @@ impl Log {
         let (Some(first), Some(last)) = (placed.first(), placed.last()) else {
             return Ok(());
         };
-        self.take_room(size_of(placed))?;
+        self.reserve_space(size_of(placed))?;
         self.create_folder()
             .map_err(|error| self.dir_state.on_error(error))?;
         let now_ms = self.now_ms();
@@ -316,11 +316,11 @@ impl Log {
     }
 
     /// Refuses records if they would take the last of the disk, unless their blocks are reserved already.
-    fn take_room(&self, size_bytes: u64) -> Result<(), Error> {
+    fn reserve_space(&self, size_bytes: u64) -> Result<(), Error> {
         let end = self.active_segment().size_bytes() + size_bytes;
         match self.active.reservation.has(end) {
             true => Ok(()),
-            false => self.dir_state.take_room(&**self.disk(), size_bytes),
+            false => self.dir_state.reserve_space(&**self.disk(), size_bytes),
         }
     }
 
@@ -351,7 +351,7 @@ impl Log {
         self.undo_write()?;
         self.reserve_blocks(size_of(placed));
         let segment = self.active_segment();
-        let path = || segment.path(crate::files::names::Kind::Log);
+        let path = || segment.path(crate::files::names::LogFileKind::Log);
         // If the file cannot be opened, there is nothing to undo.
         let file = segment.open_file();
         let file = file.map_err(|e| self.dir_state.on_error(Error::io(&path(), e)))?;
@@ -362,7 +362,7 @@ impl Log {
             return Ok(());
         };
         let failed = self.dir_state.on_error(Error::io(&path(), error));
-        self.active.reservation = Reservation::refused();
+        self.active.reservation = BlockReservation::refused();
         self.active.is_torn = true;
         match self.undo_write() {
             Err(undo) if undo.is_offline() && !failed.is_offline() => Err(undo),
@@ -390,7 +390,7 @@ impl Log {
         self.undo_write()?;
         let segment = self.active_segment();
         if let Err(error) = segment.open_file() {
-            let path = segment.path(crate::files::names::Kind::Log);
+            let path = segment.path(crate::files::names::LogFileKind::Log);
             return Err(self.dir_state.on_error(Error::io(&path, error)));
         }
         self.set_epochs(self.epochs.clone())
@@ -404,7 +404,7 @@ impl Log {
         }
         let segment = self.active_segment();
         if let Err(error) = segment.cut_back() {
-            let path = segment.path(crate::files::names::Kind::Log);
+            let path = segment.path(crate::files::names::LogFileKind::Log);
             return Err(self.dir_state.on_error(Error::io(&path, error)));
         }
         self.active.is_torn = false;

@@ -17,12 +17,12 @@ use types::{Offset, TimestampMs};
 
 use super::Log;
 use crate::producers::LastBatches;
-use crate::segment::Segment;
+use crate::segment::LogSegment;
 use crate::{Error, LogConfig};
 
 /// How much of a log needs compaction.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Dirtiness {
+pub struct CleanableBytes {
     /// Bytes of the segments with records that were not compacted yet.
     pub cleanable_bytes: u64,
     /// Bytes of these segments and of all segments before them.
@@ -31,7 +31,7 @@ pub struct Dirtiness {
     pub is_overdue: bool,
 }
 
-impl Dirtiness {
+impl CleanableBytes {
     /// Share of the log that is dirty, from 0 to 1.
     #[must_use]
     #[expect(clippy::cast_precision_loss, reason = "a ratio")]
@@ -42,7 +42,7 @@ impl Dirtiness {
 
 /// The state of a log's compaction.
 #[derive(Debug, Default)]
-pub(super) struct Cleaning {
+pub(super) struct LogCleaningState {
     /// Below this offset no key has two records. Exclusive; `None` before the first compaction.
     clean_offset: Option<Offset>,
     /// Whether the log is being compacted.
@@ -52,12 +52,12 @@ pub(super) struct Cleaning {
     /// Why the log is not compacted again until it is opened anew.
     uncleanable: Option<String>,
     /// The compacted segment that waits as `.swap` to replace the old ones.
-    pub(super) pending: Option<Pending>,
+    pub(super) pending: Option<PendingSwap>,
 }
 
 /// The segments that a compacted one is about to replace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Pending {
+pub(super) struct PendingSwap {
     pub(super) base_offset: Offset,
     /// End of the last one, exclusive.
     pub(super) end_offset: Offset,
@@ -66,7 +66,7 @@ pub(super) struct Pending {
 /// A snapshot of a log for compaction. It needs no lock.
 #[derive(Debug)]
 pub(crate) struct CleaningView {
-    pub(crate) segments: Arc<[Arc<Segment>]>,
+    pub(crate) segments: Arc<[Arc<LogSegment>]>,
     pub(crate) config: LogConfig,
     /// The clean offset, or the log start offset if that is larger.
     pub(crate) first_dirty_offset: Offset,
@@ -96,7 +96,7 @@ impl Log {
     }
 
     /// Takes over the state of the same log before it was reopened. A compaction may still be running.
-    pub(super) fn continue_cleaning(&mut self, former: &Cleaning) {
+    pub(super) fn continue_cleaning(&mut self, former: &LogCleaningState) {
         self.cleaning.is_running = former.is_running;
         self.cleaning.began_after = former.began_after;
         if let Some(offset) = former.clean_offset {
@@ -216,7 +216,7 @@ impl CleaningView {
     /// Whether the segment has dirty records that are younger than `min.compaction.lag.ms`.
     fn is_too_young(
         &self,
-        segment: &Segment,
+        segment: &LogSegment,
         end: Offset,
         now_ms: TimestampMs,
     ) -> Result<bool, Error> {
@@ -233,12 +233,12 @@ impl CleaningView {
     ///
     /// # Errors
     /// If a file cannot be read.
-    pub(crate) fn dirtiness(&self, now_ms: TimestampMs) -> Result<Option<Dirtiness>, Error> {
+    pub(crate) fn dirtiness(&self, now_ms: TimestampMs) -> Result<Option<CleanableBytes>, Error> {
         let bound = self.upper_bound(now_ms)?;
         if bound <= self.first_dirty_offset {
             return Ok(None);
         }
-        let mut dirtiness = Dirtiness {
+        let mut dirtiness = CleanableBytes {
             cleanable_bytes: 0,
             total_bytes: 0,
             is_overdue: false,
@@ -254,7 +254,7 @@ impl CleaningView {
     }
 
     /// Whether the first record of the segment is older than `max.compaction.lag.ms`.
-    fn is_overdue(&self, segment: &Segment, now_ms: TimestampMs) -> Result<bool, Error> {
+    fn is_overdue(&self, segment: &LogSegment, now_ms: TimestampMs) -> Result<bool, Error> {
         let lag_ms = self.config.max_compaction_lag_ms;
         if lag_ms == i64::MAX || segment.is_empty() {
             return Ok(false);
@@ -267,7 +267,7 @@ impl CleaningView {
     }
 
     /// All segments except the active one, each with its end offset (exclusive).
-    pub(crate) fn sealed(&self) -> impl Iterator<Item = (&Arc<Segment>, Offset)> {
+    pub(crate) fn sealed(&self) -> impl Iterator<Item = (&Arc<LogSegment>, Offset)> {
         let ends = self.segments.iter().skip(1).map(|next| next.base_offset());
         self.segments.iter().zip(ends)
     }

@@ -3,21 +3,21 @@
 use protocol::records::BatchHeader;
 use types::{LeaderEpoch, Offset};
 
-use super::listing::Listing;
+use super::listing::LogFolderListing;
 use super::recovery::ScanResult;
-use super::{EPOCHS_FILE, Log, Shutdown};
+use super::{EPOCHS_FILE, LastShutdown, Log};
 use crate::Error;
-use crate::epochs::Epochs;
+use crate::epochs::LeaderEpochCache;
 use crate::files::{SMALL_FILE_BYTES_MAX, checkpoint};
-use crate::segment::Segment;
+use crate::segment::LogSegment;
 
 impl Log {
     /// Takes the epochs from the checkpoint, corrected by the batches that recovery has read.
     pub(super) fn open_epochs(
         &mut self,
-        listing: &Listing,
+        listing: &LogFolderListing,
         seen: &EpochsSeen,
-        shutdown: Shutdown,
+        shutdown: LastShutdown,
     ) -> Result<(), Error> {
         let on_disk = self.read_epochs(listing)?;
         let mut epochs = match &on_disk {
@@ -40,7 +40,7 @@ impl Log {
             Some(on_disk) => on_disk == &epochs,
             None => !listing.has_epochs && epochs.entries().is_empty(),
         };
-        if is_right && shutdown != Shutdown::FailedSync {
+        if is_right && shutdown != LastShutdown::FailedSync {
             self.epochs = epochs;
             return Ok(());
         }
@@ -49,13 +49,13 @@ impl Log {
 
     /// Whether the epochs cover the log from its start, or all of the log was read anyway. A crash may leave an empty
     /// file.
-    fn is_covered(&self, epochs: &Epochs, seen: &EpochsSeen) -> bool {
+    fn is_covered(&self, epochs: &LeaderEpochCache, seen: &EpochsSeen) -> bool {
         self.log_start_offset >= seen.verified_from.unwrap_or(self.log_end_offset)
             || epochs.at(self.log_start_offset).is_known()
     }
 
     /// `None` if there is no usable checkpoint.
-    fn read_epochs(&self, listing: &Listing) -> Result<Option<Epochs>, Error> {
+    fn read_epochs(&self, listing: &LogFolderListing) -> Result<Option<LeaderEpochCache>, Error> {
         if !listing.has_epochs {
             return Ok(None);
         }
@@ -64,7 +64,7 @@ impl Log {
         let text = text.map_err(|e| Error::io(&path, e))?;
         let epochs = checkpoint::parse_epochs(&text)
             .ok()
-            .and_then(Epochs::from_entries);
+            .and_then(LeaderEpochCache::from_entries);
         if epochs.is_none() {
             tracing::warn!(
                 path = %path.display(),
@@ -76,14 +76,14 @@ impl Log {
 
     /// Collects the epochs from batch headers. Epochs never decrease along the log, so if a segment and the next one
     /// begin with the same epoch, the segment has no other one.
-    fn collect_epochs(&self) -> Result<Epochs, Error> {
-        let mut epochs = Epochs::default();
+    fn collect_epochs(&self) -> Result<LeaderEpochCache, Error> {
+        let mut epochs = LeaderEpochCache::default();
         let mut note = |header: &BatchHeader| {
             if header.partition_leader_epoch > epochs.latest() {
                 epochs.assign(header.partition_leader_epoch, header.base_offset);
             }
         };
-        let mut before: Option<(&Segment, BatchHeader)> = None;
+        let mut before: Option<(&LogSegment, BatchHeader)> = None;
         for segment in self.segments.iter() {
             let Some(first) = segment.first_header()? else {
                 continue;
@@ -119,7 +119,7 @@ impl EpochsSeen {
     }
 
     /// Whether the checkpoint has the right epoch for each batch below the verified part.
-    fn agrees_with(&self, epochs: &Epochs) -> bool {
+    fn agrees_with(&self, epochs: &LeaderEpochCache) -> bool {
         let trusted_end = self.verified_from.unwrap_or(Offset::MAX);
         self.epochs
             .iter()

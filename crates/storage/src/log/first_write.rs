@@ -12,20 +12,20 @@ use std::sync::Arc;
 
 use super::listing::{check_topic_id, write_topic_id};
 use super::open::create_dir;
-use super::{EpochsFile, Log, LogDeps, OpenOptions};
+use super::{EpochsFile, Log, LogDeps, LogOpenOptions};
 use crate::Error;
 use crate::dir_state::DirState;
-use crate::segment::Segment;
+use crate::segment::LogSegment;
 
 impl Log {
     /// A log that begins at offset 0 and has no folder. No folder and no lines in checkpoints may exist for it.
-    pub(crate) fn in_memory(options: OpenOptions, deps: LogDeps, dir_state: DirState) -> Self {
+    pub(crate) fn in_memory(options: LogOpenOptions, deps: LogDeps, dir_state: DirState) -> Self {
         let mut log = Self {
             is_in_memory: true,
             ..Self::blank(options, deps, dir_state)
         };
         let now_ms = log.now_ms();
-        let segment = Segment::without_file(log.disk(), &log.dir, 0, now_ms);
+        let segment = LogSegment::without_file(log.disk(), &log.dir, 0, now_ms);
         log.segments = Arc::new([Arc::new(segment)]);
         log.start_active(0, now_ms);
         log

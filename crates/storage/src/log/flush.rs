@@ -21,9 +21,9 @@ use super::{EPOCHS_FILE, Log, Unsynced};
 use crate::Error;
 use crate::dir_state::DirState;
 use crate::disk::Disk;
-use crate::files::names::Kind;
+use crate::files::names::LogFileKind;
 use crate::files::partition_metadata;
-use crate::segment::Segment;
+use crate::segment::LogSegment;
 
 /// A new producer snapshot is written at least every 64 MiB. Recovery reads the log from the last one on.
 const SNAPSHOT_INTERVAL_BYTES: u64 = 64 << 20;
@@ -33,7 +33,7 @@ const SNAPSHOT_SAVES_BYTES_MIN: u64 = 64 << 10;
 
 /// Which files a log gets when it is closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Completion {
+pub(crate) enum CloseMode {
     /// Both indexes and a snapshot of the producers.
     AsKafka,
     /// Only those that make the next start faster. Creating three files for each of 100,000 logs takes 20 s.
@@ -47,7 +47,7 @@ pub struct FlushJob {
     disk: Arc<dyn Disk>,
     dir: Arc<Path>,
     dir_state: DirState,
-    segments: Vec<Arc<Segment>>,
+    segments: Vec<Arc<LogSegment>>,
     unsynced: Unsynced,
     up_to: Offset,
     /// First offset of the oldest transaction that is open there.
@@ -99,8 +99,8 @@ impl FlushJob {
             }
         }
         for segment in self.unsynced.sealed.iter().filter(|s| !s.is_changed()) {
-            self.sync_file(&segment.path(Kind::OffsetIndex))?;
-            self.sync_file(&segment.path(Kind::TimeIndex))?;
+            self.sync_file(&segment.path(LogFileKind::OffsetIndex))?;
+            self.sync_file(&segment.path(LogFileKind::TimeIndex))?;
         }
         for path in &self.unsynced.files {
             self.sync_file(path)?;
@@ -258,13 +258,13 @@ impl Log {
         // The indexes of sealed segments were written when they were sealed, unless the disk was full.
         for segment in &self.unsynced.sealed {
             if segment.indexes.read().has_unwritten() {
-                let result = segment.indexes.write().seal_if_there_is_room();
-                result.map_err(|e| Error::io(&segment.path(Kind::OffsetIndex), e))?;
+                let result = segment.indexes.write().seal_unless_disk_full();
+                result.map_err(|e| Error::io(&segment.path(LogFileKind::OffsetIndex), e))?;
             }
         }
         let segment = self.active_segment();
         let result = segment.indexes.write().write();
-        result.map_err(|e| Error::io(&segment.path(Kind::OffsetIndex), e))?;
+        result.map_err(|e| Error::io(&segment.path(LogFileKind::OffsetIndex), e))?;
         if self.bytes_since_snapshot() >= SNAPSHOT_INTERVAL_BYTES {
             self.write_producer_snapshot(self.log_end_offset)?;
             self.remove_surplus_snapshots();
@@ -273,8 +273,8 @@ impl Log {
     }
 
     /// Writes the active segment's indexes and the newest producer snapshot for a shutdown.
-    fn complete_caches(&mut self, completion: Completion) -> Result<(), Error> {
-        let wants_all = completion == Completion::AsKafka;
+    fn complete_caches(&mut self, completion: CloseMode) -> Result<(), Error> {
+        let wants_all = completion == CloseMode::AsKafka;
         let has_entries = self.active_segment().indexes.read().offsets.len() > 0;
         let wants_snapshot = wants_all
             || self.producers.has_transactions()
@@ -316,7 +316,7 @@ impl Log {
     /// # Errors
     /// As [`Log::flush`]. The log then does not count as cleanly closed.
     pub fn close(&mut self) -> Result<(), Error> {
-        self.complete_files(Completion::AsKafka)?;
+        self.complete_files(CloseMode::AsKafka)?;
         self.flush()?;
         self.close_files();
         self.offline = Some("the log was closed".to_owned());
@@ -324,7 +324,7 @@ impl Log {
     }
 
     /// Writes all that [`close`](Self::close) does, and syncs nothing. If a flush follows, closing waits for no disk.
-    pub(crate) fn complete_files(&mut self, completion: Completion) -> Result<(), Error> {
+    pub(crate) fn complete_files(&mut self, completion: CloseMode) -> Result<(), Error> {
         self.check_online()?;
         if self.active.completed_at == Some(self.log_end_offset) {
             return Ok(());

@@ -13,7 +13,7 @@ use bytes::{Buf, BufMut};
 use protocol::records::crc32c;
 use types::Offset;
 
-use crate::segment::abort_index::Tally;
+use crate::segment::abort_index::AbortIndexDigest;
 
 pub(super) const NAME: &str = "known-aborts";
 const VERSION: i16 = 0;
@@ -24,7 +24,7 @@ pub(super) struct KnownAborts {
     /// Every abort with its marker in this range has its entry.
     pub(super) complete: Range<Offset>,
     /// The entries with markers below the end of that range, by base offset. Segments without any are left out.
-    pub(super) tallies: BTreeMap<Offset, Tally>,
+    pub(super) tallies: BTreeMap<Offset, AbortIndexDigest>,
 }
 
 impl KnownAborts {
@@ -53,7 +53,7 @@ impl KnownAborts {
             let base_offset = bytes.try_get_i64().ok()?;
             let count = bytes.try_get_u64().ok()?;
             let checksum = bytes.try_get_u32().ok()?;
-            tallies.insert(base_offset, Tally { count, checksum });
+            tallies.insert(base_offset, AbortIndexDigest { count, checksum });
         }
         Some(Self { complete, tallies })
     }

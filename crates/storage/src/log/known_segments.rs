@@ -23,7 +23,7 @@ pub(super) const NAME: &str = "known-segments";
 
 /// Offset ranges whose records are missing.
 #[derive(Debug, Default)]
-pub(super) struct Missing {
+pub(super) struct MissingRanges {
     /// Segments whose files were removed, from the base offset of each.
     pub(super) files: Vec<Range<Offset>>,
     /// Records that the leader lacked when this log was copied from it. The ranges may lie beyond the log's end, as

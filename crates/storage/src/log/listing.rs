@@ -10,9 +10,9 @@ use types::{Offset, TimestampMs, TopicId};
 use super::swap_recovery::finish_swaps;
 use crate::Error;
 use crate::disk::{DirEntry, Disk, write_all_at};
-use crate::files::names::{self, Kind};
+use crate::files::names::{self, LogFileKind};
 use crate::files::{SMALL_FILE_BYTES_MAX, partition_metadata};
-use crate::segment::{Indexes, Segment};
+use crate::segment::{LogSegment, SegmentIndexes};
 
 /// The files of a log at rest, beside those with an offset in their name.
 const USUAL_FILES: [&str; 3] = [
@@ -39,10 +39,15 @@ impl ListedSegment {
     }
 
     /// The segment, with all of its files trusted.
-    pub(super) fn to_segment(self, disk: &Arc<dyn Disk>, dir: &Arc<Path>, base: Offset) -> Segment {
+    pub(super) fn to_segment(
+        self,
+        disk: &Arc<dyn Disk>,
+        dir: &Arc<Path>,
+        base: Offset,
+    ) -> LogSegment {
         let (offsets, times) = self.entry_counts();
-        let indexes = Indexes::of_files(disk, dir, base, offsets, times);
-        Segment::new(disk, dir, base, self.size_bytes, self.modified_ms, indexes)
+        let indexes = SegmentIndexes::of_files(disk, dir, base, offsets, times);
+        LogSegment::new(disk, dir, base, self.size_bytes, self.modified_ms, indexes)
     }
 
     /// Whether the index files, judged by their sizes, may belong to a sealed segment, whose time index has at least
@@ -57,7 +62,7 @@ impl ListedSegment {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Listing {
+pub(super) struct LogFolderListing {
     pub(super) segments: BTreeMap<Offset, ListedSegment>,
     pub(super) snapshots: BTreeSet<Offset>,
     pub(super) has_epochs: bool,
@@ -66,7 +71,7 @@ pub(super) struct Listing {
     pub(super) has_lowered: bool,
 }
 
-impl Listing {
+impl LogFolderListing {
     /// Lists the folder. Finishes compactions that were interrupted, and removes files that were deleted or never
     /// finished.
     pub(super) fn read(disk: &Arc<dyn Disk>, dir: &Arc<Path>) -> Result<Self, Error> {
@@ -94,7 +99,7 @@ impl Listing {
     /// `None` unless the files are those of a log without transactions in which nothing is unfinished.
     pub(super) fn of_settled(entries: &[DirEntry]) -> Option<Self> {
         let is_usual = |entry: &DirEntry| match names::parse(&entry.name) {
-            Some((_, kind)) => kind != Kind::TransactionIndex,
+            Some((_, kind)) => kind != LogFileKind::TransactionIndex,
             None => USUAL_FILES.contains(&entry.name.as_str()),
         };
         let mut listing = Self::default();
@@ -115,12 +120,14 @@ impl Listing {
         };
         let segment = self.segments.get_mut(&offset);
         match (kind, segment) {
-            (Kind::Log | Kind::Snapshot, _) => {}
-            (Kind::TransactionIndex, Some(segment)) => segment.has_aborts = true,
-            (Kind::OffsetIndex, Some(segment)) => {
+            (LogFileKind::Log | LogFileKind::Snapshot, _) => {}
+            (LogFileKind::TransactionIndex, Some(segment)) => segment.has_aborts = true,
+            (LogFileKind::OffsetIndex, Some(segment)) => {
                 segment.offset_index_bytes = Some(entry.size_bytes);
             }
-            (Kind::TimeIndex, Some(segment)) => segment.time_index_bytes = Some(entry.size_bytes),
+            (LogFileKind::TimeIndex, Some(segment)) => {
+                segment.time_index_bytes = Some(entry.size_bytes);
+            }
             (_, None) => return false,
         }
         true
@@ -132,20 +139,20 @@ impl Listing {
         }
         self.has_known_segments |= entry.name == super::known_segments::NAME;
         self.has_known_aborts |= entry.name == super::known_aborts::NAME;
-        self.has_lowered |= entry.name == super::lowered::NAME;
+        self.has_lowered |= entry.name == super::lowered_offsets::NAME;
         let Some((offset, kind)) = names::parse(&entry.name) else {
             return;
         };
         match kind {
-            Kind::Log => {
+            LogFileKind::Log => {
                 let segment = self.segments.entry(offset).or_default();
                 segment.size_bytes = entry.size_bytes;
                 segment.modified_ms = entry.modified_ms;
             }
-            Kind::Snapshot => {
+            LogFileKind::Snapshot => {
                 self.snapshots.insert(offset);
             }
-            Kind::OffsetIndex | Kind::TimeIndex | Kind::TransactionIndex => {}
+            LogFileKind::OffsetIndex | LogFileKind::TimeIndex | LogFileKind::TransactionIndex => {}
         }
     }
 }

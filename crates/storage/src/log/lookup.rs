@@ -6,8 +6,8 @@ use std::sync::Arc;
 use types::{Offset, TimestampMs};
 
 use super::{Log, LogReader, TimestampOffset};
-use crate::segment::Segment;
-use crate::segment::timestamps::{MaxBatch, Range};
+use crate::segment::LogSegment;
+use crate::segment::timestamps::{MaxBatch, TimestampSearchRange};
 use crate::{Error, ReadError};
 
 impl Log {
@@ -73,8 +73,8 @@ impl LogReader {
         let range = self.range(up_to);
         // If all of a segment is in range, the last entry of its time index has its largest timestamp. So only the best
         // one of these segments has to be searched.
-        let mut covered: Option<(usize, &Arc<Segment>, TimestampMs)> = None;
-        let mut best: Option<(usize, &Arc<Segment>, MaxBatch)> = None;
+        let mut covered: Option<(usize, &Arc<LogSegment>, TimestampMs)> = None;
+        let mut best: Option<(usize, &Arc<LogSegment>, MaxBatch)> = None;
         for (index, segment) in self.in_range(range) {
             if !self.is_covered(index, segment, range) {
                 self.take_larger(&mut best, index, segment, range, false)?;
@@ -115,10 +115,10 @@ impl LogReader {
     /// Searches the segment for a larger timestamp than `best`, or for the same one at an earlier offset.
     fn take_larger<'a>(
         &self,
-        best: &mut Option<(usize, &'a Arc<Segment>, MaxBatch)>,
+        best: &mut Option<(usize, &'a Arc<LogSegment>, MaxBatch)>,
         index: usize,
-        segment: &'a Arc<Segment>,
-        range: Range,
+        segment: &'a Arc<LogSegment>,
+        range: TimestampSearchRange,
         is_covered: bool,
     ) -> Result<(), ReadError> {
         let found = self.with_sound_index(segment, || segment.max_batch(range, is_covered))?;
@@ -133,19 +133,22 @@ impl LogReader {
     }
 
     /// Whether all of the segment is in range, and its time index is complete.
-    fn is_covered(&self, index: usize, segment: &Segment, range: Range) -> bool {
+    fn is_covered(&self, index: usize, segment: &LogSegment, range: TimestampSearchRange) -> bool {
         let next = self.segments().get(index + 1);
         range.from <= segment.base_offset() && next.is_some_and(|s| s.base_offset() <= range.up_to)
     }
 
-    fn range(&self, up_to: Offset) -> Range {
-        Range {
+    fn range(&self, up_to: Offset) -> TimestampSearchRange {
+        TimestampSearchRange {
             from: self.log_start_offset(),
             up_to: up_to.min(self.log_end_offset()),
         }
     }
 
-    fn in_range(&self, range: Range) -> impl Iterator<Item = (usize, &Arc<Segment>)> {
+    fn in_range(
+        &self,
+        range: TimestampSearchRange,
+    ) -> impl Iterator<Item = (usize, &Arc<LogSegment>)> {
         let segments = self.segments().iter().enumerate();
         segments.take_while(move |(_, segment)| segment.base_offset() < range.up_to)
     }
@@ -157,7 +160,7 @@ impl LogReader {
     /// Runs a search. If the log looks damaged, rebuilds the indexes and searches once more.
     fn with_sound_index<T>(
         &self,
-        segment: &Segment,
+        segment: &LogSegment,
         search: impl Fn() -> Result<T, ReadError>,
     ) -> Result<T, ReadError> {
         let mut result = search();
@@ -175,7 +178,7 @@ impl LogReader {
 }
 
 /// Whether all records of a sealed segment are older than `timestamp`.
-fn is_older(segment: &Segment, timestamp: TimestampMs) -> Result<bool, ReadError> {
+fn is_older(segment: &LogSegment, timestamp: TimestampMs) -> Result<bool, ReadError> {
     let max = segment.max_of_time_index()?;
     Ok(max.is_some_and(|max| max.timestamp < timestamp))
 }

@@ -23,14 +23,16 @@ mod age;
 mod append;
 mod cleaning;
 mod epochs_load;
+mod file_check;
 mod first_write;
 mod flush;
 mod known_aborts;
 mod known_segments;
 mod listing;
 mod lookup;
-mod lowered;
-mod missing;
+mod lowered_offsets;
+mod missing_files;
+mod model;
 mod open;
 mod producers_load;
 mod reader;
@@ -40,13 +42,11 @@ mod replay;
 mod reserve;
 mod retention;
 mod roll;
-mod stock;
 mod summary;
 mod swap;
 mod swap_recovery;
 mod transactions;
 mod truncate;
-mod values;
 
 #[cfg(test)]
 mod tests;
@@ -60,34 +60,34 @@ use types::{LeaderEpoch, Offset, TimestampMs, TopicId, TopicPartition};
 
 use crate::dir_state::DirState;
 use crate::disk::Disk;
-use crate::epochs::Epochs;
+use crate::epochs::LeaderEpochCache;
 use crate::files::checkpoint;
-use crate::producers::{ProducerDescription, Producers};
-use crate::removals::Removals;
-use crate::segment::{IndexBuilder, Segment};
+use crate::producers::{ProducerDescription, ProducerStateManager};
+use crate::removals::DelayedRemovals;
+use crate::segment::{IndexBuilder, LogSegment};
 use crate::{Error, LogConfig};
 
 pub use crate::segment::timestamps::TimestampOffset;
 pub(crate) use aborts_search::aborted_for_cleaning;
-use aborts_state::Aborts;
+use aborts_state::AbortIndexState;
 pub use age::SegmentTimes;
-use cleaning::Cleaning;
+pub use cleaning::CleanableBytes;
 pub(crate) use cleaning::CleaningView;
-pub use cleaning::Dirtiness;
-pub(crate) use flush::Completion;
+use cleaning::LogCleaningState;
+pub use file_check::verify_segment_files;
+pub(crate) use flush::CloseMode;
 pub use flush::FlushJob;
-use known_segments::Missing;
+use known_segments::MissingRanges;
 pub(crate) use listing::read_topic_id;
-use lowered::LoweredOffsets;
-pub use reader::LogReader;
-use reserve::Reservation;
-pub use retention::RetiredSegment;
-pub use stock::take_stock;
-pub(crate) use summary::Summary;
-pub(crate) use swap::{CleanedFiles, Group};
-pub use values::{
-    AppendInfo, LogDeps, OpenOptions, ReadResult, RecoveryReport, Shutdown, ValidatedBatch,
+use lowered_offsets::LoweredOffsets;
+pub use model::{
+    AppendInfo, LastShutdown, LogDeps, LogOpenOptions, ReadResult, RecoveryReport, ValidatedBatch,
 };
+pub use reader::LogReader;
+use reserve::BlockReservation;
+pub use retention::RetiredSegment;
+pub(crate) use summary::LogStateSummary;
+pub(crate) use swap::{CleanedFiles, SegmentGroup};
 
 /// Kafka's file of leader epochs.
 pub(crate) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
@@ -95,6 +95,7 @@ pub(crate) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 /// The log of one partition. One thread at a time uses it (in a broker: the one that holds the partition's lock);
 /// [`LogReader`]s read without that lock.
 #[derive(Debug)]
+#[doc(alias = "UnifiedLog")]
 pub struct Log {
     deps: LogDeps,
     dir: Arc<Path>,
@@ -103,18 +104,18 @@ pub struct Log {
     topic_id: Option<TopicId>,
     config: LogConfig,
     /// By base offset, never empty; the last one is active. Shared with readers.
-    segments: Arc<[Arc<Segment>]>,
+    segments: Arc<[Arc<LogSegment>]>,
     active: Active,
     log_start_offset: Offset,
     log_end_offset: Offset,
     recovery_point: Offset,
     /// First offset of the oldest transaction whose marker may lie beyond the recovery point.
     undurable_transaction: Option<Offset>,
-    epochs: Epochs,
-    producers: Producers,
+    epochs: LeaderEpochCache,
+    producers: ProducerStateManager,
     /// The producers know of the transactions whose markers lie from here on. A snapshot has only open ones.
     markers_known_from: Offset,
-    aborts: Aborts,
+    aborts: AbortIndexState,
     /// Offsets of the producer snapshots on disk.
     snapshots: BTreeSet<Offset>,
     unsynced: Unsynced,
@@ -129,7 +130,7 @@ pub struct Log {
     /// Counts truncations. A flush that began before one does not move the recovery point.
     truncation_count: u64,
     /// Files of deleted segments.
-    removals: Removals,
+    removals: DelayedRemovals,
     /// Limits for offsets from the directory's checkpoints, until these have the offsets of the last truncation.
     lowered: Option<LoweredOffsets>,
     /// Why this log is offline although its directory is not: it was closed or deleted, or an operation failed
@@ -141,10 +142,10 @@ pub struct Log {
     /// Whether the log was deleted or set aside. Stored (Release) before the folder is renamed, and loaded (Acquire) by
     /// flushes that are under way.
     is_retired: Arc<AtomicBool>,
-    cleaning: Cleaning,
+    cleaning: LogCleaningState,
     /// Upper limit for the clean offset from its checkpoint, which may be older than a truncation.
     clean_offset_max: Offset,
-    missing: Missing,
+    missing: MissingRanges,
 }
 
 /// The state of the file `leader-epoch-checkpoint`.
@@ -167,7 +168,7 @@ struct Active {
     /// Largest timestamp of the first batch, from which `segment.ms` is counted. Read when it is first needed.
     first_timestamp: Option<TimestampMs>,
     created_ms: TimestampMs,
-    reservation: Reservation,
+    reservation: BlockReservation,
     /// Whether a failed write has left bytes behind the end of the segment.
     is_torn: bool,
     /// Where the log ended when its files were completed for closing it.
@@ -182,7 +183,7 @@ struct Unsynced {
     names: bool,
     epochs: bool,
     /// Sealed segments whose index files were written.
-    sealed: Vec<Arc<Segment>>,
+    sealed: Vec<Arc<LogSegment>>,
     /// The files of aborted transactions that were written.
     files: BTreeSet<PathBuf>,
     /// Set while the partition's folder and its first files are not durable. It is the number from
@@ -341,7 +342,7 @@ impl Log {
     }
 
     /// Writes the epochs to their file before they take effect.
-    fn set_epochs(&mut self, epochs: Epochs) -> Result<(), Error> {
+    fn set_epochs(&mut self, epochs: LeaderEpochCache) -> Result<(), Error> {
         if self.is_in_memory {
             self.epochs = epochs;
             return Ok(());
@@ -359,7 +360,7 @@ impl Log {
 
     /// Like [`set_epochs`](Self::set_epochs), but on a full disk the file is written later. The next start corrects an
     /// outdated file by the log.
-    fn set_epochs_or_wait(&mut self, epochs: Epochs) -> Result<(), Error> {
+    fn set_epochs_or_wait(&mut self, epochs: LeaderEpochCache) -> Result<(), Error> {
         match self.set_epochs(epochs.clone()) {
             Err(error) if error.is_disk_full() => {
                 tracing::warn!(
@@ -378,7 +379,7 @@ impl Log {
         }
     }
 
-    fn write_epochs(&self, epochs: &Epochs) -> Result<(), Error> {
+    fn write_epochs(&self, epochs: &LeaderEpochCache) -> Result<(), Error> {
         let path = self.dir.join(EPOCHS_FILE);
         let text = checkpoint::format_epochs(epochs.entries());
         let written = self.disk().replace(&path, &text, false);
@@ -402,14 +403,14 @@ impl Log {
         self.segments.first().map_or(0, |it| it.base_offset())
     }
 
-    fn active_segment(&self) -> &Arc<Segment> {
+    fn active_segment(&self) -> &Arc<LogSegment> {
         self.segments
             .last()
             .expect("a log has at least one segment")
     }
 
     /// The active segment, with its reserved blocks.
-    fn reserved(&mut self) -> (&Segment, &mut Reservation) {
+    fn reserved(&mut self) -> (&LogSegment, &mut BlockReservation) {
         let segment = self.segments.last();
         let segment = segment.expect("a log has at least one segment");
         (segment, &mut self.active.reservation)
@@ -420,7 +421,7 @@ impl Log {
     }
 
     /// Replaces the list of segments. Readers keep the old list.
-    fn change_segments(&mut self, change: impl FnOnce(&mut Vec<Arc<Segment>>)) {
+    fn change_segments(&mut self, change: impl FnOnce(&mut Vec<Arc<LogSegment>>)) {
         let mut segments = self.segments.to_vec();
         change(&mut segments);
         self.segments = segments.into();

@@ -7,53 +7,53 @@ use std::sync::Arc;
 
 use types::{Offset, TopicId};
 
-use super::cleaning::Cleaning;
+use super::cleaning::LogCleaningState;
 use super::epochs_load::EpochsSeen;
-use super::known_segments::{KnownSegments, Missing};
-use super::listing::{ListedSegment, Listing, check_topic_id, replace_topic_id};
-use super::lowered::LoweredOffsets;
-use super::recovery::{self, Rules, ScanResult};
+use super::known_segments::{KnownSegments, MissingRanges};
+use super::listing::{ListedSegment, LogFolderListing, check_topic_id, replace_topic_id};
+use super::lowered_offsets::LoweredOffsets;
+use super::recovery::{self, RecoveryRules, ScanResult};
 use super::{
-    Aborts, Active, EpochsFile, Log, LogDeps, OpenOptions, RecoveryReport, Shutdown, Syncing,
-    Unsynced,
+    AbortIndexState, Active, EpochsFile, LastShutdown, Log, LogDeps, LogOpenOptions,
+    RecoveryReport, Syncing, Unsynced,
 };
 use crate::Error;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, is_short_of_resources};
-use crate::epochs::Epochs;
-use crate::files::names::{self, Kind};
-use crate::producers::Producers;
-use crate::removals::Removals;
-use crate::segment::Segment;
+use crate::epochs::LeaderEpochCache;
+use crate::files::names::{self, LogFileKind};
+use crate::producers::ProducerStateManager;
+use crate::removals::DelayedRemovals;
+use crate::segment::LogSegment;
 
 impl Log {
     /// Opens a log. If its folder does not exist, it is created, and becomes durable with the first records. After
-    /// anything but [`Shutdown::Clean`], the log is scanned from the recovery point on; an incomplete end is truncated
+    /// anything but [`LastShutdown::Clean`], the log is scanned from the recovery point on; an incomplete end is truncated
     /// and reported.
     ///
     /// # Errors
     /// [`Error::Corrupt`] if data below the recovery point or in a sealed segment is damaged. Nothing is changed then.
-    pub fn open(options: OpenOptions, deps: LogDeps) -> Result<(Self, RecoveryReport), Error> {
+    pub fn open(options: LogOpenOptions, deps: LogDeps) -> Result<(Self, RecoveryReport), Error> {
         let dir_state = DirState::new(options.dir.parent().unwrap_or(&options.dir), None);
         Self::open_in(options, deps, dir_state)
     }
 
     pub(crate) fn open_in(
-        options: OpenOptions,
+        options: LogOpenOptions,
         deps: LogDeps,
         dir_state: DirState,
     ) -> Result<(Self, RecoveryReport), Error> {
         let disk = Arc::clone(&deps.disk);
         let is_new = create_dir(&disk, &options.dir)?;
         let topic_id = check_topic_id(&disk, &options.dir, options.topic_id)?;
-        if let Some(topic_id) = topic_id.filter(|_| options.shutdown == Shutdown::FailedSync) {
+        if let Some(topic_id) = topic_id.filter(|_| options.shutdown == LastShutdown::FailedSync) {
             replace_topic_id(&disk, &options.dir, topic_id)?;
         }
         let dir: Arc<Path> = options.dir.as_path().into();
         let (lowered, listing, known) = if is_new {
-            (None, Listing::default(), None)
+            (None, LogFolderListing::default(), None)
         } else {
-            let listing = Listing::read(&disk, &dir)?;
+            let listing = LogFolderListing::read(&disk, &dir)?;
             let lowered = match listing.has_lowered {
                 true => LoweredOffsets::read(&disk, &dir)?,
                 false => None,
@@ -77,14 +77,14 @@ impl Log {
             clean_offset_max: recovery_point_max,
             ..Self::blank(options, deps, dir_state)
         };
-        if shutdown != Shutdown::Clean {
+        if shutdown != LastShutdown::Clean {
             // The last process may have left file names and epochs in the page cache only.
             log.unsynced.names = !is_new;
             log.unsynced.epochs = listing.has_epochs;
         }
         let mut report = RecoveryReport::default();
         let walked = log.open_segments(&listing, known.as_ref(), shutdown, &mut report)?;
-        if is_new || shutdown != Shutdown::Clean || log.log_end_offset == 0 {
+        if is_new || shutdown != LastShutdown::Clean || log.log_end_offset == 0 {
             log.unsynced.folder = Some(log.dir_state.note_folder());
         }
         if is_new {
@@ -99,7 +99,7 @@ impl Log {
             log.vouch_for_aborts(log.log_end_offset)?;
             log.sync_names()?;
         }
-        if lowered.is_some() && shutdown != Shutdown::Clean {
+        if lowered.is_some() && shutdown != LastShutdown::Clean {
             log.finish_truncation()?;
         }
         // Most logs stay idle. The others open their files again at the first append or read.
@@ -111,7 +111,7 @@ impl Log {
     }
 
     /// A log without segments, which cannot be used yet.
-    pub(super) fn blank(options: OpenOptions, deps: LogDeps, dir_state: DirState) -> Self {
+    pub(super) fn blank(options: LogOpenOptions, deps: LogDeps, dir_state: DirState) -> Self {
         let created_ms = deps.clock.wall_ms();
         Self {
             dir: options.dir.into(),
@@ -127,11 +127,11 @@ impl Log {
             log_start_offset: 0,
             log_end_offset: 0,
             recovery_point: 0,
-            epochs: Epochs::default(),
+            epochs: LeaderEpochCache::default(),
             undurable_transaction: None,
-            producers: Producers::default(),
+            producers: ProducerStateManager::default(),
             markers_known_from: 0,
-            aborts: Aborts::default(),
+            aborts: AbortIndexState::default(),
             snapshots: BTreeSet::new(),
             unsynced: Unsynced::default(),
             syncing: Syncing::default(),
@@ -140,15 +140,15 @@ impl Log {
             is_in_memory: false,
             epochs_file: EpochsFile::Current,
             truncation_count: 0,
-            removals: Removals::default(),
+            removals: DelayedRemovals::default(),
             lowered: None,
             offline: None,
             needs_reopening: false,
             is_half_truncated: false,
             is_retired: Arc::default(),
-            cleaning: Cleaning::default(),
+            cleaning: LogCleaningState::default(),
             clean_offset_max: Offset::MAX,
-            missing: Missing::default(),
+            missing: MissingRanges::default(),
             deps,
         }
     }
@@ -172,9 +172,9 @@ impl Log {
     /// Finds the segments and the log's end. Returns the epochs of the batches that were read.
     fn open_segments(
         &mut self,
-        listing: &Listing,
+        listing: &LogFolderListing,
         known: Option<&KnownSegments>,
-        shutdown: Shutdown,
+        shutdown: LastShutdown,
         report: &mut RecoveryReport,
     ) -> Result<EpochsSeen, Error> {
         let mut listed: Vec<_> = listing
@@ -199,7 +199,7 @@ impl Log {
             let is_missing = next_base
                 .zip(known)
                 .is_some_and(|(next, known)| known.has_between(*base, next));
-            let rules = Rules {
+            let rules = RecoveryRules {
                 shutdown,
                 recovery_point: self.recovery_point,
                 interval_bytes: self.config.index_interval_bytes,
@@ -213,7 +213,7 @@ impl Log {
             self.log_end_offset = walked.next_offset;
             self.active.builder = walked.builder;
             let segment = Arc::new(walked.segment);
-            if shutdown != Shutdown::Clean || segment.indexes.read().is_unsynced() {
+            if shutdown != LastShutdown::Clean || segment.indexes.read().is_unsynced() {
                 self.unsynced.sealed.push(Arc::clone(&segment));
             }
             segments.push(segment);
@@ -229,8 +229,8 @@ impl Log {
     }
 
     /// Whether a sealed segment that ends at `end` need not be read.
-    fn is_trusted(&self, end: Offset, shutdown: Shutdown) -> bool {
-        shutdown == Shutdown::Clean || end <= self.recovery_point
+    fn is_trusted(&self, end: Offset, shutdown: LastShutdown) -> bool {
+        shutdown == LastShutdown::Clean || end <= self.recovery_point
     }
 
     /// Removes segments below the log start offset, which were about to be deleted. A log start offset beyond the last
@@ -257,7 +257,7 @@ impl Log {
         base: Offset,
         listed: &ListedSegment,
         report: &mut RecoveryReport,
-    ) -> Result<Arc<Segment>, Error> {
+    ) -> Result<Arc<LogSegment>, Error> {
         let segment = listed.to_segment(self.disk(), &self.dir, base);
         if !listed.has_plausible_indexes() {
             segment.rebuild_indexes(self.config.index_interval_bytes)?;
@@ -270,15 +270,15 @@ impl Log {
         &self,
         base: Offset,
         listed: &ListedSegment,
-        mut rules: Rules,
+        mut rules: RecoveryRules,
         report: &mut RecoveryReport,
     ) -> Result<ScanResult, Error> {
         let result = recovery::walk(self.disk(), &self.dir, base, listed, &rules, report);
         match result {
             // The clean-shutdown marker was wrong: the log was not closed cleanly.
-            Err(Error::Corrupt { reason, .. }) if rules.shutdown == Shutdown::Clean => {
+            Err(Error::Corrupt { reason, .. }) if rules.shutdown == LastShutdown::Clean => {
                 tracing::warn!(partition = %self.topic_partition, reason, "not closed cleanly");
-                rules.shutdown = Shutdown::Unclean;
+                rules.shutdown = LastShutdown::Unclean;
                 recovery::walk(self.disk(), &self.dir, base, listed, &rules, report)
             }
             result => result,
@@ -354,7 +354,7 @@ impl Log {
     fn start_beyond_end(&self) -> Error {
         let (start, end) = (self.log_start_offset, self.log_end_offset);
         Error::Corrupt {
-            path: self.active_segment().path(Kind::Log),
+            path: self.active_segment().path(LogFileKind::Log),
             position: self.active_segment().size_bytes(),
             offset: end,
             reason: format!(
@@ -366,7 +366,7 @@ impl Log {
     /// Starts the log with one empty segment.
     pub(super) fn start_empty(&mut self, offset: Offset) -> Result<(), Error> {
         let now_ms = self.now_ms();
-        let segment = Segment::create(self.disk(), &self.dir, offset, now_ms)?;
+        let segment = LogSegment::create(self.disk(), &self.dir, offset, now_ms)?;
         self.segments = Arc::new([Arc::new(segment)]);
         self.log_start_offset = offset;
         self.log_end_offset = offset;
@@ -379,10 +379,10 @@ impl Log {
     /// Removes the files of a segment, the log file first.
     pub(super) fn remove_segment_files(&mut self, base: Offset) -> Result<(), Error> {
         for kind in [
-            Kind::Log,
-            Kind::OffsetIndex,
-            Kind::TimeIndex,
-            Kind::TransactionIndex,
+            LogFileKind::Log,
+            LogFileKind::OffsetIndex,
+            LogFileKind::TimeIndex,
+            LogFileKind::TransactionIndex,
         ] {
             let path = names::path(&self.dir, base, kind);
             self.disk().remove(&path).map_err(|e| Error::io(&path, e))?;

@@ -3,12 +3,12 @@
 use types::Offset;
 
 use super::Log;
-use super::listing::Listing;
+use super::listing::LogFolderListing;
 use super::replay::replay;
 use crate::files::SMALL_FILE_BYTES_MAX;
-use crate::files::names::{self, Kind};
-use crate::producers::{Producers, snapshot};
-use crate::segment::Segment;
+use crate::files::names::{self, LogFileKind};
+use crate::producers::{ProducerStateManager, snapshot};
+use crate::segment::LogSegment;
 use crate::{AbortedTransaction, Error};
 
 /// The newest snapshots are kept besides those at the base offsets of segments.
@@ -22,7 +22,7 @@ impl Log {
     /// another power failure could bring them back.
     ///
     /// Also opens the index of aborted transactions, and returns what [`open_aborts`](Self::open_aborts) does.
-    pub(super) fn recover_producers(&mut self, listing: &Listing) -> Result<bool, Error> {
+    pub(super) fn recover_producers(&mut self, listing: &LogFolderListing) -> Result<bool, Error> {
         let has_lost_records = self.snapshots.last() > Some(&self.log_end_offset);
         if has_lost_records {
             match self.lower_recovery_point(self.log_end_offset, false) {
@@ -79,8 +79,8 @@ impl Log {
     }
 
     /// `None` if the snapshot is unusable.
-    pub(super) fn read_snapshot(&self, offset: Offset) -> Option<Producers> {
-        let path = names::path(&self.dir, offset, Kind::Snapshot);
+    pub(super) fn read_snapshot(&self, offset: Offset) -> Option<ProducerStateManager> {
+        let path = names::path(&self.dir, offset, LogFileKind::Snapshot);
         let bytes = self.disk().read(&path, SMALL_FILE_BYTES_MAX);
         let decoded = bytes
             .map_err(|e| e.to_string())
@@ -100,7 +100,7 @@ impl Log {
     fn replay_producers(
         &mut self,
         from: Offset,
-        on_aborted: impl FnMut(&Segment, AbortedTransaction),
+        on_aborted: impl FnMut(&LogSegment, AbortedTransaction),
     ) -> Result<(), Error> {
         let offsets = from..self.log_end_offset;
         replay(&self.segments, offsets, &mut self.producers, on_aborted)?;
@@ -123,7 +123,7 @@ impl Log {
     }
 
     pub(super) fn remove_snapshot(&mut self, offset: Offset) -> Result<(), Error> {
-        let path = names::path(&self.dir, offset, Kind::Snapshot);
+        let path = names::path(&self.dir, offset, LogFileKind::Snapshot);
         self.disk().remove(&path).map_err(|e| Error::io(&path, e))?;
         self.snapshots.remove(&offset);
         self.mark_names();

@@ -8,14 +8,14 @@ use types::Offset;
 use super::{Log, ReadResult};
 use crate::ReadError;
 use crate::dir_state::DirState;
-use crate::files::names::Kind;
-use crate::segment::{Mode, ReadRequest, Segment};
+use crate::files::names::LogFileKind;
+use crate::segment::{LogSegment, ReadRequest, SegmentReadMode};
 
 /// A snapshot of a log. Reads need no lock of the log, and cloning is cheap. If a segment was deleted or truncated
 /// since, reads return [`ReadError::Changed`].
 #[derive(Debug, Clone)]
 pub struct LogReader {
-    segments: Arc<[Arc<Segment>]>,
+    segments: Arc<[Arc<LogSegment>]>,
     dir_state: DirState,
     log_start_offset: Offset,
     log_end_offset: Offset,
@@ -23,8 +23,8 @@ pub struct LogReader {
     /// Kafka's compaction leaves gaps by removing whole segments.
     may_have_gaps: bool,
     index_interval_bytes: u64,
-    /// See [`Aborts`](super::aborts_state::Aborts).
-    pub(super) aborting_segments: Option<Arc<[Arc<Segment>]>>,
+    /// See [`AbortIndexState`](super::aborts_state::AbortIndexState).
+    pub(super) aborting_segments: Option<Arc<[Arc<LogSegment>]>>,
     pub(super) aborts_doubted_below: Offset,
 }
 
@@ -73,7 +73,7 @@ impl LogReader {
         self
     }
 
-    pub(super) fn segments(&self) -> &[Arc<Segment>] {
+    pub(super) fn segments(&self) -> &[Arc<LogSegment>] {
         &self.segments
     }
 
@@ -96,7 +96,7 @@ impl LogReader {
         min_one_batch: bool,
     ) -> Result<ReadResult, ReadError> {
         self.read_in(
-            Mode::Blocking,
+            SegmentReadMode::Blocking,
             offset,
             max_bytes,
             max_offset_exclusive,
@@ -117,7 +117,7 @@ impl LogReader {
         min_one_batch: bool,
     ) -> Result<ReadResult, ReadError> {
         self.read_in(
-            Mode::Cached,
+            SegmentReadMode::Cached,
             offset,
             max_bytes,
             max_offset_exclusive,
@@ -127,7 +127,7 @@ impl LogReader {
 
     fn read_in(
         &self,
-        mode: Mode,
+        mode: SegmentReadMode,
         offset: Offset,
         max_bytes: usize,
         max_offset_exclusive: Offset,
@@ -187,9 +187,9 @@ impl LogReader {
 }
 
 /// Logs a gap. The reader continues behind it as a consumer would, so without this line it would go unnoticed.
-fn log_gap(next: &Segment, offset: Offset) {
+fn log_gap(next: &LogSegment, offset: Offset) {
     tracing::error!(
-        next = %next.path(Kind::Log).display(),
+        next = %next.path(LogFileKind::Log).display(),
         from = offset,
         to = next.base_offset(),
         "a segment's files are missing; records are lost unless the topic was compacted earlier"

@@ -19,13 +19,13 @@ use std::sync::Arc;
 use types::{LeaderEpoch, Offset};
 
 use super::listing::ListedSegment;
-use super::{RecoveryReport, Shutdown, reserve};
+use super::{LastShutdown, RecoveryReport, reserve};
 use crate::Error;
 use crate::disk::Disk;
-use crate::files::names::Kind;
+use crate::files::names::LogFileKind;
 use crate::segment::index::{OffsetEntry, TimeEntry, sound_prefix};
-use crate::segment::scan::{Scan, Stop, Verify};
-use crate::segment::{IndexBuilder, Indexes, Segment};
+use crate::segment::scan::{ChecksumPolicy, ScanStopReason, SegmentScan};
+use crate::segment::{IndexBuilder, LogSegment, SegmentIndexes};
 
 /// Larger index files are ignored: `segment.index.bytes` is a 32-bit integer.
 const INDEX_BYTES_MAX: u64 = i32::MAX as u64;
@@ -33,7 +33,7 @@ const INDEX_BYTES_MAX: u64 = i32::MAX as u64;
 /// The result of scanning a segment to its end.
 #[derive(Debug)]
 pub(super) struct ScanResult {
-    pub(super) segment: Segment,
+    pub(super) segment: LogSegment,
     /// For the next append, if the segment is the active one.
     pub(super) builder: IndexBuilder,
     /// The offset after the last batch. Exclusive.
@@ -48,8 +48,8 @@ pub(super) struct ScanResult {
 
 /// What recovery needs to know besides the segment.
 #[derive(Debug, Clone)]
-pub(super) struct Rules {
-    pub(super) shutdown: Shutdown,
+pub(super) struct RecoveryRules {
+    pub(super) shutdown: LastShutdown,
     pub(super) recovery_point: Offset,
     pub(super) interval_bytes: u64,
     /// The next segment's base offset; `None` for the active segment.
@@ -58,18 +58,18 @@ pub(super) struct Rules {
     pub(super) may_have_gaps: bool,
 }
 
-impl Rules {
+impl RecoveryRules {
     fn is_active(&self) -> bool {
         self.next_base.is_none()
     }
 
     /// Which checksums are verified from the recovery point on.
-    fn verify(&self) -> Option<Verify> {
+    fn verify(&self) -> Option<ChecksumPolicy> {
         match self.shutdown {
-            Shutdown::Clean => None,
-            Shutdown::Killed => Some(Verify::Last),
-            Shutdown::Unclean | Shutdown::PowerLoss | Shutdown::FailedSync => {
-                Some(Verify::Everything)
+            LastShutdown::Clean => None,
+            LastShutdown::Killed => Some(ChecksumPolicy::Last),
+            LastShutdown::Unclean | LastShutdown::PowerLoss | LastShutdown::FailedSync => {
+                Some(ChecksumPolicy::Everything)
             }
         }
     }
@@ -81,18 +81,18 @@ pub(super) fn walk(
     dir: &Arc<Path>,
     base_offset: Offset,
     listed: &ListedSegment,
-    rules: &Rules,
+    rules: &RecoveryRules,
     report: &mut RecoveryReport,
 ) -> Result<ScanResult, Error> {
-    let indexes = Indexes::of_files(disk, dir, base_offset, 0, 0);
+    let indexes = SegmentIndexes::of_files(disk, dir, base_offset, 0, 0);
     let (size, modified) = (listed.size_bytes, listed.modified_ms);
-    let segment = Segment::new(disk, dir, base_offset, size, modified, indexes);
+    let segment = LogSegment::new(disk, dir, base_offset, size, modified, indexes);
     let trusted = ValidEntries::read(disk, &segment, listed, rules)?;
     let start = trusted.position();
-    if rules.shutdown == Shutdown::FailedSync {
+    if rules.shutdown == LastShutdown::FailedSync {
         // Written again before it is verified: what is found to be sound is then covered by the next sync.
         let written = segment.write_again(start);
-        written.map_err(|e| Error::io(&segment.path(Kind::Log), e))?;
+        written.map_err(|e| Error::io(&segment.path(LogFileKind::Log), e))?;
     }
     {
         let mut indexes = segment.indexes.write();
@@ -129,9 +129,9 @@ struct ValidEntries {
 impl ValidEntries {
     fn read(
         disk: &Arc<dyn Disk>,
-        segment: &Segment,
+        segment: &LogSegment,
         listed: &ListedSegment,
-        rules: &Rules,
+        rules: &RecoveryRules,
     ) -> Result<Self, Error> {
         let read = |kind, size_bytes: Option<u64>| {
             if size_bytes.is_none_or(|bytes| bytes == 0) {
@@ -144,8 +144,8 @@ impl ValidEntries {
                 Err(e) => Err(Error::io(&path, e)),
             }
         };
-        let offsets = read(Kind::OffsetIndex, listed.offset_index_bytes)?;
-        let times = read(Kind::TimeIndex, listed.time_index_bytes)?;
+        let offsets = read(LogFileKind::OffsetIndex, listed.offset_index_bytes)?;
+        let times = read(LogFileKind::TimeIndex, listed.time_index_bytes)?;
         let were_there = offsets.is_some() && times.is_some();
         let (offsets, times) = (offsets.unwrap_or_default(), times.unwrap_or_default());
         let size = i64::try_from(segment.size_bytes()).unwrap_or(i64::MAX);
@@ -156,7 +156,7 @@ impl ValidEntries {
             entry.timestamp >= 0 && entry.relative_offset >= 0
         });
         // Entries at or beyond the recovery point prove nothing, because the log may be incomplete there.
-        if rules.shutdown != Shutdown::Clean {
+        if rules.shutdown != LastShutdown::Clean {
             let limit = segment.relative(rules.recovery_point);
             offsets.truncate(offsets.partition_point(|entry| entry.relative_offset < limit));
         }
@@ -168,7 +168,7 @@ impl ValidEntries {
         let last = offsets.last().map_or(-1, |entry| entry.relative_offset);
         let count = times.len();
         times.truncate(times.partition_point(|entry| entry.relative_offset <= last));
-        let kept_all = rules.shutdown == Shutdown::Clean || count == times.len();
+        let kept_all = rules.shutdown == LastShutdown::Clean || count == times.len();
         Ok(Self {
             is_whole: were_there && is_whole_offsets && is_whole_times && kept_all,
             offsets,
@@ -183,7 +183,7 @@ impl ValidEntries {
 }
 
 struct Walk {
-    segment: Segment,
+    segment: LogSegment,
     builder: IndexBuilder,
     epochs: Vec<(LeaderEpoch, Offset)>,
     verified_from: Option<Offset>,
@@ -193,12 +193,12 @@ struct Walk {
 
 /// Checks that the segment reaches to the next one. A gap that is wider than a segment can be is accepted: compaction
 /// left it in the log from which this one was copied.
-fn missing_end(scan: &Scan, rules: &Rules) -> Option<Stop> {
+fn missing_end(scan: &SegmentScan, rules: &RecoveryRules) -> Option<ScanStopReason> {
     let next_base = rules.next_base.filter(|_| !rules.may_have_gaps)?;
     if next_base.saturating_sub(scan.next_offset()) > i64::from(i32::MAX) {
         return None;
     }
-    (scan.next_offset() != next_base).then(|| Stop::Bad {
+    (scan.next_offset() != next_base).then(|| ScanStopReason::Bad {
         position: scan.position(),
         offset: scan.next_offset(),
         reason: format!("the segment ends here, the next one begins at offset {next_base}"),
@@ -207,7 +207,12 @@ fn missing_end(scan: &Scan, rules: &Rules) -> Option<Stop> {
 
 impl Walk {
     /// Scans to the end or to the first damaged batch.
-    fn run(&mut self, scan: &mut Scan, rules: &Rules, report: &mut RecoveryReport) -> Option<Stop> {
+    fn run(
+        &mut self,
+        scan: &mut SegmentScan,
+        rules: &RecoveryRules,
+        report: &mut RecoveryReport,
+    ) -> Option<ScanStopReason> {
         loop {
             if let Some(verify) = rules.verify()
                 && self.verified_from.is_none()
@@ -241,34 +246,34 @@ impl Walk {
 
     fn finish(
         mut self,
-        scan: &Scan,
-        stop: Option<Stop>,
-        rules: &Rules,
+        scan: &SegmentScan,
+        stop: Option<ScanStopReason>,
+        rules: &RecoveryRules,
         report: &mut RecoveryReport,
     ) -> Result<ScanResult, Error> {
         let is_cut = match stop {
             None => false,
-            Some(Stop::Bad { ref reason, .. }) if self.may_cut(scan, rules) => {
+            Some(ScanStopReason::Bad { ref reason, .. }) if self.may_cut(scan, rules) => {
                 self.cut(scan, reason, report)?;
                 true
             }
             Some(stop) => return Err(self.segment.corrupt(stop)),
         };
         if rules.is_active() && scan.next_offset() < rules.recovery_point {
-            return Err(self.segment.corrupt(Stop::Bad {
+            return Err(self.segment.corrupt(ScanStopReason::Bad {
                 position: scan.position(),
                 offset: scan.next_offset(),
                 reason: format!("the log was durable up to offset {}", rules.recovery_point),
             }));
         }
-        if rules.is_active() && rules.shutdown != Shutdown::Clean {
+        if rules.is_active() && rules.shutdown != LastShutdown::Clean {
             reserve::give_back_after_crash(&self.segment);
         }
         // As while it is written, an active segment gets its index files with their first entries.
         let needs_files = !rules.is_active()
             || self.has_index_file
             || self.segment.indexes.read().has_unwritten();
-        if needs_files && (rules.shutdown != Shutdown::Clean || is_cut || !self.had_indexes) {
+        if needs_files && (rules.shutdown != LastShutdown::Clean || is_cut || !self.had_indexes) {
             self.write_indexes(rules, report)?;
         }
         Ok(ScanResult {
@@ -283,17 +288,22 @@ impl Walk {
 
     /// Only records that were not durable may be truncated. In a sealed segment that is allowed only if the machine
     /// went down or the disk lost writes.
-    fn may_cut(&self, scan: &Scan, rules: &Rules) -> bool {
+    fn may_cut(&self, scan: &SegmentScan, rules: &RecoveryRules) -> bool {
         scan.next_offset() >= rules.recovery_point
             && match rules.shutdown {
-                Shutdown::Clean => false,
-                Shutdown::Killed | Shutdown::Unclean => rules.is_active(),
-                Shutdown::PowerLoss | Shutdown::FailedSync => true,
+                LastShutdown::Clean => false,
+                LastShutdown::Killed | LastShutdown::Unclean => rules.is_active(),
+                LastShutdown::PowerLoss | LastShutdown::FailedSync => true,
             }
     }
 
-    fn cut(&mut self, scan: &Scan, reason: &str, report: &mut RecoveryReport) -> Result<(), Error> {
-        let path = self.segment.path(Kind::Log);
+    fn cut(
+        &mut self,
+        scan: &SegmentScan,
+        reason: &str,
+        report: &mut RecoveryReport,
+    ) -> Result<(), Error> {
+        let path = self.segment.path(LogFileKind::Log);
         let cut_bytes = self.segment.size_bytes() - scan.position();
         tracing::warn!(
             path = %path.display(),
@@ -312,18 +322,22 @@ impl Walk {
     }
 
     /// Writes index files that pass Kafka's own check.
-    fn write_indexes(&mut self, rules: &Rules, report: &mut RecoveryReport) -> Result<(), Error> {
-        let path = self.segment.path(Kind::OffsetIndex);
+    fn write_indexes(
+        &mut self,
+        rules: &RecoveryRules,
+        report: &mut RecoveryReport,
+    ) -> Result<(), Error> {
+        let path = self.segment.path(LogFileKind::OffsetIndex);
         let indexes = self.segment.indexes.get_mut();
         if let Some(max) = self.builder.max().filter(|_| !rules.is_active()) {
             indexes.times.push(max);
         }
-        if rules.shutdown == Shutdown::FailedSync {
+        if rules.shutdown == LastShutdown::FailedSync {
             indexes.write_again().map_err(|e| Error::io(&path, e))?;
         }
         let sealed = match rules.is_active() {
             true => indexes.seal().map(drop),
-            false => indexes.seal_if_there_is_room(),
+            false => indexes.seal_unless_disk_full(),
         };
         match sealed {
             // The entries stay in memory, and the next flush writes them.

@@ -10,7 +10,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::{EpochsFile, Log, OpenOptions, Shutdown};
+use super::{EpochsFile, LastShutdown, Log, LogOpenOptions};
 use crate::Error;
 
 impl Log {
@@ -55,7 +55,7 @@ impl Log {
     /// The options for opening the log again, if it needs that. Opening may truncate, rename and remove files. So
     /// readers have to take a new reader, and a flush that is under way, which skips those files, does not move the
     /// recovery point.
-    pub(crate) fn begin_reopening(&mut self) -> Option<OpenOptions> {
+    pub(crate) fn begin_reopening(&mut self) -> Option<LogOpenOptions> {
         if !self.needs_reopening() {
             return None;
         }
@@ -64,14 +64,14 @@ impl Log {
         self.segments
             .iter()
             .for_each(|segment| segment.mark_changed());
-        Some(OpenOptions {
+        Some(LogOpenOptions {
             dir: self.dir.to_path_buf(),
             topic_partition: self.topic_partition.clone(),
             topic_id: self.topic_id,
             config: self.config.clone(),
             recovery_point: self.recovery_point,
             log_start_offset: self.log_start_offset,
-            shutdown: Shutdown::Killed,
+            shutdown: LastShutdown::Killed,
         })
     }
 

@@ -6,18 +6,18 @@ use std::sync::Arc;
 use protocol::records::{Batch, ControlRecord};
 use types::Offset;
 
-use crate::producers::Producers;
-use crate::segment::Segment;
-use crate::segment::scan::Stop;
+use crate::producers::ProducerStateManager;
+use crate::segment::LogSegment;
+use crate::segment::scan::ScanStopReason;
 use crate::{AbortedTransaction, Error};
 
 /// Replays the batches that have offsets in this range. Of records it reads only the headers. `on_aborted` gets each
 /// aborted transaction, with the segment of its marker.
 pub(super) fn replay(
-    segments: &[Arc<Segment>],
+    segments: &[Arc<LogSegment>],
     offsets: Range<Offset>,
-    producers: &mut Producers,
-    mut on_aborted: impl FnMut(&Segment, AbortedTransaction),
+    producers: &mut ProducerStateManager,
+    mut on_aborted: impl FnMut(&LogSegment, AbortedTransaction),
 ) -> Result<(), Error> {
     let first = segments.partition_point(|it| it.base_offset() <= offsets.start);
     for segment in segments.iter().skip(first.saturating_sub(1)) {
@@ -42,7 +42,7 @@ pub(super) fn replay(
             // One flipped bit makes a commit of an abort.
             let batch = Batch::parse(&bytes).and_then(|batch| batch.check_crc().map(|()| batch));
             let batch = batch.map_err(|error| {
-                segment.corrupt(Stop::Bad {
+                segment.corrupt(ScanStopReason::Bad {
                     position: scanned.position,
                     offset: header.base_offset,
                     reason: error.to_string(),

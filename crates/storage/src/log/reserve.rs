@@ -18,7 +18,7 @@ use std::ops::Range;
 use types::TimestampMs;
 
 use crate::dir_state::DirState;
-use crate::segment::Segment;
+use crate::segment::LogSegment;
 
 /// Nothing is reserved for smaller segments: most logs are idle, and would only occupy the disk.
 const WRITTEN_MIN_BYTES: u64 = 1 << 20;
@@ -31,7 +31,7 @@ const IDLE_MS: i64 = 60_000;
 
 /// The reserved blocks of the active segment.
 #[derive(Debug, Default)]
-pub(super) struct Reservation {
+pub(super) struct BlockReservation {
     /// The end of the reserved blocks, as a position in the file. Exclusive.
     end: u64,
     /// Nothing is reserved before the segment grows beyond this position.
@@ -42,7 +42,7 @@ pub(super) struct Reservation {
     is_refused: bool,
 }
 
-impl Reservation {
+impl BlockReservation {
     /// For a segment whose file system has refused: it is not asked again.
     pub(super) fn refused() -> Self {
         Self {
@@ -69,7 +69,7 @@ impl Reservation {
     /// Reserves blocks if `size_bytes` more in the active segment would exceed the reserved ones.
     pub(super) fn reserve(
         &mut self,
-        segment: &Segment,
+        segment: &LogSegment,
         dir_state: &DirState,
         size_bytes: u64,
         segment_bytes_max: u64,
@@ -79,7 +79,7 @@ impl Reservation {
             return;
         };
         self.next = due.end;
-        let has_room = || dir_state.take_room(&**segment.disk(), due.end - due.start);
+        let has_room = || dir_state.reserve_space(&**segment.disk(), due.end - due.start);
         if !self.look(written_bytes) || has_room().is_err() {
             return;
         }
@@ -97,7 +97,7 @@ impl Reservation {
     }
 
     /// Frees the reserved blocks that are not used.
-    pub(super) fn give_back(&mut self, segment: &Segment) {
+    pub(super) fn give_back(&mut self, segment: &LogSegment) {
         if self.end <= segment.size_bytes() {
             return;
         }
@@ -107,7 +107,7 @@ impl Reservation {
     }
 
     /// Frees them if the segment had no write for a minute.
-    pub(super) fn give_back_if_idle(&mut self, segment: &Segment, now_ms: TimestampMs) {
+    pub(super) fn give_back_if_idle(&mut self, segment: &LogSegment, now_ms: TimestampMs) {
         if now_ms.saturating_sub(segment.modified_ms()) >= IDLE_MS {
             self.give_back(segment);
         }
@@ -133,13 +133,13 @@ impl Reservation {
 
 /// Frees the blocks that a killed process had reserved in its active segment. Their number is unknown, so this is done
 /// for each segment that is large enough.
-pub(super) fn give_back_after_crash(segment: &Segment) {
+pub(super) fn give_back_after_crash(segment: &LogSegment) {
     if segment.size_bytes() >= WRITTEN_MIN_BYTES {
         give_back(segment);
     }
 }
 
-fn give_back(segment: &Segment) {
+fn give_back(segment: &LogSegment) {
     if let Err(error) = segment.give_back() {
         tracing::debug!(
             dir = %segment.dir().display(),
@@ -157,14 +157,14 @@ mod tests {
 
     #[test]
     fn a_reservation_is_as_large_as_the_segment_and_at_most_four_mebibytes() {
-        let none = Reservation::default();
+        let none = BlockReservation::default();
         assert_eq!(none.due(MIB - 1, 100 * MIB, 1 << 30), None);
         assert_eq!(none.due(MIB, 100, 1 << 30), Some(MIB..2 * MIB + 100));
         assert_eq!(none.due(3 * MIB, 0, 1 << 30), Some(3 * MIB..6 * MIB));
-        let some = Reservation {
+        let some = BlockReservation {
             end: 50 * MIB,
             next: 50 * MIB,
-            ..Reservation::default()
+            ..BlockReservation::default()
         };
         assert_eq!(some.due(49 * MIB, MIB, 1 << 30), None);
         assert_eq!(
@@ -172,12 +172,12 @@ mod tests {
             Some(50 * MIB..54 * MIB + 1)
         );
         assert_eq!(some.due(60 * MIB, 0, 1 << 30), Some(60 * MIB..64 * MIB));
-        assert_eq!(Reservation::refused().due(9 * MIB, MIB, 1 << 30), None);
+        assert_eq!(BlockReservation::refused().due(9 * MIB, MIB, 1 << 30), None);
     }
 
     #[test]
     fn blocks_are_reserved_only_if_recent_flushes_were_large() {
-        let mut reservation = Reservation::default();
+        let mut reservation = BlockReservation::default();
         assert!(reservation.look(MIB));
         (0..4).for_each(|_| reservation.on_flush());
         assert!(reservation.look(2 * MIB));
@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn nothing_is_reserved_beyond_the_segments_end() {
-        let none = Reservation::default();
+        let none = BlockReservation::default();
         assert_eq!(none.due(9 * MIB, MIB, 11 * MIB), Some(9 * MIB..11 * MIB));
         assert_eq!(none.due(9 * MIB, 2 * MIB, 11 * MIB), None);
         // A single batch may be larger than the limit, if `segment.bytes` was lowered meanwhile.

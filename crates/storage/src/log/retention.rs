@@ -12,8 +12,8 @@ use types::{Offset, TimestampMs};
 
 use super::{Log, SegmentTimes};
 use crate::Error;
-use crate::files::names::{self, Kind};
-use crate::segment::Segment;
+use crate::files::names::{self, LogFileKind};
+use crate::segment::LogSegment;
 
 /// A segment that was taken out of the log but still has its files. Make the new log start offset durable first, then
 /// pass the segment to [`Log::remove_retired`].
@@ -24,7 +24,7 @@ pub struct RetiredSegment {
     pub base_offset: Offset,
     /// Size of the log file.
     pub size_bytes: u64,
-    segment: Arc<Segment>,
+    segment: Arc<LogSegment>,
 }
 
 impl Log {
@@ -58,7 +58,7 @@ impl Log {
         if count == 0 {
             return Ok(Vec::new());
         }
-        let retire = |segment: Arc<Segment>| RetiredSegment {
+        let retire = |segment: Arc<LogSegment>| RetiredSegment {
             base_offset: segment.base_offset(),
             size_bytes: segment.size_bytes(),
             segment,
@@ -117,8 +117,8 @@ impl Log {
     }
 
     /// Counts the segments that may be deleted, from the oldest on. An empty active segment never may.
-    fn count_while(&self, mut may_go: impl FnMut(usize, &Segment) -> bool) -> usize {
-        let is_empty_active = |index: usize, segment: &Segment| {
+    fn count_while(&self, mut may_go: impl FnMut(usize, &LogSegment) -> bool) -> usize {
+        let is_empty_active = |index: usize, segment: &LogSegment| {
             index + 1 == self.segments.len() && segment.is_empty()
         };
         let mut segments = self.segments.iter().enumerate();
@@ -160,7 +160,7 @@ impl Log {
         failed.map_or(Ok(count), Err)
     }
 
-    fn times_of(&self, index: usize, segment: &Segment) -> Result<SegmentTimes, Error> {
+    fn times_of(&self, index: usize, segment: &LogSegment) -> Result<SegmentTimes, Error> {
         let is_active = index + 1 == self.segments.len();
         let largest_timestamp = if is_active {
             self.active.builder.max_timestamp()
@@ -196,16 +196,16 @@ impl Log {
 
     pub(super) fn rename_away(
         &mut self,
-        segment: &Segment,
+        segment: &LogSegment,
         now_ms: TimestampMs,
     ) -> Result<(), Error> {
         segment.mark_changed();
         let mut paths = Vec::new();
         for kind in [
-            Kind::Log,
-            Kind::OffsetIndex,
-            Kind::TimeIndex,
-            Kind::TransactionIndex,
+            LogFileKind::Log,
+            LogFileKind::OffsetIndex,
+            LogFileKind::TimeIndex,
+            LogFileKind::TransactionIndex,
         ] {
             let from = segment.path(kind);
             let mut to = from.clone().into_os_string();

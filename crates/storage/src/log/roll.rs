@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use types::{Offset, TimestampMs};
 
-use super::reserve::Reservation;
+use super::reserve::BlockReservation;
 use super::{Active, Log};
 use crate::Error;
-use crate::files::names::{self, Kind};
+use crate::files::names::{self, LogFileKind};
 use crate::producers::snapshot;
 use crate::segment::index::{OffsetEntry, TimeEntry};
-use crate::segment::{IndexBuilder, Segment};
+use crate::segment::{IndexBuilder, LogSegment};
 
 /// Size of an entry of each index.
 const OFFSET_ENTRY_BYTES: u64 = 8;
@@ -139,7 +139,7 @@ impl Log {
         reservation.give_back(segment);
         self.write_producer_snapshot(base_offset)?;
         let now_ms = self.now_ms();
-        let segment = Segment::create(self.disk(), &self.dir, base_offset, now_ms)?;
+        let segment = LogSegment::create(self.disk(), &self.dir, base_offset, now_ms)?;
         self.change_segments(|segments| segments.push(Arc::new(segment)));
         self.log_end_offset = base_offset;
         self.mark_names();
@@ -153,7 +153,7 @@ impl Log {
             builder: IndexBuilder::new(base_offset, self.config.index_interval_bytes),
             first_timestamp: None,
             created_ms: now_ms,
-            reservation: Reservation::default(),
+            reservation: BlockReservation::default(),
             is_torn: false,
             completed_at: None,
         };
@@ -181,14 +181,14 @@ impl Log {
             indexes.times.push(max);
         }
         let result = indexes.seal();
-        result.map_err(|e| Error::io(&segment.path(Kind::OffsetIndex), e))
+        result.map_err(|e| Error::io(&segment.path(LogFileKind::OffsetIndex), e))
     }
 
     /// Writes a snapshot of the producers as of the log's end, from which recovery can start. Not synced, because it
     /// can be rebuilt from the log.
     pub(super) fn write_producer_snapshot(&mut self, offset: Offset) -> Result<(), Error> {
         self.try_to_vouch_for_aborts(offset);
-        let path = names::path(&self.dir, offset, Kind::Snapshot);
+        let path = names::path(&self.dir, offset, LogFileKind::Snapshot);
         let bytes = snapshot::encode(&self.producers);
         let result = self.disk().replace(&path, &bytes, false);
         result.map_err(|e| Error::io(&path, e))?;

@@ -10,32 +10,32 @@ use bytes::{Buf, BufMut};
 use twox_hash::XxHash3_64;
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId, Uuid};
 
-use super::listing::Listing;
-use super::{EpochsFile, Log, LogDeps, OpenOptions, Shutdown};
+use super::listing::LogFolderListing;
+use super::{EpochsFile, LastShutdown, Log, LogDeps, LogOpenOptions};
 use crate::dir_state::DirState;
 use crate::disk::DirEntry;
-use crate::epochs::Epochs;
-use crate::producers::{Producers, snapshot};
+use crate::epochs::LeaderEpochCache;
+use crate::producers::{ProducerStateManager, snapshot};
 use crate::segment::IndexBuilder;
-use crate::segment::index::{End, Entry, OffsetEntry, TimeEntry};
+use crate::segment::index::{IndexEnd, IndexEntry, OffsetEntry, TimeEntry};
 
 /// A log's state, and the folder that it has been found to fit.
 #[derive(Debug)]
-pub(crate) struct Summary {
-    listing: Listing,
+pub(crate) struct LogStateSummary {
+    listing: LogFolderListing,
     pub(crate) topic_id: TopicId,
     log_start_offset: Offset,
     log_end_offset: Offset,
     /// Of the active segment's indexes.
-    index_ends: (End<OffsetEntry>, End<TimeEntry>),
+    index_ends: (IndexEnd<OffsetEntry>, IndexEnd<TimeEntry>),
     bytes_since_entry: u64,
     max_timestamp: Option<TimeEntry>,
     epochs_file: EpochsFile,
-    epochs: Epochs,
-    producers: Producers,
+    epochs: LeaderEpochCache,
+    producers: ProducerStateManager,
 }
 
-impl Summary {
+impl LogStateSummary {
     /// `None` unless the bytes were made for a folder with just these files.
     pub(crate) fn of_folder(mut bytes: &[u8], files: &[DirEntry]) -> Option<Self> {
         let bytes = &mut bytes;
@@ -46,7 +46,7 @@ impl Summary {
         let (log_start_offset, log_end_offset) =
             (bytes.try_get_i64().ok()?, bytes.try_get_i64().ok()?);
         Some(Self {
-            listing: Listing::of_settled(files)?,
+            listing: LogFolderListing::of_settled(files)?,
             topic_id,
             log_start_offset,
             log_end_offset,
@@ -63,7 +63,7 @@ impl Summary {
     }
 
     /// Whether the directory's checkpoints agree. They are written at other times, and may be older or newer.
-    pub(crate) fn fits(&self, options: &OpenOptions) -> bool {
+    pub(crate) fn fits(&self, options: &LogOpenOptions) -> bool {
         let first = self.listing.segments.keys().next().copied().unwrap_or(0);
         options.log_start_offset.max(first) == self.log_start_offset
             && options.recovery_point <= self.log_end_offset
@@ -85,14 +85,14 @@ impl Log {
             && !self.active.reservation.has(active.size_bytes() + 1)
     }
 
-    /// The bytes for [`Summary::of_folder`]; `None` for a log that has to be read from its files. List the folder first:
+    /// The bytes for [`LogStateSummary::of_folder`]; `None` for a log that has to be read from its files. List the folder first:
     /// if a file has changed since, the summary fits no folder.
     pub(crate) fn summarize(&mut self, files: &[DirEntry]) -> Option<Vec<u8>> {
         if !self.wants_summary(TimestampMs::MAX) {
             return None;
         }
         self.is_summarized = true;
-        let listing = Listing::of_settled(files).filter(|it| self.is_all_in(it))?;
+        let listing = LogFolderListing::of_settled(files).filter(|it| self.is_all_in(it))?;
         let mut epochs = self.epochs.clone();
         let is_file_current = !epochs.truncate_end(self.log_end_offset)
             && self.epochs_file == EpochsFile::Current
@@ -119,7 +119,7 @@ impl Log {
     }
 
     /// Whether these files are the whole log, and a start would have nothing to repair or remove.
-    fn is_all_in(&self, listing: &Listing) -> bool {
+    fn is_all_in(&self, listing: &LogFolderListing) -> bool {
         let listed = listing.segments.iter();
         let listed = listed.map(|(base, it)| (*base, it.size_bytes));
         let own = self.segments.iter();
@@ -138,15 +138,15 @@ impl Log {
             && self.missing.at_leader.is_empty()
     }
 
-    /// Opens a log without the disk. The summary must [fit](Summary::fits).
+    /// Opens a log without the disk. The summary must [fit](LogStateSummary::fits).
     pub(crate) fn of_summary(
-        summary: Summary,
-        options: OpenOptions,
+        summary: LogStateSummary,
+        options: LogOpenOptions,
         deps: LogDeps,
         dir_state: DirState,
     ) -> Self {
         let (listing, end) = (summary.listing, summary.log_end_offset);
-        let are_indexes_synced = options.shutdown == Shutdown::Clean;
+        let are_indexes_synced = options.shutdown == LastShutdown::Clean;
         let mut log = Self {
             log_start_offset: summary.log_start_offset,
             log_end_offset: end,
@@ -190,17 +190,17 @@ fn fingerprint(files: &[DirEntry]) -> u64 {
     XxHash3_64::oneshot(&bytes)
 }
 
-fn put_end(out: &mut Vec<u8>, end: End<impl Entry>) {
+fn put_end(out: &mut Vec<u8>, end: IndexEnd<impl IndexEntry>) {
     out.put_u64(end.count);
     put_entry(out, end.last);
 }
 
-fn take_end<E: Entry>(bytes: &mut &[u8]) -> Option<End<E>> {
+fn take_end<E: IndexEntry>(bytes: &mut &[u8]) -> Option<IndexEnd<E>> {
     let (count, last) = (bytes.try_get_u64().ok()?, take_entry(bytes)?);
-    Some(End { count, last })
+    Some(IndexEnd { count, last })
 }
 
-fn put_entry(out: &mut Vec<u8>, entry: Option<impl Entry>) {
+fn put_entry(out: &mut Vec<u8>, entry: Option<impl IndexEntry>) {
     out.put_u8(entry.is_some().into());
     if let Some(entry) = entry {
         entry.encode(out);
@@ -208,14 +208,14 @@ fn put_entry(out: &mut Vec<u8>, entry: Option<impl Entry>) {
 }
 
 /// `None` if the bytes end early.
-fn take_entry<E: Entry>(bytes: &mut &[u8]) -> Option<Option<E>> {
+fn take_entry<E: IndexEntry>(bytes: &mut &[u8]) -> Option<Option<E>> {
     match bytes.try_get_u8().ok()? {
         0 => Some(None),
         _ => E::decode(bytes.split_off(..E::SIZE)?).map(Some),
     }
 }
 
-fn take_epochs(bytes: &mut &[u8]) -> Option<Epochs> {
+fn take_epochs(bytes: &mut &[u8]) -> Option<LeaderEpochCache> {
     let count = bytes.try_get_u32().ok()?;
     let entry = |_| {
         Some((
@@ -223,5 +223,5 @@ fn take_epochs(bytes: &mut &[u8]) -> Option<Epochs> {
             bytes.try_get_i64().ok()?,
         ))
     };
-    Epochs::from_entries((0..count).map(entry).collect::<Option<_>>()?)
+    LeaderEpochCache::from_entries((0..count).map(entry).collect::<Option<_>>()?)
 }

@@ -21,18 +21,18 @@ use std::sync::Arc;
 use types::{Offset, TimestampMs};
 
 use super::Log;
-use super::cleaning::Pending;
+use super::cleaning::PendingSwap;
 use crate::Error;
 use crate::disk::{Disk, DiskFile};
-use crate::files::names::{self, Kind};
-use crate::segment::Segment;
+use crate::files::names::{self, LogFileKind};
+use crate::segment::LogSegment;
 
 /// The kinds of files of a compacted segment, in the order in which they are renamed.
-const KINDS: [Kind; 4] = [
-    Kind::TransactionIndex,
-    Kind::OffsetIndex,
-    Kind::TimeIndex,
-    Kind::Log,
+const KINDS: [LogFileKind; 4] = [
+    LogFileKind::TransactionIndex,
+    LogFileKind::OffsetIndex,
+    LogFileKind::TimeIndex,
+    LogFileKind::Log,
 ];
 
 /// Open, empty files for a compacted segment.
@@ -47,18 +47,18 @@ pub(crate) struct CleanedFiles {
 
 /// Segments that are merged into one, and their end offset (exclusive).
 #[derive(Debug, Clone)]
-pub(crate) struct Group {
-    pub(crate) segments: Vec<Arc<Segment>>,
+pub(crate) struct SegmentGroup {
+    pub(crate) segments: Vec<Arc<LogSegment>>,
     pub(crate) end_offset: Offset,
 }
 
-impl Group {
+impl SegmentGroup {
     pub(crate) fn base_offset(&self) -> Offset {
         self.segments.first().map_or(0, |s| s.base_offset())
     }
 
-    fn pending(&self) -> Pending {
-        Pending {
+    fn pending(&self) -> PendingSwap {
+        PendingSwap {
             base_offset: self.base_offset(),
             end_offset: self.end_offset,
         }
@@ -66,7 +66,7 @@ impl Group {
 }
 
 /// The path of a file with an additional suffix.
-pub(super) fn beside(dir: &Path, offset: Offset, kind: Kind, suffix: &str) -> PathBuf {
+pub(super) fn beside(dir: &Path, offset: Offset, kind: LogFileKind, suffix: &str) -> PathBuf {
     let mut path = names::path(dir, offset, kind).into_os_string();
     path.push(suffix);
     path.into()
@@ -83,9 +83,9 @@ impl Log {
         Ok(CleanedFiles {
             disk: Arc::clone(self.disk()),
             dir: Arc::clone(&self.dir),
-            log: self.create_cleaned_file(base_offset, Kind::Log)?,
-            offsets: self.create_cleaned_file(base_offset, Kind::OffsetIndex)?,
-            times: self.create_cleaned_file(base_offset, Kind::TimeIndex)?,
+            log: self.create_cleaned_file(base_offset, LogFileKind::Log)?,
+            offsets: self.create_cleaned_file(base_offset, LogFileKind::OffsetIndex)?,
+            times: self.create_cleaned_file(base_offset, LogFileKind::TimeIndex)?,
         })
     }
 
@@ -96,7 +96,7 @@ impl Log {
     pub(crate) fn create_cleaned_file(
         &self,
         base_offset: Offset,
-        kind: Kind,
+        kind: LogFileKind,
     ) -> Result<Arc<dyn DiskFile>, Error> {
         self.check_online()?;
         let path = beside(&self.dir, base_offset, kind, names::CLEANED);
@@ -132,7 +132,7 @@ impl Log {
     }
 
     /// Whether the group's segments are still in the log, one after the other.
-    fn has_group(&self, group: &Group) -> bool {
+    fn has_group(&self, group: &SegmentGroup) -> bool {
         let first = self.segment_of(group.base_offset());
         let found = self.segments.iter().skip(first);
         let is_same = found.zip(&group.segments).all(|(a, b)| Arc::ptr_eq(a, b));
@@ -146,7 +146,7 @@ impl Log {
     /// If the log is offline, or the disk returns an error. The log is then as it was.
     pub(crate) fn commit_cleaned(
         &mut self,
-        group: &Group,
+        group: &SegmentGroup,
         has_transactions: bool,
     ) -> Result<bool, Error> {
         self.check_online()?;
@@ -155,7 +155,7 @@ impl Log {
         }
         self.cleaning.pending = Some(group.pending());
         for kind in KINDS {
-            if kind == Kind::TransactionIndex && !has_transactions {
+            if kind == LogFileKind::TransactionIndex && !has_transactions {
                 continue;
             }
             let from = beside(&self.dir, group.base_offset(), kind, names::CLEANED);
@@ -177,8 +177,8 @@ impl Log {
     /// the step.
     pub(crate) fn finish_swap(
         &mut self,
-        group: &Group,
-        cleaned: Segment,
+        group: &SegmentGroup,
+        cleaned: LogSegment,
         now_ms: TimestampMs,
     ) -> Result<bool, Error> {
         self.check_online()?;
@@ -203,7 +203,7 @@ impl Log {
                 Ok(()) => {}
                 Err(error)
                     if error.kind() == std::io::ErrorKind::NotFound
-                        && kind == Kind::TransactionIndex => {}
+                        && kind == LogFileKind::TransactionIndex => {}
                 Err(error) => {
                     let error = Error::io(&from, error);
                     return Err(self.on_failed_swap(error, false));
@@ -222,9 +222,9 @@ impl Log {
         Ok(true)
     }
 
-    fn is_in_place(&self, segment: &Segment) -> bool {
+    fn is_in_place(&self, segment: &LogSegment) -> bool {
         self.disk()
-            .exists(&segment.path(Kind::Log))
+            .exists(&segment.path(LogFileKind::Log))
             .unwrap_or(false)
     }
 

@@ -18,11 +18,15 @@ use types::Offset;
 use super::swap::beside;
 use crate::Error;
 use crate::disk::{DirEntry, Disk};
-use crate::files::names::{self, Kind};
-use crate::segment::{Indexes, Segment};
+use crate::files::names::{self, LogFileKind};
+use crate::segment::{LogSegment, SegmentIndexes};
 
 /// The kinds of files that a segment has besides its log file.
-const INDEXES: [Kind; 3] = [Kind::OffsetIndex, Kind::TimeIndex, Kind::TransactionIndex];
+const INDEXES: [LogFileKind; 3] = [
+    LogFileKind::OffsetIndex,
+    LogFileKind::TimeIndex,
+    LogFileKind::TransactionIndex,
+];
 
 /// Finishes or removes every `.swap` file. Returns whether there were any; in that case the changes are durable.
 pub(super) fn finish_swaps(
@@ -38,10 +42,10 @@ pub(super) fn finish_swaps(
     let recovery = Recovery { disk, dir };
     let bases: BTreeSet<_> = swaps.iter().map(|(offset, _)| *offset).collect();
     for base in bases {
-        if swaps.contains(&(base, Kind::Log)) {
+        if swaps.contains(&(base, LogFileKind::Log)) {
             recovery.finish(base, entries)?;
         } else {
-            recovery.drop_indexes(base, cleaned.contains(&(base, Kind::Log)))?;
+            recovery.drop_indexes(base, cleaned.contains(&(base, LogFileKind::Log)))?;
         }
     }
     disk.sync_dir(dir).map_err(|e| Error::io(dir, e))?;
@@ -49,7 +53,7 @@ pub(super) fn finish_swaps(
 }
 
 /// The segment files whose names end with this suffix.
-fn with_suffix(entries: &[DirEntry], suffix: &str) -> BTreeSet<(Offset, Kind)> {
+fn with_suffix(entries: &[DirEntry], suffix: &str) -> BTreeSet<(Offset, LogFileKind)> {
     let names = entries.iter().filter(|entry| !entry.is_dir);
     names
         .filter_map(|entry| names::parse(entry.name.strip_suffix(suffix)?))
@@ -67,16 +71,16 @@ impl Recovery<'_> {
         let names = entries.iter().filter(|entry| !entry.is_dir);
         for (offset, kind) in names.filter_map(|entry| names::parse(&entry.name)) {
             // Producer snapshots stay valid, whichever segment has the records.
-            if offset > base && offset < end && kind != Kind::Snapshot {
+            if offset > base && offset < end && kind != LogFileKind::Snapshot {
                 self.remove(&names::path(self.dir, offset, kind))?;
             }
         }
-        for kind in [Kind::OffsetIndex, Kind::TimeIndex] {
+        for kind in [LogFileKind::OffsetIndex, LogFileKind::TimeIndex] {
             self.remove(&names::path(self.dir, base, kind))?;
             self.remove(&beside(self.dir, base, kind, names::SWAP))?;
         }
-        self.rename(base, Kind::TransactionIndex)?;
-        self.rename(base, Kind::Log)?;
+        self.rename(base, LogFileKind::TransactionIndex)?;
+        self.rename(base, LogFileKind::Log)?;
         tracing::info!(dir = %self.dir.display(), base, end, "completed an interrupted compaction");
         Ok(())
     }
@@ -85,10 +89,10 @@ impl Recovery<'_> {
     /// aborted transactions.
     fn drop_indexes(&self, base: Offset, is_uncommitted: bool) -> Result<(), Error> {
         if !is_uncommitted {
-            self.rename(base, Kind::TransactionIndex)?;
+            self.rename(base, LogFileKind::TransactionIndex)?;
         }
         for kind in INDEXES {
-            let is_aborted = kind == Kind::TransactionIndex;
+            let is_aborted = kind == LogFileKind::TransactionIndex;
             if !is_aborted {
                 self.remove(&names::path(self.dir, base, kind))?;
             }
@@ -99,13 +103,13 @@ impl Recovery<'_> {
 
     /// The end offset of the compacted segment, exclusive.
     fn end_of_swap(&self, base: Offset, entries: &[DirEntry]) -> Result<Offset, Error> {
-        let path = beside(self.dir, base, Kind::Log, names::SWAP);
+        let path = beside(self.dir, base, LogFileKind::Log, names::SWAP);
         let name = path.file_name().and_then(|name| name.to_str());
         let entry = entries.iter().find(|entry| Some(&*entry.name) == name);
         let size = entry.map_or(0, |entry| entry.size_bytes);
         let file = self.disk.open(&path).map_err(|e| Error::io(&path, e))?;
-        let indexes = Indexes::of_files(self.disk, self.dir, base, 0, 0);
-        let segment = Segment::new(self.disk, self.dir, base, size, 0, indexes);
+        let indexes = SegmentIndexes::of_files(self.disk, self.dir, base, 0, 0);
+        let segment = LogSegment::new(self.disk, self.dir, base, size, 0, indexes);
         let mut scan = segment.scan_of(file, 0, base);
         while let Some(_batch) = scan
             .next()
@@ -115,10 +119,12 @@ impl Recovery<'_> {
     }
 
     /// Removes the suffix `.swap` from the file's name, if the file exists.
-    fn rename(&self, base: Offset, kind: Kind) -> Result<(), Error> {
+    fn rename(&self, base: Offset, kind: LogFileKind) -> Result<(), Error> {
         let from = beside(self.dir, base, kind, names::SWAP);
         match self.disk.rename(&from, &names::path(self.dir, base, kind)) {
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound && kind != Kind::Log => {
+            Err(error)
+                if error.kind() == std::io::ErrorKind::NotFound && kind != LogFileKind::Log =>
+            {
                 Ok(())
             }
             result => result.map_err(|e| Error::io(&from, e)),

@@ -56,8 +56,8 @@ impl Bench {
         }
     }
 
-    fn options(&self, recovery_point: Offset, shutdown: Shutdown) -> OpenOptions {
-        OpenOptions {
+    fn options(&self, recovery_point: Offset, shutdown: LastShutdown) -> LogOpenOptions {
+        LogOpenOptions {
             dir: PathBuf::from(DIR),
             topic_partition: TopicPartition::new("t", 0),
             topic_id: None,
@@ -71,7 +71,7 @@ impl Bench {
     fn try_open(
         &self,
         recovery_point: Offset,
-        shutdown: Shutdown,
+        shutdown: LastShutdown,
     ) -> Result<(Log, RecoveryReport), Error> {
         let deps = LogDeps {
             disk: Arc::new(self.disk.clone()),
@@ -80,23 +80,23 @@ impl Bench {
         Log::open(self.options(recovery_point, shutdown), deps)
     }
 
-    fn open(&self, recovery_point: Offset, shutdown: Shutdown) -> Log {
+    fn open(&self, recovery_point: Offset, shutdown: LastShutdown) -> Log {
         self.try_open(recovery_point, shutdown).unwrap().0
     }
 
     fn create(&self) -> Log {
-        self.open(0, Shutdown::Clean)
+        self.open(0, LastShutdown::Clean)
     }
 
     fn reopen(&self, mut log: Log) -> Log {
         log.close().unwrap();
-        self.open(log.recovery_point(), Shutdown::Clean)
+        self.open(log.recovery_point(), LastShutdown::Clean)
     }
 
     fn kill(&self, log: Log) -> Log {
         let recovery_point = log.recovery_point();
         drop(log);
-        self.open(recovery_point, Shutdown::Unclean)
+        self.open(recovery_point, LastShutdown::Unclean)
     }
 
     fn path(&self, name: &str) -> PathBuf {

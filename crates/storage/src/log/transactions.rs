@@ -1,12 +1,12 @@
 //! What a log knows of transactions: who may write, and how far their outcomes are known.
 
-use protocol::records::{ControlRecord, Marker};
+use protocol::records::{ControlRecord, TxnMarkerEntry};
 use types::{Offset, ProducerIdAndEpoch, TimestampMs};
 
 use super::replay::replay;
 use super::{Log, ValidatedBatch};
-use crate::producers::{Producers, producer_of};
-use crate::{Admission, AppendError, Origin, Standing};
+use crate::producers::{ProducerStateManager, producer_of};
+use crate::{AppendError, AppendOrigin, ProducerStatus, TxnVerification};
 
 /// Whole segments that [`Log::recall_markers`] reads at most. A high watermark that lags further was lost with its
 /// checkpoint, and the markers count as replicated, as they always do in Kafka.
@@ -16,8 +16,8 @@ impl Log {
     /// Where this producer stands. Unless its transaction is open here, its coordinator has to be asked before a
     /// transactional batch is appended.
     #[must_use]
-    pub fn standing(&self, producer: ProducerIdAndEpoch) -> Standing {
-        self.producers.standing(producer)
+    pub fn producer_status(&self, producer: ProducerIdAndEpoch) -> ProducerStatus {
+        self.producers.producer_status(producer)
     }
 
     /// What [`Log::append_as_leader`] would say to a transactional batch of this producer, apart from its sequence.
@@ -27,7 +27,7 @@ impl Log {
     pub fn check_admission(
         &self,
         producer: ProducerIdAndEpoch,
-        admission: Admission,
+        admission: TxnVerification,
     ) -> Result<(), AppendError> {
         self.producers.check_admission(producer, admission)
     }
@@ -64,7 +64,7 @@ impl Log {
         let mut snapshots = self.snapshots.range(..=high_watermark).rev();
         let (from, mut earlier) = snapshots
             .find_map(|offset| Some((*offset, self.read_snapshot(*offset)?)))
-            .unwrap_or((self.first_base_offset(), Producers::default()));
+            .unwrap_or((self.first_base_offset(), ProducerStateManager::default()));
         let between = self.segments.iter().take(self.segment_of(end));
         let between = between.skip(self.segment_of(from) + 1);
         if between.map(|it| it.size_bytes()).sum::<u64>() > RECALLED_BYTES_MAX {
@@ -107,10 +107,10 @@ impl Log {
         let Some(ControlRecord::EndTxn(end)) = record else {
             return Ok(());
         };
-        self.producers.check_marker(Marker {
+        self.producers.check_marker(TxnMarkerEntry {
             producer: producer_of(control.header()),
             end,
-            bumps_epoch: control.origin == Origin::Marker { bumps_epoch: true },
+            bumps_epoch: control.origin == AppendOrigin::Marker { bumps_epoch: true },
         })
     }
 }

@@ -10,11 +10,11 @@ use std::sync::atomic::Ordering;
 use types::Offset;
 
 use super::Log;
-use super::lowered::{self, LoweredOffsets};
+use super::lowered_offsets::{self, LoweredOffsets};
 use crate::Error;
-use crate::files::names::Kind;
+use crate::files::names::LogFileKind;
 use crate::segment::index::{OffsetEntry, TimeEntry};
-use crate::segment::{IndexBuilder, Indexes, Segment};
+use crate::segment::{IndexBuilder, LogSegment, SegmentIndexes};
 
 /// Where to truncate a segment.
 struct CutPosition {
@@ -114,7 +114,7 @@ impl Log {
     fn cut_at(
         &mut self,
         index: usize,
-        segment: &Arc<Segment>,
+        segment: &Arc<LogSegment>,
         cut: &CutPosition,
     ) -> Result<(), Error> {
         self.drop_segments_from(index + 1)?;
@@ -146,15 +146,15 @@ impl Log {
     }
 
     /// Truncates the segment's file, and replaces the segment by one over the shorter file.
-    fn cut_segment(&mut self, old: &Arc<Segment>, cut: &CutPosition) -> Result<(), Error> {
-        let path = old.path(Kind::Log);
+    fn cut_segment(&mut self, old: &Arc<LogSegment>, cut: &CutPosition) -> Result<(), Error> {
+        let path = old.path(LogFileKind::Log);
         let (offsets, times) = kept_entries(old, cut)?;
         old.mark_changed();
         let file = old.file().map_err(|e| Error::io(&path, e))?;
         file.set_len(cut.position)
             .map_err(|e| Error::io(&path, e))?;
         let base = old.base_offset();
-        let mut indexes = Indexes::of_files(self.disk(), old.dir(), base, 0, 0);
+        let mut indexes = SegmentIndexes::of_files(self.disk(), old.dir(), base, 0, 0);
         indexes
             .times
             .replace(&times)
@@ -164,7 +164,7 @@ impl Log {
             .replace(&offsets)
             .map_err(|e| Error::io(&path, e))?;
         let now_ms = self.now_ms();
-        let segment = Segment::new(self.disk(), old.dir(), base, cut.position, now_ms, indexes);
+        let segment = LogSegment::new(self.disk(), old.dir(), base, cut.position, now_ms, indexes);
         let is_complete = segment.inherit_aborts(old, cut.end_offset);
         self.aborts.doubted_below = match is_complete {
             true => self.aborts.doubted_below.min(cut.end_offset),
@@ -248,7 +248,7 @@ impl Log {
         if self.lowered_by(cut).is_none() {
             return;
         }
-        let path = self.dir.join(lowered::NAME);
+        let path = self.dir.join(lowered_offsets::NAME);
         // If the file stays, the next recovery only reads more than necessary.
         match self.disk().remove(&path) {
             Ok(()) => self.lowered = None,
@@ -272,7 +272,7 @@ impl Log {
 
 /// Finds the first batch that reaches `offset`. The log then ends where the batch before it ends, even if compaction
 /// has left a gap after that: recovery finds the same end, and replicas can copy it.
-fn find_cut(segment: &Segment, offset: Offset) -> Result<CutPosition, Error> {
+fn find_cut(segment: &LogSegment, offset: Offset) -> Result<CutPosition, Error> {
     let mut scan = segment.scan_near(offset.saturating_sub(1))?;
     let mut end_offset = segment.base_offset();
     loop {
@@ -298,10 +298,10 @@ fn find_cut(segment: &Segment, offset: Offset) -> Result<CutPosition, Error> {
 
 /// The index entries of the batches that are kept.
 fn kept_entries(
-    segment: &Segment,
+    segment: &LogSegment,
     cut: &CutPosition,
 ) -> Result<(Vec<OffsetEntry>, Vec<TimeEntry>), Error> {
-    let path = segment.path(Kind::OffsetIndex);
+    let path = segment.path(LogFileKind::OffsetIndex);
     let indexes = segment.indexes.read();
     let mut offsets = indexes.offsets.load().map_err(|e| Error::io(&path, e))?;
     let mut times = indexes.times.load().map_err(|e| Error::io(&path, e))?;
@@ -319,7 +319,7 @@ fn kept_entries(
 
 /// An index builder that has processed the whole segment.
 fn resume(
-    segment: &Segment,
+    segment: &LogSegment,
     offsets: &[OffsetEntry],
     times: &[TimeEntry],
     interval_bytes: u64,

@@ -1,27 +1,31 @@
 //! Checks whether a producer's batch, or a marker, may be appended to the leader's log.
 
-use protocol::records::{BatchHeader, Marker, next_sequence};
+use protocol::records::{BatchHeader, TxnMarkerEntry, next_sequence};
 use types::{Offset, ProducerEpoch, ProducerIdAndEpoch, TimestampMs};
 
 use super::entry::{BatchMeta, NO_COORDINATOR_EPOCH, NO_SEQUENCE};
-use super::{Admission, Origin, Producers, Standing};
+use super::{AppendOrigin, ProducerStateManager, ProducerStatus, TxnVerification};
 use crate::AppendError;
 
 /// What to do with a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum AppendDecision {
     /// The batch is new and in sequence, or its producer is not idempotent.
     Append,
     /// The batch is in the log already.
     Duplicate(BatchMeta),
 }
 
-impl Producers {
+impl ProducerStateManager {
     /// Checks a batch of records, whose header has the offsets that it would get.
     ///
     /// # Errors
     /// If its epoch is old, it is out of sequence, or it is on the wrong side of a transaction's bounds.
-    pub fn check(&self, header: &BatchHeader, origin: Origin) -> Result<Verdict, AppendError> {
+    pub fn check(
+        &self,
+        header: &BatchHeader,
+        origin: AppendOrigin,
+    ) -> Result<AppendDecision, AppendError> {
         self.check_after(None, header, origin)
     }
 
@@ -30,10 +34,10 @@ impl Producers {
         &self,
         earlier: Option<&BatchHeader>,
         header: &BatchHeader,
-        origin: Origin,
-    ) -> Result<Verdict, AppendError> {
+        origin: AppendOrigin,
+    ) -> Result<AppendDecision, AppendError> {
         if !header.has_producer() {
-            return Ok(Verdict::Append);
+            return Ok(AppendDecision::Append);
         }
         let producer = producer_of(header);
         let known = self.get(producer.id);
@@ -45,9 +49,9 @@ impl Producers {
         if producer.epoch < epoch {
             return Err(fenced(producer, epoch));
         }
-        let is_numbered = matches!(origin, Origin::Producer(_));
+        let is_numbered = matches!(origin, AppendOrigin::Producer(_));
         if is_numbered && let Some(batch) = known.and_then(|known| known.find_duplicate(header)) {
-            return Ok(Verdict::Duplicate(batch));
+            return Ok(AppendDecision::Duplicate(batch));
         }
         let is_open = known.is_some_and(|known| known.transaction_start.is_some());
         if header.is_transactional() && !(is_open && epoch == producer.epoch) {
@@ -69,14 +73,14 @@ impl Producers {
         if is_open && !header.is_transactional() {
             return Err(AppendError::InsideTransaction { producer });
         }
-        Ok(Verdict::Append)
+        Ok(AppendDecision::Append)
     }
 
     /// Whether an unknown producer may begin with this batch. Its state may have expired, or its records were deleted,
     /// so as in Kafka any sequence will do; but a transaction with an epoch of its own begins at 0.
-    fn may_begin(&self, header: &BatchHeader, admission: Admission) -> bool {
+    fn may_begin(&self, header: &BatchHeader, admission: TxnVerification) -> bool {
         match admission {
-            Admission::Verified {
+            TxnVerification::Verified {
                 bumps_epoch: true, ..
             } => header.base_sequence == 0,
             _ => !(self.unverified).is_ahead(producer_of(header), header.base_sequence),
@@ -85,13 +89,13 @@ impl Producers {
 
     /// Where this producer stands.
     #[must_use]
-    pub fn standing(&self, producer: ProducerIdAndEpoch) -> Standing {
+    pub fn producer_status(&self, producer: ProducerIdAndEpoch) -> ProducerStatus {
         match self.get(producer.id) {
-            Some(known) if known.epoch > producer.epoch => Standing::Fenced,
+            Some(known) if known.epoch > producer.epoch => ProducerStatus::Fenced,
             Some(known) if known.epoch == producer.epoch && known.transaction_start.is_some() => {
-                Standing::Open
+                ProducerStatus::Open
             }
-            known => Standing::Outside {
+            known => ProducerStatus::Outside {
                 coordinator_epoch: known.map_or(NO_COORDINATOR_EPOCH, |it| it.coordinator_epoch),
             },
         }
@@ -104,15 +108,15 @@ impl Producers {
     pub fn check_admission(
         &self,
         producer: ProducerIdAndEpoch,
-        admission: Admission,
+        admission: TxnVerification,
     ) -> Result<(), AppendError> {
-        let is_admitted = match (self.standing(producer), admission) {
-            (Standing::Fenced, _) => return Err(fenced(producer, self.epoch_of(producer))),
-            (Standing::Open, _) | (_, Admission::Unchecked) => true,
-            (_, Admission::Unasked) => false,
+        let is_admitted = match (self.producer_status(producer), admission) {
+            (ProducerStatus::Fenced, _) => return Err(fenced(producer, self.epoch_of(producer))),
+            (ProducerStatus::Open, _) | (_, TxnVerification::Unchecked) => true,
+            (_, TxnVerification::Unasked) => false,
             (
                 _,
-                Admission::Verified {
+                TxnVerification::Verified {
                     asked_at,
                     bumps_epoch,
                 },
@@ -146,14 +150,14 @@ impl Producers {
     ///
     /// # Errors
     /// If its producer epoch or its coordinator epoch is old.
-    pub fn check_marker(&self, marker: Marker) -> Result<(), AppendError> {
-        let Marker { producer, end, .. } = marker;
+    pub fn check_marker(&self, marker: TxnMarkerEntry) -> Result<(), AppendError> {
+        let TxnMarkerEntry { producer, end, .. } = marker;
         let Some(known) = self.get(producer.id) else {
             return Ok(());
         };
         // A late repeat, which must not end the next transaction. The highest epoch cannot have been bumped.
         let is_late = marker.bumps_epoch
-            && self.standing(producer) == Standing::Open
+            && self.producer_status(producer) == ProducerStatus::Open
             && producer.epoch.0 < i16::MAX;
         if is_late || producer.epoch < known.epoch {
             return Err(fenced(producer, known.epoch));

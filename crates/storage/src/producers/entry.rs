@@ -54,7 +54,7 @@ impl BatchMeta {
 
 /// The state of one producer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Producer {
+pub(crate) struct ProducerStateEntry {
     pub(crate) epoch: ProducerEpoch,
     /// The last batches of this epoch, oldest first.
     batches: Vec<BatchMeta>,
@@ -72,7 +72,7 @@ pub(crate) struct Producer {
     pub(crate) last_seen_ms: TimestampMs,
 }
 
-impl Producer {
+impl ProducerStateEntry {
     /// A producer that has written nothing, unless it is markers below `markers_end`.
     pub(crate) fn new(markers_end: Offset) -> Self {
         Self {

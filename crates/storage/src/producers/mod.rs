@@ -19,8 +19,8 @@ mod origin;
 pub(crate) mod snapshot;
 #[cfg(test)]
 mod tests;
-mod unstable;
-mod unverified;
+mod unstable_transactions;
+mod unverified_producers;
 
 use std::collections::HashMap;
 
@@ -28,13 +28,13 @@ use protocol::records::{BatchHeader, EndTxnMarker, Outcome};
 use types::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 
 pub use aborted::{AbortedSearch, AbortedTransaction};
-pub use check::Verdict;
+pub use check::AppendDecision;
 pub(crate) use check::producer_of;
 pub use entry::BatchMeta;
-pub(crate) use entry::Producer;
-pub use origin::{Admission, Origin, Standing};
-use unstable::Unstable;
-use unverified::Unverified;
+pub(crate) use entry::ProducerStateEntry;
+pub use origin::{AppendOrigin, ProducerStatus, TxnVerification};
+use unstable_transactions::UnstableTransactions;
+use unverified_producers::UnverifiedProducers;
 
 /// A producer's state for `DescribeProducers`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,28 +72,28 @@ impl LastBatches {
 
 /// The producers of one log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Producers {
-    by_id: HashMap<ProducerId, Producer>,
-    unstable: Unstable,
-    unverified: Unverified,
+pub struct ProducerStateManager {
+    by_id: HashMap<ProducerId, ProducerStateEntry>,
+    unstable: UnstableTransactions,
+    unverified: UnverifiedProducers,
     /// The markers of producers that have expired lie below this offset.
     forgotten_markers_end: Offset,
 }
 
-impl Producers {
+impl ProducerStateManager {
     /// The number of known producers.
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    pub(crate) fn get(&self, id: ProducerId) -> Option<&Producer> {
+    pub(crate) fn get(&self, id: ProducerId) -> Option<&ProducerStateEntry> {
         self.by_id.get(&id)
     }
 
     /// All producers, in no order.
     #[must_use]
     pub fn describe(&self) -> Vec<ProducerDescription> {
-        let describe = |(id, producer): (&ProducerId, &Producer)| ProducerDescription {
+        let describe = |(id, producer): (&ProducerId, &ProducerStateEntry)| ProducerDescription {
             producer_id: *id,
             producer_epoch: producer.epoch,
             last_sequence: producer.last_sequence(),
@@ -107,7 +107,7 @@ impl Producers {
     /// The batches that compaction keeps for the producers' sake.
     #[must_use]
     pub fn last_batches(&self) -> LastBatches {
-        let last = |(id, producer): (&ProducerId, &Producer)| {
+        let last = |(id, producer): (&ProducerId, &ProducerStateEntry)| {
             let last_offset = producer.batches().last().map(|batch| batch.last_offset);
             (*id, (producer.epoch, last_offset))
         };
@@ -164,10 +164,10 @@ impl Producers {
         })
     }
 
-    fn entry(&mut self, id: ProducerId) -> &mut Producer {
+    fn entry(&mut self, id: ProducerId) -> &mut ProducerStateEntry {
         self.by_id.entry(id).or_insert_with(|| {
             self.unverified.forget(id);
-            Producer::new(self.forgotten_markers_end)
+            ProducerStateEntry::new(self.forgotten_markers_end)
         })
     }
 
@@ -231,7 +231,7 @@ impl Producers {
 
     /// Forgets all transactions, and keeps the sequences.
     pub(crate) fn forget_transactions(&mut self) {
-        self.unstable = Unstable::default();
+        self.unstable = UnstableTransactions::default();
         for producer in self.by_id.values_mut() {
             producer.transaction_start = None;
         }

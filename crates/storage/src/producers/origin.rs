@@ -4,7 +4,7 @@ use types::Offset;
 
 /// Where a producer stands in one log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
+pub enum ProducerStatus {
     /// A transaction of this id and epoch is open.
     Open,
     /// No transaction of this epoch is open.
@@ -18,7 +18,7 @@ pub enum Standing {
 
 /// Why a transactional batch may open a transaction in a log. A batch of an open transaction needs no reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Admission {
+pub enum TxnVerification {
     /// The coordinator was not asked.
     Unasked,
     /// Verification is off.
@@ -35,30 +35,30 @@ pub enum Admission {
 
 /// Who writes a batch to the leader's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Origin {
+pub enum AppendOrigin {
     /// A client.
-    Producer(Admission),
+    Producer(TxnVerification),
     /// The group coordinator, with the offsets of a transaction. Its batches are not numbered, so none is out of order
     /// or a retry.
-    Groups(Admission),
+    Groups(TxnVerification),
     /// The transaction coordinator.
     Marker {
-        /// See [`Marker::bumps_epoch`](protocol::records::Marker::bumps_epoch).
+        /// See [`TxnMarkerEntry::bumps_epoch`](protocol::records::TxnMarkerEntry::bumps_epoch).
         bumps_epoch: bool,
     },
 }
 
-impl Default for Origin {
+impl Default for AppendOrigin {
     fn default() -> Self {
-        Self::Producer(Admission::Unasked)
+        Self::Producer(TxnVerification::Unasked)
     }
 }
 
-impl Origin {
-    pub(super) fn admission(self) -> Admission {
+impl AppendOrigin {
+    pub(super) fn admission(self) -> TxnVerification {
         match self {
             Self::Producer(admission) | Self::Groups(admission) => admission,
-            Self::Marker { .. } => Admission::Unasked,
+            Self::Marker { .. } => TxnVerification::Unasked,
         }
     }
 }

@@ -15,8 +15,8 @@ use bytes::{Buf, BufMut};
 use protocol::records::crc32c;
 use types::{Offset, ProducerEpoch, ProducerId};
 
-use super::Producers;
-use super::entry::{BatchMeta, Producer};
+use super::ProducerStateManager;
+use super::entry::{BatchMeta, ProducerStateEntry};
 
 const VERSION: i16 = 1;
 const HEADER_LEN: usize = 10;
@@ -39,7 +39,7 @@ pub(crate) enum SnapshotError {
     Entry(usize),
 }
 
-pub(crate) fn encode(producers: &Producers) -> Vec<u8> {
+pub(crate) fn encode(producers: &ProducerStateManager) -> Vec<u8> {
     let mut sorted: Vec<_> = producers.by_id.iter().collect();
     sorted.sort_by_key(|(id, _)| **id);
     let mut entries = Vec::new();
@@ -76,7 +76,7 @@ pub(crate) fn encode(producers: &Producers) -> Vec<u8> {
 fn put_entry(
     out: &mut Vec<u8>,
     id: ProducerId,
-    producer: &Producer,
+    producer: &ProducerStateEntry,
     batch: &BatchMeta,
     is_last: bool,
 ) {
@@ -98,7 +98,7 @@ fn put_entry(
 }
 
 /// Reads a snapshot taken at `offset`. An entry with an offset at or beyond it is malformed.
-pub(crate) fn decode(bytes: &[u8], offset: Offset) -> Result<Producers, SnapshotError> {
+pub(crate) fn decode(bytes: &[u8], offset: Offset) -> Result<ProducerStateManager, SnapshotError> {
     let Some(mut header) = bytes.get(..HEADER_LEN) else {
         return Err(SnapshotError::Length(bytes.len()));
     };
@@ -119,9 +119,9 @@ pub(crate) fn decode(bytes: &[u8], offset: Offset) -> Result<Producers, Snapshot
     {
         return Err(SnapshotError::Length(bytes.len()));
     }
-    let mut producers = Producers {
+    let mut producers = ProducerStateManager {
         forgotten_markers_end: offset,
-        ..Producers::default()
+        ..ProducerStateManager::default()
     };
     for (i, entry) in entries.chunks_exact(ENTRY_LEN).enumerate() {
         take_entry(&mut producers, entry, offset).ok_or(SnapshotError::Entry(i))?;
@@ -135,7 +135,7 @@ pub(crate) fn decode(bytes: &[u8], offset: Offset) -> Result<Producers, Snapshot
 }
 
 /// Reads an entry, which must be [`ENTRY_LEN`] bytes long.
-fn take_entry(producers: &mut Producers, mut entry: &[u8], end: Offset) -> Option<()> {
+fn take_entry(producers: &mut ProducerStateManager, mut entry: &[u8], end: Offset) -> Option<()> {
     let id = ProducerId(entry.get_i64());
     let epoch = ProducerEpoch(entry.get_i16());
     let last_sequence = entry.get_i32();

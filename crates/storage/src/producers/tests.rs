@@ -34,7 +34,7 @@ fn marker(id: i64, offset: Offset) -> BatchHeader {
 
 #[test]
 fn readers_of_committed_records_stop_at_the_oldest_open_transaction() {
-    let mut producers = Producers::default();
+    let mut producers = ProducerStateManager::default();
     producers.on_batch(&header(1, 0, 10, true), 0);
     producers.on_batch(&header(2, 0, 11, true), 0);
     producers.on_batch(&header(1, 1, 12, true), 0);
@@ -55,7 +55,7 @@ fn readers_of_committed_records_stop_at_the_oldest_open_transaction() {
 
 #[test]
 fn a_producer_with_an_open_transaction_never_expires() {
-    let mut producers = Producers::default();
+    let mut producers = ProducerStateManager::default();
     producers.on_batch(&header(1, 0, 10, true), 0);
     producers.on_batch(&header(2, 0, 11, false), 0);
     producers.expire(1_000_000, 10);
@@ -65,7 +65,7 @@ fn a_producer_with_an_open_transaction_never_expires() {
 
 #[test]
 fn a_snapshot_keeps_the_window_and_the_open_transaction() {
-    let mut producers = Producers::default();
+    let mut producers = ProducerStateManager::default();
     for i in 0..9 {
         producers.on_batch(&header(1, i, i64::from(i), false), 0);
     }
@@ -89,7 +89,7 @@ fn a_snapshot_keeps_the_window_and_the_open_transaction() {
 
 #[test]
 fn implausible_snapshots_are_refused() {
-    let mut producers = Producers::default();
+    let mut producers = ProducerStateManager::default();
     producers.on_batch(&header(1, 0, 10, false), 0);
     let bytes = snapshot::encode(&producers);
     let error = |bytes: &[u8], offset| snapshot::decode(bytes, offset).unwrap_err();

@@ -24,13 +24,13 @@ pub(super) const BLOCK_COUNT: usize = 256;
 
 /// Tells one list of entries from another. Kafka's format has no checksum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
+pub(crate) struct AbortIndexDigest {
     pub(crate) count: u64,
     /// The sum of the entries' CRC-32C.
     pub(crate) checksum: u32,
 }
 
-impl Tally {
+impl AbortIndexDigest {
     pub(super) fn add(&mut self, entry: &AbortedTransaction) {
         self.count += 1;
         self.checksum = self.checksum.wrapping_add(crc32c(&encode(entry)));
@@ -45,20 +45,20 @@ impl Tally {
 
 /// What memory keeps of a block.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Block {
+pub(super) struct AbortIndexBlock {
     /// The lowest of its entries.
     first_offset: Offset,
     /// Those of its last entry.
     last_offset: Offset,
     last_stable_offset: Offset,
-    /// [`Tally::checksum`] of all entries up to its end.
+    /// [`AbortIndexDigest::checksum`] of all entries up to its end.
     checksum: u32,
 }
 
 /// See the module's documentation. Changed only under the log's lock.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct AbortIndex {
-    pub(super) blocks: Vec<Block>,
+    pub(super) blocks: Vec<AbortIndexBlock>,
     pub(super) count: usize,
     /// The last entries, from the beginning of a block on. Has all that are not written, and an incomplete last block.
     pub(super) recent: Vec<AbortedTransaction>,
@@ -74,7 +74,7 @@ pub(crate) struct AbortIndex {
 impl AbortIndex {
     pub(super) fn push(&mut self, entry: AbortedTransaction) {
         let before = self.blocks.last().map_or(0, |block| block.checksum);
-        let mut block = Block {
+        let mut block = AbortIndexBlock {
             first_offset: entry.first_offset,
             last_offset: entry.last_offset,
             last_stable_offset: entry.last_stable_offset,
@@ -90,8 +90,8 @@ impl AbortIndex {
         self.count += 1;
     }
 
-    pub(super) fn tally(&self) -> Tally {
-        Tally {
+    pub(super) fn tally(&self) -> AbortIndexDigest {
+        AbortIndexDigest {
             count: self.count as u64,
             checksum: self.blocks.last().map_or(0, |block| block.checksum),
         }
@@ -121,10 +121,10 @@ impl AbortIndex {
     }
 
     /// What a complete block in the file must add up to.
-    pub(super) fn tally_of_block(&self, number: usize) -> Tally {
+    pub(super) fn tally_of_block(&self, number: usize) -> AbortIndexDigest {
         let checksum = |number: usize| self.blocks.get(number).map_or(0, |block| block.checksum);
         let before = number.checked_sub(1).map_or(0, checksum);
-        Tally {
+        AbortIndexDigest {
             count: BLOCK_COUNT as u64,
             checksum: checksum(number).wrapping_sub(before),
         }

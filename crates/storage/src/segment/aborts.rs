@@ -5,11 +5,11 @@ use std::io::{self, IoSlice};
 use types::Offset;
 
 use super::abort_index::{
-    AbortIndex, BLOCK_COUNT, ENTRY_BYTES, Tally, decode_aborts, encode_aborts,
+    AbortIndex, AbortIndexDigest, BLOCK_COUNT, ENTRY_BYTES, decode_aborts, encode_aborts,
 };
-use super::{Mode, Segment};
+use super::{LogSegment, SegmentReadMode};
 use crate::disk::{DiskFile, write_all_at};
-use crate::files::names::Kind;
+use crate::files::names::LogFileKind;
 use crate::producers::{AbortedSearch, AbortedTransaction};
 use crate::{Error, ReadError};
 
@@ -20,13 +20,13 @@ const STEP_COUNT: usize = 16 * BLOCK_COUNT;
 
 /// Why a search has no result.
 #[derive(Debug)]
-pub(crate) enum Unanswered {
+pub(crate) enum AbortSearchError {
     /// The index may lack entries. A scan of the log mends that.
     Unindexed,
     Read(ReadError),
 }
 
-impl Segment {
+impl LogSegment {
     /// Whether the segment has aborted transactions, or a file that had some.
     pub(crate) fn has_abort_index(&self) -> bool {
         self.aborts.read().is_some()
@@ -37,9 +37,11 @@ impl Segment {
         self.aborts.read().as_ref().is_some_and(|it| it.is_damaged)
     }
 
-    pub(crate) fn tally_of_aborts(&self) -> Tally {
+    pub(crate) fn tally_of_aborts(&self) -> AbortIndexDigest {
         let index = self.aborts.read();
-        index.as_ref().map_or_else(Tally::default, |it| it.tally())
+        index
+            .as_ref()
+            .map_or_else(AbortIndexDigest::default, |it| it.tally())
     }
 
     /// Adds an entry in memory. Returns whether [`write_aborts`](Self::write_aborts) is due.
@@ -57,7 +59,7 @@ impl Segment {
             return Ok(());
         };
         if index.written_count < index.count || index.has_surplus {
-            let path = self.path(Kind::TransactionIndex);
+            let path = self.path(LogFileKind::TransactionIndex);
             let file = self.disk.create(&path);
             let written = file.and_then(|file| write_rest(&*file, index));
             written.map_err(|e| Error::io(&path, e))?;
@@ -74,7 +76,7 @@ impl Segment {
 
     /// Replaces all entries, unless they are the same and the file is sound. Writes nothing.
     pub(crate) fn replace_aborts(&self, entries: &[AbortedTransaction]) {
-        if self.has_damaged_aborts() || self.tally_of_aborts() != Tally::of(entries) {
+        if self.has_damaged_aborts() || self.tally_of_aborts() != AbortIndexDigest::of(entries) {
             let mut index = index_of(entries);
             index.has_surplus = true;
             *self.aborts.write() = Some(index);
@@ -91,9 +93,13 @@ impl Segment {
 
     /// Reads the file as far as its entries are in order, and takes those with markers below `kept_end`. Returns the
     /// tally of those with markers below `tallied_end`.
-    pub(crate) fn open_aborts(&self, kept_end: Offset, tallied_end: Offset) -> io::Result<Tally> {
-        let file = self.disk.open(&self.path(Kind::TransactionIndex))?;
-        let (mut index, mut tally) = (Box::<AbortIndex>::default(), Tally::default());
+    pub(crate) fn open_aborts(
+        &self,
+        kept_end: Offset,
+        tallied_end: Offset,
+    ) -> io::Result<AbortIndexDigest> {
+        let file = self.disk.open(&self.path(LogFileKind::TransactionIndex))?;
+        let (mut index, mut tally) = (Box::<AbortIndex>::default(), AbortIndexDigest::default());
         let mut next_offset = self.base_offset;
         'file: for first in (0..).step_by(STEP_COUNT) {
             let entries = read(&*file, first, STEP_COUNT)?;
@@ -155,8 +161,8 @@ impl Segment {
     pub(crate) fn search_aborts(
         &self,
         search: &mut AbortedSearch,
-        mode: Mode,
-    ) -> Result<(), Unanswered> {
+        mode: SegmentReadMode,
+    ) -> Result<(), AbortSearchError> {
         let mut first = 0;
         loop {
             let next = self.aborts.read().as_ref().and_then(|index| {
@@ -166,8 +172,8 @@ impl Segment {
             let Some((number, tally)) = next else {
                 return Ok(());
             };
-            if mode == Mode::Cached {
-                return Err(Unanswered::Read(ReadError::WouldBlock));
+            if mode == SegmentReadMode::Cached {
+                return Err(AbortSearchError::Read(ReadError::WouldBlock));
             }
             let entries = self.read_block(number, tally);
             search.look_at(entries.map_err(|why| self.on_unread_block(why))?);
@@ -178,24 +184,24 @@ impl Segment {
     fn read_block(
         &self,
         number: usize,
-        tally: Tally,
-    ) -> Result<Vec<AbortedTransaction>, Unanswered> {
-        let path = self.path(Kind::TransactionIndex);
+        tally: AbortIndexDigest,
+    ) -> Result<Vec<AbortedTransaction>, AbortSearchError> {
+        let path = self.path(LogFileKind::TransactionIndex);
         let file = self.disk.open(&path);
         match file.and_then(|file| read(&*file, number * BLOCK_COUNT, BLOCK_COUNT)) {
-            Ok(entries) if Tally::of(&entries) == tally => Ok(entries),
+            Ok(entries) if AbortIndexDigest::of(&entries) == tally => Ok(entries),
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(Unanswered::Read(Error::io(&path, error).into()))
+                Err(AbortSearchError::Read(Error::io(&path, error).into()))
             }
-            _ => Err(Unanswered::Unindexed),
+            _ => Err(AbortSearchError::Unindexed),
         }
     }
 
-    fn on_unread_block(&self, why: Unanswered) -> Unanswered {
+    fn on_unread_block(&self, why: AbortSearchError) -> AbortSearchError {
         if self.is_changed() {
-            return Unanswered::Read(ReadError::Changed);
+            return AbortSearchError::Read(ReadError::Changed);
         }
-        if let (Unanswered::Unindexed, Some(index)) = (&why, self.aborts.write().as_mut()) {
+        if let (AbortSearchError::Unindexed, Some(index)) = (&why, self.aborts.write().as_mut()) {
             index.is_damaged = true;
         }
         why

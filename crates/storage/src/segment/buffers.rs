@@ -96,12 +96,12 @@ pub(crate) fn trim() {
 /// The memory of one read. Its contents are arbitrary at first. When the last slice of it is dropped, it returns to the
 /// pool.
 #[derive(Debug)]
-pub(super) struct Buffer {
+pub(super) struct PooledReadBuffer {
     bytes: Box<[u8]>,
     len: usize,
 }
 
-impl Buffer {
+impl PooledReadBuffer {
     pub(super) fn new(len: usize) -> Self {
         Self {
             bytes: BUFFERS.take(len),
@@ -119,13 +119,13 @@ impl Buffer {
     }
 }
 
-impl AsRef<[u8]> for Buffer {
+impl AsRef<[u8]> for PooledReadBuffer {
     fn as_ref(&self) -> &[u8] {
         &self.bytes[..self.len]
     }
 }
 
-impl Drop for Buffer {
+impl Drop for PooledReadBuffer {
     fn drop(&mut self) {
         BUFFERS.put_back(std::mem::take(&mut self.bytes));
     }
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn the_last_slice_gives_the_buffer_back() {
-        let mut buffer = Buffer::new(3);
+        let mut buffer = PooledReadBuffer::new(3);
         buffer.as_mut().copy_from_slice(b"abc");
         let slice = buffer.freeze().slice(1..);
         assert_eq!(&slice[..], b"bc");

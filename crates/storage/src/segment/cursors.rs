@@ -16,7 +16,7 @@ struct Cursor {
 
 /// A few batch boundaries. A new one replaces the oldest.
 #[derive(Debug, Default)]
-pub(super) struct Cursors {
+pub(super) struct ReadCursors {
     ring: Mutex<Ring>,
 }
 
@@ -26,7 +26,7 @@ struct Ring {
     next: usize,
 }
 
-impl Cursors {
+impl ReadCursors {
     /// The position of the batch with `offset`, if a recent read ended there.
     pub(super) fn find(&self, offset: Offset) -> Option<u64> {
         let ring = self.ring.lock();

@@ -7,7 +7,7 @@
 //!  recent                       ●●●●●●○○○     ○ not written yet
 //! ```
 //!
-//! An append changes memory only, and [`Index::write`] writes the new entries to the file. If a lookup needs older
+//! An append changes memory only, and [`SegmentIndex::write`] writes the new entries to the file. If a lookup needs older
 //! entries, it searches the file with a few small reads. No file is mapped into memory, an idle log's index uses none,
 //! and the file can be rebuilt from the log.
 
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use crate::disk::{Disk, DiskFile, write_all_at};
 
 /// An entry of fixed size, sorted by its key.
-pub(crate) trait Entry: Copy + std::fmt::Debug + PartialEq {
+pub(crate) trait IndexEntry: Copy + std::fmt::Debug + PartialEq {
     const SIZE: usize;
     type Key: Ord + Copy;
     fn key(&self) -> Self::Key;
@@ -46,7 +46,7 @@ pub(crate) struct TimeEntry {
     pub(crate) relative_offset: i32,
 }
 
-impl Entry for OffsetEntry {
+impl IndexEntry for OffsetEntry {
     const SIZE: usize = 8;
     type Key = i32;
 
@@ -72,7 +72,7 @@ impl Entry for OffsetEntry {
     }
 }
 
-impl Entry for TimeEntry {
+impl IndexEntry for TimeEntry {
     const SIZE: usize = 12;
     type Key = i64;
 
@@ -100,21 +100,21 @@ impl Entry for TimeEntry {
 
 /// The number of an index's entries, and the last one. Its file may have more.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct End<E> {
+pub(crate) struct IndexEnd<E> {
     pub(crate) count: u64,
     pub(crate) last: Option<E>,
 }
 
 /// Entries that stay in memory after they were written: enough for consumers near the end of the log.
 const RECENT_KEPT: usize = 512;
-/// [`Index::push`] asks for a write after this many unwritten entries.
+/// [`SegmentIndex::push`] asks for a write after this many unwritten entries.
 const UNWRITTEN_MAX: usize = 1024;
 /// A search ends with one read of this many entries.
 const SEARCH_WINDOW: u64 = 256;
 
 /// See the module's documentation.
 #[derive(Debug)]
-pub(crate) struct Index<E> {
+pub(crate) struct SegmentIndex<E> {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     /// The number of valid entries in the file.
@@ -127,7 +127,7 @@ pub(crate) struct Index<E> {
     is_unsynced: bool,
 }
 
-impl<E: Entry> Index<E> {
+impl<E: IndexEntry> SegmentIndex<E> {
     /// An index with the first `written` entries of its file. Further entries in the file are overwritten, or truncated
     /// when the index is sealed.
     pub(crate) fn of_file(disk: Arc<dyn Disk>, path: PathBuf, written: u64) -> Self {
@@ -174,14 +174,14 @@ impl<E: Entry> Index<E> {
     }
 
     /// Where the index ends; `None` unless all entries are in the file and the last one is in memory.
-    pub(crate) fn end(&self) -> Option<End<E>> {
+    pub(crate) fn end(&self) -> Option<IndexEnd<E>> {
         let (count, last) = (self.written, self.recent.last().copied());
         let is_known = !self.has_unwritten() && (last.is_some() || count == 0);
-        is_known.then_some(End { count, last })
+        is_known.then_some(IndexEnd { count, last })
     }
 
     /// Continues an index [of a file](Self::of_file) there.
-    pub(crate) fn resume(&mut self, end: End<E>, is_synced: bool) {
+    pub(crate) fn resume(&mut self, end: IndexEnd<E>, is_synced: bool) {
         self.written = end.count;
         self.recent = end.last.into_iter().collect();
         self.recent_written = self.recent.len();
@@ -282,7 +282,7 @@ impl<E: Entry> Index<E> {
     }
 
     /// [`seal`](Self::seal)s the file of a closed segment. If the disk is full, its entries stay in memory.
-    pub(crate) fn seal_if_there_is_room(&mut self) -> io::Result<()> {
+    pub(crate) fn seal_unless_disk_full(&mut self) -> io::Result<()> {
         match self.seal() {
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {
                 let entries = self.load()?;
@@ -293,7 +293,7 @@ impl<E: Entry> Index<E> {
     }
 
     /// [`replace`](Self::replace)s the file of a closed segment. If the disk is full, the entries stay in memory.
-    pub(crate) fn replace_if_there_is_room(&mut self, entries: Vec<E>) -> io::Result<()> {
+    pub(crate) fn replace_unless_disk_full(&mut self, entries: Vec<E>) -> io::Result<()> {
         match self.replace(&entries) {
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {
                 self.keep_in_memory(entries)
@@ -332,7 +332,7 @@ impl<E: Entry> Index<E> {
 }
 
 /// Reads up to `count` entries, beginning with entry `first`; fewer if the file ends early.
-fn read<E: Entry>(file: &dyn DiskFile, first: u64, count: u64) -> io::Result<Vec<E>> {
+fn read<E: IndexEntry>(file: &dyn DiskFile, first: u64, count: u64) -> io::Result<Vec<E>> {
     let bytes = usize::try_from(count).map_err(io::Error::other)? * E::SIZE;
     let mut buffer = vec![0; bytes];
     let read = file.read_at(&mut buffer, first * E::SIZE as u64)?;
@@ -342,7 +342,7 @@ fn read<E: Entry>(file: &dyn DiskFile, first: u64, count: u64) -> io::Result<Vec
 
 /// Parses an index file up to the first entry that is out of order or not `is_sound`. Returns the entries, and whether
 /// that was the whole file.
-pub(crate) fn sound_prefix<E: Entry>(
+pub(crate) fn sound_prefix<E: IndexEntry>(
     bytes: &[u8],
     is_sound: impl Fn(&E) -> bool,
 ) -> (Vec<E>, bool) {

@@ -4,9 +4,9 @@ use protocol::records::BatchHeader;
 use types::{Offset, TimestampMs};
 
 use super::index::{OffsetEntry, TimeEntry};
-use super::{Segment, scan::Stop};
+use super::{LogSegment, scan::ScanStopReason};
 use crate::Error;
-use crate::files::names::Kind;
+use crate::files::names::LogFileKind;
 
 /// Selects the batches that get index entries: about one every `index.interval.bytes`, as in Kafka. Batches must be
 /// passed in the order of the file.
@@ -109,13 +109,13 @@ impl BuiltIndexes {
     }
 }
 
-impl Segment {
+impl LogSegment {
     /// Rebuilds both index files from the batch headers, durably. Any thread may do this for a sealed segment.
     pub(crate) fn rebuild_indexes(&self, interval_bytes: u64) -> Result<(), Error> {
         let mut builder = IndexBuilder::new(self.base_offset(), interval_bytes);
         let mut built = BuiltIndexes::default();
         let scan = self.scan(0, self.base_offset());
-        let mut scan = scan.map_err(|e| self.corrupt(Stop::Io(e)))?;
+        let mut scan = scan.map_err(|e| self.corrupt(ScanStopReason::Io(e)))?;
         while let Some(scanned) = scan.next().map_err(|stop| self.corrupt(stop))? {
             if let Some(entries) = builder.on_batch(scanned.position, &scanned.header) {
                 built.push(entries);
@@ -125,17 +125,17 @@ impl Segment {
         self.cursors.clear();
         {
             let mut indexes = self.indexes.write();
-            let result = indexes.offsets.replace_if_there_is_room(built.offsets);
+            let result = indexes.offsets.replace_unless_disk_full(built.offsets);
             result.map_err(|e| Error::io(indexes.offsets.path(), e))?;
-            let result = indexes.times.replace_if_there_is_room(built.times);
+            let result = indexes.times.replace_unless_disk_full(built.times);
             result.map_err(|e| Error::io(indexes.times.path(), e))?;
         }
         // Synced without the lock, because appends may wait for it, and must not wait for the disk.
-        self.sync_index(Kind::OffsetIndex)?;
-        self.sync_index(Kind::TimeIndex)
+        self.sync_index(LogFileKind::OffsetIndex)?;
+        self.sync_index(LogFileKind::TimeIndex)
     }
 
-    fn sync_index(&self, kind: Kind) -> Result<(), Error> {
+    fn sync_index(&self, kind: LogFileKind) -> Result<(), Error> {
         let path = self.path(kind);
         match self.disk().open(&path).and_then(|file| file.sync()) {
             // The disk was full, so the file was not written.

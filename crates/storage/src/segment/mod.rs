@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Bytes below the published size never change. A log that has to truncate them first marks the segment as changed, and
-//! continues with another `Segment` over the same file. A reader checks the mark after each read, and discards what it
+//! continues with another `LogSegment` over the same file. A reader checks the mark after each read, and discards what it
 //! has read if the mark is set.
 //!
 //! Checksums are verified for bytes that may have come from the disk. Bytes that this process has written or verified,
@@ -15,7 +15,7 @@
 pub(crate) mod abort_index;
 pub(crate) mod aborts;
 pub(crate) mod buffers;
-mod cold;
+mod cold_reads;
 mod cursors;
 pub(crate) mod index;
 mod index_rebuild;
@@ -38,23 +38,23 @@ use types::{Offset, TimestampMs};
 
 use crate::Error;
 use crate::disk::{Disk, DiskFile, write_all_at, writes_are_lost};
-use crate::files::names::{self, Kind};
+use crate::files::names::{self, LogFileKind};
 use abort_index::AbortIndex;
-use cold::Cold;
-use cursors::Cursors;
-use index::{Index, OffsetEntry, TimeEntry};
+use cold_reads::ColdReadHint;
+use cursors::ReadCursors;
+use index::{OffsetEntry, SegmentIndex, TimeEntry};
 pub(crate) use index_rebuild::{BuiltIndexes, IndexBuilder};
 use open_file::OpenFile;
-pub(crate) use request::{Mode, ReadRequest};
-use scan::{Scan, Stop};
-use verify::Unverified;
+pub(crate) use request::{ReadRequest, SegmentReadMode};
+use scan::{ScanStopReason, SegmentScan};
+use verify::UnverifiedRange;
 
-/// [`Segment::write_again`] copies in steps of this size.
+/// [`LogSegment::write_again`] copies in steps of this size.
 const WRITTEN_AGAIN_BYTES: usize = 256 * 1024;
 
 /// See the module's documentation.
 #[derive(Debug)]
-pub(crate) struct Segment {
+pub(crate) struct LogSegment {
     disk: Arc<dyn Disk>,
     dir: Arc<Path>,
     base_offset: Offset,
@@ -63,8 +63,8 @@ pub(crate) struct Segment {
     /// Stored after the bytes were written, loaded before they are read.
     size_bytes: AtomicU64,
     /// The part that reads have to verify. Locked for a few instructions only.
-    unverified: Mutex<Unverified>,
-    cold: Cold,
+    unverified: Mutex<UnverifiedRange>,
+    cold: ColdReadHint,
     /// Set before bytes below `size_bytes` are truncated, or the file is removed.
     is_changed: AtomicBool,
     /// Whether the file was gone at the last attempt to open it.
@@ -74,20 +74,20 @@ pub(crate) struct Segment {
     modified_ms: AtomicI64,
     /// Whether the indexes were rebuilt after a read had found damage. That happens only once.
     is_rebuilt: AtomicBool,
-    pub(crate) indexes: RwLock<Indexes>,
+    pub(crate) indexes: RwLock<SegmentIndexes>,
     /// `None` in a segment without aborted transactions.
     aborts: RwLock<Option<Box<AbortIndex>>>,
-    cursors: Cursors,
+    cursors: ReadCursors,
 }
 
 /// Both indexes of a segment.
 #[derive(Debug)]
-pub(crate) struct Indexes {
-    pub(crate) offsets: Index<OffsetEntry>,
-    pub(crate) times: Index<TimeEntry>,
+pub(crate) struct SegmentIndexes {
+    pub(crate) offsets: SegmentIndex<OffsetEntry>,
+    pub(crate) times: SegmentIndex<TimeEntry>,
 }
 
-impl Indexes {
+impl SegmentIndexes {
     /// Indexes with this many valid entries in their files.
     pub(crate) fn of_files(
         disk: &Arc<dyn Disk>,
@@ -98,8 +98,12 @@ impl Indexes {
     ) -> Self {
         let path = |kind| names::path(dir, base_offset, kind);
         Self {
-            offsets: Index::of_file(Arc::clone(disk), path(Kind::OffsetIndex), offsets),
-            times: Index::of_file(Arc::clone(disk), path(Kind::TimeIndex), times),
+            offsets: SegmentIndex::of_file(
+                Arc::clone(disk),
+                path(LogFileKind::OffsetIndex),
+                offsets,
+            ),
+            times: SegmentIndex::of_file(Arc::clone(disk), path(LogFileKind::TimeIndex), times),
         }
     }
 
@@ -124,9 +128,9 @@ impl Indexes {
     }
 
     /// Seals the indexes of a closed segment. If the disk is full, a file is removed, and its entries stay in memory.
-    pub(crate) fn seal_if_there_is_room(&mut self) -> io::Result<()> {
-        self.times.seal_if_there_is_room()?;
-        self.offsets.seal_if_there_is_room()
+    pub(crate) fn seal_unless_disk_full(&mut self) -> io::Result<()> {
+        self.times.seal_unless_disk_full()?;
+        self.offsets.seal_unless_disk_full()
     }
 
     /// Whether memory has entries that are not in the files.
@@ -139,7 +143,7 @@ impl Indexes {
     }
 }
 
-impl Segment {
+impl LogSegment {
     /// A segment over a file of `size_bytes`. Reads verify all of its checksums.
     pub(crate) fn new(
         disk: &Arc<dyn Disk>,
@@ -147,7 +151,7 @@ impl Segment {
         base_offset: Offset,
         size_bytes: u64,
         modified_ms: TimestampMs,
-        indexes: Indexes,
+        indexes: SegmentIndexes,
     ) -> Self {
         Self {
             disk: Arc::clone(disk),
@@ -155,8 +159,8 @@ impl Segment {
             base_offset,
             file: Arc::default(),
             size_bytes: AtomicU64::new(size_bytes),
-            unverified: Mutex::new(Unverified::below(size_bytes)),
-            cold: Cold::default(),
+            unverified: Mutex::new(UnverifiedRange::below(size_bytes)),
+            cold: ColdReadHint::default(),
             is_changed: AtomicBool::new(false),
             is_lost: AtomicBool::new(false),
             has_lost_writes: Mutex::new(false),
@@ -164,7 +168,7 @@ impl Segment {
             is_rebuilt: AtomicBool::new(false),
             indexes: RwLock::new(indexes),
             aborts: RwLock::new(None),
-            cursors: Cursors::default(),
+            cursors: ReadCursors::default(),
         }
     }
 
@@ -187,13 +191,13 @@ impl Segment {
         base_offset: Offset,
         now_ms: TimestampMs,
     ) -> Self {
-        let indexes = Indexes::of_files(disk, dir, base_offset, 0, 0);
+        let indexes = SegmentIndexes::of_files(disk, dir, base_offset, 0, 0);
         Self::new(disk, dir, base_offset, 0, now_ms, indexes)
     }
 
     /// Creates the file, or empties an existing one.
     pub(crate) fn create_file(&self) -> Result<(), Error> {
-        let path = self.path(Kind::Log);
+        let path = self.path(LogFileKind::Log);
         let file = self.disk.create(&path).map_err(|e| Error::io(&path, e))?;
         if !file.is_empty().map_err(|e| Error::io(&path, e))? {
             file.set_len(0).map_err(|e| Error::io(&path, e))?;
@@ -209,7 +213,8 @@ impl Segment {
             let indexes = self.indexes.read();
             (indexes.offsets.len(), indexes.times.len())
         };
-        let indexes = Indexes::of_files(&self.disk, &self.dir, self.base_offset, offsets, times);
+        let indexes =
+            SegmentIndexes::of_files(&self.disk, &self.dir, self.base_offset, offsets, times);
         let (size, modified) = (self.size_bytes(), self.modified_ms());
         let base = self.base_offset;
         Self {
@@ -230,7 +235,7 @@ impl Segment {
         &self.dir
     }
 
-    pub(crate) fn path(&self, kind: Kind) -> PathBuf {
+    pub(crate) fn path(&self, kind: LogFileKind) -> PathBuf {
         names::path(&self.dir, self.base_offset, kind)
     }
 
@@ -262,7 +267,7 @@ impl Segment {
     /// The open file, for writes, or for reads from the page cache only.
     pub(crate) fn open_file(&self) -> io::Result<Arc<dyn DiskFile>> {
         self.file_from(|| {
-            let opened = self.disk.open(&self.path(Kind::Log));
+            let opened = self.disk.open(&self.path(LogFileKind::Log));
             let is_lost = matches!(&opened, Err(error) if error.kind() == io::ErrorKind::NotFound);
             self.is_lost.store(is_lost, Ordering::Relaxed);
             opened
@@ -363,7 +368,7 @@ impl Segment {
     }
 
     /// Scans the batch headers from `position`, which must be a batch boundary, to the end.
-    pub(crate) fn scan(&self, position: u64, next_offset: Offset) -> io::Result<Scan> {
+    pub(crate) fn scan(&self, position: u64, next_offset: Offset) -> io::Result<SegmentScan> {
         Ok(self.scan_of(self.file()?, position, next_offset))
     }
 
@@ -373,9 +378,9 @@ impl Segment {
         file: Arc<dyn DiskFile>,
         position: u64,
         next_offset: Offset,
-    ) -> Scan {
+    ) -> SegmentScan {
         let next_offset = next_offset.max(self.base_offset);
-        Scan::headers(
+        SegmentScan::headers(
             file,
             self.base_offset,
             position,
@@ -407,9 +412,9 @@ impl Segment {
 
     /// A scan that finds every batch with offsets from `offset` on, and begins close to it. An index entry that does
     /// not point to a batch is ignored.
-    pub(crate) fn scan_near(&self, offset: Offset) -> Result<Scan, Error> {
+    pub(crate) fn scan_near(&self, offset: Offset) -> Result<SegmentScan, Error> {
         let entry = self.indexes.read().offsets.floor(self.relative(offset));
-        let entry = entry.map_err(|e| Error::io(&self.path(Kind::OffsetIndex), e))?;
+        let entry = entry.map_err(|e| Error::io(&self.path(LogFileKind::OffsetIndex), e))?;
         let position = match entry {
             Some(entry) if self.points_to_batch(&entry)? => entry.position,
             _ => 0,
@@ -426,21 +431,21 @@ impl Segment {
         match scan.next() {
             Ok(scanned) => Ok(scanned
                 .is_some_and(|s| self.relative(s.header.base_offset) <= entry.relative_offset)),
-            Err(Stop::Bad { .. }) => Ok(false),
+            Err(ScanStopReason::Bad { .. }) => Ok(false),
             Err(stop) => Err(self.corrupt(stop)),
         }
     }
 
     /// The error for a scan that stopped with `stop`.
-    pub(crate) fn corrupt(&self, stop: Stop) -> Error {
-        self.corrupt_at(&self.path(Kind::Log), stop)
+    pub(crate) fn corrupt(&self, stop: ScanStopReason) -> Error {
+        self.corrupt_at(&self.path(LogFileKind::Log), stop)
     }
 
     /// The same for a file that may have another name.
-    pub(crate) fn corrupt_at(&self, path: &Path, stop: Stop) -> Error {
+    pub(crate) fn corrupt_at(&self, path: &Path, stop: ScanStopReason) -> Error {
         match stop {
-            Stop::Io(error) => Error::io(path, error),
-            Stop::Bad {
+            ScanStopReason::Io(error) => Error::io(path, error),
+            ScanStopReason::Bad {
                 position,
                 offset,
                 reason,
@@ -464,6 +469,6 @@ impl Segment {
             file.sync().inspect_err(|_| *has_lost_writes = true)
         };
         let result = self.open_file().and_then(sync);
-        result.map_err(|e| Error::io(&self.path(Kind::Log), e))
+        result.map_err(|e| Error::io(&self.path(LogFileKind::Log), e))
     }
 }

@@ -15,12 +15,12 @@ use bytes::Bytes;
 use protocol::records::{BatchHeader, HEADER_LEN};
 use types::Offset;
 
-use super::Segment;
-use super::buffers::Buffer;
+use super::LogSegment;
+use super::buffers::PooledReadBuffer;
 use super::index::OffsetEntry;
-use super::request::{Mode, ReadRequest};
+use super::request::{ReadRequest, SegmentReadMode};
 use crate::disk::DiskFile;
-use crate::files::names::Kind;
+use crate::files::names::LogFileKind;
 use crate::{Error, ReadError};
 
 /// The result of a read: complete batches of one segment.
@@ -77,7 +77,7 @@ enum SearchResult {
 struct Content {
     bytes: Bytes,
     position: u64,
-    /// The value of [`Segment::disk_reads`] before they were read: see [`Segment::verify`].
+    /// The value of [`LogSegment::disk_reads`] before they were read: see [`LogSegment::verify`].
     disk_reads: u64,
 }
 
@@ -90,7 +90,7 @@ struct Start {
     is_from_index: bool,
 }
 
-impl Segment {
+impl LogSegment {
     /// Reads from the batch that contains `wanted.offset`, or from the next one. Returns `None` if this segment has no
     /// such batch, and no bytes if the batch must not be returned.
     pub(crate) fn read(&self, wanted: &ReadRequest) -> Result<Option<FoundBatches>, ReadError> {
@@ -105,7 +105,9 @@ impl Segment {
         }
         match result {
             // A blocking read will find the damage and report it.
-            Err(ReadError::Storage(_)) if wanted.mode == Mode::Cached => Err(ReadError::WouldBlock),
+            Err(ReadError::Storage(_)) if wanted.mode == SegmentReadMode::Cached => {
+                Err(ReadError::WouldBlock)
+            }
             result => result,
         }
     }
@@ -117,7 +119,7 @@ impl Segment {
         wanted: &ReadRequest,
     ) -> bool {
         matches!(result, Err(ReadError::Storage(Error::Corrupt { .. })))
-            && wanted.mode == Mode::Blocking
+            && wanted.mode == SegmentReadMode::Blocking
             && self.may_rebuild_indexes()
     }
 
@@ -125,7 +127,7 @@ impl Segment {
     pub(crate) fn may_rebuild_indexes(&self) -> bool {
         let may = !self.is_changed() && !self.is_rebuilt.swap(true, Ordering::Relaxed);
         if may {
-            let path = self.path(Kind::OffsetIndex);
+            let path = self.path(LogFileKind::OffsetIndex);
             tracing::warn!(
                 path = %path.display(),
                 "index does not match its segment; rebuilding it"
@@ -194,8 +196,8 @@ impl Segment {
         }
         let entry = match (self.floor_in_memory(wanted.offset), wanted.mode) {
             (Some(entry), _) => entry,
-            (None, Mode::Cached) => return Err(ReadError::WouldBlock),
-            (None, Mode::Blocking) => self.floor(wanted)?,
+            (None, SegmentReadMode::Cached) => return Err(ReadError::WouldBlock),
+            (None, SegmentReadMode::Blocking) => self.floor(wanted)?,
         };
         let slack = usize::try_from(wanted.index_interval_bytes).unwrap_or(0) + HEADER_LEN;
         Ok(Start {
@@ -225,7 +227,7 @@ impl Segment {
         match entry {
             Ok(entry) => Ok(entry),
             Err(error) if is_missing(&error) => Err(ReadError::Changed),
-            Err(error) => Err(Error::io(&self.path(Kind::OffsetIndex), error).into()),
+            Err(error) => Err(Error::io(&self.path(LogFileKind::OffsetIndex), error).into()),
         }
     }
 
@@ -237,17 +239,20 @@ impl Segment {
         wanted: &ReadRequest,
     ) -> Result<Content, ReadError> {
         let is_behind = position + (length as u64) < self.size_bytes();
-        if wanted.mode == Mode::Cached && is_behind && self.cold.take_read(position, length) {
+        if wanted.mode == SegmentReadMode::Cached
+            && is_behind
+            && self.cold.take_read(position, length)
+        {
             return Err(ReadError::WouldBlock);
         }
-        let mut buffer = Buffer::new(length);
-        if wanted.mode == Mode::Blocking {
+        let mut buffer = PooledReadBuffer::new(length);
+        if wanted.mode == SegmentReadMode::Blocking {
             self.on_read_from_disk(position);
         }
         let disk_reads = self.disk_reads();
         let read = match wanted.mode {
-            Mode::Blocking => file.read_at(buffer.as_mut(), position),
-            Mode::Cached => file.read_cached_at(buffer.as_mut(), position),
+            SegmentReadMode::Blocking => file.read_at(buffer.as_mut(), position),
+            SegmentReadMode::Cached => file.read_cached_at(buffer.as_mut(), position),
         };
         match read.map_err(|e| self.read_error(e)) {
             Ok(read) if read == length => Ok(Content {
@@ -256,7 +261,7 @@ impl Segment {
                 disk_reads,
             }),
             // The missing bytes may be on the disk, so the read has to be repeated in blocking mode.
-            Ok(_) | Err(ReadError::WouldBlock) if wanted.mode == Mode::Cached => {
+            Ok(_) | Err(ReadError::WouldBlock) if wanted.mode == SegmentReadMode::Cached => {
                 self.on_read_from_disk(position);
                 self.cold.on_miss(self.size_bytes());
                 Err(ReadError::WouldBlock)
@@ -364,7 +369,7 @@ impl Segment {
         reason: impl ToString,
     ) -> ReadError {
         ReadError::Storage(Error::Corrupt {
-            path: self.path(Kind::Log),
+            path: self.path(LogFileKind::Log),
             position,
             offset: wanted.offset,
             reason: reason.to_string(),
@@ -376,7 +381,7 @@ impl Segment {
         match error.kind() {
             io::ErrorKind::WouldBlock => ReadError::WouldBlock,
             io::ErrorKind::NotFound => ReadError::Changed,
-            _ => Error::io(&self.path(Kind::Log), error).into(),
+            _ => Error::io(&self.path(LogFileKind::Log), error).into(),
         }
     }
 }

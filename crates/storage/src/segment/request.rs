@@ -4,7 +4,7 @@ use types::Offset;
 
 /// Whether a read may wait for the disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mode {
+pub(crate) enum SegmentReadMode {
     Blocking,
     /// Reads from the page cache only.
     Cached,
@@ -17,7 +17,7 @@ pub(crate) struct ReadRequest {
     pub(crate) max_bytes: usize,
     pub(crate) max_offset_exclusive: Offset,
     pub(crate) min_one_batch: bool,
-    pub(crate) mode: Mode,
+    pub(crate) mode: SegmentReadMode,
     /// Whether the checksums of bytes that may have come from the disk are verified.
     pub(crate) verifies_crc: bool,
     pub(crate) index_interval_bytes: u64,

@@ -17,12 +17,12 @@ const CRC_START: usize = 21;
 
 /// A batch header and its position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Scanned {
+pub(crate) struct ScannedBatch {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
 }
 
-impl Scanned {
+impl ScannedBatch {
     /// Position of the next batch.
     pub(crate) fn end(&self) -> u64 {
         self.position + self.header.size_in_bytes() as u64
@@ -31,7 +31,7 @@ impl Scanned {
 
 /// Why a scan stopped before the end.
 #[derive(Debug)]
-pub(crate) enum Stop {
+pub(crate) enum ScanStopReason {
     /// The disk returned an error.
     Io(io::Error),
     /// There is no valid batch at `position` that continues the log at `offset`.
@@ -42,7 +42,7 @@ pub(crate) enum Stop {
     },
 }
 
-impl From<io::Error> for Stop {
+impl From<io::Error> for ScanStopReason {
     fn from(error: io::Error) -> Self {
         Self::Io(error)
     }
@@ -50,7 +50,7 @@ impl From<io::Error> for Stop {
 
 /// Which checksums a scan verifies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verify {
+pub(crate) enum ChecksumPolicy {
     /// None: only headers are read.
     Nothing,
     /// That of the file's last batch. A killed process can leave only this one incomplete; what `write(2)` has accepted
@@ -62,7 +62,7 @@ pub(crate) enum Verify {
 
 /// See the module's documentation.
 #[derive(Debug)]
-pub(crate) struct Scan {
+pub(crate) struct SegmentScan {
     file: Arc<dyn DiskFile>,
     /// The segment's base offset.
     base_offset: Offset,
@@ -72,14 +72,14 @@ pub(crate) struct Scan {
     end: u64,
     /// The lowest offset that the next batch may have.
     next_offset: Offset,
-    verify: Verify,
+    verify: ChecksumPolicy,
     window: Vec<u8>,
     window_position: u64,
     /// Bytes per read. Smaller if batches are large and only headers are needed.
     window_bytes: usize,
 }
 
-impl Scan {
+impl SegmentScan {
     /// Scans the headers from `position`, which must be a batch boundary, to `end`. `next_offset` is the lowest offset
     /// that the first batch may have.
     pub(crate) fn headers(
@@ -95,7 +95,7 @@ impl Scan {
             position,
             end,
             next_offset,
-            verify: Verify::Nothing,
+            verify: ChecksumPolicy::Nothing,
             window: Vec::new(),
             window_position: 0,
             window_bytes: WINDOW_BYTES,
@@ -109,7 +109,7 @@ impl Scan {
     }
 
     /// Also verifies checksums, from the next batch on.
-    pub(crate) fn verify(&mut self, verify: Verify) {
+    pub(crate) fn verify(&mut self, verify: ChecksumPolicy) {
         self.verify = verify;
         self.window_bytes = WINDOW_BYTES;
     }
@@ -125,19 +125,19 @@ impl Scan {
     }
 
     /// The next batch; `None` at the end.
-    pub(crate) fn next(&mut self) -> Result<Option<Scanned>, Stop> {
+    pub(crate) fn next(&mut self) -> Result<Option<ScannedBatch>, ScanStopReason> {
         if self.position >= self.end {
             return Ok(None);
         }
         let header = self.header()?;
-        let scanned = Scanned {
+        let scanned = ScannedBatch {
             position: self.position,
             header,
         };
         let verifies = match self.verify {
-            Verify::Nothing => false,
-            Verify::Last => scanned.end() >= self.end,
-            Verify::Everything => true,
+            ChecksumPolicy::Nothing => false,
+            ChecksumPolicy::Last => scanned.end() >= self.end,
+            ChecksumPolicy::Everything => true,
         };
         if verifies {
             let computed = self.crc(&scanned)?;
@@ -156,7 +156,7 @@ impl Scan {
     }
 
     /// Reads a complete batch that was scanned.
-    pub(crate) fn read_batch(&self, scanned: &Scanned) -> io::Result<Bytes> {
+    pub(crate) fn read_batch(&self, scanned: &ScannedBatch) -> io::Result<Bytes> {
         let size_bytes = scanned.header.size_in_bytes();
         let start = scanned.position.checked_sub(self.window_position);
         let start = start.and_then(|start| usize::try_from(start).ok());
@@ -169,15 +169,15 @@ impl Scan {
         Ok(bytes.into())
     }
 
-    fn bad(&self, reason: impl Into<String>) -> Stop {
-        Stop::Bad {
+    fn bad(&self, reason: impl Into<String>) -> ScanStopReason {
+        ScanStopReason::Bad {
             position: self.position,
             offset: self.next_offset,
             reason: reason.into(),
         }
     }
 
-    fn header(&mut self) -> Result<BatchHeader, Stop> {
+    fn header(&mut self) -> Result<BatchHeader, ScanStopReason> {
         let bytes = self.window_at(self.position, HEADER_LEN)?;
         let header = BatchHeader::parse(bytes).map_err(|e| self.bad(e.to_string()))?;
         let size = header.size_in_bytes() as u64;
@@ -200,7 +200,7 @@ impl Scan {
         Ok(header)
     }
 
-    fn crc(&mut self, scanned: &Scanned) -> Result<u32, Stop> {
+    fn crc(&mut self, scanned: &ScannedBatch) -> Result<u32, ScanStopReason> {
         let mut position = scanned.position + CRC_START as u64;
         let end = scanned.end();
         let mut digest = Digest::new(CrcAlgorithm::Crc32Iscsi);
@@ -218,7 +218,7 @@ impl Scan {
     }
 
     /// The bytes in memory from `position` on: at least `wanted` bytes, unless the file ends before.
-    fn window_at(&mut self, position: u64, wanted: usize) -> Result<&[u8], Stop> {
+    fn window_at(&mut self, position: u64, wanted: usize) -> Result<&[u8], ScanStopReason> {
         let in_window = position
             .checked_sub(self.window_position)
             .and_then(|start| usize::try_from(start).ok())

@@ -3,9 +3,9 @@
 use protocol::records::{Batch, BatchError, TimestampType};
 use types::{LeaderEpoch, Offset, TimestampMs};
 
-use super::Segment;
+use super::LogSegment;
 use super::index::TimeEntry;
-use super::scan::{Scan, Scanned, Stop};
+use super::scan::{ScanStopReason, ScannedBatch, SegmentScan};
 use crate::{Error, ReadError};
 
 /// Compressed records are read in constant memory; this limits the time it takes.
@@ -24,14 +24,14 @@ pub struct TimestampOffset {
 
 /// The offsets that a search may return.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Range {
+pub(crate) struct TimestampSearchRange {
     /// Inclusive.
     pub(crate) from: Offset,
     /// Exclusive.
     pub(crate) up_to: Offset,
 }
 
-impl Range {
+impl TimestampSearchRange {
     fn contains(&self, offset: Offset) -> bool {
         (self.from..self.up_to).contains(&offset)
     }
@@ -41,10 +41,10 @@ impl Range {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxBatch {
     pub(crate) timestamp: TimestampMs,
-    scanned: Scanned,
+    scanned: ScannedBatch,
 }
 
-impl Segment {
+impl LogSegment {
     /// The largest timestamp of a sealed segment, from its time index.
     pub(crate) fn max_of_time_index(&self) -> Result<Option<TimeEntry>, Error> {
         let indexes = self.indexes.read();
@@ -56,7 +56,7 @@ impl Segment {
     pub(crate) fn first_at_or_after(
         &self,
         target: TimestampMs,
-        range: Range,
+        range: TimestampSearchRange,
     ) -> Result<Option<TimestampOffset>, ReadError> {
         let below = {
             let indexes = self.indexes.read();
@@ -93,7 +93,7 @@ impl Segment {
     /// whole segment is in range, and that its time index is complete.
     pub(crate) fn max_batch(
         &self,
-        range: Range,
+        range: TimestampSearchRange,
         is_covered: bool,
     ) -> Result<Option<MaxBatch>, ReadError> {
         let usable = self.last_entry_in(range)?;
@@ -119,7 +119,7 @@ impl Segment {
 
     /// The last entry of the time index whose batch is in `range`. It has the largest timestamp of all batches up to
     /// there.
-    fn last_entry_in(&self, range: Range) -> Result<Option<TimeEntry>, ReadError> {
+    fn last_entry_in(&self, range: TimestampSearchRange) -> Result<Option<TimeEntry>, ReadError> {
         if range.from > self.base_offset() {
             return Ok(None);
         }
@@ -134,19 +134,19 @@ impl Segment {
     pub(crate) fn max_record(
         &self,
         best: &MaxBatch,
-        range: Range,
+        range: TimestampSearchRange,
     ) -> Result<Option<TimestampOffset>, ReadError> {
         let scan = self.scan(best.scanned.position, best.scanned.header.base_offset);
-        let scan = scan.map_err(|e| self.corrupt(Stop::Io(e)))?;
+        let scan = scan.map_err(|e| self.corrupt(ScanStopReason::Io(e)))?;
         self.find_in(&scan, &best.scanned, best.timestamp, range)
     }
 
     /// The largest timestamp of the batch's records in `range`. If all of them are, the header has it.
     fn max_timestamp_in(
         &self,
-        scan: &Scan,
-        scanned: &Scanned,
-        range: Range,
+        scan: &SegmentScan,
+        scanned: &ScannedBatch,
+        range: TimestampSearchRange,
     ) -> Result<Option<TimestampMs>, ReadError> {
         let header = &scanned.header;
         if header.last_offset() < range.from || header.record_count == 0 {
@@ -164,10 +164,10 @@ impl Segment {
 
     fn find_in(
         &self,
-        scan: &Scan,
-        scanned: &Scanned,
+        scan: &SegmentScan,
+        scanned: &ScannedBatch,
         target: TimestampMs,
-        range: Range,
+        range: TimestampSearchRange,
     ) -> Result<Option<TimestampOffset>, ReadError> {
         let found = self.look_into(scan, scanned, |batch| first_in(batch, target, range))?;
         Ok(found.map(|(offset, timestamp)| TimestampOffset {
@@ -180,18 +180,18 @@ impl Segment {
     /// Reads the whole batch and searches its records.
     fn look_into<T>(
         &self,
-        scan: &Scan,
-        scanned: &Scanned,
+        scan: &SegmentScan,
+        scanned: &ScannedBatch,
         look: impl Fn(&Batch) -> Result<T, BatchError>,
     ) -> Result<T, ReadError> {
         let bytes = scan.read_batch(scanned);
-        let bytes = bytes.map_err(|e| self.corrupt(Stop::Io(e)))?;
+        let bytes = bytes.map_err(|e| self.corrupt(ScanStopReason::Io(e)))?;
         let result = Batch::parse(&bytes).and_then(|batch| {
             batch.check_crc()?;
             look(&batch)
         });
         let bad = |error: BatchError| {
-            self.corrupt(Stop::Bad {
+            self.corrupt(ScanStopReason::Bad {
                 position: scanned.position,
                 offset: scanned.header.base_offset,
                 reason: error.to_string(),
@@ -204,7 +204,7 @@ impl Segment {
 fn first_in(
     batch: &Batch,
     target: TimestampMs,
-    range: Range,
+    range: TimestampSearchRange,
 ) -> Result<Option<(Offset, TimestampMs)>, BatchError> {
     for record in timestamps(batch)? {
         let (offset, timestamp) = record?;
@@ -215,7 +215,7 @@ fn first_in(
     Ok(None)
 }
 
-fn max_in(batch: &Batch, range: Range) -> Result<Option<TimestampMs>, BatchError> {
+fn max_in(batch: &Batch, range: TimestampSearchRange) -> Result<Option<TimestampMs>, BatchError> {
     let mut max = None;
     for record in timestamps(batch)? {
         let (offset, timestamp) = record?;

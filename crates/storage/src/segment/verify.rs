@@ -8,7 +8,7 @@
 use protocol::records::{BatchHeader, verify_crc};
 use types::Offset;
 
-use super::Segment;
+use super::LogSegment;
 use super::request::ReadRequest;
 use crate::ReadError;
 
@@ -16,14 +16,14 @@ use crate::ReadError;
 /// exclusive. The other parts were verified or written by this process, and have been in memory since, as far as it can
 /// know.
 #[derive(Debug, Default)]
-pub(super) struct Unverified {
+pub(super) struct UnverifiedRange {
     from: u64,
     to: u64,
     /// How often bytes may have been read from the disk.
     disk_reads: u64,
 }
 
-impl Unverified {
+impl UnverifiedRange {
     /// The part below this position.
     pub(super) fn below(position: u64) -> Self {
         Self {
@@ -43,7 +43,7 @@ pub(super) struct ValidPart {
     pub(super) next_offset: Offset,
 }
 
-impl Segment {
+impl LogSegment {
     /// Called when bytes from `position` on may be read from the disk. The kernel reads ahead, so that concerns all
     /// bytes up to the end of the segment.
     pub(super) fn on_read_from_disk(&self, position: u64) {

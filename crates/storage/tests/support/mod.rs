@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::records::{BatchBuilder, Compression};
-use storage::disk::fault::Fault;
+use storage::disk::fault::DiskFault;
 use storage::disk::{Disk, FaultDisk};
 use storage::{
-    Error, Log, LogConfig, LogDeps, OpenOptions, RecoveryReport, Shutdown, ValidatedBatch,
+    Error, LastShutdown, Log, LogConfig, LogDeps, LogOpenOptions, RecoveryReport, ValidatedBatch,
 };
 use types::{ManualClock, Offset, ProducerEpoch, ProducerId, TopicPartition};
 
@@ -39,9 +39,9 @@ impl Bench {
         &self,
         recovery_point: Offset,
         log_start_offset: Offset,
-        shutdown: Shutdown,
+        shutdown: LastShutdown,
     ) -> Result<(Log, RecoveryReport), Error> {
-        let options = OpenOptions {
+        let options = LogOpenOptions {
             dir: PathBuf::from(DIR),
             topic_partition: TopicPartition::new("t", 0),
             topic_id: None,
@@ -58,7 +58,7 @@ impl Bench {
     }
 
     pub(crate) fn fail_one_call(&self, after: u64) {
-        let fault = Fault::Error(ErrorKind::StorageFull);
+        let fault = DiskFault::Error(ErrorKind::StorageFull);
         self.disk.plan(None, after, 1, fault);
     }
 
@@ -73,13 +73,13 @@ impl Bench {
 }
 
 /// What a directory passes to the next start: whether its disk has lost writes.
-pub(crate) fn after_failure(log: &mut Log, shutdown: Shutdown) -> Shutdown {
+pub(crate) fn after_failure(log: &mut Log, shutdown: LastShutdown) -> LastShutdown {
     let directory = log.dir().parent().map(Path::to_owned);
     match log.begin_flush() {
         Err(Error::Offline { path, .. })
-            if Some(&path) == directory.as_ref() && shutdown != Shutdown::PowerLoss =>
+            if Some(&path) == directory.as_ref() && shutdown != LastShutdown::PowerLoss =>
         {
-            Shutdown::FailedSync
+            LastShutdown::FailedSync
         }
         _ => shutdown,
     }

@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::client_metrics::{Selector, Subscription};
+use config::client_metrics::{ClientMatchSelector, MetricsSubscription};
 use protocol::records::crc32c;
 use types::Uuid;
 
-use super::refusal::Refusal;
-use super::values::Values;
+use super::error::TelemetryError;
+use super::series::SeriesValues;
 
 /// How often a client asks again that no subscription matches, and the longest interval. Kafka's.
 const INTERVAL_MAX: Duration = Duration::from_mins(5);
@@ -21,7 +21,7 @@ const ALL: &str = "*";
 
 /// What all subscriptions together ask of one client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Terms {
+pub struct MergedSubscription {
     /// Changes with the other fields. Every broker works out the same one, so a client may push to any.
     pub subscription_id: i32,
     /// `metrics` of each subscription that matches. Shared: a list may have 32 KiB, and there are 16,384 clients.
@@ -30,8 +30,8 @@ pub struct Terms {
     pub interval: Duration,
 }
 
-impl Terms {
-    fn of(who: &Who, subscriptions: &[Subscription]) -> Self {
+impl MergedSubscription {
+    fn of(who: &ClientInstanceMetadata, subscriptions: &[MetricsSubscription]) -> Self {
         let (mut lists, mut interval) = (Vec::new(), INTERVAL_MAX);
         for subscription in subscriptions {
             if subscription.matches(|selector| who.value(selector)) {
@@ -77,30 +77,30 @@ fn joined(lists: &[Arc<[String]>]) -> Vec<&str> {
 
 /// What is known of a client from its first request.
 #[derive(Debug)]
-pub(super) struct Who {
+pub(super) struct ClientInstanceMetadata {
     pub(super) id: Uuid,
     pub(super) user: String,
     pub(super) client_id: String,
-    pub(super) software: Arc<Software>,
+    pub(super) software: Arc<ClientSoftware>,
     pub(super) peer: SocketAddr,
 }
 
 /// A client library, as it names itself in `ApiVersions`.
 #[derive(Debug)]
-pub(super) struct Software {
+pub(super) struct ClientSoftware {
     pub(super) name: String,
     pub(super) version: String,
 }
 
-impl Who {
-    fn value(&self, selector: Selector) -> String {
+impl ClientInstanceMetadata {
+    fn value(&self, selector: ClientMatchSelector) -> String {
         match selector {
-            Selector::InstanceId => self.id.to_string(),
-            Selector::ClientId => self.client_id.clone(),
-            Selector::SoftwareName => self.software.name.clone(),
-            Selector::SoftwareVersion => self.software.version.clone(),
-            Selector::SourceAddress => self.peer.ip().to_canonical().to_string(),
-            Selector::SourcePort => self.peer.port().to_string(),
+            ClientMatchSelector::InstanceId => self.id.to_string(),
+            ClientMatchSelector::ClientId => self.client_id.clone(),
+            ClientMatchSelector::SoftwareName => self.software.name.clone(),
+            ClientMatchSelector::SoftwareVersion => self.software.version.clone(),
+            ClientMatchSelector::SourceAddress => self.peer.ip().to_canonical().to_string(),
+            ClientMatchSelector::SourcePort => self.peer.port().to_string(),
         }
     }
 }
@@ -118,10 +118,10 @@ enum Due {
 }
 
 #[derive(Debug)]
-pub(super) struct Instance {
-    pub(super) who: Arc<Who>,
-    pub(super) terms: Arc<Terms>,
-    pub(super) values: Arc<Values>,
+pub(super) struct ClientMetricsInstance {
+    pub(super) who: Arc<ClientInstanceMetadata>,
+    pub(super) terms: Arc<MergedSubscription>,
+    pub(super) values: Arc<SeriesValues>,
     /// Of the subscriptions that `terms` follow from.
     version: u64,
     due: Due,
@@ -130,15 +130,15 @@ pub(super) struct Instance {
     is_terminated: bool,
 }
 
-impl Instance {
+impl ClientMetricsInstance {
     pub(super) fn new(
-        who: Who,
-        subscriptions: &[Subscription],
+        who: ClientInstanceMetadata,
+        subscriptions: &[MetricsSubscription],
         version: u64,
         now: Duration,
     ) -> Self {
         Self {
-            terms: Arc::new(Terms::of(&who, subscriptions)),
+            terms: Arc::new(MergedSubscription::of(&who, subscriptions)),
             who: Arc::new(who),
             values: Arc::default(),
             version,
@@ -149,11 +149,11 @@ impl Instance {
     }
 
     /// Works out the terms again if the subscriptions have changed. Values end with the terms that asked for them.
-    pub(super) fn follow(&mut self, subscriptions: &[Subscription], version: u64) {
+    pub(super) fn follow(&mut self, subscriptions: &[MetricsSubscription], version: u64) {
         if std::mem::replace(&mut self.version, version) == version {
             return;
         }
-        let terms = Terms::of(&self.who, subscriptions);
+        let terms = MergedSubscription::of(&self.who, subscriptions);
         let has_changed = terms.subscription_id != self.terms.subscription_id;
         self.terms = Arc::new(terms);
         if has_changed {
@@ -161,16 +161,16 @@ impl Instance {
         }
     }
 
-    pub(super) fn on_subscribe(&mut self, now: Duration) -> Result<(), Refusal> {
+    pub(super) fn on_subscribe(&mut self, now: Duration) -> Result<(), TelemetryError> {
         self.take_turn(Due::Subscription, now)?;
         self.due = Due::Push;
         Ok(())
     }
 
     /// The last push may come at any time, and ends the series.
-    pub(super) fn on_push(&mut self, is_last: bool, now: Duration) -> Result<(), Refusal> {
+    pub(super) fn on_push(&mut self, is_last: bool, now: Duration) -> Result<(), TelemetryError> {
         if self.is_terminated {
-            return Err(Refusal::Terminated);
+            return Err(TelemetryError::Terminated);
         }
         self.is_terminated = is_last;
         if is_last {
@@ -195,10 +195,10 @@ impl Instance {
         now.saturating_sub(self.served) >= SILENCE_MIN.max(3 * self.terms.interval)
     }
 
-    fn take_turn(&mut self, request: Due, now: Duration) -> Result<(), Refusal> {
+    fn take_turn(&mut self, request: Due, now: Duration) -> Result<(), TelemetryError> {
         let is_due = self.due == Due::Any || self.due == request;
         if !is_due && now.saturating_sub(self.served) < self.terms.interval {
-            return Err(Refusal::TooEarly);
+            return Err(TelemetryError::TooEarly);
         }
         self.served = now;
         Ok(())

@@ -8,13 +8,13 @@
 //! A broker keeps the last push of each client, until the client says that it ends or is silent for three intervals.
 //! There is no timer: requests and scrapes forget silent clients.
 
+mod error;
 mod instance;
+mod instance_cache;
 mod page;
-mod refusal;
-mod room;
+mod series;
 #[cfg(test)]
 mod tests;
-mod values;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -22,18 +22,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use config::client_metrics::Subscription;
+use config::client_metrics::MetricsSubscription;
 use parking_lot::Mutex;
 use protocol::records::compression::decompress;
 use protocol::records::{BatchError, Compression};
 use types::{Clock, Uuid};
 
-pub use instance::Terms;
-use instance::{Instance, Software, Who};
-pub use page::Topics;
-pub use refusal::Refusal;
-use room::Room;
-use values::Values;
+pub use error::TelemetryError;
+pub use instance::MergedSubscription;
+use instance::{ClientInstanceMetadata, ClientMetricsInstance, ClientSoftware};
+use instance_cache::ClientInstanceCache;
+pub use page::TelemetryTopics;
+use series::SeriesValues;
 
 /// The newest connections whose library is remembered. That of an older one is "unknown".
 const CONNECTIONS_MAX: usize = 32_768;
@@ -44,7 +44,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The limits that an operator sets.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
+pub struct TelemetryLimits {
     /// One push, before and after decompression.
     pub push_bytes: usize,
     /// Series of all clients together.
@@ -53,7 +53,7 @@ pub struct Limits {
 
 /// Where a request comes from.
 #[derive(Clone, Copy, Debug)]
-pub struct Caller<'a> {
+pub struct TelemetryCaller<'a> {
     /// The id of the connection.
     pub connection: u64,
     /// The client's address.
@@ -68,8 +68,8 @@ pub struct Caller<'a> {
 
 /// A `PushTelemetry` request.
 #[derive(Clone, Debug)]
-pub struct Push {
-    /// [`Terms::subscription_id`].
+pub struct TelemetryPush {
+    /// [`MergedSubscription::subscription_id`].
     pub subscription_id: i32,
     /// Whether the client ends.
     pub is_last: bool,
@@ -79,33 +79,33 @@ pub struct Push {
     pub metrics: Bytes,
 }
 
-/// A push that is still to be read: [`Clients::keep`].
+/// A push that is still to be read: [`ClientMetricsManager::keep`].
 #[derive(Debug)]
-pub struct Admitted {
-    who: Arc<Who>,
-    terms: Arc<Terms>,
-    before: Arc<Values>,
+pub struct AdmittedPush {
+    who: Arc<ClientInstanceMetadata>,
+    terms: Arc<MergedSubscription>,
+    before: Arc<SeriesValues>,
     compression: Compression,
     metrics: Bytes,
 }
 
 /// The clients of one broker. Shared by all connections; its lock is never held while a push is read or a page written.
 #[derive(Debug)]
-pub struct Clients {
-    limits: Limits,
+pub struct ClientMetricsManager {
+    limits: TelemetryLimits,
     clock: Arc<dyn Clock>,
-    topics: Arc<dyn Topics>,
+    topics: Arc<dyn TelemetryTopics>,
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    subscriptions: Vec<Subscription>,
+    subscriptions: Vec<MetricsSubscription>,
     /// Grows with each change of `subscriptions`.
     version: u64,
     /// By the id of the connection, which only grows.
-    software: BTreeMap<u64, Arc<Software>>,
-    room: Room,
+    software: BTreeMap<u64, Arc<ClientSoftware>>,
+    instances: ClientInstanceCache,
     swept: Duration,
     counts: Counts,
 }
@@ -117,10 +117,14 @@ struct Counts {
     dropped: usize,
 }
 
-impl Clients {
+impl ClientMetricsManager {
     /// Without subscriptions.
     #[must_use]
-    pub fn new(limits: Limits, clock: Arc<dyn Clock>, topics: Arc<dyn Topics>) -> Self {
+    pub fn new(
+        limits: TelemetryLimits,
+        clock: Arc<dyn Clock>,
+        topics: Arc<dyn TelemetryTopics>,
+    ) -> Self {
         Self {
             limits,
             clock,
@@ -130,7 +134,7 @@ impl Clients {
     }
 
     /// Replaces all subscriptions. Clients learn of it with their next request.
-    pub fn set_subscriptions(&self, subscriptions: Vec<Subscription>) {
+    pub fn set_subscriptions(&self, subscriptions: Vec<MetricsSubscription>) {
         let mut state = self.state.lock();
         state.subscriptions = subscriptions;
         state.version += 1;
@@ -138,7 +142,7 @@ impl Clients {
 
     /// Remembers the library that has named itself on a connection.
     pub fn on_software(&self, connection: u64, name: &str, version: &str) {
-        let software = Arc::new(Software {
+        let software = Arc::new(ClientSoftware {
             name: cut(name, NAME_BYTES_MAX / 4),
             version: cut(version, NAME_BYTES_MAX / 4),
         });
@@ -152,8 +156,11 @@ impl Clients {
     /// Tells a client what to push.
     ///
     /// # Errors
-    /// [`Refusal::TooEarly`], [`Refusal::Crowded`].
-    pub fn subscribe(&self, caller: &Caller<'_>) -> Result<Arc<Terms>, Refusal> {
+    /// [`TelemetryError::TooEarly`], [`TelemetryError::Crowded`].
+    pub fn subscribe(
+        &self,
+        caller: &TelemetryCaller<'_>,
+    ) -> Result<Arc<MergedSubscription>, TelemetryError> {
         let now = self.clock.monotonic();
         let mut state = self.state.lock();
         let terms = state.with_instance(caller, now, |instance| {
@@ -167,19 +174,23 @@ impl Clients {
     /// for no metrics.
     ///
     /// # Errors
-    /// Any [`Refusal`] but `Malformed`, in the order of Kafka's checks.
-    pub fn admit(&self, caller: &Caller<'_>, push: Push) -> Result<Option<Admitted>, Refusal> {
+    /// Any [`TelemetryError`] but `Malformed`, in the order of Kafka's checks.
+    pub fn admit(
+        &self,
+        caller: &TelemetryCaller<'_>,
+        push: TelemetryPush,
+    ) -> Result<Option<AdmittedPush>, TelemetryError> {
         let mut state = self.state.lock();
         let admitted = state.admit(caller, push, self.limits, self.clock.monotonic());
         state.count(admitted)
     }
 
     /// Reads a push and keeps its values in the place of the client's former ones. Decompresses up to
-    /// [`Limits::push_bytes`]: not for a thread that serves connections.
+    /// [`TelemetryLimits::push_bytes`]: not for a thread that serves connections.
     ///
     /// # Errors
-    /// [`Refusal::TooLarge`], [`Refusal::Malformed`]. The former values stay.
-    pub fn keep(&self, push: &Admitted) -> Result<(), Refusal> {
+    /// [`TelemetryError::TooLarge`], [`TelemetryError::OtlpDecodeError`]. The former values stay.
+    pub fn keep(&self, push: &AdmittedPush) -> Result<(), TelemetryError> {
         let read = push.read(self.limits.push_bytes);
         let mut state = self.state.lock();
         let (values, dropped_count) = state.count(read)?;
@@ -190,45 +201,46 @@ impl Clients {
     }
 }
 
-impl Admitted {
-    fn read(&self, bytes_max: usize) -> Result<(Values, usize), Refusal> {
+impl AdmittedPush {
+    fn read(&self, bytes_max: usize) -> Result<(SeriesValues, usize), TelemetryError> {
         if self.metrics.is_empty() {
-            return Ok((Values::new(), 0));
+            return Ok((SeriesValues::new(), 0));
         }
         let data = decompress(self.compression, &self.metrics, bytes_max);
         let data = data.map_err(|error| match error {
-            BatchError::DecompressedTooLarge { .. } => Refusal::TooLarge,
-            _ => Refusal::Malformed,
+            BatchError::DecompressedTooLarge { .. } => TelemetryError::TooLarge,
+            _ => TelemetryError::Malformed,
         })?;
-        values::read(&data, &self.terms, &self.before).map_err(|_malformed| Refusal::Malformed)
+        series::read(&data, &self.terms, &self.before)
+            .map_err(|_malformed| TelemetryError::Malformed)
     }
 }
 
 impl State {
     fn admit(
         &mut self,
-        caller: &Caller<'_>,
-        push: Push,
-        limits: Limits,
+        caller: &TelemetryCaller<'_>,
+        push: TelemetryPush,
+        limits: TelemetryLimits,
         now: Duration,
-    ) -> Result<Option<Admitted>, Refusal> {
+    ) -> Result<Option<AdmittedPush>, TelemetryError> {
         if [Uuid::ZERO, Uuid::ONE].contains(&caller.id) {
-            return Err(Refusal::ReservedId);
+            return Err(TelemetryError::ReservedId);
         }
         self.with_instance(caller, now, |instance| {
             instance.on_push(push.is_last, now)?;
             let compression = match push.compression {
                 _ if push.subscription_id != instance.terms.subscription_id => {
-                    Err(Refusal::UnknownSubscription)
+                    Err(TelemetryError::UnknownSubscription)
                 }
-                known => known.ok_or(Refusal::UnknownCompression),
+                known => known.ok_or(TelemetryError::UnknownCompression),
             };
             let compression = compression.inspect_err(|_| instance.expect_subscribe())?;
             if push.metrics.len() > limits.push_bytes {
-                return Err(Refusal::TooLarge);
+                return Err(TelemetryError::TooLarge);
             }
             let is_wanted = !push.is_last && instance.terms.asks_for_any();
-            Ok(is_wanted.then(|| Admitted {
+            Ok(is_wanted.then(|| AdmittedPush {
                 who: Arc::clone(&instance.who),
                 terms: Arc::clone(&instance.terms),
                 before: Arc::clone(&instance.values),
@@ -241,34 +253,34 @@ impl State {
     /// Acts on the client, with current terms. It may have subscribed at another broker.
     fn with_instance<T>(
         &mut self,
-        caller: &Caller<'_>,
+        caller: &TelemetryCaller<'_>,
         now: Duration,
-        act: impl FnOnce(&mut Instance) -> Result<T, Refusal>,
-    ) -> Result<T, Refusal> {
+        act: impl FnOnce(&mut ClientMetricsInstance) -> Result<T, TelemetryError>,
+    ) -> Result<T, TelemetryError> {
         if now.saturating_sub(self.swept) >= SWEEP_INTERVAL {
             self.sweep(now);
         }
-        if self.room.get(caller.user, caller.id).is_none() {
-            self.room.maybe_add(caller.user, || {
+        if self.instances.get(caller.user, caller.id).is_none() {
+            self.instances.maybe_add(caller.user, || {
                 let who = who_is(caller, self.software.get(&caller.connection).cloned());
-                Instance::new(who, &self.subscriptions, self.version, now)
+                ClientMetricsInstance::new(who, &self.subscriptions, self.version, now)
             });
         }
-        let outcome = self.room.change(caller.user, caller.id, |instance| {
+        let outcome = self.instances.change(caller.user, caller.id, |instance| {
             instance.follow(&self.subscriptions, self.version);
             act(instance)
         });
-        outcome.unwrap_or(Err(Refusal::Crowded))
+        outcome.unwrap_or(Err(TelemetryError::Crowded))
     }
 
-    fn store(&mut self, push: &Admitted, values: Values, series_max: usize) {
+    fn store(&mut self, push: &AdmittedPush, values: SeriesValues, series_max: usize) {
         // The client may have ended, or got other terms, while its push was read.
-        let is_current = |it: &Instance| {
+        let is_current = |it: &ClientMetricsInstance| {
             !it.is_terminated() && it.terms.subscription_id == push.terms.subscription_id
         };
-        let instance = self.room.get(&push.who.user, push.who.id);
+        let instance = self.instances.get(&push.who.user, push.who.id);
         if instance.is_some_and(is_current) {
-            self.counts.dropped += self.room.store(&push.who, values, series_max);
+            self.counts.dropped += self.instances.store(&push.who, values, series_max);
         }
     }
 
@@ -276,8 +288,8 @@ impl State {
     /// those without values: their next request brings them back.
     fn sweep(&mut self, now: Duration) {
         self.swept = now;
-        let is_crowded = self.room.is_full();
-        self.room.retain(|instance| {
+        let is_crowded = self.instances.is_full();
+        self.instances.retain(|instance| {
             if instance.is_gone(now) {
                 return false;
             }
@@ -288,18 +300,21 @@ impl State {
         });
     }
 
-    fn count<T>(&mut self, outcome: Result<T, Refusal>) -> Result<T, Refusal> {
+    fn count<T>(&mut self, outcome: Result<T, TelemetryError>) -> Result<T, TelemetryError> {
         self.counts.refused += usize::from(outcome.is_err());
         outcome
     }
 }
 
-fn who_is(caller: &Caller<'_>, software: Option<Arc<Software>>) -> Who {
-    let unknown = || Software {
+fn who_is(
+    caller: &TelemetryCaller<'_>,
+    software: Option<Arc<ClientSoftware>>,
+) -> ClientInstanceMetadata {
+    let unknown = || ClientSoftware {
         name: "unknown".to_owned(),
         version: "unknown".to_owned(),
     };
-    Who {
+    ClientInstanceMetadata {
         id: caller.id,
         user: caller.user.to_owned(),
         client_id: cut(caller.client_id, NAME_BYTES_MAX),

@@ -8,21 +8,21 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use metrics::names::clients as names;
-use metrics::{Label, Page, Source, Subject};
+use metrics::{LabelValue, MetricsPage, MetricsSource, SampleSubject};
 
-use super::Clients;
+use super::ClientMetricsManager;
 
 /// The topics of the cluster.
-pub trait Topics: Debug + Send + Sync {
+pub trait TelemetryTopics: Debug + Send + Sync {
     /// The topic whose name is that label once its dots are underscores. A cluster never has two.
     fn behind(&self, label: &str) -> Option<Arc<str>>;
 }
 
-impl Clients {
+impl ClientMetricsManager {
     /// Java's clients write `pay.secret` as `pay_secret`, which no ACL of that topic matches. If the topic is deleted,
     /// such a label has no name to be checked by.
-    fn may_show_topic(&self, page: &Page<'_>, label: &str) -> bool {
-        let may_see = |name: &str| page.may_see(Subject::Topic(name));
+    fn may_show_topic(&self, page: &MetricsPage<'_>, label: &str) -> bool {
+        let may_see = |name: &str| page.may_see(SampleSubject::Topic(name));
         if label.contains('_') && !label.contains('.') {
             return self.topics.behind(label).is_some_and(|it| may_see(&it));
         }
@@ -30,12 +30,15 @@ impl Clients {
     }
 }
 
-impl Source for Clients {
-    fn write(&self, page: &mut Page<'_>) {
+impl MetricsSource for ClientMetricsManager {
+    fn write(&self, page: &mut MetricsPage<'_>) {
         let mut state = self.state.lock();
         state.sweep(self.clock.monotonic());
-        let (instance_count, counts) = (state.room.instance_count(), state.counts);
-        let pushed = state.room.instances().filter(|it| !it.values.is_empty());
+        let (instance_count, counts) = (state.instances.instance_count(), state.counts);
+        let pushed = state
+            .instances
+            .instances()
+            .filter(|it| !it.values.is_empty());
         let pushed = pushed.map(|it| (Arc::clone(&it.who), Arc::clone(&it.values)));
         let pushed: Vec<_> = pushed.collect();
         drop(state);
@@ -53,7 +56,7 @@ impl Source for Clients {
                 .or_insert_with(|| self.may_show_topic(page, topic));
             groups
                 .entry(group)
-                .or_insert_with(|| page.may_see(Subject::Group(group)));
+                .or_insert_with(|| page.may_see(SampleSubject::Group(group)));
         }
         for (family, is_total) in [(&names::VALUE, false), (&names::TOTAL, true)] {
             let mut samples = page.family(family);
@@ -73,7 +76,7 @@ impl Source for Clients {
                         &series.topic,
                         &series.attributes,
                     ];
-                    samples.add(&labels.map(|text| Label::Text(text)), *value);
+                    samples.add(&labels.map(|text| LabelValue::Text(text)), *value);
                 }
             }
         }

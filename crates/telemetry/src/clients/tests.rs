@@ -1,26 +1,28 @@
-use metrics::{Registry, Source, Subject};
+use metrics::{MetricsRegistry, MetricsSource, SampleSubject};
 use prost::Message as _;
 use protocol::records::compression::compress;
 use types::ManualClock;
 
-use super::room::INSTANCES_MAX;
-use super::values::SERIES_MAX;
+use super::instance_cache::INSTANCES_MAX;
+use super::series::SERIES_MAX;
 use super::*;
-use crate::otlp::messages::{DELTA, KeyValue, Metric, MetricsData, NumberDataPoint, Numbers};
+use crate::otlp::messages::{
+    DELTA, KeyValue, MetricsData, NumberDataPoint, OtlpMetric, OtlpNumbers,
+};
 
 const SECOND: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 struct NoTopics;
 
-impl Topics for NoTopics {
+impl TelemetryTopics for NoTopics {
     fn behind(&self, _label: &str) -> Option<Arc<str>> {
         None
     }
 }
 
 struct Broker {
-    clients: Arc<Clients>,
+    clients: Arc<ClientMetricsManager>,
     clock: Arc<ManualClock>,
 }
 
@@ -28,37 +30,45 @@ impl Broker {
     /// Asks all clients for `p.` once a second.
     fn new(series_count: usize) -> Self {
         let clock = Arc::new(ManualClock::at(0));
-        let limits = Limits {
+        let limits = TelemetryLimits {
             push_bytes: 100_000,
             series_count,
         };
-        let clients = Arc::new(Clients::new(limits, clock.clone(), Arc::new(NoTopics)));
+        let clients = Arc::new(ClientMetricsManager::new(
+            limits,
+            clock.clone(),
+            Arc::new(NoTopics),
+        ));
         clients.set_subscriptions(vec![subscription("p.", "1000", "")]);
         Self { clients, clock }
     }
 
-    fn subscription_id(&self, caller: &Caller<'_>) -> i32 {
+    fn subscription_id(&self, caller: &TelemetryCaller<'_>) -> i32 {
         self.clients
             .subscribe(caller)
             .expect("in time")
             .subscription_id
     }
 
-    fn send(&self, caller: &Caller<'_>, push: Push) -> Result<(), Refusal> {
+    fn send(
+        &self,
+        caller: &TelemetryCaller<'_>,
+        push: TelemetryPush,
+    ) -> Result<(), TelemetryError> {
         let admitted = self.clients.admit(caller, push)?;
         admitted.map_or(Ok(()), |it| self.clients.keep(&it))
     }
 
     /// Subscribes and pushes.
-    fn join(&self, caller: &Caller<'_>, metrics: Vec<Metric>) -> i32 {
+    fn join(&self, caller: &TelemetryCaller<'_>, metrics: Vec<OtlpMetric>) -> i32 {
         let id = self.subscription_id(caller);
         self.send(caller, push(id, metrics)).expect("accepted");
         id
     }
 
-    fn page_for(&self, may_see: impl Fn(Subject<'_>) -> bool) -> String {
-        let (registry, mut page) = (Registry::default(), String::new());
-        let source: Arc<dyn Source> = self.clients.clone();
+    fn page_for(&self, may_see: impl Fn(SampleSubject<'_>) -> bool) -> String {
+        let (registry, mut page) = (MetricsRegistry::default(), String::new());
+        let source: Arc<dyn MetricsSource> = self.clients.clone();
         registry.add(Arc::downgrade(&source));
         registry.write(&mut page, &may_see);
         page
@@ -77,17 +87,17 @@ fn subscription(
     metrics: &'static str,
     interval_ms: &'static str,
     pattern: &'static str,
-) -> Subscription {
+) -> MetricsSubscription {
     let configs = |key: &str| match key {
         "metrics" => Some(metrics),
         "interval.ms" => Some(interval_ms),
         _ => Some(pattern),
     };
-    Subscription::read(&configs).expect("valid")
+    MetricsSubscription::read(&configs).expect("valid")
 }
 
-fn caller(number: usize) -> Caller<'static> {
-    Caller {
+fn caller(number: usize) -> TelemetryCaller<'static> {
+    TelemetryCaller {
         connection: number as u64,
         peer: SocketAddr::from(([127, 0, 0, 1], 40_000)),
         user: "User:ana",
@@ -96,36 +106,36 @@ fn caller(number: usize) -> Caller<'static> {
     }
 }
 
-fn numbers(value: f64, attributes: &[(&str, &str)]) -> Numbers {
+fn numbers(value: f64, attributes: &[(&str, &str)]) -> OtlpNumbers {
     let attributes = attributes.iter().map(|(key, it)| KeyValue::text(key, *it));
     let point = NumberDataPoint {
         as_double: Some(value),
         attributes: attributes.collect(),
         ..NumberDataPoint::default()
     };
-    Numbers {
+    OtlpNumbers {
         data_points: vec![point],
-        ..Numbers::default()
+        ..OtlpNumbers::default()
     }
 }
 
-fn gauge(name: &str, value: f64, attributes: &[(&str, &str)]) -> Metric {
-    Metric {
+fn gauge(name: &str, value: f64, attributes: &[(&str, &str)]) -> OtlpMetric {
+    OtlpMetric {
         name: name.to_owned(),
         gauge: Some(numbers(value, attributes)),
-        ..Metric::default()
+        ..OtlpMetric::default()
     }
 }
 
-fn gauges(count: usize) -> Vec<Metric> {
+fn gauges(count: usize) -> Vec<OtlpMetric> {
     (0..count)
         .map(|i| gauge(&format!("p.{i}"), 1.0, &[]))
         .collect()
 }
 
-fn push(subscription_id: i32, metrics: Vec<Metric>) -> Push {
+fn push(subscription_id: i32, metrics: Vec<OtlpMetric>) -> TelemetryPush {
     let data = MetricsData::new(vec![KeyValue::text("group_id", "g")], metrics);
-    Push {
+    TelemetryPush {
         subscription_id,
         is_last: false,
         compression: Some(Compression::None),
@@ -133,8 +143,8 @@ fn push(subscription_id: i32, metrics: Vec<Metric>) -> Push {
     }
 }
 
-fn compressed(push: Push, compression: Compression) -> Push {
-    Push {
+fn compressed(push: TelemetryPush, compression: Compression) -> TelemetryPush {
+    TelemetryPush {
         compression: Some(compression),
         metrics: compress(compression, &push.metrics)
             .expect("compressed")
@@ -199,19 +209,22 @@ fn only_the_first_and_the_last_push_may_come_early() {
     let id = broker.join(&ana, gauges(1));
     assert_eq!(
         broker.send(&ana, push(id, gauges(1))),
-        Err(Refusal::TooEarly)
+        Err(TelemetryError::TooEarly)
     );
-    assert_eq!(broker.clients.subscribe(&ana), Err(Refusal::TooEarly));
+    assert_eq!(
+        broker.clients.subscribe(&ana),
+        Err(TelemetryError::TooEarly)
+    );
     broker.clock.advance(SECOND);
     assert_eq!(broker.send(&ana, push(id, gauges(2))), Ok(()));
     assert_eq!(broker.series_count(), 2);
-    let last = Push {
+    let last = TelemetryPush {
         is_last: true,
         ..push(id, gauges(2))
     };
     assert_eq!(broker.send(&ana, last.clone()), Ok(()));
     assert_eq!(broker.series_count(), 0);
-    assert_eq!(broker.send(&ana, last), Err(Refusal::Terminated));
+    assert_eq!(broker.send(&ana, last), Err(TelemetryError::Terminated));
 }
 
 #[test]
@@ -235,7 +248,7 @@ fn a_changed_subscription_ends_the_series_and_the_client_asks_again() {
     assert_eq!(broker.series_count(), 0);
     assert_eq!(
         broker.send(&ana, push(id, gauges(1))),
-        Err(Refusal::UnknownSubscription)
+        Err(TelemetryError::UnknownSubscription)
     );
     assert_ne!(broker.subscription_id(&ana), id);
 }
@@ -256,35 +269,38 @@ fn a_silent_client_is_forgotten_after_a_minute() {
 fn pushes_that_cannot_be_used_are_refused_and_the_former_one_stays() {
     let (broker, ana) = (Broker::new(100), caller(1));
     let id = broker.join(&ana, gauges(1));
-    let with = |compression, metrics: Vec<u8>| Push {
+    let with = |compression, metrics: Vec<u8>| TelemetryPush {
         compression,
         metrics: metrics.into(),
         ..push(id, Vec::new())
     };
     let large = with(Some(Compression::None), vec![0; 100_001]);
-    for (push, refusal) in [
+    for (push, error) in [
         (
             compressed(large.clone(), Compression::Zstd),
-            Refusal::TooLarge,
+            TelemetryError::TooLarge,
         ),
-        (large, Refusal::TooLarge),
-        (with(None, vec![]), Refusal::UnknownCompression),
-        (with(Some(Compression::Gzip), vec![1]), Refusal::Malformed),
+        (large, TelemetryError::TooLarge),
+        (with(None, vec![]), TelemetryError::UnknownCompression),
+        (
+            with(Some(Compression::Gzip), vec![1]),
+            TelemetryError::Malformed,
+        ),
         (
             with(Some(Compression::None), vec![10, 9]),
-            Refusal::Malformed,
+            TelemetryError::Malformed,
         ),
     ] {
         broker.clock.advance(SECOND);
-        assert_eq!(broker.send(&ana, push), Err(refusal));
+        assert_eq!(broker.send(&ana, push), Err(error));
     }
-    let nameless = Caller {
+    let nameless = TelemetryCaller {
         id: Uuid::ZERO,
         ..ana
     };
     assert_eq!(
         broker.send(&nameless, push(id, gauges(1))),
-        Err(Refusal::ReservedId)
+        Err(TelemetryError::ReservedId)
     );
     assert_eq!(broker.series_count(), 1);
     assert!(broker.page().contains("refused_total 6\n"));
@@ -312,7 +328,10 @@ fn clients_that_only_subscribe_make_room_for_others() {
         broker.subscription_id(&caller(number));
     }
     let late = caller(INSTANCES_MAX);
-    assert_eq!(broker.clients.subscribe(&late), Err(Refusal::Crowded));
+    assert_eq!(
+        broker.clients.subscribe(&late),
+        Err(TelemetryError::Crowded)
+    );
     broker.clock.advance(SWEEP_INTERVAL);
     broker.join(&late, gauges(1));
     assert_eq!(broker.series_count(), 2);
@@ -321,14 +340,14 @@ fn clients_that_only_subscribe_make_room_for_others() {
 #[test]
 fn growth_is_added_up() {
     let (broker, ana) = (Broker::new(100), caller(1));
-    let growth = Metric {
+    let growth = OtlpMetric {
         name: "p.sent".to_owned(),
-        sum: Some(Numbers {
+        sum: Some(OtlpNumbers {
             aggregation_temporality: DELTA,
             is_monotonic: true,
             ..numbers(4.0, &[])
         }),
-        ..Metric::default()
+        ..OtlpMetric::default()
     };
     let id = broker.join(&ana, vec![growth.clone()]);
     broker.clock.advance(SECOND);
@@ -343,11 +362,11 @@ fn growth_is_added_up() {
 #[test]
 fn another_user_cannot_end_a_client_by_its_id() {
     let (broker, ana) = (Broker::new(100), caller(1));
-    let last = Push {
+    let last = TelemetryPush {
         is_last: true,
         ..push(broker.join(&ana, gauges(1)), Vec::new())
     };
-    let other = Caller {
+    let other = TelemetryCaller {
         user: "User:bo",
         ..ana
     };
@@ -360,11 +379,11 @@ fn topics_and_groups_that_the_reader_may_not_see_are_left_out() {
     let broker = Broker::new(100);
     let of = |topic| gauge("p.rate", 1.0, &[("topic", topic)]);
     broker.join(&caller(1), vec![of("open"), of("secret")]);
-    let page = broker.page_for(|it| it != Subject::Topic("secret"));
+    let page = broker.page_for(|it| it != SampleSubject::Topic("secret"));
     assert!(page.contains("open") && !page.contains("secret"), "{page}");
     assert!(
         !broker
-            .page_for(|it| it != Subject::Group("g"))
+            .page_for(|it| it != SampleSubject::Group("g"))
             .contains("{metric=")
     );
 }
@@ -387,8 +406,8 @@ fn clients_share_the_names_of_their_subscriptions() {
     );
 }
 
-fn of_bo(number: usize) -> Caller<'static> {
-    Caller {
+fn of_bo(number: usize) -> TelemetryCaller<'static> {
+    TelemetryCaller {
         user: "User:bo",
         ..caller(number)
     }
@@ -420,7 +439,10 @@ fn a_user_that_has_all_clients_gives_one_up_for_another_user() {
     }
     broker.join(&of_bo(0), gauges(1));
     let late = caller(INSTANCES_MAX);
-    assert_eq!(broker.clients.subscribe(&late), Err(Refusal::Crowded));
+    assert_eq!(
+        broker.clients.subscribe(&late),
+        Err(TelemetryError::Crowded)
+    );
     let page = broker.page();
     assert!(page.contains("User:bo"), "{page}");
 }

@@ -18,13 +18,13 @@ pub(crate) struct MetricsData {
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct ResourceMetrics {
     #[prost(message, optional, tag = "1")]
-    pub(crate) resource: Option<Resource>,
+    pub(crate) resource: Option<OtlpResource>,
     #[prost(message, repeated, tag = "2")]
     pub(crate) scope_metrics: Vec<ScopeMetrics>,
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Resource {
+pub(crate) struct OtlpResource {
     #[prost(message, repeated, tag = "1")]
     pub(crate) attributes: Vec<KeyValue>,
 }
@@ -32,28 +32,28 @@ pub(crate) struct Resource {
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct ScopeMetrics {
     #[prost(message, repeated, tag = "2")]
-    pub(crate) metrics: Vec<Metric>,
+    pub(crate) metrics: Vec<OtlpMetric>,
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Metric {
+pub(crate) struct OtlpMetric {
     #[prost(string, tag = "1")]
     pub(crate) name: String,
     #[prost(string, tag = "2")]
     pub(crate) description: String,
     #[prost(message, optional, tag = "5")]
-    pub(crate) gauge: Option<Numbers>,
+    pub(crate) gauge: Option<OtlpNumbers>,
     #[prost(message, optional, tag = "7")]
-    pub(crate) sum: Option<Numbers>,
+    pub(crate) sum: Option<OtlpNumbers>,
     #[prost(message, optional, tag = "9")]
-    pub(crate) histogram: Option<Histogram>,
+    pub(crate) histogram: Option<OtlpHistogram>,
     #[prost(message, optional, tag = "11")]
-    pub(crate) summary: Option<Summary>,
+    pub(crate) summary: Option<OtlpSummary>,
 }
 
 /// `Sum`, and `Gauge`, which has only the first field.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Numbers {
+pub(crate) struct OtlpNumbers {
     #[prost(message, repeated, tag = "1")]
     pub(crate) data_points: Vec<NumberDataPoint>,
     #[prost(int32, tag = "2")]
@@ -77,7 +77,7 @@ pub(crate) struct NumberDataPoint {
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Histogram {
+pub(crate) struct OtlpHistogram {
     #[prost(message, repeated, tag = "1")]
     pub(crate) data_points: Vec<HistogramDataPoint>,
     #[prost(int32, tag = "2")]
@@ -104,7 +104,7 @@ pub(crate) struct HistogramDataPoint {
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Summary {
+pub(crate) struct OtlpSummary {
     #[prost(message, repeated, tag = "1")]
     pub(crate) data_points: Vec<SummaryDataPoint>,
 }
@@ -163,10 +163,10 @@ impl KeyValue {
 
 impl MetricsData {
     /// The metrics of one resource.
-    pub(crate) fn new(attributes: Vec<KeyValue>, metrics: Vec<Metric>) -> Self {
+    pub(crate) fn new(attributes: Vec<KeyValue>, metrics: Vec<OtlpMetric>) -> Self {
         Self {
             resource_metrics: vec![ResourceMetrics {
-                resource: Some(Resource { attributes }),
+                resource: Some(OtlpResource { attributes }),
                 scope_metrics: vec![ScopeMetrics { metrics }],
             }],
         }

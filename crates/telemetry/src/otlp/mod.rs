@@ -4,4 +4,4 @@ pub(crate) mod messages;
 pub(crate) mod read;
 mod write;
 
-pub use write::{Origin, export_requests};
+pub use write::{ExportOrigin, export_requests};

@@ -1,6 +1,6 @@
 //! Reads the numbers that a client has pushed.
 //!
-//! The bytes are walked in place. prost would build a `Metric` of 170 bytes for each two bytes of an empty one, and
+//! The bytes are walked in place. prost would build a `OtlpMetric` of 170 bytes for each two bytes of an empty one, and
 //! decoding may take at most 16 times its input. The field numbers are those in [`messages`](super::messages).
 
 use std::borrow::Cow;
@@ -12,11 +12,11 @@ const ATTRIBUTES_MAX: usize = 16;
 
 /// The bytes are no protobuf, or a text is no UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Malformed;
+pub(crate) struct OtlpDecodeError;
 
 /// How a number is to be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reading {
+pub(crate) enum PointKind {
     /// A value that goes up and down.
     Gauge,
     /// A total that only grows.
@@ -27,13 +27,13 @@ pub(crate) enum Reading {
 
 /// One number of a metric.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Point<'a> {
+pub(crate) struct MetricPoint<'a> {
     pub(crate) name: &'a str,
     /// The resource's `group_id`, or empty.
     pub(crate) group: &'a str,
     /// Sorted by name.
     pub(crate) attributes: Vec<(&'a str, Cow<'a, str>)>,
-    pub(crate) reading: Reading,
+    pub(crate) reading: PointKind,
     pub(crate) value: f64,
 }
 
@@ -41,8 +41,8 @@ pub(crate) struct Point<'a> {
 /// point without a value or with too many attributes.
 pub(crate) fn points<'a>(
     data: &'a [u8],
-    mut take: impl FnMut(Option<Point<'a>>),
-) -> Result<(), Malformed> {
+    mut take: impl FnMut(Option<MetricPoint<'a>>),
+) -> Result<(), OtlpDecodeError> {
     each(data, 1, |resource_metrics| {
         let mut group = "";
         each(resource_metrics, 1, |resource| {
@@ -62,13 +62,13 @@ pub(crate) fn points<'a>(
 fn metric<'a>(
     metric: &'a [u8],
     group: &'a str,
-    take: &mut impl FnMut(Option<Point<'a>>),
-) -> Result<(), Malformed> {
+    take: &mut impl FnMut(Option<MetricPoint<'a>>),
+) -> Result<(), OtlpDecodeError> {
     let (mut name, mut numbers) = ("", None);
     walk(metric, |number, field| {
         match (number, field) {
             (1, Field::Bytes(bytes)) => name = text(bytes)?,
-            (5, Field::Bytes(gauge)) => numbers = Some((gauge, Reading::Gauge)),
+            (5, Field::Bytes(gauge)) => numbers = Some((gauge, PointKind::Gauge)),
             (7, Field::Bytes(sum)) => numbers = Some((sum, reading_of(sum)?)),
             _ => {}
         }
@@ -93,7 +93,7 @@ fn metric<'a>(
         })?;
         attributes.sort_unstable();
         let value = value.filter(|_| attributes.len() <= ATTRIBUTES_MAX);
-        take(value.map(|value| Point {
+        take(value.map(|value| MetricPoint {
             name,
             group,
             attributes,
@@ -104,7 +104,7 @@ fn metric<'a>(
     })
 }
 
-fn reading_of(sum: &[u8]) -> Result<Reading, Malformed> {
+fn reading_of(sum: &[u8]) -> Result<PointKind, OtlpDecodeError> {
     let (mut is_delta, mut is_monotonic) = (false, false);
     walk(sum, |number, field| {
         match (number, field) {
@@ -115,14 +115,14 @@ fn reading_of(sum: &[u8]) -> Result<Reading, Malformed> {
         Ok(())
     })?;
     Ok(match (is_monotonic, is_delta) {
-        (false, _) => Reading::Gauge,
-        (true, false) => Reading::Total,
-        (true, true) => Reading::Growth,
+        (false, _) => PointKind::Gauge,
+        (true, false) => PointKind::Total,
+        (true, true) => PointKind::Growth,
     })
 }
 
 /// A `KeyValue`. The value is empty unless it is a text, a boolean or an integer.
-fn attribute(pair: &[u8]) -> Result<(&str, Cow<'_, str>), Malformed> {
+fn attribute(pair: &[u8]) -> Result<(&str, Cow<'_, str>), OtlpDecodeError> {
     let (mut key, mut value) = ("", Cow::Borrowed(""));
     each(pair, 1, |bytes| text(bytes).map(|it| key = it))?;
     each(pair, 2, |any| {
@@ -139,8 +139,8 @@ fn attribute(pair: &[u8]) -> Result<(&str, Cow<'_, str>), Malformed> {
     Ok((key, value))
 }
 
-fn text(bytes: &[u8]) -> Result<&str, Malformed> {
-    str::from_utf8(bytes).map_err(|_not_utf8| Malformed)
+fn text(bytes: &[u8]) -> Result<&str, OtlpDecodeError> {
+    str::from_utf8(bytes).map_err(|_not_utf8| OtlpDecodeError)
 }
 
 /// A field of protobuf, by its wire type. None that is read here has 32 bits.
@@ -154,8 +154,8 @@ enum Field<'a> {
 fn each<'a>(
     message: &'a [u8],
     wanted: usize,
-    mut visit: impl FnMut(&'a [u8]) -> Result<(), Malformed>,
-) -> Result<(), Malformed> {
+    mut visit: impl FnMut(&'a [u8]) -> Result<(), OtlpDecodeError>,
+) -> Result<(), OtlpDecodeError> {
     walk(message, |number, field| match field {
         Field::Bytes(bytes) if number == wanted => visit(bytes),
         _ => Ok(()),
@@ -164,26 +164,27 @@ fn each<'a>(
 
 fn walk<'a>(
     mut rest: &'a [u8],
-    mut visit: impl FnMut(usize, Field<'a>) -> Result<(), Malformed>,
-) -> Result<(), Malformed> {
-    let varint = |rest: &mut &[u8]| prost::decode_length_delimiter(rest).map_err(|_cut| Malformed);
+    mut visit: impl FnMut(usize, Field<'a>) -> Result<(), OtlpDecodeError>,
+) -> Result<(), OtlpDecodeError> {
+    let varint =
+        |rest: &mut &[u8]| prost::decode_length_delimiter(rest).map_err(|_cut| OtlpDecodeError);
     while !rest.is_empty() {
         let key = varint(&mut rest)?;
         let field = match key & 7 {
             0 => Field::Varint(varint(&mut rest)?.cast_signed() as i64),
             1 => {
                 let bytes = rest.split_off(..8).and_then(<[u8]>::first_chunk);
-                Field::Fixed(*bytes.ok_or(Malformed)?)
+                Field::Fixed(*bytes.ok_or(OtlpDecodeError)?)
             }
             2 => {
                 let length = varint(&mut rest)?;
-                Field::Bytes(rest.split_off(..length).ok_or(Malformed)?)
+                Field::Bytes(rest.split_off(..length).ok_or(OtlpDecodeError)?)
             }
             5 => {
-                rest = rest.get(4..).ok_or(Malformed)?;
+                rest = rest.get(4..).ok_or(OtlpDecodeError)?;
                 continue;
             }
-            _ => return Err(Malformed),
+            _ => return Err(OtlpDecodeError),
         };
         visit(key >> 3, field)?;
     }
@@ -196,7 +197,7 @@ mod tests {
     use prost::Message as _;
 
     use super::super::messages::{
-        AnyValue, Histogram, KeyValue, Metric, MetricsData, NumberDataPoint, Numbers,
+        AnyValue, KeyValue, MetricsData, NumberDataPoint, OtlpHistogram, OtlpMetric, OtlpNumbers,
     };
     use super::*;
 
@@ -213,9 +214,9 @@ mod tests {
             attributes,
             ..NumberDataPoint::default()
         };
-        let sum = Metric {
+        let sum = OtlpMetric {
             name: "sent".to_owned(),
-            sum: Some(Numbers {
+            sum: Some(OtlpNumbers {
                 data_points: vec![
                     point(vec![KeyValue::text("topic", "t"), node.clone()]),
                     point(vec![node; ATTRIBUTES_MAX + 1]),
@@ -223,11 +224,11 @@ mod tests {
                 aggregation_temporality: DELTA,
                 is_monotonic: true,
             }),
-            ..Metric::default()
+            ..OtlpMetric::default()
         };
-        let histogram = Metric {
-            histogram: Some(Histogram::default()),
-            ..Metric::default()
+        let histogram = OtlpMetric {
+            histogram: Some(OtlpHistogram::default()),
+            ..OtlpMetric::default()
         };
         MetricsData::new(vec![KeyValue::text("group_id", "g")], vec![sum, histogram])
             .encode_to_vec()
@@ -237,11 +238,11 @@ mod tests {
     fn numbers_are_read_with_their_group_and_attributes() {
         let (bytes, mut all) = (pushed(), Vec::new());
         points(&bytes, |point| all.push(point)).expect("well formed");
-        let sent = Point {
+        let sent = MetricPoint {
             name: "sent",
             group: "g",
             attributes: vec![("node.id", "-1".into()), ("topic", "t".into())],
-            reading: Reading::Growth,
+            reading: PointKind::Growth,
             value: 7.0,
         };
         assert_eq!(all, [Some(sent), None, None]);
@@ -251,7 +252,11 @@ mod tests {
     fn a_push_that_is_cut_is_malformed() {
         let bytes = pushed();
         for length in 1..bytes.len() {
-            assert_eq!(points(&bytes[..length], drop), Err(Malformed), "{length}");
+            assert_eq!(
+                points(&bytes[..length], drop),
+                Err(OtlpDecodeError),
+                "{length}"
+            );
         }
     }
 

@@ -8,7 +8,7 @@ use protocol::records::Compression;
 use protocol::records::compression::compress;
 
 use super::messages::{
-    CUMULATIVE, HistogramDataPoint, KeyValue, Metric, MetricsData, NumberDataPoint,
+    CUMULATIVE, HistogramDataPoint, KeyValue, MetricsData, NumberDataPoint, OtlpMetric,
     SummaryDataPoint, ValueAtQuantile,
 };
 
@@ -17,7 +17,7 @@ const POINTS_MAX: usize = 5000;
 
 /// Where and when the metrics were measured.
 #[derive(Clone, Debug)]
-pub struct Origin {
+pub struct ExportOrigin {
     /// The attributes of the resource, such as `service.name`.
     pub attributes: Vec<(&'static str, String)>,
     /// Since when counters count, in nanoseconds since 1970.
@@ -26,12 +26,12 @@ pub struct Origin {
     pub now_ns: u64,
 }
 
-/// The bodies of the `ExportMetricsServiceRequest`s for a page that [`metrics::Registry::write`] has written: protobuf,
+/// The bodies of the `ExportMetricsServiceRequest`s for a page that [`metrics::MetricsRegistry::write`] has written: protobuf,
 /// compressed with gzip. Takes as long as writing the page, and more.
 ///
 /// # Errors
 /// The compression has failed.
-pub fn export_requests(page: &str, origin: &Origin) -> io::Result<Vec<Bytes>> {
+pub fn export_requests(page: &str, origin: &ExportOrigin) -> io::Result<Vec<Bytes>> {
     let mut requests = Requests {
         origin,
         bodies: Vec::new(),
@@ -69,10 +69,10 @@ struct Parts {
 }
 
 struct Requests<'a> {
-    origin: &'a Origin,
+    origin: &'a ExportOrigin,
     bodies: Vec<Bytes>,
     /// Of the request that is being filled.
-    metrics: Vec<Metric>,
+    metrics: Vec<OtlpMetric>,
     point_count: usize,
 }
 
@@ -156,13 +156,13 @@ impl Requests<'_> {
     }
 
     /// Counts a point, and returns the metric that it belongs to.
-    fn metric_for_point(&mut self, family: &Family<'_>) -> &mut Metric {
+    fn metric_for_point(&mut self, family: &Family<'_>) -> &mut OtlpMetric {
         self.point_count += 1;
         if self.metrics.last().is_none_or(|it| it.name != family.name) {
-            self.metrics.push(Metric {
+            self.metrics.push(OtlpMetric {
                 name: family.name.to_owned(),
                 description: family.help.to_owned(),
-                ..Metric::default()
+                ..OtlpMetric::default()
             });
         }
         self.metrics.last_mut().expect("one was pushed")
@@ -240,8 +240,8 @@ mod tests {
     use super::*;
 
     /// The metrics of each request.
-    fn exported(page: &str) -> Vec<Vec<Metric>> {
-        let origin = Origin {
+    fn exported(page: &str) -> Vec<Vec<OtlpMetric>> {
+        let origin = ExportOrigin {
             attributes: vec![("service.name", "raudal".to_owned())],
             start_ns: 1,
             now_ns: 2,
@@ -307,7 +307,7 @@ mod tests {
             writeln!(page, "g{{partition=\"{partition}\"}} 1").expect("a string");
         }
         let count =
-            |metrics: &Vec<Metric>| metrics[0].gauge.as_ref().map(|it| it.data_points.len());
+            |metrics: &Vec<OtlpMetric>| metrics[0].gauge.as_ref().map(|it| it.data_points.len());
         let counts: Vec<_> = exported(&page).iter().map(count).collect();
         assert_eq!(counts, [Some(POINTS_MAX), Some(1)]);
     }

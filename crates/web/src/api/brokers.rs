@@ -4,22 +4,23 @@ use axum::Json;
 use axum::extract::Path;
 use client::admin::{self, DescribedBroker};
 use futures_util::future::join_all;
-use inspect::brokers::{About, about, leads, replicas, resource};
+use inspect::brokers::{BrokerSelfReport, about, leads, replicas, resource};
 use inspect::survey::ANSWER_WITHIN;
-use inspect::{Look, Untold};
+use inspect::{ClusterSnapshot, QueryFailure};
 use serde::Serialize;
 use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use super::config::Config;
-use super::unreached::Unreached;
-use crate::visit::Age;
-use crate::{ApiError, Result, Viewer};
+use super::unreached_broker::UnreachedBroker;
+use crate::user_session::SnapshotFreshness;
+use crate::{ApiError, RequestUser, Result};
 
 /// A broker.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Broker {
+#[schema(as = Broker)]
+pub(super) struct BrokerView {
     id: i32,
     host: String,
     port: u16,
@@ -40,13 +41,14 @@ pub(super) struct Broker {
     /// The URL of the broker's console, if it is reachable from other machines at the broker's host.
     #[schema(required)]
     console_url: Option<String>,
-    log_dirs: Vec<LogDir>,
+    log_dirs: Vec<LogDirView>,
 }
 
 /// A log directory of a broker, usually one for each disk.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct LogDir {
+#[schema(as = LogDir)]
+struct LogDirView {
     broker: i32,
     directory: String,
     replica_count: usize,
@@ -62,92 +64,108 @@ struct LogDir {
 
 /// All brokers, fenced ones included.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Brokers {
-    brokers: Vec<Broker>,
-    unreachable: Vec<Unreached>,
+#[schema(as = Brokers)]
+pub(super) struct BrokerListView {
+    brokers: Vec<BrokerView>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A broker with its configs.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct BrokerDetail {
     #[serde(flatten)]
-    broker: Broker,
+    broker: BrokerView,
     /// Empty if the broker does not respond, or the user is not authorized to describe its configs.
     configs: Vec<Config>,
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// Lists the brokers.
-#[utoipa::path(get, path = "/brokers", responses((status = OK, body = Brokers)))]
-pub(super) async fn brokers(viewer: Viewer) -> Result<Json<Brokers>> {
-    let look = viewer.look(Age::Recent).await?;
-    Ok(Json(Brokers {
-        brokers: all(&viewer, &look).await,
-        unreachable: Unreached::of(&look),
+#[utoipa::path(get, path = "/brokers", responses((status = OK, body = BrokerListView)))]
+pub(super) async fn brokers(user: RequestUser) -> Result<Json<BrokerListView>> {
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
+    Ok(Json(BrokerListView {
+        brokers: all(&user, &snapshot).await,
+        unreachable: UnreachedBroker::of(&snapshot),
     }))
 }
 
 /// Describes a broker.
 #[utoipa::path(get, path = "/brokers/{id}", params(("id" = i32, Path)), responses((status = OK, body = BrokerDetail)))]
-pub(super) async fn broker(viewer: Viewer, Path(id): Path<i32>) -> Result<Json<BrokerDetail>> {
-    let look = viewer.look(Age::Recent).await?;
-    let described = look.cluster.brokers.iter().find(|it| it.broker.id == id);
+pub(super) async fn broker(user: RequestUser, Path(id): Path<i32>) -> Result<Json<BrokerDetail>> {
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
+    let described = snapshot
+        .cluster
+        .brokers
+        .iter()
+        .find(|it| it.broker.id == id);
     let described =
         described.ok_or_else(|| ApiError::not_found(format!("there is no broker {id}")))?;
-    let mut unreachable = Unreached::of(&look);
+    let mut unreachable = UnreachedBroker::of(&snapshot);
     unreachable.retain(|it| it.node == id);
     let mut configs = Vec::new();
     if unreachable.is_empty() {
         let told = timeout(
             ANSWER_WITHIN,
-            viewer.admin().describe_configs(&resource(id), true),
+            user.admin().describe_configs(&resource(id), true),
         )
         .await;
         let told = told.map_or_else(
-            |_| Err(Untold::within(ANSWER_WITHIN)),
-            |it| it.map_err(Untold::from),
+            |_| Err(QueryFailure::within(ANSWER_WITHIN)),
+            |it| it.map_err(QueryFailure::from),
         );
         match told {
             Ok(entries) => configs.extend(entries.into_iter().map(Config::from)),
-            Err(Untold {
+            Err(QueryFailure {
                 why,
                 is_silent: true,
-            }) => unreachable.push(Unreached { node: id, why }),
+            }) => unreachable.push(UnreachedBroker { node: id, why }),
             Err(_refused) => {}
         }
     }
     Ok(Json(BrokerDetail {
-        broker: one(&viewer, &look, described).await,
+        broker: one(&user, &snapshot, described).await,
         configs,
         unreachable,
     }))
 }
 
-pub(super) async fn all(viewer: &Viewer, look: &Look) -> Vec<Broker> {
-    join_all(look.cluster.brokers.iter().map(|it| one(viewer, look, it))).await
+pub(super) async fn all(user: &RequestUser, snapshot: &ClusterSnapshot) -> Vec<BrokerView> {
+    join_all(
+        snapshot
+            .cluster
+            .brokers
+            .iter()
+            .map(|it| one(user, snapshot, it)),
+    )
+    .await
 }
 
-async fn one(viewer: &Viewer, look: &Look, described: &DescribedBroker) -> Broker {
+async fn one(
+    user: &RequestUser,
+    snapshot: &ClusterSnapshot,
+    described: &DescribedBroker,
+) -> BrokerView {
     let (id, address) = (described.broker.id, &described.broker.address);
-    let dirs = look.log_dirs.get(&id);
+    let dirs = snapshot.log_dirs.get(&id);
     let is_fenced = described.is_fenced == Some(true);
     let is_silent = matches!(dirs, Some(Err(untold)) if untold.is_silent);
     let about = match is_fenced || is_silent {
-        true => About::default(),
-        false => timeout(ANSWER_WITHIN, about(viewer.admin(), &described.broker))
+        true => BrokerSelfReport::default(),
+        false => timeout(ANSWER_WITHIN, about(user.admin(), &described.broker))
             .await
             .unwrap_or_default(),
     };
     let dirs = dirs.into_iter().flatten().flatten();
-    Broker {
+    BrokerView {
         id,
         host: address.host.clone(),
         port: address.port,
         is_fenced,
         is_draining: about.is_draining,
         is_silent,
-        leads: leads(&look.topics, id),
-        replicas: replicas(&look.topics, id),
+        leads: leads(&snapshot.topics, id),
+        replicas: replicas(&snapshot.topics, id),
         rack: described.broker.rack.clone(),
         version: about.version,
         console_url: about.console_url,
@@ -155,8 +173,8 @@ async fn one(viewer: &Viewer, look: &Look, described: &DescribedBroker) -> Broke
     }
 }
 
-fn log_dir(broker: i32, dir: &admin::LogDir) -> LogDir {
-    LogDir {
+fn log_dir(broker: i32, dir: &admin::LogDir) -> LogDirView {
+    LogDirView {
         broker,
         directory: dir.path.clone(),
         replica_count: dir.replicas.len(),

@@ -7,7 +7,7 @@ use axum::extract::Query;
 use client::admin::AskError;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use inspect::Untold;
+use inspect::QueryFailure;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -15,8 +15,8 @@ use tokio::time::timeout;
 use utoipa::{IntoParams, ToSchema};
 
 use super::group_name::{GroupName, GroupNameParams};
-use super::unreached::Unreached;
-use crate::{ApiError, Result, Viewer};
+use super::unreached_broker::UnreachedBroker;
+use crate::{ApiError, RequestUser, Result};
 
 /// A coordinator waits 1.5 s for the leaders of a group's partitions.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
@@ -26,7 +26,7 @@ const EVERY_MS: i64 = 5000;
 /// Which time is wanted.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Span {
+pub(super) struct ChartSpanParams {
     /// The earliest timestamp to return. Brokers retain one hour.
     since: Option<i64>,
 }
@@ -34,18 +34,20 @@ pub(super) struct Span {
 /// Time series of the metrics of all brokers that respond.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Charts {
+#[schema(as = Charts)]
+pub(super) struct ChartsView {
     /// The interval between two points. Their timestamps are multiples of it.
     every_ms: i64,
-    series: Vec<Series>,
+    series: Vec<ChartSeriesView>,
     #[serde(default)]
     #[schema(required)]
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// The time series of one metric of one broker.
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
-struct Series {
+#[schema(as = Series)]
+struct ChartSeriesView {
     name: String,
     unit: String,
     #[serde(default)]
@@ -66,7 +68,7 @@ pub(super) struct LagHistory {
     /// Brokers that did not respond, and that lead the group's partitions or may be its coordinator.
     #[serde(default)]
     #[schema(required)]
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// The lag at one time.
@@ -92,23 +94,29 @@ struct ToldLag {
 }
 
 /// Returns time series of the brokers' metrics.
-#[utoipa::path(get, path = "/charts", params(Span), responses((status = OK, body = Charts)))]
-pub(super) async fn charts(viewer: Viewer, Query(span): Query<Span>) -> Result<Json<Charts>> {
+#[utoipa::path(get, path = "/charts", params(ChartSpanParams), responses((status = OK, body = ChartsView)))]
+pub(super) async fn charts(
+    user: RequestUser,
+    Query(span): Query<ChartSpanParams>,
+) -> Result<Json<ChartsView>> {
     let question = json!({ "since": span.since.unwrap_or(0) });
-    let (brokers, unreachable) = brokers(&viewer).await?;
-    let mut all = Charts {
+    let (brokers, unreachable) = brokers(&user).await?;
+    let mut all = ChartsView {
         every_ms: EVERY_MS,
         series: Vec::new(),
         unreachable,
     };
-    let asking = brokers.map(|node| ask::<Charts>(&viewer, node, "charts", &question));
+    let asking = brokers.map(|node| ask::<ChartsView>(&user, node, "charts", &question));
     let mut answers: FuturesUnordered<_> = asking.collect();
     while let Some(answer) = answers.next().await {
         match answer? {
             Ok((node, told)) => {
                 all.every_ms = told.every_ms;
-                all.series
-                    .extend(told.series.into_iter().map(|it| Series { node, ..it }));
+                all.series.extend(
+                    told.series
+                        .into_iter()
+                        .map(|it| ChartSeriesView { node, ..it }),
+                );
             }
             Err(unreached) => all.unreachable.push(unreached),
         }
@@ -119,16 +127,16 @@ pub(super) async fn charts(viewer: Viewer, Query(span): Query<Span>) -> Result<J
 }
 
 /// Returns the history of a group's lag.
-#[utoipa::path(get, path = "/groups/{group}/lag", params(("group" = String, Path), GroupNameParams, Span), responses((status = OK, body = LagHistory)))]
+#[utoipa::path(get, path = "/groups/{group}/lag", params(("group" = String, Path), GroupNameParams, ChartSpanParams), responses((status = OK, body = LagHistory)))]
 pub(super) async fn group_lag(
-    viewer: Viewer,
+    user: RequestUser,
     GroupName(group): GroupName,
-    Query(span): Query<Span>,
+    Query(span): Query<ChartSpanParams>,
 ) -> Result<Json<LagHistory>> {
     let question = json!({ "group": group, "since": span.since.unwrap_or(0) });
-    let (brokers, mut unreachable) = brokers(&viewer).await?;
+    let (brokers, mut unreachable) = brokers(&user).await?;
     // Looking for the coordinator first would wait as long as it is dead. The others answer null.
-    let asking = brokers.map(|node| ask::<Option<ToldLag>>(&viewer, node, "lag", &question));
+    let asking = brokers.map(|node| ask::<Option<ToldLag>>(&user, node, "lag", &question));
     let mut answers: FuturesUnordered<_> = asking.collect();
     while let Some(answer) = answers.next().await {
         match answer? {
@@ -141,7 +149,9 @@ pub(super) async fn group_lag(
             )) => {
                 let why = || "it did not report the end offsets of its partitions".to_owned();
                 let silent = silent_leaders.into_iter();
-                history.unreachable = silent.map(|node| Unreached { node, why: why() }).collect();
+                history.unreachable = silent
+                    .map(|node| UnreachedBroker { node, why: why() })
+                    .collect();
                 return Ok(Json(history));
             }
             Ok((_, None)) => {}
@@ -160,10 +170,12 @@ pub(super) async fn group_lag(
 }
 
 /// The brokers to ask, and those that are fenced.
-async fn brokers(viewer: &Viewer) -> Result<(impl Iterator<Item = i32> + use<>, Vec<Unreached>)> {
-    let all = viewer.admin().describe_cluster().await?.brokers.into_iter();
+async fn brokers(
+    user: &RequestUser,
+) -> Result<(impl Iterator<Item = i32> + use<>, Vec<UnreachedBroker>)> {
+    let all = user.admin().describe_cluster().await?.brokers.into_iter();
     let (fenced, others): (Vec<_>, Vec<_>) = all.partition(|it| it.is_fenced == Some(true));
-    let fenced = fenced.into_iter().map(|it| Unreached {
+    let fenced = fenced.into_iter().map(|it| UnreachedBroker {
         node: it.broker.id,
         why: "it is fenced".to_owned(),
     });
@@ -175,16 +187,16 @@ async fn brokers(viewer: &Viewer) -> Result<(impl Iterator<Item = i32> + use<>, 
 /// # Errors
 /// The broker refuses the user, or knows that there is no such thing.
 async fn ask<A: DeserializeOwned>(
-    viewer: &Viewer,
+    user: &RequestUser,
     node: i32,
     subject: &str,
     question: &Value,
-) -> Result<Result<(i32, A), Unreached>> {
-    let why = match timeout(ANSWER_WITHIN, viewer.admin().ask(node, subject, question)).await {
+) -> Result<Result<(i32, A), UnreachedBroker>> {
+    let why = match timeout(ANSWER_WITHIN, user.admin().ask(node, subject, question)).await {
         Ok(Ok(answer)) => return Ok(Ok((node, answer))),
         Ok(Err(AskError::Failed(error))) if error.refusal().is_some() => return Err(error.into()),
         Ok(Err(error)) => error.to_string(),
-        Err(_elapsed) => Untold::within(ANSWER_WITHIN).why,
+        Err(_elapsed) => QueryFailure::within(ANSWER_WITHIN).why,
     };
-    Ok(Err(Unreached { node, why }))
+    Ok(Err(UnreachedBroker { node, why }))
 }

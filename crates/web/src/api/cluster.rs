@@ -2,24 +2,25 @@
 
 use axum::Json;
 use axum::extract::State;
-use inspect::Health;
-use inspect::brokers::Counts;
+use inspect::ClusterHealth;
+use inspect::brokers::ClusterCounts;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::brokers::{self, Broker};
-use super::unreached::Unreached;
-use crate::visit::Age;
-use crate::{App, Result, Viewer};
+use super::brokers::{self, BrokerView};
+use super::unreached_broker::UnreachedBroker;
+use crate::user_session::SnapshotFreshness;
+use crate::{AppState, RequestUser, Result};
 
 /// A summary of the cluster. Topics that the user is not authorized to describe are not counted.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Cluster {
+#[schema(as = Cluster)]
+pub(super) struct ClusterView {
     cluster_id: String,
     /// The ID of the active controller; -1 if there is none, or it is unknown.
     controller: i32,
-    brokers: Vec<Broker>,
+    brokers: Vec<BrokerView>,
     /// The number of topics, excluding internal topics.
     topics: usize,
     internal_topics: usize,
@@ -28,36 +29,42 @@ pub(super) struct Cluster {
     under_replicated_partitions: usize,
     /// The version of the node that responds.
     version: &'static str,
-    health: Health,
-    unreachable: Vec<Unreached>,
+    health: ClusterHealth,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// Returns a summary of the cluster.
-#[utoipa::path(get, path = "/cluster", responses((status = OK, body = Cluster)))]
-pub(super) async fn cluster(State(app): State<App>, viewer: Viewer) -> Result<Json<Cluster>> {
-    let look = viewer.look(Age::Recent).await?;
-    let counts = Counts::new(&look.topics);
-    let quorum = look.quorum.as_ref().and_then(|it| it.as_ref().ok());
-    Ok(Json(Cluster {
-        cluster_id: look.cluster.cluster_id.clone(),
+#[utoipa::path(get, path = "/cluster", responses((status = OK, body = ClusterView)))]
+pub(super) async fn cluster(
+    State(app): State<AppState>,
+    user: RequestUser,
+) -> Result<Json<ClusterView>> {
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
+    let counts = ClusterCounts::new(&snapshot.topics);
+    let quorum = snapshot.quorum.as_ref().and_then(|it| it.as_ref().ok());
+    Ok(Json(ClusterView {
+        cluster_id: snapshot.cluster.cluster_id.clone(),
         controller: quorum.map_or(-1, |it| it.leader_id),
-        brokers: brokers::all(&viewer, &look).await,
+        brokers: brokers::all(&user, &snapshot).await,
         topics: counts.topics,
         internal_topics: counts.internal_topics,
         partitions: counts.partitions,
         leaderless_partitions: counts.leaderless,
         under_replicated_partitions: counts.under_replicated,
         version: app.version(),
-        health: Health::of(&look, app.clock().wall_ms()),
-        unreachable: Unreached::of(&look),
+        health: ClusterHealth::of(&snapshot, app.clock().wall_ms()),
+        unreachable: UnreachedBroker::of(&snapshot),
     }))
 }
 
 /// Returns the cluster's health, as `kcli cluster health -o json` prints it.
 ///
 /// `/healthz/cluster` returns the same body, with status 503 if the cluster is unhealthy.
-#[utoipa::path(get, path = "/cluster/health", responses((status = OK, body = Health)))]
-pub(super) async fn health(State(app): State<App>, viewer: Viewer) -> Result<Json<Health>> {
-    let look = viewer.look(Age::New).await?;
-    Ok(Json(Health::of(&look, app.clock().wall_ms())))
+#[utoipa::path(get, path = "/cluster/health", responses((status = OK, body = ClusterHealth)))]
+pub(super) async fn health(
+    State(app): State<AppState>,
+    user: RequestUser,
+) -> Result<Json<ClusterHealth>> {
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::New).await?;
+    Ok(Json(ClusterHealth::of(&snapshot, app.clock().wall_ms())))
 }

@@ -7,13 +7,13 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::sse::{self, KeepAlive, Sse};
 use futures_util::{Stream, StreamExt as _, stream};
-use inspect::timeline::{self, Event, Follower, LIMIT_MAX, Question, Unheard};
+use inspect::timeline::{self, Event, EventFollower, EventQuery, LIMIT_MAX, UnheardBroker};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use utoipa::{IntoParams, ToSchema};
 
-use super::Unreached;
-use crate::{ApiError, App, Result, Viewer};
+use super::UnreachedBroker;
+use crate::{ApiError, AppState, RequestUser, Result};
 
 const SPAN_DEFAULT_MS: i64 = 15 * 60_000;
 const LIMIT_DEFAULT: usize = 500;
@@ -25,7 +25,7 @@ static STREAMS: Semaphore = Semaphore::const_new(64);
 /// Which events.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Selection {
+pub(super) struct EventFilterParams {
     /// Filters by subject, such as `topic/cities`, which includes its partitions, or by kind, such as `broker`.
     about: Option<String>,
     /// Filters by a comma-separated list of event codes.
@@ -35,7 +35,7 @@ pub(super) struct Selection {
 /// From which time.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Span {
+pub(super) struct EventSpanParams {
     /// The start time, exclusive. The default is 15 minutes before `until`.
     since: Option<i64>,
     /// The end time, inclusive. By default there is no end.
@@ -46,32 +46,33 @@ pub(super) struct Span {
 
 /// Events of the cluster.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Events {
+#[schema(as = Events)]
+pub(super) struct EventListView {
     /// Oldest first.
     events: Vec<Event>,
     /// Whether older events were omitted.
     more: bool,
     /// Brokers whose local events are missing.
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// Lists the cluster events that the user is authorized to see, including who changed what.
-#[utoipa::path(get, path = "/events", params(Span, Selection), responses((status = OK, body = Events)))]
+#[utoipa::path(get, path = "/events", params(EventSpanParams, EventFilterParams), responses((status = OK, body = EventListView)))]
 pub(super) async fn events(
-    viewer: Viewer,
-    State(app): State<App>,
-    Query(span): Query<Span>,
-    Query(selection): Query<Selection>,
-) -> Result<Json<Events>> {
+    user: RequestUser,
+    State(app): State<AppState>,
+    Query(span): Query<EventSpanParams>,
+    Query(selection): Query<EventFilterParams>,
+) -> Result<Json<EventListView>> {
     let end = span.until.unwrap_or_else(|| app.clock().wall_ms());
-    let question = Question {
+    let question = EventQuery {
         since: span.since.or(Some(end.saturating_sub(SPAN_DEFAULT_MS))),
         until: span.until,
         limit: span.limit.unwrap_or(LIMIT_DEFAULT).min(LIMIT_MAX),
         ..selection.question()
     };
-    let found = timeline::find(viewer.admin(), &question).await?;
-    Ok(Json(Events {
+    let found = timeline::find(user.admin(), &question).await?;
+    Ok(Json(EventListView {
         events: found.events,
         more: found.more,
         unreachable: unreached(found.unheard),
@@ -83,13 +84,13 @@ pub(super) async fn events(
 #[utoipa::path(
     get,
     path = "/events/live",
-    params(Selection),
+    params(EventFilterParams),
     responses((status = OK, content_type = "text/event-stream", body = Event))
 )]
 pub(super) async fn live_events(
-    viewer: Viewer,
-    State(app): State<App>,
-    Query(selection): Query<Selection>,
+    user: RequestUser,
+    State(app): State<AppState>,
+    Query(selection): Query<EventFilterParams>,
     headers: HeaderMap,
 ) -> Result<Sse<impl Stream<Item = Result<sse::Event, axum::Error>>>> {
     let permit = STREAMS.try_acquire().map_err(|_none_left| {
@@ -102,10 +103,10 @@ pub(super) async fn live_events(
         .get("last-event-id")
         .and_then(|id| id.to_str().ok()?.parse::<i64>().ok());
     let begun_at = last.unwrap_or_else(|| app.clock().wall_ms());
-    let since = Some(begun_at.saturating_sub(last.map_or(0, |_| Follower::OVERLAP_MS)));
-    let follower = Follower::new(
-        viewer.admin().clone(),
-        Question {
+    let since = Some(begun_at.saturating_sub(last.map_or(0, |_| EventFollower::OVERLAP_MS)));
+    let follower = EventFollower::new(
+        user.admin().clone(),
+        EventQuery {
             since,
             ..selection.question()
         },
@@ -143,22 +144,22 @@ pub(super) async fn live_events(
     Ok(Sse::new(messages).keep_alive(KeepAlive::default()))
 }
 
-impl Selection {
-    fn question(self) -> Question {
+impl EventFilterParams {
+    fn question(self) -> EventQuery {
         let codes = self.kind.iter().flat_map(|kinds| kinds.split(','));
-        Question {
+        EventQuery {
             codes: codes
                 .filter(|code| !code.is_empty())
                 .map(str::to_owned)
                 .collect(),
             about: self.about.filter(|about| !about.is_empty()),
-            ..Question::default()
+            ..EventQuery::default()
         }
     }
 }
 
-fn unreached(unheard: Vec<Unheard>) -> Vec<Unreached> {
+fn unreached(unheard: Vec<UnheardBroker>) -> Vec<UnreachedBroker> {
     let all = unheard.into_iter();
-    all.map(|Unheard { node, why }| Unreached { node, why })
+    all.map(|UnheardBroker { node, why }| UnreachedBroker { node, why })
         .collect()
 }

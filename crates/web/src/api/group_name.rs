@@ -8,7 +8,7 @@ use axum::http::request::Parts;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-use crate::{ApiError, App, Result};
+use crate::{ApiError, AppState, Result};
 
 /// The id of the group in `/groups/{group}`, or in `?name=`.
 #[derive(Debug)]
@@ -22,10 +22,10 @@ pub(crate) struct GroupNameParams {
     name: Option<String>,
 }
 
-impl FromRequestParts<App> for GroupName {
+impl FromRequestParts<AppState> for GroupName {
     type Rejection = ApiError;
 
-    async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
+    async fn from_request_parts(parts: &mut Parts, app: &AppState) -> Result<Self> {
         let query = Query::<GroupNameParams>::try_from_uri(&parts.uri);
         let query = query.map_err(|error| ApiError::bad_input(error.body_text()))?;
         if let Some(name) = query.0.name {

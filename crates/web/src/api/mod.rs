@@ -19,18 +19,18 @@ mod records;
 mod session;
 mod subjects;
 mod topics;
-mod unreached;
+mod unreached_broker;
 
 use serde_json::{Value, json};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::{App, ErrorBody};
+use crate::{AppState, ErrorBody};
 
 pub use config::Config;
-pub(crate) use groups::find::standing as find_group;
-pub use unreached::Unreached;
+pub(crate) use groups::find::group_lag as find_group;
+pub use unreached_broker::UnreachedBroker;
 
 #[derive(OpenApi)]
 #[openapi(
@@ -49,7 +49,7 @@ struct Head;
 
 /// All routes, without the `/api/v1` in front.
 #[must_use]
-pub fn routes() -> OpenApiRouter<App> {
+pub fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::with_openapi(Head::openapi())
         .routes(routes!(session::session, session::log_in, session::log_out))
         .routes(routes!(cluster::cluster))

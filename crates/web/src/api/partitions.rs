@@ -2,13 +2,13 @@
 
 use axum::Json;
 use axum::extract::Query;
-use inspect::State;
+use inspect::PartitionHealth;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::unreached::Unreached;
-use crate::visit::Age;
-use crate::{Result, Viewer};
+use super::unreached_broker::UnreachedBroker;
+use crate::user_session::SnapshotFreshness;
+use crate::{RequestUser, Result};
 
 const LIMIT_DEFAULT: usize = 200;
 const LIMIT_MAX: usize = 10_000;
@@ -16,7 +16,7 @@ const LIMIT_MAX: usize = 10_000;
 /// Which partitions are wanted.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Wanted {
+pub(super) struct PartitionListParams {
     /// Filters by a comma-separated list of topics.
     topic: Option<String>,
     /// Includes the partitions of internal topics.
@@ -29,11 +29,12 @@ pub(super) struct Wanted {
 
 /// Partitions, sorted by topic name.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct PartitionList {
+#[schema(as = PartitionList)]
+pub(super) struct PartitionListView {
     partitions: Vec<PartitionOfTopic>,
     /// The total number of partitions, including those omitted from the list.
     total: usize,
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A partition with its leader and replicas.
@@ -48,18 +49,19 @@ struct PartitionOfTopic {
     replicas: Vec<i32>,
     in_sync_replicas: Vec<i32>,
     offline_replicas: Vec<i32>,
-    state: State,
+    state: PartitionHealth,
 }
 
 /// Lists partitions with their leaders.
-#[utoipa::path(get, path = "/partitions", params(Wanted), responses((status = OK, body = PartitionList)))]
+#[utoipa::path(get, path = "/partitions", params(PartitionListParams), responses((status = OK, body = PartitionListView)))]
 pub(super) async fn partitions(
-    viewer: Viewer,
-    Query(wanted): Query<Wanted>,
-) -> Result<Json<PartitionList>> {
-    let look = viewer.look(Age::Recent).await?;
+    user: RequestUser,
+    Query(wanted): Query<PartitionListParams>,
+) -> Result<Json<PartitionListView>> {
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
     let is_internal = |name: &str| {
-        look.topics
+        snapshot
+            .topics
             .topics
             .get(name)
             .is_some_and(|it| it.is_internal)
@@ -68,9 +70,9 @@ pub(super) async fn partitions(
         Some(names) => names.split(',').any(|it| it.trim() == name),
         None => wanted.internal == Some(true) || !is_internal(name),
     };
-    let mut all = look.partitions();
+    let mut all = snapshot.partitions();
     all.retain(|(topic, _, state)| {
-        (wanted.trouble != Some(true) || *state != State::Ok) && is_wanted(topic)
+        (wanted.trouble != Some(true) || *state != PartitionHealth::Ok) && is_wanted(topic)
     });
     // The snapshot lists internal topics last, but this route is documented to sort by name.
     all.sort_by_key(|(topic, _, _)| *topic);
@@ -88,9 +90,9 @@ pub(super) async fn partitions(
             offline_replicas: it.offline_replicas.clone(),
             state: *state,
         });
-    Ok(Json(PartitionList {
+    Ok(Json(PartitionListView {
         partitions: listed.collect(),
         total: all.len(),
-        unreachable: Unreached::of(&look),
+        unreachable: UnreachedBroker::of(&snapshot),
     }))
 }

@@ -9,14 +9,15 @@ use inspect::reasons;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::unreached::Unreached;
-use crate::visit::Age;
-use crate::{ApiError, App, Result, Viewer};
+use super::unreached_broker::UnreachedBroker;
+use crate::user_session::SnapshotFreshness;
+use crate::{ApiError, AppState, RequestUser, Result};
 
 /// The KRaft controller quorum.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Quorum {
+#[schema(as = Quorum)]
+pub(super) struct QuorumView {
     /// The ID of the quorum leader; -1 if there is none.
     leader: i32,
     leader_epoch: i32,
@@ -29,7 +30,7 @@ pub(super) struct Quorum {
     /// How many more voters can fail without the quorum losing its majority.
     may_fail: usize,
     replicas: Vec<QuorumReplica>,
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A replica of the metadata log.
@@ -58,10 +59,13 @@ enum QuorumRole {
 }
 
 /// Describes the quorum.
-#[utoipa::path(get, path = "/quorum", responses((status = OK, body = Quorum)))]
-pub(super) async fn quorum(State(app): State<App>, viewer: Viewer) -> Result<Json<Quorum>> {
-    let look = viewer.look(Age::Recent).await?;
-    let quorum = match &look.quorum {
+#[utoipa::path(get, path = "/quorum", responses((status = OK, body = QuorumView)))]
+pub(super) async fn quorum(
+    State(app): State<AppState>,
+    user: RequestUser,
+) -> Result<Json<QuorumView>> {
+    let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
+    let quorum = match &snapshot.quorum {
         Some(Ok(quorum)) => quorum,
         Some(Err(untold)) if !untold.is_silent => return Err(ApiError::forbidden(&untold.why)),
         _ => {
@@ -91,7 +95,7 @@ pub(super) async fn quorum(State(app): State<App>, viewer: Viewer) -> Result<Jso
         .iter()
         .map(|it| replica(it, QuorumRole::Observer));
     let (max_follower_lag, max_follower_lag_ms) = reasons::slowest(quorum, now_ms);
-    Ok(Json(Quorum {
+    Ok(Json(QuorumView {
         leader: quorum.leader_id,
         leader_epoch: quorum.leader_epoch,
         high_watermark: quorum.high_watermark,
@@ -101,6 +105,6 @@ pub(super) async fn quorum(State(app): State<App>, viewer: Viewer) -> Result<Jso
         observers: quorum.observers.iter().map(|it| it.node_id).collect(),
         may_fail: reasons::margin(quorum, now_ms),
         replicas: voters.chain(observers).collect(),
-        unreachable: Unreached::of(&look),
+        unreachable: UnreachedBroker::of(&snapshot),
     }))
 }

@@ -9,11 +9,11 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::body_budget::BodyBudget;
-use crate::credentials::{self, Credentials, Login};
-use crate::peer::Peer;
-use crate::viewer::logged_in;
-use crate::way::Way;
-use crate::{ApiError, App, Result};
+use crate::credentials::{self, HttpCredentials, LoginRequest};
+use crate::login_route::LoginRoute;
+use crate::peer::HttpPeer;
+use crate::request_user::logged_in;
+use crate::{ApiError, AppState, Result};
 
 /// A name with a password or a bearer token. Everyone may send them.
 const LOGIN_BYTES_MAX: usize = 16384;
@@ -21,7 +21,8 @@ const LOGIN_BYTES_MAX: usize = 16384;
 /// The current user and the node that responds.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Session {
+#[schema(as = Session)]
+pub(super) struct SessionView {
     /// The authenticated user.
     #[schema(required)]
     user: Option<String>,
@@ -40,79 +41,82 @@ pub(super) struct Session {
     reason: Option<&'static str>,
 }
 
-impl Session {
-    fn of(app: &App, way: &Way, user: Option<String>) -> Self {
-        let is_open = matches!(way, Way::Open(_));
+impl SessionView {
+    fn of(app: &AppState, route: &LoginRoute, user: Option<String>) -> Self {
+        let is_open = matches!(route, LoginRoute::Open(_));
         Self {
-            can_log_in: matches!(way, Way::LogIn(..)),
+            can_log_in: matches!(route, LoginRoute::LogIn(..)),
             must_log_in: !is_open,
             may_write: (is_open || user.is_some()) && !app.config().http.is_read_only,
             user,
             version: app.version(),
             node_id: app.node_id().0,
-            reason: match way {
-                Way::Closed(reason) => Some(reason),
-                Way::Open(_) | Way::LogIn(..) => None,
+            reason: match route {
+                LoginRoute::Closed(reason) => Some(reason),
+                LoginRoute::Open(_) | LoginRoute::LogIn(..) => None,
             },
         }
     }
 }
 
 /// Returns the current user, and whether authentication is required.
-#[utoipa::path(get, path = "/session", responses((status = OK, body = Session)))]
+#[utoipa::path(get, path = "/session", responses((status = OK, body = SessionView)))]
 pub(super) async fn session(
-    State(app): State<App>,
-    peer: Peer,
+    State(app): State<AppState>,
+    peer: HttpPeer,
     headers: HeaderMap,
-) -> Json<Session> {
+) -> Json<SessionView> {
     let visit = Box::pin(logged_in(&app, &peer, &headers))
         .await
         .ok()
         .flatten();
-    let way = app.way_from(&peer, visit.as_ref().and_then(|visit| visit.method));
-    Json(Session::of(
+    let route = app.login_route_from(&peer, visit.as_ref().and_then(|visit| visit.method));
+    Json(SessionView::of(
         &app,
-        &way,
+        &route,
         visit.and_then(|visit| visit.user.clone()),
     ))
 }
 
 /// Authenticates a user and sets a session cookie.
-#[utoipa::path(post, path = "/session", request_body = Login, responses((status = OK, body = Session)))]
+#[utoipa::path(post, path = "/session", request_body = LoginRequest, responses((status = OK, body = SessionView)))]
 pub(super) async fn log_in(
-    State(app): State<App>,
-    peer: Peer,
+    State(app): State<AppState>,
+    peer: HttpPeer,
     Extension(budget): Extension<BodyBudget>,
     request: Request,
 ) -> Result<impl IntoResponse> {
     let body = budget.read(request, LOGIN_BYTES_MAX).await;
     let bytes = body.map(|(bytes, _reservation)| bytes).unwrap_or_default();
     // The parser's own words might quote the password.
-    let login: Login = serde_json::from_slice(&bytes).map_err(|_quoting| {
+    let login: LoginRequest = serde_json::from_slice(&bytes).map_err(|_quoting| {
         ApiError::bad_input(format!(
             "a login requires a user and a password, in at most {LOGIN_BYTES_MAX} bytes"
         ))
     })?;
-    let credentials = Credentials::of_password(&login.user, &login.password);
-    let way = app.way_from(&peer, Some(credentials.method));
-    way.check_accepts(Some(credentials.method))?;
-    let (token, visit) = app.door().open_session(&app, &peer, &credentials).await?;
+    let credentials = HttpCredentials::of_password(&login.user, &login.password);
+    let route = app.login_route_from(&peer, Some(credentials.method));
+    route.check_accepts(Some(credentials.method))?;
+    let (token, session) = app
+        .sessions()
+        .open_session(&app, &peer, &credentials)
+        .await?;
     let cookie = credentials::set_cookie(app.node_id(), Some(&token), peer.is_encrypted);
     Ok((
         [(SET_COOKIE, cookie)],
-        Json(Session::of(&app, &way, visit.user.clone())),
+        Json(SessionView::of(&app, &route, session.user.clone())),
     ))
 }
 
 /// Ends a browser's session.
 #[utoipa::path(delete, path = "/session", responses((status = NO_CONTENT)))]
 pub(super) async fn log_out(
-    State(app): State<App>,
-    peer: Peer,
+    State(app): State<AppState>,
+    peer: HttpPeer,
     headers: HeaderMap,
 ) -> impl IntoResponse {
     if let Some(token) = credentials::token(&headers, app.node_id()) {
-        app.door().close_session(token);
+        app.sessions().close_session(token);
     }
     let cookie = credentials::set_cookie(app.node_id(), None, peer.is_encrypted);
     (StatusCode::NO_CONTENT, [(SET_COOKIE, cookie)])

@@ -4,18 +4,19 @@ use axum::Json;
 use axum::extract::Query;
 use axum::http::StatusCode;
 use inspect::schema_text::{SchemaLine, differences, of_version};
-use registry::Call;
+use registry::RegistryRequest;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
-use crate::{ApiError, Result, Viewer};
+use crate::{ApiError, RequestUser, Result};
 
 /// The subjects that the user is authorized to read.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Subjects {
+#[schema(as = Subjects)]
+pub(super) struct SubjectListView {
     /// Whether this broker has `schema.registry.listeners`.
     is_on: bool,
     subjects: Vec<SubjectSummary>,
@@ -50,7 +51,7 @@ pub(super) struct SubjectDetail {
 
 /// Which version to show.
 #[derive(Debug, Deserialize, IntoParams)]
-pub(super) struct Wanted {
+pub(super) struct SubjectVersionParams {
     /// The subject.
     name: String,
     /// The version. The default is the latest.
@@ -60,34 +61,39 @@ pub(super) struct Wanted {
 }
 
 /// Lists the subjects of the schema registry.
-#[utoipa::path(get, path = "/subjects", responses((status = OK, body = Subjects)))]
-pub(super) async fn subjects(viewer: Viewer) -> Result<Json<Subjects>> {
-    let is_on = viewer.has_registry();
+#[utoipa::path(get, path = "/subjects", responses((status = OK, body = SubjectListView)))]
+pub(super) async fn subjects(user: RequestUser) -> Result<Json<SubjectListView>> {
+    let is_on = user.has_registry();
     let subjects = match is_on {
-        true => ask(&viewer, Call::new("GET", &["v1", "summaries"])).await?,
+        true => ask(&user, RegistryRequest::new("GET", &["v1", "summaries"])).await?,
         false => Vec::new(),
     };
-    Ok(Json(Subjects { is_on, subjects }))
+    Ok(Json(SubjectListView { is_on, subjects }))
 }
 
 /// Shows a version of a subject, and how it differs from another.
-#[utoipa::path(get, path = "/subject", params(Wanted), responses((status = OK, body = SubjectDetail)))]
+#[utoipa::path(get, path = "/subject", params(SubjectVersionParams), responses((status = OK, body = SubjectDetail)))]
 pub(super) async fn subject(
-    viewer: Viewer,
-    Query(wanted): Query<Wanted>,
+    user: RequestUser,
+    Query(wanted): Query<SubjectVersionParams>,
 ) -> Result<Json<SubjectDetail>> {
     let name = wanted.name.as_str();
-    let get = |number: i32| Call::new("GET", &["subjects", name, "versions", &number.to_string()]);
-    let versions: Vec<i32> =
-        ask(&viewer, Call::new("GET", &["subjects", name, "versions"])).await?;
+    let get = |number: i32| {
+        RegistryRequest::new("GET", &["subjects", name, "versions", &number.to_string()])
+    };
+    let versions: Vec<i32> = ask(
+        &user,
+        RegistryRequest::new("GET", &["subjects", name, "versions"]),
+    )
+    .await?;
     let number = wanted.version.or(versions.last().copied()).unwrap_or(-1);
     let against = wanted
         .against
         .or(versions.iter().copied().rfind(|it| *it < number));
-    let config = Call::new("GET", &["config", name]).with("defaultToGlobal", "true");
-    let config: Value = ask(&viewer, config).await?;
-    let shown: Value = ask(&viewer, get(number)).await?;
-    let other: Value = ask(&viewer, get(against.unwrap_or(number))).await?;
+    let config = RegistryRequest::new("GET", &["config", name]).with("defaultToGlobal", "true");
+    let config: Value = ask(&user, config).await?;
+    let shown: Value = ask(&user, get(number)).await?;
+    let other: Value = ask(&user, get(against.unwrap_or(number))).await?;
     let text = |value: &Value, default| value.as_str().unwrap_or(default).to_owned();
     Ok(Json(SubjectDetail {
         version: number.into(),
@@ -103,14 +109,14 @@ pub(super) async fn subject(
     }))
 }
 
-async fn ask<T: DeserializeOwned>(viewer: &Viewer, call: Call) -> Result<T> {
-    if !viewer.has_registry() {
+async fn ask<T: DeserializeOwned>(user: &RequestUser, call: RegistryRequest) -> Result<T> {
+    if !user.has_registry() {
         return Err(
             ApiError::not_found("the schema registry is not enabled on this broker")
                 .hint("set schema.registry.listeners"),
         );
     }
-    let reply = viewer.ask_registry(call).await?;
+    let reply = user.ask_registry(call).await?;
     let status = match reply.status {
         200 => {
             return serde_json::from_value(reply.body)

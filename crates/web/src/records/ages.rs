@@ -9,7 +9,7 @@ use std::time::Duration;
 use client::IsolationLevel;
 use client::consumer::SliceRequest;
 use futures_util::future::join_all;
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use tokio::time::timeout;
 use types::{Offset, TimestampMs, TopicPartition};
 
@@ -25,7 +25,7 @@ const WITHIN: Duration = Duration::from_secs(1);
 /// The timestamp of the first record at or after each offset. Partitions that come first are preferred; those that
 /// may not be read, or are not read in time, are left out.
 pub(crate) async fn timestamps(
-    survey: &Survey,
+    survey: &ClusterSurvey,
     wanted: &[(TopicPartition, Offset)],
 ) -> HashMap<TopicPartition, TimestampMs> {
     let mut by_leader = BTreeMap::<_, Vec<_>>::new();
@@ -55,7 +55,7 @@ pub(crate) async fn timestamps(
 }
 
 async fn of_leader(
-    survey: &Survey,
+    survey: &ClusterSurvey,
     leader: i32,
     mut open: Vec<SliceRequest>,
     found: &mut Vec<(TopicPartition, TimestampMs)>,

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use client::consumer::ConsumerRecord;
 use types::TimestampMs;
 
-use super::shown::meaning;
+use super::record_view::meaning;
 use crate::{ApiError, Result};
 
 const TERM_BYTES_MAX: usize = 1000;
@@ -12,7 +12,7 @@ const HEADER_COUNT_MAX: usize = 10;
 
 /// Conditions that a record has to meet, all of them. Texts are found anywhere, in any case.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Filter {
+pub(crate) struct RecordSearchFilter {
     text: Option<SearchTerm>,
     key: Option<SearchTerm>,
     /// Names, and texts in their values.
@@ -21,7 +21,7 @@ pub(crate) struct Filter {
     pub(super) until: Option<TimestampMs>,
 }
 
-impl Filter {
+impl RecordSearchFilter {
     /// Empty texts are no conditions. A header is `name` or `name=text`.
     ///
     /// # Errors
@@ -122,7 +122,7 @@ fn fold_case(text: &str) -> String {
 mod tests {
     use client::producer::RecordHeader;
 
-    use super::super::shown::tests::{COMMIT, record};
+    use super::super::record_view::tests::{COMMIT, record};
     use super::*;
 
     fn finds(text: &str, key: &str, header: &str, until: Option<i64>) -> bool {
@@ -135,7 +135,7 @@ mod tests {
             ..record("t", b"user-42")
         };
         let headers: Vec<_> = header.split_whitespace().map(str::to_owned).collect();
-        let filter = Filter::new(text, key, &headers, until).expect("valid");
+        let filter = RecordSearchFilter::new(text, key, &headers, until).expect("valid");
         filter.matches(&record)
     }
 
@@ -167,14 +167,14 @@ mod tests {
 
     #[test]
     fn internal_records_are_searched_as_they_are_shown() {
-        let filter = Filter::new("offsetcommit", "", &[], None).expect("valid");
+        let filter = RecordSearchFilter::new("offsetcommit", "", &[], None).expect("valid");
         assert!(filter.matches(&record("__consumer_offsets", COMMIT)));
     }
 
     #[test]
     fn endless_terms_are_refused() {
-        assert!(Filter::new(&"ß".repeat(500), "", &[], None).is_ok());
-        assert!(Filter::new(&"a".repeat(1001), "", &[], None).is_err());
-        assert!(Filter::new("", "", &vec!["h".to_owned(); 11], None).is_err());
+        assert!(RecordSearchFilter::new(&"ß".repeat(500), "", &[], None).is_ok());
+        assert!(RecordSearchFilter::new(&"a".repeat(1001), "", &[], None).is_err());
+        assert!(RecordSearchFilter::new("", "", &vec!["h".to_owned(); 11], None).is_err());
     }
 }

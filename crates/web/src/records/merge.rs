@@ -8,39 +8,43 @@ use std::collections::BTreeMap;
 
 use types::{Offset, TimestampMs};
 
-use super::lane::{Direction, Lane};
+use super::partition_cursor::{PartitionCursor, SearchDirection};
 
 /// The rank and the partition of a lane, in the order of the search.
 type Progress = (i64, i64);
 
 /// The lanes of a search, and the records that wait for their turn.
 #[derive(Debug)]
-pub(super) struct Merge<T> {
-    pub direction: Direction,
-    pub lanes: Vec<Lane>,
+pub(super) struct RecordMerger<T> {
+    pub direction: SearchDirection,
+    pub cursors: Vec<PartitionCursor>,
     /// How many more records the page takes, those that wait included.
-    room: usize,
+    capacity: usize,
     /// By progress and offset in the order of the search: the lane, the offset and the record.
     waiting: BTreeMap<(Progress, i64), (usize, Offset, T)>,
 }
 
-impl<T> Merge<T> {
-    pub(super) fn new(direction: Direction, lanes: Vec<Lane>, room: usize) -> Self {
+impl<T> RecordMerger<T> {
+    pub(super) fn new(
+        direction: SearchDirection,
+        cursors: Vec<PartitionCursor>,
+        capacity: usize,
+    ) -> Self {
         Self {
             direction,
-            lanes,
-            room,
+            cursors,
+            capacity,
             waiting: BTreeMap::new(),
         }
     }
 
-    pub(super) fn room(&self) -> usize {
-        self.room
+    pub(super) fn capacity(&self) -> usize {
+        self.capacity
     }
 
     /// The lanes that may bring a record for this page, the one that is furthest behind first.
     pub(super) fn wanted(&self) -> Vec<usize> {
-        let all = 0..self.lanes.len();
+        let all = 0..self.cursors.len();
         let mut wanted: Vec<_> = all.filter(|index| self.is_wanted(*index)).collect();
         wanted.sort_unstable_by_key(|index| self.progress(*index));
         wanted
@@ -48,18 +52,18 @@ impl<T> Merge<T> {
 
     /// Whether the lane may bring a record for this page.
     pub(super) fn is_wanted(&self, index: usize) -> bool {
-        let lane = &self.lanes[index];
+        let lane = &self.cursors[index];
         let is_open = !lane.is_held && !lane.is_missing && lane.remaining(self.direction) > 0;
-        is_open && self.has_room_at(self.progress(index))
+        is_open && self.has_capacity_at(self.progress(index))
     }
 
-    fn has_room_at(&self, progress: Progress) -> bool {
+    fn has_capacity_at(&self, progress: Progress) -> bool {
         let last = self.waiting.last_key_value();
-        self.waiting.len() < self.room || last.is_some_and(|((last, _), _)| progress < *last)
+        self.waiting.len() < self.capacity || last.is_some_and(|((last, _), _)| progress < *last)
     }
 
     fn progress(&self, index: usize) -> Progress {
-        let lane = &self.lanes[index];
+        let lane = &self.cursors[index];
         (lane.rank, self.direction.order(lane.partition.into()))
     }
 
@@ -73,13 +77,13 @@ impl<T> Merge<T> {
         let position = self.direction.exit(&(offset..offset + 1));
         self.pass(index, position, Some(timestamp_ms));
         let progress = self.progress(index);
-        if !self.has_room_at(progress) {
+        if !self.has_capacity_at(progress) {
             self.hold(index, offset);
             return false;
         }
         let key = (progress, self.direction.order(offset));
         self.waiting.insert(key, (index, offset, make()));
-        if self.waiting.len() > self.room
+        if self.waiting.len() > self.capacity
             && let Some((_, (other, offset, _))) = self.waiting.pop_last()
         {
             self.hold(other, offset);
@@ -89,21 +93,21 @@ impl<T> Merge<T> {
 
     /// Moves a lane past records that are not looked for, the last of which has this timestamp.
     pub(super) fn pass(&mut self, index: usize, to: Offset, timestamp_ms: Option<TimestampMs>) {
-        let lane = &mut self.lanes[index];
+        let lane = &mut self.cursors[index];
         lane.position = to;
         let rank = timestamp_ms.map(|ms| self.direction.order(ms));
         lane.rank = lane.rank.max(rank.unwrap_or(i64::MIN));
     }
 
     fn hold(&mut self, index: usize, offset: Offset) {
-        let lane = &mut self.lanes[index];
+        let lane = &mut self.cursors[index];
         lane.position = self.direction.entry(&(offset..offset + 1));
         lane.is_held = true;
     }
 
     /// The records whose turn it is.
     pub(super) fn take_ready(&mut self) -> Vec<T> {
-        let wanted = (0..self.lanes.len()).filter(|index| self.is_wanted(*index));
+        let wanted = (0..self.cursors.len()).filter(|index| self.is_wanted(*index));
         let slowest = wanted.map(|index| self.progress(index)).min();
         self.take_until(slowest.unwrap_or((i64::MAX, i64::MAX)))
     }
@@ -120,7 +124,7 @@ impl<T> Merge<T> {
         {
             taken.push(first.remove().2);
         }
-        self.room -= taken.len();
+        self.capacity -= taken.len();
         taken
     }
 }
@@ -135,18 +139,18 @@ mod tests {
     fn page(
         logs: &[&[i64]],
         at: &[Offset],
-        direction: Direction,
+        direction: SearchDirection,
         room: usize,
     ) -> (Found, Vec<Offset>) {
         let lanes = (0..).zip(logs).zip(at).map(|((partition, log), at)| {
-            Lane::new(partition, 0..i64::try_from(log.len()).expect("short"), *at)
+            PartitionCursor::new(partition, 0..i64::try_from(log.len()).expect("short"), *at)
         });
-        let mut merge = Merge::new(direction, lanes.collect(), room);
+        let mut merge = RecordMerger::new(direction, lanes.collect(), room);
         let mut found = Vec::new();
         while let Some(index) = merge.wanted().first().copied() {
-            for _ in 0..merge.lanes[index].remaining(direction).min(2) {
-                let offset =
-                    merge.lanes[index].position - i64::from(direction == Direction::Backward);
+            for _ in 0..merge.cursors[index].remaining(direction).min(2) {
+                let offset = merge.cursors[index].position
+                    - i64::from(direction == SearchDirection::Backward);
                 let ms = logs[index][usize::try_from(offset).expect("in the log")];
                 if !merge.offer(index, (offset, ms), || (index, offset)) {
                     break;
@@ -155,10 +159,15 @@ mod tests {
             }
             found.extend(merge.take_ready());
         }
-        (found, merge.lanes.iter().map(|it| it.position).collect())
+        (found, merge.cursors.iter().map(|it| it.position).collect())
     }
 
-    fn pages(logs: &[&[i64]], mut at: Vec<Offset>, direction: Direction, room: usize) -> Found {
+    fn pages(
+        logs: &[&[i64]],
+        mut at: Vec<Offset>,
+        direction: SearchDirection,
+        room: usize,
+    ) -> Found {
         let mut all = Vec::new();
         loop {
             let (found, next) = page(logs, &at, direction, room);
@@ -187,8 +196,11 @@ mod tests {
             (0, 3),
         ];
         for room in 1..12 {
-            assert_eq!(pages(&logs, vec![0; 4], Direction::Forward, room), wanted);
-            let mut back = pages(&logs, vec![4, 0, 5, 1], Direction::Backward, room);
+            assert_eq!(
+                pages(&logs, vec![0; 4], SearchDirection::Forward, room),
+                wanted
+            );
+            let mut back = pages(&logs, vec![4, 0, 5, 1], SearchDirection::Backward, room);
             back.reverse();
             assert_eq!(back, wanted);
         }
@@ -198,7 +210,7 @@ mod tests {
     fn a_partition_keeps_its_order_where_timestamps_go_back() {
         let logs: [&[i64]; 2] = [&[5, 1, 8, -1, 3], &[i64::MAX, 2, 2]];
         for room in 1..9 {
-            let found = pages(&logs, vec![0; 2], Direction::Forward, room);
+            let found = pages(&logs, vec![0; 2], SearchDirection::Forward, room);
             let of = |lane| found.iter().filter(move |it| it.0 == lane).map(|it| it.1);
             assert!(of(0).eq(0..5) && of(1).eq(0..3), "{found:?}");
         }

@@ -10,11 +10,11 @@
 mod ages;
 mod field;
 mod filter;
-mod lane;
 mod merge;
 mod one;
+mod partition_cursor;
+mod record_view;
 mod scan;
-mod shown;
 mod start;
 mod tail;
 mod token;
@@ -25,14 +25,14 @@ use bytes::Bytes;
 use client::producer::RecordHeader;
 
 pub(crate) use ages::timestamps;
-pub(crate) use filter::Filter;
-pub(crate) use lane::Direction;
+pub(crate) use filter::RecordSearchFilter;
 pub(crate) use one::read_one;
-pub(crate) use scan::{Scan, Terms};
-pub(crate) use shown::{Length, ShownRecord};
-pub(crate) use start::{Start, offsets};
-pub(crate) use tail::Tail;
-pub(crate) use token::Token;
+pub(crate) use partition_cursor::SearchDirection;
+pub(crate) use record_view::{DisplayLimits, RecordView};
+pub(crate) use scan::{RecordScan, SearchTerms};
+pub(crate) use start::{SearchStart, offsets};
+pub(crate) use tail::TopicTail;
+pub(crate) use token::PageToken;
 
 /// The most that one batch may decompress to: twice the largest record that the console produces.
 const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use client::consumer::{ConsumerRecord, FetchedBatch, SliceRequest};
 use client::metadata::Topic;
 use client::{Error, IsolationLevel};
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use inspect::topics::chosen;
 use types::{ErrorCode, Offset, PartitionIndex};
 
@@ -17,7 +17,7 @@ use crate::{ApiError, Result};
 /// # Errors
 /// There is no such record, or it cannot be read.
 pub(crate) async fn read_one(
-    survey: &Survey,
+    survey: &ClusterSurvey,
     topic: &Arc<Topic>,
     partition: PartitionIndex,
     offset: Offset,

@@ -10,18 +10,18 @@ use client::metadata::Topic;
 use client::{Error, IsolationLevel, OffsetSpec};
 use futures_util::future::join_all;
 use inspect::offsets::known;
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use inspect::topics::keys;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, sleep_until};
 use types::{ErrorCode, Offset, PartitionIndex, TopicPartition};
 
-use super::filter::Filter;
-use super::lane::{Direction, Lane};
-use super::merge::Merge;
-use super::shown::{Length, ShownRecord};
-use super::start::{RETRY_AFTER, Start, TRIES_MAX};
-use super::token::Token;
+use super::filter::RecordSearchFilter;
+use super::merge::RecordMerger;
+use super::partition_cursor::{PartitionCursor, SearchDirection};
+use super::record_view::{DisplayLimits, RecordView};
+use super::start::{RETRY_AFTER, SearchStart, TRIES_MAX};
+use super::token::PageToken;
 use super::{DECOMPRESSED_BYTES_MAX, FETCH_WITHIN};
 use crate::{ApiError, Result};
 
@@ -38,8 +38,8 @@ const RECORD_COST_BYTES: u64 = 128;
 
 /// What is looked for, and for how long.
 #[derive(Clone, Debug)]
-pub(crate) struct Terms {
-    pub filter: Filter,
+pub(crate) struct SearchTerms {
+    pub filter: RecordSearchFilter,
     pub isolation_level: IsolationLevel,
     /// The records of a page.
     pub limit: usize,
@@ -51,19 +51,19 @@ pub(crate) struct Terms {
 
 /// How much was looked at.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Scanned {
+pub(crate) struct ScanTotals {
     pub count: u64,
     pub bytes: u64,
 }
 
 /// A search for one page. Dropping it ends the search.
 #[derive(Debug)]
-pub(crate) struct Scan {
-    pub survey: Survey,
-    pub scanned: Scanned,
+pub(crate) struct RecordScan {
+    pub survey: ClusterSurvey,
+    pub scanned: ScanTotals,
     topic: Arc<Topic>,
-    terms: Terms,
-    pub(super) merge: Merge<ShownRecord>,
+    terms: SearchTerms,
+    pub(super) merge: RecordMerger<RecordView>,
     /// Partitions without a lane, because their offsets are not known.
     unplaced: Vec<PartitionIndex>,
     deadline: Instant,
@@ -73,26 +73,26 @@ pub(crate) struct Scan {
     is_over: bool,
 }
 
-impl Scan {
+impl RecordScan {
     /// Finds out where the search begins and ends.
     pub(crate) async fn begin(
-        mut survey: Survey,
+        mut survey: ClusterSurvey,
         (topic, partitions): (Arc<Topic>, &[PartitionIndex]),
-        start: &Start,
-        terms: Terms,
+        start: &SearchStart,
+        terms: SearchTerms,
     ) -> Result<Self> {
         let (until, level) = (terms.filter.until, terms.isolation_level);
-        let placed = start.lanes(&mut survey, (&topic, partitions), until, level);
+        let placed = start.partition_cursors(&mut survey, (&topic, partitions), until, level);
         let placed = placed.await?;
         Ok(Self::new(survey, topic, start.direction(), placed, terms))
     }
 
     pub(super) fn new(
-        survey: Survey,
+        survey: ClusterSurvey,
         topic: Arc<Topic>,
-        direction: Direction,
-        (mut lanes, unplaced): (Vec<Lane>, Vec<PartitionIndex>),
-        terms: Terms,
+        direction: SearchDirection,
+        (mut lanes, unplaced): (Vec<PartitionCursor>, Vec<PartitionIndex>),
+        terms: SearchTerms,
     ) -> Self {
         let count = i32::try_from(lanes.len().max(1)).unwrap_or(i32::MAX);
         let share = terms.limit.div_ceil(lanes.len().max(1));
@@ -105,9 +105,9 @@ impl Scan {
         let now = Instant::now();
         Self {
             survey,
-            scanned: Scanned::default(),
+            scanned: ScanTotals::default(),
             topic,
-            merge: Merge::new(direction, lanes, terms.limit),
+            merge: RecordMerger::new(direction, lanes, terms.limit),
             unplaced,
             deadline: now + terms.time_max,
             terms,
@@ -124,18 +124,18 @@ impl Scan {
 
     /// Whether the page has as many records as were asked for.
     pub(crate) fn is_full(&self) -> bool {
-        self.merge.room() == 0
+        self.merge.capacity() == 0
     }
 
     /// How many offsets of the partitions that can be read have not been looked at.
     pub(crate) fn remaining(&self) -> u64 {
-        let lanes = self.merge.lanes.iter().filter(|lane| !lane.is_missing);
+        let lanes = self.merge.cursors.iter().filter(|lane| !lane.is_missing);
         lanes.map(|lane| lane.remaining(self.merge.direction)).sum()
     }
 
     /// The partitions that cannot be read.
     pub(crate) fn missing(&self) -> Vec<PartitionIndex> {
-        let lanes = self.merge.lanes.iter().filter(|lane| lane.is_missing);
+        let lanes = self.merge.cursors.iter().filter(|lane| lane.is_missing);
         let mut all = self.unplaced.clone();
         all.extend(lanes.map(|lane| lane.partition));
         all.sort_unstable();
@@ -143,24 +143,28 @@ impl Scan {
     }
 
     /// Where the next page begins, once the search is over.
-    pub(crate) fn next(&self) -> Option<Token> {
+    pub(crate) fn next(&self) -> Option<PageToken> {
         (self.remaining() > 0).then(|| self.token(self.merge.direction, |lane| lane.position))
     }
 
     /// Where a search in the other direction begins.
-    pub(crate) fn previous(&self) -> Option<Token> {
+    pub(crate) fn previous(&self) -> Option<PageToken> {
         let direction = self.merge.direction;
-        let has_more = |lane: &Lane| {
+        let has_more = |lane: &PartitionCursor| {
             direction.order(direction.entry(&lane.bounds)) < direction.order(lane.start)
         };
-        let has_more = self.merge.lanes.iter().any(has_more);
+        let has_more = self.merge.cursors.iter().any(has_more);
         has_more.then(|| self.token(direction.other(), |lane| lane.start))
     }
 
-    fn token(&self, direction: Direction, position: impl Fn(&Lane) -> Offset) -> Token {
-        let lanes = self.merge.lanes.iter();
+    fn token(
+        &self,
+        direction: SearchDirection,
+        position: impl Fn(&PartitionCursor) -> Offset,
+    ) -> PageToken {
+        let lanes = self.merge.cursors.iter();
         let positions = lanes.map(|lane| (lane.partition, position(lane)));
-        Token::new(direction, self.topic.id, positions.collect())
+        PageToken::new(direction, self.topic.id, positions.collect())
     }
 
     /// Fetches once from a few brokers, and returns the records whose turn it is.
@@ -170,7 +174,7 @@ impl Scan {
     ///
     /// # Cancel safety
     /// The search cannot go on after a cancelled step.
-    pub(crate) async fn step(&mut self) -> Result<Vec<ShownRecord>> {
+    pub(crate) async fn step(&mut self) -> Result<Vec<RecordView>> {
         sleep_until(self.resume_at.min(self.deadline)).await;
         let (plan, mut failed) = self.plan();
         let fetches = plan
@@ -202,7 +206,7 @@ impl Scan {
         let (mut plan, mut leaderless) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
         let mut bytes = HashMap::new();
         for index in self.merge.wanted() {
-            let lane = &self.merge.lanes[index];
+            let lane = &self.merge.cursors[index];
             let partition = self.topic.partition(lane.partition);
             let Some(leader) = partition.filter(|it| it.has_leader()).map(|it| it.leader) else {
                 leaderless.push(index);
@@ -220,7 +224,7 @@ impl Scan {
 
     async fn fetch(&self, leader: i32, lanes: &[usize]) -> client::Result<FetchOutcome> {
         let asked = lanes.iter().map(|index| {
-            let lane = &self.merge.lanes[*index];
+            let lane = &self.merge.cursors[*index];
             SliceRequest {
                 topic: Arc::clone(&self.topic),
                 partition: lane.partition,
@@ -241,7 +245,7 @@ impl Scan {
         let mut slices: HashMap<_, _> = slices.map(|(key, it)| (key.partition, it)).collect();
         let (mut failed, mut has_batches) = (Vec::new(), false);
         for index in lanes.iter().copied() {
-            let lane = &mut self.merge.lanes[index];
+            let lane = &mut self.merge.cursors[index];
             match slices.remove(&lane.partition) {
                 // Only the first batch of a response comes whatever its size.
                 Some(Ok(slice)) if slice.span.is_none() && has_batches => lane.widen_slices(),
@@ -266,10 +270,10 @@ impl Scan {
         if !self.merge.is_wanted(index) {
             return Ok(());
         }
-        let Some(covered) = self.merge.lanes[index].on_slice(direction, slice.span) else {
+        let Some(covered) = self.merge.cursors[index].on_slice(direction, slice.span) else {
             return Ok(());
         };
-        if direction == Direction::Backward {
+        if direction == SearchDirection::Backward {
             slice.batches.reverse();
         }
         let bytes_before = self.scanned.bytes;
@@ -284,7 +288,7 @@ impl Scan {
             }
             self.read_batch(index, batch, part).await?;
         }
-        let lane = &mut self.merge.lanes[index];
+        let lane = &mut self.merge.cursors[index];
         if !lane.is_held {
             lane.position = direction.exit(&covered);
             lane.on_read(self.scanned.bytes - bytes_before);
@@ -299,8 +303,8 @@ impl Scan {
         part: Range<Offset>,
     ) -> Result<()> {
         let (is_forward, room) = (
-            self.merge.direction == Direction::Forward,
-            self.merge.room(),
+            self.merge.direction == SearchDirection::Forward,
+            self.merge.capacity(),
         );
         // In the order of the search. One more than there is room for holds the lane at that record.
         let mut found = VecDeque::new();
@@ -329,7 +333,7 @@ impl Scan {
             }
         }
         for record in found {
-            let show = || ShownRecord::new(&record, Length::SHORT);
+            let show = || RecordView::new(&record, DisplayLimits::SHORT);
             if !self
                 .merge
                 .offer(index, (record.offset, record.timestamp_ms), show)
@@ -363,7 +367,7 @@ impl Scan {
             return Err(ApiError::conflict(message));
         }
         self.topic = topic;
-        let lanes = &mut self.merge.lanes;
+        let lanes = &mut self.merge.cursors;
         let partitions: Vec<_> = failed.iter().map(|it| lanes[*it].partition).collect();
         let (keys, level) = (keys(&self.topic, &partitions), self.terms.isolation_level);
         let starts = self

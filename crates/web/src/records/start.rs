@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use client::metadata::Topic;
 use client::{IsolationLevel, OffsetSpec};
-use inspect::offsets::{Offsets, Point, known};
-use inspect::survey::Survey;
+use inspect::offsets::{LogPoint, OffsetLookupResults, known};
+use inspect::survey::ClusterSurvey;
 use inspect::topics::keys;
 use types::{PartitionIndex, TopicPartition};
 
-use super::lane::{Direction, Lane};
-use super::token::Token;
+use super::partition_cursor::{PartitionCursor, SearchDirection};
+use super::token::PageToken;
 use crate::{ApiError, Result};
 
 /// How often a leader is asked that has refused for a passing reason, as in a topic that was just created.
@@ -20,15 +20,15 @@ pub(super) const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// Where a search begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Start {
+pub(crate) enum SearchStart {
     /// At a point of each log.
-    At(Point, Direction),
+    At(LogPoint, SearchDirection),
     /// Where another page has ended.
-    Token(Token),
+    Token(PageToken),
 }
 
-impl Start {
-    pub(super) fn direction(&self) -> Direction {
+impl SearchStart {
+    pub(super) fn direction(&self) -> SearchDirection {
         match self {
             Self::At(_, direction) => *direction,
             Self::Token(token) => token.direction,
@@ -37,13 +37,13 @@ impl Start {
 
     /// The lanes of a search that ends with the last record up to `until`, and the partitions whose offsets are not
     /// known.
-    pub(super) async fn lanes(
+    pub(super) async fn partition_cursors(
         &self,
-        survey: &mut Survey,
+        survey: &mut ClusterSurvey,
         (topic, partitions): (&Topic, &[PartitionIndex]),
         until: Option<i64>,
         isolation_level: IsolationLevel,
-    ) -> Result<(Vec<Lane>, Vec<PartitionIndex>)> {
+    ) -> Result<(Vec<PartitionCursor>, Vec<PartitionIndex>)> {
         if matches!(self, Self::Token(token) if !token.is_for(topic.id)) {
             let message = "the page token belongs to another topic, or to a deleted one";
             return Err(ApiError::bad_input(message).hint("start again from the first page"));
@@ -52,7 +52,7 @@ impl Start {
         let starts = offsets(survey, &keys, OffsetSpec::Earliest, isolation_level).await?;
         let ends = offsets(survey, &keys, OffsetSpec::Latest, isolation_level).await?;
         let time = match self {
-            Self::At(Point::Time(ms), _) => Some(*ms),
+            Self::At(LogPoint::Time(ms), _) => Some(*ms),
             _ => None,
         };
         let after = until.map(|ms| ms.saturating_add(1));
@@ -65,16 +65,16 @@ impl Start {
         }
         let lane = |key: &TopicPartition| {
             let (start, end) = (known(&starts, key)?, known(&ends, key)?);
-            let at_time = |found: &Option<Offsets>| match found {
+            let at_time = |found: &Option<OffsetLookupResults>| match found {
                 Some(found) => known(found, key),
                 None => Some(-1),
             };
-            let end = Point::Time(0).resolve(Some(at_time(&by_time[1])?), start, end);
+            let end = LogPoint::Time(0).resolve(Some(at_time(&by_time[1])?), start, end);
             let position = match self {
                 Self::At(point, _) => point.resolve(Some(at_time(&by_time[0])?), start, end),
                 Self::Token(token) => *token.positions.get(&key.partition)?,
             };
-            Some(Lane::new(key.partition, start..end, position))
+            Some(PartitionCursor::new(key.partition, start..end, position))
         };
         let (mut lanes, mut missing) = (Vec::new(), Vec::new());
         for key in &keys {
@@ -89,11 +89,11 @@ impl Start {
 
 /// Offsets of partitions of one topic. Leaders that refuse are asked again with new metadata.
 pub(crate) async fn offsets(
-    survey: &mut Survey,
+    survey: &mut ClusterSurvey,
     keys: &BTreeSet<TopicPartition>,
     place: OffsetSpec,
     isolation_level: IsolationLevel,
-) -> Result<Offsets> {
+) -> Result<OffsetLookupResults> {
     let mut found = survey.offsets(keys, place, isolation_level).await;
     for _ in 1..TRIES_MAX {
         let is_refused = |error: &client::Error| error.refusal().is_some() && error.is_retriable();

@@ -1,6 +1,6 @@
 //! Records as they come.
 //!
-//! Each look is a backward [`Scan`] of what is new since the last one. So a topic that is written faster than a page
+//! Each look is a backward [`RecordScan`] of what is new since the last one. So a topic that is written faster than a page
 //! can show never leaves the page behind: it gets the newest records, and is told how many were passed over.
 
 use std::collections::BTreeMap;
@@ -10,13 +10,13 @@ use std::time::Duration;
 use client::metadata::Topic;
 use client::{Admin, OffsetSpec};
 use inspect::offsets::known;
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use types::{Offset, PartitionIndex};
 
-use super::lane::{Direction, Lane};
-use super::scan::{Scan, Scanned, Terms};
-use super::shown::ShownRecord;
+use super::partition_cursor::{PartitionCursor, SearchDirection};
+use super::record_view::RecordView;
+use super::scan::{RecordScan, ScanTotals, SearchTerms};
 use super::start::offsets;
 use crate::Result;
 
@@ -24,22 +24,22 @@ use crate::Result;
 const RECORD_COUNT_MAX: usize = 200;
 /// The pause after a look is this for each record sent: 200 records a second.
 const RECORD_EVERY: Duration = Duration::from_millis(5);
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long one look may search.
-const LOOK_MAX: Duration = Duration::from_secs(1);
+const POLL_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// Follows the end of a topic. Dropping it ends that.
 #[derive(Debug)]
-pub(crate) struct Tail {
+pub(crate) struct TopicTail {
     admin: Admin,
     topic: Arc<Topic>,
     /// `None` for all, also for those that are added later.
     wanted: Option<Vec<PartitionIndex>>,
-    terms: Terms,
+    terms: SearchTerms,
     /// The end offsets of the last look. A partition is followed from the first look that finds its end.
     positions: BTreeMap<PartitionIndex, Offset>,
     pause: Duration,
-    pub scanned: Scanned,
+    pub scanned: ScanTotals,
     /// Offsets that were passed over.
     pub skipped: u64,
     /// Of the last look.
@@ -48,31 +48,31 @@ pub(crate) struct Tail {
     pub missing: Vec<PartitionIndex>,
 }
 
-impl Tail {
+impl TopicTail {
     /// Finds the ends of the logs: records that are produced after it has returned are new.
     pub(crate) async fn begin(
-        survey: Survey,
+        survey: ClusterSurvey,
         topic: Arc<Topic>,
         wanted: Option<Vec<PartitionIndex>>,
-        terms: Terms,
+        terms: SearchTerms,
     ) -> Result<Self> {
         let mut tail = Self {
             admin: survey.admin().clone(),
             topic,
             wanted,
-            terms: Terms {
+            terms: SearchTerms {
                 limit: RECORD_COUNT_MAX,
-                time_max: LOOK_MAX,
+                time_max: POLL_TIME_MAX,
                 ..terms
             },
             positions: BTreeMap::new(),
             pause: Duration::ZERO,
-            scanned: Scanned::default(),
+            scanned: ScanTotals::default(),
             skipped: 0,
             unreached: Vec::new(),
             missing: Vec::new(),
         };
-        tail.look(survey).await?;
+        tail.poll_once(survey).await?;
         Ok(tail)
     }
 
@@ -80,9 +80,9 @@ impl Tail {
     ///
     /// # Errors
     /// The topic may not be read, or is gone.
-    pub(crate) async fn step(&mut self) -> Result<Vec<ShownRecord>> {
+    pub(crate) async fn step(&mut self) -> Result<Vec<RecordView>> {
         tokio::time::sleep(self.pause).await;
-        let (survey, topic) = match Survey::of_topic(&self.admin, &self.topic.name).await {
+        let (survey, topic) = match ClusterSurvey::of_topic(&self.admin, &self.topic.name).await {
             // A view that stays for hours outlasts a moment in which no broker answers.
             Err(error) if error.is_retriable() && error.refusal().is_none() => {
                 let brokers = self.admin.client().cluster();
@@ -100,10 +100,10 @@ impl Tail {
         let new = topic.partitions.iter().skip(old_count);
         self.positions.extend(new.map(|it| (it.index, 0)));
         self.topic = topic;
-        self.look(survey).await
+        self.poll_once(survey).await
     }
 
-    async fn look(&mut self, mut survey: Survey) -> Result<Vec<ShownRecord>> {
+    async fn poll_once(&mut self, mut survey: ClusterSurvey) -> Result<Vec<RecordView>> {
         let began = tokio::time::Instant::now();
         let keys = keys(&self.topic, &chosen(&self.topic, self.wanted.as_deref())?);
         let level = self.terms.isolation_level;
@@ -116,11 +116,17 @@ impl Tail {
             };
             let before = self.positions.insert(key.partition, end).unwrap_or(end);
             if before < end {
-                lanes.push(Lane::new(key.partition, before..end, end));
+                lanes.push(PartitionCursor::new(key.partition, before..end, end));
             }
         }
         let (topic, terms) = (Arc::clone(&self.topic), self.terms.clone());
-        let mut scan = Scan::new(survey, topic, Direction::Backward, (lanes, unplaced), terms);
+        let mut scan = RecordScan::new(
+            survey,
+            topic,
+            SearchDirection::Backward,
+            (lanes, unplaced),
+            terms,
+        );
         let mut records = Vec::new();
         while !scan.is_over() {
             records.extend(scan.step().await?);
@@ -129,16 +135,18 @@ impl Tail {
         self.count(&scan);
         let sent = RECORD_EVERY * u32::try_from(records.len()).unwrap_or(0);
         // As long as the look took, so that a busy topic has at most half of the thread.
-        self.pause = LOOK_EVERY.max(sent).max(began.elapsed().min(LOOK_MAX));
+        self.pause = POLL_INTERVAL
+            .max(sent)
+            .max(began.elapsed().min(POLL_TIME_MAX));
         Ok(records)
     }
 
-    fn count(&mut self, scan: &Scan) {
-        for lane in &scan.merge.lanes {
+    fn count(&mut self, scan: &RecordScan) {
+        for lane in &scan.merge.cursors {
             match lane.is_missing && lane.position == lane.start {
                 // Nothing of it was read: the next look tries again.
                 true => drop(self.positions.insert(lane.partition, lane.bounds.start)),
-                false => self.skipped += lane.remaining(Direction::Backward),
+                false => self.skipped += lane.remaining(SearchDirection::Backward),
             }
         }
         self.scanned.count += scan.scanned.count;

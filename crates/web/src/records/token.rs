@@ -10,19 +10,19 @@ use std::fmt;
 use inspect::numbers::natural;
 use types::{Offset, PartitionIndex, Uuid};
 
-use super::lane::Direction;
+use super::partition_cursor::SearchDirection;
 
 /// The positions of a search between two pages. It grants nothing: each page is read with the rights of its reader.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Token {
-    pub(super) direction: Direction,
+pub(crate) struct PageToken {
+    pub(super) direction: SearchDirection,
     topic: u32,
     pub(super) positions: BTreeMap<PartitionIndex, Offset>,
 }
 
-impl Token {
+impl PageToken {
     pub(super) fn new(
-        direction: Direction,
+        direction: SearchDirection,
         topic_id: Uuid,
         positions: BTreeMap<PartitionIndex, Offset>,
     ) -> Self {
@@ -42,8 +42,8 @@ impl Token {
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('.');
         let direction = match parts.next()? {
-            "f" => Direction::Forward,
-            "b" => Direction::Backward,
+            "f" => SearchDirection::Forward,
+            "b" => SearchDirection::Backward,
             _ => return None,
         };
         let topic = u32::from_str_radix(parts.next()?, 16).ok()?;
@@ -67,11 +67,11 @@ impl Token {
     }
 }
 
-impl fmt::Display for Token {
+impl fmt::Display for PageToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let direction = match self.direction {
-            Direction::Forward => 'f',
-            Direction::Backward => 'b',
+            SearchDirection::Forward => 'f',
+            SearchDirection::Backward => 'b',
         };
         write!(f, "{direction}.{:x}", self.topic)?;
         let mut last = (-1, 0);
@@ -102,9 +102,9 @@ mod tests {
     #[test]
     fn a_token_comes_back_and_knows_its_topic() {
         let positions = BTreeMap::from([(0, 5), (3, i64::MAX), (9999, 0)]);
-        for direction in [Direction::Forward, Direction::Backward] {
-            let token = Token::new(direction, ID, positions.clone());
-            assert_eq!(Token::parse(&token.to_string()).as_ref(), Some(&token));
+        for direction in [SearchDirection::Forward, SearchDirection::Backward] {
+            let token = PageToken::new(direction, ID, positions.clone());
+            assert_eq!(PageToken::parse(&token.to_string()).as_ref(), Some(&token));
             assert!(token.is_for(ID) && !token.is_for(Uuid::ZERO));
         }
         for text in [
@@ -116,14 +116,14 @@ mod tests {
             "f.7.-1_0",
             "b.7.7fffffffffffffff.1",
         ] {
-            assert_eq!(Token::parse(text), None, "{text}");
+            assert_eq!(PageToken::parse(text), None, "{text}");
         }
     }
 
     #[test]
     fn ten_thousand_partitions_fit_in_an_address() {
         let positions = (0..10_000).map(|it| (it, 1_000_000_000 + i64::from(it % 7) * 1000));
-        let token = Token::new(Direction::Backward, ID, positions.collect());
+        let token = PageToken::new(SearchDirection::Backward, ID, positions.collect());
         assert!(token.to_string().len() < 50_000);
     }
 }

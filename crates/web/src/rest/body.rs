@@ -14,8 +14,8 @@ use tokio::task::spawn_blocking;
 
 use super::json::{self, FieldError};
 use crate::body_budget::{BodyBudget, BodyReservation};
-use crate::service::{Refusal, Result};
-use crate::{ApiError, Viewer};
+use crate::service::{RestError, Result};
+use crate::{ApiError, RequestUser};
 
 pub(super) const V2_MEDIA_TYPE: &str = "application/vnd.kafka.v2+json";
 const BYTES_MAX: usize = 8 << 20;
@@ -27,10 +27,10 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 static WORKERS: Semaphore = Semaphore::const_new(4);
 
 /// A JSON body, read by the rules of [`json`], and its share of the memory for bodies. An empty body is null.
-pub(super) struct Body<T>(pub(super) T, pub(super) BodyReservation);
+pub(super) struct RestBody<T>(pub(super) T, pub(super) BodyReservation);
 
-impl<S: Sync, T: DeserializeOwned + Send + 'static> FromRequest<S> for Body<T> {
-    type Rejection = Refusal;
+impl<S: Sync, T: DeserializeOwned + Send + 'static> FromRequest<S> for RestBody<T> {
+    type Rejection = RestError;
 
     async fn from_request(request: Request, _state: &S) -> Result<Self> {
         let budget = request
@@ -44,7 +44,7 @@ impl<S: Sync, T: DeserializeOwned + Send + 'static> FromRequest<S> for Body<T> {
     }
 }
 
-impl From<FieldError> for Refusal {
+impl From<FieldError> for RestError {
     fn from(error: FieldError) -> Self {
         Self::new(422, error)
     }
@@ -56,8 +56,10 @@ pub(super) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
         .strip_prefix(b"\xef\xbb\xbf")
         .unwrap_or(bytes)
         .trim_ascii();
-    let value = serde_json::from_slice(if text.is_empty() { b"null" } else { text })
-        .map_err(|error| Refusal::new(400, format_args!("The body is not valid JSON: {error}")))?;
+    let value =
+        serde_json::from_slice(if text.is_empty() { b"null" } else { text }).map_err(|error| {
+            RestError::new(400, format_args!("The body is not valid JSON: {error}"))
+        })?;
     Ok(json::read(value)?)
 }
 
@@ -94,8 +96,8 @@ pub(super) async fn compute<T: Send + 'static>(
 }
 
 /// Fails unless the user may write to the topic. Brokers check this too, but only after the body has been parsed.
-pub(super) fn authorize_write(viewer: &Viewer, topic: &str) -> Result<()> {
-    Ok(viewer
+pub(super) fn authorize_write(user: &RequestUser, topic: &str) -> Result<()> {
+    Ok(user
         .rights()?
         .authorize(Operation::Write, ResourceKind::Topic, topic)?)
 }
@@ -104,26 +106,22 @@ pub(super) fn authorize_write(viewer: &Viewer, topic: &str) -> Result<()> {
 pub(super) fn json_response(body: &impl Serialize, media_type: &'static str) -> Response {
     match serde_json::to_vec(body) {
         Ok(bytes) => ([(CONTENT_TYPE, media_type)], bytes).into_response(),
-        Err(error) => Refusal::new(500, error).into_response(),
+        Err(error) => RestError::new(500, error).into_response(),
     }
 }
 
 /// A response of version 2 that has no records.
-pub(super) struct V2<T>(pub(super) T);
+pub(super) struct V2Response<T>(pub(super) T);
 
-impl<T: Serialize> IntoResponse for V2<T> {
+impl<T: Serialize> IntoResponse for V2Response<T> {
     fn into_response(self) -> Response {
         json_response(&self.0, V2_MEDIA_TYPE)
     }
 }
 
 /// The address of a path on this node, as the client calls it.
-pub(super) fn address(viewer: &Viewer, headers: &HeaderMap, path: &[&str]) -> String {
-    let scheme = if viewer.is_encrypted() {
-        "https"
-    } else {
-        "http"
-    };
+pub(super) fn address(user: &RequestUser, headers: &HeaderMap, path: &[&str]) -> String {
+    let scheme = if user.is_encrypted() { "https" } else { "http" };
     let host = headers.get(HOST).and_then(|it| it.to_str().ok());
     let path: String = path
         .iter()

@@ -19,13 +19,13 @@ use serde::{Deserialize, Serialize};
 use types::TopicPartition;
 use utoipa::{IntoParams, ToSchema};
 
-use super::body::{Body, V2, address, compute, json_response, parse_timestamp};
-use super::embedded::{ConsumedRecord, Embedding, Schemas};
-use super::instance::{Instance, consumer_config, invalid_pattern};
-use super::instances::{Instances, Named};
-use crate::Viewer;
-use crate::service::{Refusal, Result};
-use crate::visit::for_records;
+use super::body::{RestBody, V2Response, address, compute, json_response, parse_timestamp};
+use super::embedded::{ConsumedRecord, EmbeddedFormat, SchemaResolver};
+use super::instance::{ConsumerInstance, consumer_config, invalid_pattern};
+use super::instances::{ConsumerInstances, NamedInstance};
+use crate::RequestUser;
+use crate::service::{RestError, Result};
+use crate::user_session::for_records;
 
 const DONE: StatusCode = StatusCode::NO_CONTENT;
 const NAME_BYTES_MAX: usize = 255;
@@ -34,29 +34,33 @@ const FETCH_MIN_BYTES: RangeInclusive<i32> = -1..=10_000_000;
 
 /// The path of an instance.
 #[derive(Debug, Deserialize, IntoParams)]
-pub(super) struct At {
+pub(super) struct InstancePathParams {
     group: String,
     instance: String,
 }
 
 /// Rejects a request for an unknown instance before its body is read.
-impl<S: Send + Sync> FromRequestParts<S> for Named {
-    type Rejection = Refusal;
+impl<S: Send + Sync> FromRequestParts<S> for NamedInstance {
+    type Rejection = RestError;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self> {
-        let all =
-            <(Extension<Viewer>, Extension<Instances>, Path<At>)>::from_request_parts(parts, state)
-                .await;
-        let (viewer, instances, Path(at)) =
-            all.map_err(|_malformed| Refusal::new(400, "The path must be UTF-8"))?;
-        instances.0.named(&viewer, at.group, at.instance).existing()
+        let all = <(
+            Extension<RequestUser>,
+            Extension<ConsumerInstances>,
+            Path<InstancePathParams>,
+        )>::from_request_parts(parts, state)
+        .await;
+        let (user, instances, Path(at)) =
+            all.map_err(|_malformed| RestError::new(400, "The path must be UTF-8"))?;
+        instances.0.named(&user, at.group, at.instance).existing()
     }
 }
 
 /// The settings of a new instance. Numbers and Booleans may be strings.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(default)]
-pub(super) struct NewConsumer {
+#[schema(as = NewConsumer)]
+pub(super) struct CreateConsumerRequest {
     /// The name of the instance. The default is a random name.
     name: Option<String>,
     /// The deprecated alias of `name`. It takes precedence, as in Confluent's proxy.
@@ -80,14 +84,16 @@ pub(super) struct NewConsumer {
 
 /// The base URI for the requests of a consumer instance.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct CreatedConsumer {
+#[schema(as = CreatedConsumer)]
+pub(super) struct CreateConsumerResponse {
     instance_id: String,
     base_uri: String,
 }
 
 /// A subscription to a list of topics or to a topic pattern.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub(super) struct Subscription {
+#[schema(as = Subscription)]
+pub(super) struct RestSubscription {
     topics: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     topic_pattern: Option<String>,
@@ -95,13 +101,15 @@ pub(super) struct Subscription {
 
 /// A list of partitions.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub(super) struct Partitions {
-    partitions: Vec<OnePartition>,
+#[schema(as = Partitions)]
+pub(super) struct RestPartitionList {
+    partitions: Vec<RestPartition>,
 }
 
 /// A partition.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-struct OnePartition {
+#[schema(as = OnePartition)]
+struct RestPartition {
     topic: String,
     partition: i32,
 }
@@ -111,7 +119,7 @@ struct OnePartition {
 pub(super) struct SeekRequest {
     /// The alias `partitions` is accepted for Redpanda's clients.
     #[serde(alias = "partitions")]
-    offsets: Option<Vec<OneOffset>>,
+    offsets: Option<Vec<RestOffset>>,
     timestamps: Option<Vec<PartitionTimestamp>>,
 }
 
@@ -131,15 +139,17 @@ struct PartitionTimestamp {
 
 /// Offsets in partitions.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub(super) struct Offsets {
+#[schema(as = Offsets)]
+pub(super) struct RestOffsetList {
     /// The alias `partitions` is accepted for Redpanda's clients.
     #[serde(alias = "partitions")]
-    offsets: Option<Vec<OneOffset>>,
+    offsets: Option<Vec<RestOffset>>,
 }
 
 /// An offset in a partition.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-struct OneOffset {
+#[schema(as = OneOffset)]
+struct RestOffset {
     topic: String,
     partition: i32,
     offset: i64,
@@ -148,14 +158,14 @@ struct OneOffset {
 
 /// The timeout and the size limit of a fetch.
 #[derive(Debug, Deserialize, IntoParams)]
-pub(super) struct Limits {
+pub(super) struct ConsumerFetchParams {
     /// The timeout in milliseconds, at most 30,000.
     timeout: Option<i64>,
     /// The size limit in bytes. The first record is returned even if it is larger.
     max_bytes: Option<i64>,
 }
 
-impl OnePartition {
+impl RestPartition {
     fn key(&self) -> TopicPartition {
         TopicPartition::new(&*self.topic, self.partition)
     }
@@ -168,20 +178,20 @@ impl OnePartition {
     }
 }
 
-impl OneOffset {
+impl RestOffset {
     fn key(&self) -> TopicPartition {
         TopicPartition::new(&*self.topic, self.partition)
     }
 }
 
-impl Partitions {
+impl RestPartitionList {
     fn keys(&self) -> Vec<TopicPartition> {
-        self.partitions.iter().map(OnePartition::key).collect()
+        self.partitions.iter().map(RestPartition::key).collect()
     }
 }
 
-impl NewConsumer {
-    fn instance(&self, group: &str, admin: Admin) -> Result<Instance, String> {
+impl CreateConsumerRequest {
+    fn instance(&self, group: &str, admin: Admin) -> Result<ConsumerInstance, String> {
         let word = |text: &Option<String>| text.as_deref().map(str::to_ascii_lowercase);
         let reset = match word(&self.reset).as_deref() {
             None | Some("latest" | "largest") => Some(Reset::Latest),
@@ -217,8 +227,8 @@ impl NewConsumer {
         let embedding = self
             .format
             .as_deref()
-            .map_or(Ok(Embedding::Binary), Embedding::named)?;
-        let mut instance = Instance::new(admin, group, config, embedding);
+            .map_or(Ok(EmbeddedFormat::Binary), EmbeddedFormat::named)?;
+        let mut instance = ConsumerInstance::new(admin, group, config, embedding);
         instance.timeout_ms = setting("consumer.request.timeout.ms", self.timeout_ms.as_deref())?;
         Ok(instance)
     }
@@ -234,26 +244,27 @@ fn setting<T: std::str::FromStr>(name: &str, text: Option<&str>) -> Result<Optio
 }
 
 /// Creates a consumer instance in a group. It exists only on this broker, and expires 5 minutes after its last request.
-#[utoipa::path(post, path = "/consumers/{group}", params(("group" = String, Path)), request_body = NewConsumer,
-    responses((status = OK, body = CreatedConsumer)))]
+#[utoipa::path(post, path = "/consumers/{group}", params(("group" = String, Path)), request_body = CreateConsumerRequest,
+    responses((status = OK, body = CreateConsumerResponse)))]
 pub(super) async fn create_consumer(
-    Extension(viewer): Extension<Viewer>,
-    Extension(instances): Extension<Instances>,
+    Extension(user): Extension<RequestUser>,
+    Extension(instances): Extension<ConsumerInstances>,
     Path(group): Path<String>,
     headers: HeaderMap,
     request: Request,
-) -> Result<V2<CreatedConsumer>> {
-    if !viewer.may_read_group(&group)? {
-        return Err(Refusal::new(
+) -> Result<V2Response<CreateConsumerResponse>> {
+    if !user.may_read_group(&group)? {
+        return Err(RestError::new(
             40301,
             "This request requires the Read permission on the group",
         ));
     }
-    let permit = instances.permit(viewer.user())?;
-    let Body(new, _held) = Body::<Option<NewConsumer>>::from_request(request, &()).await?;
+    let permit = instances.permit(user.user())?;
+    let RestBody(new, _held) =
+        RestBody::<Option<CreateConsumerRequest>>::from_request(request, &()).await?;
     let new = new.unwrap_or_default();
     let invalid = |reason| {
-        Refusal::new(
+        RestError::new(
             42204,
             format_args!("Invalid consumer configuration: {reason}"),
         )
@@ -268,52 +279,48 @@ pub(super) async fn create_consumer(
             "a name must have 1 to {NAME_BYTES_MAX} bytes"
         )));
     }
-    let admin = Admin::new(Box::pin(for_records(viewer.admin().client())).await?);
+    let admin = Admin::new(Box::pin(for_records(user.admin().client())).await?);
     let instance = new.instance(&group, admin).map_err(invalid)?;
-    let base_uri = address(
-        &viewer,
-        &headers,
-        &["consumers", &group, "instances", &name],
-    );
+    let base_uri = address(&user, &headers, &["consumers", &group, "instances", &name]);
     instances
-        .named(&viewer, group, name.clone())
+        .named(&user, group, name.clone())
         .start(instance, permit)?;
-    Ok(V2(CreatedConsumer {
+    Ok(V2Response(CreateConsumerResponse {
         instance_id: name,
         base_uri,
     }))
 }
 
 /// Closes a consumer instance, after committing its offsets if auto-commit is enabled.
-#[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}", params(At), responses((status = NO_CONTENT)))]
-pub(super) async fn delete_consumer(named: Named) -> Result<StatusCode> {
+#[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}", params(InstancePathParams), responses((status = NO_CONTENT)))]
+pub(super) async fn delete_consumer(named: NamedInstance) -> Result<StatusCode> {
     named.delete().await.map(|()| DONE)
 }
 
 /// Returns the subscription of a consumer instance.
-#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
-    responses((status = OK, body = Subscription)))]
-pub(super) async fn subscription(named: Named) -> Result<V2<Subscription>> {
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/subscription", params(InstancePathParams),
+    responses((status = OK, body = RestSubscription)))]
+pub(super) async fn subscription(named: NamedInstance) -> Result<V2Response<RestSubscription>> {
     let topics = named.with(|it| Box::pin(ready(Ok(it.topics())))).await?;
-    Ok(V2(Subscription {
+    Ok(V2Response(RestSubscription {
         topics: Some(topics),
         topic_pattern: None,
     }))
 }
 
 /// Subscribes a consumer instance to topics, replacing its previous subscription.
-#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
-    request_body = Subscription, responses((status = NO_CONTENT)))]
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/subscription", params(InstancePathParams),
+    request_body = RestSubscription, responses((status = NO_CONTENT)))]
 pub(super) async fn subscribe(
-    named: Named,
-    Body(wanted, _held): Body<Subscription>,
+    named: NamedInstance,
+    RestBody(wanted, _held): RestBody<RestSubscription>,
 ) -> Result<StatusCode> {
     let topics = wanted.topics.unwrap_or_default();
     let (selection, predicate) = match (wanted.topic_pattern, topics.is_empty()) {
         (None, false) => (Selection::topics(topics.iter().map(String::as_str)), None),
         (Some(text), true) => compute(true, move || select_by_pattern(text)).await?,
         _ => {
-            return Err(Refusal::new(
+            return Err(RestError::new(
                 40903,
                 "A subscription must have either topics or a topic_pattern",
             ));
@@ -338,29 +345,29 @@ fn select_by_pattern(text: String) -> Result<(Selection, Option<Arc<NamePredicat
 }
 
 /// Unsubscribes a consumer instance, and releases all its partitions.
-#[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}/subscription", params(At),
+#[utoipa::path(delete, path = "/consumers/{group}/instances/{instance}/subscription", params(InstancePathParams),
     responses((status = NO_CONTENT)))]
-pub(super) async fn unsubscribe(named: Named) -> Result<StatusCode> {
+pub(super) async fn unsubscribe(named: NamedInstance) -> Result<StatusCode> {
     named.with(|it| Box::pin(it.leave())).await.map(|()| DONE)
 }
 
 /// Returns the partitions that are assigned to a consumer instance.
-#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/assignments", params(At),
-    responses((status = OK, body = Partitions)))]
-pub(super) async fn assignment(named: Named) -> Result<V2<Partitions>> {
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/assignments", params(InstancePathParams),
+    responses((status = OK, body = RestPartitionList)))]
+pub(super) async fn assignment(named: NamedInstance) -> Result<V2Response<RestPartitionList>> {
     let keys = named
         .with(|it| Box::pin(ready(Ok(it.assignment()))))
         .await?;
-    let partitions = keys.iter().map(OnePartition::of).collect();
-    Ok(V2(Partitions { partitions }))
+    let partitions = keys.iter().map(RestPartition::of).collect();
+    Ok(V2Response(RestPartitionList { partitions }))
 }
 
 /// Assigns partitions to a consumer instance manually, without joining the group.
-#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/assignments", params(At),
-    request_body = Partitions, responses((status = NO_CONTENT)))]
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/assignments", params(InstancePathParams),
+    request_body = RestPartitionList, responses((status = NO_CONTENT)))]
 pub(super) async fn assign(
-    named: Named,
-    Body(wanted, _held): Body<Partitions>,
+    named: NamedInstance,
+    RestBody(wanted, _held): RestBody<RestPartitionList>,
 ) -> Result<StatusCode> {
     named
         .with(move |it| Box::pin(it.assign(wanted.keys())))
@@ -369,16 +376,16 @@ pub(super) async fn assign(
 }
 
 /// Seeks to offsets or timestamps.
-#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions", params(At),
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions", params(InstancePathParams),
     request_body = SeekRequest, responses((status = NO_CONTENT)))]
 pub(super) async fn seek(
-    named: Named,
-    Body(wanted, _held): Body<SeekRequest>,
+    named: NamedInstance,
+    RestBody(wanted, _held): RestBody<SeekRequest>,
 ) -> Result<StatusCode> {
     let mut times = Vec::new();
     for time in wanted.timestamps.into_iter().flatten() {
         let timestamp =
-            parse_timestamp(&time.timestamp).map_err(|reason| Refusal::new(422, reason))?;
+            parse_timestamp(&time.timestamp).map_err(|reason| RestError::new(422, reason))?;
         // Negative timestamps have other meanings in ListOffsets.
         let spec = OffsetSpec::Timestamp(timestamp.as_millisecond().max(0));
         times.push((TopicPartition::new(time.topic, time.partition), spec));
@@ -395,17 +402,17 @@ pub(super) async fn seek(
 }
 
 /// Seeks to the `beginning` or the `end` of partitions.
-#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions/{end}", params(At, ("end" = String, Path)),
-    request_body = Partitions, responses((status = NO_CONTENT)))]
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/positions/{end}", params(InstancePathParams, ("end" = String, Path)),
+    request_body = RestPartitionList, responses((status = NO_CONTENT)))]
 pub(super) async fn seek_to_end(
-    named: Named,
+    named: NamedInstance,
     Path((_group, _instance, end)): Path<(String, String, String)>,
-    Body(wanted, _held): Body<Partitions>,
+    RestBody(wanted, _held): RestBody<RestPartitionList>,
 ) -> Result<StatusCode> {
     let spec = match end.as_str() {
         "beginning" => OffsetSpec::Earliest,
         "end" => OffsetSpec::Latest,
-        _ => return Err(Refusal::new(404, "HTTP 404 Not Found")),
+        _ => return Err(RestError::new(404, "HTTP 404 Not Found")),
     };
     let sought = named.with(move |it| {
         Box::pin(async move {
@@ -417,35 +424,35 @@ pub(super) async fn seek_to_end(
 }
 
 /// Returns the group's committed offsets, which are the offsets of the next records to consume.
-#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/offsets", params(At),
-    request_body = Partitions, responses((status = OK, body = Offsets)))]
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/offsets", params(InstancePathParams),
+    request_body = RestPartitionList, responses((status = OK, body = RestOffsetList)))]
 pub(super) async fn committed(
-    named: Named,
-    Body(wanted, _held): Body<Option<Partitions>>,
-) -> Result<V2<Offsets>> {
+    named: NamedInstance,
+    RestBody(wanted, _held): RestBody<Option<RestPartitionList>>,
+) -> Result<V2Response<RestOffsetList>> {
     let found = named.with(|it| {
         let keys = wanted.map_or_else(|| it.assignment(), |wanted| wanted.keys());
         Box::pin(async move { it.committed(&keys).await })
     });
-    let offsets = found.await?.into_iter().map(|(key, it)| OneOffset {
+    let offsets = found.await?.into_iter().map(|(key, it)| RestOffset {
         topic: key.topic.to_string(),
         partition: key.partition,
         offset: it.offset,
         metadata: Some(it.metadata),
     });
-    Ok(V2(Offsets {
+    Ok(V2Response(RestOffsetList {
         offsets: Some(offsets.collect()),
     }))
 }
 
 /// Commits offsets, so that the group resumes after these records. Without a body, commits all fetched records.
-#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/offsets", params(At),
-    request_body = Offsets, responses((status = OK)))]
+#[utoipa::path(post, path = "/consumers/{group}/instances/{instance}/offsets", params(InstancePathParams),
+    request_body = RestOffsetList, responses((status = OK)))]
 pub(super) async fn commit(
-    named: Named,
-    Body(wanted, _held): Body<Option<Offsets>>,
-) -> Result<V2<[(); 0]>> {
-    let next = |one: OneOffset| {
+    named: NamedInstance,
+    RestBody(wanted, _held): RestBody<Option<RestOffsetList>>,
+) -> Result<V2Response<[(); 0]>> {
+    let next = |one: RestOffset| {
         let key = one.key();
         let offset = NewOffset {
             metadata: one.metadata.unwrap_or_default(),
@@ -459,23 +466,23 @@ pub(super) async fn commit(
     named
         .with(|it| Box::pin(it.commit(offsets)))
         .await
-        .map(|()| V2([]))
+        .map(|()| V2Response([]))
 }
 
 /// Fetches the next records.
-#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/records", params(At, Limits),
+#[utoipa::path(get, path = "/consumers/{group}/instances/{instance}/records", params(InstancePathParams, ConsumerFetchParams),
     responses((status = OK, body = Vec<ConsumedRecord>)))]
 pub(super) async fn fetch(
-    mut schemas: Schemas,
-    named: Named,
-    Query(limits): Query<Limits>,
+    mut schemas: SchemaResolver,
+    named: NamedInstance,
+    Query(limits): Query<ConsumerFetchParams>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let accepted = Embedding::in_header(&headers, ACCEPT);
+    let accepted = EmbeddedFormat::in_header(&headers, ACCEPT);
     let fetched = named.with(move |it| {
         Box::pin(async move {
             if accepted.is_some_and(|accepted| accepted != it.embedding) {
-                return Err(Refusal::new(
+                return Err(RestError::new(
                     40601,
                     format_args!("This consumer uses the format {}", it.embedding.name()),
                 ));

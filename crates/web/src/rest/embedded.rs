@@ -16,9 +16,9 @@ use base64::engine::general_purpose::{GeneralPurpose, PAD};
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
 use parking_lot::Mutex;
-use registry::{Bundle, Call};
-use schemas::wire::{self, KEY_HEADER, Payload, SchemaId, VALUE_HEADER};
-use schemas::{Budget, Format, Schema};
+use registry::{RegistryRequest, SchemaBundle};
+use schemas::wire::{self, KEY_HEADER, SchemaId, SchemaPayload, VALUE_HEADER};
+use schemas::{ParsedSchema, SchemaFormat, WorkBudget};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
@@ -26,8 +26,8 @@ use utoipa::ToSchema;
 
 use super::body::{INLINE_BYTES_MAX, compute};
 use super::json::{read, write_compact};
-use crate::Viewer;
-use crate::service::{Refusal, Result};
+use crate::RequestUser;
+use crate::service::{RestError, Result};
 
 /// Of all parsed schemas. Beyond it all are forgotten.
 const PARSED_BYTES_MAX: usize = 64 << 20;
@@ -44,26 +44,26 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 
 /// How keys and values are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Embedding {
+pub(super) enum EmbeddedFormat {
     Binary,
     Text,
     Json,
-    Schema(Format),
+    Schema(SchemaFormat),
 }
 
 /// With its name and its media type.
 #[rustfmt::skip] // One format, one line.
-const EMBEDDINGS: [(Embedding, &str, &str); 7] = [
-    (Embedding::Binary, "BINARY", "application/vnd.kafka.binary.v2+json"),
-    (Embedding::Text, "STRING", "application/vnd.kafka.string.v2+json"),
-    (Embedding::Json, "JSON", "application/vnd.kafka.json.v2+json"),
-    (Embedding::Schema(Format::Avro), "AVRO", "application/vnd.kafka.avro.v2+json"),
-    (Embedding::Schema(Format::Json), "JSONSCHEMA", "application/vnd.kafka.jsonschema.v2+json"),
-    (Embedding::Schema(Format::Protobuf), "PROTOBUF", "application/vnd.kafka.protobuf.v2+json"),
-    (Embedding::Schema(Format::Xml), "XML", "application/vnd.kafka.xml.v2+json"),
+const EMBEDDINGS: [(EmbeddedFormat, &str, &str); 7] = [
+    (EmbeddedFormat::Binary, "BINARY", "application/vnd.kafka.binary.v2+json"),
+    (EmbeddedFormat::Text, "STRING", "application/vnd.kafka.string.v2+json"),
+    (EmbeddedFormat::Json, "JSON", "application/vnd.kafka.json.v2+json"),
+    (EmbeddedFormat::Schema(SchemaFormat::Avro), "AVRO", "application/vnd.kafka.avro.v2+json"),
+    (EmbeddedFormat::Schema(SchemaFormat::Json), "JSONSCHEMA", "application/vnd.kafka.jsonschema.v2+json"),
+    (EmbeddedFormat::Schema(SchemaFormat::Protobuf), "PROTOBUF", "application/vnd.kafka.protobuf.v2+json"),
+    (EmbeddedFormat::Schema(SchemaFormat::Xml), "XML", "application/vnd.kafka.xml.v2+json"),
 ];
 
-impl Embedding {
+impl EmbeddedFormat {
     pub(super) fn named(name: &str) -> Result<Self, String> {
         let found = EMBEDDINGS.iter().find(|it| it.1.eq_ignore_ascii_case(name));
         let names = || EMBEDDINGS.map(|it| it.1).join(", ");
@@ -98,21 +98,21 @@ impl Embedding {
 
 /// Turns JSON into the bytes of keys or of values.
 #[derive(Clone, Debug)]
-pub(super) enum Encoder {
+pub(super) enum EmbeddedEncoder {
     Binary,
     Text,
     Json,
-    Schema(i32, Arc<Schema>),
+    Schema(i32, Arc<ParsedSchema>),
 }
 
-impl Encoder {
+impl EmbeddedEncoder {
     /// `None` for those that need a schema.
-    pub(super) fn plain(embedding: Embedding) -> Option<Self> {
+    pub(super) fn plain(embedding: EmbeddedFormat) -> Option<Self> {
         match embedding {
-            Embedding::Binary => Some(Self::Binary),
-            Embedding::Text => Some(Self::Text),
-            Embedding::Json => Some(Self::Json),
-            Embedding::Schema(_) => None,
+            EmbeddedFormat::Binary => Some(Self::Binary),
+            EmbeddedFormat::Text => Some(Self::Text),
+            EmbeddedFormat::Json => Some(Self::Json),
+            EmbeddedFormat::Schema(_) => None,
         }
     }
 
@@ -132,7 +132,7 @@ impl Encoder {
     pub(super) fn encode(
         &self,
         value: Option<&RawValue>,
-        budget: &mut Budget,
+        budget: &mut WorkBudget,
     ) -> Result<Option<Bytes>, String> {
         let Some(value) = value else {
             return Ok(None);
@@ -152,7 +152,7 @@ impl Encoder {
                 let prefix_bytes = bytes.len();
                 let encoded = schema.encode(value, &mut bytes, budget);
                 encoded.map_err(|error| format!("it does not match schema {id}: {error}"))?;
-                if schema.format() == Format::Json {
+                if schema.format() == SchemaFormat::Json {
                     bytes.truncate(prefix_bytes);
                     write_compact(value, &mut bytes);
                 }
@@ -165,17 +165,17 @@ impl Encoder {
 
 /// The schemas that were parsed for any user. The registry is asked all the same, since it checks who may read them.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Parsed(Arc<Mutex<HashMap<SchemaId, Arc<Entry>>>>);
+pub(super) struct ParsedSchemaCache(Arc<Mutex<HashMap<SchemaId, Arc<Entry>>>>);
 
-type Entry = (Bundle, Arc<Schema>);
+type Entry = (SchemaBundle, Arc<ParsedSchema>);
 
 /// The schema registry, as one user's request sees it.
 #[derive(Debug)]
-pub(super) struct Schemas {
-    pub(super) viewer: Viewer,
-    parsed: Parsed,
+pub(super) struct SchemaResolver {
+    pub(super) user: RequestUser,
+    parsed: ParsedSchemaCache,
     /// Those of the records of one response with their subjects, so that the registry is not asked for each.
-    recent: Vec<(SchemaId, String, Arc<Schema>)>,
+    recent: Vec<(SchemaId, String, Arc<ParsedSchema>)>,
 }
 
 /// A consumed record.
@@ -190,22 +190,25 @@ pub(super) struct ConsumedRecord {
     offset: i64,
 }
 
-impl<S: Send + Sync> FromRequestParts<S> for Schemas {
+impl<S: Send + Sync> FromRequestParts<S> for SchemaResolver {
     type Rejection = Response;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Response> {
-        let (Extension(viewer), Extension(parsed)) =
-            <(Extension<Viewer>, Extension<Parsed>)>::from_request_parts(parts, state).await?;
+        let (Extension(user), Extension(parsed)) = <(
+            Extension<RequestUser>,
+            Extension<ParsedSchemaCache>,
+        )>::from_request_parts(parts, state)
+        .await?;
         let recent = Vec::new();
         Ok(Self {
-            viewer,
+            user,
             parsed,
             recent,
         })
     }
 }
 
-impl Schemas {
+impl SchemaResolver {
     /// A response ends when its records have this many schemas, because it keeps them all in memory.
     const RECENT_MAX: usize = 16;
 
@@ -213,12 +216,12 @@ impl Schemas {
     pub(super) async fn register(
         &self,
         subject: &str,
-        format: Format,
+        format: SchemaFormat,
         text: &str,
     ) -> Result<Value> {
-        let call = Call {
+        let call = RegistryRequest {
             body: json!({ "schemaType": format.name(), "schema": text }).to_string(),
-            ..Call::new("POST", &["subjects", subject, "versions"])
+            ..RegistryRequest::new("POST", &["subjects", subject, "versions"])
         };
         self.ask(call).await
     }
@@ -226,7 +229,7 @@ impl Schemas {
     /// A version as the registry shows it; the latest unless a number is given.
     pub(super) async fn version(&self, subject: &str, number: Option<i32>) -> Result<Value> {
         let number = number.unwrap_or(-1).to_string();
-        self.ask(Call::new(
+        self.ask(RegistryRequest::new(
             "GET",
             &["subjects", subject, "versions", &number],
         ))
@@ -235,25 +238,25 @@ impl Schemas {
 
     /// Returns the encoder for a schema id, which must be registered under the subject. Any other schema would bypass
     /// the subject's compatibility level.
-    pub(super) async fn encoder(&self, id: Option<i64>, subject: &str) -> Result<Encoder> {
+    pub(super) async fn encoder(&self, id: Option<i64>, subject: &str) -> Result<EmbeddedEncoder> {
         let id = id.and_then(|id| i32::try_from(id).ok()).unwrap_or(-1);
         let bundle = self.bundle(SchemaId::Number(id), subject).await?;
         // A bundle lists aliases and associations, but only the subjects of the default context.
         if !bundle.subjects.contains(subject)
             && self.version_of(id.into(), subject).await?.is_none()
         {
-            return Err(Refusal::new(
+            return Err(RestError::new(
                 42205,
                 format_args!("Schema {id} is not registered under the subject {subject}"),
             ));
         }
         let schema = self.parse(SchemaId::Number(id), bundle).await?;
-        Ok(Encoder::Schema(id, schema))
+        Ok(EmbeddedEncoder::Schema(id, schema))
     }
 
     /// The version of the subject that has this schema id, in the context that the registry finds for the two.
     pub(super) async fn version_of(&self, id: i64, subject: &str) -> Result<Option<i64>> {
-        let call = Call::new("GET", &["schemas", "ids", &id.to_string(), "versions"]);
+        let call = RegistryRequest::new("GET", &["schemas", "ids", &id.to_string(), "versions"]);
         let versions = self.ask(call.with("subject", subject)).await?;
         let mut versions = versions.as_array().into_iter().flatten();
         let found = versions.rfind(|version| {
@@ -262,19 +265,21 @@ impl Schemas {
         Ok(found.and_then(|version| version["version"].as_i64()))
     }
 
-    async fn bundle(&self, id: SchemaId, subject: &str) -> Result<Bundle> {
-        let call = Call::new("GET", &["v1", "bundles", &id.to_string()]).with("subject", subject);
-        serde_json::from_value(self.ask(call).await?).map_err(|error| Refusal::new(500, error))
+    async fn bundle(&self, id: SchemaId, subject: &str) -> Result<SchemaBundle> {
+        let call = RegistryRequest::new("GET", &["v1", "bundles", &id.to_string()])
+            .with("subject", subject);
+        serde_json::from_value(self.ask(call).await?).map_err(|error| RestError::new(500, error))
     }
 
-    async fn parse(&self, id: SchemaId, bundle: Bundle) -> Result<Arc<Schema>> {
+    async fn parse(&self, id: SchemaId, bundle: SchemaBundle) -> Result<Arc<ParsedSchema>> {
         let known = self.parsed.0.lock().get(&id).cloned();
         if let Some(known) = known.filter(|it| it.0.has_schema_of(&bundle)) {
             return Ok(Arc::clone(&known.1));
         }
         let (schema, bundle) = compute(true, move || Ok((bundle.parse(), bundle))).await?;
         let schema = Arc::new(
-            schema.map_err(|error| Refusal::new(42205, format_args!("Invalid schema: {error}")))?,
+            schema
+                .map_err(|error| RestError::new(42205, format_args!("Invalid schema: {error}")))?,
         );
         let mut parsed = self.parsed.0.lock();
         if parsed
@@ -289,14 +294,14 @@ impl Schemas {
         Ok(schema)
     }
 
-    async fn ask(&self, call: Call) -> Result<Value> {
-        if !self.viewer.has_registry() {
-            return Err(Refusal::new(
+    async fn ask(&self, call: RegistryRequest) -> Result<Value> {
+        if !self.user.has_registry() {
+            return Err(RestError::new(
                 42206,
                 "The schema registry is not enabled on this broker: set schema.registry.listeners",
             ));
         }
-        let reply = self.viewer.ask_registry(call).await?;
+        let reply = self.user.ask_registry(call).await?;
         let code = match reply.status {
             200 => return Ok(reply.body),
             403 => 40301,
@@ -304,7 +309,7 @@ impl Schemas {
             500.. => 50003,
             _ => 42205,
         };
-        Err(Refusal::new(code, reply.message()))
+        Err(RestError::new(code, reply.message()))
     }
 
     /// The first of these records, as many as `bytes_max` allows and one at least. They end before a record that is not in
@@ -312,7 +317,7 @@ impl Schemas {
     pub(super) async fn show<'r>(
         &mut self,
         records: impl Iterator<Item = &'r ConsumerRecord>,
-        embedding: Embedding,
+        embedding: EmbeddedFormat,
         bytes_max: Option<i64>,
     ) -> Result<Vec<ConsumedRecord>> {
         let bytes_max = bytes_max
@@ -330,8 +335,8 @@ impl Schemas {
             let value = self.schema_of(record, RecordSide::Value, embedding).await;
             match (key, value) {
                 (Ok(key), Ok(value)) => selected.push((record.clone(), key, value)),
-                (Err(refusal), _) | (_, Err(refusal)) if selected.is_empty() => {
-                    return Err(refusal);
+                (Err(error), _) | (_, Err(error)) if selected.is_empty() => {
+                    return Err(error);
                 }
                 _ => break,
             }
@@ -345,9 +350,9 @@ impl Schemas {
         &mut self,
         record: &ConsumerRecord,
         side: RecordSide,
-        embedding: Embedding,
-    ) -> Result<Option<Arc<Schema>>> {
-        let (Embedding::Schema(_), Some((id, _))) = (embedding, side.payload(record)) else {
+        embedding: EmbeddedFormat,
+    ) -> Result<Option<Arc<ParsedSchema>>> {
+        let (EmbeddedFormat::Schema(_), Some((id, _))) = (embedding, side.payload(record)) else {
             return Ok(None);
         };
         let subject = format!("{}-{side}", record.topic);
@@ -362,23 +367,27 @@ impl Schemas {
 }
 
 /// A record with the schemas of its key and of its value.
-type RecordWithSchemas = (ConsumerRecord, Option<Arc<Schema>>, Option<Arc<Schema>>);
+type RecordWithSchemas = (
+    ConsumerRecord,
+    Option<Arc<ParsedSchema>>,
+    Option<Arc<ParsedSchema>>,
+);
 
 /// Decodes records until one fails or their JSON reaches [`RESPONSE_JSON_BYTES_MAX`]. Only the first one's failure is an
 /// error.
 fn decode_records(
     records: Vec<RecordWithSchemas>,
-    embedding: Embedding,
+    embedding: EmbeddedFormat,
 ) -> Result<Vec<ConsumedRecord>> {
     // One budget for the whole response, because a short record may become much JSON.
-    let mut budget = Budget::new(8 * ANSWER_BYTES_MAX);
+    let mut budget = WorkBudget::new(8 * ANSWER_BYTES_MAX);
     let (mut decoded, mut json_bytes) = (Vec::new(), 0);
     for (record, key, value) in records {
         let key = RecordSide::Key.decode(&record, embedding, key, &mut budget);
         let value = RecordSide::Value.decode(&record, embedding, value, &mut budget);
         let (key, value) = match (key, value) {
             (Ok(key), Ok(value)) => (key, value),
-            (Err(refusal), _) | (_, Err(refusal)) if decoded.is_empty() => return Err(refusal),
+            (Err(error), _) | (_, Err(error)) if decoded.is_empty() => return Err(error),
             _ => break,
         };
         json_bytes += key.get().len() + value.get().len();
@@ -429,7 +438,7 @@ impl RecordSide {
     }
 
     /// The schema id, from a header or the first bytes, and the payload. `None` if there is no id.
-    fn payload(self, record: &ConsumerRecord) -> Option<(SchemaId, Payload<'_>)> {
+    fn payload(self, record: &ConsumerRecord) -> Option<(SchemaId, SchemaPayload<'_>)> {
         let name = match self {
             Self::Key => KEY_HEADER,
             Self::Value => VALUE_HEADER,
@@ -442,9 +451,9 @@ impl RecordSide {
     fn decode(
         self,
         record: &ConsumerRecord,
-        embedding: Embedding,
-        schema: Option<Arc<Schema>>,
-        budget: &mut Budget,
+        embedding: EmbeddedFormat,
+        schema: Option<Arc<ParsedSchema>>,
+        budget: &mut WorkBudget,
     ) -> Result<Box<RawValue>> {
         let Some(bytes) = self.bytes(record) else {
             return Ok(RawValue::NULL.to_owned());
@@ -455,11 +464,11 @@ impl RecordSide {
                 let decoded = schema.decode(payload, budget);
                 decoded.map_err(|error| error.to_string())
             }
-            (Embedding::Binary, _) => quoted(&BASE64.encode(bytes)),
-            (Embedding::Json, _) => {
+            (EmbeddedFormat::Binary, _) => quoted(&BASE64.encode(bytes)),
+            (EmbeddedFormat::Json, _) => {
                 serde_json::from_slice(bytes).map_err(|error| error.to_string())
             }
-            (Embedding::Schema(_), _) if self == Self::Value => {
+            (EmbeddedFormat::Schema(_), _) if self == Self::Value => {
                 Err("it has no schema ID".to_owned())
             }
             // Values with a schema most often have plain keys.
@@ -475,7 +484,7 @@ impl RecordSide {
                 ..
             } = record;
             let format = embedding.name();
-            Refusal::new(
+            RestError::new(
                 50002,
                 format_args!(
                     "The {self} at offset {offset} of {topic}-{partition} is not {format}: {reason}"
@@ -493,7 +502,8 @@ mod tests {
     fn a_response_ends_when_small_records_have_become_much_json() {
         let field = json!({ "name": "f".repeat(RESPONSE_JSON_BYTES_MAX / 64), "type": "null" });
         let schema = json!({ "type": "record", "name": "R", "fields": [field] });
-        let schema = Arc::new(Schema::parse(Format::Avro, &schema.to_string(), &[]).unwrap());
+        let schema =
+            Arc::new(ParsedSchema::parse(SchemaFormat::Avro, &schema.to_string(), &[]).unwrap());
         let record = ConsumerRecord {
             topic: "t".into(),
             partition: 0,
@@ -508,7 +518,7 @@ mod tests {
             producer_epoch: -1,
         };
         let records = vec![(record, None, Some(schema)); 100];
-        let decoded = decode_records(records, Embedding::Schema(Format::Avro));
+        let decoded = decode_records(records, EmbeddedFormat::Schema(SchemaFormat::Avro));
         assert_eq!(decoded.ok().map(|records| records.len()), Some(64));
     }
 }

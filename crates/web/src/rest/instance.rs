@@ -14,8 +14,8 @@ use patterns::NamePredicate;
 use tokio::time::Instant;
 use types::{Offset, TopicPartition};
 
-use super::embedded::{ConsumedRecord, Embedding, Schemas};
-use crate::service::{Refusal, Result};
+use super::embedded::{ConsumedRecord, EmbeddedFormat, SchemaResolver};
+use crate::service::{RestError, Result};
 
 /// Of one fetch from one broker, which an instance may hold.
 const FETCH_BYTES_MAX: i32 = 1 << 20;
@@ -41,8 +41,8 @@ pub(super) fn consumer_config() -> ConsumerConfig {
 }
 
 #[derive(Debug)]
-pub(super) struct Instance {
-    pub(super) embedding: Embedding,
+pub(super) struct ConsumerInstance {
+    pub(super) embedding: EmbeddedFormat,
     /// For requests that name no timeout.
     pub(super) timeout_ms: Option<i64>,
     admin: Admin,
@@ -65,12 +65,12 @@ enum Reader {
     Assigned(Box<Consumer>, Instant),
 }
 
-impl Instance {
+impl ConsumerInstance {
     pub(super) fn new(
         admin: Admin,
         group: GroupConfig,
         config: ConsumerConfig,
-        embedding: Embedding,
+        embedding: EmbeddedFormat,
     ) -> Self {
         Self {
             embedding,
@@ -141,7 +141,7 @@ impl Instance {
         let mut starts = self.look_up(&partitions, spec).await?;
         let committed = self.committed(&partitions).await?;
         if self.config.reset.is_none() && committed.len() < starts.len() {
-            return Err(Refusal::new(
+            return Err(RestError::new(
                 40903,
                 "A partition has no committed offset, and auto.offset.reset is none",
             ));
@@ -175,7 +175,7 @@ impl Instance {
     /// Cancel-safe: records that were not returned come with the next call.
     pub(super) async fn fetch(
         &mut self,
-        schemas: &mut Schemas,
+        schemas: &mut SchemaResolver,
         timeout_ms: Option<i64>,
         bytes_max: Option<i64>,
     ) -> Result<Vec<ConsumedRecord>> {
@@ -206,7 +206,7 @@ impl Instance {
         }
         let (wait, start) = (wait_of(timeout_ms), Instant::now());
         match &mut self.reader {
-            Reader::Idle => Err(Refusal::new(
+            Reader::Idle => Err(RestError::new(
                 40903,
                 "The consumer has no subscription and no partitions",
             )),
@@ -299,7 +299,7 @@ impl Instance {
     pub(super) fn seek(&mut self, offsets: BTreeMap<TopicPartition, Offset>) -> Result<()> {
         let own = self.assignment();
         if let Some(other) = offsets.keys().find(|it| own.binary_search(it).is_err()) {
-            return Err(Refusal::new(
+            return Err(RestError::new(
                 40903,
                 format_args!("No current assignment for partition {other}"),
             ));
@@ -344,12 +344,12 @@ impl Instance {
     }
 }
 
-pub(super) fn invalid_pattern(error: patterns::Error) -> Refusal {
-    Refusal::new(422, format_args!("Invalid field `topic_pattern`: {error}"))
+pub(super) fn invalid_pattern(error: patterns::Error) -> RestError {
+    RestError::new(422, format_args!("Invalid field `topic_pattern`: {error}"))
 }
 
-fn exclusive() -> Refusal {
-    Refusal::new(
+fn exclusive() -> RestError {
+    RestError::new(
         40903,
         "A consumer cannot have both a subscription and assigned partitions: delete its \
          subscription first",

@@ -12,9 +12,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use tracing::debug;
 
-use super::instance::Instance;
-use crate::Viewer;
-use crate::service::{Refusal, Result};
+use super::instance::ConsumerInstance;
+use crate::RequestUser;
+use crate::service::{RestError, Result};
 
 /// Each has connections to the brokers, and holds a fetch of each.
 const COUNT_MAX: usize = 200;
@@ -29,14 +29,14 @@ const WAITING_MAX: usize = 16;
 type Key = (Option<String>, String, String);
 
 /// What a request wants done. It returns whether the instance goes on.
-type Order = Box<dyn for<'i> FnOnce(&'i mut Instance) -> BoxFuture<'i, bool> + Send>;
+type Order = Box<dyn for<'i> FnOnce(&'i mut ConsumerInstance) -> BoxFuture<'i, bool> + Send>;
 
 /// The number of consumers of each user who has any.
 type ConsumerCounts = Arc<Mutex<HashMap<Option<String>, usize>>>;
 
 /// Shared. The locks are held for a lookup only.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Instances {
+pub(super) struct ConsumerInstances {
     mailboxes: Arc<Mutex<HashMap<Key, mpsc::Sender<Order>>>>,
     counts: ConsumerCounts,
 }
@@ -60,12 +60,12 @@ impl Drop for ConsumerPermit {
 
 /// An instance that a request names.
 #[derive(Debug)]
-pub(super) struct Named {
-    instances: Instances,
+pub(super) struct NamedInstance {
+    instances: ConsumerInstances,
     key: Key,
 }
 
-impl Instances {
+impl ConsumerInstances {
     /// Fails with 429 if the node or the user has too many consumers.
     pub(super) fn permit(&self, user: Option<&str>) -> Result<ConsumerPermit> {
         let (user, mut counts) = (user.map(str::to_owned), self.counts.lock());
@@ -74,35 +74,39 @@ impl Instances {
                 "This node already has the maximum of {COUNT_MAX} consumers: delete some, or use \
                  another broker"
             );
-            return Err(Refusal::new(429, message));
+            return Err(RestError::new(429, message));
         }
         let count = counts.entry(user.clone()).or_default();
         if user.is_some() && *count >= OF_USER_MAX {
             let message = format_args!("A user can have at most {OF_USER_MAX} consumers on a node");
-            return Err(Refusal::new(429, message));
+            return Err(RestError::new(429, message));
         }
         *count += 1;
         let counts = Arc::clone(&self.counts);
         Ok(ConsumerPermit { counts, user })
     }
 
-    pub(super) fn named(self, viewer: &Viewer, group: String, name: String) -> Named {
-        Named {
+    pub(super) fn named(self, user: &RequestUser, group: String, name: String) -> NamedInstance {
+        NamedInstance {
             instances: self,
-            key: (viewer.user().map(str::to_owned), group, name),
+            key: (user.user().map(str::to_owned), group, name),
         }
     }
 }
 
-impl Named {
+impl NamedInstance {
     /// Gives the instance a task, which ends when it is deleted or unused, and with the runtime at the latest.
-    pub(super) fn start(self, mut instance: Instance, permit: ConsumerPermit) -> Result<()> {
+    pub(super) fn start(
+        self,
+        mut instance: ConsumerInstance,
+        permit: ConsumerPermit,
+    ) -> Result<()> {
         let (mailbox, mut orders) = mpsc::channel::<Order>(WAITING_MAX);
         let mut mailboxes = self.instances.mailboxes.lock();
         match mailboxes.entry(self.key.clone()) {
             Entry::Vacant(entry) => drop(entry.insert(mailbox)),
             Entry::Occupied(_) => {
-                return Err(Refusal::new(
+                return Err(RestError::new(
                     40902,
                     "The group already has a consumer with this name",
                 ));
@@ -115,8 +119,8 @@ impl Named {
             {}
             self.instances.mailboxes.lock().remove(&self.key);
             drop(orders);
-            if let Err(refusal) = instance.leave().await {
-                debug!(group = ?self.key.1, refusal.message, "closed an idle REST consumer without committing its offsets");
+            if let Err(error) = instance.leave().await {
+                debug!(group = ?self.key.1, error.message, "closed an idle REST consumer without committing its offsets");
             }
             drop(permit);
         });
@@ -132,7 +136,7 @@ impl Named {
     /// Has the instance do something. If the caller leaves meanwhile, that is given up.
     pub(super) async fn with<T: Send + 'static>(
         &self,
-        act: impl for<'i> FnOnce(&'i mut Instance) -> BoxFuture<'i, Result<T>> + Send + 'static,
+        act: impl for<'i> FnOnce(&'i mut ConsumerInstance) -> BoxFuture<'i, Result<T>> + Send + 'static,
     ) -> Result<T> {
         let (mut done, result) = oneshot::channel();
         self.send(Box::new(|instance| {
@@ -165,7 +169,7 @@ impl Named {
         match mailbox.ok_or_else(no_instance)?.try_send(order) {
             Ok(()) => Ok(()),
             Err(TrySendError::Closed(_)) => Err(no_instance()),
-            Err(TrySendError::Full(_)) => Err(Refusal::new(
+            Err(TrySendError::Full(_)) => Err(RestError::new(
                 429,
                 "Too many requests are waiting for this consumer",
             )),
@@ -173,8 +177,8 @@ impl Named {
     }
 }
 
-fn no_instance() -> Refusal {
-    Refusal::new(
+fn no_instance() -> RestError {
+    RestError::new(
         40403,
         "Consumer instance not found. An instance exists only on the broker that created it, and \
          expires 5 minutes after its last request",
@@ -187,7 +191,7 @@ mod tests {
 
     #[test]
     fn permits_count_for_their_user_and_for_the_node() {
-        let instances = Instances::default();
+        let instances = ConsumerInstances::default();
         let take_all =
             |user| std::iter::from_fn(|| instances.permit(user).ok()).collect::<Vec<_>>();
         let mut of_ana = take_all(Some("ana"));

@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::body::INLINE_BYTES_MAX;
 use crate::body_budget::BodyReservation;
-use crate::service::{Refusal, Result};
+use crate::service::{RestError, Result};
 
 /// Of the JSON of one record.
 pub(super) const RECORD_BYTES_MAX: usize = 2 << 20;
@@ -68,7 +68,7 @@ impl JsonObjectStream {
             if object.as_ref().map_or(self.buffer.len(), Bytes::len) > RECORD_BYTES_MAX {
                 let message =
                     format_args!("A record can have at most {} MiB", RECORD_BYTES_MAX >> 20);
-                return self.end(Some(Refusal::new(413, message)));
+                return self.end(Some(RestError::new(413, message)));
             }
             if let Some(object) = object {
                 if object.len() > INLINE_BYTES_MAX {
@@ -90,7 +90,7 @@ impl JsonObjectStream {
                 _ => {
                     let message = "The body ends or stalls within a record, or is not JSON";
                     let is_cut_off = !self.is_between_objects();
-                    return self.end(is_cut_off.then(|| Refusal::new(400, message)));
+                    return self.end(is_cut_off.then(|| RestError::new(400, message)));
                 }
             }
         }
@@ -113,7 +113,7 @@ impl JsonObjectStream {
         Some(())
     }
 
-    fn end(&mut self, error: Option<Refusal>) -> Option<Result<Bytes>> {
+    fn end(&mut self, error: Option<RestError>) -> Option<Result<Bytes>> {
         (self.body, self.buffer, self.seen) = (None, BytesMut::new(), 0);
         self.reservation.shrink(usize::MAX);
         error.map(Err)

@@ -34,8 +34,8 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::body_budget::BodyBudget;
-use crate::service::{self, Refusal};
-use crate::{App, guard, reference};
+use crate::service::{self, RestError};
+use crate::{AppState, browser_security, reference};
 
 const LINKS: &str = r#"<a href="/openapi.json">openapi.json</a>"#;
 
@@ -53,14 +53,14 @@ static DESCRIPTION: LazyLock<Value> = LazyLock::new(|| json!(routes().into_opena
 ))]
 struct Head;
 
-pub(crate) fn router(app: App) -> Router {
+pub(crate) fn router(app: AppState) -> Router {
     let (routes, _description) = routes().split_for_parts();
     let style = [(CONTENT_TYPE, "text/css; charset=utf-8")];
     routes
         .layer(Extension(BodyBudget::default()))
-        .layer(Extension(v3_records::Streams::default()))
-        .layer(Extension(embedded::Parsed::default()))
-        .layer(Extension(instances::Instances::default()))
+        .layer(Extension(v3_records::StreamBodyBudget::default()))
+        .layer(Extension(embedded::ParsedSchemaCache::default()))
+        .layer(Extension(instances::ConsumerInstances::default()))
         .route_layer(from_fn_with_state(app.clone(), service::admit))
         .route("/", get(async || Json(json!({}))))
         .route(
@@ -69,12 +69,12 @@ pub(crate) fn router(app: App) -> Router {
         )
         .route("/api/style.css", get((style, reference::STYLE)))
         .route("/openapi.json", get(async || Json(&*DESCRIPTION)))
-        .fallback(async || Refusal::new(404, "HTTP 404 Not Found"))
-        .layer(from_fn(guard::everything))
+        .fallback(async || RestError::new(404, "HTTP 404 Not Found"))
+        .layer(from_fn(browser_security::everything))
         .with_state(app)
 }
 
-fn routes() -> OpenApiRouter<App> {
+fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::with_openapi(Head::openapi())
         .routes(routes!(topics::brokers))
         .routes(routes!(topics::topics))

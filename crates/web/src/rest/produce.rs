@@ -9,18 +9,18 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use client::producer::{Delivery, Record};
 use futures_util::{StreamExt as _, stream};
-use schemas::Budget;
+use schemas::WorkBudget;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
 use tokio::task::coop::consume_budget;
 use utoipa::ToSchema;
 
-use super::body::{Body, INLINE_BYTES_MAX, V2_MEDIA_TYPE, authorize_write, compute};
-use super::embedded::{Embedding, Encoder, RecordSide, Schemas};
+use super::body::{INLINE_BYTES_MAX, RestBody, V2_MEDIA_TYPE, authorize_write, compute};
+use super::embedded::{EmbeddedEncoder, EmbeddedFormat, RecordSide, SchemaResolver};
 use super::json::{children, read};
-use crate::Viewer;
-use crate::service::{Refusal, Result};
+use crate::RequestUser;
+use crate::service::{RestError, Result};
 
 /// Each takes memory until all are acknowledged.
 const RECORDS_MAX: usize = 100_000;
@@ -29,25 +29,27 @@ const OUTCOMES_PER_CHUNK: usize = 1000;
 /// Avro's defaults add bytes that a request does not have. Its encoded records may be this many times its size,
 /// plus [`ALLOWANCE_BYTES`].
 const EXPANSION_MAX: usize = 8;
-/// The size that even the smallest request may have after encoding, and for which it gets a [`Budget`].
+/// The size that even the smallest request may have after encoding, and for which it gets a [`WorkBudget`].
 const ALLOWANCE_BYTES: usize = 1 << 20;
 
 /// Records to produce. With a schema format, keys and values each need a schema or a schema ID.
 #[derive(Debug, Deserialize, ToSchema)]
-pub(super) struct NewRecords {
+#[schema(as = NewRecords)]
+pub(super) struct RestProduceRequest {
     /// It is registered under `TOPIC-key`.
     key_schema: Option<String>,
     key_schema_id: Option<i64>,
     /// It is registered under `TOPIC-value`.
     value_schema: Option<String>,
     value_schema_id: Option<i64>,
-    #[schema(value_type = Vec<NewRecord>)]
+    #[schema(value_type = Vec<RestProduceRecord>)]
     records: Box<RawValue>,
 }
 
 /// A record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
-struct NewRecord {
+#[schema(as = NewRecord)]
+struct RestProduceRecord {
     #[schema(value_type = Value, required = false)]
     key: Option<Box<RawValue>>,
     #[schema(value_type = Value, required = false)]
@@ -68,19 +70,21 @@ struct EncodedRecord {
 type EncodedRecords = Vec<Option<Box<EncodedRecord>>>;
 
 /// A record that the producer has taken, or the reason why it has not.
-type SendResult = Result<Delivery, Box<Refusal>>;
+type SendResult = Result<Delivery, Box<RestError>>;
 
 /// The result of each record, in the order of the request.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Written {
-    offsets: Vec<Outcome>,
+#[schema(as = Written)]
+pub(super) struct RestProduceResponse {
+    offsets: Vec<RestProduceResult>,
     key_schema_id: Option<i32>,
     value_schema_id: Option<i32>,
 }
 
 /// The partition and offset of a record that all in-sync replicas have acknowledged, or its error.
 #[derive(Debug, Default, Serialize, ToSchema)]
-struct Outcome {
+#[schema(as = Outcome)]
+struct RestProduceResult {
     partition: Option<i32>,
     offset: Option<i64>,
     /// 50003 if the error is retriable.
@@ -90,10 +94,10 @@ struct Outcome {
 
 /// Produces records to a topic.
 #[utoipa::path(post, path = "/topics/{topic}", params(("topic" = String, Path)),
-    request_body(content = NewRecords, content_type = "application/vnd.kafka.json.v2+json"),
-    responses((status = OK, body = Written)))]
+    request_body(content = RestProduceRequest, content_type = "application/vnd.kafka.json.v2+json"),
+    responses((status = OK, body = RestProduceResponse)))]
 pub(super) async fn produce(
-    schemas: Schemas,
+    schemas: SchemaResolver,
     Path(topic): Path<String>,
     request: Request,
 ) -> Result<Response> {
@@ -103,10 +107,10 @@ pub(super) async fn produce(
 /// Produces records to one partition.
 #[utoipa::path(post, path = "/topics/{topic}/partitions/{partition}",
     params(("topic" = String, Path), ("partition" = i32, Path)),
-    request_body(content = NewRecords, content_type = "application/vnd.kafka.json.v2+json"),
-    responses((status = OK, body = Written)))]
+    request_body(content = RestProduceRequest, content_type = "application/vnd.kafka.json.v2+json"),
+    responses((status = OK, body = RestProduceResponse)))]
 pub(super) async fn produce_to_partition(
-    schemas: Schemas,
+    schemas: SchemaResolver,
     Path((topic, partition)): Path<(String, i32)>,
     request: Request,
 ) -> Result<Response> {
@@ -114,19 +118,19 @@ pub(super) async fn produce_to_partition(
 }
 
 async fn write(
-    schemas: Schemas,
+    schemas: SchemaResolver,
     topic: &str,
     partition: Option<i32>,
     request: Request,
 ) -> Result<Response> {
     let types =
         "The Content-Type must specify the format, as in application/vnd.kafka.json.v2+json";
-    let embedding = Embedding::in_header(request.headers(), CONTENT_TYPE)
-        .ok_or_else(|| Refusal::new(415, types))?;
-    authorize_write(&schemas.viewer, topic)?;
-    let body = Body::<NewRecords>::from_request(request, &()).await?;
+    let embedding = EmbeddedFormat::in_header(request.headers(), CONTENT_TYPE)
+        .ok_or_else(|| RestError::new(415, types))?;
+    authorize_write(&schemas.user, topic)?;
+    let body = RestBody::<RestProduceRequest>::from_request(request, &()).await?;
     let size_bytes = body.0.records.get().len();
-    let (body, keys, values) = match Encoder::plain(embedding) {
+    let (body, keys, values) = match EmbeddedEncoder::plain(embedding) {
         Some(encoder) => {
             body.0.check_has_no_schema()?;
             (body, encoder.clone(), encoder)
@@ -144,20 +148,20 @@ async fn write(
             (body, keys, values)
         }
     };
-    let written = Written {
+    let written = RestProduceResponse {
         offsets: Vec::new(),
         key_schema_id: keys.schema_id(),
         value_schema_id: values.schema_id(),
     };
     let is_costly = keys.is_costly(size_bytes) || values.is_costly(size_bytes);
-    let Body(new, held) = body;
+    let RestBody(new, held) = body;
     let encode = move || Ok((new.encode(&keys, &values, partition)?, held));
     let (records, _held) = compute(is_costly, encode).await?;
-    let results = send(&schemas.viewer, topic, partition, records).await?;
+    let results = send(&schemas.user, topic, partition, records).await?;
     Ok(respond(&written, results).await)
 }
 
-impl NewRecords {
+impl RestProduceRequest {
     /// A format without schemas would ignore one, and the client would believe that its records were checked.
     fn check_has_no_schema(&self) -> Result<()> {
         let fields = [
@@ -172,15 +176,15 @@ impl NewRecords {
         let message = format_args!(
             "Invalid field `{field}`: the Content-Type names a format that has no schemas"
         );
-        Err(Refusal::new(422, message))
+        Err(RestError::new(422, message))
     }
 
     /// Parses one record at a time, after their number has been checked.
-    fn records(&self) -> Result<impl ExactSizeIterator<Item = Result<NewRecord>>> {
+    fn records(&self) -> Result<impl ExactSizeIterator<Item = Result<RestProduceRecord>>> {
         let list = || children(&self.records).map_err(|error| error.within(".records"));
         let count = list()?.take(RECORDS_MAX + 1).count();
         if !(1..=RECORDS_MAX).contains(&count) {
-            return Err(Refusal::new(
+            return Err(RestError::new(
                 422,
                 format_args!("A request must have 1 to {RECORDS_MAX} records"),
             ));
@@ -207,21 +211,21 @@ impl NewRecords {
     /// `partition` is the one in the request's path, which no record may contradict.
     fn encode(
         &self,
-        keys: &Encoder,
-        values: &Encoder,
+        keys: &EmbeddedEncoder,
+        values: &EmbeddedEncoder,
         partition: Option<i32>,
     ) -> Result<EncodedRecords> {
         let size_bytes = self.records.get().len();
-        let mut budget = Budget::for_records(size_bytes + ALLOWANCE_BYTES);
+        let mut budget = WorkBudget::for_records(size_bytes + ALLOWANCE_BYTES);
         let (bytes_max, mut total_bytes) = (EXPANSION_MAX * size_bytes + ALLOWANCE_BYTES, 0);
         let given = self.records()?;
         let mut records = Vec::with_capacity(given.len());
         for (index, new) in given.enumerate() {
-            let mut encode = |side, encoder: &Encoder, json: Option<Box<RawValue>>| {
+            let mut encode = |side, encoder: &EmbeddedEncoder, json: Option<Box<RawValue>>| {
                 let bytes = encoder
                     .encode(json.as_deref(), &mut budget)
                     .map_err(|reason| {
-                        Refusal::new(
+                        RestError::new(
                             42203,
                             format_args!("The {side} of record {index}: {reason}"),
                         )
@@ -231,7 +235,7 @@ impl NewRecords {
                     let message = format_args!(
                         "The schema's defaults expand the records to more than {bytes_max} bytes: send fewer at a time"
                     );
-                    return Err(Refusal::new(413, message));
+                    return Err(RestError::new(413, message));
                 }
                 Ok(bytes)
             };
@@ -242,7 +246,7 @@ impl NewRecords {
                 let message = format_args!(
                     "Invalid field `records[{index}].partition`: the path names partition {of_path}"
                 );
-                return Err(Refusal::new(422, message));
+                return Err(RestError::new(422, message));
             }
             let record = EncodedRecord {
                 key: encode(RecordSide::Key, keys, new.key)?,
@@ -257,16 +261,16 @@ impl NewRecords {
 
 /// The encoder of one side, for a format that has schemas.
 async fn encoder(
-    schemas: &Schemas,
+    schemas: &SchemaResolver,
     topic: &str,
-    embedding: Embedding,
+    embedding: EmbeddedFormat,
     side: RecordSide,
     (is_needed, id, text): (bool, Option<i64>, Option<&str>),
-) -> Result<Encoder> {
+) -> Result<EmbeddedEncoder> {
     let subject = format!("{topic}-{side}");
     let id = match (embedding, id, text) {
         (_, Some(id), _) => Some(id),
-        (Embedding::Schema(format), None, Some(text)) => {
+        (EmbeddedFormat::Schema(format), None, Some(text)) => {
             schemas.register(&subject, format, text).await?["id"].as_i64()
         }
         _ if is_needed => {
@@ -275,12 +279,12 @@ async fn encoder(
             } else {
                 42202
             };
-            return Err(Refusal::new(
+            return Err(RestError::new(
                 code,
                 format_args!("Request includes {side}s but does not include {side} schema"),
             ));
         }
-        _ => return Ok(Encoder::Binary),
+        _ => return Ok(EmbeddedEncoder::Binary),
     };
     schemas.encoder(id, &subject).await
 }
@@ -288,12 +292,12 @@ async fn encoder(
 /// Returns when all records are acknowledged or have failed. The request fails as a whole only if nothing was written,
 /// and no record is to blame.
 async fn send(
-    viewer: &Viewer,
+    user: &RequestUser,
     topic: &str,
     partition: Option<i32>,
     records: EncodedRecords,
 ) -> Result<Vec<SendResult>> {
-    let (producer, topic) = (viewer.producer().await?, Arc::<str>::from(topic));
+    let (producer, topic) = (user.producer().await?, Arc::<str>::from(topic));
     let mut results = Vec::with_capacity(records.len());
     for encoded in records {
         let encoded = encoded.map(|boxed| *boxed).unwrap_or_default();
@@ -319,36 +323,36 @@ async fn send(
         consume_budget().await;
     }
     match message {
-        Some(message) if is_denied => Err(Refusal::new(40301, message)),
+        Some(message) if is_denied => Err(RestError::new(40301, message)),
         _ => Ok(results),
     }
 }
 
-async fn outcome(result: &SendResult) -> Outcome {
+async fn outcome(result: &SendResult) -> RestProduceResult {
     let receipt = match result {
-        Ok(delivery) => delivery.wait().await.map_err(Refusal::from),
-        Err(refusal) => Err(Refusal::clone(refusal)),
+        Ok(delivery) => delivery.wait().await.map_err(RestError::from),
+        Err(refusal) => Err(RestError::clone(refusal)),
     };
     match receipt {
-        Ok(receipt) => Outcome {
+        Ok(receipt) => RestProduceResult {
             partition: Some(receipt.partition),
             offset: Some(receipt.offset),
-            ..Outcome::default()
+            ..RestProduceResult::default()
         },
-        Err(refusal) => Outcome {
+        Err(refusal) => RestProduceResult {
             error_code: Some(if refusal.code < 1000 {
                 50002
             } else {
                 refusal.code
             }),
             error: Some(refusal.message),
-            ..Outcome::default()
+            ..RestProduceResult::default()
         },
     }
 }
 
 /// Serializes `written` with the outcomes in the place of its empty `offsets`.
-async fn respond(written: &Written, results: Vec<SendResult>) -> Response {
+async fn respond(written: &RestProduceResponse, results: Vec<SendResult>) -> Response {
     let is_short = results.len() <= OUTCOMES_PER_CHUNK;
     let frame = json!(written).to_string();
     let (head, tail) = frame.split_at(frame.find(']').unwrap_or_default());
@@ -372,13 +376,13 @@ async fn respond(written: &Written, results: Vec<SendResult>) -> Response {
 
 #[cfg(test)]
 mod tests {
-    use schemas::{Format, Schema};
+    use schemas::{ParsedSchema, SchemaFormat};
 
     use super::*;
     use crate::rest::body::parse;
 
-    fn encode(body: &str, values: &Encoder) -> Result<EncodedRecords> {
-        parse::<NewRecords>(body.as_bytes())?.encode(&Encoder::Json, values, None)
+    fn encode(body: &str, values: &EmbeddedEncoder) -> Result<EncodedRecords> {
+        parse::<RestProduceRequest>(body.as_bytes())?.encode(&EmbeddedEncoder::Json, values, None)
     }
 
     #[test]
@@ -392,7 +396,7 @@ mod tests {
             (r#"{"records": {"value": 1}}"#, "`records`"),
             (r#"{"records": [{}], "value": 1}"#, "`value`"),
         ] {
-            let refusal = encode(body, &Encoder::Json).unwrap_err();
+            let refusal = encode(body, &EmbeddedEncoder::Json).unwrap_err();
             assert_eq!(refusal.code, 422);
             assert!(refusal.message.contains(field), "{refusal:?}");
         }
@@ -403,7 +407,7 @@ mod tests {
             partition: Some(2),
         };
         assert_eq!(
-            encode(body, &Encoder::Json).unwrap(),
+            encode(body, &EmbeddedEncoder::Json).unwrap(),
             [Some(Box::new(tombstone))]
         );
     }
@@ -412,10 +416,16 @@ mod tests {
     fn a_field_that_would_be_ignored_is_rejected_by_name() {
         let body =
             br#"{"key_schema": null, "value_schema_id": 1, "records": [{}, {"partition": 2}]}"#;
-        let new: NewRecords = parse(body).unwrap();
+        let new: RestProduceRequest = parse(body).unwrap();
         let refusal = new.check_has_no_schema().unwrap_err();
         assert!(refusal.message.contains("`value_schema_id`"), "{refusal:?}");
-        let encode = |partition| new.encode(&Encoder::Json, &Encoder::Json, Some(partition));
+        let encode = |partition| {
+            new.encode(
+                &EmbeddedEncoder::Json,
+                &EmbeddedEncoder::Json,
+                Some(partition),
+            )
+        };
         assert!(encode(2).is_ok());
         let refusal = encode(0).unwrap_err();
         assert!(
@@ -427,7 +437,7 @@ mod tests {
     #[test]
     fn base64_needs_no_padding() {
         let body = r#"{"records": [{"value": "YQ"}, {"value": "YQ=="}]}"#;
-        for record in encode(body, &Encoder::Binary).unwrap() {
+        for record in encode(body, &EmbeddedEncoder::Binary).unwrap() {
             assert_eq!(record.unwrap().value.unwrap(), "a");
         }
     }
@@ -435,16 +445,16 @@ mod tests {
     #[test]
     fn the_number_of_records_is_checked_before_any_is_parsed() {
         let body = format!(r#"{{"records": [{}0]}}"#, "0,".repeat(RECORDS_MAX));
-        let refusal = encode(&body, &Encoder::Json).unwrap_err();
-        assert_eq!(refusal.message, "A request must have 1 to 100000 records");
+        let error = encode(&body, &EmbeddedEncoder::Json).unwrap_err();
+        assert_eq!(error.message, "A request must have 1 to 100000 records");
     }
 
     #[test]
     fn defaults_cannot_expand_a_request_without_limit() {
         let field = json!({ "name": "a", "type": "string", "default": "x".repeat(100_000) });
         let schema = json!({ "type": "record", "name": "R", "fields": [field] });
-        let schema = Schema::parse(Format::Avro, &schema.to_string(), &[]).unwrap();
-        let encoder = Encoder::Schema(1, Arc::new(schema));
+        let schema = ParsedSchema::parse(SchemaFormat::Avro, &schema.to_string(), &[]).unwrap();
+        let encoder = EmbeddedEncoder::Schema(1, Arc::new(schema));
         let body = |count| json!({ "records": vec![json!({ "value": {} }); count] }).to_string();
         assert_eq!(encode(&body(5), &encoder).unwrap().len(), 5);
         assert_eq!(encode(&body(20), &encoder).unwrap_err().code, 413);

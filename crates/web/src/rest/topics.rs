@@ -14,13 +14,13 @@ use serde::{Deserialize, Serialize};
 use types::TopicPartition;
 use utoipa::{IntoParams, ToSchema};
 
-use super::body::{V2, json_response};
-use super::embedded::{ConsumedRecord, Embedding, Schemas};
+use super::body::{V2Response, json_response};
+use super::embedded::{ConsumedRecord, EmbeddedFormat, SchemaResolver};
 use super::instance::{consumer_config, wait_of};
-use super::instances::Instances;
-use crate::Viewer;
+use super::instances::ConsumerInstances;
+use crate::RequestUser;
 use crate::service::Result;
-use crate::visit::for_records;
+use crate::user_session::for_records;
 
 /// The IDs of the live brokers.
 #[derive(Debug, Serialize, ToSchema)]
@@ -63,7 +63,7 @@ pub(super) struct OffsetRange {
 
 /// Which records to read.
 #[derive(Debug, Deserialize, IntoParams)]
-pub(super) struct From {
+pub(super) struct PartitionFetchParams {
     offset: i64,
     /// How long to wait for a record, in milliseconds.
     timeout: Option<i64>,
@@ -73,43 +73,43 @@ pub(super) struct From {
 
 /// Lists the brokers.
 #[utoipa::path(get, path = "/brokers", responses((status = OK, body = BrokerIds)))]
-pub(super) async fn brokers(Extension(viewer): Extension<Viewer>) -> Result<V2<BrokerIds>> {
-    let all = viewer.admin().describe_cluster().await?.brokers.into_iter();
+pub(super) async fn brokers(
+    Extension(user): Extension<RequestUser>,
+) -> Result<V2Response<BrokerIds>> {
+    let all = user.admin().describe_cluster().await?.brokers.into_iter();
     let brokers = all
         .filter(|it| it.is_fenced != Some(true))
         .map(|it| it.broker.id)
         .collect();
-    Ok(V2(BrokerIds { brokers }))
+    Ok(V2Response(BrokerIds { brokers }))
 }
 
 /// Lists the names of the topics.
 #[utoipa::path(get, path = "/topics", responses((status = OK, body = Vec<String>)))]
-pub(super) async fn topics(Extension(viewer): Extension<Viewer>) -> Result<V2<Vec<String>>> {
-    let cluster = viewer.admin().client().all_topics().await?;
+pub(super) async fn topics(
+    Extension(user): Extension<RequestUser>,
+) -> Result<V2Response<Vec<String>>> {
+    let cluster = user.admin().client().all_topics().await?;
     let shown = cluster.topics.values().filter(|it| !it.is_internal);
     let mut names: Vec<_> = shown.map(|it| it.name.to_string()).collect();
     names.sort();
-    Ok(V2(names))
+    Ok(V2Response(names))
 }
 
 /// Describes a topic.
 #[utoipa::path(get, path = "/topics/{topic}", params(("topic" = String, Path)), responses((status = OK, body = TopicView)))]
 pub(super) async fn topic(
-    Extension(viewer): Extension<Viewer>,
+    Extension(user): Extension<RequestUser>,
     Path(name): Path<String>,
-) -> Result<V2<TopicView>> {
-    let topic = viewer.admin().client().fresh_topic(&name).await?;
-    let configs = match viewer
-        .admin()
-        .describe_configs(&resource(&name), false)
-        .await
-    {
+) -> Result<V2Response<TopicView>> {
+    let topic = user.admin().client().fresh_topic(&name).await?;
+    let configs = match user.admin().describe_configs(&resource(&name), false).await {
         Err(error) if error.code() == Some(types::ErrorCode::TopicAuthorizationFailed) => {
             Vec::new()
         }
         configs => configs?,
     };
-    Ok(V2(TopicView {
+    Ok(V2Response(TopicView {
         name,
         configs: configs.into_iter().map(|it| (it.name, it.value)).collect(),
         partitions: topic.partitions.iter().map(view).collect(),
@@ -120,34 +120,34 @@ pub(super) async fn topic(
 #[utoipa::path(get, path = "/topics/{topic}/partitions", params(("topic" = String, Path)),
     responses((status = OK, body = Vec<PartitionView>)))]
 pub(super) async fn partitions(
-    Extension(viewer): Extension<Viewer>,
+    Extension(user): Extension<RequestUser>,
     Path(name): Path<String>,
-) -> Result<V2<Vec<PartitionView>>> {
-    let topic = viewer.admin().client().fresh_topic(&name).await?;
-    Ok(V2(topic.partitions.iter().map(view).collect()))
+) -> Result<V2Response<Vec<PartitionView>>> {
+    let topic = user.admin().client().fresh_topic(&name).await?;
+    Ok(V2Response(topic.partitions.iter().map(view).collect()))
 }
 
 /// Describes a partition.
 #[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}",
     params(("topic" = String, Path), ("partition" = i32, Path)), responses((status = OK, body = PartitionView)))]
 pub(super) async fn partition(
-    Extension(viewer): Extension<Viewer>,
+    Extension(user): Extension<RequestUser>,
     Path((name, index)): Path<(String, i32)>,
-) -> Result<V2<PartitionView>> {
-    Ok(V2(view(&find(viewer.admin(), &name, index).await?)))
+) -> Result<V2Response<PartitionView>> {
+    Ok(V2Response(view(&find(user.admin(), &name, index).await?)))
 }
 
 /// Returns the start and end offsets of a partition.
 #[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}/offsets",
     params(("topic" = String, Path), ("partition" = i32, Path)), responses((status = OK, body = OffsetRange)))]
 pub(super) async fn partition_offsets(
-    Extension(viewer): Extension<Viewer>,
+    Extension(user): Extension<RequestUser>,
     Path((name, index)): Path<(String, i32)>,
-) -> Result<V2<OffsetRange>> {
-    find(viewer.admin(), &name, index).await?;
+) -> Result<V2Response<OffsetRange>> {
+    find(user.admin(), &name, index).await?;
     let offset = async |spec| {
         let asked = [(TopicPartition::new(&*name, index), spec)];
-        let mut found = viewer
+        let mut found = user
             .admin()
             .list_offsets(&asked, IsolationLevel::ReadUncommitted)
             .await?;
@@ -155,7 +155,7 @@ pub(super) async fn partition_offsets(
             .pop_first()
             .map_or(Err(Error::Closed), |(_, found)| Ok(found?.offset))
     };
-    Ok(V2(OffsetRange {
+    Ok(V2Response(OffsetRange {
         beginning_offset: Box::pin(offset(OffsetSpec::Earliest)).await?,
         end_offset: Box::pin(offset(OffsetSpec::Latest)).await?,
     }))
@@ -163,18 +163,18 @@ pub(super) async fn partition_offsets(
 
 /// Fetches records of a partition without a consumer instance. `Accept` selects the format; the default is `binary`.
 #[utoipa::path(get, path = "/topics/{topic}/partitions/{partition}/records",
-    params(("topic" = String, Path), ("partition" = i32, Path), From), responses((status = OK, body = Vec<ConsumedRecord>)))]
+    params(("topic" = String, Path), ("partition" = i32, Path), PartitionFetchParams), responses((status = OK, body = Vec<ConsumedRecord>)))]
 pub(super) async fn partition_records(
-    mut schemas: Schemas,
-    Extension(instances): Extension<Instances>,
+    mut schemas: SchemaResolver,
+    Extension(instances): Extension<ConsumerInstances>,
     Path((name, index)): Path<(String, i32)>,
-    Query(from): Query<From>,
+    Query(from): Query<PartitionFetchParams>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    find(schemas.viewer.admin(), &name, index).await?;
-    let _permit = instances.permit(schemas.viewer.user())?;
+    find(schemas.user.admin(), &name, index).await?;
+    let _permit = instances.permit(schemas.user.user())?;
     // A fetch that waits would hold up the other requests on the user's connections.
-    let client = Box::pin(for_records(schemas.viewer.admin().client())).await?;
+    let client = Box::pin(for_records(schemas.user.admin().client())).await?;
     let config = ConsumerConfig {
         reset: None,
         ..consumer_config()
@@ -183,7 +183,7 @@ pub(super) async fn partition_records(
     consumer.assign(TopicPartition::new(name, index), from.offset);
     let wait = wait_of(from.timeout);
     let records = Box::pin(consumer.poll(wait)).await?;
-    let embedding = Embedding::in_header(&headers, ACCEPT).unwrap_or(Embedding::Binary);
+    let embedding = EmbeddedFormat::in_header(&headers, ACCEPT).unwrap_or(EmbeddedFormat::Binary);
     let shown = schemas
         .show(records.iter(), embedding, from.max_bytes)
         .await?;

@@ -14,37 +14,38 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use utoipa::{IntoParams, ToSchema};
 
-use super::body::{Body, address};
+use super::body::{RestBody, address};
 use super::topics::find;
 use crate::body_budget::BodyReservation;
 use crate::changes::{carry_out, only};
 use crate::json_body::CONFIG_COUNT_MAX;
-use crate::service::{Refusal, Result};
-use crate::{ApiError, App, Viewer};
+use crate::service::{RestError, Result};
+use crate::{ApiError, AppState, RequestUser};
 
 /// The path of a topic.
 #[derive(Debug, Deserialize, IntoParams)]
-pub(super) struct AtTopic {
+pub(super) struct TopicPathParams {
     #[expect(dead_code, reason = "for the description; `Cluster` checks it")]
     cluster: String,
     pub(super) topic: String,
 }
 
 /// The cluster that a path names, which is this one.
-pub(super) struct Cluster {
+pub(super) struct RestCluster {
     pub(super) id: String,
-    pub(super) viewer: Viewer,
+    pub(super) user: RequestUser,
     pub(super) headers: HeaderMap,
 }
 
-impl FromRequestParts<App> for Cluster {
-    type Rejection = Refusal;
+impl FromRequestParts<AppState> for RestCluster {
+    type Rejection = RestError;
 
-    async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
+    async fn from_request_parts(parts: &mut Parts, app: &AppState) -> Result<Self> {
         let all =
-            <(Extension<Viewer>, State<App>, HeaderMap)>::from_request_parts(parts, app).await;
-        let (viewer, app, headers) =
-            all.map_err(|_never| Refusal::new(500, "The request has no authenticated user"))?;
+            <(Extension<RequestUser>, State<AppState>, HeaderMap)>::from_request_parts(parts, app)
+                .await;
+        let (user, app, headers) =
+            all.map_err(|_never| RestError::new(500, "The request has no authenticated user"))?;
         let id = app
             .node()
             .cluster_id()
@@ -54,30 +55,30 @@ impl FromRequestParts<App> for Cluster {
             Some("records" | "records:batch")
         ) && parts.method == Method::POST;
         if !parts.method.is_safe() && !is_produce && app.config().http.is_read_only {
-            return Err(Refusal::new(
+            return Err(RestError::new(
                 40301,
                 "Topics, configs and ACLs cannot be changed over HTTP on this node: \
                  http.read.only is set",
             ));
         }
         match parts.uri.path().split('/').nth(3) {
-            Some(named) if named != id => Err(Refusal::new(
+            Some(named) if named != id => Err(RestError::new(
                 404,
                 format_args!("Unknown cluster ID: the ID of this cluster is {id}"),
             )),
             _ => Ok(Self {
                 id,
-                viewer: viewer.0,
+                user: user.0,
                 headers,
             }),
         }
     }
 }
 
-impl Cluster {
+impl RestCluster {
     pub(super) fn link(&self, path: &[&str]) -> String {
         address(
-            &self.viewer,
+            &self.user,
             &self.headers,
             &[&["v3", "clusters", &self.id], path].concat(),
         )
@@ -114,7 +115,7 @@ impl Cluster {
 
     async fn itself(&self) -> Result<Value> {
         let controller = self
-            .viewer
+            .user
             .admin()
             .describe_cluster()
             .await?
@@ -133,7 +134,7 @@ impl Cluster {
 
     /// The brokers that are not fenced.
     pub(super) async fn brokers(&self) -> Result<Vec<Broker>> {
-        let all = self.viewer.admin().describe_cluster().await?.brokers;
+        let all = self.user.admin().describe_cluster().await?.brokers;
         let live = all
             .into_iter()
             .filter(|described| described.is_fenced != Some(true));
@@ -146,7 +147,7 @@ impl Cluster {
             .await?
             .into_iter()
             .find(|broker| broker.id == id);
-        found.ok_or_else(|| Refusal::new(404, format_args!("There is no broker {id}")))
+        found.ok_or_else(|| RestError::new(404, format_args!("There is no broker {id}")))
     }
 
     fn broker_json(&self, Broker { id, address, rack }: &Broker) -> Value {
@@ -207,7 +208,7 @@ impl Cluster {
 pub(super) async fn read_body<T: DeserializeOwned + Send + 'static>(
     request: Request,
 ) -> Result<(T, BodyReservation)> {
-    let Body(parsed, reservation) = Body::from_request(request, &()).await?;
+    let RestBody(parsed, reservation) = RestBody::from_request(request, &()).await?;
     Ok((parsed, reservation))
 }
 
@@ -228,7 +229,7 @@ pub(super) struct TopicToCreate {
 impl TopicToCreate {
     fn into_new_topic(self) -> Result<NewTopic> {
         let invalid = |field, reason: &str| {
-            Refusal::new(422, format_args!("Invalid field `{field}`: {reason}"))
+            RestError::new(422, format_args!("Invalid field `{field}`: {reason}"))
         };
         let configs = self.configs.unwrap_or_default();
         if configs.len() > CONFIG_COUNT_MAX {
@@ -281,27 +282,26 @@ pub(super) struct PartitionCount {
 
 /// Lists this cluster, with its id.
 #[utoipa::path(get, path = "/v3/clusters", responses((status = OK, body = Object)))]
-pub(super) async fn list_clusters(cluster: Cluster) -> Result<Json<Value>> {
+pub(super) async fn list_clusters(cluster: RestCluster) -> Result<Json<Value>> {
     let mut list = cluster.list(
         "KafkaClusterList",
         &[],
         [cluster.itself().await?].into_iter(),
     );
-    list["metadata"]["self"] =
-        address(&cluster.viewer, &cluster.headers, &["v3", "clusters"]).into();
+    list["metadata"]["self"] = address(&cluster.user, &cluster.headers, &["v3", "clusters"]).into();
     Ok(list)
 }
 
 /// Describes the cluster.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}", params(("cluster" = String, Path)), responses((status = OK, body = Object)))]
-pub(super) async fn get_cluster(cluster: Cluster) -> Result<Json<Value>> {
+pub(super) async fn get_cluster(cluster: RestCluster) -> Result<Json<Value>> {
     cluster.itself().await.map(Json)
 }
 
 /// Lists the brokers with their addresses.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/brokers", params(("cluster" = String, Path)),
     responses((status = OK, body = Object)))]
-pub(super) async fn list_brokers(cluster: Cluster) -> Result<Json<Value>> {
+pub(super) async fn list_brokers(cluster: RestCluster) -> Result<Json<Value>> {
     Ok(cluster.list(
         "KafkaBrokerList",
         &["brokers"],
@@ -317,7 +317,7 @@ pub(super) async fn list_brokers(cluster: Cluster) -> Result<Json<Value>> {
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/brokers/{broker}",
     params(("cluster" = String, Path), ("broker" = i32, Path)), responses((status = OK, body = Object)))]
 pub(super) async fn get_broker(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, id)): Path<(String, i32)>,
 ) -> Result<Json<Value>> {
     Ok(Json(cluster.broker_json(&cluster.broker(id).await?)))
@@ -326,8 +326,8 @@ pub(super) async fn get_broker(
 /// Lists the topics with their partition counts and replication factors.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/topics", params(("cluster" = String, Path)),
     responses((status = OK, body = Object)))]
-pub(super) async fn list_topics(cluster: Cluster) -> Result<Json<Value>> {
-    let all = cluster.viewer.admin().client().all_topics().await?;
+pub(super) async fn list_topics(cluster: RestCluster) -> Result<Json<Value>> {
+    let all = cluster.user.admin().client().all_topics().await?;
     let mut topics: Vec<_> = all.topics.values().filter(|it| !it.is_internal).collect();
     topics.sort_by_key(|it| &it.name);
     Ok(cluster.list(
@@ -341,15 +341,15 @@ pub(super) async fn list_topics(cluster: Cluster) -> Result<Json<Value>> {
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/topics", params(("cluster" = String, Path)),
     request_body = TopicToCreate, responses((status = CREATED, body = Object)))]
 pub(super) async fn create_topic(
-    cluster: Cluster,
+    cluster: RestCluster,
     request: Request,
 ) -> Result<(StatusCode, Json<Value>)> {
-    cluster.viewer.rights()?.authorize_topic_creation()?;
+    cluster.user.rights()?.authorize_topic_creation()?;
     let (new, _reservation) = read_body::<TopicToCreate>(request).await?;
     let is_trial = new.validate_only == Some(true);
     let topic = [new.into_new_topic()?];
     let change = async |admin: client::Admin| admin.create_topics(&topic, is_trial).await.map(only);
-    let made = carry_out(&cluster.viewer, change).await??;
+    let made = carry_out(&cluster.user, change).await??;
     let shown = cluster.topic_with(
         &made.name,
         false,
@@ -367,67 +367,56 @@ pub(super) async fn create_topic(
 }
 
 /// Describes a topic with its partition count and replication factor.
-#[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}", params(AtTopic), responses((status = OK, body = Object)))]
-pub(super) async fn get_topic(cluster: Cluster, Path(at): Path<AtTopic>) -> Result<Json<Value>> {
-    let topic = cluster
-        .viewer
-        .admin()
-        .client()
-        .fresh_topic(&at.topic)
-        .await?;
+#[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}", params(TopicPathParams), responses((status = OK, body = Object)))]
+pub(super) async fn get_topic(
+    cluster: RestCluster,
+    Path(at): Path<TopicPathParams>,
+) -> Result<Json<Value>> {
+    let topic = cluster.user.admin().client().fresh_topic(&at.topic).await?;
     Ok(Json(cluster.topic(&topic)))
 }
 
 /// Adds partitions to a topic.
-#[utoipa::path(patch, path = "/v3/clusters/{cluster}/topics/{topic}", params(AtTopic), request_body = PartitionCount,
+#[utoipa::path(patch, path = "/v3/clusters/{cluster}/topics/{topic}", params(TopicPathParams), request_body = PartitionCount,
     responses((status = OK, body = Object)))]
 pub(super) async fn grow_topic(
-    cluster: Cluster,
-    Path(at): Path<AtTopic>,
+    cluster: RestCluster,
+    Path(at): Path<TopicPathParams>,
     request: Request,
 ) -> Result<Json<Value>> {
-    let rights = cluster.viewer.rights()?;
+    let rights = cluster.user.rights()?;
     rights.authorize(Operation::Alter, ResourceKind::Topic, &at.topic)?;
     let (wanted, _reservation) = read_body::<PartitionCount>(request).await?;
-    let mut shown = cluster.topic(
-        &*cluster
-            .viewer
-            .admin()
-            .client()
-            .fresh_topic(&at.topic)
-            .await?,
-    );
+    let mut shown = cluster.topic(&*cluster.user.admin().client().fresh_topic(&at.topic).await?);
     let change = async |admin: client::Admin| {
         admin
             .create_partitions(&at.topic, wanted.partitions_count, false)
             .await
     };
-    carry_out(&cluster.viewer, change).await?;
+    carry_out(&cluster.user, change).await?;
     shown["partitions_count"] = wanted.partitions_count.into();
     Ok(Json(shown))
 }
 
 /// Deletes a topic with its records.
-#[utoipa::path(delete, path = "/v3/clusters/{cluster}/topics/{topic}", params(AtTopic), responses((status = NO_CONTENT)))]
-pub(super) async fn delete_topic(cluster: Cluster, Path(at): Path<AtTopic>) -> Result<StatusCode> {
+#[utoipa::path(delete, path = "/v3/clusters/{cluster}/topics/{topic}", params(TopicPathParams), responses((status = NO_CONTENT)))]
+pub(super) async fn delete_topic(
+    cluster: RestCluster,
+    Path(at): Path<TopicPathParams>,
+) -> Result<StatusCode> {
     let change = async |admin: client::Admin| admin.delete_topics(&[at.topic]).await.map(only);
-    carry_out(&cluster.viewer, change).await??;
+    carry_out(&cluster.user, change).await??;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Lists the partitions of a topic with their leaders.
-#[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/partitions", params(AtTopic),
+#[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/partitions", params(TopicPathParams),
     responses((status = OK, body = Object)))]
 pub(super) async fn list_partitions(
-    cluster: Cluster,
-    Path(at): Path<AtTopic>,
+    cluster: RestCluster,
+    Path(at): Path<TopicPathParams>,
 ) -> Result<Json<Value>> {
-    let topic = cluster
-        .viewer
-        .admin()
-        .client()
-        .fresh_topic(&at.topic)
-        .await?;
+    let topic = cluster.user.admin().client().fresh_topic(&at.topic).await?;
     let shown = topic
         .partitions
         .iter()
@@ -441,13 +430,13 @@ pub(super) async fn list_partitions(
 
 /// Describes a partition with its leader.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/partitions/{partition}",
-    params(AtTopic, ("partition" = i32, Path)), responses((status = OK, body = Object)))]
+    params(TopicPathParams, ("partition" = i32, Path)), responses((status = OK, body = Object)))]
 pub(super) async fn get_partition(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, topic, index)): Path<(String, String, i32)>,
 ) -> Result<Json<Value>> {
     Ok(Json(cluster.partition(
         &topic,
-        &find(cluster.viewer.admin(), &topic, index).await?,
+        &find(cluster.user.admin(), &topic, index).await?,
     )))
 }

@@ -10,7 +10,8 @@ use client::admin::AclFilter;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use security::Principal;
 use security::acl::{
-    Acl, Acls, CLUSTER, Filter, Host, Operation, PatternKind, Patterns, Permission, ResourceKind,
+    Acl, AclBindingFilter, AclSet, CLUSTER, Host, Operation, PatternKind, PatternTypeFilter,
+    Permission, ResourceKind,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -18,11 +19,11 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::v3::{Cluster, read_body};
-use crate::App;
+use super::v3::{RestCluster, read_body};
+use crate::AppState;
 use crate::changes::carry_out;
 use crate::json_body::at_most;
-use crate::service::{Refusal, Result};
+use crate::service::{RestError, Result};
 
 /// Of one `CreateAcls` or `DeleteAcls` request. A larger one would delay the controller's other work.
 const ACLS_PER_REQUEST: usize = 1000;
@@ -32,7 +33,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.')
     .remove(b'*');
 
-pub(super) fn routes() -> OpenApiRouter<App> {
+pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(search_acls, create_acl, delete_acls))
         .routes(routes!(create_acls))
@@ -88,7 +89,7 @@ struct AclQuery {
 }
 
 fn required<T>(field: &str, text: &str, parse: fn(&str) -> Option<T>) -> Result<T> {
-    parse(text).ok_or_else(|| Refusal::new(400, format_args!("`{field}` cannot be {text:?}")))
+    parse(text).ok_or_else(|| RestError::new(400, format_args!("`{field}` cannot be {text:?}")))
 }
 
 fn optional<T>(field: &str, text: &str, parse: fn(&str) -> Option<T>) -> Result<Option<T>> {
@@ -115,14 +116,14 @@ impl AclToCreate {
 }
 
 impl AclQuery {
-    fn filter(&self) -> Result<Filter<'_>> {
+    fn filter(&self) -> Result<AclBindingFilter<'_>> {
         let pattern = if self.pattern_type.eq_ignore_ascii_case("MATCH") {
-            Patterns::About
+            PatternTypeFilter::About
         } else {
             optional("pattern_type", &self.pattern_type, PatternKind::parse)?
-                .map_or(Patterns::Any, Patterns::Of)
+                .map_or(PatternTypeFilter::Any, PatternTypeFilter::Of)
         };
-        Ok(Filter {
+        Ok(AclBindingFilter {
             resource: optional("resource_type", &self.resource_type, ResourceKind::parse)?,
             pattern,
             name: non_empty(&self.resource_name),
@@ -134,15 +135,15 @@ impl AclQuery {
     }
 
     /// The client's filter has fewer fields, so the brokers return a superset, which is narrowed here.
-    async fn search(&self, cluster: &Cluster) -> Result<Vec<Acl>> {
+    async fn search(&self, cluster: &RestCluster) -> Result<Vec<Acl>> {
         let filter = self.filter()?;
         let superset = AclFilter {
             resource: filter.resource,
             name: filter.name.map(str::to_owned),
             principal: filter.principal.and_then(Principal::parse),
         };
-        let listing = cluster.viewer.admin().describe_acls(&superset).await?;
-        let candidates = Acls::from_iter(listing.acls);
+        let listing = cluster.user.admin().describe_acls(&superset).await?;
+        let candidates = AclSet::from_iter(listing.acls);
         let mut acls: Vec<_> = candidates.matching(filter).cloned().collect();
         acls.sort();
         Ok(acls)
@@ -162,13 +163,13 @@ fn fields(acl: &Acl) -> [(&'static str, &str); 7] {
 }
 
 /// The search that finds this ACL alone.
-fn link(cluster: &Cluster, acl: &Acl) -> String {
+fn link(cluster: &RestCluster, acl: &Acl) -> String {
     let pairs =
         fields(acl).map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED)));
     format!("{}?{}", cluster.link(&["acls"]), pairs.join("&"))
 }
 
-fn acl_json(cluster: &Cluster, acl: &Acl) -> Value {
+fn acl_json(cluster: &RestCluster, acl: &Acl) -> Value {
     let metadata = json!({ "self": link(cluster, acl) });
     let mut shown = json!({ "kind": "KafkaAcl", "metadata": metadata, "cluster_id": cluster.id });
     for (name, value) in fields(acl) {
@@ -177,21 +178,21 @@ fn acl_json(cluster: &Cluster, acl: &Acl) -> Value {
     shown
 }
 
-fn authorize_change(cluster: &Cluster) -> Result<()> {
-    let rights = cluster.viewer.rights()?;
+fn authorize_change(cluster: &RestCluster) -> Result<()> {
+    let rights = cluster.user.rights()?;
     Ok(rights.authorize(Operation::Alter, ResourceKind::Cluster, CLUSTER)?)
 }
 
-async fn create(cluster: &Cluster, acls: &[Acl]) -> Result<()> {
+async fn create(cluster: &RestCluster, acls: &[Acl]) -> Result<()> {
     let change = async |admin: Admin| admin.create_acls(acls).await;
-    let results = carry_out(&cluster.viewer, change).await?;
+    let results = carry_out(&cluster.user, change).await?;
     Ok(results.into_iter().collect::<client::Result<()>>()?)
 }
 
 /// Lists the ACLs that match a filter.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/acls", params(("cluster" = String, Path), AclQuery),
     responses((status = OK, body = Object)))]
-async fn search_acls(cluster: Cluster, Query(query): Query<AclQuery>) -> Result<Json<Value>> {
+async fn search_acls(cluster: RestCluster, Query(query): Query<AclQuery>) -> Result<Json<Value>> {
     let acls = query.search(&cluster).await?;
     let shown = acls.iter().map(|acl| acl_json(&cluster, acl));
     Ok(cluster.list("KafkaAclList", &["acls"], shown))
@@ -200,7 +201,7 @@ async fn search_acls(cluster: Cluster, Query(query): Query<AclQuery>) -> Result<
 /// Creates an ACL.
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/acls", params(("cluster" = String, Path)),
     request_body = AclToCreate, responses((status = CREATED)))]
-async fn create_acl(cluster: Cluster, request: Request) -> Result<impl IntoResponse> {
+async fn create_acl(cluster: RestCluster, request: Request) -> Result<impl IntoResponse> {
     authorize_change(&cluster)?;
     let (new, _reservation) = read_body::<AclToCreate>(request).await?;
     let acl = new.into_acl()?;
@@ -211,7 +212,7 @@ async fn create_acl(cluster: Cluster, request: Request) -> Result<impl IntoRespo
 /// Creates several ACLs. If the controller rejects one, the others are still created.
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/acls:batch", params(("cluster" = String, Path)),
     request_body = AclBatch, responses((status = NO_CONTENT)))]
-async fn create_acls(cluster: Cluster, request: Request) -> Result<StatusCode> {
+async fn create_acls(cluster: RestCluster, request: Request) -> Result<StatusCode> {
     authorize_change(&cluster)?;
     let (batch, _reservation) = read_body::<AclBatch>(request).await?;
     let acls = batch.data.into_iter().map(AclToCreate::into_acl);
@@ -223,7 +224,7 @@ async fn create_acls(cluster: Cluster, request: Request) -> Result<StatusCode> {
 /// are required.
 #[utoipa::path(delete, path = "/v3/clusters/{cluster}/acls", params(("cluster" = String, Path), AclQuery),
     responses((status = OK, body = Object)))]
-async fn delete_acls(cluster: Cluster, Query(query): Query<AclQuery>) -> Result<Json<Value>> {
+async fn delete_acls(cluster: RestCluster, Query(query): Query<AclQuery>) -> Result<Json<Value>> {
     authorize_change(&cluster)?;
     for (field, text) in [
         ("resource_type", &query.resource_type),
@@ -233,7 +234,7 @@ async fn delete_acls(cluster: Cluster, Query(query): Query<AclQuery>) -> Result<
     ] {
         if text.is_empty() {
             let message = format!("A deletion needs `{field}`. Use ANY to match every value");
-            return Err(Refusal::new(400, message));
+            return Err(RestError::new(400, message));
         }
     }
     let acls = query.search(&cluster).await?;
@@ -244,7 +245,7 @@ async fn delete_acls(cluster: Cluster, Query(query): Query<AclQuery>) -> Result<
         }
         Ok(results)
     };
-    let results = carry_out(&cluster.viewer, change).await?;
+    let results = carry_out(&cluster.user, change).await?;
     let mut deleted = Vec::new();
     for (acl, was_deleted) in acls.iter().zip(results) {
         if was_deleted? {

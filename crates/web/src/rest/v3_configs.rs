@@ -12,13 +12,13 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::v3::{AtTopic, Cluster, read_body};
-use crate::App;
+use super::v3::{RestCluster, TopicPathParams, read_body};
+use crate::AppState;
 use crate::changes::carry_out;
 use crate::json_body::{CONFIG_COUNT_MAX, at_most};
-use crate::service::{Refusal, Result};
+use crate::service::{RestError, Result};
 
-pub(super) fn routes() -> OpenApiRouter<App> {
+pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(list_configs))
         .routes(routes!(alter_configs))
@@ -74,7 +74,7 @@ struct ConfigAlteration {
 impl ConfigAlteration {
     fn into_change(self, index: usize) -> Result<(String, AlterOp)> {
         let invalid = |field, reason| {
-            Refusal::new(
+            RestError::new(
                 422,
                 format_args!("Invalid field `data[{index}].{field}`: {reason}"),
             )
@@ -98,8 +98,8 @@ enum ConfigScope {
 
 impl ConfigScope {
     /// Checks the user's right, and that the broker exists, because a request to an unknown one would be retried.
-    async fn resource(&self, cluster: &Cluster, operation: Operation) -> Result<Resource> {
-        let rights = cluster.viewer.rights()?;
+    async fn resource(&self, cluster: &RestCluster, operation: Operation) -> Result<Resource> {
+        let rights = cluster.user.rights()?;
         match self {
             Self::Topic(name) => rights.authorize(operation, ResourceKind::Topic, name)?,
             _ => rights.authorize(operation, ResourceKind::Cluster, CLUSTER)?,
@@ -125,7 +125,7 @@ impl ConfigScope {
         }
     }
 
-    fn config(&self, cluster: &Cluster, resource: &Resource, entry: &ConfigEntry) -> Value {
+    fn config(&self, cluster: &RestCluster, resource: &Resource, entry: &ConfigEntry) -> Value {
         let synonyms = entry.synonyms.iter().map(|synonym| {
             json!({ "name": synonym.name, "value": synonym.value, "source": synonym.source.name() })
         });
@@ -149,9 +149,9 @@ impl ConfigScope {
         cluster.object(kind, &path, fields)
     }
 
-    async fn describe(&self, cluster: &Cluster) -> Result<(Resource, Vec<Value>)> {
+    async fn describe(&self, cluster: &RestCluster) -> Result<(Resource, Vec<Value>)> {
         let resource = self.resource(cluster, Operation::DescribeConfigs).await?;
-        let admin = cluster.viewer.admin();
+        let admin = cluster.user.admin();
         let entries = admin.describe_configs(&resource, false).await?;
         let configs = entries
             .iter()
@@ -160,25 +160,30 @@ impl ConfigScope {
         Ok((resource, configs))
     }
 
-    async fn list(self, cluster: &Cluster) -> Result<Json<Value>> {
+    async fn list(self, cluster: &RestCluster) -> Result<Json<Value>> {
         let (resource, configs) = self.describe(cluster).await?;
         let (kind, path) = self.location(&resource);
         Ok(cluster.list(&format!("{kind}List"), &path, configs.into_iter()))
     }
 
-    async fn get(self, cluster: &Cluster, name: &str) -> Result<Json<Value>> {
+    async fn get(self, cluster: &RestCluster, name: &str) -> Result<Json<Value>> {
         let (_resource, configs) = self.describe(cluster).await?;
         let found = configs.into_iter().find(|config| config["name"] == name);
-        let missing = || Refusal::new(404, format_args!("There is no config {name}"));
+        let missing = || RestError::new(404, format_args!("There is no config {name}"));
         found.map(Json).ok_or_else(missing)
     }
 
-    async fn set(self, cluster: &Cluster, name: String, request: Request) -> Result<StatusCode> {
+    async fn set(
+        self,
+        cluster: &RestCluster,
+        name: String,
+        request: Request,
+    ) -> Result<StatusCode> {
         let resource = self.resource(cluster, Operation::AlterConfigs).await?;
         let (update, _reservation) = read_body::<ConfigUpdate>(request).await?;
         if update.name.is_some_and(|named| named != name) {
             let message = "Invalid field `name`: it differs from the name in the path";
-            return Err(Refusal::new(422, message));
+            return Err(RestError::new(422, message));
         }
         apply(
             cluster,
@@ -189,12 +194,12 @@ impl ConfigScope {
         .await
     }
 
-    async fn reset(self, cluster: &Cluster, name: String) -> Result<StatusCode> {
+    async fn reset(self, cluster: &RestCluster, name: String) -> Result<StatusCode> {
         let resource = self.resource(cluster, Operation::AlterConfigs).await?;
         apply(cluster, &resource, &[(name, AlterOp::Delete)], false).await
     }
 
-    async fn alter(self, cluster: &Cluster, request: Request) -> Result<StatusCode> {
+    async fn alter(self, cluster: &RestCluster, request: Request) -> Result<StatusCode> {
         let resource = self.resource(cluster, Operation::AlterConfigs).await?;
         let (batch, _reservation) = read_body::<ConfigAlterationBatch>(request).await?;
         let changes = batch.data.into_iter().enumerate();
@@ -211,7 +216,7 @@ impl ConfigScope {
 }
 
 async fn apply(
-    cluster: &Cluster,
+    cluster: &RestCluster,
     resource: &Resource,
     changes: &[(String, AlterOp)],
     validates_only: bool,
@@ -219,16 +224,16 @@ async fn apply(
     // The inner result keeps the client's error, which maps to the proxy's own error codes.
     let change =
         async |admin: Admin| Ok(admin.alter_configs(resource, changes, validates_only).await);
-    carry_out(&cluster.viewer, change).await??;
+    carry_out(&cluster.user, change).await??;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Lists the configs of a topic.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/configs",
-    params(AtTopic),
+    params(TopicPathParams),
     responses((status = OK, body = Object)))]
 async fn list_configs(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, topic)): Path<(String, String)>,
 ) -> Result<Json<Value>> {
     ConfigScope::Topic(topic).list(&cluster).await
@@ -236,10 +241,10 @@ async fn list_configs(
 
 /// Sets or deletes several configs of a topic.
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/configs:alter",
-    params(AtTopic),
+    params(TopicPathParams),
     request_body = ConfigAlterationBatch, responses((status = NO_CONTENT)))]
 async fn alter_configs(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, topic)): Path<(String, String)>,
     request: Request,
 ) -> Result<StatusCode> {
@@ -248,10 +253,10 @@ async fn alter_configs(
 
 /// Describes a config of a topic.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/topics/{topic}/configs/{name}",
-    params(AtTopic, ("name" = String, Path)),
+    params(TopicPathParams, ("name" = String, Path)),
     responses((status = OK, body = Object)))]
 async fn get_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, topic, name)): Path<(String, String, String)>,
 ) -> Result<Json<Value>> {
     ConfigScope::Topic(topic).get(&cluster, &name).await
@@ -259,10 +264,10 @@ async fn get_config(
 
 /// Sets a config of a topic.
 #[utoipa::path(put, path = "/v3/clusters/{cluster}/topics/{topic}/configs/{name}",
-    params(AtTopic, ("name" = String, Path)),
+    params(TopicPathParams, ("name" = String, Path)),
     request_body = ConfigUpdate, responses((status = NO_CONTENT)))]
 async fn set_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, topic, name)): Path<(String, String, String)>,
     request: Request,
 ) -> Result<StatusCode> {
@@ -271,10 +276,10 @@ async fn set_config(
 
 /// Resets a config of a topic.
 #[utoipa::path(delete, path = "/v3/clusters/{cluster}/topics/{topic}/configs/{name}",
-    params(AtTopic, ("name" = String, Path)),
+    params(TopicPathParams, ("name" = String, Path)),
     responses((status = NO_CONTENT)))]
 async fn reset_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, topic, name)): Path<(String, String, String)>,
 ) -> Result<StatusCode> {
     ConfigScope::Topic(topic).reset(&cluster, name).await
@@ -285,7 +290,7 @@ async fn reset_config(
     params(("cluster" = String, Path), ("broker" = i32, Path)),
     responses((status = OK, body = Object)))]
 async fn list_broker_configs(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, id)): Path<(String, i32)>,
 ) -> Result<Json<Value>> {
     ConfigScope::Broker(id).list(&cluster).await
@@ -296,7 +301,7 @@ async fn list_broker_configs(
     params(("cluster" = String, Path), ("broker" = i32, Path)),
     request_body = ConfigAlterationBatch, responses((status = NO_CONTENT)))]
 async fn alter_broker_configs(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, id)): Path<(String, i32)>,
     request: Request,
 ) -> Result<StatusCode> {
@@ -308,7 +313,7 @@ async fn alter_broker_configs(
     params(("cluster" = String, Path), ("broker" = i32, Path), ("name" = String, Path)),
     responses((status = OK, body = Object)))]
 async fn get_broker_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, id, name)): Path<(String, i32, String)>,
 ) -> Result<Json<Value>> {
     ConfigScope::Broker(id).get(&cluster, &name).await
@@ -319,7 +324,7 @@ async fn get_broker_config(
     params(("cluster" = String, Path), ("broker" = i32, Path), ("name" = String, Path)),
     request_body = ConfigUpdate, responses((status = NO_CONTENT)))]
 async fn set_broker_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, id, name)): Path<(String, i32, String)>,
     request: Request,
 ) -> Result<StatusCode> {
@@ -331,7 +336,7 @@ async fn set_broker_config(
     params(("cluster" = String, Path), ("broker" = i32, Path), ("name" = String, Path)),
     responses((status = NO_CONTENT)))]
 async fn reset_broker_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, id, name)): Path<(String, i32, String)>,
 ) -> Result<StatusCode> {
     ConfigScope::Broker(id).reset(&cluster, name).await
@@ -341,7 +346,7 @@ async fn reset_broker_config(
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/broker-configs",
     params(("cluster" = String, Path)),
     responses((status = OK, body = Object)))]
-async fn list_cluster_configs(cluster: Cluster) -> Result<Json<Value>> {
+async fn list_cluster_configs(cluster: RestCluster) -> Result<Json<Value>> {
     ConfigScope::AllBrokers.list(&cluster).await
 }
 
@@ -349,7 +354,7 @@ async fn list_cluster_configs(cluster: Cluster) -> Result<Json<Value>> {
 #[utoipa::path(post, path = "/v3/clusters/{cluster}/broker-configs:alter",
     params(("cluster" = String, Path)),
     request_body = ConfigAlterationBatch, responses((status = NO_CONTENT)))]
-async fn alter_cluster_configs(cluster: Cluster, request: Request) -> Result<StatusCode> {
+async fn alter_cluster_configs(cluster: RestCluster, request: Request) -> Result<StatusCode> {
     ConfigScope::AllBrokers.alter(&cluster, request).await
 }
 
@@ -358,7 +363,7 @@ async fn alter_cluster_configs(cluster: Cluster, request: Request) -> Result<Sta
     params(("cluster" = String, Path), ("name" = String, Path)),
     responses((status = OK, body = Object)))]
 async fn get_cluster_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, name)): Path<(String, String)>,
 ) -> Result<Json<Value>> {
     ConfigScope::AllBrokers.get(&cluster, &name).await
@@ -369,7 +374,7 @@ async fn get_cluster_config(
     params(("cluster" = String, Path), ("name" = String, Path)),
     request_body = ConfigUpdate, responses((status = NO_CONTENT)))]
 async fn set_cluster_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, name)): Path<(String, String)>,
     request: Request,
 ) -> Result<StatusCode> {
@@ -381,7 +386,7 @@ async fn set_cluster_config(
     params(("cluster" = String, Path), ("name" = String, Path)),
     responses((status = NO_CONTENT)))]
 async fn reset_cluster_config(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path((_cluster, name)): Path<(String, String)>,
 ) -> Result<StatusCode> {
     ConfigScope::AllBrokers.reset(&cluster, name).await
@@ -390,7 +395,7 @@ async fn reset_cluster_config(
 /// Lists the configs of every broker.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/brokers/-/configs", params(("cluster" = String, Path)),
     responses((status = OK, body = Object)))]
-async fn list_all_broker_configs(cluster: Cluster) -> Result<Json<Value>> {
+async fn list_all_broker_configs(cluster: RestCluster) -> Result<Json<Value>> {
     let mut configs = Vec::new();
     for broker in cluster.brokers().await? {
         configs.extend(ConfigScope::Broker(broker.id).describe(&cluster).await?.1);

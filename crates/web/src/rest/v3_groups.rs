@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use axum::Json;
 use axum::extract::Path;
 use client::admin::{GroupDescription, GroupMember, GroupType, ListedGroup};
-use inspect::groups::Standing;
-use inspect::survey::Survey;
+use inspect::groups::GroupLag;
+use inspect::survey::ClusterSurvey;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use types::{ErrorCode, TopicPartition};
@@ -14,14 +14,14 @@ use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::v3::Cluster;
-use crate::App;
+use super::v3::RestCluster;
+use crate::AppState;
 use crate::api::find_group;
-use crate::service::{Refusal, Result};
+use crate::service::{RestError, Result};
 
 const GROUPS: &str = "consumer-groups";
 
-pub(super) fn routes() -> OpenApiRouter<App> {
+pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(list_consumer_groups))
         .routes(routes!(get_consumer_group))
@@ -90,11 +90,11 @@ fn is_consumer_group(group: &ListedGroup) -> bool {
     matches!(group.protocol_type.as_str(), "" | "consumer")
 }
 
-async fn find(cluster: &Cluster, id: &str) -> Result<(ListedGroup, Standing)> {
-    let survey = Survey::of_cluster(cluster.viewer.admin()).await?;
+async fn find(cluster: &RestCluster, id: &str) -> Result<(ListedGroup, GroupLag)> {
+    let survey = ClusterSurvey::of_cluster(cluster.user.admin()).await?;
     let (listed, standing) = Box::pin(find_group(&survey, id)).await?;
     if !is_consumer_group(&listed) {
-        return Err(Refusal::new(
+        return Err(RestError::new(
             404,
             format_args!("Group {id} is not a consumer group"),
         ));
@@ -102,15 +102,15 @@ async fn find(cluster: &Cluster, id: &str) -> Result<(ListedGroup, Standing)> {
     Ok((listed, standing))
 }
 
-fn member<'s>(standing: &'s Standing, id: &str) -> Result<&'s GroupMember> {
+fn member<'s>(standing: &'s GroupLag, id: &str) -> Result<&'s GroupMember> {
     let mut members = standing.group.members.iter();
     let found = members.find(|member| member.member_id == id);
-    found.ok_or_else(|| Refusal::new(404, format_args!("The group has no consumer {id}")))
+    found.ok_or_else(|| RestError::new(404, format_args!("The group has no consumer {id}")))
 }
 
 /// Fails if a log end offset is unknown, because a total without it would understate the lag.
 fn lags(
-    standing: &Standing,
+    standing: &GroupLag,
     is_wanted: impl Fn(&TopicPartition) -> bool,
 ) -> Result<Vec<CommittedLag<'_>>> {
     let mut lags = Vec::new();
@@ -122,7 +122,7 @@ fn lags(
         };
         let Some((log_end_offset, lag)) = progress.log_end.zip(progress.lag()) else {
             let message = format!("The leader of {key} did not report its log end offset");
-            return Err(Refusal::new(50003, message));
+            return Err(RestError::new(50003, message));
         };
         lags.push(CommittedLag {
             key,
@@ -135,8 +135,8 @@ fn lags(
     Ok(lags)
 }
 
-fn no_offsets() -> Refusal {
-    Refusal::new(404, "The group has no committed offset for this partition")
+fn no_offsets() -> RestError {
+    RestError::new(404, "The group has no committed offset for this partition")
 }
 
 /// Turns `PreparingRebalance` into `PREPARING_REBALANCE`.
@@ -151,7 +151,7 @@ fn constant_case(name: &str) -> String {
     constant
 }
 
-fn group_json(cluster: &Cluster, listed: &ListedGroup, group: &GroupDescription) -> Value {
+fn group_json(cluster: &RestCluster, listed: &ListedGroup, group: &GroupDescription) -> Value {
     let id = group.group_id.as_str();
     let is_classic = group.group_type == GroupType::Classic;
     let is_classic_member = |member: &GroupMember| member.is_modern == Some(false);
@@ -169,7 +169,7 @@ fn group_json(cluster: &Cluster, listed: &ListedGroup, group: &GroupDescription)
     cluster.object("KafkaConsumerGroup", &[GROUPS, id], fields)
 }
 
-fn consumer_json(cluster: &Cluster, group: &str, member: &GroupMember) -> Value {
+fn consumer_json(cluster: &RestCluster, group: &str, member: &GroupMember) -> Value {
     let id = member.member_id.as_str();
     let fields = json!({
         "consumer_group_id": group,
@@ -181,7 +181,12 @@ fn consumer_json(cluster: &Cluster, group: &str, member: &GroupMember) -> Value 
     cluster.object("KafkaConsumer", &[GROUPS, group, "consumers", id], fields)
 }
 
-fn assignment_json(cluster: &Cluster, group: &str, consumer: &str, key: &TopicPartition) -> Value {
+fn assignment_json(
+    cluster: &RestCluster,
+    group: &str,
+    consumer: &str,
+    key: &TopicPartition,
+) -> Value {
     let (topic, index) = (&*key.topic, key.partition.to_string());
     let fields = json!({
         "consumer_group_id": group,
@@ -204,7 +209,7 @@ fn assignment_json(cluster: &Cluster, group: &str, consumer: &str, key: &TopicPa
     cluster.object("KafkaConsumerAssignment", &path, fields)
 }
 
-fn lag_json(cluster: &Cluster, group: &str, lag: &CommittedLag<'_>) -> Value {
+fn lag_json(cluster: &RestCluster, group: &str, lag: &CommittedLag<'_>) -> Value {
     let (topic, index) = (&*lag.key.topic, lag.key.partition.to_string());
     let (consumer_id, instance_id, client_id) = lag.member_ids();
     let fields = json!({
@@ -225,12 +230,12 @@ fn lag_json(cluster: &Cluster, group: &str, lag: &CommittedLag<'_>) -> Value {
 /// Lists the consumer groups that the user may describe.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups", params(("cluster" = String, Path)),
     responses((status = OK, body = Object)))]
-async fn list_consumer_groups(cluster: Cluster) -> Result<Json<Value>> {
-    let survey = Survey::of_cluster(cluster.viewer.admin()).await?;
+async fn list_consumer_groups(cluster: RestCluster) -> Result<Json<Value>> {
+    let survey = ClusterSurvey::of_cluster(cluster.user.admin()).await?;
     let mut listed = survey.groups().await;
     if let Some((node_id, reason)) = survey.unreached().first() {
         let message = format!("The groups of broker {node_id} cannot be listed: {reason}");
-        return Err(Refusal::new(50003, message));
+        return Err(RestError::new(50003, message));
     }
     listed.retain(is_consumer_group);
     let ids: Vec<_> = listed.iter().map(|group| group.group_id.as_str()).collect();
@@ -257,7 +262,10 @@ async fn list_consumer_groups(cluster: Cluster) -> Result<Json<Value>> {
 /// Describes a consumer group.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}", params(GroupPath),
     responses((status = OK, body = Object)))]
-async fn get_consumer_group(cluster: Cluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
+async fn get_consumer_group(
+    cluster: RestCluster,
+    Path(at): Path<GroupPath>,
+) -> Result<Json<Value>> {
     let (listed, standing) = find(&cluster, &at.group).await?;
     Ok(Json(group_json(&cluster, &listed, &standing.group)))
 }
@@ -265,7 +273,7 @@ async fn get_consumer_group(cluster: Cluster, Path(at): Path<GroupPath>) -> Resu
 /// Lists the members of a consumer group.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/consumers", params(GroupPath),
     responses((status = OK, body = Object)))]
-async fn list_consumers(cluster: Cluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
+async fn list_consumers(cluster: RestCluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
     let (_listed, standing) = find(&cluster, &at.group).await?;
     let members = standing.group.members.iter();
     let consumers = members.map(|member| consumer_json(&cluster, &at.group, member));
@@ -277,7 +285,7 @@ async fn list_consumers(cluster: Cluster, Path(at): Path<GroupPath>) -> Result<J
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/consumers/{consumer}",
     params(GroupPath, ConsumerPath), responses((status = OK, body = Object)))]
 async fn get_consumer(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path(at): Path<GroupPath>,
     Path(ConsumerPath { consumer }): Path<ConsumerPath>,
 ) -> Result<Json<Value>> {
@@ -290,7 +298,7 @@ async fn get_consumer(
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/consumers/{consumer}/assignments",
     params(GroupPath, ConsumerPath), responses((status = OK, body = Object)))]
 async fn list_consumer_assignments(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path(at): Path<GroupPath>,
     Path(ConsumerPath { consumer }): Path<ConsumerPath>,
 ) -> Result<Json<Value>> {
@@ -306,7 +314,7 @@ async fn list_consumer_assignments(
     path = "/v3/clusters/{cluster}/consumer-groups/{group}/consumers/{consumer}/assignments/{topic}/partitions/{partition}",
     params(GroupPath, ConsumerPath, PartitionPath), responses((status = OK, body = Object)))]
 async fn get_consumer_assignment(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path(at): Path<GroupPath>,
     Path(ConsumerPath { consumer }): Path<ConsumerPath>,
     Path(wanted): Path<PartitionPath>,
@@ -315,14 +323,17 @@ async fn get_consumer_assignment(
     let mut keys = member(&standing, &consumer)?.assignment.iter();
     let key = keys.find(|key| wanted.is(key));
     let key =
-        key.ok_or_else(|| Refusal::new(404, "The partition is not assigned to this consumer"))?;
+        key.ok_or_else(|| RestError::new(404, "The partition is not assigned to this consumer"))?;
     Ok(Json(assignment_json(&cluster, &at.group, &consumer, key)))
 }
 
 /// Lists the lag of a group in each partition in which it has committed an offset.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/lags", params(GroupPath),
     responses((status = OK, body = Object)))]
-async fn list_consumer_lags(cluster: Cluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
+async fn list_consumer_lags(
+    cluster: RestCluster,
+    Path(at): Path<GroupPath>,
+) -> Result<Json<Value>> {
     let (_listed, standing) = find(&cluster, &at.group).await?;
     let mut lags = lags(&standing, |_key| true)?;
     if lags.is_empty() {
@@ -337,7 +348,7 @@ async fn list_consumer_lags(cluster: Cluster, Path(at): Path<GroupPath>) -> Resu
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/lags/{topic}/partitions/{partition}",
     params(GroupPath, PartitionPath), responses((status = OK, body = Object)))]
 async fn get_consumer_lag(
-    cluster: Cluster,
+    cluster: RestCluster,
     Path(at): Path<GroupPath>,
     Path(wanted): Path<PartitionPath>,
 ) -> Result<Json<Value>> {
@@ -350,7 +361,7 @@ async fn get_consumer_lag(
 /// Reports the total lag of a group, and the partition with the most.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/lag-summary", params(GroupPath),
     responses((status = OK, body = Object)))]
-async fn get_lag_summary(cluster: Cluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
+async fn get_lag_summary(cluster: RestCluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
     let (_listed, standing) = find(&cluster, &at.group).await?;
     let lags = lags(&standing, |_key| true)?;
     let max = lags.iter().min_by_key(|lag| Reverse(lag.lag));

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use client::producer::{Delivery, Record, RecordHeader};
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
-use schemas::Budget;
+use schemas::WorkBudget;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -25,14 +25,14 @@ use utoipa::ToSchema;
 use super::body::{
     self, INLINE_BYTES_MAX, authorize_write, compute, json_response, parse, parse_timestamp,
 };
-use super::embedded::{Embedding, Encoder, RecordSide, Schemas};
+use super::embedded::{EmbeddedEncoder, EmbeddedFormat, RecordSide, SchemaResolver};
 use super::json::{children, read};
 use super::json_stream::{JsonObjectStream, RECORD_BYTES_MAX};
-use super::v3::{AtTopic, Cluster};
+use super::v3::{RestCluster, TopicPathParams};
 use crate::body_budget::BodyBudget;
-use crate::peer::Peer;
-use crate::service::{Refusal, Result};
-use crate::{App, guard};
+use crate::peer::HttpPeer;
+use crate::service::{RestError, Result};
+use crate::{AppState, browser_security};
 
 /// Records of a stream that are sent and not answered yet, and entries of a batch.
 const IN_FLIGHT_MAX: usize = 1000;
@@ -43,7 +43,7 @@ const ENTRY_ID_CHARS_MAX: usize = 80;
 
 /// Streams have a budget of their own, since they stay for hours.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Streams(BodyBudget);
+pub(super) struct StreamBodyBudget(BodyBudget);
 
 /// A record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -51,9 +51,9 @@ pub(super) struct StreamedRecord {
     /// Only in a batch, where it is required: 1 to 80 characters that identify the entry in the response.
     id: Option<String>,
     partition_id: Option<i32>,
-    headers: Option<Vec<NewHeader>>,
-    key: Option<Data>,
-    value: Option<Data>,
+    headers: Option<Vec<StreamedRecordHeader>>,
+    key: Option<StreamedRecordData>,
+    value: Option<StreamedRecordData>,
     /// A timestamp such as `2026-01-31T12:00:00Z`, or seconds since the Unix epoch.
     timestamp: Option<String>,
 }
@@ -68,7 +68,8 @@ pub(super) struct ProduceBatchRequest {
 
 /// A header.
 #[derive(Debug, Deserialize, ToSchema)]
-struct NewHeader {
+#[schema(as = NewHeader)]
+struct StreamedRecordHeader {
     name: String,
     /// Base64.
     #[schema(value_type = Option<String>)]
@@ -77,7 +78,8 @@ struct NewHeader {
 
 /// A key or value. Without a type or schema, it is written with the latest schema of the subject.
 #[derive(Debug, Deserialize, ToSchema)]
-struct Data {
+#[schema(as = Data)]
+struct StreamedRecordData {
     /// `BINARY`, `STRING` or `JSON`; with a schema `AVRO`, `JSONSCHEMA`, `PROTOBUF` or `XML`.
     r#type: Option<String>,
     /// The subject. The default is `TOPIC-key` or `TOPIC-value`.
@@ -93,7 +95,7 @@ struct Data {
     data: Option<Box<RawValue>>,
 }
 
-/// The fields of a [`Data`] that select its [`Encoder`].
+/// The fields of a [`StreamedRecordData`] that select its [`EmbeddedEncoder`].
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct EncoderChoice {
     side: RecordSide,
@@ -159,19 +161,19 @@ struct ProduceBatchResponse {
 type PendingRecord = (Delivery, Box<ProducedRecord>);
 
 /// Produces one record, or a stream of records in the body. Each has a response with its own `error_code`.
-#[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records", params(AtTopic),
+#[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records", params(TopicPathParams),
     request_body = StreamedRecord, responses((status = OK, body = Object)))]
 pub(super) async fn produce_records(
-    State(app): State<App>,
-    Extension(streams): Extension<Streams>,
-    schemas: Schemas,
-    cluster: Cluster,
-    peer: Peer,
-    Path(at): Path<AtTopic>,
+    State(app): State<AppState>,
+    Extension(streams): Extension<StreamBodyBudget>,
+    schemas: SchemaResolver,
+    cluster: RestCluster,
+    peer: HttpPeer,
+    Path(at): Path<TopicPathParams>,
     request: Request,
 ) -> Response {
-    let Cluster { id, headers, .. } = cluster;
-    let reservation = streams.0.reservation(schemas.viewer.user());
+    let RestCluster { id, headers, .. } = cluster;
+    let reservation = streams.0.reservation(schemas.user.user());
     let length = headers
         .get(CONTENT_LENGTH)
         .and_then(|length| length.to_str().ok()?.parse().ok());
@@ -185,7 +187,7 @@ pub(super) async fn produce_records(
         first = writer.send_next(&mut objects).await;
     }
     let status = match &first {
-        Some(Err(refusal)) if refusal.code == 422 && objects.is_finished() => {
+        Some(Err(error)) if error.code == 422 && objects.is_finished() => {
             StatusCode::UNPROCESSABLE_ENTITY
         }
         _ => StatusCode::OK,
@@ -196,23 +198,23 @@ pub(super) async fn produce_records(
     });
     let lines = stream::iter(first).chain(rest).map(response_line);
     let lines = lines.buffered(IN_FLIGHT_MAX).map(Ok::<_, Infallible>);
-    let body = Body::from_stream(lines.take_until(guard::until_out(app, peer, headers)));
+    let body = Body::from_stream(lines.take_until(browser_security::until_out(app, peer, headers)));
     (status, [(CONTENT_TYPE, "application/json")], body).into_response()
 }
 
 /// Produces a batch of records. Each succeeds or fails on its own, but none is produced if the body is invalid.
-#[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records:batch", params(AtTopic),
+#[utoipa::path(post, path = "/v3/clusters/{cluster}/topics/{topic}/records:batch", params(TopicPathParams),
     request_body = ProduceBatchRequest, responses((status = MULTI_STATUS, body = Object)))]
 pub(super) async fn produce_batch(
-    State(app): State<App>,
-    schemas: Schemas,
-    cluster: Cluster,
-    Path(at): Path<AtTopic>,
+    State(app): State<AppState>,
+    schemas: SchemaResolver,
+    cluster: RestCluster,
+    Path(at): Path<TopicPathParams>,
     request: Request,
 ) -> Result<Response> {
-    authorize_write(&schemas.viewer, &at.topic)?;
-    let body::Body(batch, held) =
-        body::Body::<ProduceBatchRequest>::from_request(request, &()).await?;
+    authorize_write(&schemas.user, &at.topic)?;
+    let body::RestBody(batch, held) =
+        body::RestBody::<ProduceBatchRequest>::from_request(request, &()).await?;
     let is_costly = batch.entries.get().len() > INLINE_BYTES_MAX;
     let (entries, _held) = compute(is_costly, move || Ok((batch.entries()?, held))).await?;
     let mut writer = Writer::new(app, cluster.id, at.topic, schemas);
@@ -237,7 +239,7 @@ impl ProduceBatchRequest {
         let list: Vec<_> = list.take(IN_FLIGHT_MAX + 1).collect();
         if !(1..=IN_FLIGHT_MAX).contains(&list.len()) {
             let message = format_args!("A batch must have 1 to {IN_FLIGHT_MAX} entries");
-            return Err(Refusal::new(42208, message));
+            return Err(RestError::new(42208, message));
         }
         let (mut entries, mut ids) = (Vec::with_capacity(list.len()), HashSet::new());
         for (index, entry) in list.into_iter().enumerate() {
@@ -248,7 +250,7 @@ impl ProduceBatchRequest {
                 let message = format_args!(
                     "Invalid field `entries[{index}].id`: each entry needs a distinct id of 1 to {ENTRY_ID_CHARS_MAX} characters"
                 );
-                return Err(Refusal::new(42208, message));
+                return Err(RestError::new(42208, message));
             }
             entries.push(entry);
         }
@@ -262,7 +264,7 @@ async fn acknowledged(
 ) -> Result<ProducedRecord, RejectedRecord> {
     let written = async {
         let (delivery, record) = pending?;
-        Ok::<_, Refusal>((delivery.wait().await?, record))
+        Ok::<_, RestError>((delivery.wait().await?, record))
     };
     match written.await {
         Ok((receipt, record)) => Ok(ProducedRecord {
@@ -272,10 +274,10 @@ async fn acknowledged(
             offset: receipt.offset,
             ..*record
         }),
-        Err(refusal) => Err(RejectedRecord {
+        Err(error) => Err(RejectedRecord {
             id,
-            error_code: refusal.code,
-            message: refusal.message,
+            error_code: error.code,
+            message: error.message,
         }),
     }
 }
@@ -292,22 +294,22 @@ fn parse_streamed(json: &[u8]) -> Result<StreamedRecord> {
     let record: StreamedRecord = parse(json)?;
     if record.id.is_some() {
         let message = "Invalid field `id`: only the entries of records:batch have one";
-        return Err(Refusal::new(422, message));
+        return Err(RestError::new(422, message));
     }
     Ok(record)
 }
 
 struct Writer {
-    app: App,
+    app: AppState,
     cluster_id: String,
     topic: Arc<str>,
-    schemas: Schemas,
+    schemas: SchemaResolver,
     /// Each with what a response says about it.
-    chosen: HashMap<EncoderChoice, (Encoder, ProducedData)>,
+    chosen: HashMap<EncoderChoice, (EmbeddedEncoder, ProducedData)>,
 }
 
 impl Writer {
-    fn new(app: App, cluster_id: String, topic: String, schemas: Schemas) -> Self {
+    fn new(app: AppState, cluster_id: String, topic: String, schemas: SchemaResolver) -> Self {
         Self {
             app,
             cluster_id,
@@ -322,7 +324,7 @@ impl Writer {
         let object = objects.next().await?;
         let send = async {
             // For each record, because ACLs may change while a stream is open.
-            authorize_write(&self.schemas.viewer, &self.topic)?;
+            authorize_write(&self.schemas.user, &self.topic)?;
             let json = object?;
             let record = compute(json.len() > INLINE_BYTES_MAX, move || parse_streamed(&json));
             self.send(record.await?).await
@@ -336,12 +338,13 @@ impl Writer {
             None => Timestamp::from_millisecond(self.app.clock().wall_ms())
                 .map_err(|error| error.to_string()),
         };
-        let timestamp = timestamp.map_err(|reason| Refusal::new(400, reason))?;
+        let timestamp = timestamp.map_err(|reason| RestError::new(400, reason))?;
         let mut headers = Vec::new();
         for header in new.headers.into_iter().flatten() {
-            let value = Encoder::Binary.encode(header.value.as_deref(), &mut Budget::new(0));
+            let value =
+                EmbeddedEncoder::Binary.encode(header.value.as_deref(), &mut WorkBudget::new(0));
             let value = value
-                .map_err(|reason| Refusal::new(400, format_args!("Invalid header: {reason}")))?;
+                .map_err(|reason| RestError::new(400, format_args!("Invalid header: {reason}")))?;
             headers.push(RecordHeader::new(header.name, value));
         }
         let (key, produced_key) = self.encode(RecordSide::Key, new.key).await?.unzip();
@@ -354,7 +357,7 @@ impl Writer {
             headers,
             timestamp_ms: Some(timestamp.as_millisecond()),
         };
-        let delivery = self.schemas.viewer.producer().await?.send(&record).await?;
+        let delivery = self.schemas.user.producer().await?.send(&record).await?;
         let produced = ProducedRecord {
             cluster_id: self.cluster_id.clone(),
             topic_name: self.topic.to_string(),
@@ -371,23 +374,23 @@ impl Writer {
     async fn encode(
         &mut self,
         side: RecordSide,
-        data: Option<Data>,
+        data: Option<StreamedRecordData>,
     ) -> Result<Option<(Bytes, ProducedData)>> {
         let Some((choice, json)) = data.map_or(Ok(None), |data| data.split(side))? else {
             return Ok(None);
         };
         let (encoder, mut produced) = self.choose(choice).await?;
         let encoded = compute(encoder.is_costly(json.get().len()), move || {
-            let mut budget = Budget::for_records(json.get().len().max(RECORD_BYTES_MAX / 8));
+            let mut budget = WorkBudget::for_records(json.get().len().max(RECORD_BYTES_MAX / 8));
             let encoded = encoder.encode(Some(&json), &mut budget);
-            encoded.map_err(|reason| Refusal::new(400, format_args!("The {side}: {reason}")))
+            encoded.map_err(|reason| RestError::new(400, format_args!("The {side}: {reason}")))
         });
         let bytes = encoded.await?.unwrap_or_default();
         produced.size = bytes.len();
         Ok(Some((bytes, produced)))
     }
 
-    async fn choose(&mut self, choice: EncoderChoice) -> Result<(Encoder, ProducedData)> {
+    async fn choose(&mut self, choice: EncoderChoice) -> Result<(EmbeddedEncoder, ProducedData)> {
         if let Some(chosen) = self.chosen.get(&choice) {
             return Ok(chosen.clone());
         }
@@ -399,10 +402,10 @@ impl Writer {
         Ok(chosen)
     }
 
-    async fn look_up(&self, choice: &EncoderChoice) -> Result<(Encoder, ProducedData)> {
+    async fn look_up(&self, choice: &EncoderChoice) -> Result<(EmbeddedEncoder, ProducedData)> {
         let embedding = choice.embedding()?;
         if let Some(embedding) = embedding
-            && let Some(encoder) = Encoder::plain(embedding)
+            && let Some(encoder) = EmbeddedEncoder::plain(embedding)
         {
             let produced = ProducedData {
                 r#type: embedding.name(),
@@ -414,7 +417,7 @@ impl Writer {
             (Some(subject), _) => subject.clone(),
             (None, None | Some("TOPIC_NAME")) => format!("{}-{}", self.topic, choice.side),
             (None, Some(_)) => {
-                return Err(Refusal::new(
+                return Err(RestError::new(
                     400,
                     "This subject_name_strategy requires a subject",
                 ));
@@ -425,16 +428,18 @@ impl Writer {
             (Some(id), ..) => {
                 json!({ "id": id, "version": schemas.version_of(id, &subject).await? })
             }
-            (None, Some(text), Some(Embedding::Schema(format))) => {
+            (None, Some(text), Some(EmbeddedFormat::Schema(format))) => {
                 schemas.register(&subject, format, text).await?
             }
-            (None, Some(_), _) => return Err(Refusal::new(400, "A schema requires a type")),
+            (None, Some(_), _) => return Err(RestError::new(400, "A schema requires a type")),
             (None, None, _) => schemas.version(&subject, choice.schema_version).await?,
         };
         let encoder = schemas.encoder(version["id"].as_i64(), &subject).await?;
         let produced = ProducedData {
             r#type: match &encoder {
-                Encoder::Schema(_, schema) => Embedding::Schema(schema.format()).name(),
+                EmbeddedEncoder::Schema(_, schema) => {
+                    EmbeddedFormat::Schema(schema.format()).name()
+                }
                 _ => "",
             },
             schema: Some(ProducedSchema {
@@ -448,7 +453,7 @@ impl Writer {
     }
 }
 
-impl Data {
+impl StreamedRecordData {
     /// `None` if `data` is null. The other fields are checked even then, because a payload that was sent without its
     /// wrapper, such as `{"type": "order"}`, must not become a tombstone.
     fn split(self, side: RecordSide) -> Result<Option<(EncoderChoice, Box<RawValue>)>> {
@@ -468,13 +473,17 @@ impl Data {
 
 impl EncoderChoice {
     /// The format that `type` names. Rejects a field that another would override, as Confluent's proxy does.
-    fn embedding(&self) -> Result<Option<Embedding>> {
-        let embedding = self.r#type.as_deref().map(Embedding::named).transpose();
+    fn embedding(&self) -> Result<Option<EmbeddedFormat>> {
+        let embedding = self
+            .r#type
+            .as_deref()
+            .map(EmbeddedFormat::named)
+            .transpose();
         let side = self.side;
         let embedding = embedding.map_err(|reason| {
-            Refusal::new(422, format_args!("Invalid field `{side}.type`: {reason}"))
+            RestError::new(422, format_args!("Invalid field `{side}.type`: {reason}"))
         })?;
-        let is_plain = embedding.and_then(Encoder::plain).is_some();
+        let is_plain = embedding.and_then(EmbeddedEncoder::plain).is_some();
         let selectors = [
             ("type", is_plain),
             ("schema_id", self.schema_id.is_some()),
@@ -491,7 +500,7 @@ impl EncoderChoice {
             let message = format_args!(
                 "Invalid field `{side}.{second}`: it cannot be used with this `{first}`"
             );
-            return Err(Refusal::new(422, message));
+            return Err(RestError::new(422, message));
         }
         Ok(embedding)
     }

@@ -3,8 +3,8 @@
 use divan::counter::BytesCount;
 use divan::{Bencher, bench};
 use protocol::records::{
-    Compression, CompressionLevels, Rules, TimestampType, TopicCompression, Validated,
-    validate_for_append,
+    AcceptedBatch, BatchValidationRules, Compression, CompressionLevels, TimestampType,
+    TopicCompression, validate_for_append,
 };
 
 use crate::input::{NOW_MS, Shape};
@@ -26,8 +26,8 @@ fn shapes() -> Vec<Shape> {
 }
 
 /// The limits of a topic with Kafka's defaults.
-pub(crate) fn rules() -> Rules {
-    Rules {
+pub(crate) fn rules() -> BatchValidationRules {
+    BatchValidationRules {
         message_bytes_max: 1_048_588,
         segment_bytes: 1 << 30,
         is_compacted: false,
@@ -57,7 +57,7 @@ fn validate(bencher: Bencher<'_, '_>, shape: &Shape) {
 #[bench(args = Compression::ALL.map(|codec| Shape::new(1024, 16 << 10, codec)))]
 fn validate_unopened(bencher: Bencher<'_, '_>, shape: &Shape) {
     let batch = shape.batch();
-    let rules = Rules {
+    let rules = BatchValidationRules {
         checks_compressed: false,
         ..rules()
     };
@@ -66,6 +66,6 @@ fn validate_unopened(bencher: Bencher<'_, '_>, shape: &Shape) {
         .bench_local(|| validated(&batch, &rules));
 }
 
-pub(crate) fn validated(batch: &bytes::Bytes, rules: &Rules) -> Validated {
+pub(crate) fn validated(batch: &bytes::Bytes, rules: &BatchValidationRules) -> AcceptedBatch {
     validate_for_append(batch, rules).expect("a sound batch")
 }

@@ -7,7 +7,7 @@ use coordinator::runtime::{
     AppendFailed, CoordinatorShard, CoordinatorTime, EncodedRecords, PartitionWriter, ShardContext,
     ShardRuntime,
 };
-use coordinator::{Caller, GroupResponse, GroupShard, Request, Settings};
+use coordinator::{GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard};
 use divan::counter::ItemsCount;
 use divan::{Bencher, bench};
 use metadata::{MetadataImage, replay, v1};
@@ -67,8 +67,8 @@ impl PartitionWriter<GroupShard> for CountingWriter {
 struct World {
     runtime: ShardRuntime<GroupShard, ()>,
     image: MetadataImage,
-    settings: Settings,
-    caller: Caller,
+    settings: GroupCoordinatorConfig,
+    caller: GroupCaller,
     writer: CountingWriter,
     /// The member id and epoch of each group's member.
     members: Vec<(String, i32)>,
@@ -86,8 +86,8 @@ impl World {
         let mut world = Self {
             runtime: ShardRuntime::new(LeaderEpoch(0), Duration::ZERO, |()| false),
             image: replayed.expect("records that fit").0,
-            settings: Settings::default(),
-            caller: Caller {
+            settings: GroupCoordinatorConfig::default(),
+            caller: GroupCaller {
                 client_id: "bench".into(),
                 client_host: "/127.0.0.1".into(),
                 version: 1,
@@ -118,7 +118,7 @@ impl World {
                 request.subscribed_topic_names = Some(vec!["t".into()]);
                 request.topic_partitions = Some(Vec::new());
             }
-            let answers = self.ask(&Request::ConsumerHeartbeat(request), true);
+            let answers = self.ask(&GroupRequest::ConsumerHeartbeat(request), true);
             for ((), answer) in answers {
                 let Some(GroupResponse::ConsumerHeartbeat(answer)) = answer else {
                     continue;
@@ -167,7 +167,11 @@ impl World {
     }
 
     /// Passes one request through the shard. The append succeeds at once, and is committed if `is_committed`.
-    fn ask(&mut self, request: &Request, is_committed: bool) -> Vec<((), Option<GroupResponse>)> {
+    fn ask(
+        &mut self,
+        request: &GroupRequest,
+        is_committed: bool,
+    ) -> Vec<((), Option<GroupResponse>)> {
         let at = context(&self.image, &self.settings);
         let handled = (self.runtime).handle(&mut self.writer, &at, (&self.caller, request), ());
         handled.expect("the shard is active");
@@ -188,7 +192,10 @@ fn name(group: usize) -> protocol::Str {
     format!("group-{group:04}").into()
 }
 
-fn context<'a>(image: &'a MetadataImage, settings: &'a Settings) -> ShardContext<'a, Settings> {
+fn context<'a>(
+    image: &'a MetadataImage,
+    settings: &'a GroupCoordinatorConfig,
+) -> ShardContext<'a, GroupCoordinatorConfig> {
     ShardContext {
         now: CoordinatorTime {
             monotonic: Duration::from_secs(1),
@@ -204,7 +211,7 @@ fn context<'a>(image: &'a MetadataImage, settings: &'a Settings) -> ShardContext
 fn heartbeat(bencher: Bencher<'_, '_>) {
     let mut world = World::new();
     let all: Vec<_> = (0..GROUPS)
-        .map(|group| Request::ConsumerHeartbeat(world.heartbeat(group)))
+        .map(|group| GroupRequest::ConsumerHeartbeat(world.heartbeat(group)))
         .collect();
     let mut next = 0;
     bencher.counter(ItemsCount::new(1_u32)).bench_local(|| {
@@ -219,7 +226,7 @@ fn offset_commit(bencher: Bencher<'_, '_>) {
     let mut world = World::new();
     world.speak_commits();
     let all: Vec<_> = (0..GROUPS)
-        .map(|group| Request::OffsetCommit(world.commit(group)))
+        .map(|group| GroupRequest::OffsetCommit(world.commit(group)))
         .collect();
     let mut next = 0;
     bencher.counter(ItemsCount::new(1_u32)).bench_local(|| {
@@ -236,7 +243,7 @@ fn high_watermark_with_a_thousand_waiters(bencher: Bencher<'_, '_>) {
     let mut world = World::new();
     world.speak_commits();
     let all: Vec<_> = (0..GROUPS)
-        .map(|group| Request::OffsetCommit(world.commit(group)))
+        .map(|group| GroupRequest::OffsetCommit(world.commit(group)))
         .collect();
     let world = std::cell::RefCell::new(world);
     bencher

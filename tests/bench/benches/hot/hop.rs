@@ -5,10 +5,11 @@ use bytes::Bytes;
 use divan::counter::BytesCount;
 use divan::{Bencher, bench};
 use rpc::replication::{
-    AckReceiver, AckSender, Acked, FollowerFrame, FrameReceiver, FrameSender, Hello, Lane,
-    LeaderFrame, Offsets, ToFollower, ToLeader, Welcome, dial, listen,
+    AckReceiver, AckSender, FollowerAck, FollowerFrame, FrameReceiver, FrameSender, LeaderFrame,
+    LeaderOffsets, MessageToLeader, ReplicationLane, StreamHello, StreamWelcome,
+    WireMessageToFollower, dial, listen,
 };
-use rpc::transport::{Connector, Incoming, TransportConfig};
+use rpc::transport::{IncomingConnections, PeerConnector, TransportConfig};
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::sync::CancellationToken;
@@ -28,21 +29,21 @@ impl Pair {
         let config = TransportConfig::bulk();
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("bound").to_string();
-        let (listener, mut sessions, _others) = listen(&config, Incoming::tcp(listener));
+        let (listener, mut sessions, _others) = listen(&config, IncomingConnections::tcp(listener));
         tokio::spawn(async move { listener.run(&CancellationToken::new()).await });
-        let hello = Hello {
+        let hello = StreamHello {
             cluster_id: "c".to_owned(),
             leader: NodeId(1),
             leader_broker_epoch: BrokerEpoch(1),
             follower: NodeId(2),
             follower_broker_epoch: BrokerEpoch(1),
-            lane: Lane::Live,
+            lane: ReplicationLane::Live,
             token: None,
         };
-        let connector = Connector::tcp(address);
+        let connector = PeerConnector::tcp(address);
         let accepted = async {
             let session = sessions.recv().await.expect("a session");
-            session.accept(Welcome {})
+            session.accept(StreamWelcome {})
         };
         let (dialed, (replies, received)) =
             tokio::join!(dial(&connector, &config, hello), accepted);
@@ -56,13 +57,13 @@ impl Pair {
     }
 
     /// Sends one frame and waits for the acknowledgement.
-    async fn exchange(&mut self, items: Vec<ToFollower>, consumed_bytes: &mut u64) {
+    async fn exchange(&mut self, items: Vec<WireMessageToFollower>, consumed_bytes: &mut u64) {
         self.frames.send(LeaderFrame { items }).await.expect("open");
         let frame = self.received.next().await.expect("a frame");
         *consumed_bytes += frame.record_bytes() as u64;
-        let items = frame.items.iter().map(|item| ToLeader::Ack {
+        let items = frame.items.iter().map(|item| MessageToLeader::Ack {
             handle: item.handle(),
-            acked: Acked {
+            acked: FollowerAck {
                 log_end_offset: 16,
                 log_start_offset: Some(0),
             },
@@ -76,11 +77,11 @@ impl Pair {
     }
 }
 
-fn append(handle: u32, batch: &Bytes) -> ToFollower {
-    ToFollower::Append {
+fn append(handle: u32, batch: &Bytes) -> WireMessageToFollower {
+    WireMessageToFollower::Append {
         handle,
         base_offset: 0,
-        offsets: Offsets::default(),
+        offsets: LeaderOffsets::default(),
         batches: vec![batch.clone()],
     }
 }

@@ -8,7 +8,7 @@ use divan::counter::BytesCount;
 use divan::{Bencher, bench};
 use protocol::records::{BatchHeader, patched_prefix};
 use storage::disk::RealDisk;
-use storage::{Log, LogConfig, LogDeps, OpenOptions, Shutdown, ValidatedBatch};
+use storage::{LastShutdown, Log, LogConfig, LogDeps, LogOpenOptions, ValidatedBatch};
 use tempfile::TempDir;
 use types::{LeaderEpoch, Offset, SystemClock, TopicPartition};
 
@@ -21,14 +21,14 @@ const SIZES: [usize; 3] = [1 << 10, 16 << 10, 256 << 10];
 const READ_BATCHES: Offset = 4096;
 
 fn open(dir: &TempDir) -> Log {
-    let options = OpenOptions {
+    let options = LogOpenOptions {
         dir: dir.path().join("t-0"),
         topic_partition: TopicPartition::new("t", 0),
         topic_id: None,
         config: LogConfig::default(),
         recovery_point: 0,
         log_start_offset: 0,
-        shutdown: Shutdown::Clean,
+        shutdown: LastShutdown::Clean,
     };
     let deps = LogDeps {
         disk: Arc::new(RealDisk),

@@ -8,14 +8,14 @@ use std::time::Duration;
 use broker::{Broker, BrokerOptions};
 use bytes::Bytes;
 use config::properties::Properties;
-use config::server::{ServerConfig, Surroundings};
+use config::server::{ServerConfig, StartupContext};
 use controller::{Controller, ControllerOptions, MissingStore};
-use metrics::Registry;
+use metrics::MetricsRegistry;
 use protocol::Request;
 use protocol::frame::{RequestHeader, decode_response, encode_request};
 use rpc::ControllerClient;
 use rpc::client::{ClientConfig, ControllerEndpoint};
-use rpc::transport::{Dialler, in_process};
+use rpc::transport::{NodeDialler, in_process};
 use storage::disk::RealDisk;
 use storage::{LogDeps, LogDirs, LogDirsOptions};
 use tempfile::TempDir;
@@ -26,12 +26,12 @@ use types::{DirectoryId, NodeId, SystemClock, Uuid};
 
 const CLUSTER_ID: &str = "AAAAAAAAQACAAAAAAAAAAA";
 const DIRECTORY: DirectoryId = DirectoryId(Uuid::from_bytes([9; 16]));
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A running node. Its tasks end with the runtime when it is dropped.
 pub(crate) struct Node {
     pub(crate) runtime: Runtime,
-    pub(crate) metrics: Arc<Registry>,
+    pub(crate) metrics: Arc<MetricsRegistry>,
     stream: TcpStream,
     _broker: Broker,
     _controller: Controller,
@@ -43,7 +43,7 @@ impl Node {
         let built = Builder::new_current_thread().enable_all().build();
         let runtime = built.expect("a runtime");
         let dir = tempfile::tempdir().expect("a temporary folder");
-        let metrics = Arc::<Registry>::default();
+        let metrics = Arc::<MetricsRegistry>::default();
         let (broker, controller, stream) = runtime.block_on(start(dir.path(), &metrics));
         Self {
             runtime,
@@ -83,7 +83,7 @@ impl Node {
         version: i16,
         is_good: impl Fn(&R::Response) -> bool,
     ) {
-        for _ in 0..PATIENCE.as_millis() {
+        for _ in 0..TIMEOUT.as_millis() {
             if is_good(&self.call(request, version)) {
                 return;
             }
@@ -107,7 +107,7 @@ pub(crate) fn frame<R: Request>(request: &R, version: i16) -> Vec<u8> {
     frame.to_bytes().to_vec()
 }
 
-async fn start(dir: &Path, metrics: &Arc<Registry>) -> (Broker, Controller, TcpStream) {
+async fn start(dir: &Path, metrics: &Arc<MetricsRegistry>) -> (Broker, Controller, TcpStream) {
     let config = Arc::new(configuration(dir));
     let clock = Arc::new(SystemClock::new());
     let (connector, incoming) = in_process();
@@ -120,7 +120,7 @@ async fn start(dir: &Path, metrics: &Arc<Registry>) -> (Broker, Controller, TcpS
         initial_voters: None,
         in_process: incoming,
         listeners: Vec::new(),
-        dialler: Dialler::default(),
+        dialler: NodeDialler::default(),
         clock: clock.clone(),
         first_users: Vec::new(),
         joins_restored: false,
@@ -149,7 +149,7 @@ async fn start(dir: &Path, metrics: &Arc<Registry>) -> (Broker, Controller, TcpS
         log_dirs: Arc::new(LogDirs::open(dirs, deps).expect("an empty folder")),
         controllers: ControllerClient::new(vec![endpoint], ClientConfig::default()),
         inter_broker_tls: None,
-        dialler: Dialler::default(),
+        dialler: NodeDialler::default(),
         clock,
         metrics: Arc::clone(metrics),
     });
@@ -178,7 +178,7 @@ fn configuration(dir: &Path) -> ServerConfig {
     ] {
         properties.set(key, value);
     }
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         host_name: "localhost".to_owned(),
         has_file: false,
     };

@@ -3,7 +3,8 @@
 use divan::counter::ItemsCount;
 use divan::{Bencher, bench};
 use replication::{
-    EpochHistory, Follower, Leader, Position, Registration, Session, SessionId, Start,
+    CommittedPartition, EpochHistory, FollowerState, LeaderStart, LeaderState, LogExtent,
+    ReplicationSession, SessionId,
 };
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 
@@ -21,12 +22,12 @@ impl EpochHistory for Empty {
 }
 
 /// A leader with two followers that replicate.
-fn leader() -> Leader {
+fn leader() -> LeaderState {
     let replicas = vec![NodeId(1), FOLLOWERS[0], FOLLOWERS[1]];
-    let mut leader = Leader::new(Start {
+    let mut leader = LeaderState::new(LeaderStart {
         local: NodeId(1),
         leader_epoch: EPOCH,
-        registration: Registration {
+        registration: CommittedPartition {
             partition_epoch: PartitionEpoch(1),
             isr: replicas.clone(),
             replicas,
@@ -36,11 +37,11 @@ fn leader() -> Leader {
         durable_offset: None,
         high_watermark: 0,
     });
-    let session = Session {
+    let session = ReplicationSession {
         id: SESSION,
         broker_epoch: BrokerEpoch(1),
     };
-    let position = Position {
+    let position = LogExtent {
         log_start_offset: 0,
         log_end_offset: 0,
         last_epoch: EPOCH,
@@ -70,7 +71,7 @@ fn append_and_two_acks(bencher: Bencher<'_, '_>) {
 /// The follower gets records and a high watermark.
 #[bench]
 fn follower_append(bencher: Bencher<'_, '_>) {
-    let mut follower = Follower::new(EPOCH, Some(NodeId(1)), 0);
+    let mut follower = FollowerState::new(EPOCH, Some(NodeId(1)), 0);
     follower.on_open(SESSION, EPOCH).expect("the same epoch");
     follower.on_follow(SESSION, 0, 0).expect("at its end");
     let mut end = 0;

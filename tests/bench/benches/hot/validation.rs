@@ -2,7 +2,7 @@
 
 use divan::counter::BytesCount;
 use divan::{Bencher, black_box};
-use schemas::{Budget, Format, Schema};
+use schemas::{ParsedSchema, SchemaFormat, WorkBudget};
 use serde_json::{Value, json};
 
 const AVRO: &str = r#"{"type": "record", "name": "Order", "fields": [
@@ -25,9 +25,9 @@ const XML: &str = r#"<schema xmlns="http://www.w3.org/2001/XMLSchema"><element n
         <element name="product" type="string"/><element name="count" type="int"/><element name="price" type="decimal"/>
     </sequence></complexType></element></sequence></complexType></element></schema>"#;
 
-fn order(format: Format) -> Value {
+fn order(format: SchemaFormat) -> Value {
     let (customer, address) = ("Panadería del Sur", "Calle Mayor 12, Sevilla");
-    if format == Format::Xml {
+    if format == SchemaFormat::Xml {
         let items =
             "<item><product>harina de trigo</product><count>12</count><price>1.25</price></item>"
                 .repeat(3);
@@ -39,16 +39,16 @@ fn order(format: Format) -> Value {
     json!({ "id": 4711, "customer": customer, "address": address, "items": [item, item, item] })
 }
 
-#[divan::bench(args = Format::ALL)]
-fn check(bencher: Bencher<'_, '_>, format: Format) {
+#[divan::bench(args = SchemaFormat::ALL)]
+fn check(bencher: Bencher<'_, '_>, format: SchemaFormat) {
     let text = match format {
-        Format::Avro => AVRO,
-        Format::Json => JSON,
-        Format::Protobuf => PROTOBUF,
-        Format::Xml => XML,
+        SchemaFormat::Avro => AVRO,
+        SchemaFormat::Json => JSON,
+        SchemaFormat::Protobuf => PROTOBUF,
+        SchemaFormat::Xml => XML,
     };
-    let schema = Schema::parse(format, text, &[]).expect("a schema");
-    let budget = || Budget::for_records(1 << 20);
+    let schema = ParsedSchema::parse(format, text, &[]).expect("a schema");
+    let budget = || WorkBudget::for_records(1 << 20);
     let mut record = Vec::new();
     let order = serde_json::value::to_raw_value(&order(format)).expect("JSON");
     schema

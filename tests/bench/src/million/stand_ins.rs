@@ -9,14 +9,17 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail};
 use metadata::feature::FEATURES;
 use metadata::{
-    BrokerRegistration, Listener, MetadataImage, SecurityProtocol, SupportedLevels, replay, v1,
+    BrokerRegistration, MetadataImage, RegisteredListener, SecurityProtocol, SupportedLevels,
+    replay, v1,
 };
 use parking_lot::Mutex;
 use rpc::ControllerClient;
 use rpc::alter_partitions::{IsrMember, PartitionUpdate, UPDATES_MAX};
-use rpc::client::{ClientConfig, ControllerEndpoint, HeartbeatState, Registration, TailEvent};
+use rpc::client::{
+    ClientConfig, ControllerEndpoint, HeartbeatState, RegistrationParams, TailEvent,
+};
 use rpc::proto::control::v1::{TailRequest, control_client::ControlClient, tail_response::Event};
-use rpc::transport::{Connector, TransportConfig};
+use rpc::transport::{PeerConnector, TransportConfig};
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -27,7 +30,7 @@ use crate::report;
 
 /// The real nodes have lower ids.
 const FIRST_ID: u8 = 11;
-const PATIENCE: Duration = Duration::from_mins(5);
+const TIMEOUT: Duration = Duration::from_mins(5);
 /// Kafka's default, and a shorter one while a stand-in waits to be let in.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 const IMPATIENT_INTERVAL: Duration = Duration::from_millis(200);
@@ -83,7 +86,7 @@ impl Shared {
     fn client(&self) -> ControllerClient {
         let endpoints = self.controllers.iter().map(|address| ControllerEndpoint {
             node_id: None,
-            connector: Connector::tcp(address.clone()),
+            connector: PeerConnector::tcp(address.clone()),
         });
         ControllerClient::new(endpoints.collect(), ClientConfig::default())
     }
@@ -135,16 +138,16 @@ fn tell(shared: &Shared) -> Result<()> {
     }
 }
 
-fn registration(shared: &Shared, number: u8) -> Registration {
+fn registration(shared: &Shared, number: u8) -> RegistrationParams {
     let features = FEATURES.iter().map(|feature| {
         let (min, max) = (feature.min_level, feature.max_level);
         (Arc::from(feature.name), SupportedLevels { min, max })
     });
-    Registration {
+    RegistrationParams {
         broker_id: NodeId(number.into()),
         incarnation_id: Uuid::from_bytes(rand::random()),
         cluster_id: None,
-        listeners: vec![Listener {
+        listeners: vec![RegisteredListener {
             name: "PLAINTEXT".into(),
             host: "127.0.0.1".into(),
             port: shared.port,
@@ -162,7 +165,7 @@ fn registration(shared: &Shared, number: u8) -> Registration {
 async fn live(shared: Arc<Shared>, number: u8) -> Result<()> {
     let (client, registration) = (shared.client(), registration(&shared, number));
     let epoch = loop {
-        match client.register(&registration, PATIENCE).await {
+        match client.register(&registration, TIMEOUT).await {
             Ok(registered) => break registered.broker_epoch,
             // The session of the former process is not over yet.
             Err(error) if error.code().is_some() => sleep(Duration::from_millis(500)).await,
@@ -178,7 +181,7 @@ async fn live(shared: Arc<Shared>, number: u8) -> Result<()> {
             offline_log_dirs: Vec::new(),
             image_hash: None,
         };
-        let pause = match session.heartbeat(&state, PATIENCE).await?.fenced {
+        let pause = match session.heartbeat(&state, TIMEOUT).await?.fenced {
             true => IMPATIENT_INTERVAL,
             false => HEARTBEAT_INTERVAL,
         };
@@ -204,7 +207,7 @@ async fn keep_isrs(shared: &Shared) -> Result<()> {
             let updates = whole_isrs(&image, id);
             asking.spawn(async move {
                 for updates in updates.chunks(UPDATES_MAX) {
-                    drop(client.alter_partitions(id, epoch, updates, PATIENCE).await);
+                    drop(client.alter_partitions(id, epoch, updates, TIMEOUT).await);
                 }
             });
         }
@@ -237,7 +240,7 @@ async fn read_stream(shared: Arc<Shared>, number: u8) -> Result<()> {
     let config = TransportConfig::default();
     let mut from_offset = 0;
     for address in shared.controllers.iter().cycle().skip(number.into()) {
-        let channel = Connector::tcp(address.clone()).channel(&config);
+        let channel = PeerConnector::tcp(address.clone()).channel(&config);
         let mut stub =
             ControlClient::new(channel).max_decoding_message_size(config.message_bytes_max);
         let request = TailRequest {

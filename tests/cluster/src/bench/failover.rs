@@ -5,8 +5,10 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use lab::cluster::{Layout, Target};
-use lab::history::{Event, Phase, Tp, Value, What};
+use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::history::{
+    HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, OperationPhase,
+};
 use lab::load::LoadSpec;
 use tokio::time::{sleep, timeout};
 
@@ -35,13 +37,13 @@ pub struct Times {
 /// # Errors
 /// Consumption does not resume in time.
 pub async fn measure(
-    target: &Target,
+    target: &ServerInstallation,
     program: Program,
     protocol: Protocol,
     rounds: u32,
 ) -> Result<Times> {
     let session = SESSION.as_millis().to_string();
-    let layout = Layout::default()
+    let layout = ClusterLayout::default()
         .with("group.consumer.session.timeout.ms", &session)
         .with("group.consumer.min.session.timeout.ms", &session)
         .with("group.consumer.heartbeat.interval.ms", "1000")
@@ -133,21 +135,21 @@ async fn until_consumed(run: &Run, load: &LoadSpec, at_ns: u64) -> Result<Durati
 fn consumed_again(run: &Run, load: &LoadSpec, at_ns: u64) -> Option<Duration> {
     let history = run.recorder.events();
     let later = history.iter().filter(|event| event.t_ns >= at_ns);
-    let later: Vec<&Event> = later.collect();
-    let sent: HashMap<Value, u64> = later
+    let later: Vec<&HistoryEvent> = later.collect();
+    let sent: HashMap<HistoryValue, u64> = later
         .iter()
         .filter_map(|event| match &event.what {
-            What::Send {
-                phase: Phase::Invoke,
+            HistoryEventKind::Send {
+                phase: OperationPhase::Invoke,
                 value,
                 ..
             } => Some((*value, event.t_ns)),
             _ => None,
         })
         .collect();
-    let mut first: HashMap<&Tp, u64> = HashMap::new();
+    let mut first: HashMap<&HistoryPartition, u64> = HashMap::new();
     for event in later {
-        if let What::Poll { tp, records } = &event.what
+        if let HistoryEventKind::Poll { tp, records } = &event.what
             && records.iter().any(|seen| sent.contains_key(&seen.value))
         {
             first.entry(tp).or_insert(event.t_ns);

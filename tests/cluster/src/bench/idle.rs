@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use lab::cluster::{Cluster, Layout, Target};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -51,14 +51,14 @@ pub struct Cost {
 ///
 /// # Errors
 /// The cluster does not start, or the groups do not settle.
-pub async fn measure(target: &Target, idle: Idle) -> Result<Cost> {
-    let mut cluster = Cluster::start(target, Layout::default()).await?;
+pub async fn measure(target: &ServerInstallation, idle: Idle) -> Result<Cost> {
+    let mut cluster = LabCluster::start(target, ClusterLayout::default()).await?;
     let measured = measure_on(&cluster, idle).await;
     cluster.kill_all().await?;
     measured
 }
 
-async fn measure_on(cluster: &Cluster, idle: Idle) -> Result<Cost> {
+async fn measure_on(cluster: &LabCluster, idle: Idle) -> Result<Cost> {
     let topic_id = create_topic(&cluster.admin().await?, "idle", idle.member_count).await?;
     sleep(idle.warm_up).await;
     let empty = watch(cluster, idle.window).await?;
@@ -110,7 +110,7 @@ async fn measure_on(cluster: &Cluster, idle: Idle) -> Result<Cost> {
 }
 
 /// The CPU time as a share of one core, and the resident bytes at the end.
-async fn watch(cluster: &Cluster, window: Duration) -> Result<(f64, u64)> {
+async fn watch(cluster: &LabCluster, window: Duration) -> Result<(f64, u64)> {
     let Usage { cpu: before, .. } = usage(cluster)?;
     sleep(window).await;
     let Usage {

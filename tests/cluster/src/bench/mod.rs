@@ -7,7 +7,7 @@ pub mod idle;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use lab::cluster::Cluster;
+use lab::cluster::LabCluster;
 
 /// The CPU time and the memory that the brokers use.
 #[derive(Debug, Clone, Copy, Default)]
@@ -17,7 +17,7 @@ struct Usage {
 }
 
 /// Sums over all brokers, from `/proc`.
-fn usage(cluster: &Cluster) -> Result<Usage> {
+fn usage(cluster: &LabCluster) -> Result<Usage> {
     let mut sum = Usage::default();
     for id in cluster.brokers() {
         let pid = cluster.pid(id).context("a broker does not run")?;

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use cluster_tests::chaos::{Sum, Work, play};
-use lab::cluster::{Kind, REQUEST_THREADS, Target};
+use lab::cluster::{REQUEST_THREADS, ServerInstallation, ServerSoftware};
 use tokio::time::Instant;
 use types::{Clock as _, SystemClock};
 
@@ -28,7 +28,7 @@ struct Settings {
     length: Duration,
     seed: u64,
     work: Option<Work>,
-    target: Target,
+    target: ServerInstallation,
 }
 
 fn main() -> ExitCode {
@@ -79,8 +79,8 @@ async fn run(settings: &Settings) -> ExitCode {
 
 fn settings() -> Result<Settings> {
     let target = match text("TARGET").as_deref() {
-        None | Some("raudal") => Kind::Raudal,
-        Some("kafka") => Kind::ApacheKafka,
+        None | Some("raudal") => ServerSoftware::Raudal,
+        Some("kafka") => ServerSoftware::ApacheKafka,
         Some(other) => bail!("TARGET={other}: raudal or kafka"),
     };
     let work = match text("LOAD").as_deref() {
@@ -96,7 +96,7 @@ fn settings() -> Result<Settings> {
         length: Duration::from_secs(number("RUN_SECONDS")?.unwrap_or(30)),
         seed: number("SEED")?.unwrap_or(clock_seed),
         work,
-        target: Target::find(target).map_err(anyhow::Error::msg)?,
+        target: ServerInstallation::find(target).map_err(anyhow::Error::msg)?,
     })
 }
 

@@ -15,7 +15,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use cluster_tests::bench::{failover, idle};
 use cluster_tests::load::group::{Program, Protocol};
-use lab::cluster::{Kind, Target};
+use lab::cluster::{ServerInstallation, ServerSoftware};
 
 fn main() -> ExitCode {
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -36,10 +36,10 @@ fn main() -> ExitCode {
 
 async fn run() -> Result<()> {
     let kind = match variable("TARGET").as_deref() {
-        Some("kafka") => Kind::ApacheKafka,
-        _ => Kind::Raudal,
+        Some("kafka") => ServerSoftware::ApacheKafka,
+        _ => ServerSoftware::Raudal,
     };
-    let target = Target::find(kind).map_err(anyhow::Error::msg)?;
+    let target = ServerInstallation::find(kind).map_err(anyhow::Error::msg)?;
     let part = variable("PART");
     let wants = |name| part.as_deref().is_none_or(|part| part == name);
     if wants("failover") {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use lab::cluster::Layout;
-use lab::proxy::{Flow, Plane, Rule};
+use lab::cluster::ClusterLayout;
+use lab::proxy::{TrafficFlow, TrafficPlane, TrafficRule};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
@@ -26,7 +26,7 @@ const FLAP_MS: std::ops::Range<u64> = 200..800;
 #[derive(Debug, Clone)]
 pub struct Plan {
     /// The cluster's layout.
-    pub layout: Layout,
+    pub layout: ClusterLayout,
     /// The kinds of faults.
     pub kinds: Vec<Kind>,
     /// The number of partitions of the topic.
@@ -64,7 +64,7 @@ impl Dice {
         let count = self.random.random_range(1..=KINDS_MAX);
         let mut kinds: Vec<Kind> = Kind::ALL.into_iter().sample(&mut self.random, count);
         kinds.sort_unstable();
-        let mut layout = Layout::default().proxied();
+        let mut layout = ClusterLayout::default().proxied();
         if self.chance(0.5) {
             // The smallest possible size, so that a new segment starts every few seconds.
             layout = layout.with("log.segment.bytes", "1048576");
@@ -114,7 +114,7 @@ impl Dice {
     fn fault_of(
         &mut self,
         kind: Kind,
-        layout: &Layout,
+        layout: &ClusterLayout,
         partition_count: i32,
         marks: Marks,
     ) -> Fault {
@@ -122,7 +122,7 @@ impl Dice {
         let peer = self.peer(layout, node);
         let held = self.millis(HELD_MS);
         let down = self.millis(DOWN_MS);
-        let cut = |flows: Vec<Flow>| Fault::Links(flows, Rule::Cut, held);
+        let cut = |flows: Vec<TrafficFlow>| Fault::Links(flows, TrafficRule::Cut, held);
         let others = layout.node_ids().filter(|other| *other != node);
         match kind {
             Kind::Kill => Fault::Kill(vec![node], down),
@@ -131,28 +131,28 @@ impl Dice {
             Kind::Pause => Fault::Pause(node, held),
             Kind::Restart => Fault::Restart(node),
             Kind::Isolate => cut(others
-                .flat_map(|other| Flow::between(node, other))
+                .flat_map(|other| TrafficFlow::between(node, other))
                 .collect()),
-            Kind::Cut => cut(Flow::between(node, peer).into()),
-            Kind::OneWay => cut(Flow::one_way(node, peer).into()),
-            Kind::NoBrokers => cut(on_plane(node, others, Plane::Brokers)),
-            Kind::NoControllers => cut(on_plane(node, others, Plane::Controllers)),
+            Kind::Cut => cut(TrafficFlow::between(node, peer).into()),
+            Kind::OneWay => cut(TrafficFlow::one_way(node, peer).into()),
+            Kind::NoBrokers => cut(on_plane(node, others, TrafficPlane::Brokers)),
+            Kind::NoControllers => cut(on_plane(node, others, TrafficPlane::Controllers)),
             Kind::Flap => {
                 let times = (0..self.random.random_range(3..8)).map(|_| self.millis(FLAP_MS));
-                Fault::Flap(Flow::between(node, peer).into(), times.collect())
+                Fault::Flap(TrafficFlow::between(node, peer).into(), times.collect())
             }
             Kind::Delay => {
-                let rule = Rule::Delay(self.millis(DELAY_MS));
-                Fault::Links(Flow::between(node, peer).into(), rule, held)
+                let rule = TrafficRule::Delay(self.millis(DELAY_MS));
+                Fault::Links(TrafficFlow::between(node, peer).into(), rule, held)
             }
             Kind::Throttle => {
-                let rule = Rule::Throttle(self.random.random_range(THROTTLE));
-                Fault::Links(Flow::between(node, peer).into(), rule, held)
+                let rule = TrafficRule::Throttle(self.random.random_range(THROTTLE));
+                Fault::Links(TrafficFlow::between(node, peer).into(), rule, held)
             }
             Kind::Reset => Fault::Reset(node, peer),
             Kind::KillBehindCut => {
                 let end = self.peer(layout, peer);
-                Fault::KillBehindCut(Flow::between(peer, end).into(), node, down)
+                Fault::KillBehindCut(TrafficFlow::between(peer, end).into(), node, down)
             }
             Kind::Wipe if layout.controller_count > 0 && node <= layout.broker_count => {
                 Fault::Wipe(node, down)
@@ -167,7 +167,7 @@ impl Dice {
     }
 
     /// Draws a node. Leaders and the active controller are drawn more often.
-    fn node(&mut self, layout: &Layout, marks: Marks) -> i32 {
+    fn node(&mut self, layout: &ClusterLayout, marks: Marks) -> i32 {
         let any = layout.node_ids().choose(&mut self.random).unwrap_or(1);
         match self.random.random_range(0..10) {
             0..4 => marks.leader.unwrap_or(any),
@@ -176,7 +176,7 @@ impl Dice {
         }
     }
 
-    fn peer(&mut self, layout: &Layout, node: i32) -> i32 {
+    fn peer(&mut self, layout: &ClusterLayout, node: i32) -> i32 {
         let others = layout.node_ids().filter(|other| *other != node);
         others.choose(&mut self.random).unwrap_or(node)
     }
@@ -186,9 +186,9 @@ impl Dice {
     }
 }
 
-fn on_plane(node: i32, others: impl Iterator<Item = i32>, plane: Plane) -> Vec<Flow> {
+fn on_plane(node: i32, others: impl Iterator<Item = i32>, plane: TrafficPlane) -> Vec<TrafficFlow> {
     others
-        .flat_map(|other| Flow::both(node, other, plane))
+        .flat_map(|other| TrafficFlow::both(node, other, plane))
         .collect()
 }
 

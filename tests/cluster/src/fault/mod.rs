@@ -11,7 +11,7 @@ pub use draw::{Dice, Marks, Plan};
 
 use crate::admin::{elect_preferred, reassign};
 use crate::run::Run;
-use lab::proxy::{Flow, Rule};
+use lab::proxy::{TrafficFlow, TrafficRule};
 
 /// The time limit for a reassignment during faults.
 const SHUFFLED_WITHIN: Duration = Duration::from_secs(5);
@@ -112,13 +112,13 @@ pub enum Fault {
     /// Stops a node with SIGTERM and starts it again.
     Restart(i32),
     /// Applies a rule to these flows for this time.
-    Links(Vec<Flow>, Rule, Duration),
+    Links(Vec<TrafficFlow>, TrafficRule, Duration),
     /// Cuts and restores these flows alternately, each for one of these times.
-    Flap(Vec<Flow>, Vec<Duration>),
+    Flap(Vec<TrafficFlow>, Vec<Duration>),
     /// Resets the connections between these two nodes.
     Reset(i32, i32),
     /// Cuts these flows, kills a node, starts it again after this time, and restores the flows later.
-    KillBehindCut(Vec<Flow>, i32, Duration),
+    KillBehindCut(Vec<TrafficFlow>, i32, Duration),
     /// Kills a broker, empties its disk, and starts it again after this time.
     Wipe(i32, Duration),
     /// Changes the order of a partition's replicas: the one at this position becomes the first.
@@ -153,7 +153,7 @@ impl Fault {
             Self::Flap(flows, times) => {
                 let rules = run.cluster.proxy().rules();
                 for held in times {
-                    rules.set(flows.iter().copied(), Rule::Cut);
+                    rules.set(flows.iter().copied(), TrafficRule::Cut);
                     sleep(*held).await;
                     rules.clear(flows.iter().copied());
                     sleep(*held / 2).await;
@@ -166,7 +166,10 @@ impl Fault {
             }
             Self::KillBehindCut(flows, node, down) => {
                 let cut = flows.iter().copied();
-                run.cluster.proxy().rules().set(cut.clone(), Rule::Cut);
+                run.cluster
+                    .proxy()
+                    .rules()
+                    .set(cut.clone(), TrafficRule::Cut);
                 sleep(*down / 2).await;
                 kill(run, &[*node], *down).await?;
                 sleep(*down).await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use client::Address;
-use lab::history::{Phase, Recorder, Value, What};
+use lab::history::{HistoryEventKind, HistoryRecorder, HistoryValue, OperationPhase};
 use lab::load::{LoadSpec, of_java};
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -24,7 +24,7 @@ const DONE_WITHIN: Duration = Duration::from_secs(90);
 pub struct JavaProducer {
     child: Child,
     spec: LoadSpec,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     id: u32,
     count: u32,
 }
@@ -51,7 +51,7 @@ impl JavaProducer {
         dir: &Path,
         spec: LoadSpec,
         bootstrap: &[Address],
-        recorder: &Recorder,
+        recorder: &HistoryRecorder,
         count: u32,
     ) -> Result<Self> {
         let config = dir.join("producer.properties");
@@ -133,15 +133,16 @@ impl JavaProducer {
         Ok(acked)
     }
 
-    fn acknowledged(&self, began_ns: u64, partition: i32, offset: i64, value: Value) {
-        let send = |phase, offset| What::Send {
+    fn acknowledged(&self, began_ns: u64, partition: i32, offset: i64, value: HistoryValue) {
+        let send = |phase, offset| HistoryEventKind::Send {
             phase,
             tp: self.spec.tp(partition),
             value,
             offset,
         };
-        let invoked = send(Phase::Invoke, None);
+        let invoked = send(OperationPhase::Invoke, None);
         self.recorder.record_at(began_ns, self.id, invoked);
-        self.recorder.record(self.id, send(Phase::Ok, Some(offset)));
+        self.recorder
+            .record(self.id, send(OperationPhase::Ok, Some(offset)));
     }
 }

@@ -32,7 +32,7 @@ use super::group::Protocol;
 
 const SESSION: Duration = Duration::from_secs(45);
 /// Longer than a rebalance takes.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two attempts to join.
 const PAUSE: Duration = Duration::from_millis(500);
 const CLASSIC_HEARTBEAT: Duration = Duration::from_secs(3);
@@ -151,7 +151,7 @@ impl Member<'_> {
         let request = JoinGroupRequest {
             group_id: self.group.clone(),
             session_timeout_ms: i32::try_from(SESSION.as_millis())?,
-            rebalance_timeout_ms: i32::try_from(PATIENCE.as_millis())?,
+            rebalance_timeout_ms: i32::try_from(TIMEOUT.as_millis())?,
             member_id: id.clone(),
             protocol_type: Str::from("consumer"),
             protocols: vec![JoinGroupRequestProtocol {
@@ -213,7 +213,7 @@ impl Member<'_> {
         let mut request = ConsumerGroupHeartbeatRequest {
             group_id: self.group.clone(),
             member_id: Str::from(Uuid::from_bytes(rand::random()).to_string()),
-            rebalance_timeout_ms: i32::try_from(PATIENCE.as_millis())?,
+            rebalance_timeout_ms: i32::try_from(TIMEOUT.as_millis())?,
             subscribed_topic_names: Some(vec![self.topic()]),
             topic_partitions: Some(Vec::new()),
             ..ConsumerGroupHeartbeatRequest::default()
@@ -272,7 +272,7 @@ struct Connection {
 impl Connection {
     async fn open(address: &Address) -> Result<Self> {
         let connecting = TcpStream::connect((address.host.as_str(), address.port));
-        let stream = timeout(PATIENCE, connecting).await??;
+        let stream = timeout(TIMEOUT, connecting).await??;
         stream.set_nodelay(true)?;
         Ok(Self { stream, count: 0 })
     }
@@ -286,7 +286,7 @@ impl Connection {
             client_id: Some(Str::from("light")),
         };
         let bytes = frame::encode_request(&header, request)?.to_bytes();
-        timeout(PATIENCE + PATIENCE, self.exchange::<R>(bytes, version)).await?
+        timeout(TIMEOUT + TIMEOUT, self.exchange::<R>(bytes, version)).await?
     }
 
     async fn exchange<R: Request>(&mut self, bytes: Bytes, version: i16) -> Result<R::Response> {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::Result;
 use client::{Address, Admin};
 use lab::clients::admin;
-use lab::history::{Phase, Recorder, Tp, What};
+use lab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, OperationPhase};
 use lab::load::LoadSpec;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -36,7 +36,7 @@ pub struct Places {
 struct Shared {
     load: LoadSpec,
     bootstrap: Vec<Address>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     /// All groups that were ever used. Locked for a push or a copy only.
     groups: Mutex<Vec<String>>,
 }
@@ -48,7 +48,7 @@ impl Places {
         writer_count: usize,
         load: &LoadSpec,
         bootstrap: &[Address],
-        recorder: &Recorder,
+        recorder: &HistoryRecorder,
     ) -> Self {
         let all = Arc::new(Shared {
             load: load.clone(),
@@ -79,7 +79,7 @@ impl Places {
             let groups = self.all.groups.lock().clone();
             let tp = self.all.load.tp(0);
             let last = |group: &String| {
-                let group: Tp = group.as_str().into();
+                let group: HistoryPartition = group.as_str().into();
                 self.all.recorder.last_committed_ns(&group, &tp)
             };
             let going = groups
@@ -145,8 +145,8 @@ async fn write(all: Arc<Shared>, number: usize, stop: CancellationToken) -> Resu
         place += 1;
         let record = |phase| {
             for tp in all.load.tps() {
-                let group = Tp::from(group.as_str());
-                let what = What::Commit {
+                let group = HistoryPartition::from(group.as_str());
+                let what = HistoryEventKind::Commit {
                     phase,
                     group,
                     tp,
@@ -155,13 +155,13 @@ async fn write(all: Arc<Shared>, number: usize, stop: CancellationToken) -> Resu
                 all.recorder.record(id, what);
             }
         };
-        record(Phase::Invoke);
+        record(OperationPhase::Invoke);
         let wanted: Vec<_> = keys.iter().map(|key| (key.clone(), place.into())).collect();
         let answer = admin.alter_offsets(&group, &wanted).await;
         if answer.is_ok_and(|answer| answer.values().all(Result::is_ok)) {
-            record(Phase::Ok);
+            record(OperationPhase::Ok);
         } else {
-            record(Phase::Info);
+            record(OperationPhase::Info);
             (group, place) = (all.new_group(number), 0);
         }
     }
@@ -205,7 +205,7 @@ impl Reader {
     async fn ask(&mut self, groups: &[String]) -> bool {
         let keys = self.all.keys();
         for group in groups {
-            self.record(Phase::Invoke, group, |_| None);
+            self.record(OperationPhase::Invoke, group, |_| None);
         }
         let asked: Vec<_> = groups
             .iter()
@@ -224,7 +224,7 @@ impl Reader {
                 all_answered = false;
                 continue;
             }
-            self.record(Phase::Ok, group, |key| {
+            self.record(OperationPhase::Ok, group, |key| {
                 let found = found.get(key)?;
                 found.as_ref().ok().map(|found| found.offset)
             });
@@ -232,9 +232,14 @@ impl Reader {
         all_answered
     }
 
-    fn record(&self, phase: Phase, group: &str, offset: impl Fn(&TopicPartition) -> Option<i64>) {
+    fn record(
+        &self,
+        phase: OperationPhase,
+        group: &str,
+        offset: impl Fn(&TopicPartition) -> Option<i64>,
+    ) {
         for key in self.all.keys() {
-            let what = What::Committed {
+            let what = HistoryEventKind::Committed {
                 phase,
                 group: group.into(),
                 tp: self.all.load.tp(key.partition),

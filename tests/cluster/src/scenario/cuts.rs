@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use lab::cluster::{Layout, Target};
-use lab::proxy::{Flow, Plane, Rule};
+use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::proxy::{TrafficFlow, TrafficPlane, TrafficRule};
 use tokio::time::sleep;
 
 use crate::admin::{active_controller, leader};
@@ -17,8 +17,8 @@ const CUT: Duration = Duration::from_secs(5);
 const LAG: (&str, &str) = ("replica.lag.time.max.ms", "3000");
 
 /// Starts three brokers and three controllers, with all links through the proxy.
-async fn begin<'a>(run: &'a mut Option<Run>, target: &Target) -> Result<&'a mut Run> {
-    let layout = Layout::default()
+async fn begin<'a>(run: &'a mut Option<Run>, target: &ServerInstallation) -> Result<&'a mut Run> {
+    let layout = ClusterLayout::default()
         .with_controllers()
         .proxied()
         .with(LAG.0, LAG.1);
@@ -27,12 +27,12 @@ async fn begin<'a>(run: &'a mut Option<Run>, target: &Target) -> Result<&'a mut 
 }
 
 /// Cuts these flows, waits until the other nodes take records again, and restores the flows.
-async fn cut(run: &mut Run, name: &str, flows: Vec<Flow>) -> Result<()> {
+async fn cut(run: &mut Run, name: &str, flows: Vec<TrafficFlow>) -> Result<()> {
     run.breaks(name);
     run.cluster
         .proxy()
         .rules()
-        .set(flows.iter().copied(), Rule::Cut);
+        .set(flows.iter().copied(), TrafficRule::Cut);
     sleep(CUT).await;
     run.cluster.proxy().rules().clear(flows);
     run.heals(name);
@@ -51,13 +51,13 @@ fn others(run: &Run, id: i32) -> Vec<i32> {
 /// The leader keeps its session, so no other broker becomes the leader. The followers must leave the ISR.
 pub(super) async fn a_leader_cut_off_from_its_followers_loses_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let id = leader(&run.admin().await?, "t", 0).await?;
     let flows = others(run, id)
         .into_iter()
-        .flat_map(|other| Flow::both(id, other, Plane::Brokers));
+        .flat_map(|other| TrafficFlow::both(id, other, TrafficPlane::Brokers));
     let flows = flows.collect();
     cut(run, "leader | followers", flows).await
 }
@@ -66,12 +66,13 @@ pub(super) async fn a_leader_cut_off_from_its_followers_loses_nothing(
 /// records.
 pub(super) async fn a_leader_cut_off_from_the_controllers_loses_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let id = leader(&run.admin().await?, "t", 0).await?;
     let controllers = 4..=6;
-    let flows = controllers.flat_map(|other| Flow::both(id, other, Plane::Controllers));
+    let flows =
+        controllers.flat_map(|other| TrafficFlow::both(id, other, TrafficPlane::Controllers));
     cut(run, "leader | controllers", flows.collect()).await
 }
 
@@ -79,15 +80,20 @@ pub(super) async fn a_leader_cut_off_from_the_controllers_loses_nothing(
 /// before the cut ends.
 pub(super) async fn a_leader_cut_off_from_all_nodes_loses_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let id = leader(&run.admin().await?, "t", 0).await?;
     let others = others(run, id).into_iter();
-    let flows: Vec<Flow> = others.flat_map(|other| Flow::between(id, other)).collect();
+    let flows: Vec<TrafficFlow> = others
+        .flat_map(|other| TrafficFlow::between(id, other))
+        .collect();
     run.breaks("leader | all");
     let cut = flows.iter().copied();
-    run.cluster.proxy().rules().set(cut.clone(), Rule::Cut);
+    run.cluster
+        .proxy()
+        .rules()
+        .set(cut.clone(), TrafficRule::Cut);
     run.until_acked(RESUMES_WITHIN).await?;
     run.cluster.proxy().rules().clear(cut);
     run.heals("leader | all");
@@ -98,13 +104,13 @@ pub(super) async fn a_leader_cut_off_from_all_nodes_loses_nothing(
 /// The leader's messages arrive, but the responses do not.
 pub(super) async fn a_link_that_is_cut_one_way_loses_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let id = leader(&run.admin().await?, "t", 0).await?;
     let flows = others(run, id)
         .into_iter()
-        .flat_map(|other| Flow::one_way(other, id));
+        .flat_map(|other| TrafficFlow::one_way(other, id));
     let flows = flows.collect();
     cut(run, "all -> leader", flows).await
 }
@@ -112,7 +118,7 @@ pub(super) async fn a_link_that_is_cut_one_way_loses_nothing(
 /// The links between a leader and a follower, and between that follower and the active controller.
 pub(super) async fn a_link_that_flaps_loses_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let admin = run.admin().await?;
@@ -123,8 +129,8 @@ pub(super) async fn a_link_that_flaps_loses_nothing(
     let follower = run.cluster.brokers().find(|other| *other != id);
     let follower = follower.context("three brokers")?;
     let flows = [
-        Flow::between(id, follower),
-        Flow::between(follower, controller),
+        TrafficFlow::between(id, follower),
+        TrafficFlow::between(follower, controller),
     ]
     .concat();
     run.breaks("flapping link");
@@ -133,7 +139,7 @@ pub(super) async fn a_link_that_flaps_loses_nothing(
         run.cluster
             .proxy()
             .rules()
-            .set(flows.iter().copied(), Rule::Cut);
+            .set(flows.iter().copied(), TrafficRule::Cut);
         sleep(pause).await;
         run.cluster.proxy().rules().clear(flows.iter().copied());
         run.cluster.proxy().rules().reset(id, follower);

@@ -8,8 +8,8 @@ use client::admin::{AlterOp, Resource, ResourceKind};
 use client::producer::{Producer, Record};
 use client::{Admin, ProducerConfig};
 use lab::clients::connect;
-use lab::cluster::{Layout, Target};
-use lab::history::Tp;
+use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::history::HistoryPartition;
 use tokio::time::sleep;
 
 use crate::admin::{create_topic, delete_topic};
@@ -32,11 +32,11 @@ const CHANGE_REPLICAS: usize = 4_000;
 /// records, after a restart if the broker has ended.
 pub(super) async fn a_full_disk_refuses_and_recovers(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout {
+    let layout = ClusterLayout {
         small_disks: vec![(BROKER, DISK_BYTES)],
-        ..Layout::default()
+        ..ClusterLayout::default()
     };
     // The controllers are on other nodes, because this is not about the disk of the quorum.
     let layout = layout.with_controllers();
@@ -59,11 +59,11 @@ pub(super) async fn a_full_disk_refuses_and_recovers(
 /// broker once the records are deleted.
 pub(super) async fn a_controller_goes_on_with_a_disk_full_of_records(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout {
+    let layout = ClusterLayout {
         small_disks: vec![(BROKER, LARGER_DISK_BYTES)],
-        ..Layout::default()
+        ..ClusterLayout::default()
     };
     let layout = layout.with("log.segment.delete.delay.ms", "500");
     let run = run.insert(Run::with_load(target, layout, PARTITIONS).await?);
@@ -88,11 +88,11 @@ pub(super) async fn a_controller_goes_on_with_a_disk_full_of_records(
 /// topic is enough, without a restart.
 pub(super) async fn nodes_whose_disks_are_all_full_go_on_once_a_topic_is_deleted(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout {
+    let layout = ClusterLayout {
         small_disks: (1..=3).map(|id| (id, LARGER_DISK_BYTES)).collect(),
-        ..Layout::default()
+        ..ClusterLayout::default()
     };
     let layout = layout.with("log.segment.delete.delay.ms", "500");
     let run = run.insert(Run::with_load(target, layout, PARTITIONS).await?);
@@ -144,7 +144,7 @@ async fn write(run: &Run, topic: &str, bytes: u64) -> Result<()> {
     Ok(())
 }
 
-async fn led_by_others(run: &Run) -> Result<Vec<Tp>> {
+async fn led_by_others(run: &Run) -> Result<Vec<HistoryPartition>> {
     let admin = run.admin().await?;
     let cluster = admin.client().all_topics().await?;
     let topic = cluster.topics.get("t").context("the topic is there")?;
@@ -155,9 +155,9 @@ async fn led_by_others(run: &Run) -> Result<Vec<Tp>> {
 /// A broker that is no controller returns with an empty disk.
 pub(super) async fn a_broker_with_an_empty_disk_gets_everything_back(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout::default().with_controllers();
+    let layout = ClusterLayout::default().with_controllers();
     let run = run.insert(Run::with_load(target, layout, PARTITIONS).await?);
     run.breaks("wipe");
     run.cluster.kill(BROKER).await?;
@@ -173,9 +173,9 @@ pub(super) async fn a_broker_with_an_empty_disk_gets_everything_back(
 /// controller, and has forgotten records and decisions that it had acknowledged.
 pub(super) async fn nodes_whose_disks_are_set_back_get_everything_again(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let run = run.insert(Run::with_load(target, Layout::default(), PARTITIONS).await?);
+    let run = run.insert(Run::with_load(target, ClusterLayout::default(), PARTITIONS).await?);
     let admin = run.admin().await?;
     for id in run.cluster.brokers() {
         run.breaks("set back");
@@ -213,9 +213,9 @@ fn copy_dir(from: &Path, to: &Path) -> Result<()> {
 /// for. The broker has to report it.
 pub(super) async fn a_broker_that_cannot_write_down_its_election_gives_way(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let run = run.insert(Run::with_load(target, Layout::default(), PARTITIONS).await?);
+    let run = run.insert(Run::with_load(target, ClusterLayout::default(), PARTITIONS).await?);
     run.breaks("epochs");
     let data = run.cluster.data_dir(BROKER).to_owned();
     // These folders have the names of temporary files that the broker must write.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::cluster::{Layout, Target};
+use lab::cluster::{ClusterLayout, ServerInstallation};
 use lab::load::LoadSpec;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -24,12 +24,12 @@ const SEED: u64 = 5;
 /// read all records, one with each protocol, with two members each.
 pub(super) async fn begin<'a>(
     run: &'a mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
     programs: [Program; 2],
     protocols: &[Protocol],
 ) -> Result<&'a mut Run> {
     let session = SESSION.as_millis().to_string();
-    let layout = Layout::default()
+    let layout = ClusterLayout::default()
         .with("group.initial.rebalance.delay.ms", "500")
         .with("group.consumer.session.timeout.ms", &session)
         .with("group.consumer.min.session.timeout.ms", &session)
@@ -77,14 +77,14 @@ async fn until_shared(run: &mut Run, count: usize) -> Result<()> {
 
 pub(super) async fn groups_survive_their_coordinator_and_their_members(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     fault_after_fault(run, target, [Program::Own, Program::Java]).await
 }
 
 pub(super) async fn groups_of_librdkafka_survive_their_coordinator_and_their_members(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     fault_after_fault(run, target, [Program::Librdkafka; 2]).await
 }
@@ -92,7 +92,7 @@ pub(super) async fn groups_of_librdkafka_survive_their_coordinator_and_their_mem
 /// One after the other: the coordinator is killed, a member joins, one is killed, and one is suspended and resumed.
 async fn fault_after_fault(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
     programs: [Program; 2],
 ) -> Result<()> {
     let protocols = [Protocol::Classic, Protocol::Consumer];
@@ -139,7 +139,7 @@ async fn fault_after_fault(
 /// and it must not return its outdated offsets. Apache Kafka's does so for a moment.
 pub(super) async fn a_coordinator_that_comes_back_from_a_stop_of_its_time_coordinates_no_more(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let protocols = [Protocol::Cooperative, Protocol::Consumer];
     let run = begin(run, target, [Program::Own, Program::Java], &protocols).await?;
@@ -161,7 +161,7 @@ pub(super) async fn a_coordinator_that_comes_back_from_a_stop_of_its_time_coordi
 /// until it learns of the new coordinator.
 pub(super) async fn groups_survive_a_rolling_restart(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let protocols = [Protocol::Cooperative, Protocol::Consumer];
     let run = begin(run, target, [Program::Own, Program::Java], &protocols).await?;
@@ -181,7 +181,7 @@ pub(super) async fn groups_survive_a_rolling_restart(
 /// watermark is restored, so for a moment they return older offsets or none.
 pub(super) async fn groups_survive_the_death_of_the_whole_cluster(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let protocols = [Protocol::Classic, Protocol::Consumer];
     let run = begin(run, target, [Program::Own, Program::Java], &protocols).await?;
@@ -201,7 +201,7 @@ pub(super) async fn groups_survive_the_death_of_the_whole_cluster(
 /// Coordinators are killed now and then, too.
 pub(super) async fn members_that_come_and_go_all_the_time_miss_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let protocols = [Protocol::Classic, Protocol::Cooperative, Protocol::Consumer];
     let run = begin(run, target, [Program::Librdkafka; 2], &protocols).await?;

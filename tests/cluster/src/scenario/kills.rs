@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use lab::cluster::{self, Layout, Target};
+use lab::cluster::{self, ClusterLayout, ServerInstallation};
 use lab::load::LoadSpec;
 use tokio::time::sleep;
 
@@ -20,8 +20,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 const WITHOUT: Duration = Duration::from_secs(1);
 
 /// Starts three brokers with load.
-async fn begin<'a>(run: &'a mut Option<Run>, target: &Target) -> Result<&'a mut Run> {
-    let started = Run::with_load(target, Layout::default(), PARTITIONS).await?;
+async fn begin<'a>(run: &'a mut Option<Run>, target: &ServerInstallation) -> Result<&'a mut Run> {
+    let started = Run::with_load(target, ClusterLayout::default(), PARTITIONS).await?;
     Ok(run.insert(started))
 }
 
@@ -38,7 +38,7 @@ pub(super) async fn kill_and_restart(run: &mut Run, id: i32) -> Result<()> {
 
 pub(super) async fn a_killed_leader_loses_nothing_acknowledged(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let controller = active_controller(&run.admin().await?).await?;
@@ -48,9 +48,9 @@ pub(super) async fn a_killed_leader_loses_nothing_acknowledged(
 
 pub(super) async fn a_killed_follower_loses_nothing_acknowledged(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let started = Run::with_load(target, Layout::default(), 1).await?;
+    let started = Run::with_load(target, ClusterLayout::default(), 1).await?;
     let run = run.insert(started);
     let admin = run.admin().await?;
     let busy = [
@@ -63,9 +63,9 @@ pub(super) async fn a_killed_follower_loses_nothing_acknowledged(
 
 pub(super) async fn a_killed_active_controller_loses_nothing_acknowledged(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout::default().with_controllers();
+    let layout = ClusterLayout::default().with_controllers();
     let run = run.insert(Run::with_load(target, layout, PARTITIONS).await?);
     for _ in 0..2 {
         let controller = active_controller(&run.admin().await?).await?;
@@ -76,7 +76,7 @@ pub(super) async fn a_killed_active_controller_loses_nothing_acknowledged(
 
 pub(super) async fn a_killed_leader_that_is_active_controller_loses_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let controller = active_controller(&run.admin().await?).await?;
@@ -86,7 +86,7 @@ pub(super) async fn a_killed_leader_that_is_active_controller_loses_nothing(
 /// The suspended leader believes that it still leads until it learns of the new epoch.
 pub(super) async fn a_leader_that_comes_back_from_a_stop_of_its_time_leads_no_more(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target).await?;
     let victim = leader(&run.admin().await?, "t", 0).await?;
@@ -102,7 +102,7 @@ pub(super) async fn a_leader_that_comes_back_from_a_stop_of_its_time_leads_no_mo
 /// The same with Apache Kafka's client.
 pub(super) async fn a_java_producer_loses_nothing_when_its_leader_dies(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let libs = cluster::java_libs().context("needs KAFKA_LIBS")?;
     let run = begin(run, target).await?;

@@ -19,7 +19,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
-use lab::cluster::Target;
+use lab::cluster::ServerInstallation;
 use tokio::time::timeout;
 
 use crate::run::{Run, Verdict, keeps_all};
@@ -29,8 +29,10 @@ const AT_MOST: Duration = Duration::from_secs(300);
 /// The time limit of an upgrade, which restarts nodes more than ten times. nextest ends a test after 600 s.
 const UPGRADE_AT_MOST: Duration = Duration::from_secs(540);
 
-type Play =
-    for<'a> fn(&'a mut Option<Run>, &'a Target) -> Pin<Box<dyn Future<Output = Result<()>> + 'a>>;
+type Play = for<'a> fn(
+    &'a mut Option<Run>,
+    &'a ServerInstallation,
+) -> Pin<Box<dyn Future<Output = Result<()>> + 'a>>;
 
 /// A scenario.
 #[derive(Clone, Copy)]
@@ -245,7 +247,7 @@ impl Scenario {
     ///
     /// # Errors
     /// What went wrong, with the path of the folders and the last log lines of the nodes.
-    pub async fn play(&self, target: &Target) -> Result<Verdict> {
+    pub async fn play(&self, target: &ServerInstallation) -> Result<Verdict> {
         let mut run = None;
         let limit = if self.needs_former {
             UPGRADE_AT_MOST
@@ -272,7 +274,7 @@ impl Scenario {
         }
     }
 
-    async fn judge(&self, run: &mut Option<Run>, target: &Target) -> Result<Verdict> {
+    async fn judge(&self, run: &mut Option<Run>, target: &ServerInstallation) -> Result<Verdict> {
         (self.play)(run, target).await?;
         let Some(run) = run else {
             bail!("the scenario has no run");

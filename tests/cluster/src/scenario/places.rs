@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use lab::cluster::{Layout, Target};
+use lab::cluster::{ClusterLayout, ServerInstallation};
 use lab::load::LoadSpec;
 use tokio::time::sleep;
 
@@ -20,14 +20,17 @@ const PARTITIONS: i32 = 4;
 const TOPIC: &str = "places";
 
 /// A small internal topic that is compacted all the time.
-fn layout() -> Layout {
-    Layout::default()
+fn layout() -> ClusterLayout {
+    ClusterLayout::default()
         .with("offsets.topic.num.partitions", "3")
         .with("offsets.topic.segment.bytes", "1048576")
         .with("log.cleaner.backoff.ms", "300")
 }
 
-async fn begin<'a>(run: &'a mut Option<Run>, target: &Target) -> Result<(&'a mut Run, Places)> {
+async fn begin<'a>(
+    run: &'a mut Option<Run>,
+    target: &ServerInstallation,
+) -> Result<(&'a mut Run, Places)> {
     let run = run.insert(Run::start(target, layout()).await?);
     let load = LoadSpec::new(TOPIC, PARTITIONS);
     create_topic(&run.admin().await?, TOPIC, PARTITIONS).await?;
@@ -39,7 +42,7 @@ async fn begin<'a>(run: &'a mut Option<Run>, target: &Target) -> Result<(&'a mut
 /// Coordinators are killed one after the other without a pause, so that some die while they load groups.
 pub(super) async fn places_survive_coordinators_that_die_again_and_again(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let (run, places) = begin(run, target).await?;
     for pause in [2500, 900, 200, 1500_u64] {
@@ -59,7 +62,7 @@ pub(super) async fn places_survive_coordinators_that_die_again_and_again(
 
 pub(super) async fn places_survive_the_death_of_the_whole_cluster(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let (run, places) = begin(run, target).await?;
     for _ in 0..3 {

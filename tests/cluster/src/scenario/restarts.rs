@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use lab::check::figures::figures;
-use lab::cluster::{Layout, Target};
+use lab::check::statistics::figures;
+use lab::cluster::{ClusterLayout, ServerInstallation};
 use tokio::time::sleep;
 
 use crate::run::{RESUMES_WITHIN, Run};
@@ -15,9 +15,9 @@ const PARTITIONS: i32 = 3;
 /// catch up.
 pub(super) async fn nodes_that_die_again_and_again_lose_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let started = Run::with_load(target, Layout::default(), PARTITIONS).await?;
+    let started = Run::with_load(target, ClusterLayout::default(), PARTITIONS).await?;
     let run = run.insert(started);
     let pauses = [700, 150, 400, 50, 900, 300, 20, 600, 250];
     for (at, pause) in pauses.into_iter().enumerate() {
@@ -35,9 +35,9 @@ pub(super) async fn nodes_that_die_again_and_again_lose_nothing(
 
 pub(super) async fn a_cluster_killed_as_a_whole_comes_back_with_everything(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let started = Run::with_load(target, Layout::default(), PARTITIONS).await?;
+    let started = Run::with_load(target, ClusterLayout::default(), PARTITIONS).await?;
     let run = run.insert(started);
     for _ in 0..2 {
         run.breaks("kill all");
@@ -55,9 +55,9 @@ pub(super) async fn a_cluster_killed_as_a_whole_comes_back_with_everything(
 /// A2: leaderships are handed over first, so clients with their usual retries get no errors.
 pub(super) async fn a_rolling_restart_fails_no_request(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let started = Run::with_load(target, Layout::default(), PARTITIONS).await?;
+    let started = Run::with_load(target, ClusterLayout::default(), PARTITIONS).await?;
     let run = run.insert(started);
     for id in run.cluster.brokers() {
         run.breaks("restart");

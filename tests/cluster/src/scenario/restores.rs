@@ -6,8 +6,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use lab::cluster::{Layout, Target};
-use lab::history::TopicAct;
+use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::history::TopicAction;
 use lab::load::LoadSpec;
 use tokio::time::{Instant, sleep};
 
@@ -21,9 +21,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// The disks of the brokers are intact: theirs is the metadata's folder alone.
 pub(super) async fn controllers_founded_anew_from_a_backup_lose_no_record(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let run = run.insert(Run::with_load(target, Layout::default(), PARTITIONS).await?);
+    let run = run.insert(Run::with_load(target, ClusterLayout::default(), PARTITIONS).await?);
     create_topic(&run.admin().await?, "deleted-later", 1).await?;
     let backup = back_up(run, target, 1)?;
     // What the backup does not know: leaders, topics, and that one is gone.
@@ -40,7 +40,7 @@ pub(super) async fn controllers_founded_anew_from_a_backup_lose_no_record(
 
     run.breaks("lose the metadata");
     run.cluster.kill_all().await?;
-    run.topic(TopicAct::Deleted, "made-later", &made_later);
+    run.topic(TopicAction::Deleted, "made-later", &made_later);
     let nodes: Vec<i32> = run.cluster.layout().node_ids().collect();
     for id in &nodes {
         fs::remove_dir_all(run.cluster.data_dir(*id).join("quorum"))?;
@@ -68,12 +68,12 @@ pub(super) async fn controllers_founded_anew_from_a_backup_lose_no_record(
 /// A partition has moved since the backup, and the brokers run with metadata that are newer than the backup.
 pub(super) async fn brokers_that_run_on_while_their_controller_is_restored_lose_no_record(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout {
+    let layout = ClusterLayout {
         broker_count: 4,
         controller_count: 1,
-        ..Layout::default()
+        ..ClusterLayout::default()
     };
     let run = run.insert(Run::with_load(target, layout, PARTITIONS).await?);
     let controller = 5;
@@ -119,20 +119,20 @@ pub(super) async fn brokers_that_run_on_while_their_controller_is_restored_lose_
 }
 
 /// Takes a backup beside that node.
-fn back_up(run: &Run, target: &Target, node: i32) -> Result<PathBuf> {
+fn back_up(run: &Run, target: &ServerInstallation, node: i32) -> Result<PathBuf> {
     let file = run.cluster.dir().join("metadata.backup");
     raudal(run, target, node, &["backup", "-c"], &[], &file)?;
     Ok(file)
 }
 
-fn restore(run: &Run, target: &Target, node: i32, backup: &Path) -> Result<()> {
+fn restore(run: &Run, target: &ServerInstallation, node: i32, backup: &Path) -> Result<()> {
     raudal(run, target, node, &["format", "-c"], &["--restore"], backup)
 }
 
 /// Runs the program with the configuration of that node.
 fn raudal(
     run: &Run,
-    target: &Target,
+    target: &ServerInstallation,
     node: i32,
     before: &[&str],
     behind: &[&str],

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use bytes::Bytes;
-use lab::cluster::{Layout, Target};
+use lab::cluster::{ClusterLayout, ServerInstallation};
 use protocol::records::{Batch, ControlRecord, Outcome, split_batches};
 
 use super::transactions;
@@ -22,9 +22,9 @@ const DERIVED: [&str; 4] = ["index", "timeindex", "txnindex", "snapshot"];
 /// All replicas lose the same records, as in a power failure.
 pub(super) async fn records_cut_off_every_replica_are_found_missing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let run = run.insert(Run::with_load(target, Layout::default(), 1).await?);
+    let run = run.insert(Run::with_load(target, ClusterLayout::default(), 1).await?);
     run.breaks("sabotage");
     run.cluster.kill_all().await?;
     for id in run.cluster.brokers() {
@@ -42,9 +42,9 @@ pub(super) async fn records_cut_off_every_replica_are_found_missing(
 /// One replica has a different batch with a valid checksum.
 pub(super) async fn a_batch_altered_in_one_replica_is_found(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let run = run.insert(Run::with_load(target, Layout::default(), 1).await?);
+    let run = run.insert(Run::with_load(target, ClusterLayout::default(), 1).await?);
     run.breaks("sabotage");
     run.cluster.kill_all().await?;
     let file = segment(&run.cluster.data_dir(1).join("t-0"))?;
@@ -61,7 +61,7 @@ pub(super) async fn a_batch_altered_in_one_replica_is_found(
 /// All replicas of one partition have aborted what the coordinator has committed. They agree, and no record is missing.
 pub(super) async fn commits_that_one_partition_takes_for_aborts_are_found(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = transactions::begin(run, target, Protocol::Consumer).await?;
     for _ in 0..5 {

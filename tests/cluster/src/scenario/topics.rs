@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use lab::cluster::{Layout, Target};
-use lab::history::TopicAct;
+use lab::cluster::{ClusterLayout, ServerInstallation};
+use lab::history::TopicAction;
 use lab::load::LoadSpec;
 use tokio::time::{Instant, sleep};
 
@@ -18,9 +18,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// A leftover replica is identified by its topic's id, not by its name.
 pub(super) async fn a_topic_deleted_and_made_again_without_a_broker_starts_empty_there(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout::default().with("file.delete.delay.ms", "500");
+    let layout = ClusterLayout::default().with("file.delete.delay.ms", "500");
     let run = run.insert(Run::with_load(target, layout, 3).await?);
     let labelled = |label: &str| LoadSpec {
         label: label.to_owned(),
@@ -33,10 +33,10 @@ pub(super) async fn a_topic_deleted_and_made_again_without_a_broker_starts_empty
     run.until_acked(RESUMES_WITHIN).await?;
     let admin = run.admin().await?;
     delete_topic(&admin, TOPIC).await?;
-    run.topic(TopicAct::Deleted, TOPIC, &first);
+    run.topic(TopicAction::Deleted, TOPIC, &first);
     let second = create_when_gone(run).await?;
     ensure!(second != first, "the new topic has the old one's id");
-    run.topic(TopicAct::Created, TOPIC, &second);
+    run.topic(TopicAction::Created, TOPIC, &second);
     run.cluster.start_node(victim)?;
     run.heals("kill");
     run.load_on(labelled("second")).await?;
@@ -59,11 +59,11 @@ async fn create_when_gone(run: &Run) -> Result<String> {
 /// With four brokers, the partition moves from three of them to another three while its leader is killed.
 pub(super) async fn a_partition_moves_while_its_leader_dies(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let layout = Layout {
+    let layout = ClusterLayout {
         broker_count: 4,
-        ..Layout::default()
+        ..ClusterLayout::default()
     };
     let run = run.insert(Run::with_load(target, layout, 2).await?);
     let admin = run.admin().await?;

@@ -1,7 +1,7 @@
 //! Scenarios in which coordinators, leaders and producers are killed or suspended in the middle of transactions.
 
 use anyhow::Result;
-use lab::cluster::{Layout, Target};
+use lab::cluster::{ClusterLayout, ServerInstallation};
 use tokio::time::sleep;
 
 use crate::admin::{coordinator, leader, transaction_coordinator};
@@ -15,10 +15,10 @@ const ROLE_COUNT: usize = SEAT_COUNT + 2;
 /// Starts three brokers with transactions. Readers are on leaders and followers.
 pub(super) async fn begin<'a>(
     run: &'a mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
     protocol: Protocol,
 ) -> Result<&'a mut Run> {
-    let run = run.insert(Run::start(target, brisk(Layout::default().with_racks())).await?);
+    let run = run.insert(Run::start(target, brisk(ClusterLayout::default().with_racks())).await?);
     run.add_transactions(protocol).await?;
     Ok(run)
 }
@@ -67,7 +67,7 @@ async fn strike(run: &mut Run, blows: [Blow; SEAT_COUNT]) -> Result<()> {
 /// The coordinator is a leader, too. Then each producer is replaced, one of them under a new id.
 pub(super) async fn transactions_survive_their_coordinator_and_their_producers(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target, Protocol::Consumer).await?;
     kill_holder(run, SEAT_COUNT - 1).await?;
@@ -80,7 +80,7 @@ pub(super) async fn transactions_survive_their_coordinator_and_their_producers(
 
 pub(super) async fn transactions_survive_the_death_of_each_coordinator_and_of_a_leader(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target, Protocol::Classic).await?;
     for role in 0..ROLE_COUNT {
@@ -93,7 +93,7 @@ pub(super) async fn transactions_survive_the_death_of_each_coordinator_and_of_a_
 /// A suspended coordinator still believes that it decides, and sends its markers late.
 pub(super) async fn transactions_survive_coordinators_and_leaders_that_come_back_from_a_stop(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target, Protocol::Consumer).await?;
     for role in 0..ROLE_COUNT {
@@ -111,7 +111,7 @@ pub(super) async fn transactions_survive_coordinators_and_leaders_that_come_back
 
 pub(super) async fn producers_that_are_killed_suspended_and_replaced_leave_whole_transactions(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target, Protocol::Classic).await?;
     for blow in Blow::ALL {
@@ -124,7 +124,7 @@ pub(super) async fn producers_that_are_killed_suspended_and_replaced_leave_whole
 /// The second time the producers die, too. The third time they leave their ids, which new coordinators must time out.
 pub(super) async fn transactions_survive_the_death_of_the_whole_cluster(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
     let run = begin(run, target, Protocol::Consumer).await?;
     for blow in [None, Some(Blow::Kill), Some(Blow::Abandon)] {

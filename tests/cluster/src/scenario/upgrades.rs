@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use client::producer::Record;
 use client::transaction::{TransactionConfig, TransactionalProducer};
 use client::{Client, Config, ProducerConfig};
-use lab::cluster::Target;
+use lab::cluster::ServerInstallation;
 use lab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
 use types::ErrorCode;
@@ -41,9 +41,9 @@ type FeatureLevels = BTreeMap<String, i16>;
 /// What the former version can do is read from its `raudal.version`, so the scenario fits every released version.
 pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
     run: &mut Option<Run>,
-    target: &Target,
+    target: &ServerInstallation,
 ) -> Result<()> {
-    let former = Target::former().map_err(anyhow::Error::msg)?;
+    let former = ServerInstallation::former().map_err(anyhow::Error::msg)?;
     let protocols = [Protocol::Cooperative, Protocol::Consumer];
     let run = begin(run, &former, [Program::Own; 2], &protocols).await?;
     let admin = run.admin().await?;
@@ -94,7 +94,7 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
 
 /// Returns all nodes to the former version. One of them is killed instead of stopped, because a crash is a common
 /// reason for a rollback, and the former version then has to recover the new one's logs.
-async fn roll_back(run: &mut Run, former: &Target) -> Result<()> {
+async fn roll_back(run: &mut Run, former: &ServerInstallation) -> Result<()> {
     run.cluster.install(3, former)?;
     kill_and_restart(run, 3).await?;
     until_well(run).await?;
@@ -193,7 +193,7 @@ async fn restart_on_new_levels(run: &mut Run) -> Result<()> {
 }
 
 /// Restarts one node with another version, as an operator does it, and waits until the cluster has recovered.
-async fn install(run: &mut Run, id: i32, version: &Target) -> Result<()> {
+async fn install(run: &mut Run, id: i32, version: &ServerInstallation) -> Result<()> {
     run.breaks("upgrade");
     run.cluster.stop(id).await?;
     run.until_acked(RESUMES_WITHIN).await?;

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use bytes::Bytes;
 use client::admin::{AlterOp, NewTopic, Resource, ResourceKind};
 use client::{Admin, Client, Config};
-use lab::cluster::{Cluster, Kind, Layout, Target};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation, ServerSoftware};
 use protocol::RecordSet;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::list_offsets::{
@@ -48,37 +48,37 @@ pub(crate) struct Kept {
 }
 
 pub(crate) struct Server {
-    cluster: Cluster,
+    cluster: LabCluster,
     admin: Admin,
 }
 
 impl Server {
     pub(crate) async fn raudal() -> Option<Self> {
-        Self::start(Kind::Raudal).await
+        Self::start(ServerSoftware::Raudal).await
     }
 
     pub(crate) async fn kafka() -> Option<Self> {
-        Self::start(Kind::ApacheKafka).await
+        Self::start(ServerSoftware::ApacheKafka).await
     }
 
     #[expect(clippy::print_stderr, reason = "tells why the tests do nothing")]
-    async fn start(kind: Kind) -> Option<Self> {
-        let target = match Target::find(kind) {
+    async fn start(kind: ServerSoftware) -> Option<Self> {
+        let target = match ServerInstallation::find(kind) {
             Ok(target) => target,
             Err(missing) => {
                 eprintln!("skipped: {missing}");
                 return None;
             }
         };
-        let layout = Layout {
+        let layout = ClusterLayout {
             broker_count: 1,
-            ..Layout::default()
+            ..ClusterLayout::default()
         };
         let layout = layout
             .with("min.insync.replicas", "1")
             .with("log.cleaner.backoff.ms", "100")
             .with("log.cleaner.dedupe.buffer.size", "4194304");
-        let cluster = Cluster::start(&target, layout).await.unwrap();
+        let cluster = LabCluster::start(&target, layout).await.unwrap();
         // Long timeouts, because a repeated request would write its records twice.
         let config = Config {
             request_timeout: CLEAN_WITHIN,

@@ -1,6 +1,6 @@
 //! The subject `about`: what the console shows of a broker beside the metadata.
 
-use config::server::{Listener, ServerConfig};
+use config::server::{ListenerConfig, ServerConfig};
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde_json::{Value, json};
 
@@ -9,8 +9,8 @@ use super::Asking;
 /// Every client may know where else it can open the console: it needs that when a broker dies.
 pub(super) fn answer(asking: &Asking) -> Value {
     let state = &asking.state;
-    let may_know =
-        asking.with_guard(|it| it.may(Operation::DescribeConfigs, ResourceKind::Cluster, CLUSTER));
+    let may_know = asking
+        .with_guard(|it| it.authorize(Operation::DescribeConfigs, ResourceKind::Cluster, CLUSTER));
     json!({
         "nodeId": state.node_id().0,
         "version": env!("CARGO_PKG_VERSION"),
@@ -23,7 +23,7 @@ pub(super) fn answer(asking: &Asking) -> Value {
 fn consoles(config: &ServerConfig) -> Vec<Value> {
     let listeners = config.http.listeners.iter();
     let known = listeners.filter(|it| config.http.is_set && it.bind.port != 0);
-    let console = |Listener { name, bind, .. }: &Listener| {
+    let console = |ListenerConfig { name, bind, .. }: &ListenerConfig| {
         json!({
             "scheme": name.to_lowercase(),
             "host": (!bind.is_wildcard()).then_some(&bind.host),

@@ -5,16 +5,16 @@ use serde::{Deserialize, Serialize};
 use types::TimestampMs;
 
 use super::{Asking, Refused};
-use crate::broker_metrics::charts::{EVERY_MS, FIGURES, Values};
+use crate::broker_metrics::charts::{ChartSampleValues, EVERY_MS, FIGURES};
 
 #[derive(Debug, Deserialize)]
-pub(super) struct Question {
+pub(super) struct ChartsQuery {
     since: TimestampMs,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Answer {
+pub(super) struct ChartsQueryResponse {
     every_ms: i64,
     series: Vec<Series>,
 }
@@ -27,12 +27,15 @@ struct Series {
 }
 
 /// For a client that may describe the cluster, as `/metrics` is.
-pub(super) fn answer(asking: &Asking, question: &Question) -> Result<Answer, Refused> {
+pub(super) fn answer(
+    asking: &Asking,
+    question: &ChartsQuery,
+) -> Result<ChartsQueryResponse, Refused> {
     asking.require(Operation::Describe, ResourceKind::Cluster, CLUSTER)?;
     let samples = asking.state.metrics.charts.since(question.since);
     let series = FIGURES.into_iter().enumerate().map(|(i, (name, unit))| {
         // More digits would only make the answer twice as long.
-        let rounded = |values: &Values| (values[i] * 1000.0).round() / 1000.0;
+        let rounded = |values: &ChartSampleValues| (values[i] * 1000.0).round() / 1000.0;
         let value = |values| Some(rounded(values)).filter(|it| it.is_finite());
         let points = samples
             .iter()
@@ -40,7 +43,7 @@ pub(super) fn answer(asking: &Asking, question: &Question) -> Result<Answer, Ref
         let points = points.collect();
         Series { name, unit, points }
     });
-    Ok(Answer {
+    Ok(ChartsQueryResponse {
         every_ms: EVERY_MS,
         series: series.collect(),
     })

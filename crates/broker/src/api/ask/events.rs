@@ -1,6 +1,8 @@
 //! The subjects `events` and `history`: what has happened, and what a topic looked like.
 
-use events::{Found, Question, TopicAt, TopicQuestion, Unanswered, as_seen_by};
+use events::{
+    EventPage, EventQuery, EventQueryError, TopicHistoryQuery, TopicHistoryResult, as_seen_by,
+};
 use security::acl::{Operation, ResourceKind};
 use types::ErrorCode;
 
@@ -10,7 +12,7 @@ use super::{Asking, Refused};
 const CODES_MAX: usize = 100;
 
 /// Any client may ask, and gets the events about what it may describe.
-pub(super) async fn events(asking: Asking, question: Question) -> Result<Found, Refused> {
+pub(super) async fn events(asking: Asking, question: EventQuery) -> Result<EventPage, Refused> {
     if question.codes.len() > CODES_MAX {
         let message = format!("a request can name at most {CODES_MAX} event codes");
         return Err(Refused::new(ErrorCode::InvalidRequest, message));
@@ -27,18 +29,22 @@ pub(super) async fn events(asking: Asking, question: Question) -> Result<Found, 
 }
 
 /// By the rules of `DescribeTopicPartitions`, and for the configs by those of `DescribeConfigs`.
-pub(super) async fn history(asking: Asking, question: TopicQuestion) -> Result<TopicAt, Refused> {
+pub(super) async fn history(
+    asking: Asking,
+    question: TopicHistoryQuery,
+) -> Result<TopicHistoryResult, Refused> {
     let (kind, name) = (ResourceKind::Topic, &question.topic);
     asking.require(Operation::Describe, kind, name)?;
-    let sees_configs = asking.with_guard(|guard| guard.may(Operation::DescribeConfigs, kind, name));
+    let sees_configs =
+        asking.with_guard(|guard| guard.authorize(Operation::DescribeConfigs, kind, name));
     let mut known = asking
         .state
         .events
         .topic_at(question)
         .await
         .map_err(unanswered)?;
-    if let TopicAt::Exactly { topic: Some(topic) }
-    | TopicAt::Earlier {
+    if let TopicHistoryResult::Exactly { topic: Some(topic) }
+    | TopicHistoryResult::Earlier {
         topic: Some(topic), ..
     } = &mut known
         && !sees_configs
@@ -49,6 +55,6 @@ pub(super) async fn history(asking: Asking, question: TopicQuestion) -> Result<T
     Ok(known)
 }
 
-fn unanswered(error: Unanswered) -> Refused {
+fn unanswered(error: EventQueryError) -> Refused {
     Refused::new(ErrorCode::RequestTimedOut, error.to_string())
 }

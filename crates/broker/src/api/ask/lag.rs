@@ -10,21 +10,21 @@ use tokio::time::timeout;
 use types::{ErrorCode, NodeId, TimestampMs};
 
 use super::{Asking, Refused};
-use crate::broker_metrics::lag::{self, EVERY_MS, Measurement, measure};
+use crate::broker_metrics::lag::{self, EVERY_MS, LagMeasurement, measure};
 use crate::coordinators::group::partition_of;
 
 /// Later requests of the connection wait as long. A measurement takes 1.5 s if a leader is dead.
 const MEASURING_MAX: Duration = Duration::from_millis(2500);
 
 #[derive(Debug, Deserialize)]
-pub(super) struct Question {
+pub(super) struct LagHistoryQuery {
     group: String,
     since: TimestampMs,
 }
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Answer {
+pub(super) struct LagHistoryResponse {
     every_ms: i64,
     points: Vec<Point>,
     /// Leaders that did not tell where the group's partitions end, at the newest measurement.
@@ -41,7 +41,10 @@ struct Point {
 
 /// `None` from other brokers than the coordinator. The lag is a sum over topics, so the client has to be allowed to
 /// describe all of them.
-pub(super) async fn answer(asking: Asking, question: Question) -> Result<Option<Answer>, Refused> {
+pub(super) async fn answer(
+    asking: Asking,
+    question: LagHistoryQuery,
+) -> Result<Option<LagHistoryResponse>, Refused> {
     let (state, id) = (&asking.state, &*question.group);
     asking.require(Operation::Describe, ResourceKind::Group, id)?;
     let coordinator = partition_of(&state.image(), id).and_then(|(_, it)| it.leader);
@@ -50,7 +53,7 @@ pub(super) async fn answer(asking: Asking, question: Question) -> Result<Option<
     }
     let (lags, now) = (&state.metrics.lags, state.clock.monotonic());
     // A group may be newer than the measurement. One that is beyond the limits would not be in the next one either.
-    let will_do = |it: &Arc<Measurement>| it.group(id).is_some() || it.groups_left_out > 0;
+    let will_do = |it: &Arc<LagMeasurement>| it.group(id).is_some() || it.groups_left_out > 0;
     let measurement = match lags.fresh(now).filter(will_do) {
         None => timeout(MEASURING_MAX, measure(state)).await.ok().flatten(),
         fresh => fresh,
@@ -75,7 +78,7 @@ pub(super) async fn answer(asking: Asking, question: Question) -> Result<Option<
         )?;
     }
     let unknown = offsets.iter().filter(|it| it.lag().is_none());
-    Ok(Some(Answer {
+    Ok(Some(LagHistoryResponse {
         every_ms: EVERY_MS,
         points: with_gaps(&lags.look_at(id, question.since, now)),
         silent_leaders: unknown
@@ -86,7 +89,7 @@ pub(super) async fn answer(asking: Asking, question: Question) -> Result<Option<
 }
 
 /// Where nothing was measured for a while, a point without values ends the chart's line.
-fn with_gaps(measured: &[lag::Point]) -> Vec<Point> {
+fn with_gaps(measured: &[lag::GroupLagSample]) -> Vec<Point> {
     let mut points: Vec<Point> = Vec::with_capacity(measured.len());
     for point in measured {
         if let Some(last) = points

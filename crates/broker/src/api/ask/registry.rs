@@ -1,6 +1,6 @@
 //! The subject `registry`: a call of the schema registry, for kcli. The registry checks what the client may do.
 
-use registry::{BODY_BYTES_MAX, Call};
+use registry::{BODY_BYTES_MAX, RegistryRequest};
 use types::ErrorCode;
 
 use super::{Answering, Asking, Refused};
@@ -20,7 +20,7 @@ pub(super) fn answer(asking: Asking, question: &[u8]) -> Result<Answering, Refus
             "a schema must be smaller than 1,000,000 bytes",
         ));
     }
-    let call: Call = serde_json::from_slice(question)
+    let call: RegistryRequest = serde_json::from_slice(question)
         .map_err(|error| Refused::new(ErrorCode::InvalidRequest, error.to_string()))?;
     let Asking { state, identity } = asking;
     Ok(Box::pin(async move {

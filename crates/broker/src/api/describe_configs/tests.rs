@@ -24,7 +24,7 @@ fn ask(resource: &DescribeConfigsResource) -> DescribeConfigsResult {
     ]);
     let mut file = Properties::new();
     file.set("log.retention.hours", "2");
-    let describer = Describer {
+    let describer = ConfigDescriber {
         image: &image,
         node_id: NodeId(1),
         file: &file,
@@ -59,7 +59,7 @@ fn one(resource_type: i8, name: &str, key: &'static str) -> DescribeConfigsResou
     result.configs.remove(0)
 }
 
-fn refusal(resource_type: i8, name: &str) -> (i16, String) {
+fn error(resource_type: i8, name: &str) -> (i16, String) {
     let result = ask(&resource(resource_type, name, None));
     assert_eq!(result.configs, []);
     (
@@ -129,19 +129,19 @@ fn a_broker_answers_for_itself_and_for_all_together() {
 
 #[test]
 fn what_cannot_be_described_is_refused_in_kafkas_words() {
-    assert_eq!(refusal(2, "nope"), (3, String::new()));
+    assert_eq!(error(2, "nope"), (3, String::new()));
     let empty = "Topic name is invalid: the empty string is not allowed";
-    assert_eq!(refusal(2, ""), (17, empty.to_owned()));
+    assert_eq!(error(2, ""), (17, empty.to_owned()));
     let other = "Unexpected broker id, expected 1 or empty string, but received 2";
-    assert_eq!(refusal(4, "2"), (42, other.to_owned()));
+    assert_eq!(error(4, "2"), (42, other.to_owned()));
     let word = "Broker id must be an integer, but it is: x";
-    assert_eq!(refusal(4, "x"), (42, word.to_owned()));
+    assert_eq!(error(4, "x"), (42, word.to_owned()));
     let logger = "Unexpected broker id, expected 1 but received 2";
-    assert_eq!(refusal(8, "2"), (42, logger.to_owned()));
-    assert_eq!(refusal(8, "").0, 42);
-    assert_eq!(refusal(16, "").0, 42);
-    assert_eq!(refusal(32, "").0, 42);
-    assert_eq!(refusal(99, "x").0, 42);
+    assert_eq!(error(8, "2"), (42, logger.to_owned()));
+    assert_eq!(error(8, "").0, 42);
+    assert_eq!(error(16, "").0, 42);
+    assert_eq!(error(32, "").0, 42);
+    assert_eq!(error(99, "x").0, 42);
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use types::{NodeId, Offset};
 
-use crate::api::view::View;
-use crate::partition::{Partition, Readable};
+use crate::api::view::ListenerMetadataView;
+use crate::partition::{Partition, PartitionReadView};
 
 /// Kafka's class that this is the equal of; without it consumers read from leaders.
 const BY_RACK: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -16,9 +16,9 @@ pub(super) fn is_by_rack(selector_class: Option<&str>) -> bool {
 /// A follower in the consumer's rack that has what the consumer reads next, unless the leader stands
 /// there itself: of several the one that has most. `None` if the leader is as good as any.
 pub(super) fn replica(
-    view: View<'_>,
+    view: ListenerMetadataView<'_>,
     partition: &Partition,
-    readable: &Readable,
+    readable: &PartitionReadView,
     leader: NodeId,
     rack: &str,
     offset: Offset,

@@ -4,18 +4,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use net::server::{Answer, Reply};
+use net::server::{ResponseFrame, ServiceReply};
 use protocol::messages::fetch::{FetchResponse, NodeEndpoint};
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::answer;
-use super::read::Reading;
-use super::round::{Cold, Round, Seen, Terms};
-use crate::api::Responder;
-use crate::api::hints::Hints;
-use crate::executor::timers::Deadline;
-use crate::fetch_session::Plan;
+use super::pass::{FetchParams, FetchPartitionStatus, FetchPass, PageCacheMiss};
+use super::read::FetchReadMode;
+use super::response;
+use crate::api::ResponseEncoder;
+use crate::api::leader_hints::ResponseLeaderHints;
+use crate::executor::purgatory::PurgatoryGuard;
+use crate::fetch_session::FetchContext;
 use crate::partition::FetchWait;
 use crate::state::BrokerState;
 
@@ -24,12 +24,12 @@ const TIMER_GRAIN: Duration = Duration::from_millis(5);
 
 /// One fetch request under way. Owned by its reply.
 #[derive(Debug)]
-pub(super) struct Fetch {
+pub(super) struct DelayedFetch {
     pub(super) state: Arc<BrokerState>,
-    pub(super) plan: Plan,
-    pub(super) terms: Terms,
+    pub(super) plan: FetchContext,
+    pub(super) terms: FetchParams,
     pub(super) listener: Arc<str>,
-    pub(super) responder: Responder,
+    pub(super) responder: ResponseEncoder,
     /// When the answer is due, however little there is.
     pub(super) due: Instant,
     pub(super) min_bytes: usize,
@@ -39,21 +39,23 @@ pub(super) struct Fetch {
 }
 
 /// A round's answers with the addresses of the leaders they name.
-type Found = (Round, Vec<NodeEndpoint>);
+type Found = (FetchPass, Vec<NodeEndpoint>);
 
-impl Fetch {
+impl DelayedFetch {
     /// Answers at once if the first round, in memory alone, finds enough.
-    pub(super) fn start(self) -> Reply {
-        match self.round(Reading::Cached) {
+    pub(super) fn start(self) -> ServiceReply {
+        match self.round(FetchReadMode::Cached) {
             Ok(found) if self.is_enough(&found.0) => match self.finish(found) {
-                Some(answer) => Reply::Now(answer),
-                None => Reply::Close("response cannot be encoded"),
+                Some(answer) => ServiceReply::Now(answer),
+                None => ServiceReply::Close("response cannot be encoded"),
             },
-            Ok((round, _)) => Reply::Later(Box::pin(self.wait(round.seen, round.record_bytes))),
-            Err(Cold) => {
+            Ok((round, _)) => {
+                ServiceReply::Later(Box::pin(self.wait(round.seen, round.record_bytes)))
+            }
+            Err(PageCacheMiss) => {
                 // It is under way before the reply is polled for.
                 let reading = self.read_on_worker();
-                Reply::Later(Box::pin(async move {
+                ServiceReply::Later(Box::pin(async move {
                     let (fetch, found) = reading?.await.ok()?;
                     fetch.go_on(found).await
                 }))
@@ -61,11 +63,12 @@ impl Fetch {
         }
     }
 
-    fn round(&self, reading: Reading) -> Result<Found, Cold> {
+    fn round(&self, reading: FetchReadMode) -> Result<Found, PageCacheMiss> {
         let image = self.state.image();
-        let mut hints = Hints::new(&self.state.metadata_cache, &image, &self.listener);
+        let mut hints =
+            ResponseLeaderHints::new(&self.state.metadata_cache, &image, &self.listener);
         let interests = &self.plan.interests;
-        let round = Round::run(
+        let round = FetchPass::run(
             &self.state,
             &mut hints,
             interests,
@@ -73,10 +76,10 @@ impl Fetch {
             &self.terms,
             reading,
         )?;
-        Ok((round, answer::endpoints(&hints)))
+        Ok((round, response::endpoints(&hints)))
     }
 
-    fn is_enough(&self, round: &Round) -> bool {
+    fn is_enough(&self, round: &FetchPass) -> bool {
         round.is_urgent
             || round.record_bytes >= self.min_bytes
             || self.plan.interests.is_empty()
@@ -87,10 +90,10 @@ impl Fetch {
     fn read_on_worker(self) -> Option<tokio::sync::oneshot::Receiver<(Self, Found)>> {
         let state = Arc::clone(&self.state);
         let queued = state.client_workers.run_if_wanted(move |_| {
-            let found = self.round(Reading::Blocking);
+            let found = self.round(FetchReadMode::Blocking);
             (
                 self,
-                found.unwrap_or_else(|Cold| unreachable!("a blocking read is never cold")),
+                found.unwrap_or_else(|PageCacheMiss| unreachable!("a blocking read is never cold")),
             )
         });
         queued
@@ -100,13 +103,13 @@ impl Fetch {
 
     /// A round, which waits for the disk if it has to.
     async fn look(self) -> Option<(Self, Found)> {
-        match self.round(Reading::Cached) {
+        match self.round(FetchReadMode::Cached) {
             Ok(found) => Some((self, found)),
-            Err(Cold) => self.read_on_worker()?.await.ok(),
+            Err(PageCacheMiss) => self.read_on_worker()?.await.ok(),
         }
     }
 
-    async fn go_on(self, found: Found) -> Option<Answer> {
+    async fn go_on(self, found: Found) -> Option<ResponseFrame> {
         if self.is_enough(&found.0) {
             return self.finish(found);
         }
@@ -114,7 +117,11 @@ impl Fetch {
     }
 
     /// Waits for more, looks again, and so on.
-    async fn wait(mut self, mut seen: Vec<Seen>, mut record_bytes: usize) -> Option<Answer> {
+    async fn wait(
+        mut self,
+        mut seen: Vec<FetchPartitionStatus>,
+        mut record_bytes: usize,
+    ) -> Option<ResponseFrame> {
         // Errors do not wait, so there is one for each of the plan's interests.
         self.led = seen.iter().map(|one| one.is_leader).collect();
         loop {
@@ -122,7 +129,7 @@ impl Fetch {
             let (wait, woken) = FetchWait::new(missing_bytes);
             let watching = Watching::begin(seen, wait, self.terms.is_committed_only);
             let left = self.due.saturating_duration_since(Instant::now());
-            let deadline = Deadline::new(&self.state.timers, left, watching.wait.clone());
+            let deadline = PurgatoryGuard::new(&self.state.timers, left, watching.wait.clone());
             // The sender lives as long as `watching`.
             woken.await.ok()?;
             self.responder.timed.on_woken();
@@ -137,7 +144,7 @@ impl Fetch {
         }
     }
 
-    fn finish(self, (round, node_endpoints): Found) -> Option<Answer> {
+    fn finish(self, (round, node_endpoints): Found) -> Option<ResponseFrame> {
         self.responder.count_fetched(round.record_bytes);
         if round.is_cut_short {
             self.state.response_budget.on_cut_short();
@@ -150,8 +157,8 @@ impl Fetch {
         let (session_id, answers) = sessions.finish(self.plan, round.answers, now, rand::random);
         let response = FetchResponse {
             session_id,
-            responses: answer::by_topic(answers),
-            node_endpoints: answer::if_allowed(node_endpoints, self.terms.version),
+            responses: response::by_topic(answers),
+            node_endpoints: response::if_allowed(node_endpoints, self.terms.version),
             ..FetchResponse::default()
         };
         self.responder.encode(&response)
@@ -161,12 +168,16 @@ impl Fetch {
 /// Watches partitions for as long as it lives.
 struct Watching {
     wait: Arc<FetchWait>,
-    seen: Vec<Seen>,
+    seen: Vec<FetchPartitionStatus>,
 }
 
 impl Watching {
     /// Begins where the round left off; a partition that has moved on since wakes the wait at once.
-    fn begin(mut seen: Vec<Seen>, wait: Arc<FetchWait>, is_committed_only: bool) -> Self {
+    fn begin(
+        mut seen: Vec<FetchPartitionStatus>,
+        wait: Arc<FetchWait>,
+        is_committed_only: bool,
+    ) -> Self {
         seen.retain(|one| {
             let (partition, epoch) = (&one.partition, one.leader_epoch);
             let is_watched = match is_committed_only {

@@ -8,7 +8,7 @@ use crate::partition::Partition;
 
 /// How records may be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reading {
+pub(super) enum FetchReadMode {
     /// Only what is in memory.
     Cached,
     /// Waiting for the disk if need be.
@@ -17,7 +17,7 @@ pub(super) enum Reading {
 
 /// What is to be read.
 #[derive(Clone, Copy)]
-pub(super) struct Read {
+pub(super) struct FetchReadParams {
     pub(super) offset: Offset,
     pub(super) max_bytes: usize,
     /// Exclusive.
@@ -28,23 +28,25 @@ pub(super) struct Read {
     pub(super) is_committed_only: bool,
 }
 
-impl Read {
+impl FetchReadParams {
     /// `reader` is one of the partition's log.
     pub(super) fn run(
         self,
         reader: &LogReader,
         partition: &Partition,
-        reading: Reading,
+        reading: FetchReadMode,
     ) -> Result<(ReadResult, Vec<AbortedTransaction>), ReadError> {
         let (offset, max_bytes, up_to) = (self.offset, self.max_bytes, self.up_to);
         let read = match reading {
-            Reading::Cached => reader.try_read_cached(offset, max_bytes, up_to, self.is_first)?,
-            Reading::Blocking => reader.read(offset, max_bytes, up_to, self.is_first)?,
+            FetchReadMode::Cached => {
+                reader.try_read_cached(offset, max_bytes, up_to, self.is_first)?
+            }
+            FetchReadMode::Blocking => reader.read(offset, max_bytes, up_to, self.is_first)?,
         };
         let aborted = match reading {
             _ if !self.is_committed_only => Vec::new(),
-            Reading::Cached => reader.try_aborted_cached(&read)?,
-            Reading::Blocking => reader.aborted_in(&read, partition.log())?,
+            FetchReadMode::Cached => reader.try_aborted_cached(&read)?,
+            FetchReadMode::Blocking => reader.aborted_in(&read, partition.log())?,
         };
         let aborted = aborted.into_iter().map(|it| AbortedTransaction {
             producer_id: it.producer_id.0,

@@ -2,21 +2,24 @@
 
 use std::sync::Arc;
 
-use coordinator::{GroupResponse, Request};
-use net::server::Reply;
+use coordinator::{GroupRequest, GroupResponse};
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::consumer_group_describe::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, DescribedGroup,
 };
-use security::acl::{Guard, Operation, ResourceKind};
+use security::acl::{Authorizer, Operation, ResourceKind};
 use types::ErrorCode;
 
 use super::{respond_all, serves_consumer_groups};
 use crate::access::ClientIdentity;
-use crate::api::Ctx;
+use crate::api::RequestContext;
 use crate::api::view::operations;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: ConsumerGroupDescribeRequest) -> Reply {
+pub(crate) fn handle(
+    ctx: &RequestContext<'_>,
+    request: ConsumerGroupDescribeRequest,
+) -> ServiceReply {
     if !serves_consumer_groups(ctx, &ctx.image()) {
         let refused = |group_id| DescribedGroup {
             error_code: ErrorCode::UnsupportedVersion.to_wire(),
@@ -29,7 +32,10 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ConsumerGroupDescribeRequest) -> Re
     }
     let is_asked = request.include_authorized_operations;
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
-    let requests = request.group_ids.into_iter().map(Request::ConsumerDescribe);
+    let requests = request
+        .group_ids
+        .into_iter()
+        .map(GroupRequest::ConsumerDescribe);
     respond_all(ctx, requests, move |answers| {
         let image = state.image();
         let guard = identity.guard(&state, &image);
@@ -48,15 +54,15 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: ConsumerGroupDescribeRequest) -> Re
 }
 
 /// Whether the description names topics that the client may not see.
-fn reads_hidden_topics(group: &DescribedGroup, guard: Guard<'_>) -> bool {
+fn reads_hidden_topics(group: &DescribedGroup, guard: Authorizer<'_>) -> bool {
     let mut named = group.members.iter().flat_map(|member| {
         let both = [&member.assignment, &member.target_assignment];
         let topics = both.into_iter().flat_map(|it| &it.topic_partitions);
         let assigned = topics.map(|topic| &topic.topic_name);
         assigned.chain(&member.subscribed_topic_names)
     });
-    let may_see = |name: &Str| guard.may(Operation::Describe, ResourceKind::Topic, name);
-    !guard.is_open() && !named.all(may_see)
+    let may_see = |name: &Str| guard.authorize(Operation::Describe, ResourceKind::Topic, name);
+    !guard.is_disabled() && !named.all(may_see)
 }
 
 fn without_members(group: DescribedGroup) -> DescribedGroup {

@@ -1,18 +1,18 @@
 //! `DeleteGroups` (42): ends groups without members, with their offsets.
 
-use coordinator::{GroupResponse, Request};
-use net::server::Reply;
+use coordinator::{GroupRequest, GroupResponse};
+use net::server::ServiceReply;
 use protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
 };
 use types::ErrorCode;
 
 use super::respond_all;
-use crate::api::Ctx;
+use crate::api::RequestContext;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DeleteGroupsRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DeleteGroupsRequest) -> ServiceReply {
     let names = request.groups_names;
-    let requests: Vec<Request> = names.iter().cloned().map(Request::Delete).collect();
+    let requests: Vec<GroupRequest> = names.iter().cloned().map(GroupRequest::Delete).collect();
     let audit = ctx.auditor("deleted groups");
     respond_all(ctx, requests.into_iter(), move |answers| {
         let deleted = names

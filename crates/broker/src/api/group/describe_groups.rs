@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use coordinator::{GroupResponse, Request};
-use net::server::Reply;
+use coordinator::{GroupRequest, GroupResponse};
+use net::server::ServiceReply;
 use protocol::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup,
 };
@@ -11,13 +11,13 @@ use types::ErrorCode;
 
 use super::respond_all;
 use crate::access::ClientIdentity;
-use crate::api::Ctx;
+use crate::api::RequestContext;
 use crate::api::view::operations;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: DescribeGroupsRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeGroupsRequest) -> ServiceReply {
     let is_asked = request.include_authorized_operations;
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
-    let requests = request.groups.into_iter().map(Request::Describe);
+    let requests = request.groups.into_iter().map(GroupRequest::Describe);
     respond_all(ctx, requests, move |answers| {
         let image = state.image();
         let guard = identity.guard(&state, &image);

@@ -1,20 +1,20 @@
 //! `ListGroups` (16): the groups that this broker coordinates.
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse};
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use types::ErrorCode;
 
-use crate::api::Ctx;
+use crate::api::RequestContext;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: ListGroupsRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: ListGroupsRequest) -> ServiceReply {
     let (code, groups) = match ctx.state.groups.list(&request) {
         Ok(mut groups) => {
             let image = ctx.image();
             let guard = ctx.guard(&image);
-            if !guard.may(Operation::Describe, ResourceKind::Cluster, CLUSTER) {
+            if !guard.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER) {
                 let may_see =
-                    |name: &str| guard.may(Operation::Describe, ResourceKind::Group, name);
+                    |name: &str| guard.authorize(Operation::Describe, ResourceKind::Group, name);
                 groups.retain(|group| may_see(&group.group_id));
             }
             (ErrorCode::None, groups)

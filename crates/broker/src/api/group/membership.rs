@@ -1,7 +1,7 @@
 //! `JoinGroup` (11), `Heartbeat` (12), `LeaveGroup` (13) and `SyncGroup` (14): the classic protocol.
 
-use coordinator::{GroupResponse, Request};
-use net::server::Reply;
+use coordinator::{GroupRequest, GroupResponse};
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::JoinGroupRequest;
@@ -10,20 +10,20 @@ use protocol::messages::sync_group::SyncGroupRequest;
 use types::ErrorCode;
 
 use super::{respond, respond_after_others};
-use crate::api::Ctx;
+use crate::api::RequestContext;
 
 /// Since which version a response may leave the protocol's name out.
 const FIRST_JOIN_WITHOUT_NAME: i16 = 7;
 /// Since which version many members leave at once.
 const FIRST_LEAVE_OF_MANY: i16 = 3;
 
-pub(crate) fn join(ctx: &Ctx<'_>, mut request: JoinGroupRequest) -> Reply {
+pub(crate) fn join(ctx: &RequestContext<'_>, mut request: JoinGroupRequest) -> ServiceReply {
     let version = ctx.version();
     if version == 0 {
         // There was one timeout for both.
         request.rebalance_timeout_ms = request.session_timeout_ms;
     }
-    respond_after_others(ctx, &Request::Join(request), move |answer| {
+    respond_after_others(ctx, &GroupRequest::Join(request), move |answer| {
         let GroupResponse::Join(mut response) = answer else {
             return None;
         };
@@ -34,21 +34,25 @@ pub(crate) fn join(ctx: &Ctx<'_>, mut request: JoinGroupRequest) -> Reply {
     })
 }
 
-pub(crate) fn sync(ctx: &Ctx<'_>, request: SyncGroupRequest) -> Reply {
-    respond_after_others(ctx, &Request::Sync(request), |answer| match answer {
+pub(crate) fn sync(ctx: &RequestContext<'_>, request: SyncGroupRequest) -> ServiceReply {
+    respond_after_others(ctx, &GroupRequest::Sync(request), |answer| match answer {
         GroupResponse::Sync(response) => Some(response),
         _ => None,
     })
 }
 
-pub(crate) fn heartbeat(ctx: &Ctx<'_>, request: HeartbeatRequest) -> Reply {
-    respond(ctx, &Request::Heartbeat(request), |answer| match answer {
-        GroupResponse::Heartbeat(response) => Some(response),
-        _ => None,
-    })
+pub(crate) fn heartbeat(ctx: &RequestContext<'_>, request: HeartbeatRequest) -> ServiceReply {
+    respond(
+        ctx,
+        &GroupRequest::Heartbeat(request),
+        |answer| match answer {
+            GroupResponse::Heartbeat(response) => Some(response),
+            _ => None,
+        },
+    )
 }
 
-pub(crate) fn leave(ctx: &Ctx<'_>, mut request: LeaveGroupRequest) -> Reply {
+pub(crate) fn leave(ctx: &RequestContext<'_>, mut request: LeaveGroupRequest) -> ServiceReply {
     let is_single = ctx.version() < FIRST_LEAVE_OF_MANY;
     if is_single {
         request.members = vec![MemberIdentity {
@@ -56,11 +60,15 @@ pub(crate) fn leave(ctx: &Ctx<'_>, mut request: LeaveGroupRequest) -> Reply {
             ..MemberIdentity::default()
         }];
     }
-    respond(ctx, &Request::Leave(request), move |answer| match answer {
-        GroupResponse::Leave(response) if is_single => Some(single(response)),
-        GroupResponse::Leave(response) => Some(response),
-        _ => None,
-    })
+    respond(
+        ctx,
+        &GroupRequest::Leave(request),
+        move |answer| match answer {
+            GroupResponse::Leave(response) if is_single => Some(single(response)),
+            GroupResponse::Leave(response) => Some(response),
+            _ => None,
+        },
+    )
 }
 
 /// The one member's code is that of the response.

@@ -6,9 +6,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use coordinator::{GroupResponse, Request};
+use coordinator::{GroupRequest, GroupResponse};
 use metadata::{MetadataImage, TopicImage};
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse,
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
@@ -18,13 +18,13 @@ use types::{ErrorCode, TopicId};
 
 use super::{audit_offsets, respond, text};
 use crate::access::ClientIdentity;
-use crate::api::Ctx;
+use crate::api::RequestContext;
 use crate::api::lookup::TopicRef;
 
 /// Since which version topics go by id.
 const FIRST_VERSION_BY_ID: i16 = 10;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetCommitRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, mut request: OffsetCommitRequest) -> ServiceReply {
     let unknown = take_refused(ctx, &mut request, ctx.version() >= FIRST_VERSION_BY_ID);
     if request.topics.is_empty() {
         return ctx.respond(&OffsetCommitResponse {
@@ -36,7 +36,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetCommitRequest) -> Reply {
     let audit = (!is_of_member).then(|| non_member_auditor(ctx, &request));
     respond(
         ctx,
-        &Request::OffsetCommit(request),
+        &GroupRequest::OffsetCommit(request),
         move |answer| match answer {
             GroupResponse::OffsetCommit(response) => {
                 if let Some(audit) = audit {
@@ -51,7 +51,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetCommitRequest) -> Reply {
 
 /// Logs a successful commit from outside the group, which is how tools reset offsets.
 fn non_member_auditor(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     request: &OffsetCommitRequest,
 ) -> impl FnOnce(&OffsetCommitResponse) + Send + use<> {
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
@@ -81,12 +81,12 @@ fn non_member_auditor(
 
 /// Takes out of the request what the group need not be asked about, and returns the answers to it.
 pub(super) fn take_refused(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     request: &mut OffsetCommitRequest,
     by_id: bool,
 ) -> Vec<OffsetCommitResponseTopic> {
     // Without the right to the group, that is the answer for all topics.
-    if !ctx.may(Operation::Read, ResourceKind::Group, &request.group_id) {
+    if !ctx.authorize(Operation::Read, ResourceKind::Group, &request.group_id) {
         return Vec::new();
     }
     let mut refused = take_denied(ctx, request, by_id);
@@ -96,7 +96,7 @@ pub(super) fn take_refused(
 
 /// Takes out of the request the topics that the client may not read, and returns the answers to them.
 fn take_denied(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     request: &mut OffsetCommitRequest,
     by_id: bool,
 ) -> Vec<OffsetCommitResponseTopic> {

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use coordinator::{GroupResponse, Request};
-use net::server::Reply;
+use coordinator::{GroupRequest, GroupResponse};
+use net::server::ServiceReply;
 use protocol::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition,
     OffsetDeleteResponseTopic,
@@ -12,14 +12,14 @@ use security::acl::Operation;
 use types::ErrorCode;
 
 use super::{audit_offsets, respond};
-use crate::api::Ctx;
+use crate::api::RequestContext;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetDeleteRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, mut request: OffsetDeleteRequest) -> ServiceReply {
     let image = ctx.image();
     let mut unknown = Vec::new();
     for topic in &mut request.topics {
         let known = image.topic(&topic.name);
-        let may_read = ctx.may_with_topic(Operation::Read, &topic.name);
+        let may_read = ctx.authorize_topic(Operation::Read, &topic.name);
         let code = match may_read {
             true => ErrorCode::UnknownTopicOrPartition,
             false => ErrorCode::TopicAuthorizationFailed,
@@ -46,7 +46,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, mut request: OffsetDeleteRequest) -> Reply {
     let (audit, group) = (ctx.auditor("deleted offsets"), request.group_id.clone());
     respond(
         ctx,
-        &Request::OffsetDelete(request),
+        &GroupRequest::OffsetDelete(request),
         move |answer| match answer {
             GroupResponse::OffsetDelete(response) => {
                 let topics = response.topics.iter();

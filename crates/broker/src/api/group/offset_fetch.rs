@@ -5,21 +5,21 @@
 
 use std::sync::Arc;
 
-use coordinator::{GroupResponse, Request};
+use coordinator::{GroupRequest, GroupResponse};
 use metadata::MetadataImage;
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponse,
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
-use security::acl::{Guard, Operation, ResourceKind};
+use security::acl::{Authorizer, Operation, ResourceKind};
 use types::{ErrorCode, TopicId};
 
 use super::{respond, respond_all, text};
 use crate::access::ClientIdentity;
-use crate::api::Ctx;
+use crate::api::RequestContext;
 
 /// Since which version an answer has a code of its own, beside those of its partitions.
 const FIRST_VERSION_WITH_CODE: i16 = 2;
@@ -28,7 +28,7 @@ const FIRST_VERSION_WITH_GROUPS: i16 = 8;
 /// Since which version topics go by id.
 const FIRST_VERSION_BY_ID: i16 = 10;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply {
     let version = ctx.version();
     if version < FIRST_VERSION_WITH_GROUPS {
         return single(ctx, request);
@@ -43,7 +43,7 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
         };
         missing.extend(take_denied(ctx, &mut group));
         unknown.push(missing);
-        asked.push(Request::OffsetFetch {
+        asked.push(GroupRequest::OffsetFetch {
             group,
             require_stable,
         });
@@ -89,14 +89,14 @@ fn take_unknown(
 
 /// Takes the topics out that the client may not see, and returns the answers to them.
 fn take_denied(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     group: &mut OffsetFetchRequestGroup,
 ) -> Vec<OffsetFetchResponseTopics> {
     let Some(topics) = &mut group.topics else {
         return Vec::new();
     };
     let is_denied = |topic: &mut OffsetFetchRequestTopics| {
-        !ctx.may_with_topic(Operation::Describe, &topic.name)
+        !ctx.authorize_topic(Operation::Describe, &topic.name)
     };
     let denied = topics.extract_if(.., is_denied);
     denied
@@ -105,8 +105,8 @@ fn take_denied(
 }
 
 /// Leaves out what was not asked for by name and the client may not see.
-fn visible(mut group: OffsetFetchResponseGroup, guard: Guard<'_>) -> OffsetFetchResponseGroup {
-    let may_see = |name: &str| guard.may(Operation::Describe, ResourceKind::Topic, name);
+fn visible(mut group: OffsetFetchResponseGroup, guard: Authorizer<'_>) -> OffsetFetchResponseGroup {
+    let may_see = |name: &str| guard.authorize(Operation::Describe, ResourceKind::Topic, name);
     group.topics.retain(|topic| may_see(&topic.name));
     group
 }
@@ -151,7 +151,7 @@ fn name_ids(image: &MetadataImage, group: &mut OffsetFetchResponseGroup) {
 }
 
 /// One group, in the words of older versions.
-fn single(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
+fn single(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> ServiceReply {
     let version = ctx.version();
     let topics = request.topics.map(|topics| {
         let topics = topics.into_iter();
@@ -170,7 +170,7 @@ fn single(ctx: &Ctx<'_>, request: OffsetFetchRequest) -> Reply {
     let named = group.topics.clone().unwrap_or_default();
     let denied = take_denied(ctx, &mut group);
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
-    let request = Request::OffsetFetch {
+    let request = GroupRequest::OffsetFetch {
         group,
         require_stable: request.require_stable,
     };

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use coordinator::transaction::TransactionVersion;
-use coordinator::{GroupResponse, Request};
-use net::server::Reply;
+use coordinator::{GroupRequest, GroupResponse};
+use net::server::ServiceReply;
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
     OffsetCommitResponse, OffsetCommitResponseTopic,
@@ -21,8 +21,8 @@ use types::{ErrorCode, ProducerIdAndEpoch};
 
 use super::offset_commit::{merged, take_refused};
 use super::{handle_verified, respond_to};
-use crate::api::Ctx;
-use crate::api::transaction::may_produce;
+use crate::api::RequestContext;
+use crate::api::transaction::authorize_transactional_id;
 use crate::coordinators::group::{GroupReply, OFFSETS_TOPIC, partition_of};
 use crate::coordinators::transaction::{PendingVerification, VerificationError};
 use crate::partition::{Partition, VerificationGuard};
@@ -36,21 +36,21 @@ const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 5;
 /// Since which version topics go by id.
 const FIRST_VERSION_BY_ID: i16 = 6;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: TxnOffsetCommitRequest) -> ServiceReply {
     let id = request.transactional_id.clone();
     let producer = ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch);
     let mut commit = as_commit(request);
-    if let Err(code) = may_produce(ctx, &id) {
+    if let Err(code) = authorize_transactional_id(ctx, &id) {
         return respond(
             ctx,
-            &Request::TxnOffsetCommit { producer, commit },
+            &GroupRequest::TxnOffsetCommit { producer, commit },
             Err(code),
             Vec::new(),
         );
     }
     let refused = take_refused(ctx, &mut commit, ctx.version() >= FIRST_VERSION_BY_ID);
     let partition = partition_to_write(ctx, &commit);
-    let request = Request::TxnOffsetCommit { producer, commit };
+    let request = GroupRequest::TxnOffsetCommit { producer, commit };
     let Some(partition) = partition else {
         return respond(ctx, &request, Ok(VerificationGuard::NOT_LED), refused);
     };
@@ -84,22 +84,25 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: TxnOffsetCommitRequest) -> Reply {
 }
 
 /// The group's partition, if anything may be written to it on this broker.
-fn partition_to_write(ctx: &Ctx<'_>, commit: &OffsetCommitRequest) -> Option<Arc<Partition>> {
+fn partition_to_write(
+    ctx: &RequestContext<'_>,
+    commit: &OffsetCommitRequest,
+) -> Option<Arc<Partition>> {
     let image = ctx.image();
-    let may_read = ctx
-        .guard(&image)
-        .may(Operation::Read, ResourceKind::Group, &commit.group_id);
+    let may_read =
+        ctx.guard(&image)
+            .authorize(Operation::Read, ResourceKind::Group, &commit.group_id);
     let (index, _) =
         partition_of(&image, &commit.group_id).filter(|_| may_read && !commit.topics.is_empty())?;
     ctx.state.partitions.get_by_name(OFFSETS_TOPIC, index)
 }
 
 fn respond(
-    ctx: &Ctx<'_>,
-    request: &Request,
+    ctx: &RequestContext<'_>,
+    request: &GroupRequest,
     guard: Result<VerificationGuard, ErrorCode>,
     refused: Vec<OffsetCommitResponseTopic>,
-) -> Reply {
+) -> ServiceReply {
     let asked = match guard {
         Ok(guard) => handle_verified(ctx, request, guard),
         Err(code) => GroupReply::Now(request.refused(code)),

@@ -10,7 +10,7 @@ const FIRST_FLEXIBLE_VERSION: i16 = 9;
 
 /// One topic of a response.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Entry {
+pub(super) enum MetadataTopicEntry {
     /// One that exists, in the version of the response.
     Listed(Bytes),
     /// One that does not, or is not shown.
@@ -27,7 +27,7 @@ pub(super) fn encode(topic: &MetadataResponseTopic, version: i16) -> Result<Byte
     Ok(Bytes::copy_from_slice(&w.finish().to_bytes()))
 }
 
-impl Part for Entry {
+impl Part for MetadataTopicEntry {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         Part::decode(r, version).map(Self::Refused)
     }
@@ -51,16 +51,20 @@ impl Part for Entry {
 
 /// On the wire the same as a [`MetadataResponse`] with these topics; a test compares the two in every version.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Response {
+pub(super) struct EncodedMetadataResponse {
     /// All but the topics.
     pub(super) cluster: MetadataResponse,
-    pub(super) topics: Vec<Entry>,
+    pub(super) topics: Vec<MetadataTopicEntry>,
 }
 
-impl Message for Response {
+impl Message for EncodedMetadataResponse {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         let mut cluster = MetadataResponse::decode(r, version)?;
-        let topics = cluster.topics.drain(..).map(Entry::Refused).collect();
+        let topics = cluster
+            .topics
+            .drain(..)
+            .map(MetadataTopicEntry::Refused)
+            .collect();
         Ok(Self { cluster, topics })
     }
 

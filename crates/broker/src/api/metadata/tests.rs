@@ -6,13 +6,13 @@ use protocol::{ApiKey, frame};
 
 use super::*;
 use crate::api::testing::{self, CLUSTER_ID, T, U};
-use crate::metadata_cache::topic_listings::TopicListings;
+use crate::metadata_cache::topic_listings::TopicListingCache;
 
-fn view<'a>(image: &'a MetadataImage, listener: &'a str) -> View<'a> {
-    View {
+fn view<'a>(image: &'a MetadataImage, listener: &'a str) -> ListenerMetadataView<'a> {
+    ListenerMetadataView {
         image,
         listener,
-        guard: Guard::OPEN,
+        guard: Authorizer::OPEN,
     }
 }
 
@@ -40,8 +40,8 @@ fn by_id(ids: &[Uuid]) -> MetadataRequest {
 
 /// The body of the response, with what is kept of earlier ones.
 fn body(
-    kept: &TopicListings,
-    view: View<'_>,
+    kept: &TopicListingCache,
+    view: ListenerMetadataView<'_>,
     (request, version): (&MetadataRequest, i16),
     lingers: &dyn Fn(NodeId) -> bool,
 ) -> Bytes {
@@ -58,12 +58,17 @@ fn body(
 
 /// What a client reads.
 fn response(
-    view: View<'_>,
+    view: ListenerMetadataView<'_>,
     request: &MetadataRequest,
     version: i16,
     lingers: &dyn Fn(NodeId) -> bool,
 ) -> MetadataResponse {
-    let body = body(&TopicListings::default(), view, (request, version), lingers);
+    let body = body(
+        &TopicListingCache::default(),
+        view,
+        (request, version),
+        lingers,
+    );
     let response = frame::decode_body(body.clone(), version).expect("decoded");
     let again = frame::encode_body(&response, version).expect("encoded");
     assert_eq!(again, body, "as the generated codec writes it");
@@ -93,7 +98,7 @@ fn what_is_kept_is_told_only_while_topic_brokers_listener_and_version_are_the_sa
         fenced: Some(false),
         ..v1::BrokerChange::default()
     };
-    let (kept, request) = (TopicListings::default(), named(&["t", "u", "nope"]));
+    let (kept, request) = (TopicListingCache::default(), named(&["t", "u", "nope"]));
     for more in [vec![], vec![shrunk.into()], vec![], vec![unfenced.into()]] {
         let image = testing::image_with(more);
         for listener in ["PLAINTEXT", "EXTERNAL", "PLAINTEXT"] {
@@ -109,8 +114,8 @@ fn what_is_kept_is_told_only_while_topic_brokers_listener_and_version_are_the_sa
 
 #[test]
 fn a_topic_is_listed_once_for_all_clients() {
-    let (kept, image) = (TopicListings::default(), testing::image());
-    let form = || Form {
+    let (kept, image) = (TopicListingCache::default(), testing::image());
+    let form = || TopicListingFormat {
         listener: "PLAINTEXT".into(),
         version: 12,
         operations: 0,
@@ -247,9 +252,9 @@ fn ids_are_answered_from_version_12_on_and_refused_before() {
     );
     for version in [10, 11] {
         assert!(asks_wrongly(&request, version));
-        let refusal = refusal(request.topics.clone().unwrap_or_default());
-        assert_eq!(topics(&refusal), [(42, Some("")); 3]);
-        testing::encode(&refusal, version);
+        let error = refusal(request.topics.clone().unwrap_or_default());
+        assert_eq!(topics(&error), [(42, Some("")); 3]);
+        testing::encode(&error, version);
     }
     assert!(!asks_wrongly(&request, 12));
     assert!(!asks_wrongly(&named(&["t"]), 11));

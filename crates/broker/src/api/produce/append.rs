@@ -1,38 +1,42 @@
 //! The last stage of `Produce`: appends the batches that have passed the other stages, and builds the response.
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::messages::produce::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest, ProduceResponse,
     TopicProduceData, TopicProduceResponse,
 };
 use types::{ErrorCode, TimestampMs};
 
-use super::failure::{self, Failure};
-use super::wait::{self, Unacknowledged};
+use super::failure::{self, ProducePartitionError};
+use super::wait::{self, UnacknowledgedBatch};
 use super::{
     FIRST_VERSION_WITH_ZSTD, ResolvedBatch, ResolvedBatches, resolve_topic, schema_validation,
     topic_ref,
 };
-use crate::api::Ctx;
-use crate::api::hints::Hints;
+use crate::api::RequestContext;
+use crate::api::leader_hints::ResponseLeaderHints;
 use crate::api::lookup::TopicRef;
-use crate::partition::Appended;
+use crate::partition::PartitionAppendInfo;
 
 /// The first version whose response can name the current leader (KIP-951).
 const FIRST_VERSION_WITH_HINTS: i16 = 10;
 
 /// `batches` is `None` if no stage has run. The partitions are then resolved here, one at a time.
 pub(super) fn append(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     request: ProduceRequest,
     batches: Option<ResolvedBatches>,
-) -> Reply {
+) -> ServiceReply {
     let (image, acks) = (ctx.image(), request.acks);
     let mut appender = BatchAppender {
         ctx,
         acks,
         now_ms: ctx.state.clock.wall_ms(),
-        hints: Hints::new(&ctx.state.metadata_cache, &image, &ctx.connection.listener),
+        hints: ResponseLeaderHints::new(
+            &ctx.state.metadata_cache,
+            &image,
+            &ctx.connection.listener,
+        ),
         unacknowledged: Vec::new(),
         has_failed: false,
     };
@@ -58,7 +62,7 @@ pub(super) fn append(
     if acks == 0 {
         // The producer expects no response. Closing the connection makes it refresh its metadata.
         return if appender.has_failed {
-            Reply::Close("acks=0 failed")
+            ServiceReply::Close("acks=0 failed")
         } else {
             ctx.respond_nothing()
         };
@@ -73,11 +77,11 @@ pub(super) fn append(
 
 /// Appends the batches of one request.
 struct BatchAppender<'a> {
-    ctx: &'a Ctx<'a>,
+    ctx: &'a RequestContext<'a>,
     acks: i16,
     now_ms: TimestampMs,
-    hints: Hints<'a>,
-    unacknowledged: Vec<Unacknowledged>,
+    hints: ResponseLeaderHints<'a>,
+    unacknowledged: Vec<UnacknowledgedBatch>,
     has_failed: bool,
 }
 
@@ -94,7 +98,7 @@ impl BatchAppender<'_> {
         for (data, batch) in topic.partition_data.iter().zip(batches) {
             let position = (topic_position, responses.len());
             let appended = batch
-                .map_err(Failure::from)
+                .map_err(ProducePartitionError::from)
                 .and_then(|batch| self.append_batch(position, batch));
             responses.push(match appended {
                 Ok(appended) => success(data.index, &appended),
@@ -108,7 +112,7 @@ impl BatchAppender<'_> {
         &mut self,
         position: (usize, usize),
         batch: ResolvedBatch,
-    ) -> Result<Appended, Failure> {
+    ) -> Result<PartitionAppendInfo, ProducePartitionError> {
         let (partition, records, version) = (batch.partition, batch.records, self.ctx.version());
         // Validation may have been turned on since the request arrived.
         if self.ctx.state.validator.is_needed() {
@@ -141,7 +145,7 @@ impl BatchAppender<'_> {
             _ => true,
         };
         if !is_acknowledged {
-            self.unacknowledged.push(Unacknowledged {
+            self.unacknowledged.push(UnacknowledgedBatch {
                 position,
                 partition,
                 appended,
@@ -154,7 +158,7 @@ impl BatchAppender<'_> {
         &mut self,
         topic: TopicRef<'_>,
         index: i32,
-        failure: Failure,
+        failure: ProducePartitionError,
     ) -> PartitionProduceResponse {
         self.has_failed = true;
         let is_elsewhere = failure.code == ErrorCode::NotLeaderOrFollower;
@@ -168,7 +172,7 @@ impl BatchAppender<'_> {
 
 /// Adds the current leader to a response, if its version has the field.
 pub(super) fn name_leader(
-    hints: &mut Hints<'_>,
+    hints: &mut ResponseLeaderHints<'_>,
     topic: TopicRef<'_>,
     response: &mut PartitionProduceResponse,
     version: i16,
@@ -183,7 +187,7 @@ pub(super) fn name_leader(
     }
 }
 
-pub(super) fn endpoints(hints: &Hints<'_>) -> Vec<NodeEndpoint> {
+pub(super) fn endpoints(hints: &ResponseLeaderHints<'_>) -> Vec<NodeEndpoint> {
     let endpoints = hints.endpoints();
     endpoints
         .map(|(node, address)| NodeEndpoint {
@@ -195,7 +199,7 @@ pub(super) fn endpoints(hints: &Hints<'_>) -> Vec<NodeEndpoint> {
         .collect()
 }
 
-fn success(index: i32, appended: &Appended) -> PartitionProduceResponse {
+fn success(index: i32, appended: &PartitionAppendInfo) -> PartitionProduceResponse {
     PartitionProduceResponse {
         index,
         base_offset: appended.base_offset,

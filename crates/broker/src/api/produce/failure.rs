@@ -2,13 +2,13 @@
 
 use protocol::Str;
 use protocol::messages::produce::{BatchIndexAndErrorMessage, PartitionProduceResponse};
-use protocol::records::Invalid;
+use protocol::records::BatchValidationError;
 use storage::AppendError;
 use tracing::{debug, error, warn};
 use types::{ErrorCode, Offset};
 
 use crate::coordinators::transaction::VerificationError;
-use crate::partition::{AppendFailure, Partition};
+use crate::partition::{Partition, PartitionAppendError};
 use crate::schema_registry::validation::SchemaValidationError;
 
 /// The first version whose response has error messages (KIP-467).
@@ -22,7 +22,7 @@ const UNKNOWN_OFFSET: Offset = -1;
 
 /// The error for one partition of a response.
 #[derive(Debug)]
-pub(super) struct Failure {
+pub(super) struct ProducePartitionError {
     pub(super) code: ErrorCode,
     /// As in Kafka, this is -1 unless the log itself rejected the batch.
     log_start_offset: Offset,
@@ -30,7 +30,7 @@ pub(super) struct Failure {
     record_errors: Vec<BatchIndexAndErrorMessage>,
 }
 
-impl From<ErrorCode> for Failure {
+impl From<ErrorCode> for ProducePartitionError {
     fn from(code: ErrorCode) -> Self {
         Self {
             code,
@@ -41,7 +41,7 @@ impl From<ErrorCode> for Failure {
     }
 }
 
-impl Failure {
+impl ProducePartitionError {
     fn at(code: ErrorCode, log_start_offset: Offset) -> Self {
         Self {
             log_start_offset,
@@ -74,7 +74,7 @@ impl Failure {
 
 /// As in Kafka, a coordinator that does not respond maps to `NOT_ENOUGH_REPLICAS`, which every producer retries without
 /// refreshing its metadata.
-pub(super) fn of_verification(error: VerificationError, version: i16) -> Failure {
+pub(super) fn of_verification(error: VerificationError, version: i16) -> ProducePartitionError {
     let message = match error {
         VerificationError::Unanswered => Some("The transaction coordinator is not responding."),
         VerificationError::NotAdded => Some("The partition was not added to the transaction."),
@@ -84,25 +84,28 @@ pub(super) fn of_verification(error: VerificationError, version: i16) -> Failure
         version >= FIRST_VERSION_WITH_ABORTABLE,
         ErrorCode::NotEnoughReplicas,
     );
-    Failure {
+    ProducePartitionError {
         message: message.map(str::to_owned),
         ..code.into()
     }
 }
 
 /// A schema registry that does not respond maps to `NOT_ENOUGH_REPLICAS`, as a coordinator does.
-pub(super) fn of_schema_validation(partition: &Partition, error: SchemaValidationError) -> Failure {
+pub(super) fn of_schema_validation(
+    partition: &Partition,
+    error: SchemaValidationError,
+) -> ProducePartitionError {
     let (index, message) = match error {
         SchemaValidationError::NotLeader => return ErrorCode::NotLeaderOrFollower.into(),
         SchemaValidationError::Corrupt => return ErrorCode::CorruptMessage.into(),
         SchemaValidationError::Unanswered => {
-            return Failure {
+            return ProducePartitionError {
                 message: Some("The schema registry is not responding.".to_owned()),
                 ..ErrorCode::NotEnoughReplicas.into()
             };
         }
         SchemaValidationError::TimedOut => {
-            return Failure {
+            return ProducePartitionError {
                 message: Some("Schema validation did not finish in time.".to_owned()),
                 ..ErrorCode::RequestTimedOut.into()
             };
@@ -112,7 +115,7 @@ pub(super) fn of_schema_validation(partition: &Partition, error: SchemaValidatio
     debug!(partition = %partition.topic_partition(), index, reason = ?message, "records refused");
     partition.traffic().on_produce();
     partition.traffic().on_failed_produce(0);
-    Failure {
+    ProducePartitionError {
         record_errors: vec![BatchIndexAndErrorMessage {
             batch_index: index,
             batch_index_error_message: Some(message.as_str().into()),
@@ -120,48 +123,54 @@ pub(super) fn of_schema_validation(partition: &Partition, error: SchemaValidatio
         message: Some(format!(
             "Record {index} of the batch was rejected. {message}"
         )),
-        ..Failure::at(ErrorCode::InvalidRecord, partition.log_start_offset())
+        ..ProducePartitionError::at(ErrorCode::InvalidRecord, partition.log_start_offset())
     }
 }
 
 /// Maps the error of an append, and logs storage errors.
-pub(super) fn of(partition: &Partition, failure: AppendFailure) -> Failure {
+pub(super) fn of(partition: &Partition, failure: PartitionAppendError) -> ProducePartitionError {
     let name = partition.topic_partition();
     debug!(partition = %name, ?failure, "records refused");
     match failure {
-        AppendFailure::NotLeader => ErrorCode::NotLeaderOrFollower.into(),
-        AppendFailure::Stopped => ErrorCode::KafkaStorageError.into(),
-        AppendFailure::TooFewInSync => {
-            Failure::at(ErrorCode::NotEnoughReplicas, partition.log_start_offset())
+        PartitionAppendError::NotLeader => ErrorCode::NotLeaderOrFollower.into(),
+        PartitionAppendError::Stopped => ErrorCode::KafkaStorageError.into(),
+        PartitionAppendError::TooFewInSync => {
+            ProducePartitionError::at(ErrorCode::NotEnoughReplicas, partition.log_start_offset())
         }
-        AppendFailure::Transactional => ErrorCode::TransactionalIdAuthorizationFailed.into(),
-        AppendFailure::Invalid(invalid) => of_invalid(partition, &invalid),
-        AppendFailure::Log {
+        PartitionAppendError::Transactional => ErrorCode::TransactionalIdAuthorizationFailed.into(),
+        PartitionAppendError::Invalid(invalid) => of_invalid(partition, &invalid),
+        PartitionAppendError::Log {
             error,
             log_start_offset,
         } => of_log(partition, &error, log_start_offset),
     }
 }
 
-fn of_invalid(partition: &Partition, invalid: &Invalid) -> Failure {
+fn of_invalid(partition: &Partition, invalid: &BatchValidationError) -> ProducePartitionError {
     let code = match invalid {
-        Invalid::NoBatch | Invalid::MoreThanOneBatch | Invalid::OldMagic { .. } => {
+        BatchValidationError::NoBatch
+        | BatchValidationError::MoreThanOneBatch
+        | BatchValidationError::OldMagic { .. } => {
             return ErrorCode::InvalidRecord.into();
         }
-        Invalid::Corrupt(_) => return ErrorCode::CorruptMessage.into(),
-        Invalid::TooLarge { .. } => return ErrorCode::MessageTooLarge.into(),
-        Invalid::LargerThanSegment { .. } => return ErrorCode::RecordListTooLarge.into(),
-        Invalid::ZstdNotAllowed => return ErrorCode::UnsupportedCompressionType.into(),
-        Invalid::Timestamps { .. } => ErrorCode::InvalidTimestamp,
-        Invalid::BaseOffset { .. }
-        | Invalid::Count { .. }
-        | Invalid::Control
-        | Invalid::Sequence { .. }
-        | Invalid::TransactionWithoutProducer
-        | Invalid::NullKeys { .. }
-        | Invalid::RecordTooLarge { .. }
-        | Invalid::Records(_) => ErrorCode::InvalidRecord,
-        Invalid::Recompress { .. } => ErrorCode::UnknownServerError,
+        BatchValidationError::Corrupt(_) => return ErrorCode::CorruptMessage.into(),
+        BatchValidationError::TooLarge { .. } => return ErrorCode::MessageTooLarge.into(),
+        BatchValidationError::LargerThanSegment { .. } => {
+            return ErrorCode::RecordListTooLarge.into();
+        }
+        BatchValidationError::ZstdNotAllowed => {
+            return ErrorCode::UnsupportedCompressionType.into();
+        }
+        BatchValidationError::Timestamps { .. } => ErrorCode::InvalidTimestamp,
+        BatchValidationError::BaseOffset { .. }
+        | BatchValidationError::Count { .. }
+        | BatchValidationError::Control
+        | BatchValidationError::Sequence { .. }
+        | BatchValidationError::TransactionWithoutProducer
+        | BatchValidationError::NullKeys { .. }
+        | BatchValidationError::RecordTooLarge { .. }
+        | BatchValidationError::Records(_) => ErrorCode::InvalidRecord,
+        BatchValidationError::Recompress { .. } => ErrorCode::UnknownServerError,
     };
     let errors = invalid.record_errors().iter();
     let record_errors: Vec<_> = errors
@@ -170,14 +179,18 @@ fn of_invalid(partition: &Partition, invalid: &Invalid) -> Failure {
             batch_index_error_message: Some(record.message.as_str().into()),
         })
         .collect();
-    Failure {
+    ProducePartitionError {
         message: (!record_errors.is_empty()).then(|| invalid.to_string()),
         record_errors,
-        ..Failure::at(code, partition.log_start_offset())
+        ..ProducePartitionError::at(code, partition.log_start_offset())
     }
 }
 
-fn of_log(partition: &Partition, error: &AppendError, log_start_offset: Offset) -> Failure {
+fn of_log(
+    partition: &Partition,
+    error: &AppendError,
+    log_start_offset: Offset,
+) -> ProducePartitionError {
     let name = partition.topic_partition();
     let code = match error {
         AppendError::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
@@ -198,5 +211,5 @@ fn of_log(partition: &Partition, error: &AppendError, log_start_offset: Offset) 
             return ErrorCode::KafkaStorageError.into();
         }
     };
-    Failure::at(code, log_start_offset)
+    ProducePartitionError::at(code, log_start_offset)
 }

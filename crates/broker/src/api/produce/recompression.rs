@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use protocol::messages::produce::ProduceRequest;
-use protocol::records::{Validated, validate_for_append};
+use protocol::records::{AcceptedBatch, validate_for_append};
 
 use super::{FIRST_VERSION_WITH_ZSTD, ResolvedBatch, ResolvedBatches, StageOutcome};
-use crate::api::Ctx;
+use crate::api::RequestContext;
 use crate::state::BrokerState;
 
 /// How much larger than they arrived a request's batches may become while they wait for each other. A hundred bytes
@@ -22,7 +22,7 @@ pub(super) fn is_needed(state: &BrokerState) -> bool {
 
 /// A batch that gets no result here is validated when it is appended, and compressed at the default level.
 pub(super) fn recompress(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     _request: &ProduceRequest,
     mut batches: ResolvedBatches,
 ) -> StageOutcome {
@@ -47,7 +47,7 @@ pub(super) fn recompress(
             if let Ok(job) = job
                 && let Ok(result) = job.await
             {
-                if let Ok(Validated { batch: stored, .. }) = &result {
+                if let Ok(AcceptedBatch { batch: stored, .. }) = &result {
                     growth_bytes += stored.bytes.len().saturating_sub(batch.records.len());
                 }
                 batch.recompressed = Some(result);

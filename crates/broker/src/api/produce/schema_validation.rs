@@ -5,11 +5,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::messages::produce::ProduceRequest;
 use protocol::records::Batch;
-use schemas::Budget;
+use schemas::WorkBudget;
 use types::ProducerIdAndEpoch;
 
 use super::{ResolvedBatches, StageOutcome};
-use crate::api::Ctx;
+use crate::api::RequestContext;
 use crate::partition::{Partition, TopicSettings};
 use crate::schema_registry::validation::{
     self, BatchToValidate, CHECK_WITHIN, INLINE_STEPS, SchemaValidationError,
@@ -20,14 +20,14 @@ pub(super) type ValidationResult = (Arc<TopicSettings>, Result<(), SchemaValidat
 
 /// Validates small batches of cached schemas inline. Other batches defer the request until the validator threads are done.
 pub(super) fn validate_schemas(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     _request: &ProduceRequest,
     mut batches: ResolvedBatches,
 ) -> StageOutcome {
     if !ctx.state.validator.is_needed() {
         return StageOutcome::Ready(batches);
     }
-    let (mut budget, mut deferred) = (Budget::new(INLINE_STEPS), Vec::new());
+    let (mut budget, mut deferred) = (WorkBudget::new(INLINE_STEPS), Vec::new());
     for (index, batch) in batches.iter_mut().enumerate() {
         let Ok(batch) = batch else { continue };
         let settings = batch.partition.settings();

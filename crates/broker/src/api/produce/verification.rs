@@ -9,7 +9,7 @@ use protocol::records::BatchHeader;
 use types::ProducerIdAndEpoch;
 
 use super::{ResolvedBatches, StageOutcome};
-use crate::api::Ctx;
+use crate::api::RequestContext;
 use crate::api::transaction::are_served;
 use crate::coordinators::transaction::PendingVerification;
 use crate::partition::VerificationGuard;
@@ -20,7 +20,7 @@ const FIRST_VERSION_WITH_TRANSACTIONS_V2: i16 = 12;
 /// Defers the request until the transaction coordinator has responded, unless the transaction is already open in all its
 /// partitions, as for most requests of a large transaction.
 pub(super) fn verify_transaction(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     request: &ProduceRequest,
     mut batches: ResolvedBatches,
 ) -> StageOutcome {

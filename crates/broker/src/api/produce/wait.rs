@@ -4,38 +4,38 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use net::server::Reply;
+use net::server::ServiceReply;
 use protocol::Str;
 use protocol::messages::produce::{PartitionProduceResponse, ProduceResponse};
 use types::ErrorCode;
 
 use super::append::{endpoints, name_leader};
-use crate::api::Ctx;
-use crate::api::hints::Hints;
+use crate::api::RequestContext;
+use crate::api::leader_hints::ResponseLeaderHints;
 use crate::api::lookup::TopicRef;
-use crate::executor::timers::Deadline;
-use crate::partition::{AckOutcome, Appended, Commit, Partition, PendingAcks};
+use crate::executor::purgatory::PurgatoryGuard;
+use crate::partition::{AckOutcome, CommitWait, Partition, PartitionAppendInfo, PendingAcks};
 
 /// The approximate memory that a waiting request holds for each partition: its part of the response and a queue entry.
 const PARTITION_BYTES: usize = 256;
 
 /// An appended batch that does not satisfy the request's `acks` yet.
 #[derive(Debug)]
-pub(super) struct Unacknowledged {
+pub(super) struct UnacknowledgedBatch {
     /// The index of the topic in the response, and that of the partition in the topic.
     pub(super) position: (usize, usize),
     pub(super) partition: Arc<Partition>,
-    pub(super) appended: Appended,
+    pub(super) appended: PartitionAppendInfo,
 }
 
 /// Queues the request at its partitions and responds when the last one has acknowledged.
 pub(super) fn respond_when_acknowledged(
-    ctx: &Ctx<'_>,
+    ctx: &RequestContext<'_>,
     mut response: ProduceResponse,
-    unacknowledged: Vec<Unacknowledged>,
+    unacknowledged: Vec<UnacknowledgedBatch>,
     needs_all: bool,
     timeout_ms: i32,
-) -> Reply {
+) -> ServiceReply {
     let (pending, done) = PendingAcks::new(unacknowledged.len());
     let mut waiting = Vec::with_capacity(unacknowledged.len());
     for (index, one) in unacknowledged.into_iter().enumerate() {
@@ -45,13 +45,13 @@ pub(super) fn respond_when_acknowledged(
         } else {
             partition.wait_for_sync(appended, &pending, index)
         };
-        if let Commit::Over(outcome) = commit {
+        if let CommitWait::Over(outcome) = commit {
             pending.complete(index, outcome);
         }
         waiting.push((one.position, one.partition.topic_id()));
     }
     let timeout = Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0));
-    let deadline = Deadline::new(&ctx.state.timers, timeout, pending);
+    let deadline = PurgatoryGuard::new(&ctx.state.timers, timeout, pending);
     let responder = ctx.responder();
     let (state, listener) = (Arc::clone(ctx.state), Arc::clone(&ctx.connection.listener));
     let mut held_bytes = 0;
@@ -67,7 +67,7 @@ pub(super) fn respond_when_acknowledged(
         let outcomes = done.await.ok()?;
         drop(deadline);
         let image = state.image();
-        let mut hints = Hints::new(&state.metadata_cache, &image, &listener);
+        let mut hints = ResponseLeaderHints::new(&state.metadata_cache, &image, &listener);
         for (((topic, partition), topic_id), outcome) in waiting.into_iter().zip(outcomes) {
             let topic = response.responses.get_mut(topic)?;
             let partition = topic.partition_responses.get_mut(partition)?;
@@ -85,7 +85,7 @@ pub(super) fn respond_when_acknowledged(
         }
         responder.encode(&response)
     });
-    Reply::Waiting { held_bytes, answer }
+    ServiceReply::Waiting { held_bytes, answer }
 }
 
 fn finish(response: &mut PartitionProduceResponse, outcome: AckOutcome) {

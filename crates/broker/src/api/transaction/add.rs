@@ -1,7 +1,7 @@
 //! `AddPartitionsToTxn` (24) and `AddOffsetsToTxn` (25): a transaction is going to write to more partitions.
 
-use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
-use net::server::Reply;
+use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
+use net::server::ServiceReply;
 use protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
@@ -9,27 +9,30 @@ use protocol::messages::add_partitions_to_txn::{
 use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition, is_internal_topic};
 
-use super::{IDS_MAX, PARTITIONS_MAX, may_produce, to_wire};
-use crate::api::{Ctx, auto_create};
+use super::{IDS_MAX, PARTITIONS_MAX, authorize_transactional_id, to_wire};
+use crate::api::{RequestContext, auto_create};
 use crate::coordinators::group::{self, OFFSETS_TOPIC, partition_of};
-use crate::coordinators::transaction::{Addition, add_batched, find_by_name};
+use crate::coordinators::transaction::{AddPartitionsParams, add_batched, find_by_name};
 
 /// Since which version `AddPartitionsToTxn` is a request of brokers.
 const FIRST_VERSION_OF_BROKERS: i16 = 4;
 /// Since which version of both a producer knows `PRODUCER_FENCED`.
 const FIRST_VERSION_WITH_FENCED: i16 = 2;
 
-pub(crate) fn partitions(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
+pub(crate) fn partitions(
+    ctx: &RequestContext<'_>,
+    request: AddPartitionsToTxnRequest,
+) -> ServiceReply {
     let of_brokers = request.transactions.iter().flat_map(|it| &it.topics);
     let topics = of_brokers.chain(&request.v3_and_below_topics);
     let count: usize = topics.map(|topic| topic.partitions.len()).sum();
     if count > PARTITIONS_MAX || request.transactions.len() > IDS_MAX {
-        return Reply::Close("too many partitions in one request");
+        return ServiceReply::Close("too many partitions in one request");
     }
     if ctx.version() < FIRST_VERSION_OF_BROKERS {
         return of_producer(ctx, request);
     }
-    if !ctx.may_with_cluster(Operation::ClusterAction) {
+    if !ctx.authorize_cluster(Operation::ClusterAction) {
         return ctx.respond(&AddPartitionsToTxnResponse {
             error_code: ErrorCode::ClusterAuthorizationFailed.to_wire(),
             ..AddPartitionsToTxnResponse::default()
@@ -38,8 +41,8 @@ pub(crate) fn partitions(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> R
     ctx.respond_later(add_batched(ctx.state, request, &find_by_name))
 }
 
-fn of_producer(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
-    let addition = Addition {
+fn of_producer(ctx: &RequestContext<'_>, request: AddPartitionsToTxnRequest) -> ServiceReply {
+    let addition = AddPartitionsParams {
         id: request.v3_and_below_transactional_id,
         producer: ProducerIdAndEpoch::new(
             request.v3_and_below_producer_id,
@@ -52,11 +55,11 @@ fn of_producer(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
         results_by_topic_v3_and_below,
         ..AddPartitionsToTxnResponse::default()
     };
-    if let Err(code) = may_produce(ctx, &addition.id) {
+    if let Err(code) = authorize_transactional_id(ctx, &addition.id) {
         return ctx.respond(&response(addition.refused(code)));
     }
     let asked = addition.ask(ctx.state, &|image, topic| match !is_internal_topic(topic)
-        && ctx.may_with_topic(Operation::Write, topic)
+        && ctx.authorize_topic(Operation::Write, topic)
     {
         true => find_by_name(image, topic),
         false => Err(ErrorCode::TopicAuthorizationFailed),
@@ -76,16 +79,16 @@ fn of_producer(ctx: &Ctx<'_>, request: AddPartitionsToTxnRequest) -> Reply {
     })
 }
 
-pub(crate) fn offsets(ctx: &Ctx<'_>, request: AddOffsetsToTxnRequest) -> Reply {
+pub(crate) fn offsets(ctx: &RequestContext<'_>, request: AddOffsetsToTxnRequest) -> ServiceReply {
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
     let response = move |code| AddOffsetsToTxnResponse {
         error_code: to_wire(code, knows_fenced),
         ..AddOffsetsToTxnResponse::default()
     };
-    let partition = may_produce(ctx, &request.transactional_id)
+    let partition = authorize_transactional_id(ctx, &request.transactional_id)
         .and_then(|()| partition_of_group(ctx, &request.group_id));
     let add = match partition {
-        Ok(partition) => Request::Add {
+        Ok(partition) => TransactionRequest::Add {
             producer: ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch),
             partitions: vec![partition],
             protocol: TransactionVersion::V1,
@@ -104,8 +107,11 @@ pub(crate) fn offsets(ctx: &Ctx<'_>, request: AddOffsetsToTxnRequest) -> Reply {
     })
 }
 
-fn partition_of_group(ctx: &Ctx<'_>, group_id: &str) -> Result<TopicPartition, ErrorCode> {
-    if !ctx.may(Operation::Read, ResourceKind::Group, group_id) {
+fn partition_of_group(
+    ctx: &RequestContext<'_>,
+    group_id: &str,
+) -> Result<TopicPartition, ErrorCode> {
+    if !ctx.authorize(Operation::Read, ResourceKind::Group, group_id) {
         return Err(ErrorCode::GroupAuthorizationFailed);
     }
     let Some(index) = partition_of(&ctx.image(), group_id).map(|(index, _)| index) else {

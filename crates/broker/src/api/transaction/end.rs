@@ -1,7 +1,7 @@
 //! `EndTxn` (26): a producer commits or aborts. `WriteTxnMarkers` (27): an operator aborts a transaction that hangs.
 
-use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
-use net::server::Reply;
+use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
+use net::server::ServiceReply;
 use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
 use protocol::records::Outcome;
@@ -9,8 +9,8 @@ use security::acl::{CLUSTER, Operation, ResourceKind};
 use tracing::info;
 use types::{ErrorCode, ProducerIdAndEpoch};
 
-use super::{PARTITIONS_MAX, are_served, may_produce, to_wire};
-use crate::api::Ctx;
+use super::{PARTITIONS_MAX, are_served, authorize_transactional_id, to_wire};
+use crate::api::RequestContext;
 use crate::coordinators::transaction::{markers_response, write_requested};
 
 /// Since which version a producer knows `PRODUCER_FENCED`.
@@ -18,7 +18,7 @@ const FIRST_VERSION_WITH_FENCED: i16 = 2;
 /// Since which version each transaction has an epoch of its own.
 const FIRST_VERSION_OF_SECOND_PROTOCOL: i16 = 5;
 
-pub(crate) fn handle(ctx: &Ctx<'_>, request: EndTxnRequest) -> Reply {
+pub(crate) fn handle(ctx: &RequestContext<'_>, request: EndTxnRequest) -> ServiceReply {
     let knows_fenced = ctx.version() >= FIRST_VERSION_WITH_FENCED;
     let response = move |answer| {
         let (code, producer) = match answer {
@@ -33,10 +33,10 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: EndTxnRequest) -> Reply {
             ..EndTxnResponse::default()
         }
     };
-    if let Err(code) = may_produce(ctx, &request.transactional_id) {
+    if let Err(code) = authorize_transactional_id(ctx, &request.transactional_id) {
         return ctx.respond(&response(TransactionResponse::Refused(code)));
     }
-    let end = Request::End {
+    let end = TransactionRequest::End {
         producer: ProducerIdAndEpoch::new(request.producer_id, request.producer_epoch),
         outcome: match request.committed {
             true => Outcome::Commit,
@@ -54,16 +54,19 @@ pub(crate) fn handle(ctx: &Ctx<'_>, request: EndTxnRequest) -> Reply {
     ctx.respond_later(async move { response(asked.await) })
 }
 
-pub(crate) fn write_markers(ctx: &Ctx<'_>, request: WriteTxnMarkersRequest) -> Reply {
+pub(crate) fn write_markers(
+    ctx: &RequestContext<'_>,
+    request: WriteTxnMarkersRequest,
+) -> ServiceReply {
     let topics = request.markers.iter().flat_map(|it| &it.topics);
     let count: usize = topics.map(|topic| topic.partition_indexes.len()).sum();
     if count > PARTITIONS_MAX {
-        return Reply::Close("too many partitions in one request");
+        return ServiceReply::Close("too many partitions in one request");
     }
-    let may_alter = ctx
-        .guard(&ctx.image())
-        .may(Operation::Alter, ResourceKind::Cluster, CLUSTER);
-    let refusal = match may_alter || ctx.may_with_cluster(Operation::ClusterAction) {
+    let may_alter =
+        ctx.guard(&ctx.image())
+            .authorize(Operation::Alter, ResourceKind::Cluster, CLUSTER);
+    let error = match may_alter || ctx.authorize_cluster(Operation::ClusterAction) {
         false => ErrorCode::ClusterAuthorizationFailed,
         true if !are_served(ctx) => ErrorCode::UnsupportedVersion,
         true => {
@@ -76,5 +79,5 @@ pub(crate) fn write_markers(ctx: &Ctx<'_>, request: WriteTxnMarkersRequest) -> R
             return ctx.respond_later(write_requested(ctx.state, request));
         }
     };
-    ctx.respond(&markers_response(&request, std::iter::repeat(refusal)))
+    ctx.respond(&markers_response(&request, std::iter::repeat(error)))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::{GroupId, Position, Standing};
+use coordinator::{GroupId, GroupOffsetPosition, GroupSummary};
 use metadata::MetadataImage;
 use types::{NodeId, Offset, PartitionIndex, TimestampMs, TopicId};
 
@@ -13,12 +13,12 @@ use crate::state::BrokerState;
 
 /// The groups of this broker at one moment.
 #[derive(Debug, Default)]
-pub(crate) struct Measurement {
+pub(crate) struct LagMeasurement {
     /// When the measurement finished, on the monotonic clock.
     pub(crate) finished: Duration,
     pub(crate) at_ms: TimestampMs,
     /// Ordered by group id.
-    pub(crate) groups: Vec<Group>,
+    pub(crate) groups: Vec<MeasuredGroup>,
     /// The number of groups in each state, including the groups that are left out.
     pub(crate) states: BTreeMap<&'static str, usize>,
     /// Shards whose groups are not known yet.
@@ -29,26 +29,26 @@ pub(crate) struct Measurement {
 
 /// One group in a measurement.
 #[derive(Debug)]
-pub(crate) struct Group {
+pub(crate) struct MeasuredGroup {
     pub(crate) id: GroupId,
     pub(crate) member_count: usize,
     /// By topic and partition.
-    pub(crate) offsets: Vec<Behind>,
+    pub(crate) offsets: Vec<MeasuredPartitionLag>,
     /// Whether none of its offsets is left out.
     pub(crate) is_whole: bool,
 }
 
 /// A committed offset, and the response of the partition's leader for it.
 #[derive(Debug)]
-pub(crate) struct Behind {
-    pub(crate) position: Position,
+pub(crate) struct MeasuredPartitionLag {
+    pub(crate) position: GroupOffsetPosition,
     pub(crate) leader: Option<NodeId>,
     pub(crate) high_watermark: Option<Offset>,
     /// The timestamp of the first batch that the group has not consumed.
     pub(crate) timestamp_ms: Option<TimestampMs>,
 }
 
-impl Behind {
+impl MeasuredPartitionLag {
     /// Returns `None` if the leader did not respond. A group may commit an offset beyond the end.
     pub(crate) fn lag(&self) -> Option<i64> {
         Some(
@@ -78,8 +78,8 @@ pub(crate) fn lag_seconds(
     Some(metrics::real(age_ms) / 1000.0)
 }
 
-impl Measurement {
-    pub(crate) fn group(&self, id: &str) -> Option<&Group> {
+impl LagMeasurement {
+    pub(crate) fn group(&self, id: &str) -> Option<&MeasuredGroup> {
         let found = self.groups.binary_search_by(|group| (*group.id).cmp(id));
         self.groups.get(found.ok()?)
     }
@@ -89,14 +89,14 @@ impl Measurement {
 const ID_BYTES_MAX: usize = 255;
 
 /// Collects the committed offsets, and reuses the timestamps of `before`. Takes each shard's lock twice.
-pub(super) fn gather(state: &BrokerState, before: Option<&Measurement>) -> Measurement {
+pub(super) fn gather(state: &BrokerState, before: Option<&LagMeasurement>) -> LagMeasurement {
     let image = Arc::clone(&state.image());
-    let mut measurement = Measurement::default();
+    let mut measurement = LagMeasurement::default();
     let chosen = choose(state, &image, &mut measurement);
     let timestamps = before.map(timestamps).unwrap_or_default();
-    let behind = |position: Position| {
+    let behind = |position: GroupOffsetPosition| {
         let partition = image.partition(position.topic_id, position.partition);
-        Behind {
+        MeasuredPartitionLag {
             leader: partition.and_then(|it| it.leader),
             high_watermark: None,
             timestamp_ms: timestamps.get(&key(&position)).copied(),
@@ -109,7 +109,7 @@ pub(super) fn gather(state: &BrokerState, before: Option<&Measurement>) -> Measu
             return;
         };
         let mut positions = standing.positions(&image);
-        let group = Group {
+        let group = MeasuredGroup {
             id: Arc::clone(standing.id),
             member_count: standing.member_count,
             offsets: positions.by_ref().take(*count).map(behind).collect(),
@@ -125,12 +125,12 @@ pub(super) fn gather(state: &BrokerState, before: Option<&Measurement>) -> Measu
 fn choose(
     state: &BrokerState,
     image: &MetadataImage,
-    measurement: &mut Measurement,
+    measurement: &mut LagMeasurement,
 ) -> BTreeMap<GroupId, usize> {
     let groups_max = limit(state.config.metrics.groups_max);
     let mut chosen = BTreeMap::<GroupId, usize>::new();
     let states = &mut measurement.states;
-    measurement.loading_count = state.groups.for_each(|standing: Standing<'_>| {
+    measurement.loading_count = state.groups.for_each(|standing: GroupSummary<'_>| {
         *states.entry(standing.state).or_default() += 1;
         let is_earlier = chosen
             .last_key_value()
@@ -154,11 +154,11 @@ fn choose(
 
 type Key = (TopicId, PartitionIndex, Offset);
 
-fn key(position: &Position) -> Key {
+fn key(position: &GroupOffsetPosition) -> Key {
     (position.topic_id, position.partition, position.offset)
 }
 
-fn timestamps(measurement: &Measurement) -> HashMap<Key, TimestampMs> {
+fn timestamps(measurement: &LagMeasurement) -> HashMap<Key, TimestampMs> {
     let offsets = measurement.groups.iter().flat_map(|group| &group.offsets);
     let known = offsets.filter_map(|it| Some((key(&it.position), it.timestamp_ms?)));
     known.collect()

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use coordinator::GroupId;
 use types::TimestampMs;
 
-use super::gather::{Behind, Group, Measurement, lag_seconds};
+use super::gather::{LagMeasurement, MeasuredGroup, MeasuredPartitionLag, lag_seconds};
 
 /// The interval between two points.
 pub(crate) const EVERY_MS: i64 = 10_000;
@@ -14,7 +14,7 @@ const KEPT_MS: i64 = 3_600_000;
 
 /// The groups of the newest measurement.
 #[derive(Debug, Default)]
-pub(super) struct History(BTreeMap<GroupId, VecDeque<Run>>);
+pub(super) struct GroupLagHistory(BTreeMap<GroupId, VecDeque<Run>>);
 
 /// Consecutive measurements with the same result.
 #[derive(Clone, Copy, Debug)]
@@ -34,7 +34,7 @@ struct Total {
 
 /// A group's lag at one time.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Point {
+pub(crate) struct GroupLagSample {
     pub(crate) at_ms: TimestampMs,
     pub(crate) lag: i64,
     /// The largest of its partitions; `None` if none is known.
@@ -43,10 +43,13 @@ pub(crate) struct Point {
 
 impl Total {
     /// Returns `None` if a partition is missing, because the smaller sum would look like progress.
-    fn of(group: &Group) -> Option<Self> {
-        let mut lags = group.offsets.iter().map(Behind::lag);
+    fn of(group: &MeasuredGroup) -> Option<Self> {
+        let mut lags = group.offsets.iter().map(MeasuredPartitionLag::lag);
         let lag = lags.try_fold(0_i64, |sum, lag| Some(sum.saturating_add(lag?)))?;
-        let waiting = group.offsets.iter().filter_map(Behind::waiting_since_ms);
+        let waiting = group
+            .offsets
+            .iter()
+            .filter_map(MeasuredPartitionLag::waiting_since_ms);
         let waiting_since_ms = waiting.min();
         group.is_whole.then_some(Self {
             lag,
@@ -55,9 +58,9 @@ impl Total {
     }
 }
 
-impl History {
+impl GroupLagHistory {
     /// Adds a measurement, and forgets the groups that it does not have. Returns whether a lag has changed.
-    pub(super) fn add(&mut self, measurement: &Measurement) -> bool {
+    pub(super) fn add(&mut self, measurement: &LagMeasurement) -> bool {
         self.0.retain(|id, _| measurement.group(id).is_some());
         let mut has_changed = false;
         for group in &measurement.groups {
@@ -70,7 +73,7 @@ impl History {
     }
 
     /// Oldest first.
-    pub(super) fn points(&self, group: &str, since_ms: TimestampMs) -> Vec<Point> {
+    pub(super) fn points(&self, group: &str, since_ms: TimestampMs) -> Vec<GroupLagSample> {
         let runs = self.0.get(group).into_iter().flatten();
         runs.flat_map(Run::points)
             .filter(|it| it.at_ms >= since_ms)
@@ -105,10 +108,10 @@ fn add(runs: &mut VecDeque<Run>, at_ms: TimestampMs, total: Total) -> bool {
 }
 
 impl Run {
-    fn points(&self) -> impl Iterator<Item = Point> {
+    fn points(&self) -> impl Iterator<Item = GroupLagSample> {
         let times = (0..).map(|step| self.from_ms + step * EVERY_MS);
         let times = times.take_while(|at_ms| *at_ms < self.until_ms);
-        times.chain([self.until_ms]).map(|at_ms| Point {
+        times.chain([self.until_ms]).map(|at_ms| GroupLagSample {
             at_ms,
             lag: self.total.lag,
             lag_seconds: lag_seconds(self.total.lag, self.total.waiting_since_ms, at_ms),

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rpc::lag::{End, Ends, Leader, Position};
-use rpc::replication::Token;
+use rpc::lag::{End, LagPosition, PartitionEndSource, PartitionEndsFuture};
+use rpc::replication::IncarnationToken;
 use storage::LogReader;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -24,13 +24,17 @@ const TIMESTAMPS_WITHIN: Duration = Duration::from_millis(700);
 
 /// Serves lag requests from the group coordinators on other brokers.
 #[derive(Debug)]
-pub(crate) struct OwnEnds(pub(crate) Arc<BrokerState>);
+pub(crate) struct LeaderLagService(pub(crate) Arc<BrokerState>);
 
-impl Leader for OwnEnds {
-    fn ends(&self, token: Token, positions: Vec<Position>) -> Option<Ends> {
+impl PartitionEndSource for LeaderLagService {
+    fn ends(
+        &self,
+        token: IncarnationToken,
+        positions: Vec<LagPosition>,
+    ) -> Option<PartitionEndsFuture> {
         let own = self.0.image().broker(self.0.node_id())?.incarnation;
         let ends = ends(Arc::clone(&self.0), positions);
-        (token == Token::of(own)).then(|| Box::pin(ends) as Ends)
+        (token == IncarnationToken::of(own)).then(|| Box::pin(ends) as PartitionEndsFuture)
     }
 }
 
@@ -47,7 +51,7 @@ struct Wanted {
 ///
 /// # Cancel safety
 /// Cancel-safe.
-pub(super) async fn ends(state: Arc<BrokerState>, positions: Vec<Position>) -> Vec<End> {
+pub(super) async fn ends(state: Arc<BrokerState>, positions: Vec<LagPosition>) -> Vec<End> {
     let (lags, own) = (&state.metrics.lags, Arc::clone(&state));
     let looked = on_thread(&lags.looking, move || high_watermarks(&own, &positions));
     let (mut ends, wanted) = looked.await.unwrap_or_default();
@@ -85,7 +89,7 @@ async fn on_thread<T: Send + 'static>(
 }
 
 /// Ends without timestamps, and the timestamps to read, those of the largest lags first.
-fn high_watermarks(state: &BrokerState, positions: &[Position]) -> (Vec<End>, Vec<Wanted>) {
+fn high_watermarks(state: &BrokerState, positions: &[LagPosition]) -> (Vec<End>, Vec<Wanted>) {
     let mut ends = vec![End::default(); positions.len()];
     let mut wanted = Vec::new();
     // Many groups may read a partition whose lock is not free: it is waited for once.

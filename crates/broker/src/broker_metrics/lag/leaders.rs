@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use rpc::lag::{End, Position};
-use rpc::replication::Token;
+use rpc::lag::{End, LagPosition};
+use rpc::replication::IncarnationToken;
 use tokio::time::timeout;
 use tracing::debug;
 use types::NodeId;
 
 use super::leader;
-use super::{Behind, Measurement};
+use super::{LagMeasurement, MeasuredPartitionLag};
 use crate::peers::address_of;
 use crate::state::BrokerState;
 
@@ -23,8 +23,8 @@ const ANSWER_MAX: Duration = Duration::from_millis(1500);
 ///
 /// # Cancel safety
 /// Cancel-safe.
-pub(super) async fn ask(state: &Arc<BrokerState>, measurement: &mut Measurement) {
-    let mut by_leader = BTreeMap::<NodeId, Vec<&mut Behind>>::new();
+pub(super) async fn ask(state: &Arc<BrokerState>, measurement: &mut LagMeasurement) {
+    let mut by_leader = BTreeMap::<NodeId, Vec<&mut MeasuredPartitionLag>>::new();
     for behind in measurement.groups.iter_mut().flat_map(|it| &mut it.offsets) {
         if let Some(leader) = behind.leader {
             by_leader.entry(leader).or_default().push(behind);
@@ -34,10 +34,14 @@ pub(super) async fn ask(state: &Arc<BrokerState>, measurement: &mut Measurement)
     join_all(asking.map(|(leader, offsets)| fill_in(state, leader, offsets))).await;
 }
 
-async fn fill_in(state: &Arc<BrokerState>, leader: NodeId, offsets: Vec<&mut Behind>) {
+async fn fill_in(
+    state: &Arc<BrokerState>,
+    leader: NodeId,
+    offsets: Vec<&mut MeasuredPartitionLag>,
+) {
     let mut positions = Vec::with_capacity(offsets.len());
     for behind in &offsets {
-        positions.push(Position {
+        positions.push(LagPosition {
             topic_id: behind.position.topic_id,
             partition: behind.position.partition,
             offset: behind.position.offset,
@@ -53,7 +57,7 @@ async fn fill_in(state: &Arc<BrokerState>, leader: NodeId, offsets: Vec<&mut Beh
             }
         }
         Err(reason) => {
-            debug!(%leader, reason, "cannot measure consumer lag for a leader's partitions")
+            debug!(%leader, reason, "cannot measure consumer lag for a leader's partitions");
         }
     }
 }
@@ -62,7 +66,7 @@ async fn fill_in(state: &Arc<BrokerState>, leader: NodeId, offsets: Vec<&mut Beh
 async fn ends(
     state: &Arc<BrokerState>,
     leader: NodeId,
-    positions: Vec<Position>,
+    positions: Vec<LagPosition>,
 ) -> Result<Vec<End>, String> {
     if leader == state.node_id() {
         return Ok(leader::ends(Arc::clone(state), positions).await);
@@ -73,5 +77,10 @@ async fn ends(
     let connector = state
         .dialler
         .to(address.ok_or("it has no inter-broker listener")?);
-    rpc::lag::ask(&connector, Token::of(broker.incarnation), &positions).await
+    rpc::lag::ask(
+        &connector,
+        IncarnationToken::of(broker.incarnation),
+        &positions,
+    )
+    .await
 }

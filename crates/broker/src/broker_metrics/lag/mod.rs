@@ -16,7 +16,7 @@ mod series;
 use std::sync::Arc;
 use std::time::Duration;
 
-use history::History;
+use history::GroupLagHistory;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
@@ -25,9 +25,9 @@ use types::TimestampMs;
 use crate::executor::workers::run_blocking;
 use crate::state::BrokerState;
 
-pub(crate) use gather::{Behind, Measurement, lag_seconds};
-pub(crate) use history::{EVERY_MS, Point};
-pub(crate) use leader::OwnEnds;
+pub(crate) use gather::{LagMeasurement, MeasuredPartitionLag, lag_seconds};
+pub(crate) use history::{EVERY_MS, GroupLagSample};
+pub(crate) use leader::LeaderLagService;
 pub(super) use series::write;
 
 /// The shortest interval between two measurements, since each locks all shards and calls every leader.
@@ -48,7 +48,7 @@ pub(crate) async fn keep_history(state: Arc<BrokerState>, stop: CancellationToke
 ///
 /// # Cancel safety
 /// Cancel-safe: the next caller measures.
-pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<Measurement>> {
+pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<LagMeasurement>> {
     let lags = &state.metrics.lags;
     let turn = Arc::clone(&lags.turn).acquire_owned().await.ok()?;
     let (before, now) = (lags.newest(), state.clock.monotonic());
@@ -60,7 +60,7 @@ pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<Measurement>
     }
     // Offsets first: with ends that are read later, a lag is never negative.
     let (mut measurement, _turn) = match state.groups.has_shards() {
-        false => (Measurement::default(), turn),
+        false => (LagMeasurement::default(), turn),
         true => {
             let state = Arc::clone(state);
             // The thread holds the permit, because it may wait for a shard's lock longer than the caller does.
@@ -86,7 +86,7 @@ const AGE_MAX: Duration = Duration::from_secs(5);
 
 /// The newest measurement, and the history. Shared; the lock is never held across a wait.
 #[derive(Debug)]
-pub(crate) struct Lags {
+pub(crate) struct ConsumerLagMetrics {
     kept: Mutex<Kept>,
     /// Held while a measurement runs.
     pub(crate) turn: Arc<Semaphore>,
@@ -100,8 +100,8 @@ pub(crate) struct Lags {
 
 #[derive(Debug, Default)]
 struct Kept {
-    newest: Option<Arc<Measurement>>,
-    history: History,
+    newest: Option<Arc<LagMeasurement>>,
+    history: GroupLagHistory,
     /// Whether the newest measurement differs from the one before. Producers may write to other brokers alone.
     has_changed: bool,
     /// The bytes that had been appended here, commits among them, when a measurement was last found due.
@@ -109,7 +109,7 @@ struct Kept {
     wanted_until: Duration,
 }
 
-impl Default for Lags {
+impl Default for ConsumerLagMetrics {
     fn default() -> Self {
         Self {
             kept: Mutex::default(),
@@ -121,25 +121,30 @@ impl Default for Lags {
     }
 }
 
-impl Lags {
-    pub(crate) fn newest(&self) -> Option<Arc<Measurement>> {
+impl ConsumerLagMetrics {
+    pub(crate) fn newest(&self) -> Option<Arc<LagMeasurement>> {
         self.kept.lock().newest.clone()
     }
 
-    pub(crate) fn add(&self, measurement: Arc<Measurement>) {
+    pub(crate) fn add(&self, measurement: Arc<LagMeasurement>) {
         let mut kept = self.kept.lock();
         kept.has_changed = kept.history.add(&measurement);
         kept.newest = Some(measurement);
     }
 
     /// The newest measurement, unless it is too old at `now`.
-    pub(crate) fn fresh(&self, now: Duration) -> Option<Arc<Measurement>> {
+    pub(crate) fn fresh(&self, now: Duration) -> Option<Arc<LagMeasurement>> {
         self.newest()
             .filter(|it| now.saturating_sub(it.finished) < AGE_MAX)
     }
 
     /// The lag of a group from `since_ms` on. Measuring goes on for a while from `now`, for the next look.
-    pub(crate) fn look_at(&self, group: &str, since_ms: TimestampMs, now: Duration) -> Vec<Point> {
+    pub(crate) fn look_at(
+        &self,
+        group: &str,
+        since_ms: TimestampMs,
+        now: Duration,
+    ) -> Vec<GroupLagSample> {
         let mut kept = self.kept.lock();
         kept.wanted_until = now + INTEREST;
         kept.history.points(group, since_ms)

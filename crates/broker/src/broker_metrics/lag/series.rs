@@ -1,12 +1,12 @@
 //! A measurement as series of `/metrics`.
 
 use metrics::names::groups as names;
-use metrics::{Family, Labels, Page, Subject, Value};
+use metrics::{LabelSet, MetricFamily, MetricsPage, SampleSubject, SampleValue};
 
-use super::{Behind, Measurement, lag_seconds};
+use super::{LagMeasurement, MeasuredPartitionLag, lag_seconds};
 
 /// Writes the groups that the reader may see, with their offsets in the topics that it may see.
-pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measurement) {
+pub(in crate::broker_metrics) fn write(page: &mut MetricsPage<'_>, measurement: &LagMeasurement) {
     let mut samples = page.family(&names::COUNT);
     for (state, count) in &measurement.states {
         samples.add(&[(*state).into()], *count);
@@ -15,7 +15,7 @@ pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measur
 
     let (mut groups, mut topics, mut offsets) = (Vec::new(), Vec::new(), Vec::new());
     for group in &measurement.groups {
-        if !page.may_see(Subject::Group(&group.id)) {
+        if !page.may_see(SampleSubject::Group(&group.id)) {
             continue;
         }
         let (id, first) = ((&*group.id).into(), offsets.len());
@@ -24,10 +24,10 @@ pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measur
             .chunk_by(|a, b| a.position.topic_id == b.position.topic_id)
         {
             let topic = &*of_topic[0].position.topic;
-            if page.may_see(Subject::Topic(topic)) {
-                topics.push((Labels::of(&names::LAG_SUM, &[id, topic.into()]), of_topic));
+            if page.may_see(SampleSubject::Topic(topic)) {
+                topics.push((LabelSet::of(&names::LAG_SUM, &[id, topic.into()]), of_topic));
                 let labels =
-                    |index: i32| Labels::of(&names::LAG, &[id, topic.into(), index.into()]);
+                    |index: i32| LabelSet::of(&names::LAG, &[id, topic.into(), index.into()]);
                 offsets.extend(
                     of_topic
                         .iter()
@@ -37,7 +37,7 @@ pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measur
         }
         let unknown = offsets[first..].iter().filter(|(_, it)| it.lag().is_none());
         let counts = (group.member_count, unknown.count());
-        groups.push((Labels::of(&names::MEMBERS, &[id]), counts));
+        groups.push((LabelSet::of(&names::MEMBERS, &[id]), counts));
     }
     rows(page, &names::MEMBERS, &groups, |it| Some(it.0));
     rows(page, &names::LAG_UNKNOWN, &groups, |it| Some(it.1));
@@ -49,7 +49,7 @@ pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measur
     });
     rows(page, &names::LAG_SUM, &topics, |all| {
         all.iter()
-            .filter_map(Behind::lag)
+            .filter_map(MeasuredPartitionLag::lag)
             .reduce(i64::saturating_add)
     });
     rows(page, &names::OFFSET, &offsets, |it| {
@@ -61,10 +61,10 @@ pub(in crate::broker_metrics) fn write(page: &mut Page<'_>, measurement: &Measur
     });
 }
 
-fn rows<T, V: Into<Value>>(
-    page: &mut Page<'_>,
-    family: &'static Family,
-    rows: &[(Labels, T)],
+fn rows<T, V: Into<SampleValue>>(
+    page: &mut MetricsPage<'_>,
+    family: &'static MetricFamily,
+    rows: &[(LabelSet, T)],
     figure: impl Fn(&T) -> Option<V>,
 ) {
     let mut samples = page.family(family);

@@ -8,19 +8,19 @@ use std::sync::Arc;
 use config::server::ServerConfig;
 pub(crate) use coordinator::OFFSETS_TOPIC;
 use coordinator::runtime::CoordinatorShard;
-use coordinator::{Caller, GroupResponse, GroupShard, Request, Standing};
+use coordinator::{GroupCaller, GroupRequest, GroupResponse, GroupShard, GroupSummary};
 use metadata::{MetadataImage, PartitionRegistration};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
-use protocol::records::Marker;
-use rpc::transport::Dialler;
+use protocol::records::TxnMarkerEntry;
+use rpc::transport::NodeDialler;
 use security::acl::ResourceKind;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{Semaphore, oneshot};
 use types::{ErrorCode, PartitionIndex};
 
-pub(crate) use self::moving::MovedGroups;
+pub(crate) use self::moving::MovedGroupsService;
 use super::runtime::{CoordinatorDeps, CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
-use crate::partition::{Appended, Partition, VerificationGuard};
+use crate::partition::{Partition, PartitionAppendInfo, VerificationGuard};
 
 /// The key type of group ids in `FindCoordinator`.
 pub(crate) const KEY_TYPE: i8 = 0;
@@ -68,13 +68,13 @@ impl GroupReply {
 #[derive(Debug)]
 pub(crate) struct GroupCoordinator {
     pub(crate) runtime: Arc<CoordinatorRuntime<GroupShard>>,
-    dialler: Dialler,
+    dialler: NodeDialler,
     /// Held while moved groups are read for another partition.
     handing_over: Arc<Semaphore>,
 }
 
 impl GroupCoordinator {
-    pub(crate) fn new(deps: &CoordinatorDeps, dialler: Dialler) -> Arc<Self> {
+    pub(crate) fn new(deps: &CoordinatorDeps, dialler: NodeDialler) -> Arc<Self> {
         let hooks = CoordinatorHooks {
             reconfigure: |config, image, delta| {
                 settings::are_concerned(delta).then(|| settings::of(config, image))
@@ -93,8 +93,8 @@ impl GroupCoordinator {
     /// Passes the request to its group. `guard` is needed for offsets in a transaction.
     pub(crate) fn handle(
         &self,
-        caller: &Caller,
-        request: &Request,
+        caller: &GroupCaller,
+        request: &GroupRequest,
         guard: VerificationGuard,
     ) -> GroupReply {
         let handle = |()| (self.runtime).handle(request.group_id(), (caller, request), guard);
@@ -121,8 +121,8 @@ impl GroupCoordinator {
     pub(crate) fn append_marker(
         &self,
         partition: &Partition,
-        marker: Marker,
-    ) -> Result<Appended, ErrorCode> {
+        marker: TxnMarkerEntry,
+    ) -> Result<PartitionAppendInfo, ErrorCode> {
         let not_leader = ErrorCode::NotLeaderOrFollower;
         let handle = self
             .runtime
@@ -168,7 +168,7 @@ impl GroupCoordinator {
     }
 
     /// Calls `show` with every group, under the lock of its shard. Returns how many shards are still loading.
-    pub(crate) fn for_each(&self, mut show: impl FnMut(Standing<'_>)) -> usize {
+    pub(crate) fn for_each(&self, mut show: impl FnMut(GroupSummary<'_>)) -> usize {
         let mut loading_count = 0;
         for handle in self.runtime.shards() {
             handle.inspect(&self.runtime, |runtime| match runtime.active_shard() {

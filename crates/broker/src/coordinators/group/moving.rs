@@ -6,11 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::handover::{Moved, batches};
-use coordinator::runtime::KeyAndValue;
+use coordinator::handover::{MovedGroupsCollector, batches};
+use coordinator::runtime::EncodedKeyValue;
 use coordinator::{GroupPartitioner, GroupShard, OFFSETS_TOPIC};
-use rpc::groups::{Giver, Move, Records, Refusal, ask};
-use rpc::replication::Token;
+use rpc::groups::{GroupMove, GroupMoveError, MovedGroupsSource, MovedRecordsFuture, ask};
+use rpc::replication::IncarnationToken;
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
@@ -18,7 +18,7 @@ use types::{Offset, PartitionIndex};
 
 use super::GroupCoordinator;
 use crate::coordinators::runtime::{BatchWriteError, ShardHandle};
-use crate::partition::MayNot;
+use crate::partition::AppendPrecheckError;
 use crate::peers::address_of;
 
 /// The largest batch.
@@ -39,11 +39,11 @@ enum GroupCopyError {
     #[error("their former partition {0} has no leader")]
     NoLeader(PartitionIndex),
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] GroupMoveError),
     #[error(transparent)]
     Rpc(#[from] rpc::groups::Error),
     #[error("their new partition is not writable: {0:?}")]
-    NotWritable(MayNot),
+    NotWritable(AppendPrecheckError),
     #[error(transparent)]
     Write(#[from] BatchWriteError),
     #[error("their new partition is being reloaded or has another leader")]
@@ -105,7 +105,7 @@ async fn copy(
     former: PartitionIndex,
 ) -> Result<usize, GroupCopyError> {
     check_writable(shard)?;
-    let request = Move {
+    let request = GroupMove {
         topic_id: shard.partition.key().0,
         former,
         partition: shard.partition.topic_partition().partition,
@@ -142,7 +142,7 @@ async fn copy(
 enum FormerLeader {
     Here,
     /// Another broker's inter-broker address and token.
-    At(String, Token),
+    At(String, IncarnationToken),
 }
 
 impl FormerLeader {
@@ -157,7 +157,7 @@ impl FormerLeader {
             broker,
             &groups.runtime.deps.config.listeners.inter_broker_name,
         )?;
-        Some(Self::At(address, Token::of(broker.incarnation)))
+        Some(Self::At(address, IncarnationToken::of(broker.incarnation)))
     }
 }
 
@@ -166,7 +166,7 @@ fn append_moved(
     groups: &GroupCoordinator,
     shard: &ShardHandle<GroupShard>,
     former: PartitionIndex,
-    batch: Vec<KeyAndValue>,
+    batch: Vec<EncodedKeyValue>,
     is_last: bool,
 ) -> Result<Offset, GroupCopyError> {
     let appended = shard.with_runtime(&groups.runtime, |runtime, writer, cx| {
@@ -184,24 +184,24 @@ fn append_moved(
 }
 
 fn check_writable(shard: &ShardHandle<GroupShard>) -> Result<(), GroupCopyError> {
-    let writable = shard.partition.may_append(shard.elected_epoch);
+    let writable = shard.partition.check_append(shard.elected_epoch);
     writable.map_err(GroupCopyError::NotWritable)
 }
 
 /// Serves other brokers the groups that have moved away from partitions that this broker leads.
 #[derive(Debug)]
-pub(crate) struct MovedGroups {
+pub(crate) struct MovedGroupsService {
     groups: Arc<GroupCoordinator>,
 }
 
-impl MovedGroups {
+impl MovedGroupsService {
     pub(crate) const fn new(groups: Arc<GroupCoordinator>) -> Self {
         Self { groups }
     }
 }
 
-impl Giver for MovedGroups {
-    fn moved(&self, token: Token, request: Move) -> Records {
+impl MovedGroupsSource for MovedGroupsService {
+    fn moved(&self, token: IncarnationToken, request: GroupMove) -> MovedRecordsFuture {
         let groups = Arc::clone(&self.groups);
         Box::pin(async move {
             let own = groups
@@ -211,8 +211,8 @@ impl Giver for MovedGroups {
                 .newest()
                 .broker(groups.runtime.deps.config.node_id)
                 .map(|broker| broker.incarnation);
-            if own.is_none_or(|incarnation| token != Token::of(incarnation)) {
-                return Err(Refusal::NotAllowed);
+            if own.is_none_or(|incarnation| token != IncarnationToken::of(incarnation)) {
+                return Err(GroupMoveError::NotAllowed);
             }
             read_moved(&groups, request).await
         })
@@ -221,9 +221,9 @@ impl Giver for MovedGroups {
 
 async fn read_moved(
     groups: &Arc<GroupCoordinator>,
-    request: Move,
-) -> Result<Vec<KeyAndValue>, Refusal> {
-    let not_now = |reason: &str| Refusal::NotNow(reason.to_owned());
+    request: GroupMove,
+) -> Result<Vec<EncodedKeyValue>, GroupMoveError> {
+    let not_now = |reason: &str| GroupMoveError::NotNow(reason.to_owned());
     let shard = groups.runtime.shard(request.former);
     let shard = shard.filter(|shard| shard.partition.key().0 == request.topic_id);
     let shard = shard.ok_or_else(|| not_now("the broker does not lead their former partition"))?;
@@ -246,7 +246,7 @@ async fn read_moved(
             }
             let partitioner = GroupPartitioner::of(&groups.runtime.deps.metadata_cache.newest());
             let partitioner = partitioner.ok_or("the topic was deleted")?;
-            let mut moved = Moved::new(partitioner, request.partition);
+            let mut moved = MovedGroupsCollector::new(partitioner, request.partition);
             let end_offset = shard.high_watermark();
             let scanned = groups
                 .runtime
@@ -260,5 +260,5 @@ async fn read_moved(
     let records = reading
         .await
         .map_err(|_stopped| not_now("the broker is shutting down"))?;
-    records.map_err(Refusal::NotNow)
+    records.map_err(GroupMoveError::NotNow)
 }

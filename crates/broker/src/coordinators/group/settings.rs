@@ -3,30 +3,30 @@
 use std::time::Duration;
 
 use config::server::ServerConfig;
-use coordinator::{Choice, MigrationPolicy, OFFSETS_TOPIC, Settings};
-use metadata::{Delta, MetadataImage, ResourceKind};
+use coordinator::{GroupConfigBounds, GroupCoordinatorConfig, MigrationPolicy, OFFSETS_TOPIC};
+use metadata::{ConfigResourceType, MetadataDelta, MetadataImage};
 
 use crate::metadata_cache::configs;
 
 const ASSIGNMENT_INTERVAL: &str = "group.consumer.assignment.interval.ms";
 
 /// Whether the delta may change the settings.
-pub(super) fn are_concerned(delta: &Delta) -> bool {
+pub(super) fn are_concerned(delta: &MetadataDelta) -> bool {
     delta.configs.keys().any(|resource| match resource.kind {
-        ResourceKind::Broker => true,
-        ResourceKind::Topic => *resource.name == *OFFSETS_TOPIC,
+        ConfigResourceType::Broker => true,
+        ConfigResourceType::Topic => *resource.name == *OFFSETS_TOPIC,
         _ => false,
     })
 }
 
 /// The settings with the image's dynamic configs.
-pub(super) fn of(config: &ServerConfig, image: &MetadataImage) -> Settings {
+pub(super) fn of(config: &ServerConfig, image: &MetadataImage) -> GroupCoordinatorConfig {
     let mut settings = of_file(config);
     // A batch has to fit into a segment, and an operator may have made those small.
     let segment_bytes = count(configs::of_topic(config, image, OFFSETS_TOPIC).segment_bytes);
     settings.batch_bytes_max = settings.batch_bytes_max.min(segment_bytes);
     // The only key that changes while the broker runs, for all brokers at once.
-    let dynamic = image.config(ResourceKind::Broker, "", ASSIGNMENT_INTERVAL);
+    let dynamic = image.config(ConfigResourceType::Broker, "", ASSIGNMENT_INTERVAL);
     if let Some(ms) = dynamic.and_then(|text| text.trim().parse().ok()) {
         settings.consumer_assignment_interval.default = Duration::from_millis(ms);
     }
@@ -34,26 +34,26 @@ pub(super) fn of(config: &ServerConfig, image: &MetadataImage) -> Settings {
 }
 
 /// The settings from the node's properties file alone.
-pub(super) fn of_file(config: &ServerConfig) -> Settings {
+pub(super) fn of_file(config: &ServerConfig) -> GroupCoordinatorConfig {
     let (groups, offsets) = (&config.groups, &config.offsets);
     let minutes = u64::try_from(offsets.offsets_retention_minutes).unwrap_or_default();
-    Settings {
+    GroupCoordinatorConfig {
         min_session_timeout: groups.group_min_session_timeout,
         max_session_timeout: groups.group_max_session_timeout,
         initial_rebalance_delay: groups.group_initial_rebalance_delay,
         max_size: count(groups.group_max_size),
         consumer_max_size: count(groups.group_consumer_max_size),
-        consumer_session_timeout: Choice {
+        consumer_session_timeout: GroupConfigBounds {
             default: groups.group_consumer_session_timeout,
             min: groups.group_consumer_min_session_timeout,
             max: groups.group_consumer_max_session_timeout,
         },
-        consumer_heartbeat_interval: Choice {
+        consumer_heartbeat_interval: GroupConfigBounds {
             default: groups.group_consumer_heartbeat_interval,
             min: groups.group_consumer_min_heartbeat_interval,
             max: groups.group_consumer_max_heartbeat_interval,
         },
-        consumer_assignment_interval: Choice {
+        consumer_assignment_interval: GroupConfigBounds {
             default: groups.group_consumer_assignment_interval,
             min: groups.group_consumer_min_assignment_interval,
             max: groups.group_consumer_max_assignment_interval,
@@ -66,7 +66,7 @@ pub(super) fn of_file(config: &ServerConfig) -> Settings {
         offsets_retention: Duration::from_secs(minutes.saturating_mul(60)),
         offsets_retention_check_interval: offsets.offsets_retention_check_interval,
         has_authorizer: config.access.is_some(),
-        ..Settings::default()
+        ..GroupCoordinatorConfig::default()
     }
 }
 

@@ -15,7 +15,7 @@ use tracing::{debug, error, info, warn};
 use types::Offset;
 
 use super::{CoordinatorRuntime, ShardHandle, SharedShard};
-use crate::partition::{Denied, HighWatermarkListener};
+use crate::partition::{HighWatermarkListener, PartitionAccessError};
 
 /// The most logs of one coordinator that are loaded at once.
 const LOADS_MAX: usize = 2;
@@ -36,8 +36,8 @@ pub(crate) enum ShardLoadError {
     Batch(#[from] BatchError),
 }
 
-impl From<Denied> for ShardLoadError {
-    fn from(_denied: Denied) -> Self {
+impl From<PartitionAccessError> for ShardLoadError {
+    fn from(_denied: PartitionAccessError) -> Self {
         Self::Resigned
     }
 }

@@ -25,7 +25,7 @@ use coordinator::runtime::CoordinatorShard;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use metadata::{Delta, MetadataImage};
+use metadata::{MetadataDelta, MetadataImage};
 use parking_lot::{Mutex, RwLock};
 use security::acl::ResourceKind;
 use tokio::sync::{Notify, oneshot};
@@ -38,9 +38,9 @@ use self::load::LoadQueue;
 pub(crate) use self::load::ShardLoadError;
 pub(crate) use self::shard::ShardHandle;
 pub(crate) use self::writer::{BatchWriteError, batch_of};
-use crate::executor::workers::Workers;
+use crate::executor::workers::WorkerPool;
 use crate::metadata_cache::MetadataCache;
-use crate::metadata_cache::lease::Lease;
+use crate::metadata_cache::lease::MetadataLease;
 use crate::partition::{HighWatermarkListener, Partition, VerificationGuard};
 use crate::state::BrokerState;
 
@@ -53,8 +53,8 @@ pub(crate) struct CoordinatorDeps {
     pub(crate) config: Arc<ServerConfig>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) metadata_cache: Arc<MetadataCache>,
-    pub(crate) lease: Arc<Lease>,
-    pub(crate) workers: Arc<Workers>,
+    pub(crate) lease: Arc<MetadataLease>,
+    pub(crate) workers: Arc<WorkerPool>,
 }
 
 impl CoordinatorDeps {
@@ -130,7 +130,8 @@ pub(crate) struct CoordinatorHooks<S: SharedShard> {
     /// Carries out a shard's action, under the shard's lock. Required if the shard has actions.
     pub(crate) perform: Option<ActionHandler<S>>,
     /// Returns new settings if the delta may have changed them.
-    pub(crate) reconfigure: fn(&ServerConfig, &MetadataImage, &Delta) -> Option<S::Settings>,
+    pub(crate) reconfigure:
+        fn(&ServerConfig, &MetadataImage, &MetadataDelta) -> Option<S::Settings>,
     /// Shards see the image that is being applied ([`MetadataCache::coming`]) instead of the published one.
     pub(crate) sees_coming_image: bool,
     /// Loops that run beside the timers until the broker stops.
@@ -169,7 +170,7 @@ pub(crate) trait AnyCoordinator: Debug + Send + Sync {
     fn on_assigned(&self, partition: &Arc<Partition>);
 
     /// A new image has been published.
-    fn on_image(&self, delta: &Delta);
+    fn on_image(&self, delta: &MetadataDelta);
 
     /// Stops or resumes the start of loads. They are held while a feature level changes: a partition that this broker is
     /// elected for by the same image must not be loaded by the old level's rules, because its previous leader may have
@@ -376,7 +377,7 @@ impl<S: SharedShard> AnyCoordinator for CoordinatorRuntime<S> {
         self.load(Some(shard), Duration::ZERO);
     }
 
-    fn on_image(&self, delta: &Delta) {
+    fn on_image(&self, delta: &MetadataDelta) {
         let image = self.deps.metadata_cache.newest();
         if let Some(settings) = (self.hooks.reconfigure)(&self.deps.config, &image, delta) {
             self.settings.store(Arc::new(settings));

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use coordinator::RecordError;
-use coordinator::runtime::{AppendFailed, EncodedRecords, KeyAndValue, PartitionWriter};
+use coordinator::CoordinatorRecordError;
+use coordinator::runtime::{AppendFailed, EncodedKeyValue, EncodedRecords, PartitionWriter};
 use protocol::records::{Batch, BatchBuilder, BuildError, Compression};
 use storage::AppendError;
 use tracing::warn;
 use types::{ErrorCode, LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
 
 use super::{CoordinatorRuntime, ShardHandle, SharedShard};
-use crate::partition::{AppendFailure, MayNot, VerificationGuard};
+use crate::partition::{AppendPrecheckError, PartitionAppendError, VerificationGuard};
 
 /// A larger batch could be neither replicated nor loaded. This is a safeguard: shards enforce much lower limits.
 const BATCH_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -19,7 +19,7 @@ const BATCH_BYTES_MAX: usize = 64 * 1024 * 1024;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BatchWriteError {
     #[error(transparent)]
-    Encode(#[from] RecordError),
+    Encode(#[from] CoordinatorRecordError),
     #[error(transparent)]
     Build(#[from] BuildError),
     #[error("the batch is larger than {BATCH_BYTES_MAX} bytes")]
@@ -27,7 +27,7 @@ pub(crate) enum BatchWriteError {
     #[error(transparent)]
     Log(AppendError),
     #[error("the partition rejected the batch: {0:?}")]
-    Rejected(AppendFailure),
+    Rejected(PartitionAppendError),
 }
 
 /// This broker, as a shard uses it while its lock is held.
@@ -42,7 +42,7 @@ impl<S: SharedShard> BrokerPartitionWriter<'_, S> {
     /// Appends one batch and returns its end offset (exclusive). It is durable only once the high watermark covers it.
     pub(crate) fn try_append(
         &self,
-        records: impl Iterator<Item = Result<KeyAndValue, RecordError>>,
+        records: impl Iterator<Item = Result<EncodedKeyValue, CoordinatorRecordError>>,
         now_ms: TimestampMs,
     ) -> Result<Offset, BatchWriteError> {
         let batch = batch_of(records, None, now_ms)?;
@@ -52,7 +52,7 @@ impl<S: SharedShard> BrokerPartitionWriter<'_, S> {
             .append_own(batch, self.shard.elected_epoch)
         {
             Ok(appended) => Ok(appended.end_offset),
-            Err(AppendFailure::Log { error, .. }) => Err(BatchWriteError::Log(error)),
+            Err(PartitionAppendError::Log { error, .. }) => Err(BatchWriteError::Log(error)),
             Err(failure) => Err(BatchWriteError::Rejected(failure)),
         }
     }
@@ -60,10 +60,12 @@ impl<S: SharedShard> BrokerPartitionWriter<'_, S> {
 
 impl<S: SharedShard> PartitionWriter<S> for BrokerPartitionWriter<'_, S> {
     fn check_writable(&mut self) -> Result<(), ErrorCode> {
-        let writable = self.shard.partition.may_append(self.shard.elected_epoch);
+        let writable = self.shard.partition.check_append(self.shard.elected_epoch);
         writable.map_err(|reason| match reason {
-            MayNot::NotLeader => ErrorCode::NotCoordinator,
-            MayNot::TooFewInSync | MayNot::NoRoom => ErrorCode::CoordinatorNotAvailable,
+            AppendPrecheckError::NotLeader => ErrorCode::NotCoordinator,
+            AppendPrecheckError::TooFewInSync | AppendPrecheckError::DiskFull => {
+                ErrorCode::CoordinatorNotAvailable
+            }
         })
     }
 
@@ -103,12 +105,12 @@ impl<S: SharedShard> PartitionWriter<S> for BrokerPartitionWriter<'_, S> {
             .append_offsets(batch, shard.elected_epoch, self.guard)
         {
             Ok(appended) => Ok(appended.end_offset),
-            Err(AppendFailure::Log { error, .. }) => Err(match error {
+            Err(PartitionAppendError::Log { error, .. }) => Err(match error {
                 AppendError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
                 AppendError::OutsideTransaction { .. } => ErrorCode::InvalidTxnState,
                 _ => ErrorCode::CoordinatorNotAvailable,
             }),
-            Err(AppendFailure::TooFewInSync) => Err(ErrorCode::CoordinatorNotAvailable),
+            Err(PartitionAppendError::TooFewInSync) => Err(ErrorCode::CoordinatorNotAvailable),
             Err(_) => Err(ErrorCode::NotCoordinator),
         }
     }
@@ -125,7 +127,7 @@ impl<S: SharedShard> PartitionWriter<S> for BrokerPartitionWriter<'_, S> {
 
 /// Builds one uncompressed batch, in the producer's transaction if there is one.
 pub(crate) fn batch_of(
-    records: impl Iterator<Item = Result<KeyAndValue, RecordError>>,
+    records: impl Iterator<Item = Result<EncodedKeyValue, CoordinatorRecordError>>,
     transaction: Option<ProducerIdAndEpoch>,
     now_ms: TimestampMs,
 ) -> Result<Batch, BatchWriteError> {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
+use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
 use futures_util::future::join_all;
 use metadata::{MetadataImage, TopicImage};
 use protocol::Str;
@@ -16,7 +16,7 @@ use types::{ErrorCode, PartitionIndex, ProducerIdAndEpoch, TopicId, TopicPartiti
 use crate::state::BrokerState;
 
 /// Finds the topic that a request names, or the code that says why not.
-pub(crate) type Find<'a> =
+pub(crate) type TopicResolver<'a> =
     &'a dyn for<'i> Fn(&'i MetadataImage, &str) -> Result<&'i TopicImage, ErrorCode>;
 
 /// As clients name topics.
@@ -50,7 +50,7 @@ pub(crate) fn find_by_id<'i>(
 
 /// What is asked about one transaction.
 #[derive(Clone, Debug)]
-pub(crate) struct Addition {
+pub(crate) struct AddPartitionsParams {
     pub(crate) id: Str,
     pub(crate) producer: ProducerIdAndEpoch,
     pub(crate) topics: Vec<AddPartitionsToTxnTopic>,
@@ -58,23 +58,23 @@ pub(crate) struct Addition {
     pub(crate) protocol: Option<TransactionVersion>,
 }
 
-impl Addition {
+impl AddPartitionsParams {
     /// Asks the coordinator on this broker before this returns. If a topic is not found or not allowed, or a partition
     /// does not exist, nothing is attempted.
     pub(crate) fn ask(
         self,
         state: &BrokerState,
-        find: Find<'_>,
+        find: TopicResolver<'_>,
     ) -> impl Future<Output = Vec<AddPartitionsToTxnTopicResult>> + Send + use<> {
         let asked = self.partitions(state, find).map(|partitions| {
             let producer = self.producer;
             let request = match self.protocol {
-                Some(protocol) => Request::Add {
+                Some(protocol) => TransactionRequest::Add {
                     producer,
                     partitions,
                     protocol,
                 },
-                None => Request::Verify {
+                None => TransactionRequest::Verify {
                     producer,
                     partitions,
                 },
@@ -109,7 +109,7 @@ impl Addition {
     fn partitions(
         &self,
         state: &BrokerState,
-        find: Find<'_>,
+        find: TopicResolver<'_>,
     ) -> Result<Vec<TopicPartition>, Vec<ErrorCode>> {
         let image = state.image();
         let unknown = ErrorCode::UnknownTopicOrPartition;
@@ -150,11 +150,11 @@ impl Addition {
 pub(crate) fn add_batched(
     state: &BrokerState,
     request: AddPartitionsToTxnRequest,
-    find: Find<'_>,
+    find: TopicResolver<'_>,
 ) -> impl Future<Output = AddPartitionsToTxnResponse> + Send + use<> {
     let asked = request.transactions.into_iter().map(|transaction| {
         let transactional_id = transaction.transactional_id;
-        let addition = Addition {
+        let addition = AddPartitionsParams {
             id: transactional_id.clone(),
             producer: ProducerIdAndEpoch::new(transaction.producer_id, transaction.producer_epoch),
             topics: transaction.topics,

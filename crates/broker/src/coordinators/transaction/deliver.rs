@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use coordinator::by_topic;
-use coordinator::transaction::{Markers, TransactionAction, TransactionShard, TransactionVersion};
+use coordinator::transaction::{
+    TransactionAction, TransactionShard, TransactionVersion, TxnMarkerBatch,
+};
 use futures_util::StreamExt as _;
 use futures_util::future::Either;
 use futures_util::stream::FuturesUnordered;
@@ -13,13 +15,13 @@ use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
 use protocol::records::Outcome;
-use rpc::transport::is_news;
+use rpc::transport::should_log;
 use tokio::sync::Notify;
 use tracing::{info, warn};
 use types::ErrorCode;
 
 use super::markers::write_requested;
-use crate::coordinators::producer_ids::ProducerIds;
+use crate::coordinators::producer_ids::ProducerIdManager;
 use crate::coordinators::runtime::ShardHandle;
 use crate::state::BrokerState;
 
@@ -31,7 +33,7 @@ const VERSION: i16 = 2;
 pub(super) struct TransactionOutbox {
     /// At most one entry for each partition of a prepared transaction, plus one for each change of its leader. No other
     /// lock is taken under this one.
-    markers: Mutex<Vec<(Arc<ShardHandle<TransactionShard>>, Markers)>>,
+    markers: Mutex<Vec<(Arc<ShardHandle<TransactionShard>>, TxnMarkerBatch)>>,
     has_markers: Notify,
     lacks_producer_ids: Notify,
     pub(super) timed_out_count: AtomicU64,
@@ -40,7 +42,7 @@ pub(super) struct TransactionOutbox {
 impl TransactionOutbox {
     pub(super) fn perform(
         &self,
-        producer_ids: &ProducerIds,
+        producer_ids: &ProducerIdManager,
         shard: &ShardHandle<TransactionShard>,
         action: TransactionAction<'_>,
     ) {
@@ -91,7 +93,7 @@ pub(super) async fn deliver_markers(state: &BrokerState) {
 /// Sends the markers before this returns. The future has a code for each partition, or none.
 fn send(
     state: &BrokerState,
-    markers: &Markers,
+    markers: &TxnMarkerBatch,
 ) -> impl Future<Output = Vec<ErrorCode>> + Send + use<> {
     let request = request(markers);
     let sent = match markers.leader == state.node_id() {
@@ -121,7 +123,7 @@ fn send(
     }
 }
 
-fn request(markers: &Markers) -> WriteTxnMarkersRequest {
+fn request(markers: &TxnMarkerBatch) -> WriteTxnMarkersRequest {
     let marker = markers.marker;
     let topics = by_topic(&markers.partitions).into_iter();
     let topics = topics.map(|(name, partition_indexes)| WritableTxnMarkerTopic {
@@ -147,7 +149,7 @@ fn request(markers: &Markers) -> WriteTxnMarkersRequest {
 }
 
 /// Logs the errors that a failover does not explain, once in a while for each leader.
-fn warn_if_lasting(markers: &Markers, codes: &[ErrorCode]) {
+fn warn_if_lasting(markers: &TxnMarkerBatch, codes: &[ErrorCode]) {
     let is_lasting = |code: &ErrorCode| {
         !matches!(
             code,
@@ -159,7 +161,7 @@ fn warn_if_lasting(markers: &Markers, codes: &[ErrorCode]) {
     };
     let mut results = markers.partitions.iter().zip(codes);
     if let Some((partition, code)) = results.find(|(_, code)| is_lasting(code))
-        && is_news(&markers.leader.to_string(), &code.to_string())
+        && should_log(&markers.leader.to_string(), &code.to_string())
     {
         warn!(transactional_id = ?markers.id, %partition, %code, "cannot complete a transaction yet: a partition rejected its marker");
     }

@@ -10,11 +10,11 @@ use protocol::messages::write_txn_markers::{
     WritableTxnMarkerTopic, WritableTxnMarkerTopicResult, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,
 };
-use protocol::records::{EndTxnMarker, Marker, Outcome};
+use protocol::records::{EndTxnMarker, Outcome, TxnMarkerEntry};
 use types::{ErrorCode, LeaderEpoch, PartitionIndex, ProducerIdAndEpoch};
 
-use crate::executor::timers::Deadline;
-use crate::partition::{AckOutcome, Appended, Commit, Partition, PendingAcks};
+use crate::executor::purgatory::PurgatoryGuard;
+use crate::partition::{AckOutcome, CommitWait, Partition, PartitionAppendInfo, PendingAcks};
 use crate::state::BrokerState;
 
 /// How long a marker waits for the in-sync replicas: as long as a follower that has died stays among them, by default.
@@ -67,8 +67,8 @@ pub(crate) fn response(
     }
 }
 
-fn marker_of(writable: &WritableTxnMarker) -> Marker {
-    Marker {
+fn marker_of(writable: &WritableTxnMarker) -> TxnMarkerEntry {
+    TxnMarkerEntry {
         producer: ProducerIdAndEpoch::new(writable.producer_id, writable.producer_epoch),
         end: EndTxnMarker {
             outcome: match writable.transaction_result {
@@ -82,9 +82,14 @@ fn marker_of(writable: &WritableTxnMarker) -> Marker {
     }
 }
 
-type Written = Result<(Arc<Partition>, Appended), ErrorCode>;
+type Written = Result<(Arc<Partition>, PartitionAppendInfo), ErrorCode>;
 
-fn append(state: &BrokerState, marker: Marker, topic: &str, index: PartitionIndex) -> Written {
+fn append(
+    state: &BrokerState,
+    marker: TxnMarkerEntry,
+    topic: &str,
+    index: PartitionIndex,
+) -> Written {
     let partition = state.partitions.get_by_name(topic, index);
     let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if !marker.producer.id.is_known() || !marker.producer.epoch.is_known() {
@@ -105,12 +110,12 @@ fn wait_for_commits(
 ) -> impl Future<Output = Vec<ErrorCode>> + Send + use<> {
     let (pending, done) = PendingAcks::new(written.iter().flatten().count());
     for (index, (partition, appended)) in written.iter().flatten().enumerate() {
-        if let Commit::Over(outcome) = partition.wait_for_commit(appended, &pending, index) {
+        if let CommitWait::Over(outcome) = partition.wait_for_commit(appended, &pending, index) {
             pending.complete(index, outcome);
         }
     }
     let has_waits = written.iter().any(Result::is_ok);
-    let deadline = has_waits.then(|| Deadline::new(&state.timers, COMMIT_MAX, pending));
+    let deadline = has_waits.then(|| PurgatoryGuard::new(&state.timers, COMMIT_MAX, pending));
     async move {
         let outcomes = match deadline {
             Some(_deadline) => done.await.unwrap_or_default(),

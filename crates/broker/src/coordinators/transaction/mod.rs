@@ -14,7 +14,7 @@ mod deliver;
 mod markers;
 mod verification;
 
-pub(crate) use add::{Addition, add_batched, find_by_id, find_by_name};
+pub(crate) use add::{AddPartitionsParams, add_batched, find_by_id, find_by_name};
 pub(crate) use markers::{response as markers_response, write_requested};
 pub(crate) use verification::{PendingVerification, VerificationError};
 
@@ -23,14 +23,15 @@ use std::sync::atomic::Ordering;
 
 use config::server::ServerConfig;
 use coordinator::transaction::{
-    Request, Transaction, TransactionResponse, TransactionSettings, TransactionShard,
+    TransactionMetadata, TransactionRequest, TransactionResponse, TransactionSettings,
+    TransactionShard,
 };
 use metadata::feature::RaudalVersion;
 use security::acl::ResourceKind;
 use types::ErrorCode;
 
 use self::deliver::TransactionOutbox;
-use super::producer_ids::ProducerIds;
+use super::producer_ids::ProducerIdManager;
 use super::runtime::{CoordinatorDeps, CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
 use crate::partition::VerificationGuard;
 
@@ -56,7 +57,7 @@ pub(crate) struct TransactionCoordinator {
 }
 
 impl TransactionCoordinator {
-    pub(crate) fn new(deps: &CoordinatorDeps, producer_ids: Arc<ProducerIds>) -> Self {
+    pub(crate) fn new(deps: &CoordinatorDeps, producer_ids: Arc<ProducerIdManager>) -> Self {
         let config = &deps.config;
         let settings = TransactionSettings {
             timeout_max: config.transactions.transaction_max_timeout,
@@ -89,7 +90,7 @@ impl TransactionCoordinator {
     pub(crate) fn handle(
         &self,
         id: &str,
-        request: Request,
+        request: TransactionRequest,
     ) -> impl Future<Output = TransactionResponse> + Send + use<> {
         let handled = if id.is_empty() {
             Err(ErrorCode::InvalidRequest)
@@ -111,7 +112,7 @@ impl TransactionCoordinator {
     /// A shard is loading, or another broker may have become its coordinator. `show` has seen all other ids.
     pub(crate) fn for_each(
         &self,
-        mut show: impl FnMut(&str, &Transaction),
+        mut show: impl FnMut(&str, &TransactionMetadata),
     ) -> Result<(), ErrorCode> {
         let mut error = (self.runtime.is_closed()).then_some(ErrorCode::CoordinatorNotAvailable);
         for handle in self.runtime.shards() {

@@ -10,8 +10,8 @@ const NOW: Duration = Duration::from_secs(1000);
 const MINUTE: Duration = Duration::from_secs(60);
 const VERSION: i16 = 12;
 
-fn cache(slots: usize) -> SessionCache {
-    SessionCache::new(Limits {
+fn cache(slots: usize) -> FetchSessionCache {
+    FetchSessionCache::new(FetchSessionLimits {
         slots,
         evict_after: 2 * MINUTE,
     })
@@ -68,7 +68,7 @@ fn failed(code: ErrorCode) -> PartitionData {
 
 /// Sends the request, answers each partition by `answer_for`, returns the id and who was told.
 fn fetch(
-    cache: &SessionCache,
+    cache: &FetchSessionCache,
     request: &FetchRequest,
     now: Duration,
     answer_for: impl Fn(i32) -> PartitionData,

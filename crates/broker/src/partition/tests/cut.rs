@@ -2,13 +2,13 @@
 
 use std::sync::mpsc;
 
-use storage::disk::fault::{Fault, Op};
+use storage::disk::fault::{DiskFault, DiskOperation};
 
 use super::*;
-use crate::partition::{AppendFailure, Denied};
+use crate::partition::{PartitionAccessError, PartitionAppendError};
 
 const NODES: [NodeId; 2] = [NodeId(1), NodeId(2)];
-const CARRIED: Offsets = Offsets {
+const CARRIED: LeaderOffsets = LeaderOffsets {
     high_watermark: 1,
     log_start_offset: 0,
 };
@@ -23,7 +23,7 @@ fn elect(partition: &Partition, leader: usize, epoch: i32) {
         partition_epoch: PartitionEpoch(epoch),
         ..PartitionRegistration::default()
     };
-    let assignment = Assignment {
+    let assignment = LocalPartitionAssignment {
         epoch_write: EpochWrite::AtOnce,
         local: NODES[0],
         registration: &registration,
@@ -32,7 +32,11 @@ fn elect(partition: &Partition, leader: usize, epoch: i32) {
     partition.assign(assignment).expect("taken up");
 }
 
-fn open(partition: &Partition, session: u64, epoch: i32) -> Result<Position, FollowFailure> {
+fn open(
+    partition: &Partition,
+    session: u64,
+    epoch: i32,
+) -> Result<LogExtent, FollowPartitionError> {
     let route = AckRoute::new(&Arc::default(), 0);
     partition.open_as_follower(SessionId(session), NODES[1], LeaderEpoch(epoch), route)
 }
@@ -57,7 +61,7 @@ fn whoever_asks_for_a_partition_that_is_being_cut_does_not_wait_for_the_disk() {
     let partition = deposed(&disk);
     let (sender, answers) = mpsc::channel();
     let asked = Arc::clone(&partition);
-    disk.meanwhile(Op::Sync, move || {
+    disk.meanwhile(DiskOperation::Sync, move || {
         // On a thread of their own: with the lock held, they would wait for this very sync.
         std::thread::spawn(move || {
             let appended = asked.append(None, &batch(10), false, true, NOW_MS);
@@ -71,9 +75,9 @@ fn whoever_asks_for_a_partition_that_is_being_cut_does_not_wait_for_the_disk() {
     let cut = partition.truncate(SessionId(1), LeaderEpoch(0), 1);
     assert_eq!(cut.expect("cut").log_end_offset, 1);
     let (appended, read, opened) = answers.try_recv().expect("during the cut");
-    assert!(matches!(appended, Err(AppendFailure::NotLeader)));
-    assert_eq!(read, Err(Denied::NotLeader));
-    assert!(matches!(opened, Err(FollowFailure::Busy)));
+    assert!(matches!(appended, Err(PartitionAppendError::NotLeader)));
+    assert_eq!(read, Err(PartitionAccessError::NotLeader));
+    assert!(matches!(opened, Err(FollowPartitionError::Busy)));
     let followed = partition.follow(SessionId(1), 1, CARRIED);
     let acked = followed.expect("in turn").expect("the first one");
     assert_eq!(acked.log_end_offset, 1);
@@ -85,7 +89,7 @@ fn a_replica_that_is_elected_while_its_log_is_cut_leads_with_what_is_left() {
     let disk = empty_disk();
     let partition = deposed(&disk);
     let (elected, began) = (Arc::clone(&partition), mpsc::channel());
-    disk.meanwhile(Op::Sync, move || {
+    disk.meanwhile(DiskOperation::Sync, move || {
         std::thread::spawn(move || {
             began.0.send(()).expect("awaited");
             elect(&elected, 0, 2);
@@ -105,7 +109,7 @@ fn a_replica_that_is_elected_while_its_log_is_cut_leads_with_what_is_left() {
 fn a_cut_that_fails_leaves_the_partition_to_others() {
     let disk = empty_disk();
     let partition = deposed(&disk);
-    disk.plan(Some(Op::Names), 0, 1, Fault::Errno(24));
+    disk.plan(Some(DiskOperation::Names), 0, 1, DiskFault::Errno(24));
     assert!(partition.truncate(SessionId(1), LeaderEpoch(0), 1).is_err());
     assert_eq!(partition.log().lock().log_end_offset(), 3);
     assert!(open(&partition, 2, 1).is_ok());
@@ -119,9 +123,9 @@ fn a_cut_that_fails_half_way_leaves_no_high_watermark_beyond_the_log() {
     partition.follow(SessionId(1), 3, CARRIED).expect("in turn");
     assert_eq!(partition.high_watermark(), 1);
     open(&partition, 2, 1).expect("its leader");
-    let failing = Fault::Error(std::io::ErrorKind::StorageFull);
+    let failing = DiskFault::Error(std::io::ErrorKind::StorageFull);
     // The word about the cut is written, and the first file removed.
-    disk.plan(Some(Op::Names), 4, 1, failing);
+    disk.plan(Some(DiskOperation::Names), 4, 1, failing);
     let failure = partition.start_at(SessionId(2), 10);
     assert!(failure.is_err() && partition.log().lock().is_offline());
     assert_eq!(partition.high_watermark(), 0);

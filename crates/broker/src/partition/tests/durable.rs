@@ -2,11 +2,11 @@
 
 use std::io::ErrorKind;
 
-use storage::disk::fault::{Fault, Op};
+use storage::disk::fault::{DiskFault, DiskOperation};
 
 use super::*;
 use crate::partition::LateAcks;
-use crate::partition::Synced;
+use crate::partition::SyncTurnOutcome;
 
 /// A partition on node 1, which leads it alone, or follows node 2.
 struct Bench {
@@ -70,7 +70,7 @@ fn elect(partition: &Partition, leader: i32, epoch: i32) {
         partition_epoch: PartitionEpoch(epoch),
         ..PartitionRegistration::default()
     };
-    let assignment = Assignment {
+    let assignment = LocalPartitionAssignment {
         epoch_write: EpochWrite::AtOnce,
         local: NodeId(1),
         registration: &registration,
@@ -101,7 +101,7 @@ fn append(partition: &Partition) -> Waiting {
         .expect("appended");
     let (for_all, all) = PendingAcks::new(1);
     let (for_one, one) = PendingAcks::new(1);
-    let waits = |commit: Commit| commit == Commit::Pending;
+    let waits = |commit: CommitWait| commit == CommitWait::Pending;
     Waiting {
         all: waits(partition.wait_for_commit(&appended, &for_all, 0)).then_some(all),
         one: waits(partition.wait_for_sync(&appended, &for_one, 0)).then_some(one),
@@ -118,7 +118,7 @@ fn nobody_is_answered_before_the_sync_and_everybody_after_it() {
     assert!(waiting.iter_mut().all(|one| one.told() == NOBODY));
     assert_eq!(bench.partition.high_watermark(), 0);
     assert_eq!(bench.queued_count(), 1, "one sync is enough for all");
-    assert_eq!(bench.partition.sync(), Synced::Done);
+    assert_eq!(bench.partition.sync(), SyncTurnOutcome::Done);
     assert!(waiting.iter_mut().all(|one| one.told() == BOTH));
     assert_eq!(bench.partition.high_watermark(), 10);
     assert_eq!(bench.queued_count(), 0);
@@ -131,7 +131,7 @@ fn what_is_appended_during_a_sync_is_the_next_ones() {
     bench.queued_count();
     let (sender, receiver) = std::sync::mpsc::channel();
     let partition = Arc::clone(&bench.partition);
-    bench.disk.meanwhile(Op::Sync, move || {
+    bench.disk.meanwhile(DiskOperation::Sync, move || {
         sender.send(append(&partition)).expect("received");
     });
     bench.partition.sync();
@@ -147,11 +147,14 @@ fn a_failing_sync_answers_nobody_and_is_not_tried_again() {
     let bench = Bench::leader();
     let mut waiting = bench.append();
     bench.queued_count();
-    bench
-        .disk
-        .plan(Some(Op::Sync), 0, 1, Fault::Error(ErrorKind::Other));
-    assert_eq!(bench.partition.sync(), Synced::Done);
-    assert_eq!(bench.partition.sync(), Synced::Done);
+    bench.disk.plan(
+        Some(DiskOperation::Sync),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
+    assert_eq!(bench.partition.sync(), SyncTurnOutcome::Done);
+    assert_eq!(bench.partition.sync(), SyncTurnOutcome::Done);
     assert_eq!(waiting.told(), NOBODY);
     assert_eq!(bench.partition.high_watermark(), 0);
     assert!(bench.partition.log().lock().is_offline());
@@ -166,10 +169,12 @@ fn a_sync_that_finds_no_descriptor_is_tried_again() {
     // A new epoch is written down, in a file that the next flush opens.
     bench.elect(1, 1);
     let mut waiting = bench.append();
-    bench.disk.plan(Some(Op::Open), 0, 1, Fault::Errno(24));
-    assert_eq!(bench.partition.sync(), Synced::TryAgain);
+    bench
+        .disk
+        .plan(Some(DiskOperation::Open), 0, 1, DiskFault::Errno(24));
+    assert_eq!(bench.partition.sync(), SyncTurnOutcome::TryAgain);
     assert_eq!(waiting.told(), NOBODY);
-    assert_eq!(bench.partition.sync(), Synced::Done);
+    assert_eq!(bench.partition.sync(), SyncTurnOutcome::Done);
     assert_eq!(waiting.told(), BOTH);
 }
 
@@ -177,12 +182,12 @@ fn a_sync_that_finds_no_descriptor_is_tried_again() {
 fn a_log_that_is_offline_alone_keeps_its_turn_until_it_is_opened_again() {
     let bench = Bench::leader();
     let mut waiting = [bench.append(), bench.append()];
-    let full = Fault::Error(ErrorKind::StorageFull);
-    bench.disk.plan(Some(Op::SetLen), 0, 1, full);
+    let full = DiskFault::Error(ErrorKind::StorageFull);
+    bench.disk.plan(Some(DiskOperation::SetLen), 0, 1, full);
     let cut = bench.partition.log().lock().truncate_to(1);
     assert!(cut.expect_err("no room").is_offline());
     for _ in 0..2 {
-        assert_eq!(bench.partition.sync(), Synced::TryAgain);
+        assert_eq!(bench.partition.sync(), SyncTurnOutcome::TryAgain);
     }
     assert!(waiting.iter_mut().all(|one| one.told() == NOBODY));
 }
@@ -235,7 +240,7 @@ fn flush_messages_and_flush_ms_ask_for_syncs_that_nobody_waits_for() {
 }
 
 const SESSION: SessionId = SessionId(1);
-const CARRIED: Offsets = Offsets {
+const CARRIED: LeaderOffsets = LeaderOffsets {
     high_watermark: 0,
     log_start_offset: 0,
 };
@@ -284,9 +289,12 @@ fn a_follower_acknowledges_what_it_has_synced() {
     assert_eq!(late_offset(&late, SESSION), None);
     partition.sync();
     assert_eq!(late_offset(&late, SESSION), Some(2));
-    bench
-        .disk
-        .plan(Some(Op::Sync), 0, 1, Fault::Error(ErrorKind::Other));
+    bench.disk.plan(
+        Some(DiskOperation::Sync),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
     push(partition, SESSION, 2);
     partition.sync();
     assert_eq!(late_offset(&late, SESSION), None);
@@ -317,7 +325,7 @@ fn a_sync_acknowledges_nothing_that_was_cut_meanwhile() {
     let after = Arc::<LateAcks>::default();
     let route = AckRoute::new(&after, 0);
     let session = SessionId(2);
-    bench.disk.meanwhile(Op::Sync, move || {
+    bench.disk.meanwhile(DiskOperation::Sync, move || {
         elect(&partition, 2, 1);
         let opened = partition.open_as_follower(session, NodeId(2), LeaderEpoch(1), route);
         opened.expect("its leader");

@@ -3,7 +3,7 @@
 use parking_lot::Mutex;
 
 use super::*;
-use crate::partition::{AppendFailure, HighWatermarkListener, MayNot};
+use crate::partition::{AppendPrecheckError, HighWatermarkListener, PartitionAppendError};
 
 /// Remembers what it was told.
 #[derive(Debug, Default)]
@@ -71,17 +71,23 @@ fn own_batches_are_of_one_leadership_and_for_enough_replicas() {
     let partition = &oracle.partition;
     assert_eq!(partition.elected_epoch(), Some(LeaderEpoch(0)));
     let failure = partition.append_own(own_batch(), LeaderEpoch(1));
-    assert!(matches!(failure, Err(AppendFailure::NotLeader)));
-    assert_eq!(partition.may_append(LeaderEpoch(1)), Err(MayNot::NotLeader));
-    assert_eq!(partition.may_append(LeaderEpoch(0)), Ok(()));
+    assert!(matches!(failure, Err(PartitionAppendError::NotLeader)));
+    assert_eq!(
+        partition.check_append(LeaderEpoch(1)),
+        Err(AppendPrecheckError::NotLeader)
+    );
+    assert_eq!(partition.check_append(LeaderEpoch(0)), Ok(()));
     partition.set_min_isr(4);
     assert_eq!(
-        partition.may_append(LeaderEpoch(0)),
-        Err(MayNot::TooFewInSync)
+        partition.check_append(LeaderEpoch(0)),
+        Err(AppendPrecheckError::TooFewInSync)
     );
     let failure = partition.append_own(own_batch(), LeaderEpoch(0));
-    assert!(matches!(failure, Err(AppendFailure::TooFewInSync)));
+    assert!(matches!(failure, Err(PartitionAppendError::TooFewInSync)));
     partition.retire();
     assert_eq!(partition.elected_epoch(), None);
-    assert_eq!(partition.may_append(LeaderEpoch(0)), Err(MayNot::NotLeader));
+    assert_eq!(
+        partition.check_append(LeaderEpoch(0)),
+        Err(AppendPrecheckError::NotLeader)
+    );
 }

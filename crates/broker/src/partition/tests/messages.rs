@@ -1,12 +1,16 @@
 //! What leaders and followers say, on a stream with one partition.
 
 use bytes::Bytes;
-use replication::{Acked, Offsets, Position, Reconcile, ToLeader};
-use rpc::replication::ToFollower;
+use replication::{FollowerAck, LeaderOffsets, LogExtent, MessageToLeader, ReconcileAction};
+use rpc::replication::WireMessageToFollower;
 use types::Offset;
 
-pub(super) fn append(base_offset: Offset, offsets: Offsets, batches: Vec<Bytes>) -> ToFollower {
-    ToFollower::Append {
+pub(super) fn append(
+    base_offset: Offset,
+    offsets: LeaderOffsets,
+    batches: Vec<Bytes>,
+) -> WireMessageToFollower {
+    WireMessageToFollower::Append {
         handle: 0,
         base_offset,
         offsets,
@@ -14,22 +18,22 @@ pub(super) fn append(base_offset: Offset, offsets: Offsets, batches: Vec<Bytes>)
     }
 }
 
-pub(super) fn say(reconcile: Reconcile) -> ToFollower {
-    ToFollower::Reconcile {
+pub(super) fn say(reconcile: ReconcileAction) -> WireMessageToFollower {
+    WireMessageToFollower::Reconcile {
         handle: 0,
         reconcile,
     }
 }
 
-pub(super) fn report(position: &Position) -> ToLeader {
-    ToLeader::Position {
+pub(super) fn report(position: &LogExtent) -> MessageToLeader {
+    MessageToLeader::Position {
         handle: 0,
         position: *position,
     }
 }
 
-pub(super) fn ack(acked: Option<Acked>) -> Option<ToLeader> {
-    Some(ToLeader::Ack {
+pub(super) fn ack(acked: Option<FollowerAck>) -> Option<MessageToLeader> {
+    Some(MessageToLeader::Ack {
         handle: 0,
         acked: acked?,
     })

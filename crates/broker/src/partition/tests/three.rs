@@ -12,13 +12,13 @@ mod step;
 use std::collections::VecDeque;
 
 use protocol::records::split_batches;
-use replication::ToLeader;
-use rpc::replication::ToFollower;
+use replication::MessageToLeader;
+use rpc::replication::WireMessageToFollower;
 use storage::LogReader;
 
 use super::messages::{ack, append, report, say};
 use super::*;
-use crate::partition::{LateAcks, ToSend};
+use crate::partition::{LateAcks, ReplicationPayload};
 use deletions::Deletions;
 use step::{Step, step};
 
@@ -30,8 +30,8 @@ struct Wire {
     /// The session of the leader's end and, once it is there, of the follower's.
     leader: Option<SessionId>,
     follower: Option<SessionId>,
-    forth: VecDeque<ToFollower>,
-    back: VecDeque<ToLeader>,
+    forth: VecDeque<WireMessageToFollower>,
+    back: VecDeque<MessageToLeader>,
     /// What the follower acknowledges once it is synced.
     late: Arc<LateAcks>,
 }
@@ -138,7 +138,7 @@ impl Cluster {
     }
 
     fn learn(&mut self, node: usize) {
-        let assignment = Assignment {
+        let assignment = LocalPartitionAssignment {
             epoch_write: EpochWrite::AtOnce,
             local: NODES[node],
             registration: &self.registration,
@@ -159,26 +159,31 @@ impl Cluster {
         let partition = &self.partitions[from];
         let wire = &mut self.wires[from][to];
         let Some(session) = wire.leader else {
-            let connection = Connection::new(NODES[to], BrokerEpoch(1), Lane::Live, Arc::default());
-            if let Opening::Open(leader_epoch) = partition.open_stream(&connection, new, 0) {
+            let connection = FollowerConnection::new(
+                NODES[to],
+                BrokerEpoch(1),
+                ReplicationLane::Live,
+                Arc::default(),
+            );
+            if let OpenDecision::Open(leader_epoch) = partition.open_stream(&connection, new, 0) {
                 wire.leader = Some(new);
-                wire.forth.push_back(ToFollower::Open {
+                wire.forth.push_back(WireMessageToFollower::Open {
                     handle: 0,
                     topic_id: partition.topic_id(),
                     partition: 0,
                     leader_epoch,
-                    stock: None,
+                    leader_ranges: None,
                 });
             }
             return;
         };
         match partition.take(session, bytes_max) {
-            ToSend::Records(records) => wire.forth.push_back(append(
+            ReplicationPayload::Records(records) => wire.forth.push_back(append(
                 records.base_offset,
                 records.offsets,
                 records.batches,
             )),
-            ToSend::Read { reader, from, .. } => {
+            ReplicationPayload::Read { reader, from, .. } => {
                 let end = reader.log_end_offset();
                 let read = reader.read(from, bytes_max, end, true).expect("readable");
                 let sent = partition
@@ -187,11 +192,11 @@ impl Cluster {
                 let pieces = vec![read.bytes];
                 wire.forth.push_back(append(from, sent.offsets, pieces));
             }
-            ToSend::Offsets(offsets) => wire
+            ReplicationPayload::Offsets(offsets) => wire
                 .forth
-                .push_back(ToFollower::Offsets { handle: 0, offsets }),
-            ToSend::Nothing => {}
-            ToSend::Gone => self.break_off(from, to),
+                .push_back(WireMessageToFollower::Offsets { handle: 0, offsets }),
+            ReplicationPayload::Nothing => {}
+            ReplicationPayload::Gone => self.break_off(from, to),
         }
     }
 
@@ -224,34 +229,34 @@ impl Cluster {
         let session = wire.follower.unwrap_or(new);
         let is_cut = matches!(
             message,
-            ToFollower::Reconcile {
-                reconcile: Reconcile::Truncate { .. } | Reconcile::StartAt { .. },
+            WireMessageToFollower::Reconcile {
+                reconcile: ReconcileAction::Truncate { .. } | ReconcileAction::StartAt { .. },
                 ..
             }
         );
         let answer = match message {
-            ToFollower::Open { leader_epoch, .. } => {
+            WireMessageToFollower::Open { leader_epoch, .. } => {
                 wire.follower = Some(new);
                 let route = AckRoute::new(&wire.late, 0);
                 partition
                     .open_as_follower(new, NODES[from], leader_epoch, route)
                     .map(|position| Some(report(&position)))
             }
-            ToFollower::Reconcile { reconcile, .. } => match reconcile {
-                Reconcile::Truncate {
+            WireMessageToFollower::Reconcile { reconcile, .. } => match reconcile {
+                ReconcileAction::Truncate {
                     leader_epoch,
                     end_offset,
                 } => partition
                     .truncate(session, leader_epoch, end_offset)
                     .map(|position| Some(report(&position))),
-                Reconcile::StartAt { offset } => partition
+                ReconcileAction::StartAt { offset } => partition
                     .start_at(session, offset)
                     .map(|position| Some(report(&position))),
-                Reconcile::Follow { offset, offsets } => {
+                ReconcileAction::Follow { offset, offsets } => {
                     partition.follow(session, offset, offsets).map(ack)
                 }
             },
-            ToFollower::Append {
+            WireMessageToFollower::Append {
                 base_offset,
                 offsets,
                 batches,
@@ -259,18 +264,18 @@ impl Cluster {
             } => partition
                 .append_as_follower(session, base_offset, &batches, offsets)
                 .map(ack),
-            ToFollower::Offsets { offsets, .. } => {
+            WireMessageToFollower::Offsets { offsets, .. } => {
                 partition.on_leader_offsets(session, offsets).map(|()| None)
             }
-            ToFollower::Close { .. } => Ok(None),
+            WireMessageToFollower::Close { .. } => Ok(None),
         };
         if is_cut {
             self.on_cut(to);
         }
         match answer {
             Ok(answer) => self.wires[from][to].back.extend(answer),
-            Err(FollowFailure::Malformed(error)) => panic!("malformed: {error}"),
-            Err(FollowFailure::Storage(error)) => panic!("disk: {error}"),
+            Err(FollowPartitionError::Malformed(error)) => panic!("malformed: {error}"),
+            Err(FollowPartitionError::Storage(error)) => panic!("disk: {error}"),
             Err(_refused) => self.break_off(from, to),
         }
     }
@@ -282,11 +287,13 @@ impl Cluster {
             return;
         };
         let heard = match message {
-            ToLeader::Position { position, .. } => partition
+            MessageToLeader::Position { position, .. } => partition
                 .on_position(NODES[to], session, &position)
                 .map(|heard| wire.forth.push_back(say(heard))),
-            ToLeader::Ack { acked, .. } => partition.on_ack(NODES[to], session, acked).map(drop),
-            ToLeader::Refused { .. } => Ok(()),
+            MessageToLeader::Ack { acked, .. } => {
+                partition.on_ack(NODES[to], session, acked).map(drop)
+            }
+            MessageToLeader::Refused { .. } => Ok(()),
         };
         if heard.is_err() {
             self.break_off(from, to);

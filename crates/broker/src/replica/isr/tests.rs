@@ -7,7 +7,7 @@ use types::TopicId;
 use super::*;
 use crate::tests::TestBroker;
 
-const LIMITS: Limits = Limits {
+const LIMITS: IsrLimits = IsrLimits {
     lag_max: Duration::from_secs(30),
     disconnected_max: Duration::from_secs(2),
 };
@@ -42,8 +42,8 @@ async fn a_proposal_that_is_always_refused_holds_up_no_other() {
                 message: "does not fit".to_owned(),
             });
         }
-        let refusal = rpc::PartitionRefusal::Ineligible(NodeId(2));
-        Ok(updates.iter().map(|_| Err(refusal)).collect())
+        let error = rpc::AlterPartitionError::Ineligible(NodeId(2));
+        Ok(updates.iter().map(|_| Err(error)).collect())
     };
     let answered = Mutex::new(Vec::new());
     let refused = ask(asked, send, |one, _| {
@@ -70,7 +70,7 @@ fn a_replica_that_must_not_lead_is_told_of_once_in_each_partition_epoch() {
         isr: Vec::new(),
         incomplete: vec![NodeId(3)],
     };
-    let taken: PartitionAnswer = Ok(rpc::PartitionState {
+    let taken: AlterPartitionOutcome = Ok(rpc::PartitionState {
         leader: Some(NodeId(1)),
         leader_epoch: types::LeaderEpoch(0),
         partition_epoch: PartitionEpoch(5),
@@ -78,7 +78,7 @@ fn a_replica_that_must_not_lead_is_told_of_once_in_each_partition_epoch() {
         isr: Vec::new(),
         elr: Vec::new(),
     });
-    let refused = Err(rpc::PartitionRefusal::StalePartitionEpoch);
+    let refused = Err(rpc::AlterPartitionError::StalePartitionEpoch);
     let mut reported = Reported::default();
     let mut count_new = |epoch, answer| reported.count_new(&[update(epoch)], &[answer]);
     assert_eq!(count_new(5, refused), 0);

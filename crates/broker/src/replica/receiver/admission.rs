@@ -6,8 +6,8 @@
 
 use metadata::MetadataImage;
 use metadata::feature::RaudalVersion;
-use replication::Standing;
-use rpc::replication::{Hello, Token};
+use replication::LeaderStatus;
+use rpc::replication::{IncarnationToken, StreamHello};
 use types::{BrokerEpoch, NodeId};
 
 use crate::state::BrokerState;
@@ -17,7 +17,7 @@ const STREAMS_MAX: usize = 1024;
 
 /// Why a stream is refused. Logged, never told to the caller.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Refusal {
+pub(super) enum StreamAdmissionError {
     #[error("the caller expects another cluster, {0}")]
     OtherCluster(String),
     #[error("the caller expects broker {0}")]
@@ -32,7 +32,7 @@ pub(super) enum Refusal {
     TooMany,
 }
 
-impl Refusal {
+impl StreamAdmissionError {
     /// Whether it does not pass by itself: an address leads to the wrong broker, or the caller is no broker.
     pub(super) const fn needs_attention(&self) -> bool {
         matches!(
@@ -45,42 +45,46 @@ impl Refusal {
 /// Whether a caller may open a stream beside `stream_count` others.
 pub(super) fn check(
     state: &BrokerState,
-    hello: &Hello,
+    hello: &StreamHello,
     stream_count: usize,
-) -> Result<(), Refusal> {
+) -> Result<(), StreamAdmissionError> {
     if hello.cluster_id != state.cluster_id() {
-        return Err(Refusal::OtherCluster(hello.cluster_id.clone()));
+        return Err(StreamAdmissionError::OtherCluster(hello.cluster_id.clone()));
     }
     if hello.follower != state.node_id() {
-        return Err(Refusal::OtherBroker(hello.follower));
+        return Err(StreamAdmissionError::OtherBroker(hello.follower));
     }
     if hello.follower_broker_epoch != state.broker_epoch() {
-        return Err(Refusal::OtherProcess(hello.follower_broker_epoch));
+        return Err(StreamAdmissionError::OtherProcess(
+            hello.follower_broker_epoch,
+        ));
     }
     let image = state.image();
     let Some(own) = image.broker(state.node_id()) else {
         // The cluster has forgotten this broker.
-        return Err(Refusal::OtherProcess(hello.follower_broker_epoch));
+        return Err(StreamAdmissionError::OtherProcess(
+            hello.follower_broker_epoch,
+        ));
     };
     let has_token = match hello.token {
-        Some(token) => token == Token::of(own.incarnation),
+        Some(token) => token == IncarnationToken::of(own.incarnation),
         // Leaders of the former version have none.
         None => !RaudalVersion::of(&image).has_tokens(),
     };
     if !has_token {
-        return Err(Refusal::Token);
+        return Err(StreamAdmissionError::Token);
     }
-    if standing(&image, hello.leader, hello.leader_broker_epoch) == Standing::Replaced {
-        return Err(Refusal::Replaced);
+    if standing(&image, hello.leader, hello.leader_broker_epoch) == LeaderStatus::Replaced {
+        return Err(StreamAdmissionError::Replaced);
     }
     if stream_count >= STREAMS_MAX {
-        return Err(Refusal::TooMany);
+        return Err(StreamAdmissionError::TooMany);
     }
     Ok(())
 }
 
 /// What this broker's metadata say of a process that leads.
-pub(super) fn standing(image: &MetadataImage, leader: NodeId, epoch: BrokerEpoch) -> Standing {
+pub(super) fn standing(image: &MetadataImage, leader: NodeId, epoch: BrokerEpoch) -> LeaderStatus {
     let registered = image.broker(leader).map(|broker| broker.epoch);
-    Standing::of(epoch, registered, image.offset())
+    LeaderStatus::of(epoch, registered, image.offset())
 }

@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use replication::{
-    Acked, FollowedPartitions, Found, KnownPartition, Offsets, OpenFailure, Position,
-    RefusalReason, SessionId, Stock,
+    FollowedPartitions, FollowerAck, FollowerRejection, KnownPartition, LeaderOffsets,
+    LeaderRanges, LogExtent, OpenFailure, PartitionLookup, SessionId,
 };
 use tracing::{debug, error};
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 
 use super::admission::standing;
-use crate::partition::{AckRoute, FollowFailure, LateAcks, Partition};
+use crate::partition::{AckRoute, FollowPartitionError, LateAcks, Partition};
 use crate::state::BrokerState;
 
 /// The replicas here, for one connection.
-pub(super) struct FollowedHere {
+pub(super) struct StreamFollowerPartitions {
     state: Arc<BrokerState>,
     leader: NodeId,
     /// Which process of it sends.
@@ -23,7 +23,7 @@ pub(super) struct FollowedHere {
     late_acks: Arc<LateAcks>,
 }
 
-impl FollowedHere {
+impl StreamFollowerPartitions {
     pub(super) fn new(
         state: Arc<BrokerState>,
         (leader, leader_broker_epoch): (NodeId, BrokerEpoch),
@@ -45,11 +45,11 @@ impl FollowedHere {
     pub(super) fn reason_of(
         &self,
         partition: &Partition,
-        failure: &FollowFailure,
-    ) -> RefusalReason {
+        failure: &FollowPartitionError,
+    ) -> FollowerRejection {
         let (partition, leader) = (partition.topic_partition(), self.leader);
         match failure {
-            FollowFailure::Storage(_) | FollowFailure::Malformed(_) => {
+            FollowPartitionError::Storage(_) | FollowPartitionError::Malformed(_) => {
                 error!(%partition, %leader, %failure, "cannot append the records from the leader");
             }
             _ => debug!(%partition, %leader, %failure, "rejected a message from the leader"),
@@ -58,7 +58,7 @@ impl FollowedHere {
     }
 }
 
-impl FollowedPartitions for FollowedHere {
+impl FollowedPartitions for StreamFollowerPartitions {
     type Partition = Arc<Partition>;
     type Records = Vec<Bytes>;
 
@@ -66,12 +66,16 @@ impl FollowedPartitions for FollowedHere {
         records.iter().map(Bytes::len).sum()
     }
 
-    fn find(&mut self, topic_id: TopicId, index: PartitionIndex) -> Found<Arc<Partition>> {
+    fn find(
+        &mut self,
+        topic_id: TopicId,
+        index: PartitionIndex,
+    ) -> PartitionLookup<Arc<Partition>> {
         // The image first: a replica is there before an image shows it.
         let image = self.state.image();
         let own = self.state.node_id();
         let known = image.partition(topic_id, index);
-        Found {
+        PartitionLookup {
             leader: standing(&image, self.leader, self.leader_broker_epoch),
             registration: known.map(|known| KnownPartition {
                 leader_epoch: known.leader_epoch,
@@ -87,28 +91,28 @@ impl FollowedPartitions for FollowedHere {
         partition: &Arc<Partition>,
         handle: u32,
         leader_epoch: LeaderEpoch,
-    ) -> Result<(SessionId, Position), OpenFailure> {
+    ) -> Result<(SessionId, LogExtent), OpenFailure> {
         let session = self.state.replication.session_id();
         let route = AckRoute::new(&self.late_acks, handle);
         let opened = partition.open_as_follower(session, self.leader, leader_epoch, route);
         match opened {
             Ok(position) => Ok((session, position)),
-            Err(FollowFailure::Behind) => Err(OpenFailure::NotYet),
+            Err(FollowPartitionError::Behind) => Err(OpenFailure::NotYet),
             Err(failure) => Err(OpenFailure::Refused(self.reason_of(partition, &failure))),
         }
     }
 
-    fn lacks_from(&mut self, partition: &Arc<Partition>, leader: &Stock) -> Option<Offset> {
-        partition.copied_anew_from(leader)
+    fn lacks_from(&mut self, partition: &Arc<Partition>, leader: &LeaderRanges) -> Option<Offset> {
+        partition.recopy_offset(leader)
     }
 
     fn follow(
         &mut self,
         partition: &Arc<Partition>,
         session: SessionId,
-        (offset, offsets): (Offset, Offsets),
-        leader: Option<&Stock>,
-    ) -> Result<Option<Acked>, RefusalReason> {
+        (offset, offsets): (Offset, LeaderOffsets),
+        leader: Option<&LeaderRanges>,
+    ) -> Result<Option<FollowerAck>, FollowerRejection> {
         // A leader of a former version may have what the one before it lacked.
         let missing = leader.map(|stock| &stock.missing[..]);
         partition.on_missing_at_leader(missing.unwrap_or_default());
@@ -120,9 +124,9 @@ impl FollowedPartitions for FollowedHere {
         &mut self,
         partition: &Arc<Partition>,
         session: SessionId,
-        (base_offset, offsets): (Offset, Offsets),
+        (base_offset, offsets): (Offset, LeaderOffsets),
         records: Vec<Bytes>,
-    ) -> Result<Option<Acked>, RefusalReason> {
+    ) -> Result<Option<FollowerAck>, FollowerRejection> {
         let appended = partition.append_as_follower(session, base_offset, &records, offsets);
         appended.map_err(|failure| self.reason_of(partition, &failure))
     }
@@ -131,8 +135,8 @@ impl FollowedPartitions for FollowedHere {
         &mut self,
         partition: &Arc<Partition>,
         session: SessionId,
-        offsets: Offsets,
-    ) -> Result<(), RefusalReason> {
+        offsets: LeaderOffsets,
+    ) -> Result<(), FollowerRejection> {
         let taken = partition.on_leader_offsets(session, offsets);
         taken.map_err(|failure| self.reason_of(partition, &failure))
     }

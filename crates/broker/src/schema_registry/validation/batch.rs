@@ -6,10 +6,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use config::topic::SubjectStrategy;
 use protocol::records::{Batch, BatchError, Record, RecordIter};
-use schemas::wire::{self, KEY_HEADER, Payload, SchemaId, VALUE_HEADER};
-use schemas::{Budget, Error, Schema};
+use schemas::wire::{self, KEY_HEADER, SchemaId, SchemaPayload, VALUE_HEADER};
+use schemas::{Error, ParsedSchema, WorkBudget};
 
-use super::validator::Known;
+use super::validator::CachedValidationSchema;
 use crate::partition::TopicSettings;
 
 const SCHEMA_HEADERS: &[&[u8]] = &[KEY_HEADER.as_bytes(), VALUE_HEADER.as_bytes()];
@@ -39,7 +39,7 @@ pub(crate) enum SchemaValidationError {
 
 /// Why a record has not passed.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(super) enum RecordRejectionCause {
     /// It does not match, or exceeds a limit for one record. Neither depends on the rest of the batch.
     Invalid,
     /// As far as this broker knows, the record's schema is not registered under the subject.
@@ -52,8 +52,8 @@ pub(super) enum Cause {
 
 /// The first record that has not passed.
 #[derive(Debug)]
-pub(super) struct Stop {
-    pub(super) cause: Cause,
+pub(super) struct FirstRejectedRecord {
+    pub(super) cause: RecordRejectionCause,
     index: i32,
     reason: String,
 }
@@ -63,7 +63,7 @@ struct Side {
     name: &'static str,
     strategy: SubjectStrategy,
     /// The schema of the previous record, which is usually that of the next one too.
-    last: Option<(SchemaId, Arc<Known>)>,
+    last: Option<(SchemaId, Arc<CachedValidationSchema>)>,
 }
 
 impl BatchToValidate {
@@ -92,18 +92,18 @@ impl BatchToValidate {
     /// Checks all records, decompressed into `bytes_max` at most. `is_cancelled` is called before each record.
     pub(super) fn check(
         &self,
-        known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
+        known: &dyn Fn(SchemaId) -> Option<Arc<CachedValidationSchema>>,
         bytes_max: usize,
-        budget: &mut Budget,
+        budget: &mut WorkBudget,
         is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<(), Stop> {
-        let unread = |error: BatchError| Stop {
-            cause: Cause::Unreadable,
+    ) -> Result<(), FirstRejectedRecord> {
+        let unread = |error: BatchError| FirstRejectedRecord {
+            cause: RecordRejectionCause::Unreadable,
             index: 0,
             reason: format!("The records cannot be read: {error}."),
         };
-        let unfinished = |index| Stop {
-            cause: Cause::Unfinished,
+        let unfinished = |index| FirstRejectedRecord {
+            cause: RecordRejectionCause::Unfinished,
             index,
             reason: String::new(),
         };
@@ -117,7 +117,7 @@ impl BatchToValidate {
             let record = record.map_err(unread)?;
             for side in sides.iter_mut().flatten() {
                 side.check(&self.topic, &record, known, budget)
-                    .map_err(|(cause, reason)| Stop {
+                    .map_err(|(cause, reason)| FirstRejectedRecord {
                         cause,
                         index,
                         reason: format!("Its {} {reason}.", side.name),
@@ -128,7 +128,7 @@ impl BatchToValidate {
     }
 
     /// The error for a batch whose check has stopped at a record.
-    pub(super) fn refuse(&self, stop: Stop) -> SchemaValidationError {
+    pub(super) fn refuse(&self, stop: FirstRejectedRecord) -> SchemaValidationError {
         match Batch::parse(&self.records).and_then(|batch| batch.check_crc()) {
             Ok(()) => SchemaValidationError::Record(stop.index, stop.reason),
             Err(_) => SchemaValidationError::Corrupt,
@@ -158,7 +158,7 @@ impl BatchToValidate {
 
 impl Side {
     /// `None` for null, `Some(None)` for bytes that name no schema.
-    fn of<'r>(&self, record: &'r Record) -> Option<Option<(SchemaId, Payload<'r>)>> {
+    fn of<'r>(&self, record: &'r Record) -> Option<Option<(SchemaId, SchemaPayload<'r>)>> {
         let (bytes, header) = match self.name {
             "key" => (&record.key, KEY_HEADER),
             _ => (&record.value, VALUE_HEADER),
@@ -174,15 +174,16 @@ impl Side {
         &mut self,
         topic: &str,
         record: &Record,
-        known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
-        budget: &mut Budget,
-    ) -> Result<(), (Cause, String)> {
+        known: &dyn Fn(SchemaId) -> Option<Arc<CachedValidationSchema>>,
+        budget: &mut WorkBudget,
+    ) -> Result<(), (RecordRejectionCause, String)> {
         let Some(named) = self.of(record) else {
             return Ok(());
         };
         let no_id = "names no schema: the topic accepts only records written by a schema registry \
              serializer";
-        let (id, payload) = named.ok_or_else(|| (Cause::Invalid, no_id.to_owned()))?;
+        let (id, payload) =
+            named.ok_or_else(|| (RecordRejectionCause::Invalid, no_id.to_owned()))?;
         // With the other strategies the subject depends on the message that the record names.
         let last = self
             .last
@@ -192,7 +193,7 @@ impl Side {
             Some((_, known)) => known,
             None => self
                 .registered(topic, id, payload, known)
-                .map_err(|reason| (Cause::Unregistered, reason))?,
+                .map_err(|reason| (RecordRejectionCause::Unregistered, reason))?,
         };
         let schema = known.schema.as_ref().filter(|_| !known.bundle.is_encoded);
         let checked = schema.map_or(Ok(()), |schema| check_payload(schema, payload, budget));
@@ -204,9 +205,9 @@ impl Side {
         &self,
         topic: &str,
         id: SchemaId,
-        payload: Payload<'_>,
-        known: &dyn Fn(SchemaId) -> Option<Arc<Known>>,
-    ) -> Result<Arc<Known>, String> {
+        payload: SchemaPayload<'_>,
+        known: &dyn Fn(SchemaId) -> Option<Arc<CachedValidationSchema>>,
+    ) -> Result<Arc<CachedValidationSchema>, String> {
         let known = known(id)
             .ok_or_else(|| format!("names schema {id}, which the registry does not have"))?;
         let record_name = || {
@@ -239,20 +240,20 @@ impl Side {
 
 /// Checks one key or value within its own limit on work, and charges the work to the budget of its batch.
 fn check_payload(
-    schema: &Schema,
-    payload: Payload<'_>,
-    batch_budget: &mut Budget,
-) -> Result<(), (Cause, Error)> {
-    let own_steps = Budget::for_record(payload.size_bytes()).left();
+    schema: &ParsedSchema,
+    payload: SchemaPayload<'_>,
+    batch_budget: &mut WorkBudget,
+) -> Result<(), (RecordRejectionCause, Error)> {
+    let own_steps = WorkBudget::for_record(payload.size_bytes()).left();
     let granted_steps = own_steps.min(batch_budget.left());
-    let mut budget = Budget::new(granted_steps);
+    let mut budget = WorkBudget::new(granted_steps);
     let checked = schema.check(payload, &mut budget);
     let charged = batch_budget.spend(granted_steps - budget.left());
     match checked {
         Err(Error::TooCostly) if granted_steps < own_steps => {
-            Err((Cause::Unfinished, Error::TooCostly))
+            Err((RecordRejectionCause::Unfinished, Error::TooCostly))
         }
-        Err(error) => Err((Cause::Invalid, error)),
-        Ok(()) => charged.map_err(|error| (Cause::Unfinished, error)),
+        Err(error) => Err((RecordRejectionCause::Invalid, error)),
+        Ok(()) => charged.map_err(|error| (RecordRejectionCause::Unfinished, error)),
     }
 }

@@ -18,4 +18,4 @@ mod validator;
 
 pub(crate) use batch::{BatchToValidate, SchemaValidationError};
 pub(crate) use steps::{CHECK_WITHIN, INLINE_STEPS, at_once, in_full};
-pub(crate) use validator::Validator;
+pub(crate) use validator::RecordSchemaValidator;

@@ -4,14 +4,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use registry::{Bundle, Call, Reply};
-use schemas::Budget;
+use registry::{RegistryRequest, RegistryResponse, SchemaBundle};
+use schemas::WorkBudget;
 use schemas::wire::SchemaId;
 use tracing::{info, warn};
 
-use super::batch::{BatchToValidate, Cause, SchemaValidationError, Stop};
-use super::validator::{KNOWN_BYTES_MAX, Known};
-use crate::executor::workers::Workers;
+use super::batch::{
+    BatchToValidate, FirstRejectedRecord, RecordRejectionCause, SchemaValidationError,
+};
+use super::validator::{CachedValidationSchema, KNOWN_BYTES_MAX};
+use crate::executor::workers::WorkerPool;
 use crate::partition::DECOMPRESSED_BYTES_MAX;
 use crate::schema_registry;
 use crate::state::BrokerState;
@@ -33,21 +35,24 @@ const REFRESH_WITHIN: Duration = Duration::from_millis(500);
 const IDS_MAX: usize = 1000;
 
 type ValidationOutcome = Result<(), SchemaValidationError>;
-type SchemaLookup =
-    Arc<dyn Fn(&BrokerState, &BatchToValidate, SchemaId) -> Option<Arc<Known>> + Send + Sync>;
+type SchemaLookup = Arc<
+    dyn Fn(&BrokerState, &BatchToValidate, SchemaId) -> Option<Arc<CachedValidationSchema>>
+        + Send
+        + Sync,
+>;
 
 /// Validates a batch inline. Returns `None` if that needs more than `budget`, or a request to the registry.
 pub(crate) fn at_once(
     state: &BrokerState,
     sent: &BatchToValidate,
-    budget: &mut Budget,
+    budget: &mut WorkBudget,
 ) -> Option<ValidationOutcome> {
     // Decompression is paid for in advance, at a usual ratio.
     budget.spend(sent.records.len() / 8).ok()?;
     let bytes_max = (sent.records.len() * 16).min(INLINE_BYTES_MAX);
     match sent.check(&|id| fresh(state, sent, id), bytes_max, budget, &|| false) {
         Ok(()) => Some(Ok(())),
-        Err(stop) => (stop.cause == Cause::Invalid).then(|| Err(sent.refuse(stop))),
+        Err(stop) => (stop.cause == RecordRejectionCause::Invalid).then(|| Err(sent.refuse(stop))),
     }
 }
 
@@ -63,7 +68,7 @@ pub(crate) async fn in_full(
         return Ok(());
     };
     let ids = on_thread(state, &sent, |_, sent| match stop.cause {
-        Cause::Unregistered => Ok(sent.ids(DECOMPRESSED_BYTES_MAX, IDS_MAX + 1)),
+        RecordRejectionCause::Unregistered => Ok(sent.ids(DECOMPRESSED_BYTES_MAX, IDS_MAX + 1)),
         _ => Err(sent.refuse(stop)),
     });
     let ids = ids.await??;
@@ -84,7 +89,7 @@ pub(crate) async fn in_full(
     let fetched = move |_: &BrokerState, _: &BatchToValidate, id: SchemaId| known.get(&id).cloned();
     match check(state, &sent, Arc::new(fetched), deadline).await? {
         Ok(()) => Ok(()),
-        Err(stop) if stop.cause == Cause::Unregistered && !*is_answering => {
+        Err(stop) if stop.cause == RecordRejectionCause::Unregistered && !*is_answering => {
             Err(SchemaValidationError::Unanswered)
         }
         Err(stop) => Err(on_thread(state, &sent, |_, sent| sent.refuse(stop)).await?),
@@ -98,7 +103,7 @@ async fn check(
     sent: &BatchToValidate,
     lookup: SchemaLookup,
     deadline: Duration,
-) -> Result<Result<(), Stop>, SchemaValidationError> {
+) -> Result<Result<(), FirstRejectedRecord>, SchemaValidationError> {
     let validator = &state.validator;
     let attempts = [
         (&validator.threads, SHARED_STEPS),
@@ -110,20 +115,24 @@ async fn check(
             let is_over = || !is_wanted() || state.clock.monotonic() >= deadline;
             // A budget ends the attempt soon enough, and reading the clock takes as long as checking a small record.
             let is_cancelled = || steps == usize::MAX && is_over();
-            let (known, mut budget) = (|id| lookup(state, sent, id), Budget::new(steps));
+            let (known, mut budget) = (|id| lookup(state, sent, id), WorkBudget::new(steps));
             (!is_over())
                 .then(|| sent.check(&known, DECOMPRESSED_BYTES_MAX, &mut budget, &is_cancelled))
         });
         match attempt.await? {
             None => break,
-            Some(Err(stop)) if stop.cause == Cause::Unfinished => {}
+            Some(Err(stop)) if stop.cause == RecordRejectionCause::Unfinished => {}
             Some(checked) => return Ok(checked),
         }
     }
     Err(SchemaValidationError::TimedOut)
 }
 
-fn fresh(state: &BrokerState, sent: &BatchToValidate, id: SchemaId) -> Option<Arc<Known>> {
+fn fresh(
+    state: &BrokerState,
+    sent: &BatchToValidate,
+    id: SchemaId,
+) -> Option<Arc<CachedValidationSchema>> {
     let known = state.validator.get(sent.context(), id);
     known.filter(|it| state.clock.monotonic() < it.asked_at + FRESH_FOR)
 }
@@ -134,9 +143,9 @@ async fn fetch(
     sent: &BatchToValidate,
     id: SchemaId,
     is_answering: &mut bool,
-) -> Result<Option<Arc<Known>>, SchemaValidationError> {
+) -> Result<Option<Arc<CachedValidationSchema>>, SchemaValidationError> {
     let former = state.validator.get(sent.context(), id);
-    let call = Call::new(
+    let call = RegistryRequest::new(
         "GET",
         &["contexts", sent.context(), "v1", "bundles", &id.to_string()],
     );
@@ -150,7 +159,7 @@ async fn fetch(
         false => None,
     };
     let learning = on_thread(state, sent, move |state, sent| {
-        let reply = reply.and_then(|it| serde_json::from_slice::<Reply>(&it).ok());
+        let reply = reply.and_then(|it| serde_json::from_slice::<RegistryResponse>(&it).ok());
         let reply = reply.filter(|it| it.status < 500);
         let is_answered = reply.is_some();
         let bundle = match reply {
@@ -172,7 +181,12 @@ async fn fetch(
     learned.map(|(known, _)| known)
 }
 
-fn learn(id: SchemaId, bundle: Arc<Bundle>, former: Option<&Known>, asked_at: Duration) -> Known {
+fn learn(
+    id: SchemaId,
+    bundle: Arc<SchemaBundle>,
+    former: Option<&CachedValidationSchema>,
+    asked_at: Duration,
+) -> CachedValidationSchema {
     if bundle.is_encoded && former.is_none() {
         info!(%id, "a schema has encoding rules; its records are checked by their id alone");
     }
@@ -182,7 +196,7 @@ fn learn(id: SchemaId, bundle: Arc<Bundle>, former: Option<&Known>, asked_at: Du
             .inspect_err(|error| warn!(%id, %error, "a schema cannot be parsed; its records are checked by their id alone"))
             .ok(),
     };
-    Known {
+    CachedValidationSchema {
         bundle,
         schema,
         asked_at,
@@ -200,7 +214,7 @@ async fn on_thread<T: Send + 'static>(
 
 /// The job's last argument tells whether its result is still awaited.
 async fn on_workers<T: Send + 'static>(
-    workers: &Workers,
+    workers: &WorkerPool,
     state: &Arc<BrokerState>,
     sent: &BatchToValidate,
     job: impl FnOnce(&BrokerState, &BatchToValidate, &dyn Fn() -> bool) -> T + Send + 'static,

@@ -7,11 +7,11 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use parking_lot::RwLock;
-use registry::Bundle;
-use schemas::Schema;
+use registry::SchemaBundle;
+use schemas::ParsedSchema;
 use schemas::wire::SchemaId;
 
-use crate::executor::workers::Workers;
+use crate::executor::workers::WorkerPool;
 
 /// The size limit of the cache. Above it the cache is cleared, and the schemas in use are fetched again.
 pub(super) const KNOWN_BYTES_MAX: usize = 128 << 20;
@@ -21,15 +21,15 @@ const JOBS_MAX: usize = 65_536;
 
 /// A cached schema.
 #[derive(Debug)]
-pub(super) struct Known {
-    pub(super) bundle: Arc<Bundle>,
+pub(super) struct CachedValidationSchema {
+    pub(super) bundle: Arc<SchemaBundle>,
     /// `None` if another registry has stored what this one does not parse.
-    pub(super) schema: Option<Arc<Schema>>,
+    pub(super) schema: Option<Arc<ParsedSchema>>,
     /// When the schema was fetched, on the monotonic clock.
     pub(super) asked_at: Duration,
 }
 
-impl Known {
+impl CachedValidationSchema {
     pub(super) fn size_bytes(&self) -> usize {
         let subjects = self.bundle.subjects.iter().map(|it| it.len() + 64);
         1024 + subjects.sum::<usize>() + self.schema.as_ref().map_or(0, |it| it.size_bytes())
@@ -38,32 +38,32 @@ impl Known {
 
 /// The broker's schema validator. Its lock is held only for a lookup.
 #[derive(Debug)]
-pub(crate) struct Validator {
+pub(crate) struct RecordSchemaValidator {
     is_needed: AtomicBool,
     known: RwLock<Remembered>,
-    pub(super) threads: Workers,
-    /// For batches that have used up their budget on [`Validator::threads`].
-    pub(super) costly_thread: Workers,
+    pub(super) threads: WorkerPool,
+    /// For batches that have used up their budget on [`RecordSchemaValidator::threads`].
+    pub(super) costly_thread: WorkerPool,
 }
 
 #[derive(Debug, Default)]
 struct Remembered {
-    by_context: HashMap<String, HashMap<SchemaId, Arc<Known>>>,
+    by_context: HashMap<String, HashMap<SchemaId, Arc<CachedValidationSchema>>>,
     size_bytes: usize,
 }
 
-impl Default for Validator {
+impl Default for RecordSchemaValidator {
     fn default() -> Self {
         Self {
             is_needed: AtomicBool::new(false),
             known: RwLock::default(),
-            threads: Workers::new("validator", THREADS_MAX, JOBS_MAX),
-            costly_thread: Workers::new("validator-slow", 1, JOBS_MAX),
+            threads: WorkerPool::new("validator", THREADS_MAX, JOBS_MAX),
+            costly_thread: WorkerPool::new("validator-slow", 1, JOBS_MAX),
         }
     }
 }
 
-impl Validator {
+impl RecordSchemaValidator {
     /// Whether a topic on this broker has ever had validation. Until then `Produce` pays only for this check.
     pub(crate) fn is_needed(&self) -> bool {
         self.is_needed.load(Ordering::Acquire)
@@ -81,14 +81,14 @@ impl Validator {
         threads
     }
 
-    pub(super) fn get(&self, context: &str, id: SchemaId) -> Option<Arc<Known>> {
+    pub(super) fn get(&self, context: &str, id: SchemaId) -> Option<Arc<CachedValidationSchema>> {
         self.known.read().by_context.get(context)?.get(&id).cloned()
     }
 
     /// Stands in for a response of the registry.
     #[cfg(test)]
-    pub(crate) fn remember(&self, id: i32, bundle: Bundle, asked_at: Duration) {
-        let known = Known {
+    pub(crate) fn remember(&self, id: i32, bundle: SchemaBundle, asked_at: Duration) {
+        let known = CachedValidationSchema {
             schema: bundle.parse().ok().map(Arc::new),
             bundle: Arc::new(bundle),
             asked_at,
@@ -97,7 +97,12 @@ impl Validator {
     }
 
     /// `None` forgets the id.
-    pub(super) fn set(&self, context: &str, id: SchemaId, new: Option<Arc<Known>>) {
+    pub(super) fn set(
+        &self,
+        context: &str,
+        id: SchemaId,
+        new: Option<Arc<CachedValidationSchema>>,
+    ) {
         let size_bytes = new.as_ref().map_or(0, |it| it.size_bytes());
         let mut known = self.known.write();
         let forgotten =

@@ -13,7 +13,7 @@ async fn a_commit_that_waits_too_long_says_that_it_is_not_certain() {
     let mut sent = client.connection.send(&commit_request(5), 9).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
     broker.pass(5);
-    let answer = timeout(PATIENCE, sent).await.expect("in time");
+    let answer = timeout(TIMEOUT, sent).await.expect("in time");
     let answer = answer.expect("answered");
     assert_code(
         answer.topics[0].partitions[0].error_code,
@@ -38,7 +38,7 @@ async fn members_that_wait_are_sent_away_with_the_leadership() {
     let mut sent = client.connection.send(&request, 9).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
     broker.elect(2, 1).await;
-    let answer = timeout(PATIENCE, sent).await.expect("in time");
+    let answer = timeout(TIMEOUT, sent).await.expect("in time");
     assert_code(
         answer.expect("answered").error_code,
         ErrorCode::NotCoordinator,
@@ -70,7 +70,7 @@ async fn a_broker_that_leaves_sends_groups_away_before_it_gives_up_leading() {
     let mut sent = client.connection.send(&request, 9).expect("sent");
     assert!(timeout(Duration::from_millis(30), &mut sent).await.is_err());
     broker.state.groups.runtime.close();
-    let answer = timeout(PATIENCE, sent).await.expect("in time");
+    let answer = timeout(TIMEOUT, sent).await.expect("in time");
     assert_code(
         answer.expect("answered").error_code,
         ErrorCode::NotCoordinator,
@@ -104,7 +104,7 @@ async fn deadlines_wait_while_nothing_can_be_written() {
         sleep(Duration::from_millis(30)).await;
     }
     broker.ack(2, 0, broker.log_end());
-    let joined = timeout(PATIENCE, sent).await.expect("in time");
+    let joined = timeout(TIMEOUT, sent).await.expect("in time");
     assert_code(joined.expect("answered").error_code, ErrorCode::None);
 }
 

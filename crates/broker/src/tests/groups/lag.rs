@@ -1,13 +1,13 @@
 //! The lag of groups whose partitions their coordinator leads.
 
-use metrics::Subject;
-use rpc::lag::{Leader as _, Position};
-use rpc::replication::Token;
-use storage::disk::fault::Op;
+use metrics::SampleSubject;
+use rpc::lag::{LagPosition, PartitionEndSource as _};
+use rpc::replication::IncarnationToken;
+use storage::disk::fault::DiskOperation;
 
 use super::*;
 use crate::broker_metrics::lag::THREADS_MAX;
-use crate::broker_metrics::lag::{OwnEnds, measure};
+use crate::broker_metrics::lag::{LeaderLagService, measure};
 
 async fn commit(client: &Client, group: &str, offset: i64) {
     let request = OffsetCommitRequest {
@@ -55,9 +55,9 @@ async fn lag_is_told_in_records_and_as_the_age_of_the_first_one() {
             (r#"raudal_consumergroups{state="Empty"}"#, 1),
         ]);
     }
-    let no_group = broker.scrape_as(|it| it != Subject::Group("g")).await;
+    let no_group = broker.scrape_as(|it| it != SampleSubject::Group("g")).await;
     assert_eq!(no_group.count("consumergroup=\""), 0);
-    let no_topic = broker.scrape_as(|it| it != Subject::Topic("t")).await;
+    let no_topic = broker.scrape_as(|it| it != SampleSubject::Topic("t")).await;
     assert_eq!(no_topic.count("topic=\"t\""), 0);
     broker.remove_topic("t").await;
     broker.pass(1);
@@ -140,14 +140,19 @@ async fn a_disk_that_hangs_keeps_few_threads_and_costs_the_lag_in_seconds_alone(
     let broker = TestBroker::with_groups().await;
     let client = broker.client().await;
     client.produce("t", stamped(0)).await;
-    let leader = OwnEnds(Arc::clone(&broker.state));
-    let position = Position {
+    let leader = LeaderLagService(Arc::clone(&broker.state));
+    let position = LagPosition {
         topic_id: topic_id("t"),
         partition: 0,
         offset: 0,
         wants_timestamp: true,
     };
-    let ask = |token| leader.ends(Token::of(Uuid::from_bytes([token; 16])), vec![position]);
+    let ask = |token| {
+        leader.ends(
+            IncarnationToken::of(Uuid::from_bytes([token; 16])),
+            vec![position],
+        )
+    };
     assert!(ask(2).is_none(), "the token of another broker");
     let (mut releases, hanging) = (Vec::new(), Arc::new(metrics::Counter::default()));
     let threads_max = THREADS_MAX as u64;
@@ -155,7 +160,7 @@ async fn a_disk_that_hangs_keeps_few_threads_and_costs_the_lag_in_seconds_alone(
         let (release, held) = std::sync::mpsc::channel::<()>();
         releases.push(release);
         let count = Arc::clone(&hanging);
-        broker.disk.meanwhile(Op::Read, move || {
+        broker.disk.meanwhile(DiskOperation::Read, move || {
             count.increment();
             held.recv().expect_err("dropped");
         });

@@ -56,7 +56,7 @@ impl Client {
                 sleep(Duration::from_millis(2)).await;
             }
         };
-        timeout(PATIENCE, found).await.expect("served")
+        timeout(TIMEOUT, found).await.expect("served")
     }
 
     async fn group_ids(&self) -> Vec<String> {

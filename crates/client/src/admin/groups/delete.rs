@@ -14,7 +14,7 @@ use types::{ErrorCode, TopicPartition};
 use super::super::Admin;
 use super::super::by_coordinator::ByKey;
 use super::offsets::ByPartition;
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Error, Result};
 
 impl Admin {
@@ -73,7 +73,9 @@ impl Admin {
             Error::check(response.error_code, None, what)
         };
         let make = |_version| request.clone();
-        let asked = self.client.request(Target::Coordinator(group), make, check);
+        let asked = self
+            .client
+            .request(RequestTarget::Coordinator(group), make, check);
         let (_version, response) = asked.await?;
         check(&response)?;
         let topics = response.topics.into_iter();

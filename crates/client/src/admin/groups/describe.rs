@@ -16,8 +16,8 @@ use types::{ErrorCode, TopicPartition};
 use super::super::by_coordinator::ByKey;
 use super::super::{Admin, text};
 use super::GroupType;
-use crate::group::protocol::{self as consumer_protocol, Subscription};
-use crate::key_type::KeyType;
+use crate::group::protocol::{self as consumer_protocol, ClassicSubscription};
+use crate::key_type::CoordinatorKeyType;
 use crate::{Error, Result};
 
 /// A group as its coordinator describes it.
@@ -93,7 +93,7 @@ impl Admin {
         if !others.is_empty() {
             described.extend(self.describe_classic(&others).await?);
         }
-        let known = self.client.coordinators(KeyType::Group).lock();
+        let known = self.client.coordinators(CoordinatorKeyType::Group).lock();
         for group in described.values_mut().flatten() {
             group.coordinator = known.get(&group.group_id).copied();
         }
@@ -211,7 +211,7 @@ fn classic(group: &Classic) -> GroupDescription {
 }
 
 fn classic_member(member: &DescribedGroupMember, is_consumer: bool) -> GroupMember {
-    let subscribed = |bytes: &Bytes| Subscription::decode(bytes).ok();
+    let subscribed = |bytes: &Bytes| ClassicSubscription::decode(bytes).ok();
     let subscription = is_consumer
         .then(|| subscribed(&member.member_metadata))
         .flatten();

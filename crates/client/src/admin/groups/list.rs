@@ -7,7 +7,7 @@ use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse};
 
 use super::super::Admin;
 use super::GroupType;
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Error, Result};
 
 /// Which groups to list. Empty lists mean all groups.
@@ -77,7 +77,7 @@ impl Admin {
         let make = |_version| request.clone();
         let asked = self
             .client
-            .request(Target::Node(node_id), make, check)
+            .request(RequestTarget::Node(node_id), make, check)
             .await;
         let (_version, response) = asked?;
         check(&response)?;

@@ -16,7 +16,7 @@ use types::{ErrorCode, Offset, TopicPartition};
 use super::super::Admin;
 use super::super::by_coordinator::ByKey;
 use crate::by_topic::by_topic;
-use crate::request::Target;
+use crate::request::RequestTarget;
 use crate::{Error, Result};
 
 /// A result for each partition.
@@ -31,6 +31,7 @@ const NONE: Offset = -1;
 
 /// An offset that a group has committed.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "OffsetAndMetadata")]
 pub struct CommittedOffset {
     /// Offset of the next record to read: one more than that of the last record that was read.
     pub offset: Offset,
@@ -97,7 +98,7 @@ impl Admin {
                 .collect()
         };
         let make = |_version| request.clone();
-        let target = Target::Coordinator(group);
+        let target = RequestTarget::Coordinator(group);
         let asked = self.client.request_up_to(NAMES_UNTIL, target, make, check);
         let (_version, response) = asked.await?;
         Ok(results(&response))

@@ -7,7 +7,7 @@ use types::TopicPartition;
 
 /// A member that takes part in the assignment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Candidate {
+pub(crate) struct AssignorMember {
     /// The member's id. A restarted member gets a new one.
     pub(crate) member_id: String,
     /// `group.instance.id`, if it is a static member.
@@ -24,12 +24,12 @@ pub(crate) struct Candidate {
 pub(crate) type PartitionCounts = BTreeMap<Arc<str>, i32>;
 
 /// Partitions by member id.
-pub(crate) type Assignment = BTreeMap<String, Vec<TopicPartition>>;
+pub(crate) type PartitionsByMember = BTreeMap<String, Vec<TopicPartition>>;
 
 /// The members in the order in which they get partitions: static members first, by instance id, because that stays
 /// the same after a restart.
-pub(super) fn in_order(members: &[Candidate]) -> Vec<&Candidate> {
-    let mut ordered: Vec<&Candidate> = members.iter().collect();
+pub(super) fn in_order(members: &[AssignorMember]) -> Vec<&AssignorMember> {
+    let mut ordered: Vec<&AssignorMember> = members.iter().collect();
     ordered.sort_by_key(|member| {
         let instance_id = member.instance_id.as_ref();
         (instance_id.is_none(), instance_id, &member.member_id)
@@ -38,7 +38,7 @@ pub(super) fn in_order(members: &[Candidate]) -> Vec<&Candidate> {
 }
 
 /// No partitions for any member.
-pub(super) fn empty(members: &[Candidate]) -> Assignment {
+pub(super) fn empty(members: &[AssignorMember]) -> PartitionsByMember {
     let ids = members.iter().map(|member| member.member_id.clone());
     ids.map(|id| (id, Vec::new())).collect()
 }

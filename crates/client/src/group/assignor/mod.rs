@@ -6,10 +6,11 @@ mod range;
 mod round_robin;
 mod sticky;
 
-pub(crate) use candidate::{Assignment, Candidate, PartitionCounts};
+pub(crate) use candidate::{AssignorMember, PartitionCounts, PartitionsByMember};
 
 /// An assignor, as in `partition.assignment.strategy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(alias = "ConsumerPartitionAssignor")]
 pub enum Assignor {
     /// `range`: each member gets a consecutive range of each topic's partitions.
     Range,
@@ -48,7 +49,11 @@ impl Assignor {
     }
 
     /// Assigns the partitions of all topics that members subscribe to. The result has an entry for every member.
-    pub(crate) fn assign(self, members: &[Candidate], topics: &PartitionCounts) -> Assignment {
+    pub(crate) fn assign(
+        self,
+        members: &[AssignorMember],
+        topics: &PartitionCounts,
+    ) -> PartitionsByMember {
         match self {
             Self::Range => range::assign(members, topics),
             Self::RoundRobin => round_robin::assign(members, topics),
@@ -69,8 +74,8 @@ pub(super) mod testing {
         id: &str,
         topics: &[&str],
         owned: &[(&str, i32)],
-    ) -> Candidate {
-        Candidate {
+    ) -> AssignorMember {
+        AssignorMember {
             member_id: id.to_owned(),
             instance_id: None,
             topics: topics.iter().map(|name| Arc::from(*name)).collect(),
@@ -94,7 +99,7 @@ pub(super) mod testing {
     }
 
     /// The assignment as text: `a: t-0 t-1; b: t-2`.
-    pub(in super::super) fn shown(assignment: &Assignment) -> String {
+    pub(in super::super) fn shown(assignment: &PartitionsByMember) -> String {
         let members = assignment.iter().map(|(member, partitions)| {
             let mut partitions: Vec<_> = partitions.iter().map(ToString::to_string).collect();
             partitions.sort();

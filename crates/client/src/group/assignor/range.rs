@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use types::TopicPartition;
 
-use super::candidate::{Assignment, Candidate, PartitionCounts, empty, in_order};
+use super::candidate::{AssignorMember, PartitionCounts, PartitionsByMember, empty, in_order};
 
-pub(super) fn assign(members: &[Candidate], topics: &PartitionCounts) -> Assignment {
+pub(super) fn assign(members: &[AssignorMember], topics: &PartitionCounts) -> PartitionsByMember {
     let mut assignment = empty(members);
     let ordered = in_order(members);
     for (topic, partition_count) in topics {

@@ -10,11 +10,14 @@ use std::sync::Arc;
 
 use types::TopicPartition;
 
-use super::candidate::{Assignment, Candidate, PartitionCounts, in_order};
+use super::candidate::{AssignorMember, PartitionCounts, PartitionsByMember, in_order};
 
 /// The cooperative assignment. A partition that another member still reads is not assigned in this rebalance. That
 /// member sees that it lost the partition, gives it up and joins again; the next rebalance assigns it.
-pub(super) fn assign_cooperatively(members: &[Candidate], topics: &PartitionCounts) -> Assignment {
+pub(super) fn assign_cooperatively(
+    members: &[AssignorMember],
+    topics: &PartitionCounts,
+) -> PartitionsByMember {
     let mut assignment = assign(members, topics);
     let mut readers: BTreeMap<&TopicPartition, BTreeSet<&str>> = BTreeMap::new();
     for member in members {
@@ -33,7 +36,7 @@ pub(super) fn assign_cooperatively(members: &[Candidate], topics: &PartitionCoun
 }
 
 /// The assignment without regard to partitions that other members still read.
-fn assign(members: &[Candidate], topics: &PartitionCounts) -> Assignment {
+fn assign(members: &[AssignorMember], topics: &PartitionCounts) -> PartitionsByMember {
     let mut shares = Shares::new(in_order(members));
     let owners = owners(&shares.members, topics);
     for (partition, place) in &owners {
@@ -57,7 +60,10 @@ fn assign(members: &[Candidate], topics: &PartitionCounts) -> Assignment {
 
 /// The member that keeps each partition: the one that claims it for the newest generation. If two members claim it
 /// for the same generation, one is wrong, and neither keeps it.
-fn owners(members: &[&Candidate], topics: &PartitionCounts) -> BTreeMap<TopicPartition, usize> {
+fn owners(
+    members: &[&AssignorMember],
+    topics: &PartitionCounts,
+) -> BTreeMap<TopicPartition, usize> {
     let mut claims: BTreeMap<TopicPartition, (i32, Option<usize>)> = BTreeMap::new();
     for (place, member) in members.iter().enumerate() {
         for partition in member.owned.iter().collect::<BTreeSet<_>>() {
@@ -83,14 +89,14 @@ fn owners(members: &[&Candidate], topics: &PartitionCounts) -> BTreeMap<TopicPar
 
 /// The partitions of each member, by its position in `members`.
 struct Shares<'a> {
-    members: Vec<&'a Candidate>,
+    members: Vec<&'a AssignorMember>,
     /// With each, whether the member had it before: those that it did not have come first, and move first.
     partitions: Vec<BTreeSet<(bool, TopicPartition)>>,
     owned: Vec<BTreeSet<&'a TopicPartition>>,
 }
 
 impl<'a> Shares<'a> {
-    fn new(members: Vec<&'a Candidate>) -> Self {
+    fn new(members: Vec<&'a AssignorMember>) -> Self {
         Self {
             partitions: vec![BTreeSet::new(); members.len()],
             owned: members.iter().map(|it| it.owned.iter().collect()).collect(),
@@ -158,7 +164,7 @@ impl<'a> Shares<'a> {
         None
     }
 
-    fn into_assignment(self) -> Assignment {
+    fn into_assignment(self) -> PartitionsByMember {
         let ids = self.members.iter().map(|member| member.member_id.clone());
         let partitions = self.partitions.into_iter();
         let sorted = |all: BTreeSet<(bool, TopicPartition)>| {

@@ -43,6 +43,7 @@ type Assigned = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// A member of a consumer group, as a state machine.
 #[derive(Debug)]
+#[doc(alias = "ConsumerMembershipManager")]
 pub struct Modern {
     config: GroupConfig,
     rack: Option<String>,
@@ -63,7 +64,7 @@ pub struct Modern {
     last_revocation: u64,
     applied: u64,
     is_leaving: bool,
-    patience: Patience,
+    backoff: Patience,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -91,7 +92,7 @@ struct Reported {
 impl Modern {
     /// A member that has not joined yet. After a restart it needs another `member_id`.
     #[must_use]
-    pub fn new(config: GroupConfig, rack: String, member_id: String, patience: Patience) -> Self {
+    pub fn new(config: GroupConfig, rack: String, member_id: String, backoff: Patience) -> Self {
         Self {
             interval: config.heartbeat_interval,
             config,
@@ -109,7 +110,7 @@ impl Modern {
             last_revocation: 0,
             applied: 0,
             is_leaving: false,
-            patience,
+            backoff,
         }
     }
 
@@ -239,7 +240,7 @@ impl Modern {
             Some(E::None) => {}
             Some(E::UnknownMemberId | E::FencedMemberEpoch) => {
                 self.lose_all();
-                self.phase = Phase::Rejoin(now + self.patience.next_pause());
+                self.phase = Phase::Rejoin(now + self.backoff.next_pause());
                 return;
             }
             Some(E::TopicAuthorizationFailed) => return self.on_trouble(now),
@@ -250,7 +251,7 @@ impl Modern {
                 return self.on_failure(error);
             }
         }
-        self.patience.reset();
+        self.backoff.reset();
         self.reported = self.reporting.take();
         self.epoch = response.member_epoch;
         let interval_ms = u64::try_from(response.heartbeat_interval_ms).unwrap_or(0);
@@ -317,7 +318,7 @@ impl Modern {
     }
 
     pub(super) fn on_trouble(&mut self, now: Moment) {
-        let again_at = now + self.patience.next_pause();
+        let again_at = now + self.backoff.next_pause();
         self.reported = None;
         match self.phase {
             Phase::HeartbeatSent => self.phase = Phase::Idle(again_at),

@@ -21,8 +21,8 @@ impl Script {
             ..GroupConfig::default()
         };
         let second = Duration::from_secs(1);
-        let patience = Patience::new(second, second);
-        let mut member = Modern::new(config, String::new(), "m".to_owned(), patience);
+        let timeout = Patience::new(second, second);
+        let mut member = Modern::new(config, String::new(), "m".to_owned(), timeout);
         let now = Moment::ZERO;
         member.on_interest(now, Interest::Names(BTreeSet::from([Arc::from(T)])));
         Self { member, now }

@@ -83,6 +83,7 @@ pub type Topics = BTreeMap<Arc<str>, TopicFacts>;
 
 /// The topics that a member subscribes to.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "Subscription")]
 pub enum Interest {
     /// Topics by name.
     Names(BTreeSet<Arc<str>>),
@@ -92,6 +93,7 @@ pub enum Interest {
 
 /// The pauses after failures. Each is twice as long as the one before.
 #[derive(Debug, Clone)]
+#[doc(alias = "RetryBackoff")]
 pub struct Patience {
     first: Duration,
     max: Duration,

@@ -12,6 +12,7 @@ pub type TopicIds = BTreeMap<Arc<str>, Uuid>;
 
 /// The identity under which offsets are committed.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(alias = "ConsumerGroupMetadata")]
 pub struct Identity {
     /// The member's id; empty before it has one.
     pub member_id: String,

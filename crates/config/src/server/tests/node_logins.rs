@@ -31,14 +31,14 @@ fn nodes_log_in_to_each_other_with_the_names_in_their_listeners_lines() {
     );
     assert!(!format!("{with:?}").contains("password: \"s3cret"));
     let offered = &with.logins["LOCKED"].mechanisms;
-    assert_eq!(*offered, [security::sasl::Mechanism::Plain]);
-    let why = |name: &str| with.why_idle(name);
+    assert_eq!(*offered, [security::sasl::SaslMechanism::Plain]);
+    let why = |name: &str| with.why_ignored(name);
     assert_eq!(why("listener.name.locked.plain.sasl.jaas.config"), None);
     assert_eq!(why("sasl.mechanism.controller.protocol"), None);
     let alone = config("log.dirs=/d\nsasl.mechanism.controller.protocol=PLAIN\n");
     assert!(
         alone
-            .why_idle("sasl.mechanism.controller.protocol")
+            .why_ignored("sasl.mechanism.controller.protocol")
             .is_some()
     );
 }

@@ -8,7 +8,7 @@ use protocol::messages::alter_user_scram_credentials::{
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
 use security::sasl::Hash;
-use security::sasl::scram::Credential;
+use security::sasl::scram::StoredScramCredential;
 
 use super::*;
 
@@ -209,7 +209,7 @@ fn users_get_and_lose_passwords() {
         .image
         .scram_credential(Hash::Sha256, "alice")
         .expect("kept");
-    let expected = Credential::new(Hash::Sha256, "secret", b"salt".to_vec(), 4096);
+    let expected = StoredScramCredential::new(Hash::Sha256, "secret", b"salt".to_vec(), 4096);
     assert!(**kept == expected);
 
     let refused = cluster.alter_scram(

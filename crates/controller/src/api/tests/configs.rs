@@ -1,4 +1,4 @@
-use metadata::ResourceKind;
+use metadata::ConfigResourceType;
 use protocol::Str;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::{alter_configs, incremental_alter_configs};
@@ -96,7 +96,7 @@ pub(super) fn tell_one(cluster: &mut Cluster, kind: i8, name: &str, edit: Edit<'
 }
 
 fn value(cluster: &Cluster, key: &str) -> Option<String> {
-    let value = cluster.image.config(ResourceKind::Topic, "t", key);
+    let value = cluster.image.config(ConfigResourceType::Topic, "t", key);
     value.map(str::to_owned)
 }
 
@@ -176,7 +176,7 @@ fn one_bad_edit_keeps_all_edits_of_its_resource_out_and_no_others() {
     assert_eq!(value(&cluster, "retention.ms"), None);
     let cluster_wide = cluster
         .image
-        .config(ResourceKind::Broker, "", "log.retention.ms");
+        .config(ConfigResourceType::Broker, "", "log.retention.ms");
     assert_eq!(cluster_wide, Some("10"));
 }
 

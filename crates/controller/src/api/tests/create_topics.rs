@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use metadata::ResourceKind;
+use metadata::ConfigResourceType;
 use protocol::Str;
 use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreatableTopicResult,
@@ -82,7 +82,7 @@ fn a_new_topic_is_described_and_exists_once_committed() {
     assert_eq!(found.partition_count(), 4);
     let retention = cluster
         .image
-        .config(ResourceKind::Topic, "orders", "retention.ms");
+        .config(ConfigResourceType::Topic, "orders", "retention.ms");
     assert_eq!(retention, Some("1000"));
     for (_, partition) in found.partitions() {
         assert_eq!(partition.leader, partition.replicas.first().copied());
@@ -434,7 +434,7 @@ fn the_last_of_several_values_of_one_key_holds() {
     cluster.tell(7, &request(vec![with_configs("t", &configs)]));
     let retention = cluster
         .image
-        .config(ResourceKind::Topic, "t", "retention.ms");
+        .config(ConfigResourceType::Topic, "t", "retention.ms");
     assert_eq!(retention, Some("2"));
 }
 

@@ -6,7 +6,7 @@ use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::update_features::{
     FeatureUpdateKey, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
-use rpc::Registration;
+use rpc::RegistrationParams;
 use types::{ErrorCode, NodeId, Uuid};
 
 use super::{Answer, OK, answer, error};
@@ -157,7 +157,7 @@ fn upgraded(members: &[(i32, bool)]) -> Cluster {
 
 /// A controller of this version, or one that does not announce the levels that it serves.
 fn member(id: i32, says: bool) -> QuorumMember {
-    let levels = |it: &feature::Feature| SupportedLevels {
+    let levels = |it: &feature::FeatureDefinition| SupportedLevels {
         min: it.min_level,
         max: it.max_level,
     };
@@ -176,7 +176,7 @@ fn the_next_level_of_our_own_begins_when_every_broker_and_every_controller_serve
     let mut former = registration(3);
     let level_1 = SupportedLevels { min: 1, max: 1 };
     former.features.insert(RAUDAL_VERSION.into(), level_1);
-    cluster.join(&Registration {
+    cluster.join(&RegistrationParams {
         incarnation_id: Uuid::from_bytes([9; 16]),
         ..former
     });
@@ -211,9 +211,9 @@ fn a_level_of_our_own_never_goes_down_and_keeps_former_brokers_out() {
     let mut former = registration(4);
     let level_1 = SupportedLevels { min: 1, max: 1 };
     former.features.insert(RAUDAL_VERSION.into(), level_1);
-    let refusal = register_broker(&cluster.image, &former, false).expect_err("too old");
+    let error = register_broker(&cluster.image, &former, false).expect_err("too old");
     assert_eq!(
-        refusal.to_string(),
+        error.to_string(),
         "Unable to register because the broker does not support finalized version 2 of raudal.version. \
          The broker wants a version between 1 and 1, inclusive."
     );

@@ -10,7 +10,7 @@ use protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use protocol::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
-use security::quota::{Bucket, Kind};
+use security::quota::{Kind, TokenBucket};
 
 use super::*;
 
@@ -145,13 +145,13 @@ fn a_client_without_an_allowance_changes_nothing_and_older_ones_pause() {
         timeout_ms: 1000,
         validate_only: false,
     };
-    let fresh = Allowance {
-        bucket: Bucket::new(now, 2.0, 5.0),
+    let fresh = ControllerMutationQuota {
+        bucket: TokenBucket::new(now, 2.0, 5.0),
         limit: 2.0,
         saved_seconds: 5.0,
         now,
     };
-    let created = |evaluated: &Evaluated, version| -> (i16, i32) {
+    let created = |evaluated: &EvaluatedRequest, version| -> (i16, i32) {
         let response: CreateTopicsResponse =
             decode_body(evaluated.response.clone(), version).expect("a good answer");
         (response.topics[0].error_code, response.throttle_time_ms)
@@ -184,8 +184,8 @@ fn a_client_without_an_allowance_changes_nothing_and_older_ones_pause() {
 fn the_topic_that_exceeds_the_quota_is_the_last_one_of_its_request() {
     let mut cluster = Cluster::of(1);
     let now = Duration::from_secs(5);
-    let fresh = Some(Allowance {
-        bucket: Bucket::new(now, 2.0, 5.0),
+    let fresh = Some(ControllerMutationQuota {
+        bucket: TokenBucket::new(now, 2.0, 5.0),
         limit: 2.0,
         saved_seconds: 5.0,
         now,

@@ -13,7 +13,7 @@ use types::NodeId;
 
 use super::{Answer, OK, answer};
 use crate::decide::testing::{Cluster, min_isr};
-use crate::decide::{Sender, alter_partition};
+use crate::decide::{ProposingBroker, alter_partition};
 use rpc::{IsrMember, PartitionUpdate};
 
 /// Five brokers; partition 0 of topic `t` is on 1, 2 and 3.
@@ -93,7 +93,7 @@ fn alter_isr(cluster: &mut Cluster, isr: &[i32]) {
         incomplete: Vec::new(),
     };
     let epoch = cluster.epoch(broker);
-    let decision = alter_partition(&cluster.image, Sender { broker, epoch }, &[update]);
+    let decision = alter_partition(&cluster.image, ProposingBroker { broker, epoch }, &[update]);
     let decision = decision.expect("a registered leader");
     assert!(decision.response[0].is_ok(), "{:?}", decision.response);
     cluster.commit(&decision.records);

@@ -1,11 +1,11 @@
-use metadata::derive::Loss;
+use metadata::derive::ReplicaLoss;
 use metadata::recovery::LogPosition;
 use metadata::v1::Restart;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 
 use super::*;
 use crate::decide::testing::{CONTROLLER, Cluster, restarted};
-use crate::decide::{CreatePartitionsRefusal, Election, create_partitions, elect_leaders};
+use crate::decide::{CreatePartitionsError, LeaderElectionType, create_partitions, elect_leaders};
 
 impl Cluster {
     /// Restores the current metadata, and starts these brokers again.
@@ -25,7 +25,7 @@ impl Cluster {
     }
 
     /// The broker reports a log of `t-0` that ends at `end`.
-    fn report(&mut self, broker: i32, end: Offset, loss: Option<Loss>) {
+    fn report(&mut self, broker: i32, end: Offset, loss: Option<ReplicaLoss>) {
         let broker = NodeId(broker);
         let log = LogReport {
             position: Some(LogPosition::new(0, end, 0, &[(LeaderEpoch(0), 0)])),
@@ -41,7 +41,7 @@ impl Cluster {
         };
         let epoch = self.epoch(broker);
         self.reports
-            .add(&self.image, Sender { broker, epoch }, report);
+            .add(&self.image, ProposingBroker { broker, epoch }, report);
     }
 
     /// The leader after a round, or why there is none.
@@ -56,7 +56,12 @@ impl Cluster {
     }
 
     fn elect_unclean(&mut self) -> Option<NodeId> {
-        let elected = elect_leaders(&self.image, &self.reports, Election::Unclean, None);
+        let elected = elect_leaders(
+            &self.image,
+            &self.reports,
+            LeaderElectionType::Unclean,
+            None,
+        );
         self.commit(&elected.records);
         self.partition("t", 0).leader
     }
@@ -104,8 +109,8 @@ fn an_operator_need_not_wait_for_a_broker_that_is_gone() {
 fn automatic_recovery_elects_the_most_complete_replica_once_all_have_reported() {
     let mut cluster = cluster(&[1, 2]);
     cluster.cut_power(1);
-    cluster.report(1, 9, Some(Loss::Unflushed));
-    cluster.report(2, 5, Some(Loss::Unflushed));
+    cluster.report(1, 9, Some(ReplicaLoss::Unflushed));
+    cluster.report(2, 5, Some(ReplicaLoss::Unflushed));
     cluster.report(3, 20, None);
     assert!(
         cluster
@@ -118,7 +123,7 @@ fn automatic_recovery_elects_the_most_complete_replica_once_all_have_reported() 
     // Broker 2 keeps running, but the leader has changed its log since the report.
     cluster.fence(1);
     cluster.start_again(1, 2, Restart::Lossy);
-    cluster.report(1, 9, Some(Loss::Unflushed));
+    cluster.report(1, 9, Some(ReplicaLoss::Unflushed));
     assert!(cluster.recover().is_err_and(|why| why.contains("broker 2")));
 }
 
@@ -126,7 +131,7 @@ fn automatic_recovery_elects_the_most_complete_replica_once_all_have_reported() 
 fn a_live_replica_that_never_reports_does_not_block_an_unclean_election_after_a_power_cut() {
     let mut cluster = cluster(&[1, 2]);
     cluster.cut_power(1);
-    cluster.report(1, 5, Some(Loss::Unflushed));
+    cluster.report(1, 5, Some(ReplicaLoss::Unflushed));
     assert_eq!(cluster.elect_unclean(), Some(NodeId(2)));
 }
 
@@ -151,6 +156,6 @@ fn partitions_are_not_added_while_group_offsets_wait_for_their_recovery() {
     );
     assert_eq!(
         decision.response[0].1,
-        Err(CreatePartitionsRefusal::OffsetsNotRecovered)
+        Err(CreatePartitionsError::OffsetsNotRecovered)
     );
 }

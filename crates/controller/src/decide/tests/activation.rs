@@ -1,14 +1,14 @@
-use metadata::{MetadataImage, ResourceKind, feature};
+use metadata::{ConfigResourceType, MetadataImage, feature};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use security::sasl::Hash;
-use security::sasl::scram::Credential;
+use security::sasl::scram::StoredScramCredential;
 use types::{BrokerEpoch, NodeId, ProducerId};
 
 use crate::decide::testing::{CONTROLLER, Cluster, settings};
 use crate::decide::{
-    Activation, ActivationError, BLOCK_LEN, FirstUser, HeartbeatRefusal, Settings, activate,
-    allocate_producer_ids,
+    ActivationError, BLOCK_LEN, BrokerHeartbeatError, ControllerActivation, ControllerSettings,
+    FirstUser, activate, allocate_producer_ids,
 };
 
 fn random() -> StdRng {
@@ -50,13 +50,13 @@ fn a_formatted_node_keeps_the_id_it_was_formatted_with() {
 
 #[test]
 fn the_users_of_the_first_controller_are_in_the_metadata_from_the_start() {
-    let credential = Credential::new(Hash::Sha256, "secreto", b"sal".to_vec(), 4096);
+    let credential = StoredScramCredential::new(Hash::Sha256, "secreto", b"sal".to_vec(), 4096);
     let user = FirstUser {
         name: "nodo".to_owned(),
         hash: Hash::Sha256,
         credential: credential.clone(),
     };
-    let settings = Settings {
+    let settings = ControllerSettings {
         first_users: vec![user],
         ..settings()
     };
@@ -84,7 +84,7 @@ fn a_later_controller_only_raises_the_epoch() {
     assert_eq!(decision.records.len(), 1);
     assert_eq!(
         decision.response,
-        Activation {
+        ControllerActivation {
             epoch: 2,
             cluster_id: "J7s9e8PPTKOO47PxzI39VA".to_owned()
         }
@@ -114,7 +114,7 @@ fn a_min_isr_in_the_file_of_the_first_controller_holds_for_the_cluster() {
     let decision = activate(&empty, &settings, &mut random(), NodeId(1), None);
     let records = decision.expect("a new cluster").records;
     let (image, _) = metadata::replay(&empty, 0, &records).expect("it fits");
-    let set = image.config(ResourceKind::Broker, "", "min.insync.replicas");
+    let set = image.config(ConfigResourceType::Broker, "", "min.insync.replicas");
     assert_eq!(set, Some("2"));
     assert_eq!(image.min_insync_replicas("t", 3), 2);
     assert!(feature::feature("min.insync.replicas").is_none());
@@ -157,9 +157,12 @@ fn producer_ids_are_given_out_once() {
 fn producer_ids_are_for_registered_brokers() {
     let cluster = Cluster::of(1);
     let ask = |id, epoch| allocate_producer_ids(&cluster.image, NodeId(id), BrokerEpoch(epoch));
-    assert_eq!(ask(7, 1), Err(HeartbeatRefusal::NotRegistered(NodeId(7))));
+    assert_eq!(
+        ask(7, 1),
+        Err(BrokerHeartbeatError::NotRegistered(NodeId(7)))
+    );
     assert!(matches!(
         ask(1, 999),
-        Err(HeartbeatRefusal::StaleEpoch { .. })
+        Err(BrokerHeartbeatError::StaleEpoch { .. })
     ));
 }

@@ -2,13 +2,13 @@ use metadata::v1::Restart;
 use metadata::{MetadataRecord, SupportedLevels};
 use protocol::Str;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
-use rpc::{DirectoryAssignment, HeartbeatAnswer, HeartbeatState, Registration};
+use rpc::{DirectoryAssignment, HeartbeatResult, HeartbeatState, RegistrationParams};
 use types::{BrokerEpoch, DirectoryId, NodeId, Uuid};
 
 use crate::decide::testing::{Cluster, registration, restarted};
 use crate::decide::{
-    HeartbeatRefusal, Registered, RegistrationRefusal, Sender, assign_directories, create_topics,
-    fence, heartbeat, register_broker, unregister_broker,
+    BrokerHeartbeatError, BrokerRegistrationError, ProposingBroker, RegistrationEpoch,
+    assign_directories, create_topics, fence, heartbeat, register_broker, unregister_broker,
 };
 
 const ONE: NodeId = NodeId(1);
@@ -47,7 +47,7 @@ fn leader(cluster: &Cluster, topic: &str) -> Option<NodeId> {
 fn a_broker_starts_fenced_and_is_unfenced_once_it_has_seen_its_registration() {
     let mut cluster = Cluster::empty();
     let decision = register_broker(&cluster.image, &registration(1), false).expect("new");
-    assert_eq!(decision.response, Registered::AtCommit);
+    assert_eq!(decision.response, RegistrationEpoch::AtCommit);
     cluster.commit(&decision.records);
     let epoch = cluster.epoch(ONE);
     assert_eq!(epoch, BrokerEpoch(cluster.image.offset()));
@@ -55,7 +55,7 @@ fn a_broker_starts_fenced_and_is_unfenced_once_it_has_seen_its_registration() {
 
     let behind = heartbeat(&cluster.image, ONE, epoch, &state(epoch.0 - 1)).expect("registered");
     assert_eq!(behind.records, []);
-    let fenced = HeartbeatAnswer {
+    let fenced = HeartbeatResult {
         fenced: true,
         should_shutdown: false,
         caught_up: false,
@@ -67,7 +67,7 @@ fn a_broker_starts_fenced_and_is_unfenced_once_it_has_seen_its_registration() {
     let level = heartbeat(&cluster.image, ONE, epoch, &state(epoch.0)).expect("registered");
     assert_eq!(
         level.response,
-        HeartbeatAnswer {
+        HeartbeatResult {
             fenced: false,
             should_shutdown: false,
             caught_up: true,
@@ -85,10 +85,13 @@ fn a_broker_starts_fenced_and_is_unfenced_once_it_has_seen_its_registration() {
 fn heartbeats_count_for_one_registration_only() {
     let cluster = Cluster::of(1);
     let beat = |id, epoch| heartbeat(&cluster.image, NodeId(id), BrokerEpoch(epoch), &state(99));
-    assert_eq!(beat(7, 1), Err(HeartbeatRefusal::NotRegistered(NodeId(7))));
+    assert_eq!(
+        beat(7, 1),
+        Err(BrokerHeartbeatError::NotRegistered(NodeId(7)))
+    );
     assert_eq!(
         beat(1, 0),
-        Err(HeartbeatRefusal::StaleEpoch {
+        Err(BrokerHeartbeatError::StaleEpoch {
             current: cluster.epoch(ONE),
             given: BrokerEpoch(0)
         })
@@ -195,7 +198,7 @@ fn a_second_process_waits_until_the_first_is_gone() {
     let second = restarted(1, epoch, Restart::Clean);
     assert_eq!(
         register_broker(&cluster.image, &second, true),
-        Err(RegistrationRefusal::Duplicate)
+        Err(BrokerRegistrationError::Duplicate)
     );
     assert!(register_broker(&cluster.image, &second, false).is_ok());
     // A process that has announced its shutdown does not delay the new one.
@@ -208,12 +211,12 @@ fn the_same_process_keeps_its_epoch_when_it_registers_again() {
     let mut cluster = Cluster::of(1);
     let epoch = cluster.epoch(ONE);
     let same = register_broker(&cluster.image, &registration(1), true).expect("the same");
-    assert_eq!(same.response, Registered::Already(epoch));
+    assert_eq!(same.response, RegistrationEpoch::Already(epoch));
     assert_eq!(same.records, []);
     let mut moved = registration(1);
     moved.rack = Some("b".to_owned());
     let moved = register_broker(&cluster.image, &moved, true).expect("the same");
-    assert_eq!(moved.response, Registered::Already(epoch));
+    assert_eq!(moved.response, RegistrationEpoch::Already(epoch));
     cluster.commit(&moved.records);
     let broker = cluster.image.broker(ONE).expect("registered");
     assert_eq!((broker.epoch, broker.rack.as_deref()), (epoch, Some("b")));
@@ -238,7 +241,7 @@ fn the_last_registration_decides_what_a_broker_may_have_lost() {
     let mut cluster = Cluster::of(1);
     let epoch = cluster.epoch(ONE);
     cluster.fence(1);
-    let judged = |broker: &Registration| {
+    let judged = |broker: &RegistrationParams| {
         let decision = register_broker(&cluster.image, broker, false).expect("registered");
         recorded_restart(&decision.records)
     };
@@ -254,7 +257,7 @@ fn the_last_registration_decides_what_a_broker_may_have_lost() {
     let restored = restarted(1, BrokerEpoch(epoch.0 - 1), Restart::Clean);
     assert_eq!(judged(&restored), Restart::Lossy);
     // A broker without a registration may still be an eligible replica of a partition.
-    let forgotten = |broker: &Registration| {
+    let forgotten = |broker: &RegistrationParams| {
         let decision = register_broker(&Cluster::empty().image, broker, false);
         recorded_restart(&decision.expect("registered").records)
     };
@@ -275,7 +278,7 @@ fn create_on(cluster: &mut Cluster, name: &str, directory: DirectoryId) {
         index: 0,
         directory,
     };
-    let sender = Sender {
+    let sender = ProposingBroker {
         broker: ONE,
         epoch: cluster.epoch(ONE),
     };
@@ -287,7 +290,7 @@ fn create_on(cluster: &mut Cluster, name: &str, directory: DirectoryId) {
 fn a_disk_that_had_failed_may_lack_records_when_it_is_back() {
     let mut cluster = Cluster::empty();
     let log_dirs = vec![disk(7), disk(8)];
-    cluster.join(&Registration {
+    cluster.join(&RegistrationParams {
         log_dirs: log_dirs.clone(),
         ..registration(1)
     });
@@ -297,7 +300,7 @@ fn a_disk_that_had_failed_may_lack_records_when_it_is_back() {
     cluster.beat(ONE, |state| state.offline_log_dirs = vec![disk(7)]);
     cluster.fence(2);
     assert_eq!(cluster.partition("sick", 0).elr, [ONE, NodeId(2)]);
-    cluster.join(&Registration {
+    cluster.join(&RegistrationParams {
         // A disk that was added has no replicas yet.
         log_dirs: [log_dirs, vec![disk(9)]].concat(),
         ..restarted(1, BrokerEpoch::NONE, Restart::ProcessCrash)
@@ -335,27 +338,33 @@ fn a_replaced_disk_is_not_taken_for_the_one_that_was_in_sync() {
 #[test]
 fn registrations_that_do_not_belong_here_are_refused() {
     let cluster = Cluster::empty();
-    let refused = |edit: &dyn Fn(&mut Registration)| {
+    let refused = |edit: &dyn Fn(&mut RegistrationParams)| {
         let mut broker = registration(1);
         edit(&mut broker);
         register_broker(&cluster.image, &broker, false).expect_err("refused")
     };
     assert!(matches!(
         refused(&|broker| broker.cluster_id = Some("other".to_owned())),
-        RegistrationRefusal::ClusterId { .. }
+        BrokerRegistrationError::ClusterId { .. }
     ));
-    let mine = |broker: &mut Registration| {
+    let mine = |broker: &mut RegistrationParams| {
         broker.cluster_id = Some("J7s9e8PPTKOO47PxzI39VA".to_owned());
         broker.listeners.clear();
     };
-    assert!(matches!(refused(&mine), RegistrationRefusal::Invalid(_)));
+    assert!(matches!(
+        refused(&mine),
+        BrokerRegistrationError::Invalid(_)
+    ));
     for edit in [
-        (|broker| broker.broker_id = NodeId(-1)) as fn(&mut Registration),
+        (|broker| broker.broker_id = NodeId(-1)) as fn(&mut RegistrationParams),
         |broker| broker.incarnation_id = Uuid::ZERO,
         |broker| broker.log_dirs.clear(),
         |broker| broker.log_dirs.push(broker.log_dirs[0]),
     ] {
-        assert!(matches!(refused(&edit), RegistrationRefusal::Invalid(_)));
+        assert!(matches!(
+            refused(&edit),
+            BrokerRegistrationError::Invalid(_)
+        ));
     }
     let without = refused(&|broker| {
         broker.features.remove("metadata.version");
@@ -389,6 +398,6 @@ fn a_forgotten_broker_leads_nothing_and_gets_a_later_epoch() {
     assert!(cluster.epoch(gone) > epoch);
     assert_eq!(
         unregister_broker(&cluster.image, NodeId(9)),
-        Err(HeartbeatRefusal::NotRegistered(NodeId(9)))
+        Err(BrokerHeartbeatError::NotRegistered(NodeId(9)))
     );
 }

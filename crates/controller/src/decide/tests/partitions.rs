@@ -9,9 +9,10 @@ use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, TopicId, Uuid};
 
 use crate::decide::testing::{Cluster, restarted};
 use crate::decide::{
-    HeartbeatRefusal, Sender, alter_partition, alter_partition_reassignments, create_topics,
+    BrokerHeartbeatError, ProposingBroker, alter_partition, alter_partition_reassignments,
+    create_topics,
 };
-use rpc::{IsrMember, PartitionRefusal, PartitionUpdate};
+use rpc::{AlterPartitionError, IsrMember, PartitionUpdate};
 
 /// Partition 0 of topic `t` on brokers 1, 2 and 3, with `min.insync.replicas` 2.
 fn cluster() -> Cluster {
@@ -71,10 +72,10 @@ fn propose(
     cluster: &mut Cluster,
     sender: i32,
     update: PartitionUpdate,
-) -> Result<PartitionRegistration, PartitionRefusal> {
+) -> Result<PartitionRegistration, AlterPartitionError> {
     let broker = NodeId(sender);
     let epoch = cluster.epoch(broker);
-    let decision = alter_partition(&cluster.image, Sender { broker, epoch }, &[update]);
+    let decision = alter_partition(&cluster.image, ProposingBroker { broker, epoch }, &[update]);
     let mut decision = decision.expect("a registered sender");
     cluster.commit(&decision.records);
     decision.response.pop().expect("one answer")
@@ -194,7 +195,7 @@ fn a_leader_that_gives_up_brings_no_replica_into_sync() {
     for isr in [&[2, 3][..], &[1, 3]] {
         let nonsense = giving_up(&cluster, isr);
         let refused = propose(&mut cluster, 1, nonsense);
-        assert_eq!(refused, Err(PartitionRefusal::Invalid), "{isr:?}");
+        assert_eq!(refused, Err(AlterPartitionError::Invalid), "{isr:?}");
     }
 }
 
@@ -218,31 +219,31 @@ fn proposals_made_on_another_state_are_refused() {
     propose(&mut cluster, 1, first.clone()).expect("accepted");
     assert!(matches!(
         propose(&mut cluster, 1, first.clone()),
-        Err(PartitionRefusal::StalePartitionEpoch)
+        Err(AlterPartitionError::StalePartitionEpoch)
     ));
     let mut ahead = update(&cluster, &[1]);
     ahead.partition_epoch = PartitionEpoch(9);
     assert_eq!(
         propose(&mut cluster, 1, ahead),
-        Err(PartitionRefusal::Ahead)
+        Err(AlterPartitionError::Ahead)
     );
     let mut ahead = update(&cluster, &[1]);
     ahead.leader_epoch = LeaderEpoch(9);
     assert_eq!(
         propose(&mut cluster, 1, ahead),
-        Err(PartitionRefusal::Ahead)
+        Err(AlterPartitionError::Ahead)
     );
     let mut unknown = update(&cluster, &[1]);
     unknown.topic_id = TopicId(Uuid::from_bytes([9; 16]));
     assert!(matches!(
         propose(&mut cluster, 1, unknown),
-        Err(PartitionRefusal::UnknownTopicId)
+        Err(AlterPartitionError::UnknownTopicId)
     ));
     let mut unknown = update(&cluster, &[1]);
     unknown.index = 4;
     assert!(matches!(
         propose(&mut cluster, 1, unknown),
-        Err(PartitionRefusal::UnknownPartition)
+        Err(AlterPartitionError::UnknownPartition)
     ));
 }
 
@@ -252,7 +253,7 @@ fn only_the_leader_of_this_epoch_proposes() {
     let by_follower = update(&cluster, &[1, 2]);
     assert!(matches!(
         propose(&mut cluster, 2, by_follower),
-        Err(PartitionRefusal::NotLeader)
+        Err(AlterPartitionError::NotLeader)
     ));
     // This leader does not know yet that it was fenced and has returned.
     let zombie = update(&cluster, &[1]);
@@ -260,14 +261,17 @@ fn only_the_leader_of_this_epoch_proposes() {
     cluster.beat(NodeId(1), |_state| {});
     assert!(matches!(
         propose(&mut cluster, 1, zombie),
-        Err(PartitionRefusal::FencedLeaderEpoch)
+        Err(AlterPartitionError::FencedLeaderEpoch)
     ));
-    let sender = Sender {
+    let sender = ProposingBroker {
         broker: NodeId(1),
         epoch: BrokerEpoch(0),
     };
     let stale = alter_partition(&cluster.image, sender, &[]);
-    assert!(matches!(stale, Err(HeartbeatRefusal::StaleEpoch { .. })));
+    assert!(matches!(
+        stale,
+        Err(BrokerHeartbeatError::StaleEpoch { .. })
+    ));
 }
 
 #[test]
@@ -277,14 +281,14 @@ fn a_replica_that_came_back_as_another_process_is_not_the_one_that_was_in_sync()
     let fenced = update(&cluster, &[1, 2, 3]);
     assert_eq!(
         propose(&mut cluster, 1, fenced.clone()),
-        Err(PartitionRefusal::Ineligible(NodeId(3)))
+        Err(AlterPartitionError::Ineligible(NodeId(3)))
     );
     cluster.join(&restarted(3, BrokerEpoch::NONE, Restart::Lossy));
     let mut late = update(&cluster, &[1, 2, 3]);
     late.isr = fenced.isr;
     assert_eq!(
         propose(&mut cluster, 1, late),
-        Err(PartitionRefusal::Ineligible(NodeId(3)))
+        Err(AlterPartitionError::Ineligible(NodeId(3)))
     );
     let fresh = update(&cluster, &[1, 2, 3]);
     assert!(propose(&mut cluster, 1, fresh).is_ok());
@@ -297,7 +301,7 @@ fn a_replica_that_is_about_to_stop_is_not_let_in() {
     let in_again = update(&cluster, &[1, 2, 3]);
     assert_eq!(
         propose(&mut cluster, 1, in_again),
-        Err(PartitionRefusal::Ineligible(NodeId(3)))
+        Err(AlterPartitionError::Ineligible(NodeId(3)))
     );
 }
 
@@ -309,7 +313,7 @@ fn invalid_proposals_are_refused() {
         assert!(
             matches!(
                 propose(&mut cluster, 1, nonsense),
-                Err(PartitionRefusal::Invalid)
+                Err(AlterPartitionError::Invalid)
             ),
             "{isr:?}"
         );

@@ -6,7 +6,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 use types::{NodeId, TopicId, Uuid};
 
-use crate::decide::placement::{new_partition, place};
+use crate::decide::placement::{new_partition, place_replicas};
 use crate::decide::testing::{Cluster, registration};
 
 /// A cluster with this number of brokers in each rack, and the rack of each broker.
@@ -27,7 +27,7 @@ fn racks(sizes: &[usize]) -> (Cluster, BTreeMap<NodeId, usize>) {
 
 fn placed(cluster: &Cluster, count: usize, factor: usize, seed: u8) -> Vec<Vec<NodeId>> {
     let mut random = StdRng::from_seed([seed; 32]);
-    place(&cluster.image, None, count, factor, &mut random).expect("enough brokers")
+    place_replicas(&cluster.image, None, count, factor, &mut random).expect("enough brokers")
 }
 
 /// The largest and the smallest number of occurrences of a broker.
@@ -103,7 +103,7 @@ fn grown(cluster: &Cluster, counts: &[usize], factor: usize, seed: u8) -> Vec<Ve
                     .0
             }
         };
-        let added = place(&image, image.topic("t"), *count, factor, &mut random);
+        let added = place_replicas(&image, image.topic("t"), *count, factor, &mut random);
         partitions.extend(added.expect("enough brokers"));
     }
     partitions
@@ -192,7 +192,7 @@ fn many_topics_of_one_partition_do_not_all_land_on_one_broker() {
     let (cluster, rack_of) = racks(&[3]);
     let mut random = StdRng::from_seed([5; 32]);
     let topics: Vec<NodeId> = (0..300)
-        .map(|_| place(&cluster.image, None, 1, 1, &mut random).expect("enough")[0][0])
+        .map(|_| place_replicas(&cluster.image, None, 1, 1, &mut random).expect("enough")[0][0])
         .collect();
     let (_, lowest) = load(rack_of.keys(), topics.iter());
     assert!(lowest > 60, "{lowest}");

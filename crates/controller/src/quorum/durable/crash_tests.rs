@@ -9,12 +9,12 @@ use std::sync::Arc;
 
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use storage::disk::fault::{Fault, Op};
+use storage::disk::fault::{DiskFault, DiskOperation};
 use storage::disk::{Disk, FaultDisk};
 use types::clock::ManualClock;
 
 use super::file_store::open_files;
-use super::writer::Files;
+use super::writer::StoreFiles;
 use super::*;
 use crate::quorum::testing::{entry, identity, log_id, snapshot};
 
@@ -27,15 +27,15 @@ struct Run {
     disk: FaultDisk,
     random: StdRng,
     /// What was acknowledged.
-    acked: Recovered,
+    acked: RecoveredStore,
     term: u64,
 }
 
-fn open(disk: &FaultDisk) -> Result<(Files, Recovered), OpenError> {
+fn open(disk: &FaultDisk) -> Result<(StoreFiles, RecoveredStore), OpenStoreError> {
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
     let (_lock, files, recovered) = open_files(&disk, Path::new("q"), &identity(1))?;
     // A process that is told of a full disk ends here, instead of waiting for room.
-    files.room.close();
+    files.disk_reserve.close();
     Ok((files, recovered))
 }
 
@@ -46,7 +46,7 @@ impl Run {
         Self {
             disk,
             random: StdRng::seed_from_u64(seed),
-            acked: Recovered::default(),
+            acked: RecoveredStore::default(),
             term: 1,
         }
     }
@@ -56,7 +56,7 @@ impl Run {
         if self.random.random_bool(0.5) {
             // It ends while it recovers.
             let calls = self.random.random_range(0..30);
-            self.disk.plan(None, calls, u64::MAX, Fault::Killed);
+            self.disk.plan(None, calls, u64::MAX, DiskFault::Killed);
             if let Ok((_, recovered)) = open(&self.disk) {
                 self.check(&recovered, &self.acked.clone());
             }
@@ -78,11 +78,12 @@ impl Run {
         let calls = self.random.random_range(0..80);
         match self.random.random_range(0..4) {
             0 => {
-                let error = Fault::Error(io::ErrorKind::Other);
-                self.disk.plan(Some(Op::Sync), calls / 4, 1, error);
+                let error = DiskFault::Error(io::ErrorKind::Other);
+                self.disk
+                    .plan(Some(DiskOperation::Sync), calls / 4, 1, error);
             }
             1 => self.disk.set_capacity(Some(calls * 50)),
-            _ => self.disk.plan(None, calls, u64::MAX, Fault::Killed),
+            _ => self.disk.plan(None, calls, u64::MAX, DiskFault::Killed),
         }
     }
 
@@ -97,19 +98,19 @@ impl Run {
     }
 
     /// One operation. If it fails: what the store would hold after it.
-    fn step(&mut self, files: &mut Files) -> Option<Recovered> {
+    fn step(&mut self, files: &mut StoreFiles) -> Option<RecoveredStore> {
         let mut after = self.acked.clone();
         let next = self.acked.last_log_id().map_or(0, |id| id.index + 1);
         let operation = match self.random.random_range(0..10) {
             0 | 1 => {
                 self.term += 1;
                 after.vote = Some(Vote::new(self.term, 1));
-                Operation::SaveVote(Vote::new(self.term, 1))
+                StoreOperation::SaveVote(Vote::new(self.term, 1))
             }
             2 if after.entries.len() > 3 => {
                 after.entries.truncate(after.entries.len() - 2);
                 self.term += 1;
-                Operation::Truncate {
+                StoreOperation::Truncate {
                     from: next - 2,
                     last_log_id: after.last_log_id(),
                 }
@@ -125,29 +126,29 @@ impl Run {
                 self.acked.snapshot.clone_from(&after.snapshot);
                 after.entries.drain(..3);
                 after.purged = Some(log_id(upto.leader_id.term, upto.index));
-                Operation::PurgeUpTo(upto)
+                StoreOperation::PurgeUpTo(upto)
             }
             count => {
                 let size = self.random.random_range(0..600);
                 let indexes = next..next + 1 + count % 3;
                 let entries: Vec<_> = indexes.map(|i| entry(self.term, i, size)).collect();
                 after.entries.extend(entries.iter().cloned());
-                Operation::Append(entries)
+                StoreOperation::Append(entries)
             }
         };
         if files.write(&[operation]).is_err() {
             return Some(after);
         }
         self.acked = after;
-        if self.random.random_bool(0.1) && files.log.write_anew().is_err() {
+        if self.random.random_bool(0.1) && files.log.rewrite().is_err() {
             return Some(self.acked.clone());
         }
         None
     }
 
     /// What is held lies between what was acknowledged and what the last operation would have made of it.
-    fn check(&self, held: &Recovered, after: &Recovered) {
-        let show = |it: &Recovered| format!("{:?} {:?} {:?}", it.vote, it.purged, it.entries);
+    fn check(&self, held: &RecoveredStore, after: &RecoveredStore) {
+        let show = |it: &RecoveredStore| format!("{:?} {:?} {:?}", it.vote, it.purged, it.entries);
         let is_either = [&self.acked, after].iter().any(|it| show(it) == show(held));
         let appended = after.entries.len() > held.entries.len()
             && held.entries.len() > self.acked.entries.len()

@@ -17,7 +17,7 @@ struct Sample {
     acked: String,
 }
 
-fn open(disk: &FaultDisk) -> Result<(writer::Files, Recovered), OpenError> {
+fn open(disk: &FaultDisk) -> Result<(writer::StoreFiles, RecoveredStore), OpenStoreError> {
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
     let (_lock, files, recovered) = open_files(&disk, Path::new("q"), &identity(1))?;
     Ok((files, recovered))
@@ -32,8 +32,8 @@ impl Sample {
             let next = recovered.last_log_id().map_or(0, |id| id.index + 1);
             let entries = (next..next + 4).map(|index| entry(term, index, 40));
             for operation in [
-                Operation::SaveVote(Vote::new(term, 1)),
-                Operation::Append(entries.collect()),
+                StoreOperation::SaveVote(Vote::new(term, 1)),
+                StoreOperation::Append(entries.collect()),
             ] {
                 files.write(&[operation]).expect("a healthy disk");
             }
@@ -42,8 +42,8 @@ impl Sample {
         snapshot_file::save(&disk, Path::new("q"), &snapshot(1, 2, b"records")).expect("saved");
         // A purge that is lost would do no harm, so it does not come last.
         for operation in [
-            Operation::PurgeUpTo(log_id(1, 1)),
-            Operation::Append(vec![entry(3, 12, 40)]),
+            StoreOperation::PurgeUpTo(log_id(1, 1)),
+            StoreOperation::Append(vec![entry(3, 12, 40)]),
         ] {
             files.write(&[operation]).expect("a healthy disk");
         }
@@ -64,7 +64,11 @@ impl Sample {
                 assert_eq!(held, self.acked, "{damage}: something is missing");
                 true
             }
-            Err(OpenError::Lost(_) | OpenError::Unreadable(_) | OpenError::Missing(_)) => false,
+            Err(
+                OpenStoreError::Lost(_)
+                | OpenStoreError::Unreadable(_)
+                | OpenStoreError::Missing(_),
+            ) => false,
             Err(error) => panic!("{damage}: {error:?}"),
         }
     }
@@ -115,7 +119,7 @@ fn a_write_that_was_torn_before_it_was_acknowledged_costs_nothing_else() {
     let (mark, acked) = (sample.disk.contents(&vote), sample.disk.contents(&log));
     let (mark, acked) = (mark.expect("there"), acked.expect("there"));
     let (mut files, _) = open(&sample.disk).expect("intact");
-    let append = Operation::Append(vec![entry(3, 13, 200)]);
+    let append = StoreOperation::Append(vec![entry(3, 13, 200)]);
     files.write(&[append]).expect("a healthy disk");
     let written = sample.disk.contents(&log).expect("there");
     // As if the power had failed before the write was reported.

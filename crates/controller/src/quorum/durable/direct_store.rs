@@ -12,9 +12,10 @@ use parking_lot::Mutex;
 use storage::disk::{Disk, DiskLock};
 
 use super::file_store::open_files;
-use super::writer::Files;
+use super::writer::StoreFiles;
 use super::{
-    Done, DurableStore, Identity, OpenError, Operation, Recovered, StoredSnapshot, snapshot_file,
+    DurableStore, OpenStoreError, RecoveredStore, StoreCallback, StoreOperation, StoredSnapshot,
+    VoterIdentity, snapshot_file,
 };
 
 /// One voter's files. A full disk is a failure here, because waiting for room would stop the one thread that could make
@@ -22,14 +23,14 @@ use super::{
 #[derive(Debug)]
 pub(crate) struct DirectStore {
     open: Arc<Open>,
-    errands: Arc<Errands>,
+    errands: Arc<DeferredStoreJobs>,
 }
 
 #[derive(Debug)]
 struct Open {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
-    files: Mutex<Files>,
+    files: Mutex<StoreFiles>,
     /// Stored and loaded alone: the process has ended, and what is left of it must not write.
     has_ended: AtomicBool,
     _lock: Box<dyn DiskLock>,
@@ -40,11 +41,11 @@ impl DirectStore {
     pub(crate) fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,
-        identity: &Identity,
-        errands: Arc<Errands>,
-    ) -> Result<(Self, Recovered), OpenError> {
+        identity: &VoterIdentity,
+        errands: Arc<DeferredStoreJobs>,
+    ) -> Result<(Self, RecoveredStore), OpenStoreError> {
         let (lock, files, recovered) = open_files(&disk, dir, identity)?;
-        files.room.close();
+        files.disk_reserve.close();
         let open = Open {
             disk,
             dir: dir.to_owned(),
@@ -65,13 +66,13 @@ impl Open {
         }
     }
 
-    fn write(&self, operation: Operation) -> io::Result<()> {
+    fn write(&self, operation: StoreOperation) -> io::Result<()> {
         self.check_process()?;
-        let is_purge = matches!(operation, Operation::PurgeUpTo(_));
+        let is_purge = matches!(operation, StoreOperation::PurgeUpTo(_));
         let mut files = self.files.lock();
         files.write(&[operation])?;
         // The product does it once there is some garbage, which a simulated voter never has.
-        if is_purge && let Err(error) = files.log.write_anew() {
+        if is_purge && let Err(error) = files.log.rewrite() {
             files.failure = Some(error.to_string());
         }
         files.tidy();
@@ -80,14 +81,14 @@ impl Open {
 
     fn save_snapshot(&self, snapshot: &StoredSnapshot) -> io::Result<()> {
         self.check_process()?;
-        let room = Arc::clone(&self.files.lock().room);
+        let room = Arc::clone(&self.files.lock().disk_reserve);
         let save = || snapshot_file::save(&*self.disk, &self.dir, snapshot);
         room.wait_for_spare(snapshot.data.len() as u64, save)
     }
 }
 
 impl DurableStore for DirectStore {
-    fn submit(&self, operation: Operation, done: Done) {
+    fn submit(&self, operation: StoreOperation, done: StoreCallback) {
         done(self.open.write(operation));
     }
 
@@ -104,7 +105,7 @@ impl DurableStore for DirectStore {
 /// What other threads have to do, done by the runtime's thread when it has nothing else to do: so the order of things
 /// hangs on no scheduler.
 #[derive(Default)]
-pub struct Errands(Mutex<State>);
+pub struct DeferredStoreJobs(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -112,7 +113,7 @@ struct State {
     is_over: bool,
 }
 
-impl Errands {
+impl DeferredStoreJobs {
     /// For the runtime's thread before it parks.
     pub fn run_one(&self) {
         let first = self.0.lock().waiting.pop_front();
@@ -150,7 +151,7 @@ impl Errands {
     }
 }
 
-impl fmt::Debug for Errands {
+impl fmt::Debug for DeferredStoreJobs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Errands({})", self.0.lock().waiting.len())
     }

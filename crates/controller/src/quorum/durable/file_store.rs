@@ -8,13 +8,13 @@ use std::thread;
 use parking_lot::Mutex;
 use storage::disk::{Disk, DiskLock};
 
-use super::log_file::{self, Contents, Left, Records};
-use super::room::Room;
-use super::vote_file::{self, Mark, VoteFile};
-use super::writer::{Files, Writer};
+use super::disk_reserve::QuorumDiskReserve;
+use super::log_file::{self, LogFileContents, LogFileRecords, RecoveredLogFile};
+use super::vote_file::{self, StoreMark, VoteFile};
+use super::writer::{StoreFiles, StoreWriter};
 use super::{
-    Done, DurableStore, Identity, OpenError, Operation, Recovered, StoredSnapshot, files, former,
-    identity, snapshot_file,
+    DurableStore, OpenStoreError, RecoveredStore, StoreCallback, StoreOperation, StoredSnapshot,
+    VoterIdentity, files, former, identity, snapshot_file,
 };
 use crate::quorum::raft_types::LogId;
 
@@ -25,9 +25,9 @@ const LOCK_FILE: &str = "lock";
 pub(crate) struct FileStore {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
-    room: Arc<Room>,
+    disk_reserve: Arc<QuorumDiskReserve>,
     /// Dropped before the lock: its thread writes what waits.
-    writer: Writer,
+    writer: StoreWriter,
     /// Held across the writing of a snapshot: one that was built must not run into one that is being
     /// installed. No thread of the runtime waits for it.
     snapshots: Mutex<()>,
@@ -39,10 +39,13 @@ impl FileStore {
     ///
     /// # Errors
     /// There is something, but it does not say whose it is.
-    pub(crate) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<Identity>, OpenError> {
-        let identity = Identity::read(disk, dir)?;
+    pub(crate) fn find(
+        disk: &dyn Disk,
+        dir: &Path,
+    ) -> Result<Option<VoterIdentity>, OpenStoreError> {
+        let identity = VoterIdentity::read(disk, dir)?;
         if identity.is_none() && disk.exists(dir)? && !disk.list(dir)?.is_empty() {
-            return Err(OpenError::Missing(identity::FILE_NAME.to_owned()));
+            return Err(OpenStoreError::Missing(identity::FILE_NAME.to_owned()));
         }
         Ok(identity)
     }
@@ -54,9 +57,9 @@ impl FileStore {
     pub(crate) fn format(
         disk: &dyn Disk,
         dir: &Path,
-        identity: &Identity,
-    ) -> Result<(), OpenError> {
-        Self::format_with(disk, dir, identity, &Recovered::default())
+        identity: &VoterIdentity,
+    ) -> Result<(), OpenStoreError> {
+        Self::format_with(disk, dir, identity, &RecoveredStore::default())
     }
 
     /// Makes a store that holds this, as [`FileStore::format`] does.
@@ -66,11 +69,11 @@ impl FileStore {
     pub(crate) fn format_with(
         disk: &dyn Disk,
         dir: &Path,
-        identity: &Identity,
-        recovered: &Recovered,
-    ) -> Result<(), OpenError> {
+        identity: &VoterIdentity,
+        recovered: &RecoveredStore,
+    ) -> Result<(), OpenStoreError> {
         if let Some(found) = Self::find(disk, dir)? {
-            return Err(OpenError::Foreign {
+            return Err(OpenStoreError::Foreign {
                 field: "directory.id",
                 found: found.directory_id.to_string(),
                 expected: identity.directory_id.to_string(),
@@ -82,12 +85,12 @@ impl FileStore {
         if let Some(snapshot) = &recovered.snapshot {
             snapshot_file::save(disk, &unfinished, snapshot)?;
         }
-        let log = Records::whole(&Contents {
+        let log = LogFileRecords::whole(&LogFileContents {
             purged: recovered.purged,
             entries: recovered.entries.clone(),
         });
         let text = identity.to_text();
-        let vote = vote_file::whole(&Mark::of(recovered));
+        let vote = vote_file::whole(&StoreMark::of(recovered));
         let parts = [
             (identity::FILE_NAME, text.as_bytes()),
             (vote_file::FILE_NAME, &vote),
@@ -125,14 +128,14 @@ impl FileStore {
     pub(crate) fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,
-        identity: &Identity,
-    ) -> Result<(Self, Recovered), OpenError> {
+        identity: &VoterIdentity,
+    ) -> Result<(Self, RecoveredStore), OpenStoreError> {
         let (lock, files, recovered) = open_files(&disk, dir, identity)?;
         let store = Self {
             disk,
             dir: dir.to_owned(),
-            room: Arc::clone(&files.room),
-            writer: Writer::start(files)?,
+            disk_reserve: Arc::clone(&files.disk_reserve),
+            writer: StoreWriter::start(files)?,
             snapshots: Mutex::new(()),
             _lock: lock,
         };
@@ -144,58 +147,58 @@ impl FileStore {
 pub(super) fn open_files(
     disk: &Arc<dyn Disk>,
     dir: &Path,
-    identity: &Identity,
-) -> Result<(Box<dyn DiskLock>, Files, Recovered), OpenError> {
+    identity: &VoterIdentity,
+) -> Result<(Box<dyn DiskLock>, StoreFiles, RecoveredStore), OpenStoreError> {
     FileStore::find(&**disk, dir)?
-        .ok_or_else(|| OpenError::Missing("everything".to_owned()))?
+        .ok_or_else(|| OpenStoreError::Missing("everything".to_owned()))?
         .check(identity)?;
     let lock = disk
         .lock(&dir.join(LOCK_FILE))
         .map_err(|error| match error.kind() {
-            io::ErrorKind::WouldBlock => OpenError::Locked,
+            io::ErrorKind::WouldBlock => OpenStoreError::Locked,
             _ => error.into(),
         })?;
     former::convert(&**disk, dir, identity)?;
-    let room = Room::new(Arc::clone(disk), dir.to_owned());
-    let left = Left::read(&**disk, dir)?;
+    let room = QuorumDiskReserve::new(Arc::clone(disk), dir.to_owned());
+    let left = RecoveredLogFile::read(&**disk, dir)?;
     let (vote_file, vote, mark) = VoteFile::open(&**disk, dir, &room)?;
     let contents = left.contents();
-    let recovered = Recovered {
+    let recovered = RecoveredStore {
         vote,
         committed: mark.committed,
         purged: contents.purged,
         entries: contents.entries.clone(),
         snapshot: snapshot_file::load(&**disk, dir)?,
     };
-    let held = Mark::of(&recovered);
+    let held = StoreMark::of(&recovered);
     mark.check(&held)?;
     check_reach(&recovered)?;
     let log = left.take_over(Arc::clone(disk), dir, &room)?;
     // A former process may have ended between giving a new log or snapshot its name and syncing the folder.
     disk.sync_dir(dir)?;
     disk.sync_dir(&snapshot_file::dir(dir))?;
-    let files = Files {
+    let files = StoreFiles {
         vote: vote_file,
         log,
         held,
-        room: Arc::new(room),
+        disk_reserve: Arc::new(room),
         failure: None,
     };
     Ok((lock, files, recovered))
 }
 
 /// Whether snapshot and log together reach from the first entry to the last committed one.
-fn check_reach(recovered: &Recovered) -> Result<(), OpenError> {
+fn check_reach(recovered: &RecoveredStore) -> Result<(), OpenStoreError> {
     let snapshot = recovered.snapshot.as_ref().and_then(|s| s.meta.last_log_id);
     if index(snapshot) < index(recovered.purged) {
         let purged = recovered.purged.map_or(0, |id| id.index);
         let message = format!("no snapshot covers the purged entries up to {purged}");
-        return Err(OpenError::Lost(message));
+        return Err(OpenStoreError::Lost(message));
     }
     if index(recovered.committed) > index(recovered.last_log_id()).max(index(snapshot)) {
         let committed = recovered.committed.map_or(0, |id| id.index);
         let message = format!("committed entry {committed} is missing");
-        return Err(OpenError::Lost(message));
+        return Err(OpenStoreError::Lost(message));
     }
     Ok(())
 }
@@ -205,7 +208,7 @@ fn index(log_id: Option<LogId>) -> Option<u64> {
 }
 
 impl DurableStore for FileStore {
-    fn submit(&self, operation: Operation, done: Done) {
+    fn submit(&self, operation: StoreOperation, done: StoreCallback) {
         self.writer.submit(operation, done);
     }
 
@@ -217,16 +220,16 @@ impl DurableStore for FileStore {
         let _one_at_a_time = self.snapshots.lock();
         let bytes = snapshot.data.len() as u64;
         let save = || snapshot_file::save(&*self.disk, &self.dir, snapshot);
-        self.room.wait_for_spare(bytes, save)
+        self.disk_reserve.wait_for_spare(bytes, save)
     }
 
     fn close(&self) {
-        self.room.close();
+        self.disk_reserve.close();
     }
 }
 
 impl Drop for FileStore {
     fn drop(&mut self) {
-        self.room.close();
+        self.disk_reserve.close();
     }
 }

@@ -20,12 +20,12 @@ fn dir(parent: &tempfile::TempDir) -> std::path::PathBuf {
     parent.path().join("quorum")
 }
 
-fn open(dir: &Path) -> (FileStore, Recovered) {
+fn open(dir: &Path) -> (FileStore, RecoveredStore) {
     FileStore::open(Arc::new(RealDisk), dir, &identity(1)).expect("an intact store")
 }
 
 /// Submits and waits until it is durable.
-pub(super) fn submit(store: &FileStore, operation: Operation) -> io::Result<()> {
+pub(super) fn submit(store: &FileStore, operation: StoreOperation) -> io::Result<()> {
     let (done, finished) = channel();
     store.submit(
         operation,
@@ -36,10 +36,10 @@ pub(super) fn submit(store: &FileStore, operation: Operation) -> io::Result<()> 
 
 fn append(store: &FileStore, term: u64, indexes: std::ops::Range<u64>) {
     let entries = indexes.map(|index| entry(term, index, 300)).collect();
-    submit(store, Operation::Append(entries)).expect("a healthy disk");
+    submit(store, StoreOperation::Append(entries)).expect("a healthy disk");
 }
 
-fn indexes(recovered: &Recovered) -> Vec<u64> {
+fn indexes(recovered: &RecoveredStore) -> Vec<u64> {
     recovered.entries.iter().map(|e| e.log_id.index).collect()
 }
 
@@ -48,9 +48,9 @@ fn everything_that_was_submitted_comes_back() {
     let parent = formatted();
     let (store, empty) = open(&dir(&parent));
     assert!(empty.vote.is_none() && empty.last_log_id().is_none());
-    submit(&store, Operation::SaveVote(Vote::new(3, 1))).expect("a healthy disk");
+    submit(&store, StoreOperation::SaveVote(Vote::new(3, 1))).expect("a healthy disk");
     append(&store, 1, 0..10);
-    let truncate = Operation::Truncate {
+    let truncate = StoreOperation::Truncate {
         from: 8,
         last_log_id: Some(log_id(1, 7)),
     };
@@ -59,8 +59,8 @@ fn everything_that_was_submitted_comes_back() {
     store
         .save_snapshot(&snapshot(1, 4, b"records"))
         .expect("a healthy disk");
-    submit(&store, Operation::PurgeUpTo(log_id(1, 3))).expect("a healthy disk");
-    submit(&store, Operation::SaveCommitted(Some(log_id(1, 6)))).expect("a healthy disk");
+    submit(&store, StoreOperation::PurgeUpTo(log_id(1, 3))).expect("a healthy disk");
+    submit(&store, StoreOperation::SaveCommitted(Some(log_id(1, 6)))).expect("a healthy disk");
     drop(store);
 
     let (_store, recovered) = open(&dir(&parent));
@@ -117,7 +117,7 @@ fn each_missing_part_is_a_lost_store_and_not_a_new_one() {
         removed.expect("removed");
         let opened = FileStore::open(Arc::new(RealDisk), &dir, &identity(1));
         let error = opened.map(|_| ()).expect_err(part);
-        let is_refusal = matches!(error, OpenError::Missing(_) | OpenError::Io(_));
+        let is_refusal = matches!(error, OpenStoreError::Missing(_) | OpenStoreError::Io(_));
         assert!(is_refusal, "{part}: {error:?}");
     }
 }
@@ -128,19 +128,19 @@ fn the_store_of_another_node_or_disk_is_refused() {
     let other_node = FileStore::open(Arc::new(RealDisk), &dir(&parent), &identity(2));
     assert!(matches!(
         other_node.map(|_| ()),
-        Err(OpenError::Foreign {
+        Err(OpenStoreError::Foreign {
             field: "node.id",
             ..
         })
     ));
-    let other_disk = Identity {
+    let other_disk = VoterIdentity {
         directory_id: directory_id(9),
         ..identity(1)
     };
     let other_disk = FileStore::open(Arc::new(RealDisk), &dir(&parent), &other_disk);
     assert!(matches!(
         other_disk.map(|_| ()),
-        Err(OpenError::Foreign {
+        Err(OpenStoreError::Foreign {
             field: "directory.id",
             ..
         })
@@ -152,7 +152,7 @@ fn a_store_in_use_is_locked() {
     let parent = formatted();
     let (_store, _) = open(&dir(&parent));
     let second = FileStore::open(Arc::new(RealDisk), &dir(&parent), &identity(1));
-    assert!(matches!(second.map(|_| ()), Err(OpenError::Locked)));
+    assert!(matches!(second.map(|_| ()), Err(OpenStoreError::Locked)));
 }
 
 #[test]
@@ -161,10 +161,10 @@ fn entries_that_no_snapshot_covers_and_the_log_lacks_are_a_loss() {
     let dir = dir(&parent);
     let (store, _) = open(&dir);
     append(&store, 1, 0..10);
-    submit(&store, Operation::PurgeUpTo(log_id(1, 5))).expect("a healthy disk");
+    submit(&store, StoreOperation::PurgeUpTo(log_id(1, 5))).expect("a healthy disk");
     drop(store);
     let opened = FileStore::open(Arc::new(RealDisk), &dir, &identity(1));
-    assert!(matches!(opened.map(|_| ()), Err(OpenError::Lost(_))));
+    assert!(matches!(opened.map(|_| ()), Err(OpenStoreError::Lost(_))));
 }
 
 #[test]
@@ -179,7 +179,7 @@ fn on_a_full_disk_the_reserve_takes_what_is_written_and_the_rest_waits_for_room(
         let done = done.clone();
         let entries = indexes.map(|index| entry(1, index, 300)).collect();
         let reply = move |result: io::Result<()>| done.send(result.is_ok()).expect("a waiter");
-        store.submit(Operation::Append(entries), Box::new(reply));
+        store.submit(StoreOperation::Append(entries), Box::new(reply));
     };
     append(0..2);
     assert_eq!(finished.recv(), Ok(true));
@@ -214,14 +214,14 @@ fn operations_handed_over_together_take_effect_in_order() {
     };
     for round in 0..20_u64 {
         let first = round * 2;
-        submit_all(Operation::Append(
+        submit_all(StoreOperation::Append(
             (first..first + 4).map(|i| entry(round, i, 10)).collect(),
         ));
-        submit_all(Operation::Truncate {
+        submit_all(StoreOperation::Truncate {
             from: first + 2,
             last_log_id: Some(log_id(round, first + 1)),
         });
-        submit_all(Operation::SaveVote(Vote::new(round + 1, 1)));
+        submit_all(StoreOperation::SaveVote(Vote::new(round + 1, 1)));
     }
     for _ in 0..60 {
         finished.recv().expect("an answer").expect("a healthy disk");
@@ -252,7 +252,7 @@ fn the_log_keeps_its_size_however_many_entries_went_through_it() {
             store
                 .save_snapshot(&snapshot(1, end - 1, b"records"))
                 .expect("a healthy disk");
-            let purge = Operation::PurgeUpTo(log_id(1, end - KEPT));
+            let purge = StoreOperation::PurgeUpTo(log_id(1, end - KEPT));
             submit(&store, purge).expect("a healthy disk");
         }
     }

@@ -10,21 +10,21 @@ use std::path::Path;
 use storage::disk::Disk;
 use types::{DirectoryId, NodeId};
 
-use super::OpenError;
+use super::OpenStoreError;
 
 pub(super) const FILE_NAME: &str = "identity.properties";
 const BYTES_MAX: u64 = 64 << 10;
 
 /// Who votes with a store: the node and the disk (KIP-853). A wiped disk is another voter.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub(crate) struct VoterIdentity {
     pub(crate) node_id: NodeId,
     pub(crate) directory_id: DirectoryId,
 }
 
-impl Identity {
+impl VoterIdentity {
     /// Reads the mark, `None` if there is none.
-    pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, OpenError> {
+    pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, OpenStoreError> {
         let bytes = match disk.read(&dir.join(FILE_NAME), BYTES_MAX) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -32,7 +32,7 @@ impl Identity {
         };
         Self::parse(&bytes)
             .map(Some)
-            .ok_or_else(|| OpenError::Unreadable(format!("{FILE_NAME} is malformed")))
+            .ok_or_else(|| OpenStoreError::Unreadable(format!("{FILE_NAME} is malformed")))
     }
 
     pub(super) fn to_text(&self) -> String {
@@ -60,8 +60,8 @@ impl Identity {
     }
 
     /// Whether the store is `expected`'s.
-    pub(super) fn check(&self, expected: &Self) -> Result<(), OpenError> {
-        let differs = |field, found: String, expected: String| OpenError::Foreign {
+    pub(super) fn check(&self, expected: &Self) -> Result<(), OpenStoreError> {
+        let differs = |field, found: String, expected: String| OpenStoreError::Foreign {
             field,
             found,
             expected,
@@ -89,30 +89,30 @@ mod tests {
     use super::*;
     use crate::quorum::testing::identity;
 
-    fn read(text: &str) -> Result<Option<Identity>, OpenError> {
+    fn read(text: &str) -> Result<Option<VoterIdentity>, OpenStoreError> {
         let dir = tempfile::tempdir().expect("a folder");
         std::fs::write(dir.path().join(FILE_NAME), text).expect("written");
-        Identity::read(&RealDisk, dir.path())
+        VoterIdentity::read(&RealDisk, dir.path())
     }
 
     #[test]
     fn the_mark_says_whose_store_it_is() {
         let dir = tempfile::tempdir().expect("a folder");
         assert!(
-            Identity::read(&RealDisk, dir.path())
+            VoterIdentity::read(&RealDisk, dir.path())
                 .expect("no mark")
                 .is_none()
         );
         let own = identity(3);
         assert_eq!(read(&own.to_text()).expect("readable"), Some(own.clone()));
         assert!(own.check(&own).is_ok());
-        let other = Identity {
+        let other = VoterIdentity {
             node_id: NodeId(4),
             ..own.clone()
         };
         assert!(matches!(
             own.check(&other),
-            Err(OpenError::Foreign {
+            Err(OpenStoreError::Foreign {
                 field: "node.id",
                 ..
             })

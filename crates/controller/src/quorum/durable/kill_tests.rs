@@ -146,7 +146,7 @@ struct ChildWriter {
 }
 
 impl ChildWriter {
-    fn new(store: FileStore, recovered: &Recovered) -> Self {
+    fn new(store: FileStore, recovered: &RecoveredStore) -> Self {
         let terms = recovered.entries.iter().map(|e| e.log_id.leader_id.term);
         let last = recovered.last_log_id();
         let vote_term = recovered.vote.map_or(0, |v| v.leader_id.term);
@@ -170,7 +170,7 @@ impl ChildWriter {
 
     fn vote(&mut self) {
         self.term += 1;
-        self.submit(Operation::SaveVote(Vote::new(self.term, 1)));
+        self.submit(StoreOperation::SaveVote(Vote::new(self.term, 1)));
         self.floor.vote_term = self.term;
     }
 
@@ -179,7 +179,7 @@ impl ChildWriter {
         let entries = (next..next + count)
             .map(|i| sized_entry(self.term, i))
             .collect();
-        self.submit(Operation::Append(entries));
+        self.submit(StoreOperation::Append(entries));
         self.terms.extend((0..count).map(|_| self.term));
         self.floor.last = self.last();
     }
@@ -191,7 +191,7 @@ impl ChildWriter {
         self.floor.last = last_log_id;
         self.floor.print();
         let from = self.next();
-        self.submit(Operation::Truncate { from, last_log_id });
+        self.submit(StoreOperation::Truncate { from, last_log_id });
         self.term += 1;
     }
 
@@ -199,7 +199,7 @@ impl ChildWriter {
         let upto = log_id(self.terms[4], self.first + 4);
         let covering = snapshot(upto.leader_id.term, upto.index, b"records");
         self.store.save_snapshot(&covering).expect("a healthy disk");
-        self.submit(Operation::PurgeUpTo(upto));
+        self.submit(StoreOperation::PurgeUpTo(upto));
         self.terms.drain(..5);
         self.first += 5;
     }
@@ -212,7 +212,7 @@ impl ChildWriter {
         self.terms.last().map(|term| log_id(*term, self.next() - 1))
     }
 
-    fn submit(&self, operation: Operation) {
+    fn submit(&self, operation: StoreOperation) {
         submit(&self.store, operation).expect("a healthy disk");
     }
 }

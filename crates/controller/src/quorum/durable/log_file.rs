@@ -22,8 +22,8 @@ use prost::Message as _;
 use rpc::proto::quorum::v1 as wire;
 use storage::disk::{Disk, DiskFile, write_all_at};
 
-use super::room::Room;
-use super::{OpenError, Operation, files};
+use super::disk_reserve::QuorumDiskReserve;
+use super::{OpenStoreError, StoreOperation, files};
 use crate::quorum::raft_types::{Entry, LogId, size_bytes};
 use crate::quorum::wire::{decode_entry, encode_entry, log_id_from_wire, log_id_to_wire};
 
@@ -42,13 +42,13 @@ const PURGED: u8 = 3;
 
 /// What the records of a log come to.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Contents {
+pub(super) struct LogFileContents {
     pub(super) purged: Option<LogId>,
     /// Without gaps, from the one after `purged` on.
     pub(super) entries: Vec<Entry>,
 }
 
-impl Contents {
+impl LogFileContents {
     /// # Errors
     /// Entries are missing, or are in the wrong order.
     pub(super) fn new(purged: Option<LogId>, mut entries: Vec<Entry>) -> Result<Self, String> {
@@ -71,15 +71,15 @@ impl Contents {
 
 /// Records that are written together, in their bytes.
 #[derive(Debug)]
-pub(super) struct Records {
+pub(super) struct LogFileRecords {
     bytes: Vec<u8>,
     /// The last record's checksum.
     checksum: u32,
 }
 
-impl Records {
+impl LogFileRecords {
     /// The contents of a new file.
-    pub(super) fn whole(contents: &Contents) -> Self {
+    pub(super) fn whole(contents: &LogFileContents) -> Self {
         let mut records = Self {
             bytes: MAGIC.to_vec(),
             checksum: crc32c::crc32c(MAGIC),
@@ -98,12 +98,14 @@ impl Records {
     }
 
     /// Adds what an operation does to the log. A vote does nothing to it.
-    pub(super) fn put(&mut self, operation: &Operation) {
+    pub(super) fn put(&mut self, operation: &StoreOperation) {
         match operation {
-            Operation::Append(entries) => entries.iter().for_each(|entry| self.put_entry(entry)),
-            Operation::Truncate { from, .. } => self.put_record(VOID, &from.to_be_bytes()),
-            Operation::PurgeUpTo(log_id) => self.put_purged(log_id),
-            Operation::SaveVote(_) | Operation::SaveCommitted(_) => {}
+            StoreOperation::Append(entries) => {
+                entries.iter().for_each(|entry| self.put_entry(entry));
+            }
+            StoreOperation::Truncate { from, .. } => self.put_record(VOID, &from.to_be_bytes()),
+            StoreOperation::PurgeUpTo(log_id) => self.put_purged(log_id),
+            StoreOperation::SaveVote(_) | StoreOperation::SaveCommitted(_) => {}
         }
     }
 
@@ -148,29 +150,29 @@ pub(super) struct LogFile {
 
 /// A log as a former process left it.
 #[derive(Debug)]
-pub(super) struct Left {
+pub(super) struct RecoveredLogFile {
     bytes: Vec<u8>,
     read: Read,
 }
 
-impl Left {
+impl RecoveredLogFile {
     /// Reads the file and leaves it as it is.
     ///
     /// # Errors
     /// It is missing, or holds what this version cannot read.
-    pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Self, OpenError> {
+    pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Self, OpenStoreError> {
         let bytes = match disk.read(&dir.join(FILE_NAME), FILE_BYTES_MAX) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Err(OpenError::Missing(FILE_NAME.to_owned()));
+                return Err(OpenStoreError::Missing(FILE_NAME.to_owned()));
             }
             Err(error) => return Err(error.into()),
         };
-        let read = read(&bytes).map_err(OpenError::Unreadable)?;
+        let read = read(&bytes).map_err(OpenStoreError::Unreadable)?;
         Ok(Self { bytes, read })
     }
 
-    pub(super) const fn contents(&self) -> &Contents {
+    pub(super) const fn contents(&self) -> &LogFileContents {
         &self.read.contents
     }
 
@@ -181,7 +183,7 @@ impl Left {
         self,
         disk: Arc<dyn Disk>,
         dir: &Path,
-        room: &Room,
+        room: &QuorumDiskReserve,
     ) -> io::Result<LogFile> {
         let path = dir.join(FILE_NAME);
         let whole = &self.bytes[..self.read.end];
@@ -205,15 +207,15 @@ impl Left {
 
 impl LogFile {
     /// No records yet, to be written behind those that are there.
-    pub(super) const fn records(&self) -> Records {
-        Records {
+    pub(super) const fn records(&self) -> LogFileRecords {
+        LogFileRecords {
             bytes: Vec::new(),
             checksum: self.checksum,
         }
     }
 
     /// Adds records, durably when this returns. If it fails before the sync, nothing has changed.
-    pub(super) fn append(&mut self, records: &Records) -> io::Result<()> {
+    pub(super) fn append(&mut self, records: &LogFileRecords) -> io::Result<()> {
         let parts = &mut [IoSlice::new(&records.bytes)];
         if let Err(error) = write_all_at(&*self.file, parts, self.end) {
             self.file.set_len(self.end)?;
@@ -231,10 +233,10 @@ impl LogFile {
     }
 
     /// Writes what is needed into a new file. The old one stays if there is no room for two.
-    pub(super) fn write_anew(&mut self) -> Result<(), OpenError> {
+    pub(super) fn rewrite(&mut self) -> Result<(), OpenStoreError> {
         let bytes = self.disk.read(&self.path, FILE_BYTES_MAX)?;
-        let read = read(&bytes).map_err(OpenError::Unreadable)?;
-        let records = Records::whole(&read.contents);
+        let read = read(&bytes).map_err(OpenStoreError::Unreadable)?;
+        let records = LogFileRecords::whole(&read.contents);
         let file = match files::prepare(&*self.disk, &self.path, &[records.bytes()]) {
             Ok(file) => file,
             Err(error) => {
@@ -256,7 +258,7 @@ impl LogFile {
 /// A file up to the first record that is not whole.
 #[derive(Debug)]
 struct Read {
-    contents: Contents,
+    contents: LogFileContents,
     end: usize,
     checksum: u32,
 }
@@ -300,7 +302,7 @@ fn read(file: &[u8]) -> Result<Read, String> {
         last = checksum;
     }
     Ok(Read {
-        contents: Contents::new(purged, entries)?,
+        contents: LogFileContents::new(purged, entries)?,
         end,
         checksum: last,
     })
@@ -324,29 +326,29 @@ mod tests {
 
     fn disk() -> FaultDisk {
         let disk = FaultDisk::new(Arc::new(ManualClock::default()));
-        let empty = Records::whole(&Contents::default());
+        let empty = LogFileRecords::whole(&LogFileContents::default());
         files::replace(&disk, Path::new(FILE_NAME), &[empty.bytes()]).expect("written");
         disk
     }
 
     fn open(disk: &FaultDisk) -> (LogFile, Vec<u64>) {
-        let left = Left::read(disk, Path::new("")).expect("intact");
+        let left = RecoveredLogFile::read(disk, Path::new("")).expect("intact");
         let indexes = left.contents().entries.iter().map(|e| e.log_id.index);
         let indexes = indexes.collect();
         let shared: Arc<dyn Disk> = Arc::new(disk.clone());
-        let room = Room::new(Arc::clone(&shared), PathBuf::new());
+        let room = QuorumDiskReserve::new(Arc::clone(&shared), PathBuf::new());
         let log = left.take_over(shared, Path::new(""), &room);
         (log.expect("a healthy disk"), indexes)
     }
 
-    fn append(log: &mut LogFile, operation: &Operation) -> io::Result<()> {
+    fn append(log: &mut LogFile, operation: &StoreOperation) -> io::Result<()> {
         let mut records = log.records();
         records.put(operation);
         log.append(&records)
     }
 
-    fn entries(term: u64, indexes: std::ops::Range<u64>) -> Operation {
-        Operation::Append(indexes.map(|index| entry(term, index, 100)).collect())
+    fn entries(term: u64, indexes: std::ops::Range<u64>) -> StoreOperation {
+        StoreOperation::Append(indexes.map(|index| entry(term, index, 100)).collect())
     }
 
     #[test]
@@ -369,8 +371,8 @@ mod tests {
         let (mut log, _) = open(&disk);
         append(&mut log, &entries(1, 0..3)).expect("a healthy disk");
         disk.set_keeps_lost(true);
-        let failure = fault::Fault::Error(io::ErrorKind::Other);
-        disk.plan(Some(fault::Op::Sync), 0, 1, failure);
+        let failure = fault::DiskFault::Error(io::ErrorKind::Other);
+        disk.plan(Some(fault::DiskOperation::Sync), 0, 1, failure);
         append(&mut log, &entries(1, 3..6)).expect_err("a failed sync");
         disk.kill();
         assert_eq!(open(&disk).1, [0, 1, 2, 3, 4, 5]);
@@ -388,7 +390,7 @@ mod tests {
         append(&mut log, &entries(1, 2..3)).expect("room");
         let mut bytes = disk.contents(Path::new(FILE_NAME)).expect("there");
         // The same length, and a checksum of its own that is right.
-        let (mut other, _) = (Records::whole(&Contents::default()), ());
+        let (mut other, _) = (LogFileRecords::whole(&LogFileContents::default()), ());
         other.put(&entries(1, 0..1));
         other.put(&entries(2, 1..2));
         bytes[first_end..other.bytes().len()].copy_from_slice(&other.bytes()[first_end..]);
@@ -400,13 +402,13 @@ mod tests {
     fn a_file_of_purged_records_gives_way_to_a_new_one() {
         let disk = disk();
         let (mut log, _) = open(&disk);
-        let large = |index| Operation::Append(vec![entry(1, index, 1 << 20)]);
+        let large = |index| StoreOperation::Append(vec![entry(1, index, 1 << 20)]);
         for index in 0..6 {
             append(&mut log, &large(index)).expect("room");
         }
-        append(&mut log, &Operation::PurgeUpTo(log_id(1, 4))).expect("room");
+        append(&mut log, &StoreOperation::PurgeUpTo(log_id(1, 4))).expect("room");
         assert!(log.is_worth_a_new_file());
-        log.write_anew().expect("room");
+        log.rewrite().expect("room");
         assert!(!log.is_worth_a_new_file());
         append(&mut log, &entries(1, 6..7)).expect("room");
         let size = disk.contents(Path::new(FILE_NAME)).expect("there").len();
@@ -417,7 +419,8 @@ mod tests {
 
     #[test]
     fn entries_with_a_gap_or_of_an_earlier_term_are_refused() {
-        let check = |purged, entries| Contents::new(purged, entries).map(|it| it.entries.len());
+        let check =
+            |purged, entries| LogFileContents::new(purged, entries).map(|it| it.entries.len());
         let sound = vec![entry(1, 3, 1), entry(1, 4, 1), entry(2, 5, 1)];
         assert_eq!(check(Some(log_id(1, 3)), sound.clone()), Ok(2));
         assert!(check(None, sound.clone()).is_err());

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::{Done, DurableStore, Operation, Recovered, StoredSnapshot};
+use super::{DurableStore, RecoveredStore, StoreCallback, StoreOperation, StoredSnapshot};
 
 /// Holds everything in memory; every operation is "durable" at once. Survives the node that uses
 /// it, as a disk does: see [`MemoryStore::recover`].
 #[derive(Debug, Default)]
 pub(crate) struct MemoryStore {
-    held: Mutex<Recovered>,
+    held: Mutex<RecoveredStore>,
     has_failed: AtomicBool,
     /// How long each operation takes to become durable, in milliseconds of the runtime.
     delay_ms: AtomicU64,
@@ -23,12 +23,12 @@ pub(crate) struct MemoryStore {
 
 impl MemoryStore {
     /// What a node finds that starts on this store.
-    pub(crate) fn recover(&self) -> Recovered {
+    pub(crate) fn recover(&self) -> RecoveredStore {
         self.held.lock().clone()
     }
 
     /// A disk that holds what was recovered from another one.
-    pub(crate) fn holding(recovered: Recovered) -> Self {
+    pub(crate) fn holding(recovered: RecoveredStore) -> Self {
         Self {
             held: Mutex::new(recovered),
             ..Self::default()
@@ -58,7 +58,7 @@ impl MemoryStore {
 }
 
 impl DurableStore for MemoryStore {
-    fn submit(&self, operation: Operation, done: Done) {
+    fn submit(&self, operation: StoreOperation, done: StoreCallback) {
         assert!(
             !self.panics.swap(false, Ordering::Relaxed),
             "a panic on purpose"
@@ -93,13 +93,13 @@ impl DurableStore for MemoryStore {
     fn close(&self) {}
 }
 
-fn apply(held: &mut Recovered, operation: Operation) {
+fn apply(held: &mut RecoveredStore, operation: StoreOperation) {
     match operation {
-        Operation::SaveVote(vote) => held.vote = Some(vote),
-        Operation::SaveCommitted(committed) => held.committed = committed,
-        Operation::Append(entries) => held.entries.extend(entries),
-        Operation::Truncate { from, .. } => held.entries.retain(|e| e.log_id.index < from),
-        Operation::PurgeUpTo(log_id) => {
+        StoreOperation::SaveVote(vote) => held.vote = Some(vote),
+        StoreOperation::SaveCommitted(committed) => held.committed = committed,
+        StoreOperation::Append(entries) => held.entries.extend(entries),
+        StoreOperation::Truncate { from, .. } => held.entries.retain(|e| e.log_id.index < from),
+        StoreOperation::PurgeUpTo(log_id) => {
             held.entries.retain(|e| e.log_id.index > log_id.index);
             held.purged = Some(log_id);
         }

@@ -25,6 +25,7 @@ mod crash_tests;
 mod damage_tests;
 #[cfg(feature = "simulation")]
 mod direct_store;
+mod disk_reserve;
 mod file_store;
 #[cfg(test)]
 mod file_tests;
@@ -37,7 +38,6 @@ mod log_file;
 #[cfg(test)]
 mod memory;
 mod reading;
-mod room;
 mod snapshot_file;
 mod vote_file;
 mod writer;
@@ -50,22 +50,22 @@ use bytes::Bytes;
 use super::raft_types::{Entry, LogId, SnapshotMeta, Vote};
 
 #[cfg(feature = "simulation")]
-pub(crate) use direct_store::DirectStore;
+pub use direct_store::DeferredStoreJobs;
 #[cfg(feature = "simulation")]
-pub use direct_store::Errands;
+pub(crate) use direct_store::DirectStore;
 pub(crate) use file_store::FileStore;
-pub(crate) use identity::Identity;
+pub(crate) use identity::VoterIdentity;
 #[cfg(test)]
 pub(crate) use memory::MemoryStore;
 pub(crate) use reading::read;
 pub(crate) use snapshot_file::FILE_BYTES_MAX as SNAPSHOT_BYTES_MAX;
 
 /// Called once with the result of an operation, from whatever thread finished it.
-pub(crate) type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
+pub(crate) type StoreCallback = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 /// One change of what is stored.
 #[derive(Debug)]
-pub(crate) enum Operation {
+pub(crate) enum StoreOperation {
     /// Replaces the vote.
     SaveVote(Vote),
     /// Notes how far the log is known to be committed. Only a hint: not durable when reported.
@@ -91,7 +91,7 @@ pub(crate) enum Operation {
 pub(crate) trait DurableStore: fmt::Debug + Send + Sync + 'static {
     /// Hands over one operation. `done` is called when it is durable, and dropped without a call
     /// only if the store itself died. Never blocks.
-    fn submit(&self, operation: Operation, done: Done);
+    fn submit(&self, operation: StoreOperation, done: StoreCallback);
 
     /// Replaces the snapshot, durably when this returns, all or nothing whatever happens. Blocks.
     fn save_snapshot(&self, snapshot: &StoredSnapshot) -> io::Result<()>;
@@ -117,7 +117,7 @@ pub(crate) struct StoredSnapshot {
 
 /// What a store held when it was opened.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Recovered {
+pub(crate) struct RecoveredStore {
     pub(crate) vote: Option<Vote>,
     pub(crate) committed: Option<LogId>,
     pub(crate) purged: Option<LogId>,
@@ -126,7 +126,7 @@ pub(crate) struct Recovered {
     pub(crate) snapshot: Option<StoredSnapshot>,
 }
 
-impl Recovered {
+impl RecoveredStore {
     /// Id of the last entry ever appended and not truncated.
     pub(crate) fn last_log_id(&self) -> Option<LogId> {
         self.entries.last().map(|e| e.log_id).or(self.purged)
@@ -135,7 +135,7 @@ impl Recovered {
 
 /// Why a store cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum OpenError {
+pub(crate) enum OpenStoreError {
     /// It was there once and is gone.
     #[error("the store is incomplete: {0} is missing")]
     Missing(String),

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use storage::disk::Disk;
 
-use super::log_file::Left;
-use super::vote_file::{self, Mark};
-use super::{FileStore, OpenError, Recovered, snapshot_file};
+use super::log_file::RecoveredLogFile;
+use super::vote_file::{self, StoreMark};
+use super::{FileStore, OpenStoreError, RecoveredStore, snapshot_file};
 
 /// How often another process may replace the snapshot while it is looked for.
 const TRIES: usize = 10;
@@ -17,22 +17,22 @@ const TRIES: usize = 10;
 ///
 /// # Errors
 /// It cannot be read.
-pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Recovered>, OpenError> {
+pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<RecoveredStore>, OpenStoreError> {
     if FileStore::find(disk, dir)?.is_none() {
         return Ok(None);
     }
-    let Mark { committed, .. } = vote_file::read_mark(disk, dir)?;
-    let log = Left::read(disk, dir)?;
+    let StoreMark { committed, .. } = vote_file::read_mark(disk, dir)?;
+    let log = RecoveredLogFile::read(disk, dir)?;
     let mut tries = 0;
     let snapshot = loop {
         tries += 1;
         match snapshot_file::load_shared(disk, dir) {
-            Err(OpenError::Io(error))
+            Err(OpenStoreError::Io(error))
                 if error.kind() == std::io::ErrorKind::NotFound && tries < TRIES => {}
             read => break read?,
         }
     };
-    Ok(Some(Recovered {
+    Ok(Some(RecoveredStore {
         vote: None,
         committed,
         purged: log.contents().purged,

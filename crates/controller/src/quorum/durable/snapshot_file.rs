@@ -15,8 +15,8 @@ use prost::Message;
 use rpc::proto::quorum::v1 as wire;
 use storage::disk::Disk;
 
-use super::{OpenError, StoredSnapshot, files};
-use crate::quorum::wire::{WireError, snapshot_meta_from_wire, snapshot_meta_to_wire};
+use super::{OpenStoreError, StoredSnapshot, files};
+use crate::quorum::wire::{QuorumDecodeError, snapshot_meta_from_wire, snapshot_meta_to_wire};
 
 const DIR_NAME: &str = "snapshots";
 const SUFFIX: &str = ".snapshot";
@@ -73,7 +73,10 @@ fn header(meta: &[u8], data: &[u8]) -> io::Result<Vec<u8>> {
 /// # Errors
 /// The newest snapshot is damaged. An older one would not do: the log that would follow it may be
 /// gone.
-pub(super) fn load(disk: &dyn Disk, store_dir: &Path) -> Result<Option<StoredSnapshot>, OpenError> {
+pub(super) fn load(
+    disk: &dyn Disk,
+    store_dir: &Path,
+) -> Result<Option<StoredSnapshot>, OpenStoreError> {
     let names = file_names(disk, &dir(store_dir))?;
     load_newest(disk, store_dir, names)
 }
@@ -82,7 +85,7 @@ pub(super) fn load(disk: &dyn Disk, store_dir: &Path) -> Result<Option<StoredSna
 pub(super) fn load_shared(
     disk: &dyn Disk,
     store_dir: &Path,
-) -> Result<Option<StoredSnapshot>, OpenError> {
+) -> Result<Option<StoredSnapshot>, OpenStoreError> {
     let names = disk.list(&dir(store_dir))?.into_iter().map(|it| it.name);
     let finished = names.filter(|name| name.ends_with(SUFFIX));
     load_newest(disk, store_dir, finished.collect())
@@ -92,13 +95,13 @@ fn load_newest(
     disk: &dyn Disk,
     store_dir: &Path,
     names: Vec<String>,
-) -> Result<Option<StoredSnapshot>, OpenError> {
+) -> Result<Option<StoredSnapshot>, OpenStoreError> {
     let dir = dir(store_dir);
     let Some(newest) = names.into_iter().max() else {
         return Ok(None);
     };
     let bytes = disk.read(&dir.join(&newest), FILE_BYTES_MAX)?;
-    let damaged = |what: String| OpenError::Unreadable(format!("snapshot {newest}: {what}"));
+    let damaged = |what: String| OpenStoreError::Unreadable(format!("snapshot {newest}: {what}"));
     let snapshot = parse(bytes.into()).map_err(|error| damaged(error.to_string()))?;
     if file_name(&snapshot) != newest {
         return Err(damaged(
@@ -130,7 +133,7 @@ enum ParseError {
     #[error("its checksum is wrong")]
     Checksum,
     #[error(transparent)]
-    Meta(#[from] WireError),
+    Meta(#[from] QuorumDecodeError),
 }
 
 fn parse(mut bytes: Bytes) -> Result<StoredSnapshot, ParseError> {
@@ -152,7 +155,7 @@ fn parse(mut bytes: Bytes) -> Result<StoredSnapshot, ParseError> {
         return Err(ParseError::Checksum);
     }
     let meta = bytes.split_to(meta_length as usize);
-    let meta = wire::SnapshotMeta::decode(meta).map_err(WireError::from)?;
+    let meta = wire::SnapshotMeta::decode(meta).map_err(QuorumDecodeError::from)?;
     Ok(StoredSnapshot {
         meta: snapshot_meta_from_wire(meta)?,
         data: bytes,

@@ -24,8 +24,8 @@ use prost::Message;
 use rpc::proto::quorum::v1 as wire;
 use storage::disk::{Disk, DiskFile, write_all_at};
 
-use super::room::Room;
-use super::{OpenError, Recovered};
+use super::disk_reserve::QuorumDiskReserve;
+use super::{OpenStoreError, RecoveredStore};
 use crate::quorum::raft_types::{LogId, Vote};
 use crate::quorum::wire::{log_id_to_wire, optional_log_id, vote_from_wire, vote_to_wire};
 
@@ -40,15 +40,15 @@ const PAYLOAD_BYTES_MAX: usize = 1024;
 
 /// What a store holds at least.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Mark {
+pub(super) struct StoreMark {
     pub(super) vote: Option<Vote>,
     pub(super) last_log_id: Option<LogId>,
     /// Only a hint, which may be missing.
     pub(super) committed: Option<LogId>,
 }
 
-impl Mark {
-    pub(super) fn of(recovered: &Recovered) -> Self {
+impl StoreMark {
+    pub(super) fn of(recovered: &RecoveredStore) -> Self {
         Self {
             vote: recovered.vote,
             last_log_id: recovered.last_log_id(),
@@ -57,17 +57,17 @@ impl Mark {
     }
 
     /// Compares what the store holds with what it is known to have held.
-    pub(super) fn check(&self, held: &Self) -> Result<(), OpenError> {
+    pub(super) fn check(&self, held: &Self) -> Result<(), OpenStoreError> {
         if held.vote < self.vote {
             let (known, found) = (text(self.vote.as_ref()), text(held.vote.as_ref()));
             let message = format!("its last vote was {known}, but it contains {found}");
-            return Err(OpenError::Lost(message));
+            return Err(OpenStoreError::Lost(message));
         }
         if held.last_log_id < self.last_log_id {
             let known = text(self.last_log_id.as_ref());
             let found = text(held.last_log_id.as_ref());
             let message = format!("its last entry was {known}, but is now {found}");
-            return Err(OpenError::Lost(message));
+            return Err(OpenStoreError::Lost(message));
         }
         Ok(())
     }
@@ -94,7 +94,7 @@ struct Pair {
 
 impl Pair {
     /// Writes the next version over the one before the newest.
-    fn write(&mut self, file: &dyn DiskFile, held: &Mark) -> io::Result<()> {
+    fn write(&mut self, file: &dyn DiskFile, held: &StoreMark) -> io::Result<()> {
         let sequence = self.sequence + 1;
         let page = self.first_page + usize::from(!sequence.is_multiple_of(2));
         let position = (page * PAGE_BYTES) as u64;
@@ -105,10 +105,10 @@ impl Pair {
 }
 
 /// The contents of a new file.
-pub(super) fn whole(held: &Mark) -> Vec<u8> {
-    let vote = Mark {
+pub(super) fn whole(held: &StoreMark) -> Vec<u8> {
+    let vote = StoreMark {
         vote: held.vote,
-        ..Mark::default()
+        ..StoreMark::default()
     };
     let mut contents = vec![0; PAGE_BYTES * PAGES_MAX];
     for (page, version) in [(0, &vote), (2, held)] {
@@ -128,12 +128,13 @@ impl VoteFile {
     pub(super) fn open(
         disk: &dyn Disk,
         dir: &Path,
-        room: &Room,
-    ) -> Result<(Self, Option<Vote>, Mark), OpenError> {
+        room: &QuorumDiskReserve,
+    ) -> Result<(Self, Option<Vote>, StoreMark), OpenStoreError> {
         let path = Self::path(dir);
-        let bytes = read(disk, &path)?.ok_or_else(|| OpenError::Missing(FILE_NAME.to_owned()))?;
+        let bytes =
+            read(disk, &path)?.ok_or_else(|| OpenStoreError::Missing(FILE_NAME.to_owned()))?;
         let (votes, marks) = bytes.split_at(bytes.len().min(2 * PAGE_BYTES));
-        let unreadable = || OpenError::Unreadable(format!("no part of {FILE_NAME} is intact"));
+        let unreadable = || OpenStoreError::Unreadable(format!("no part of {FILE_NAME} is intact"));
         let (vote_sequence, vote) = newest(votes).ok_or_else(unreadable)?;
         let (mark_sequence, mark) = newest(marks).ok_or_else(unreadable)?;
         let file = disk.create_vital(&path)?;
@@ -153,28 +154,28 @@ impl VoteFile {
 
     /// Replaces the vote, durably.
     pub(super) fn save(&mut self, vote: &Vote) -> io::Result<()> {
-        let held = Mark {
+        let held = StoreMark {
             vote: Some(*vote),
-            ..Mark::default()
+            ..StoreMark::default()
         };
         self.vote.write(&*self.file, &held)?;
         self.file.sync()
     }
 
     /// Replaces the mark. It is in the operating system's hands when this returns, no further.
-    pub(super) fn mark(&mut self, held: &Mark) -> io::Result<()> {
+    pub(super) fn mark(&mut self, held: &StoreMark) -> io::Result<()> {
         self.mark.write(&*self.file, held)
     }
 
     /// Replaces the mark, durably.
-    pub(super) fn mark_durably(&mut self, held: &Mark) -> io::Result<()> {
+    pub(super) fn mark_durably(&mut self, held: &StoreMark) -> io::Result<()> {
         self.mark(held)?;
         self.file.sync()
     }
 }
 
 /// The pages of a file, `None` if it is missing.
-fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, OpenError> {
+fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, OpenStoreError> {
     match disk.read(path, (PAGE_BYTES * PAGES_MAX) as u64) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -183,31 +184,35 @@ fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Vec<u8>>, OpenError> {
 }
 
 /// The newest mark of a store that another process may be writing.
-pub(super) fn read_mark(disk: &dyn Disk, dir: &Path) -> Result<Mark, OpenError> {
+pub(super) fn read_mark(disk: &dyn Disk, dir: &Path) -> Result<StoreMark, OpenStoreError> {
     let bytes = read(disk, &VoteFile::path(dir))?;
-    let bytes = bytes.ok_or_else(|| OpenError::Missing(FILE_NAME.to_owned()))?;
+    let bytes = bytes.ok_or_else(|| OpenStoreError::Missing(FILE_NAME.to_owned()))?;
     let marks = newest(bytes.get(2 * PAGE_BYTES..).unwrap_or_default());
-    let unreadable = || OpenError::Unreadable(format!("no part of {FILE_NAME} is intact"));
+    let unreadable = || OpenStoreError::Unreadable(format!("no part of {FILE_NAME} is intact"));
     marks.map(|(_, mark)| mark).ok_or_else(unreadable)
 }
 
 /// The mark in the file of stores of the first version, which holds nothing else.
-pub(super) fn read_former(disk: &dyn Disk, path: &Path) -> Result<Option<Mark>, OpenError> {
+pub(super) fn read_former(
+    disk: &dyn Disk,
+    path: &Path,
+) -> Result<Option<StoreMark>, OpenStoreError> {
     let Some(bytes) = read(disk, path)? else {
         return Ok(None);
     };
-    let (_, mark) = newest(&bytes)
-        .ok_or_else(|| OpenError::Unreadable(format!("no part of {} is intact", path.display())))?;
+    let (_, mark) = newest(&bytes).ok_or_else(|| {
+        OpenStoreError::Unreadable(format!("no part of {} is intact", path.display()))
+    })?;
     Ok(Some(mark))
 }
 
 /// The newest version that can be read.
-fn newest(pages: &[u8]) -> Option<(u64, Mark)> {
+fn newest(pages: &[u8]) -> Option<(u64, StoreMark)> {
     let versions = pages.chunks(PAGE_BYTES).filter_map(decode);
     versions.max_by_key(|(sequence, _)| *sequence)
 }
 
-fn encode(sequence: u64, held: &Mark) -> Vec<u8> {
+fn encode(sequence: u64, held: &StoreMark) -> Vec<u8> {
     let payload = wire::Witness {
         sequence,
         vote: held.vote.as_ref().map(vote_to_wire),
@@ -224,7 +229,7 @@ fn encode(sequence: u64, held: &Mark) -> Vec<u8> {
     version
 }
 
-fn decode(page: &[u8]) -> Option<(u64, Mark)> {
+fn decode(page: &[u8]) -> Option<(u64, StoreMark)> {
     let (header, rest) = page.split_at_checked(HEADER_BYTES)?;
     let (magic, numbers) = header.split_at_checked(MAGIC.len())?;
     let (length, checksum) = numbers.split_at_checked(4)?;
@@ -235,7 +240,7 @@ fn decode(page: &[u8]) -> Option<(u64, Mark)> {
     let payload = rest.get(..length)?;
     let intact = crc32c::crc32c(payload) == u32::from_be_bytes(checksum.try_into().ok()?);
     let version = intact.then(|| wire::Witness::decode(payload).ok())??;
-    let mark = Mark {
+    let mark = StoreMark {
         vote: version.vote.map(vote_from_wire).transpose().ok()?,
         last_log_id: optional_log_id(version.last_log_id).ok()?,
         committed: optional_log_id(version.committed).ok()?,
@@ -251,8 +256,8 @@ mod tests {
     use super::*;
     use crate::quorum::testing::log_id;
 
-    fn mark(index: u64) -> Mark {
-        Mark {
+    fn mark(index: u64) -> StoreMark {
+        StoreMark {
             vote: Some(Vote::new(index, 1)),
             last_log_id: Some(log_id(1, index)),
             committed: None,
@@ -261,14 +266,14 @@ mod tests {
 
     fn disk() -> FaultDisk {
         let disk = FaultDisk::new(Arc::new(ManualClock::default()));
-        let contents = whole(&Mark::default());
+        let contents = whole(&StoreMark::default());
         disk.replace(Path::new(FILE_NAME), &contents, true)
             .expect("written");
         disk
     }
 
-    fn open(disk: &FaultDisk) -> Result<(VoteFile, Option<Vote>, Mark), OpenError> {
-        let room = Room::new(Arc::new(disk.clone()), PathBuf::new());
+    fn open(disk: &FaultDisk) -> Result<(VoteFile, Option<Vote>, StoreMark), OpenStoreError> {
+        let room = QuorumDiskReserve::new(Arc::new(disk.clone()), PathBuf::new());
         VoteFile::open(disk, Path::new(""), &room)
     }
 
@@ -291,7 +296,7 @@ mod tests {
         assert_eq!((vote, newest), (Some(Vote::new(3, 1)), mark(2)));
         bytes[2 * PAGE_BYTES + 14] ^= 0xff;
         disk.overwrite(path, &bytes);
-        assert!(matches!(open(&disk), Err(OpenError::Unreadable(_))));
+        assert!(matches!(open(&disk), Err(OpenStoreError::Unreadable(_))));
     }
 
     #[test]
@@ -300,8 +305,8 @@ mod tests {
         let (mut file, ..) = open(&disk).expect("intact");
         file.save(&Vote::new(1, 1)).expect("written");
         disk.set_keeps_lost(true);
-        let failure = fault::Fault::Error(io::ErrorKind::Other);
-        disk.plan(Some(fault::Op::Sync), 0, 1, failure);
+        let failure = fault::DiskFault::Error(io::ErrorKind::Other);
+        disk.plan(Some(fault::DiskOperation::Sync), 0, 1, failure);
         file.save(&Vote::new(2, 1)).expect_err("a failed sync");
         disk.kill();
         let (_, vote, _) = open(&disk).expect("intact");
@@ -316,10 +321,13 @@ mod tests {
         let known = mark(5);
         assert!(known.check(&mark(5)).is_ok());
         assert!(known.check(&mark(6)).is_ok());
-        assert!(matches!(known.check(&mark(4)), Err(OpenError::Lost(_))));
-        assert!(known.check(&Mark::default()).is_err());
+        assert!(matches!(
+            known.check(&mark(4)),
+            Err(OpenStoreError::Lost(_))
+        ));
+        assert!(known.check(&StoreMark::default()).is_err());
         // A later term outranks a higher index.
-        let shorter = Mark {
+        let shorter = StoreMark {
             last_log_id: Some(log_id(2, 3)),
             ..mark(5)
         };

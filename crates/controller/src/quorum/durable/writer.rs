@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::thread::{self, JoinHandle};
 
+use super::disk_reserve::QuorumDiskReserve;
 use super::log_file::LogFile;
-use super::room::Room;
-use super::vote_file::{Mark, VoteFile};
-use super::{Done, Operation};
+use super::vote_file::{StoreMark, VoteFile};
+use super::{StoreCallback, StoreOperation};
 use crate::quorum::raft_types::Vote;
 
 /// Raft waits for each operation, so only a handful is ever under way.
@@ -19,7 +19,7 @@ const GROUP_MAX: usize = 256;
 
 /// The way to the thread. Dropping it lets the thread finish what waits, then joins it.
 #[derive(Debug)]
-pub(super) struct Writer {
+pub(super) struct StoreWriter {
     mailbox: Option<SyncSender<Letter>>,
     thread: Option<JoinHandle<()>>,
     counts: Arc<Counts>,
@@ -33,12 +33,12 @@ struct Counts {
 }
 
 struct Letter {
-    operation: Operation,
-    done: Done,
+    operation: StoreOperation,
+    done: StoreCallback,
 }
 
-impl Writer {
-    pub(super) fn start(mut files: Files) -> io::Result<Self> {
+impl StoreWriter {
+    pub(super) fn start(mut files: StoreFiles) -> io::Result<Self> {
         let (mailbox, letters) = sync_channel(MAILBOX_CAPACITY);
         let counts = Arc::<Counts>::default();
         let done = Arc::clone(&counts);
@@ -52,7 +52,7 @@ impl Writer {
         })
     }
 
-    pub(super) fn submit(&self, operation: Operation, done: Done) {
+    pub(super) fn submit(&self, operation: StoreOperation, done: StoreCallback) {
         let letter = Letter { operation, done };
         let Some(mailbox) = &self.mailbox else {
             return;
@@ -76,7 +76,7 @@ impl Writer {
     }
 }
 
-impl Drop for Writer {
+impl Drop for StoreWriter {
     fn drop(&mut self) {
         self.mailbox = None;
         let ended = self.thread.take().map(JoinHandle::join);
@@ -86,7 +86,7 @@ impl Drop for Writer {
     }
 }
 
-fn run(files: &mut Files, letters: &Receiver<Letter>, counts: &Counts) {
+fn run(files: &mut StoreFiles, letters: &Receiver<Letter>, counts: &Counts) {
     while let Ok(first) = letters.recv() {
         let mut operations = vec![first.operation];
         let mut dones = vec![first.done];
@@ -109,19 +109,19 @@ fn run(files: &mut Files, letters: &Receiver<Letter>, counts: &Counts) {
 
 /// Vote and log, open for writing.
 #[derive(Debug)]
-pub(super) struct Files {
+pub(super) struct StoreFiles {
     pub(super) vote: VoteFile,
     pub(super) log: LogFile,
     /// What both hold.
-    pub(super) held: Mark,
-    pub(super) room: Arc<Room>,
+    pub(super) held: StoreMark,
+    pub(super) disk_reserve: Arc<QuorumDiskReserve>,
     /// A disk that failed once is not asked again: what it has dropped, a second sync would report as stored.
     pub(super) failure: Option<String>,
 }
 
-impl Files {
+impl StoreFiles {
     /// Writes operations, durably when this returns. Waits for room if the disk is full.
-    pub(super) fn write(&mut self, operations: &[Operation]) -> io::Result<()> {
+    pub(super) fn write(&mut self, operations: &[StoreOperation]) -> io::Result<()> {
         if let Some(failure) = &self.failure {
             return Err(io::Error::other(format!("the store failed: {failure}")));
         }
@@ -136,72 +136,76 @@ impl Files {
         result
     }
 
-    fn try_write(&mut self, mut rest: &[Operation]) -> io::Result<()> {
+    fn try_write(&mut self, mut rest: &[StoreOperation]) -> io::Result<()> {
         while let Some(first) = rest.first() {
             // What changes the log shares a write, what changes the vote has a file of its own.
-            let is_vote = |operation: &Operation| matches!(operation, Operation::SaveVote(_));
+            let is_vote =
+                |operation: &StoreOperation| matches!(operation, StoreOperation::SaveVote(_));
             let count = rest.iter().take_while(|it| is_vote(it) == is_vote(first));
             let (together, later) = rest.split_at(count.count());
             match together.last() {
-                Some(Operation::SaveVote(vote)) => self.write_vote(vote)?,
+                Some(StoreOperation::SaveVote(vote)) => self.write_vote(vote)?,
                 _ => self.write_log(together)?,
             }
             rest = later;
         }
-        let (room, vote, held) = (&self.room, &mut self.vote, &self.held);
+        let (room, vote, held) = (&self.disk_reserve, &mut self.vote, &self.held);
         room.wait_for(|| vote.mark(held))
     }
 
     fn write_vote(&mut self, vote: &Vote) -> io::Result<()> {
-        let (room, file) = (&self.room, &mut self.vote);
+        let (room, file) = (&self.disk_reserve, &mut self.vote);
         room.wait_for(|| file.save(vote))?;
         self.held.vote = Some(*vote);
         Ok(())
     }
 
-    fn write_log(&mut self, operations: &[Operation]) -> io::Result<()> {
+    fn write_log(&mut self, operations: &[StoreOperation]) -> io::Result<()> {
         let mut records = self.log.records();
         let mut lowest = self.held.clone();
         for operation in operations {
             records.put(operation);
             match operation {
-                Operation::Append(entries) => {
+                StoreOperation::Append(entries) => {
                     let last = entries.last().map(|entry| entry.log_id);
                     self.held.last_log_id = last.or(self.held.last_log_id);
                 }
-                Operation::Truncate { last_log_id, .. } => {
+                StoreOperation::Truncate { last_log_id, .. } => {
                     self.held.last_log_id = *last_log_id;
                     lowest.last_log_id = lowest.last_log_id.min(*last_log_id);
                 }
-                Operation::PurgeUpTo(log_id) => {
+                StoreOperation::PurgeUpTo(log_id) => {
                     self.held.last_log_id = self.held.last_log_id.max(Some(*log_id));
                 }
-                Operation::SaveCommitted(committed) => self.held.committed = *committed,
-                Operation::SaveVote(_) => {}
+                StoreOperation::SaveCommitted(committed) => self.held.committed = *committed,
+                StoreOperation::SaveVote(_) => {}
             }
         }
         let Self {
-            vote, log, room, ..
+            vote,
+            log,
+            disk_reserve,
+            ..
         } = self;
         if operations
             .iter()
-            .any(|it| matches!(it, Operation::Truncate { .. }))
+            .any(|it| matches!(it, StoreOperation::Truncate { .. }))
         {
             // Before anything is taken away, so that a crash in between is no loss.
-            room.wait_for(|| vote.mark_durably(&lowest))?;
+            disk_reserve.wait_for(|| vote.mark_durably(&lowest))?;
         }
         match records.bytes().is_empty() {
             true => Ok(()),
-            false => room.wait_for(|| log.append(&records)),
+            false => disk_reserve.wait_for(|| log.append(&records)),
         }
     }
 
     /// What may be done a moment later: frees the log of what is purged, and restores the reserve.
     pub(super) fn tidy(&mut self) {
-        self.room.restore();
+        self.disk_reserve.restore();
         if self.failure.is_none()
             && self.log.is_worth_a_new_file()
-            && let Err(error) = self.log.write_anew()
+            && let Err(error) = self.log.rewrite()
         {
             tracing::error!(
                 %error,

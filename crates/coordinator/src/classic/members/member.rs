@@ -8,8 +8,8 @@ use bytes::Bytes;
 use protocol::data::group_metadata::MemberMetadata;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 
-use crate::classic::portrait::PortraitMember;
-use crate::env::Caller;
+use crate::classic::snapshot::ClassicMemberSnapshot;
+use crate::env::GroupCaller;
 use crate::runtime::RequestId;
 
 /// A member's id, owned: a string of a request would keep the whole request in memory.
@@ -17,14 +17,14 @@ pub(in crate::classic) type MemberId = Arc<str>;
 
 /// A way of assigning partitions that a member knows, and what it has to say to who assigns.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::classic) struct Protocol {
+pub(in crate::classic) struct MemberProtocol {
     pub(in crate::classic) name: Arc<str>,
     pub(in crate::classic) metadata: Bytes,
 }
 
 /// Which request of a member is unanswered. It never is more than one: a newer one takes its place.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::classic) enum Waiting {
+pub(in crate::classic) enum AwaitedResponse {
     #[default]
     Nothing,
     /// A `JoinGroup`, until the barrier opens.
@@ -35,7 +35,7 @@ pub(in crate::classic) enum Waiting {
 
 /// A member of a classic group.
 #[derive(Clone, Debug)]
-pub(in crate::classic) struct Member {
+pub(in crate::classic) struct ClassicGroupMember {
     pub(in crate::classic) id: MemberId,
     /// Static members have one, and keep it when they return under another member id (KIP-345).
     pub(in crate::classic) instance_id: Option<Arc<str>>,
@@ -45,19 +45,19 @@ pub(in crate::classic) struct Member {
     /// How long the others wait for it to join again.
     pub(in crate::classic) rebalance_timeout: Duration,
     /// In the order it prefers them, each name once.
-    pub(super) protocols: Vec<Protocol>,
+    pub(super) protocols: Vec<MemberProtocol>,
     /// What the leader gave it, empty before.
     pub(in crate::classic) assignment: Bytes,
-    pub(super) waiting: Waiting,
+    pub(super) waiting: AwaitedResponse,
     /// It never got the answer to its first join: it cannot heartbeat, and whether it waits is not known.
     pub(in crate::classic) is_new: bool,
 }
 
-impl Member {
+impl ClassicGroupMember {
     /// A member as its `JoinGroup` describes it.
     pub(in crate::classic) fn joining(
         id: MemberId,
-        caller: &Caller,
+        caller: &GroupCaller,
         request: &JoinGroupRequest,
     ) -> Self {
         Self {
@@ -69,7 +69,7 @@ impl Member {
             rebalance_timeout: from_ms(request.rebalance_timeout_ms),
             protocols: owned(&request.protocols),
             assignment: Bytes::new(),
-            waiting: Waiting::Nothing,
+            waiting: AwaitedResponse::Nothing,
             is_new: true,
         }
     }
@@ -89,18 +89,18 @@ impl Member {
             client_host: Arc::from(&*stored.client_host),
             session_timeout,
             rebalance_timeout,
-            protocols: vec![Protocol {
+            protocols: vec![MemberProtocol {
                 name: Arc::from(protocol),
                 metadata: Bytes::copy_from_slice(&stored.subscription),
             }],
             assignment: Bytes::copy_from_slice(&stored.assignment),
-            waiting: Waiting::Nothing,
+            waiting: AwaitedResponse::Nothing,
             is_new: false,
         }
     }
 
     /// In the order of the member's preference, each name once.
-    pub(in crate::classic) fn protocols(&self) -> &[Protocol] {
+    pub(in crate::classic) fn protocols(&self) -> &[MemberProtocol] {
         &self.protocols
     }
 
@@ -128,27 +128,27 @@ impl Member {
         self.instance_id.is_some()
     }
 
-    pub(in crate::classic) fn waiting(&self) -> Waiting {
+    pub(in crate::classic) fn waiting(&self) -> AwaitedResponse {
         self.waiting
     }
 
     pub(in crate::classic) fn waits_to_join(&self) -> bool {
-        matches!(self.waiting, Waiting::Join(_))
+        matches!(self.waiting, AwaitedResponse::Join(_))
     }
 
     /// Whether silence says nothing about it: it waits for our answer, and cannot heartbeat meanwhile.
     /// Not so for one that never got an answer, or joins of clients that gave up would pile up.
     pub(in crate::classic) fn may_be_silent(&self) -> bool {
-        !self.is_new && self.waiting != Waiting::Nothing
+        !self.is_new && self.waiting != AwaitedResponse::Nothing
     }
 }
 
 /// Copies what the group keeps, so that the request can be freed. Of a name said twice, the first counts.
-pub(super) fn owned(protocols: &[JoinGroupRequestProtocol]) -> Vec<Protocol> {
+pub(super) fn owned(protocols: &[JoinGroupRequestProtocol]) -> Vec<MemberProtocol> {
     let mut seen = HashSet::new();
     let first = protocols.iter().filter(|it| seen.insert(&*it.name));
     first
-        .map(|it| Protocol {
+        .map(|it| MemberProtocol {
             name: Arc::from(&*it.name),
             metadata: Bytes::copy_from_slice(&it.metadata),
         })
@@ -164,11 +164,11 @@ pub(in crate::classic) fn to_ms(time: Duration) -> i32 {
     i32::try_from(time.as_millis()).unwrap_or(i32::MAX)
 }
 
-impl Member {
+impl ClassicGroupMember {
     /// The member without what waits.
-    pub(in crate::classic) fn portrait(&self) -> PortraitMember {
+    pub(in crate::classic) fn portrait(&self) -> ClassicMemberSnapshot {
         let protocols = self.protocols.iter();
-        PortraitMember {
+        ClassicMemberSnapshot {
             id: Arc::clone(&self.id),
             instance_id: self.instance_id.clone(),
             client_id: Arc::clone(&self.client_id),
@@ -183,8 +183,8 @@ impl Member {
     }
 }
 
-impl From<PortraitMember> for Member {
-    fn from(portrait: PortraitMember) -> Self {
+impl From<ClassicMemberSnapshot> for ClassicGroupMember {
+    fn from(portrait: ClassicMemberSnapshot) -> Self {
         let protocols = portrait.protocols.into_iter();
         Self {
             id: portrait.id,
@@ -194,10 +194,10 @@ impl From<PortraitMember> for Member {
             session_timeout: from_ms(portrait.session_timeout_ms),
             rebalance_timeout: from_ms(portrait.rebalance_timeout_ms),
             protocols: protocols
-                .map(|(name, metadata)| Protocol { name, metadata })
+                .map(|(name, metadata)| MemberProtocol { name, metadata })
                 .collect(),
             assignment: portrait.assignment,
-            waiting: Waiting::Nothing,
+            waiting: AwaitedResponse::Nothing,
             is_new: false,
         }
     }

@@ -1,6 +1,6 @@
 //! The members of a group, with what is counted over all of them.
 //!
-//! Invariants, checked by `Members::assert_consistent` in tests:
+//! Invariants, checked by `ClassicGroupMembers::assert_consistent` in tests:
 //! `waiting_joins` = members that wait to join; `known_by[p]` = members that know protocol `p`;
 //! `instances` names each static member, and no other.
 
@@ -13,14 +13,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::messages::join_group::JoinGroupRequest;
 
-use crate::env::Caller;
+use crate::env::GroupCaller;
 
-pub(super) use self::member::{Member, MemberId, Waiting, from_ms, to_ms};
+pub(super) use self::member::{AwaitedResponse, ClassicGroupMember, MemberId, from_ms, to_ms};
 
 /// All members of a group.
 #[derive(Debug, Default)]
-pub(super) struct Members {
-    by_id: BTreeMap<MemberId, Member>,
+pub(super) struct ClassicGroupMembers {
+    by_id: BTreeMap<MemberId, ClassicGroupMember>,
     /// Instance id to member id.
     instances: HashMap<Arc<str>, MemberId>,
     /// How many members know each protocol; those that no member knows are not in it.
@@ -28,7 +28,7 @@ pub(super) struct Members {
     waiting_joins: usize,
 }
 
-impl Members {
+impl ClassicGroupMembers {
     pub(super) fn len(&self) -> usize {
         self.by_id.len()
     }
@@ -37,12 +37,12 @@ impl Members {
         self.by_id.is_empty()
     }
 
-    pub(super) fn get(&self, id: &str) -> Option<&Member> {
+    pub(super) fn get(&self, id: &str) -> Option<&ClassicGroupMember> {
         self.by_id.get(id)
     }
 
     /// In the order of their ids.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Member> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &ClassicGroupMember> {
         self.by_id.values()
     }
 
@@ -62,7 +62,7 @@ impl Members {
     }
 
     /// Adds a member. A member that had its id, or its instance id, is gone.
-    pub(super) fn insert(&mut self, member: Member) {
+    pub(super) fn insert(&mut self, member: ClassicGroupMember) {
         let holder = member.instance_id.as_ref();
         let holder = holder.and_then(|it| self.instances.get(it).cloned());
         holder.map(|id| self.remove(&id));
@@ -77,7 +77,7 @@ impl Members {
     }
 
     /// Takes a member out, with the token of the request that waits.
-    pub(super) fn remove(&mut self, id: &str) -> Option<Member> {
+    pub(super) fn remove(&mut self, id: &str) -> Option<ClassicGroupMember> {
         let member = self.by_id.remove(id)?;
         if let Some(instance_id) = &member.instance_id {
             self.instances.remove(instance_id);
@@ -88,7 +88,7 @@ impl Members {
     }
 
     /// What the member's newest `JoinGroup` says of it.
-    pub(super) fn update(&mut self, id: &str, caller: &Caller, request: &JoinGroupRequest) {
+    pub(super) fn update(&mut self, id: &str, caller: &GroupCaller, request: &JoinGroupRequest) {
         let Some(mut member) = self.remove(id) else {
             return;
         };
@@ -101,13 +101,13 @@ impl Members {
     }
 
     /// Sets which request is unanswered, and returns which one was.
-    pub(super) fn wait(&mut self, id: &str, waiting: Waiting) -> Waiting {
+    pub(super) fn wait(&mut self, id: &str, waiting: AwaitedResponse) -> AwaitedResponse {
         let Some(member) = self.by_id.get_mut(id) else {
-            return Waiting::Nothing;
+            return AwaitedResponse::Nothing;
         };
         let before = std::mem::replace(&mut member.waiting, waiting);
-        self.waiting_joins += usize::from(matches!(waiting, Waiting::Join(_)));
-        self.waiting_joins -= usize::from(matches!(before, Waiting::Join(_)));
+        self.waiting_joins += usize::from(matches!(waiting, AwaitedResponse::Join(_)));
+        self.waiting_joins -= usize::from(matches!(before, AwaitedResponse::Join(_)));
         before
     }
 
@@ -143,7 +143,7 @@ impl Members {
         }
         let leader = leader.and_then(|id| self.get(id));
         let rank = |name: &Arc<str>| {
-            let of_leader = leader.map_or(&[][..], Member::protocols);
+            let of_leader = leader.map_or(&[][..], ClassicGroupMember::protocols);
             of_leader.iter().position(|it| it.name == *name)
         };
         let winner = votes
@@ -152,7 +152,7 @@ impl Members {
         winner.map(|(name, _)| Arc::clone(name))
     }
 
-    fn count_protocols(&mut self, member: &Member, joins: bool) {
+    fn count_protocols(&mut self, member: &ClassicGroupMember, joins: bool) {
         for protocol in &member.protocols {
             if joins {
                 *self.known_by.entry(Arc::clone(&protocol.name)).or_default() += 1;
@@ -171,7 +171,7 @@ impl Members {
         let waiting = self.iter().filter(|it| it.waits_to_join()).count();
         assert_eq!(self.waiting_joins, waiting);
         let mut known_by: HashMap<Arc<str>, usize> = HashMap::new();
-        for protocol in self.iter().flat_map(Member::protocols) {
+        for protocol in self.iter().flat_map(ClassicGroupMember::protocols) {
             *known_by.entry(Arc::clone(&protocol.name)).or_default() += 1;
         }
         assert_eq!(self.known_by, known_by);

@@ -2,7 +2,7 @@
 
 use super::join::stable_pair;
 use super::script::{play, play_with};
-use crate::settings::Settings;
+use crate::settings::GroupCoordinatorConfig;
 
 #[test]
 fn newcomers_prolong_the_initial_delay_up_to_the_rebalance_timeout() {
@@ -44,9 +44,9 @@ fn without_newcomers_the_initial_delay_ends() {
 
 #[test]
 fn there_may_be_no_initial_delay() {
-    let settings = Settings {
+    let settings = GroupCoordinatorConfig {
         initial_rebalance_delay: std::time::Duration::ZERO,
-        ..Settings::default()
+        ..GroupCoordinatorConfig::default()
     };
     play_with(
         settings,

@@ -7,17 +7,17 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use protocol::messages::sync_group::SyncGroupRequest;
 use types::Uuid;
 
-use crate::env::Caller;
-use crate::request::{GroupResponse, Request};
+use crate::env::GroupCaller;
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::testing::TestRuntime;
 use crate::runtime::{CoordinatorTime, ShardContext};
-use crate::settings::Settings;
+use crate::settings::GroupCoordinatorConfig;
 use crate::shard::GroupShard;
 
 #[test]
 fn assignments_leave_when_the_record_that_holds_them_is_committed() {
     let image = MetadataImage::default();
-    let settings = Settings::default();
+    let settings = GroupCoordinatorConfig::default();
     let at = |ms| ShardContext {
         now: CoordinatorTime {
             monotonic: Duration::from_millis(ms),
@@ -26,7 +26,7 @@ fn assignments_leave_when_the_record_that_holds_them_is_committed() {
         image: &image,
         settings: &settings,
     };
-    let caller = Caller {
+    let caller = GroupCaller {
         client_id: "a".into(),
         client_host: "/10.0.0.1".into(),
         version: 3,
@@ -53,7 +53,7 @@ fn assignments_leave_when_the_record_that_holds_them_is_committed() {
         member_id: joined.member_id.clone(),
         ..SyncGroupRequest::default()
     };
-    let sync = Request::Sync(sync);
+    let sync = GroupRequest::Sync(sync);
     let handled = owner.run(&at(3000), |runtime, log, cx| {
         runtime.handle(log, cx, (&caller, &sync), 2)
     });
@@ -65,8 +65,8 @@ fn assignments_leave_when_the_record_that_holds_them_is_committed() {
     assert_eq!(synced.error_code, 0);
 }
 
-fn join() -> Request {
-    Request::Join(JoinGroupRequest {
+fn join() -> GroupRequest {
+    GroupRequest::Join(JoinGroupRequest {
         group_id: "g".into(),
         session_timeout_ms: 10_000,
         rebalance_timeout_ms: 10_000,

@@ -11,11 +11,11 @@ use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use super::room::{Came, Room};
-use crate::group::Group as Slot;
-use crate::record::Record;
-use crate::request::{GroupResponse, Request};
+use crate::group::CoordinatedGroup;
+use crate::record::GroupRecord;
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::RequestId;
-use crate::settings::Settings;
+use crate::settings::GroupCoordinatorConfig;
 
 /// Clients, each of which remembers the last two ids that it was given.
 const CLIENTS: usize = 4;
@@ -93,7 +93,7 @@ struct History {
     /// The newest first.
     ids: Vec<Vec<String>>,
     given: BTreeSet<String>,
-    log: Option<Record>,
+    log: Option<GroupRecord>,
     generation: i32,
     /// Who assigns in each generation.
     leaders: BTreeMap<i32, String>,
@@ -103,9 +103,9 @@ struct History {
 impl History {
     fn new() -> Self {
         Self {
-            room: Room::new(Settings {
+            room: Room::new(GroupCoordinatorConfig {
                 max_size: 3,
-                ..Settings::default()
+                ..GroupCoordinatorConfig::default()
             }),
             open: HashMap::new(),
             answered: BTreeSet::new(),
@@ -127,11 +127,11 @@ impl History {
                 metadata,
             } => {
                 let request = self.join(client, id, version, metadata);
-                self.ask(client, version, &Request::Join(request));
+                self.ask(client, version, &GroupRequest::Join(request));
             }
             Move::Sync { client, id, behind } => {
                 let request = self.sync(client, id, behind);
-                self.ask(client, 3, &Request::Sync(request));
+                self.ask(client, 3, &GroupRequest::Sync(request));
             }
             Move::Heartbeat { client, id } => {
                 let request = HeartbeatRequest {
@@ -140,7 +140,7 @@ impl History {
                     group_instance_id: instance_id(client),
                     ..HeartbeatRequest::default()
                 };
-                self.ask(client, 3, &Request::Heartbeat(request));
+                self.ask(client, 3, &GroupRequest::Heartbeat(request));
             }
             Move::Leave { client, id } => {
                 let member = MemberIdentity {
@@ -152,7 +152,7 @@ impl History {
                     members: vec![member],
                     ..LeaveGroupRequest::default()
                 };
-                self.ask(client, 4, &Request::Leave(request));
+                self.ask(client, 4, &GroupRequest::Leave(request));
             }
             Move::Wait(ms) => self.wait(Duration::from_millis(ms)),
             Move::FailOver => {
@@ -214,7 +214,7 @@ impl History {
         known.cloned().unwrap_or_default()
     }
 
-    fn ask(&mut self, client: usize, version: i16, request: &Request) {
+    fn ask(&mut self, client: usize, version: i16, request: &GroupRequest) {
         self.asked += 1;
         let (token, came) = self.room.ask(&format!("c{client}"), version, request);
         self.open.insert(token, client);
@@ -278,8 +278,8 @@ impl History {
 
     fn current_generation(&self) -> i32 {
         match &self.room.slot {
-            Slot::Classic(group) => group.generation,
-            Slot::Absent | Slot::Consumer(_) => 0,
+            CoordinatedGroup::Classic(group) => group.generation,
+            CoordinatedGroup::Absent | CoordinatedGroup::Consumer(_) => 0,
         }
     }
 }
@@ -300,7 +300,7 @@ proptest! {
         // All members are gone: nothing waits any more, and no timer runs.
         history.wait(Duration::from_hours(1));
         prop_assert!(history.open.is_empty(), "{:?}", history.open);
-        if let Slot::Classic(group) = &history.room.slot {
+        if let CoordinatedGroup::Classic(group) = &history.room.slot {
             prop_assert_eq!(group.describe().members.len(), 0);
         }
         prop_assert!(history.room.fire(Duration::from_hours(9)).is_none());

@@ -1,7 +1,7 @@
 //! Who may join, and under which id.
 
 use super::script::{play, play_with};
-use crate::settings::Settings;
+use crate::settings::GroupCoordinatorConfig;
 
 #[test]
 fn a_new_member_is_told_its_id_and_joins_with_it() {
@@ -192,9 +192,9 @@ fn most_votes_win_and_the_leader_decides_a_tie() {
 
 #[test]
 fn a_group_takes_no_more_members_than_its_limit() {
-    let settings = Settings {
+    let settings = GroupCoordinatorConfig {
         max_size: 2,
-        ..Settings::default()
+        ..GroupCoordinatorConfig::default()
     };
     play_with(
         settings,

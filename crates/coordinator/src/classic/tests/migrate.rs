@@ -7,10 +7,10 @@ use bytes::Bytes;
 use super::join::stable_pair;
 use super::room::Room;
 use super::script::{play, resume};
-use crate::classic::{Group, Portrait, PortraitMember};
-use crate::group::Group as Slot;
-use crate::record::Record;
-use crate::settings::Settings;
+use crate::classic::{ClassicGroup, ClassicGroupSnapshot, ClassicMemberSnapshot};
+use crate::group::CoordinatedGroup;
+use crate::record::GroupRecord;
+use crate::settings::GroupCoordinatorConfig;
 
 #[test]
 fn a_portrait_shows_the_members_and_comes_to_life_again() {
@@ -28,7 +28,7 @@ fn a_portrait_shows_the_members_and_comes_to_life_again() {
     let (again, came) = revived(portrait.clone(), false);
     assert!(matches!(
         &*came,
-        [Record::ClassicGroup { value: Some(_), .. }]
+        [GroupRecord::ClassicGroup { value: Some(_), .. }]
     ));
     assert_eq!(again.group().portrait(), portrait);
     resume(
@@ -46,7 +46,7 @@ fn a_portrait_shows_the_members_and_comes_to_life_again() {
 
 #[test]
 fn members_that_were_not_classic_join_again() {
-    let member = PortraitMember {
+    let member = ClassicMemberSnapshot {
         id: Arc::from("m"),
         instance_id: None,
         client_id: Arc::from("a"),
@@ -56,7 +56,7 @@ fn members_that_were_not_classic_join_again() {
         protocols: vec![("range".into(), Bytes::new()), ("own".into(), Bytes::new())],
         assignment: Bytes::from("x"),
     };
-    let portrait = Portrait {
+    let portrait = ClassicGroupSnapshot {
         generation: 7,
         protocol_type: Some("consumer".into()),
         protocol: None,
@@ -87,20 +87,21 @@ fn whoever_waits_in_a_group_that_passes_on_has_to_join_again() {
     ",
     ));
     let came = room.step(|slot, env| match slot {
-        Slot::Classic(group) => group.dissolve(env),
+        CoordinatedGroup::Classic(group) => group.dissolve(env),
         other => panic!("{other:?}"),
     });
     assert_eq!(came.answers.len(), 1);
-    room.slot = Slot::Absent;
+    room.slot = CoordinatedGroup::Absent;
     let much_later = std::time::Duration::from_hours(1);
     assert!(room.fire(much_later).is_none());
 }
 
-fn revived(portrait: Portrait, rebalance: bool) -> (Room, Vec<Record>) {
-    let mut room = Room::new(Settings::default());
+fn revived(portrait: ClassicGroupSnapshot, rebalance: bool) -> (Room, Vec<GroupRecord>) {
+    let mut room = Room::new(GroupCoordinatorConfig::default());
     let id = Arc::clone(&room.id);
     let came = room.step(|slot, env| {
-        *slot = Slot::Classic(Group::from_portrait(portrait, &id, env, rebalance));
+        *slot =
+            CoordinatedGroup::Classic(ClassicGroup::from_portrait(portrait, &id, env, rebalance));
     });
     (room, came.records)
 }

@@ -5,7 +5,7 @@ use types::ErrorCode;
 use super::join::stable_pair;
 use super::room::START_MS;
 use super::script::play;
-use crate::emptiness::Emptiness;
+use crate::emptiness::GroupEmptiness;
 
 #[test]
 fn members_are_described_with_metadata_in_a_stable_group_only() {
@@ -88,8 +88,11 @@ fn commits_are_for_members_of_this_generation_and_for_nobody_in_an_empty_group()
 #[test]
 fn a_group_with_members_is_not_deleted() {
     let room = play(&stable_pair(""));
-    assert_eq!(room.group().may_delete(), Err(ErrorCode::NonEmptyGroup));
-    assert_eq!(room.group().empty_since(), Emptiness::Occupied);
+    assert_eq!(
+        room.group().validate_delete_group(),
+        Err(ErrorCode::NonEmptyGroup)
+    );
+    assert_eq!(room.group().empty_since(), GroupEmptiness::Occupied);
     let room = play(&stable_pair(
         "
         leave a who=a.1,b.2
@@ -97,10 +100,10 @@ fn a_group_with_members_is_not_deleted() {
         < a: left 0 [0 0]
     ",
     ));
-    assert_eq!(room.group().may_delete(), Ok(()));
+    assert_eq!(room.group().validate_delete_group(), Ok(()));
     assert_eq!(
         room.group().empty_since(),
-        Emptiness::Since(START_MS + 6000)
+        GroupEmptiness::Since(START_MS + 6000)
     );
 }
 
@@ -113,7 +116,7 @@ fn a_group_that_nobody_ever_joined_lets_each_offset_grow_old_by_itself() {
         < a: 79 a.1
     ",
     );
-    assert_eq!(room.group().empty_since(), Emptiness::NoGroup);
+    assert_eq!(room.group().empty_since(), GroupEmptiness::NoGroup);
 }
 
 #[test]
@@ -121,7 +124,7 @@ fn a_group_whose_subscriptions_are_unknown_gives_up_no_offsets() {
     let room = play(&stable_pair(""));
     // What these members say is no subscription.
     assert!(room.group().is_subscribed("any"));
-    assert_eq!(room.group().may_delete_offsets(), Ok(()));
+    assert_eq!(room.group().validate_offset_delete(), Ok(()));
     let room = play(
         "
         join a v=3 type=connect
@@ -130,7 +133,7 @@ fn a_group_whose_subscriptions_are_unknown_gives_up_no_offsets() {
     );
     assert!(room.group().is_subscribed("any"));
     let refused = Err(ErrorCode::NonEmptyGroup);
-    assert_eq!(room.group().may_delete_offsets(), refused);
+    assert_eq!(room.group().validate_offset_delete(), refused);
     let room = play(
         "
         join a v=3

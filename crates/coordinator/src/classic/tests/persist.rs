@@ -8,9 +8,9 @@ use super::join::stable_pair;
 use super::room::{Room, START_MS};
 use super::script::play;
 use crate::classic;
-use crate::group::Group as Slot;
-use crate::record::{GroupId, Mode, Record};
-use crate::settings::Settings;
+use crate::group::CoordinatedGroup;
+use crate::record::{GroupId, GroupRecord, ReplayMode};
+use crate::settings::GroupCoordinatorConfig;
 
 #[test]
 fn members_go_on_with_a_new_coordinator_and_have_a_whole_session_to_be_heard() {
@@ -97,9 +97,9 @@ fn an_empty_group_keeps_its_generation_and_since_when_it_is_empty() {
 
 #[test]
 fn a_group_over_the_limit_rebalances_as_soon_as_it_is_loaded() {
-    let mut room = Room::new(Settings {
+    let mut room = Room::new(GroupCoordinatorConfig {
         max_size: 1,
-        ..Settings::default()
+        ..GroupCoordinatorConfig::default()
     });
     room.fail_over(Some(&record(stored())));
     assert_eq!(&*room.group().describe().group_state, "PreparingRebalance");
@@ -109,10 +109,10 @@ fn a_group_over_the_limit_rebalances_as_soon_as_it_is_loaded() {
 fn the_record_says_what_kafka_writes() {
     let mut room = play(&stable_pair(""));
     let came = room.step(|slot, env| match slot {
-        Slot::Classic(group) => group.write(env),
+        CoordinatedGroup::Classic(group) => group.write(env),
         other => panic!("{other:?}"),
     });
-    let [Record::ClassicGroup { group, value }] = &*came.records else {
+    let [GroupRecord::ClassicGroup { group, value }] = &*came.records else {
         panic!("{came:?}");
     };
     let value = value.as_ref().unwrap();
@@ -138,11 +138,11 @@ fn tombstones_end_classic_groups_and_nothing_else_counts_while_live() {
         &mut room.slot,
         &id,
         Some(&GroupMetadataValue::default()),
-        Mode::Live,
+        ReplayMode::Live,
     );
     assert_eq!(&*room.group().describe().group_state, "Stable");
-    classic::replay(&mut room.slot, &id, None, Mode::Live);
-    assert!(matches!(room.slot, Slot::Absent));
+    classic::replay(&mut room.slot, &id, None, ReplayMode::Live);
+    assert!(matches!(room.slot, CoordinatedGroup::Absent));
 }
 
 #[test]
@@ -157,15 +157,15 @@ fn what_does_not_fit_together_in_the_log_is_put_right() {
     let mut twice = broken.clone();
     twice.members.extend(stored().members);
     for value in [broken, twice] {
-        let mut room = Room::new(Settings::default());
+        let mut room = Room::new(GroupCoordinatorConfig::default());
         room.fail_over(Some(&record(value)));
         assert_eq!(room.group().generation, 0);
         assert_eq!(room.group().leader.as_deref(), Some("m"));
     }
 }
 
-fn record(value: GroupMetadataValue) -> Record {
-    Record::ClassicGroup {
+fn record(value: GroupMetadataValue) -> GroupRecord {
+    GroupRecord::ClassicGroup {
         group: Arc::from("g"),
         value: Some(value),
     }

@@ -7,28 +7,28 @@ use metadata::MetadataImage;
 use types::Uuid;
 
 use crate::classic;
-use crate::env::{Call, Caller, Env, Out};
-use crate::group::Group as Slot;
-use crate::record::{GroupId, Mode, Record};
-use crate::request::{GroupResponse, Request};
+use crate::env::{CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::{GroupId, GroupRecord, ReplayMode};
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::{CoordinatorTime, RequestId};
-use crate::settings::Settings;
-use crate::timers::Timers;
+use crate::settings::GroupCoordinatorConfig;
+use crate::timers::GroupTimers;
 
 /// What came out of one step.
 #[derive(Debug, Default)]
 pub(super) struct Came {
-    pub(super) records: Vec<Record>,
+    pub(super) records: Vec<GroupRecord>,
     pub(super) answers: Vec<(RequestId, GroupResponse)>,
 }
 
 #[derive(Debug)]
 pub(super) struct Room {
     pub(super) id: GroupId,
-    pub(super) slot: Slot,
-    pub(super) settings: Settings,
+    pub(super) slot: CoordinatedGroup,
+    pub(super) settings: GroupCoordinatorConfig,
     pub(super) now: Duration,
-    pub(super) timers: Timers,
+    pub(super) timers: GroupTimers,
     image: MetadataImage,
     asked: u64,
 }
@@ -37,13 +37,13 @@ pub(super) struct Room {
 pub(super) const START_MS: i64 = 1_000_000;
 
 impl Room {
-    pub(super) fn new(settings: Settings) -> Self {
+    pub(super) fn new(settings: GroupCoordinatorConfig) -> Self {
         Self {
             id: Arc::from("g"),
-            slot: Slot::Absent,
+            slot: CoordinatedGroup::Absent,
             settings,
             now: Duration::ZERO,
-            timers: Timers::default(),
+            timers: GroupTimers::default(),
             image: MetadataImage::default(),
             asked: 0,
         }
@@ -54,11 +54,11 @@ impl Room {
         &mut self,
         client_id: &str,
         version: i16,
-        request: &Request,
+        request: &GroupRequest,
     ) -> (RequestId, Came) {
         self.asked += 1;
         let token = RequestId(self.asked);
-        let caller = Caller {
+        let caller = GroupCaller {
             client_id: client_id.into(),
             client_host: "/10.0.0.1".into(),
             version,
@@ -67,17 +67,17 @@ impl Room {
         };
         let id = Arc::clone(&self.id);
         let came = self.step(|slot, env| {
-            let call = Call {
+            let call = GroupCall {
                 id: &id,
                 caller: &caller,
                 token,
             };
             match request {
-                Request::Join(request) => classic::join(slot, &call, env, request),
-                Request::Sync(request) => classic::sync(slot, &call, env, request),
-                Request::Heartbeat(request) => classic::heartbeat(slot, &call, env, request),
-                Request::Leave(request) => classic::leave(slot, &call, env, request),
-                Request::Describe(_) => {
+                GroupRequest::Join(request) => classic::join(slot, &call, env, request),
+                GroupRequest::Sync(request) => classic::sync(slot, &call, env, request),
+                GroupRequest::Heartbeat(request) => classic::heartbeat(slot, &call, env, request),
+                GroupRequest::Leave(request) => classic::leave(slot, &call, env, request),
+                GroupRequest::Describe(_) => {
                     let answer = GroupResponse::Describe(slot.describe(&call));
                     env.out.answer(call.id, token, answer);
                 }
@@ -99,25 +99,28 @@ impl Room {
     }
 
     /// Another coordinator takes over, with what the log says.
-    pub(super) fn fail_over(&mut self, last: Option<&Record>) {
-        self.slot = Slot::Absent;
-        self.timers = Timers::default();
-        if let Some(Record::ClassicGroup { value, .. }) = last {
+    pub(super) fn fail_over(&mut self, last: Option<&GroupRecord>) {
+        self.slot = CoordinatedGroup::Absent;
+        self.timers = GroupTimers::default();
+        if let Some(GroupRecord::ClassicGroup { value, .. }) = last {
             let id = Arc::clone(&self.id);
-            classic::replay(&mut self.slot, &id, value.as_ref(), Mode::Loading);
+            classic::replay(&mut self.slot, &id, value.as_ref(), ReplayMode::Loading);
         }
         let came = self.step(|slot, env| {
-            if let Slot::Classic(group) = slot {
+            if let CoordinatedGroup::Classic(group) = slot {
                 group.on_loaded(env);
             }
         });
         assert!(came.records.is_empty() && came.answers.is_empty());
     }
 
-    pub(super) fn step(&mut self, act: impl FnOnce(&mut Slot, &mut Env<'_>)) -> Came {
-        let mut out = Out::default();
+    pub(super) fn step(
+        &mut self,
+        act: impl FnOnce(&mut CoordinatedGroup, &mut GroupEnvironment<'_>),
+    ) -> Came {
+        let mut out = CoordinatorResult::default();
         let elapsed = i64::try_from(self.now.as_millis()).unwrap();
-        let mut env = Env {
+        let mut env = GroupEnvironment {
             now: CoordinatorTime {
                 monotonic: self.now,
                 wall_ms: START_MS + elapsed,
@@ -128,7 +131,7 @@ impl Room {
             out: &mut out,
         };
         act(&mut self.slot, &mut env);
-        if let Slot::Classic(group) = &self.slot {
+        if let CoordinatedGroup::Classic(group) = &self.slot {
             group.assert_consistent();
         }
         Came {
@@ -137,9 +140,9 @@ impl Room {
         }
     }
 
-    pub(super) fn group(&self) -> &classic::Group {
+    pub(super) fn group(&self) -> &classic::ClassicGroup {
         match &self.slot {
-            Slot::Classic(group) => group,
+            CoordinatedGroup::Classic(group) => group,
             other => panic!("no classic group: {other:?}"),
         }
     }

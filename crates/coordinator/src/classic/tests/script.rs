@@ -27,19 +27,19 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignmen
 use types::ErrorCode;
 
 use super::room::{Came, Room};
-use crate::env::Committer;
-use crate::record::Record;
-use crate::request::{GroupResponse, Request};
+use crate::env::CommitterIdentity;
+use crate::record::GroupRecord;
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::RequestId;
-use crate::settings::Settings;
+use crate::settings::GroupCoordinatorConfig;
 
 /// Plays the transcript with Kafka's defaults.
 pub(super) fn play(transcript: &str) -> Room {
-    play_with(Settings::default(), transcript)
+    play_with(GroupCoordinatorConfig::default(), transcript)
 }
 
 /// Plays the transcript with a group that has no members yet.
-pub(super) fn play_with(settings: Settings, transcript: &str) -> Room {
+pub(super) fn play_with(settings: GroupCoordinatorConfig, transcript: &str) -> Room {
     resume(Room::new(settings), transcript)
 }
 
@@ -75,7 +75,7 @@ struct Script {
     room: Room,
     asked_by: HashMap<RequestId, String>,
     /// The newest record.
-    log: Option<Record>,
+    log: Option<GroupRecord>,
     came: VecDeque<String>,
 }
 
@@ -93,11 +93,11 @@ impl Script {
                 .collect::<Vec<_>>(),
         );
         match verb {
-            "join" => self.ask(who, &args, 9, Request::Join(join(&args))),
-            "sync" => self.ask(who, &args, 5, Request::Sync(sync(&args))),
-            "heartbeat" => self.ask(who, &args, 4, Request::Heartbeat(heartbeat(&args))),
-            "leave" => self.ask(who, &args, 5, Request::Leave(leave(&args))),
-            "describe" => self.ask(Some("op"), &args, 6, Request::Describe("g".into())),
+            "join" => self.ask(who, &args, 9, GroupRequest::Join(join(&args))),
+            "sync" => self.ask(who, &args, 5, GroupRequest::Sync(sync(&args))),
+            "heartbeat" => self.ask(who, &args, 4, GroupRequest::Heartbeat(heartbeat(&args))),
+            "leave" => self.ask(who, &args, 5, GroupRequest::Leave(leave(&args))),
+            "describe" => self.ask(Some("op"), &args, 6, GroupRequest::Describe("g".into())),
             "commit" => self.commit(&args),
             "failover" => self.room.fail_over(self.log.as_ref()),
             "list" => {
@@ -109,7 +109,7 @@ impl Script {
         }
     }
 
-    fn ask(&mut self, who: Option<&str>, args: &Args<'_>, newest: i16, request: Request) {
+    fn ask(&mut self, who: Option<&str>, args: &Args<'_>, newest: i16, request: GroupRequest) {
         let who = who.expect("somebody asks");
         let version = args.number("v").unwrap_or(newest);
         let client_id = who.trim_end_matches('\'');
@@ -120,18 +120,18 @@ impl Script {
 
     fn commit(&mut self, args: &Args<'_>) {
         let id = args.id("id");
-        let committer = Committer {
+        let committer = CommitterIdentity {
             member_id: &id,
             generation_or_epoch: args.number("gen").unwrap_or(-1),
             instance_id: args.get("instance"),
             version: 9,
             is_transactional: false,
         };
-        let result = self.room.group().may_commit(&committer);
+        let result = self.room.group().validate_offset_commit(&committer);
         let code = result.err().unwrap_or(ErrorCode::None).to_wire();
         if code == 0 {
             let came = self.room.step(|slot, env| match slot {
-                crate::group::Group::Classic(group) => group.on_heard(&id, env),
+                crate::group::CoordinatedGroup::Classic(group) => group.on_heard(&id, env),
                 other => panic!("{other:?}"),
             });
             self.note(came, "");
@@ -320,8 +320,8 @@ fn as_other(member_id: &str, leader: &str) -> String {
     }
 }
 
-fn show_record(record: &Record) -> String {
-    let Record::ClassicGroup { value, .. } = record else {
+fn show_record(record: &GroupRecord) -> String {
+    let GroupRecord::ClassicGroup { value, .. } = record else {
         return format!("{record:?}");
     };
     let Some(value) = value else {

@@ -2,7 +2,7 @@
 
 use super::join::stable_pair;
 use super::script::{play, play_with};
-use crate::settings::Settings;
+use crate::settings::GroupCoordinatorConfig;
 
 const JOINED: &str = "
     join a v=3 protocols=range:A
@@ -170,9 +170,9 @@ fn a_leader_that_never_assigns_is_removed_and_the_others_start_again() {
 
 #[test]
 fn an_assignment_too_large_to_be_written_is_refused() {
-    let settings = Settings {
+    let settings = GroupCoordinatorConfig {
         batch_bytes_max: 2000,
-        ..Settings::default()
+        ..GroupCoordinatorConfig::default()
     };
     let big = "x".repeat(2000);
     play_with(

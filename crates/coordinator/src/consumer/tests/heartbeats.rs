@@ -348,7 +348,7 @@ fn an_older_epoch_may_commit_what_the_member_has_had_since_then() {
     assert_eq!(room.may_commit("c", 3, 9, ("t", 0)), 25);
     assert_eq!(room.may_commit("", -1, 9, ("t", 0)), 25);
     let fetched = |member: Option<&str>, epoch| {
-        let may = room.slot.may_fetch(member, epoch);
+        let may = room.slot.validate_offset_fetch(member, epoch);
         may.err().map_or(0, types::ErrorCode::to_wire)
     };
     assert_eq!(fetched(None, -1), 0);

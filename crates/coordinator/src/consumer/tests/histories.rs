@@ -16,7 +16,7 @@ use protocol::messages::consumer_group_heartbeat::{
 use types::{TopicId, Uuid};
 
 use super::room::{Room, beat, join};
-use crate::group::Group as Slot;
+use crate::group::CoordinatedGroup;
 
 pub(super) type Partitions = BTreeSet<(TopicId, i32)>;
 
@@ -255,7 +255,7 @@ impl World {
     }
 
     fn check(&mut self) {
-        let Slot::Consumer(group) = &self.room.slot else {
+        let CoordinatedGroup::Consumer(group) = &self.room.slot else {
             return;
         };
         assert!(group.epoch >= self.epochs.0, "the group epoch went back");
@@ -280,7 +280,7 @@ impl World {
             assert!(member.current.epoch <= group.target_epoch);
         }
         match self.room.replayed() {
-            Slot::Consumer(replayed) => assert_eq!(&replayed, group),
+            CoordinatedGroup::Consumer(replayed) => assert_eq!(&replayed, group),
             other => panic!("replayed into {other:?}"),
         }
     }
@@ -313,7 +313,7 @@ impl World {
             let matches = |client: &&&Client| {
                 let is_match = |regex| {
                     let mut budget = patterns::PatternBudget::for_request();
-                    let pattern = super::super::remembered::compile(regex, &mut budget).unwrap();
+                    let pattern = super::super::topic_cache::compile(regex, &mut budget).unwrap();
                     pattern.is_match(topic.name(), &mut budget).unwrap()
                 };
                 client.topics.contains(&&**topic.name()) || client.regex.is_some_and(is_match)

@@ -20,8 +20,8 @@ use protocol::{Message, Str};
 
 use super::room::{Room, beat, join, kind, owning};
 use crate::consumer::embedded;
-use crate::group::Group as Slot;
-use crate::request::{GroupResponse, Request};
+use crate::group::CoordinatedGroup;
+use crate::request::{GroupRequest, GroupResponse};
 use crate::settings::MigrationPolicy;
 
 fn embed(message: &impl Message, version: i16) -> Bytes {
@@ -72,7 +72,7 @@ pub(super) fn classic_join(member: &str, metadata: Bytes) -> JoinGroupRequest {
 }
 
 fn joined(room: &mut Room, request: &JoinGroupRequest) -> JoinGroupResponse {
-    let token = room.ask(9, &Request::Join(request.clone()));
+    let token = room.ask(9, &GroupRequest::Join(request.clone()));
     room.pass(0);
     match room.take(token) {
         Some(GroupResponse::Join(answer)) => answer,
@@ -89,7 +89,7 @@ fn synced(room: &mut Room, member: &str, generation_id: i32) -> SyncGroupRespons
         protocol_name: Some(Str::from("range")),
         ..SyncGroupRequest::default()
     };
-    let token = room.ask(5, &Request::Sync(request));
+    let token = room.ask(5, &GroupRequest::Sync(request));
     match room.take(token) {
         Some(GroupResponse::Sync(answer)) => answer,
         other => panic!("not an answer to a sync: {other:?}"),
@@ -110,7 +110,7 @@ fn heartbeat(room: &mut Room, member: &str, generation_id: i32) -> i16 {
         member_id: Str::from(member),
         group_instance_id: None,
     };
-    let token = room.ask(4, &Request::Heartbeat(request));
+    let token = room.ask(4, &GroupRequest::Heartbeat(request));
     match room.take(token) {
         Some(GroupResponse::Heartbeat(answer)) => answer.error_code,
         other => panic!("not an answer to a heartbeat: {other:?}"),
@@ -137,7 +137,7 @@ fn classic(assigned: Bytes) -> (Room, Str) {
         }],
         ..SyncGroupRequest::default()
     };
-    let token = room.ask(5, &Request::Sync(sync));
+    let token = room.ask(5, &GroupRequest::Sync(sync));
     match room.take(token) {
         Some(GroupResponse::Sync(answer)) => assert_eq!(answer.error_code, 0),
         other => panic!("not an answer to a sync: {other:?}"),
@@ -216,7 +216,7 @@ fn a_classic_member_that_is_to_rejoin_and_does_not_is_removed() {
 fn the_group_is_classic_again_when_the_last_member_that_heartbeats_is_gone() {
     let (mut room, c) = mixed();
     assert_eq!(room.tell(&beat("a", -1)), "epoch -1");
-    assert!(matches!(room.slot, Slot::Classic(_)));
+    assert!(matches!(room.slot, CoordinatedGroup::Classic(_)));
     assert_eq!(
         heartbeat(&mut room, &c, 2),
         27,
@@ -230,7 +230,7 @@ fn the_group_is_classic_again_when_the_last_member_that_heartbeats_is_gone() {
     assert!(answer.generation_id > 2, "{}", answer.generation_id);
     assert_eq!(answer.leader, c);
     assert!(
-        matches!(room.replayed(), Slot::Classic(_)),
+        matches!(room.replayed(), CoordinatedGroup::Classic(_)),
         "the log says so too"
     );
 }
@@ -241,7 +241,7 @@ fn a_member_keeps_what_it_has_not_given_up_when_the_group_changes_its_protocol_t
     assert_eq!(room.tell(&join("a", &["t"])), "epoch 2 nothing");
     // The classic member is to give up one partition by now, and has not heard of it.
     assert_eq!(room.tell(&beat("a", -1)), "epoch -1");
-    assert!(matches!(room.slot, Slot::Classic(_)));
+    assert!(matches!(room.slot, CoordinatedGroup::Classic(_)));
     let answer = room.tell(&join("b", &["t"]));
     assert!(answer.ends_with(" nothing"), "{answer}");
 }
@@ -296,7 +296,7 @@ fn a_classic_member_may_join_a_consumer_group() {
         members: vec![member],
         ..LeaveGroupRequest::default()
     };
-    let token = room.ask(5, &Request::Leave(leave));
+    let token = room.ask(5, &GroupRequest::Leave(leave));
     assert!(
         matches!(room.take(token), Some(GroupResponse::Leave(answer)) if answer.members[0].error_code == 0)
     );
@@ -351,7 +351,7 @@ fn an_empty_classic_group_gives_way() {
     room.pass(30_000);
     assert_eq!(heartbeat(&mut room, &c, 1), 25);
     assert_eq!(room.tell(&join("a", &["t"])), "epoch 2 t:0,1");
-    assert!(matches!(room.replayed(), Slot::Consumer(_)));
+    assert!(matches!(room.replayed(), CoordinatedGroup::Consumer(_)));
 }
 
 #[test]
@@ -368,8 +368,11 @@ fn a_static_member_goes_back_to_the_classic_protocol() {
     request.group_instance_id = Some(Str::from("i"));
     let answer = joined(&mut room, &request);
     assert_eq!(answer.error_code, 0);
-    assert!(matches!(room.slot, Slot::Classic(_)));
-    assert!(matches!(room.replayed(), Slot::Classic(_) | Slot::Absent));
+    assert!(matches!(room.slot, CoordinatedGroup::Classic(_)));
+    assert!(matches!(
+        room.replayed(),
+        CoordinatedGroup::Classic(_) | CoordinatedGroup::Absent
+    ));
 }
 
 #[test]
@@ -384,5 +387,5 @@ fn an_empty_consumer_group_gives_way_to_a_classic_one() {
     request.member_id = answer.member_id;
     let answer = joined(&mut room, &request);
     assert_eq!((answer.error_code, answer.generation_id), (0, 1));
-    assert!(matches!(room.slot, Slot::Classic(_)));
+    assert!(matches!(room.slot, CoordinatedGroup::Classic(_)));
 }

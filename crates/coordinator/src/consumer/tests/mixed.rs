@@ -16,8 +16,8 @@ use super::histories::{Client, Partitions};
 use super::migration::{assignment, classic_join, subscription};
 use super::room::{Room, beat, id_of};
 use crate::consumer::embedded;
-use crate::group::Group as Slot;
-use crate::request::{GroupResponse, Request};
+use crate::group::CoordinatedGroup;
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::RequestId;
 
 const PARTITION_COUNT: i32 = 4;
@@ -50,7 +50,7 @@ impl Classic {
             Phase::Join => {
                 self.owned.clear();
                 let request = classic_join(&self.id, subscription(&["t"], &[]));
-                let token = room.ask(9, &Request::Join(request));
+                let token = room.ask(9, &GroupRequest::Join(request));
                 self.phase = Phase::Joining(token);
                 self.on_joined(room);
             }
@@ -59,7 +59,7 @@ impl Classic {
                 self.on_joined(room);
             }
             Phase::Sync(members) => {
-                let token = room.ask(5, &Request::Sync(self.sync(&members)));
+                let token = room.ask(5, &GroupRequest::Sync(self.sync(&members)));
                 self.phase = Phase::Syncing(token);
                 self.on_synced(room);
             }
@@ -149,7 +149,7 @@ impl Classic {
             member_id: self.id.clone(),
             group_instance_id: None,
         };
-        let token = room.ask(4, &Request::Heartbeat(request));
+        let token = room.ask(4, &GroupRequest::Heartbeat(request));
         let code = match room.take(token) {
             Some(GroupResponse::Heartbeat(answer)) => answer.error_code,
             other => panic!("not an answer to a heartbeat: {other:?}"),
@@ -177,7 +177,7 @@ impl Classic {
             members: vec![member],
             ..LeaveGroupRequest::default()
         };
-        let token = room.ask(5, &Request::Leave(request));
+        let token = room.ask(5, &GroupRequest::Leave(request));
         assert!(room.take(token).is_some());
         self.phase = Phase::Join;
         self.is_dead = true;
@@ -283,12 +283,14 @@ impl World {
 
     fn check(&self) {
         let known: Vec<String> = match &self.room.slot {
-            Slot::Absent => Vec::new(),
-            Slot::Classic(group) => {
+            CoordinatedGroup::Absent => Vec::new(),
+            CoordinatedGroup::Classic(group) => {
                 let members = group.portrait().members.into_iter();
                 members.map(|member| member.id.to_string()).collect()
             }
-            Slot::Consumer(group) => group.members.keys().map(ToString::to_string).collect(),
+            CoordinatedGroup::Consumer(group) => {
+                group.members.keys().map(ToString::to_string).collect()
+            }
         };
         let modern = self.modern.iter().map(|c| (c.id.clone(), &c.owned));
         let classic = self.classic.iter().map(|c| (c.id.to_string(), &c.owned));
@@ -299,7 +301,7 @@ impl World {
                 assert_eq!(other, None, "{partition:?} is held by {id} too");
             }
         }
-        if let (Slot::Consumer(replayed), Slot::Consumer(group)) =
+        if let (CoordinatedGroup::Consumer(replayed), CoordinatedGroup::Consumer(group)) =
             (&self.room.replayed(), &self.room.slot)
         {
             assert_eq!(replayed, group);
@@ -332,7 +334,10 @@ impl World {
         let all: Partitions = (0..PARTITION_COUNT).map(|p| (id_of("t"), p)).collect();
         assert_eq!(held, all, "{living:?} {:#?}", self.room.slot);
         let is_classic = living.iter().all(|client| *client >= 2);
-        assert_eq!(matches!(self.room.slot, Slot::Classic(_)), is_classic);
+        assert_eq!(
+            matches!(self.room.slot, CoordinatedGroup::Classic(_)),
+            is_classic
+        );
     }
 }
 

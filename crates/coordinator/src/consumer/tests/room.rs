@@ -11,13 +11,13 @@ use protocol::messages::consumer_group_heartbeat::{
 };
 use types::{TopicId, Uuid};
 
-use crate::env::{Call, Caller, Committer, Env, Out};
-use crate::group::Group as Slot;
-use crate::record::{ConsumerPart, GroupId, Mode, Record};
-use crate::request::{GroupResponse, Request};
+use crate::env::{CommitterIdentity, CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment};
+use crate::group::CoordinatedGroup;
+use crate::record::{ConsumerGroupPart, GroupId, GroupRecord, ReplayMode};
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::{CoordinatorTime, RequestId};
-use crate::settings::Settings;
-use crate::timers::Timers;
+use crate::settings::GroupCoordinatorConfig;
+use crate::timers::GroupTimers;
 use crate::{classic, consumer};
 
 /// Wall clock at the beginning.
@@ -25,14 +25,14 @@ const START_MS: u64 = 1_000_000;
 
 pub(super) struct Room {
     pub(super) id: GroupId,
-    pub(super) slot: Slot,
-    pub(super) settings: Settings,
+    pub(super) slot: CoordinatedGroup,
+    pub(super) settings: GroupCoordinatorConfig,
     pub(super) now: Duration,
     pub(super) image: MetadataImage,
     /// Everything that was ever written.
-    pub(super) log: Vec<Record>,
-    pub(super) topic_filter: Option<Arc<dyn crate::TopicFilter>>,
-    timers: Timers,
+    pub(super) log: Vec<GroupRecord>,
+    pub(super) topic_filter: Option<Arc<dyn crate::DescribableTopics>>,
+    timers: GroupTimers,
     asked: u64,
     answers: Vec<(RequestId, GroupResponse)>,
 }
@@ -119,13 +119,13 @@ impl Room {
     pub(super) fn with(topics: &[(&str, i32)]) -> Self {
         let mut room = Self {
             id: Arc::from("g"),
-            slot: Slot::Absent,
-            settings: Settings::default(),
+            slot: CoordinatedGroup::Absent,
+            settings: GroupCoordinatorConfig::default(),
             now: Duration::ZERO,
             image: MetadataImage::empty(),
             log: Vec::new(),
             topic_filter: None,
-            timers: Timers::default(),
+            timers: GroupTimers::default(),
             asked: 0,
             answers: Vec::new(),
         };
@@ -192,10 +192,10 @@ impl Room {
     }
 
     /// Asks whatever is in the slot, as a shard does.
-    pub(super) fn ask(&mut self, version: i16, request: &Request) -> RequestId {
+    pub(super) fn ask(&mut self, version: i16, request: &GroupRequest) -> RequestId {
         self.asked += 1;
         let token = RequestId(self.asked);
-        let caller = Caller {
+        let caller = GroupCaller {
             client_id: "client".into(),
             client_host: "/10.0.0.1".into(),
             version,
@@ -204,32 +204,32 @@ impl Room {
         };
         let id = Arc::clone(&self.id);
         self.step(|slot, env| {
-            let call = Call {
+            let call = GroupCall {
                 id: &id,
                 caller: &caller,
                 token,
             };
             match request {
-                Request::ConsumerHeartbeat(request) => {
+                GroupRequest::ConsumerHeartbeat(request) => {
                     consumer::heartbeat(slot, &call, env, request);
                 }
-                Request::Join(request) if slot.is_consumer() => {
+                GroupRequest::Join(request) if slot.is_consumer() => {
                     consumer::classic_join(slot, &call, env, request);
                 }
-                Request::Join(request) => classic::join(slot, &call, env, request),
-                Request::Sync(request) if slot.is_consumer() => {
+                GroupRequest::Join(request) => classic::join(slot, &call, env, request),
+                GroupRequest::Sync(request) if slot.is_consumer() => {
                     consumer::classic_sync(slot, &call, env, request);
                 }
-                Request::Sync(request) => classic::sync(slot, &call, env, request),
-                Request::Heartbeat(request) if slot.is_consumer() => {
+                GroupRequest::Sync(request) => classic::sync(slot, &call, env, request),
+                GroupRequest::Heartbeat(request) if slot.is_consumer() => {
                     consumer::classic_heartbeat(slot, &call, env, request);
                 }
-                Request::Heartbeat(request) => classic::heartbeat(slot, &call, env, request),
-                Request::Leave(request) if slot.is_consumer() => {
+                GroupRequest::Heartbeat(request) => classic::heartbeat(slot, &call, env, request),
+                GroupRequest::Leave(request) if slot.is_consumer() => {
                     consumer::classic_leave(slot, &call, env, request);
                 }
-                Request::Leave(request) => classic::leave(slot, &call, env, request),
-                Request::ConsumerDescribe(_) => {
+                GroupRequest::Leave(request) => classic::leave(slot, &call, env, request),
+                GroupRequest::ConsumerDescribe(_) => {
                     let answer =
                         GroupResponse::ConsumerDescribe(slot.consumer_describe(&call, env));
                     env.out.answer(call.id, token, answer);
@@ -258,7 +258,7 @@ impl Room {
         version: i16,
         request: &ConsumerGroupHeartbeatRequest,
     ) -> ConsumerGroupHeartbeatResponse {
-        let token = self.ask(version, &Request::ConsumerHeartbeat(request.clone()));
+        let token = self.ask(version, &GroupRequest::ConsumerHeartbeat(request.clone()));
         match self.take(token) {
             Some(GroupResponse::ConsumerHeartbeat(answer)) => answer,
             other => panic!("a heartbeat is answered at once, not by {other:?}"),
@@ -277,9 +277,9 @@ impl Room {
             self.now = self.now.max(at);
             if let Some(key) = self.timers.pop_due(self.now) {
                 self.step(|slot, env| match slot {
-                    Slot::Absent => {}
-                    Slot::Classic(_) => classic::on_time(slot, &key, env),
-                    Slot::Consumer(_) => consumer::on_time(slot, &key, env),
+                    CoordinatedGroup::Absent => {}
+                    CoordinatedGroup::Classic(_) => classic::on_time(slot, &key, env),
+                    CoordinatedGroup::Consumer(_) => consumer::on_time(slot, &key, env),
                 });
             }
         }
@@ -290,24 +290,24 @@ impl Room {
     pub(super) fn fail_over(&mut self) {
         self.compact();
         self.slot = self.read();
-        self.timers = Timers::default();
+        self.timers = GroupTimers::default();
         let id = Arc::clone(&self.id);
         self.step(|slot, env| slot.on_loaded(&id, env));
     }
 
     /// What the whole log adds up to.
-    pub(super) fn replayed(&self) -> Slot {
+    pub(super) fn replayed(&self) -> CoordinatedGroup {
         let mut slot = self.read();
-        if let Slot::Consumer(group) = &mut slot {
+        if let CoordinatedGroup::Consumer(group) = &mut slot {
             group.recount_owners();
         }
         slot
     }
 
-    fn read(&self) -> Slot {
-        let mut slot = Slot::Absent;
+    fn read(&self) -> CoordinatedGroup {
+        let mut slot = CoordinatedGroup::Absent;
         for record in &self.log {
-            take_in(&mut slot, record, Mode::Loading);
+            take_in(&mut slot, record, ReplayMode::Loading);
         }
         slot
     }
@@ -316,16 +316,16 @@ impl Room {
     fn compact(&mut self) {
         let mut seen = BTreeSet::new();
         let newest = self.log.drain(..).rev();
-        let mut kept: Vec<Record> = newest
+        let mut kept: Vec<GroupRecord> = newest
             .filter(|record| seen.insert(kind(record).trim_start_matches('-').to_owned()))
             .collect();
         kept.reverse();
         self.log = kept;
     }
 
-    pub(super) fn group(&self) -> &consumer::Group {
+    pub(super) fn group(&self) -> &consumer::ConsumerGroup {
         match &self.slot {
-            Slot::Consumer(group) => group,
+            CoordinatedGroup::Consumer(group) => group,
             other => panic!("not a consumer group: {other:?}"),
         }
     }
@@ -337,25 +337,25 @@ impl Room {
         version: i16,
         partition: (&str, i32),
     ) -> i16 {
-        let committer = Committer {
+        let committer = CommitterIdentity {
             member_id: member,
             generation_or_epoch: epoch,
             instance_id: None,
             version,
             is_transactional: false,
         };
-        let may = self.slot.may_commit(&committer).and_then(|()| {
+        let may = self.slot.validate_offset_commit(&committer).and_then(|()| {
             let (topic, partition) = partition;
             self.slot
-                .may_commit_partition(&committer, id_of(topic), partition)
+                .validate_partition_commit(&committer, id_of(topic), partition)
         });
         may.err().map_or(0, types::ErrorCode::to_wire)
     }
 
-    fn step(&mut self, act: impl FnOnce(&mut Slot, &mut Env<'_>)) {
-        let mut out = Out::default();
+    fn step(&mut self, act: impl FnOnce(&mut CoordinatedGroup, &mut GroupEnvironment<'_>)) {
+        let mut out = CoordinatorResult::default();
         let elapsed = u64::try_from(self.now.as_millis()).unwrap();
-        let mut env = Env {
+        let mut env = GroupEnvironment {
             now: CoordinatorTime {
                 monotonic: self.now,
                 wall_ms: i64::try_from(START_MS + elapsed).unwrap(),
@@ -367,7 +367,7 @@ impl Room {
         };
         act(&mut self.slot, &mut env);
         for record in &out.records {
-            take_in(&mut self.slot, record, Mode::Live);
+            take_in(&mut self.slot, record, ReplayMode::Live);
         }
         self.log.append(&mut out.records);
         let answers = out.answers.drain(..);
@@ -376,32 +376,32 @@ impl Room {
     }
 }
 
-fn take_in(slot: &mut Slot, record: &Record, mode: Mode) {
+fn take_in(slot: &mut CoordinatedGroup, record: &GroupRecord, mode: ReplayMode) {
     match record {
-        Record::ClassicGroup { group, value } => {
+        GroupRecord::ClassicGroup { group, value } => {
             classic::replay(slot, group, value.as_ref(), mode);
         }
-        Record::ConsumerGroup { group, part } => consumer::replay(slot, group, part, mode),
-        Record::OffsetCommit { .. } => panic!("not a group's: {record:?}"),
+        GroupRecord::ConsumerGroup { group, part } => consumer::replay(slot, group, part, mode),
+        GroupRecord::OffsetCommit { .. } => panic!("not a group's: {record:?}"),
     }
 }
 
 /// A record in short: which part, and whether it is a tombstone.
-pub(super) fn kind(record: &Record) -> String {
-    let Record::ConsumerGroup { part, .. } = record else {
+pub(super) fn kind(record: &GroupRecord) -> String {
+    let GroupRecord::ConsumerGroup { part, .. } = record else {
         return match record {
-            Record::ClassicGroup { value: None, .. } => "-classic".to_owned(),
+            GroupRecord::ClassicGroup { value: None, .. } => "-classic".to_owned(),
             _ => "classic".to_owned(),
         };
     };
     let (name, is_there) = match part {
-        ConsumerPart::Metadata(value) => ("group".to_owned(), value.is_some()),
-        ConsumerPart::PartitionMetadata => ("partitions".to_owned(), false),
-        ConsumerPart::TargetMetadata(value) => ("targets".to_owned(), value.is_some()),
-        ConsumerPart::Member(id, value) => (format!("member {id}"), value.is_some()),
-        ConsumerPart::Target(id, value) => (format!("target {id}"), value.is_some()),
-        ConsumerPart::Current(id, value) => (format!("current {id}"), value.is_some()),
-        ConsumerPart::Regex(regex, value) => (format!("regex {regex}"), value.is_some()),
+        ConsumerGroupPart::Metadata(value) => ("group".to_owned(), value.is_some()),
+        ConsumerGroupPart::PartitionMetadata => ("partitions".to_owned(), false),
+        ConsumerGroupPart::TargetMetadata(value) => ("targets".to_owned(), value.is_some()),
+        ConsumerGroupPart::Member(id, value) => (format!("member {id}"), value.is_some()),
+        ConsumerGroupPart::Target(id, value) => (format!("target {id}"), value.is_some()),
+        ConsumerGroupPart::Current(id, value) => (format!("current {id}"), value.is_some()),
+        ConsumerGroupPart::Regex(regex, value) => (format!("regex {regex}"), value.is_some()),
     };
     if is_there { name } else { format!("-{name}") }
 }

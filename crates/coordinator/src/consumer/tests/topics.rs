@@ -125,7 +125,7 @@ fn an_expression_that_matches_nothing_yet_changes_nothing() {
 fn a_pattern_leaves_out_topics_that_its_subscriber_may_not_describe() {
     #[derive(Debug)]
     struct NoSecrets;
-    impl crate::TopicFilter for NoSecrets {
+    impl crate::DescribableTopics for NoSecrets {
         fn may_describe(&self, _image: &metadata::MetadataImage, topic: &str) -> bool {
             !topic.contains("secret")
         }

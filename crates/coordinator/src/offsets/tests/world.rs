@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use metadata::{Delta, MetadataImage, MetadataRecord, replay, v1};
+use metadata::{MetadataDelta, MetadataImage, MetadataRecord, replay, v1};
 use protocol::Str;
 use protocol::data::consumer_protocol_subscription::ConsumerProtocolSubscription;
 use protocol::frame::encode_body;
@@ -25,12 +25,12 @@ use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchReque
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use types::{TopicId, Uuid};
 
-use crate::env::Caller;
-use crate::record::Record;
-use crate::request::{GroupResponse, Request};
+use crate::env::GroupCaller;
+use crate::record::GroupRecord;
+use crate::request::{GroupRequest, GroupResponse};
 use crate::runtime::testing::TestRuntime;
 use crate::runtime::{CoordinatorTime, ShardContext};
-use crate::settings::Settings;
+use crate::settings::GroupCoordinatorConfig;
 use crate::shard::GroupShard;
 
 /// Wall clock at the beginning.
@@ -41,12 +41,12 @@ pub(super) const DAY: Duration = Duration::from_hours(24);
 pub(super) struct World {
     pub(super) owner: TestRuntime<GroupShard>,
     pub(super) image: MetadataImage,
-    pub(super) settings: Settings,
+    pub(super) settings: GroupCoordinatorConfig,
     pub(super) now: Duration,
     /// Of members that join.
     pub(super) session_timeout_ms: i32,
     /// Everything that was ever written.
-    pub(super) log: Vec<Record>,
+    pub(super) log: Vec<GroupRecord>,
     /// How much of it was shown.
     shown: usize,
     asked: u64,
@@ -58,9 +58,9 @@ impl World {
         let mut world = Self {
             owner: TestRuntime::new(),
             image: MetadataImage::empty(),
-            settings: Settings {
+            settings: GroupCoordinatorConfig {
                 initial_rebalance_delay: Duration::ZERO,
-                ..Settings::default()
+                ..GroupCoordinatorConfig::default()
             },
             now: Duration::ZERO,
             session_timeout_ms: 10_000,
@@ -109,7 +109,7 @@ impl World {
         self.on_delta(&delta);
     }
 
-    fn on_delta(&mut self, delta: &Delta) {
+    fn on_delta(&mut self, delta: &MetadataDelta) {
         let at = context(self.now, &self.image, &self.settings);
         self.owner
             .run(&at, |runtime, log, cx| runtime.on_metadata(log, cx, delta));
@@ -122,7 +122,7 @@ impl World {
         self.owner.commit_all(&at);
         let appended = &self.owner.partition.log[self.log.len()..];
         for (key, value) in appended {
-            let decoded = Record::decode(key, value.as_ref()).expect("our own");
+            let decoded = GroupRecord::decode(key, value.as_ref()).expect("our own");
             self.log.push(decoded.expect("our own"));
         }
         appended.len()
@@ -143,10 +143,10 @@ impl World {
         most
     }
 
-    pub(super) fn ask(&mut self, version: i16, request: &Request) -> GroupResponse {
+    pub(super) fn ask(&mut self, version: i16, request: &GroupRequest) -> GroupResponse {
         self.asked += 1;
         let token = self.asked;
-        let caller = Caller {
+        let caller = GroupCaller {
             client_id: "c".into(),
             client_host: "/10.0.0.1".into(),
             version,
@@ -190,7 +190,7 @@ impl World {
 
     pub(super) fn commit_as(&mut self, version: i16, request: &OffsetCommitRequest) -> String {
         let GroupResponse::OffsetCommit(answer) =
-            self.ask(version, &Request::OffsetCommit(request.clone()))
+            self.ask(version, &GroupRequest::OffsetCommit(request.clone()))
         else {
             panic!("not an answer to a commit");
         };
@@ -231,7 +231,7 @@ impl World {
     }
 
     pub(super) fn fetch_as(&mut self, group: &OffsetFetchRequestGroup) -> String {
-        let request = Request::OffsetFetch {
+        let request = GroupRequest::OffsetFetch {
             group: group.clone(),
             require_stable: true,
         };
@@ -264,7 +264,7 @@ impl World {
                 partitions: indexes.iter().map(partition).collect(),
             }],
         };
-        let GroupResponse::OffsetDelete(answer) = self.ask(0, &Request::OffsetDelete(request))
+        let GroupResponse::OffsetDelete(answer) = self.ask(0, &GroupRequest::OffsetDelete(request))
         else {
             panic!("not an answer to a deletion");
         };
@@ -283,14 +283,14 @@ impl World {
 
     /// The code of the answer.
     pub(super) fn delete(&mut self, group: &str) -> i16 {
-        match self.ask(2, &Request::Delete(group.into())) {
+        match self.ask(2, &GroupRequest::Delete(group.into())) {
             GroupResponse::Delete(code) => code.to_wire(),
             other => panic!("not an answer to a deletion: {other:?}"),
         }
     }
 
     pub(super) fn describe(&mut self, group: &str) -> DescribedGroup {
-        match self.ask(6, &Request::Describe(group.into())) {
+        match self.ask(6, &GroupRequest::Describe(group.into())) {
             GroupResponse::Describe(answer) => answer,
             other => panic!("not a description: {other:?}"),
         }
@@ -334,7 +334,7 @@ impl World {
             }],
             ..JoinGroupRequest::default()
         };
-        let GroupResponse::Join(joined) = self.ask(3, &Request::Join(join)) else {
+        let GroupResponse::Join(joined) = self.ask(3, &GroupRequest::Join(join)) else {
             panic!("not an answer to a join");
         };
         assert_eq!(joined.error_code, 0);
@@ -348,7 +348,7 @@ impl World {
             }],
             ..SyncGroupRequest::default()
         };
-        let GroupResponse::Sync(synced) = self.ask(3, &Request::Sync(sync)) else {
+        let GroupResponse::Sync(synced) = self.ask(3, &GroupRequest::Sync(sync)) else {
             panic!("not an answer to a sync");
         };
         assert_eq!(synced.error_code, 0);
@@ -365,7 +365,7 @@ impl World {
             }],
             ..LeaveGroupRequest::default()
         };
-        drop(self.ask(4, &Request::Leave(leave)));
+        drop(self.ask(4, &GroupRequest::Leave(leave)));
     }
 }
 
@@ -392,8 +392,8 @@ pub(super) fn request(group: &str, topic: &str, offsets: &[i64]) -> OffsetCommit
 fn context<'a>(
     now: Duration,
     image: &'a MetadataImage,
-    settings: &'a Settings,
-) -> ShardContext<'a, Settings> {
+    settings: &'a GroupCoordinatorConfig,
+) -> ShardContext<'a, GroupCoordinatorConfig> {
     let elapsed_ms = i64::try_from(now.as_millis()).expect("not that long");
     ShardContext {
         now: CoordinatorTime {
@@ -405,9 +405,9 @@ fn context<'a>(
     }
 }
 
-fn show(record: &Record) -> String {
+fn show(record: &GroupRecord) -> String {
     match record {
-        Record::OffsetCommit {
+        GroupRecord::OffsetCommit {
             group,
             topic,
             partition,
@@ -416,17 +416,17 @@ fn show(record: &Record) -> String {
             let shown = show_value(value.offset, value.leader_epoch, &value.metadata);
             format!("{group}: {topic}-{partition} = {shown}")
         }
-        Record::OffsetCommit {
+        GroupRecord::OffsetCommit {
             group,
             topic,
             partition,
             value: None,
         } => format!("{group}: {topic}-{partition} †"),
-        Record::ClassicGroup { group, value } => match value {
+        GroupRecord::ClassicGroup { group, value } => match value {
             Some(_) => format!("{group}: group"),
             None => format!("{group}: group †"),
         },
-        Record::ConsumerGroup { group, part } => format!("{group}: {part:?}"),
+        GroupRecord::ConsumerGroup { group, part } => format!("{group}: {part:?}"),
     }
 }
 
@@ -449,8 +449,8 @@ pub(super) fn topic_id(id: u8) -> TopicId {
 /// The value of the newest record about an offset.
 pub(super) fn newest(world: &World) -> protocol::data::offset_commit::OffsetCommitValue {
     let newest = world.log.iter().rev().find_map(|record| match record {
-        Record::OffsetCommit { value, .. } => value.clone(),
-        Record::ClassicGroup { .. } | Record::ConsumerGroup { .. } => None,
+        GroupRecord::OffsetCommit { value, .. } => value.clone(),
+        GroupRecord::ClassicGroup { .. } | GroupRecord::ConsumerGroup { .. } => None,
     });
     newest.expect("a committed offset")
 }

@@ -10,7 +10,7 @@ const UNSTABLE: (i64, i16) = (-1, 88);
 const NONE: (i64, i16) = (-1, 0);
 
 impl Scene {
-    fn answer_to(&mut self, request: &Request) -> GroupResponse {
+    fn answer_to(&mut self, request: &GroupRequest) -> GroupResponse {
         self.ask(0, request).expect("decided");
         self.commit_all();
         self.owner
@@ -22,13 +22,13 @@ impl Scene {
 
     /// Commits that offset, in the producer's transaction if there is one.
     fn write(&mut self, producer: Option<i64>, offset: i64) -> i16 {
-        let Request::OffsetCommit(mut commit) = commit() else {
+        let GroupRequest::OffsetCommit(mut commit) = commit() else {
             unreachable!()
         };
         commit.topics[0].partitions[0].committed_offset = offset;
         let request = match producer.map(|id| ProducerIdAndEpoch::new(id, 0)) {
-            Some(producer) => Request::TxnOffsetCommit { producer, commit },
-            None => Request::OffsetCommit(commit),
+            Some(producer) => GroupRequest::TxnOffsetCommit { producer, commit },
+            None => GroupRequest::OffsetCommit(commit),
         };
         let GroupResponse::OffsetCommit(answer) = self.answer_to(&request) else {
             unreachable!()
@@ -37,7 +37,7 @@ impl Scene {
     }
 
     fn end(&mut self, producer: i64, outcome: Outcome) -> Result<(), ErrorCode> {
-        let marker = Marker {
+        let marker = TxnMarkerEntry {
             producer: ProducerIdAndEpoch::new(producer, 0),
             end: EndTxnMarker {
                 outcome,
@@ -71,7 +71,7 @@ impl Scene {
             topics: Some(vec![topic]),
             ..OffsetFetchRequestGroup::default()
         };
-        let request = Request::OffsetFetch {
+        let request = GroupRequest::OffsetFetch {
             group,
             require_stable,
         };
@@ -127,7 +127,7 @@ fn the_later_offset_in_the_log_wins_whichever_transaction_ends_first() {
 fn a_deleted_group_does_not_come_back_with_a_transaction_that_was_open() {
     let mut scene = Scene::serving();
     scene.write(Some(1), 1);
-    let deleted = scene.answer_to(&Request::Delete("g".into()));
+    let deleted = scene.answer_to(&GroupRequest::Delete("g".into()));
     assert_eq!(deleted, GroupResponse::Delete(ErrorCode::None));
     scene.end(1, Commit).expect("written");
     assert_eq!(scene.shown(), [NONE; 2]);

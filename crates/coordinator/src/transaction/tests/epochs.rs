@@ -12,7 +12,7 @@ fn in_last_epoch(level: i32) -> Scene {
     let mut scene = Scene::open(level);
     let mut transaction = scene.table().get(ID).cloned();
     transaction.as_mut().expect("known").producer = producer(1, LAST);
-    let record = Record {
+    let record = TransactionRecord {
         id: ID.into(),
         transaction,
     };
@@ -64,7 +64,7 @@ fn a_fenced_producer_does_not_take_the_commit_of_its_successor_for_its_own() {
     let successor = producer(1, 1);
     assert_eq!(scene.call(init(None)), is(1, 1));
     scene.call(add(successor, &[0]));
-    scene.call(Request::End {
+    scene.call(TransactionRequest::End {
         producer: successor,
         outcome: Commit,
         protocol: TransactionVersion::V1,
@@ -98,7 +98,7 @@ fn end_of_the_second_protocol_follows_its_table() {
 
 #[test]
 fn end_of_the_first_protocol_keeps_the_epoch() {
-    let end = |outcome| Request::End {
+    let end = |outcome| TransactionRequest::End {
         producer: FIRST,
         outcome,
         protocol: TransactionVersion::V1,
@@ -168,7 +168,7 @@ fn the_epoch_of_the_last_markers_is_never_a_producers() {
 fn a_timeout_out_of_range_is_refused() {
     let mut scene = Scene::new(2);
     for timeout_ms in [-1, 0, 900_001] {
-        let answer = scene.call(Request::Init {
+        let answer = scene.call(TransactionRequest::Init {
             timeout_ms,
             current: None,
         });

@@ -24,7 +24,7 @@ fn a_partition_is_not_confirmed_before_it_is_committed_that_it_was_added() {
     let mut scene = Scene::new(2);
     scene.call(init(None));
     scene.ask(add(FIRST, &[0]));
-    scene.ask(Request::Verify {
+    scene.ask(TransactionRequest::Verify {
         producer: FIRST,
         partitions: partitions(&[0, 1]),
     });
@@ -83,7 +83,7 @@ fn the_next_coordinator_completes_what_was_prepared_once_it_is_committed() {
     let mut scene = Scene::open(2);
     scene.ask(end(FIRST, Commit));
     scene.fail_over();
-    scene.ask(Request::Describe);
+    scene.ask(TransactionRequest::Describe);
     let codes = [
         ErrorCode::NotCoordinator,
         ErrorCode::CoordinatorLoadInProgress,
@@ -214,7 +214,7 @@ fn a_coordinator_that_may_be_deposed_answers_only_through_its_followers() {
     scene.owner.partition.has_lease = false;
     // An operator who is told that nothing is open would abort what the next coordinator has begun.
     assert_eq!(
-        scene.call(Request::Describe),
+        scene.call(TransactionRequest::Describe),
         TransactionResponse::Refused(ErrorCode::CoordinatorNotAvailable)
     );
     scene.ask(add(producer(1, 7), &[0]));
@@ -236,7 +236,7 @@ fn an_id_expires_unless_its_transaction_is_open_and_costs_no_wakeup_before() {
     scene.call(end(FIRST, Commit));
     scene.pass(3_599_999);
     assert!(matches!(
-        scene.call(Request::Describe),
+        scene.call(TransactionRequest::Describe),
         TransactionResponse::Described(_)
     ));
     scene.pass(1);

@@ -32,7 +32,7 @@ proptest! {
             match step {
                 Step::Init(goes_on) => scene.ask(init(goes_on.then_some(producer))),
                 Step::Add(index) => scene.ask(add(producer, &[index])),
-                Step::End(commits, is_second) => scene.ask(Request::End {
+                Step::End(commits, is_second) => scene.ask(TransactionRequest::End {
                     producer,
                     outcome: if commits { Commit } else { Abort },
                     protocol: if is_second { TransactionVersion::V2 } else { TransactionVersion::V1 },

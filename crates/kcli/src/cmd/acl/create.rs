@@ -6,11 +6,11 @@ use client::admin::AclFilter;
 use security::Principal;
 use security::acl::{ANY, Acl, Host, PatternKind, Permission};
 
-use super::words::{self, Operations, Resource};
+use super::parse::{self, AclOperationList, AclResourceArgs};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,19 +24,19 @@ Examples:
 /// Create ACLs that allow or deny operations on a resource.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Create {
+pub(crate) struct AclCreateArgs {
     /// The principal: a user name, or '*' for all users
-    #[arg(value_name = "USER", value_parser = words::principal, add = ArgValueCompleter::new(complete::users))]
+    #[arg(value_name = "USER", value_parser = parse::principal, add = ArgValueCompleter::new(complete::users))]
     principal: Principal,
     /// Comma-separated operations: read, write, create, delete, alter, describe, …, or all
     #[arg(
         value_name = "OPERATION",
-        value_parser = words::operations,
+        value_parser = parse::operations,
         add = ArgValueCompleter::new(complete::acl_operations)
     )]
-    operations: Operations,
+    operations: AclOperationList,
     #[command(flatten)]
-    resource: Resource,
+    resource: AclResourceArgs,
     /// Match all resources whose name starts with NAME (a prefixed ACL)
     #[arg(long)]
     prefixed: bool,
@@ -49,7 +49,7 @@ pub(crate) struct Create {
 }
 
 /// Creates the rules.
-pub(crate) async fn run(create: Create, context: &Context) -> Result {
+pub(crate) async fn run(create: AclCreateArgs, context: &CommandContext) -> Result {
     let acls = create.acls()?;
     let admin = context.admin().await?;
     let filter = AclFilter {
@@ -59,34 +59,36 @@ pub(crate) async fn run(create: Create, context: &Context) -> Result {
     };
     let there = admin.describe_acls(&filter).await?.acls;
     let (old, new): (Vec<Acl>, Vec<Acl>) = acls.into_iter().partition(|acl| there.contains(acl));
-    let mut items: Vec<Item> = old
+    let mut items: Vec<ItemResult> = old
         .iter()
-        .map(|acl| Item::done(acl.to_string(), "exists"))
+        .map(|acl| ItemResult::done(acl.to_string(), "exists"))
         .collect();
     if context.is_dry_run {
-        let would = |acl: &Acl| Item::done(acl.to_string(), "would be created");
+        let would = |acl: &Acl| ItemResult::done(acl.to_string(), "would be created");
         items.extend(new.iter().map(would));
     } else if !new.is_empty() {
         let results = admin.create_acls(&new).await?;
         let results = results.into_iter().zip(&new);
         items.extend(results.map(|(result, acl)| match result {
-            Ok(()) => Item::done(acl.to_string(), "created"),
-            Err(error) => Item::failed(acl.to_string(), Failure::from(error)),
+            Ok(()) => ItemResult::done(acl.to_string(), "created"),
+            Err(error) => ItemResult::failed(acl.to_string(), CommandFailure::from(error)),
         }));
     }
     items::finish(context, "RULE", &items)
 }
 
-impl Create {
+impl AclCreateArgs {
     /// A rule for each operation and host.
     fn acls(&self) -> Result<Vec<Acl>> {
         let name = self.resource.name()?;
         if self.prefixed && name == ANY {
-            return Err(Failure::usage("'*' already matches all names").hint("omit --prefixed"));
+            return Err(
+                CommandFailure::usage("'*' already matches all names").hint("omit --prefixed")
+            );
         }
         let mut acls = Vec::new();
         for operation in &self.operations.0 {
-            words::check(*operation, self.resource.kind)?;
+            parse::check(*operation, self.resource.kind)?;
             let of_host = |host: &Host| Acl {
                 resource: self.resource.kind,
                 pattern: match self.prefixed {

@@ -7,12 +7,12 @@ use security::Principal;
 use security::acl::{Acl, CLUSTER, Operation, PatternKind, Permission, ResourceKind};
 
 use super::list;
-use super::words::{self, Operations};
+use super::parse::{self, AclOperationList};
 use crate::complete;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 use crate::output::note;
 
 const EXAMPLES: &str = "\
@@ -25,7 +25,7 @@ An omitted argument matches everything. The matching ACLs are shown before they 
 /// Delete matching ACLs, after listing them for confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Delete {
+pub(crate) struct AclDeleteArgs {
     /// The principal: a user name, '*' for the ACLs of the wildcard principal, or any
     #[arg(value_name = "USER", value_parser = whose, add = ArgValueCompleter::new(complete::users))]
     principal: Whose,
@@ -35,9 +35,9 @@ pub(crate) struct Delete {
         value_parser = any_operation,
         add = ArgValueCompleter::new(complete::acl_operations)
     )]
-    operations: Option<Operations>,
+    operations: Option<AclOperationList>,
     /// Match only this resource type: topic, group, cluster, transactional-id, delegation-token or user
-    #[arg(value_name = "KIND", value_parser = words::kind, add = ArgValueCompleter::new(complete::acl_kinds))]
+    #[arg(value_name = "KIND", value_parser = parse::kind, add = ArgValueCompleter::new(complete::acl_kinds))]
     kind: Option<ResourceKind>,
     /// Match only this exact resource name
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::topics))]
@@ -63,19 +63,19 @@ struct Whose(Option<Principal>);
 fn whose(text: &str) -> Result<Whose, String> {
     match text {
         "any" => Ok(Whose(None)),
-        text => words::principal(text).map(|principal| Whose(Some(principal))),
+        text => parse::principal(text).map(|principal| Whose(Some(principal))),
     }
 }
 
-fn any_operation(text: &str) -> Result<Operations, String> {
+fn any_operation(text: &str) -> Result<AclOperationList, String> {
     match text {
-        "any" => Ok(Operations(Operation::ALL.to_vec())),
-        text => words::operations(text),
+        "any" => Ok(AclOperationList(Operation::ALL.to_vec())),
+        text => parse::operations(text),
     }
 }
 
 /// Shows them, asks, and deletes them.
-pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
+pub(crate) async fn run(delete: AclDeleteArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let filter = AclFilter {
         resource: delete.kind,
@@ -87,11 +87,14 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     let mut acls = listing.acls;
     acls.retain(|acl| delete.is_meant(acl));
     if acls.is_empty() && !delete.if_exists {
-        return Err(Failure::new(Exit::Failed, "there is no such ACL").hint("see `kcli acl list`"));
+        return Err(
+            CommandFailure::new(ExitReason::Failed, "there is no such ACL")
+                .hint("see `kcli acl list`"),
+        );
     }
     if context.is_dry_run || acls.is_empty() {
-        let would = |acl: &Acl| Item::done(acl.to_string(), "would be deleted");
-        let items: Vec<Item> = acls.iter().map(would).collect();
+        let would = |acl: &Acl| ItemResult::done(acl.to_string(), "would be deleted");
+        let items: Vec<ItemResult> = acls.iter().map(would).collect();
         return items::finish(context, "RULE", &items);
     }
     if !context.is_confirmed {
@@ -105,14 +108,14 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     let results = admin.delete_acls(&acls).await?;
     let results = results.into_iter().zip(&acls);
     let items = results.map(|(result, acl)| match result {
-        Ok(true) => Item::done(acl.to_string(), "deleted"),
-        Ok(false) => Item::done(acl.to_string(), "absent"),
-        Err(error) => Item::failed(acl.to_string(), Failure::from(error)),
+        Ok(true) => ItemResult::done(acl.to_string(), "deleted"),
+        Ok(false) => ItemResult::done(acl.to_string(), "absent"),
+        Err(error) => ItemResult::failed(acl.to_string(), CommandFailure::from(error)),
     });
     items::finish(context, "RULE", &items.collect::<Vec<_>>())
 }
 
-impl Delete {
+impl AclDeleteArgs {
     fn is_meant(&self, acl: &Acl) -> bool {
         let is_named = match self.name.as_deref() {
             // As when it was created.

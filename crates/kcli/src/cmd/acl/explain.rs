@@ -8,15 +8,16 @@ use client::Admin;
 use client::admin::AclFilter;
 use security::Principal;
 use security::acl::{
-    ANY, Acl, Acls, CLUSTER, Decision, Operation, Policy, Question, Reason, ResourceKind,
+    ANY, Acl, AclSet, AuthorizationAction, AuthorizationReason, AuthorizationResult,
+    AuthorizerConfig, CLUSTER, Operation, ResourceKind,
 };
 
-use super::words::{self, Resource};
+use super::parse::{self, AclResourceArgs};
 use super::{list, rows};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, Tone, fact};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, CommandReport, ObjectFields, ReportPage, fact};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -31,24 +32,24 @@ const IN_FILES: &str = "super.users are allowed every operation, and \
 /// Show whether an operation is authorized, and which ACL decides.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Explain {
+pub(crate) struct AclExplainArgs {
     /// The principal: a user name
-    #[arg(value_name = "USER", value_parser = words::principal, add = ArgValueCompleter::new(complete::users))]
+    #[arg(value_name = "USER", value_parser = parse::principal, add = ArgValueCompleter::new(complete::users))]
     principal: Principal,
     /// The operation: read, write, create, delete, alter, describe, …
-    #[arg(value_name = "OPERATION", value_parser = words::operation, add = ArgValueCompleter::new(complete::acl_operations))]
+    #[arg(value_name = "OPERATION", value_parser = parse::operation, add = ArgValueCompleter::new(complete::acl_operations))]
     operation: Operation,
     #[command(flatten)]
-    resource: Resource,
+    resource: AclResourceArgs,
     /// The client's address [default: an address that no ACL names]
     #[arg(long, value_name = "ADDRESS")]
     host: Option<IpAddr>,
 }
 
 /// Explains it.
-pub(crate) async fn run(explain: Explain, context: &Context) -> Result {
+pub(crate) async fn run(explain: AclExplainArgs, context: &CommandContext) -> Result {
     let name = explain.resource.name()?;
-    words::check(explain.operation, explain.resource.kind)?;
+    parse::check(explain.operation, explain.resource.kind)?;
     let admin = context.admin().await?;
     let filter = AclFilter {
         resource: Some(explain.resource.kind),
@@ -57,15 +58,15 @@ pub(crate) async fn run(explain: Explain, context: &Context) -> Result {
     };
     let listing = admin.describe_acls(&filter).await?;
     list::tell_unknown(listing.unknown_count);
-    let acls: Acls = listing.acls.into_iter().collect();
-    let question = Question {
+    let acls: AclSet = listing.acls.into_iter().collect();
+    let question = AuthorizationAction {
         principal: &explain.principal,
         host: explain.host.unwrap_or(Ipv4Addr::UNSPECIFIED.into()),
         operation: explain.operation,
         resource: explain.resource.kind,
         name,
     };
-    let decision = acls.decide(&Policy::default(), &question);
+    let decision = acls.decide(&AuthorizerConfig::default(), &question);
     let wider = match decision.is_allowed {
         true => None,
         false => explain.allowed_otherwise(&question, &admin).await?,
@@ -84,25 +85,25 @@ pub(crate) async fn run(explain: Explain, context: &Context) -> Result {
     Ok(())
 }
 
-impl Explain {
+impl AclExplainArgs {
     /// For some operations, brokers are content with another permission. Explains it, if there is a rule that gives it.
     async fn allowed_otherwise(
         &self,
-        question: &Question<'_>,
+        question: &AuthorizationAction<'_>,
         admin: &Admin,
-    ) -> Result<Option<Report>> {
-        let policy = Policy::default();
+    ) -> Result<Option<CommandReport>> {
+        let policy = AuthorizerConfig::default();
         let acls = async |resource| {
             let filter = AclFilter {
                 resource: Some(resource),
                 ..AclFilter::default()
             };
             let listing = admin.describe_acls(&filter).await?;
-            Ok::<Acls, Failure>(listing.acls.into_iter().collect())
+            Ok::<AclSet, CommandFailure>(listing.acls.into_iter().collect())
         };
         Ok(match (self.operation, self.resource.kind) {
             (Operation::Create | Operation::Delete, ResourceKind::Topic) => {
-                let of_cluster = Question {
+                let of_cluster = AuthorizationAction {
                     resource: ResourceKind::Cluster,
                     name: CLUSTER,
                     ..*question
@@ -117,48 +118,50 @@ impl Explain {
                 let (write, topic) = (Operation::Write, ResourceKind::Topic);
                 let may_write = acls.allows_any(&policy, principal, host, write, topic);
                 let why = "the principal may write to a topic, which implies this permission";
-                may_write.then(|| answer("allowed", Tone::Good, why, None))
+                may_write.then(|| answer("allowed", ColorTone::Good, why, None))
             }
             _ => None,
         })
     }
 }
 
-fn report(decision: &Decision<'_>) -> Report {
+fn report(decision: &AuthorizationResult<'_>) -> CommandReport {
     let (word, tone, why) = match decision.reason {
         // The policy here has no super users.
-        Reason::SuperUser => (
+        AuthorizationReason::SuperUser => (
             "allowed",
-            Tone::Good,
+            ColorTone::Good,
             "a super user is allowed every operation",
         ),
-        Reason::Acl(_) if decision.is_allowed => ("allowed", Tone::Good, "this ACL allows it"),
-        Reason::Acl(_) => (
+        AuthorizationReason::Acl(_) if decision.is_allowed => {
+            ("allowed", ColorTone::Good, "this ACL allows it")
+        }
+        AuthorizationReason::Acl(_) => (
             "denied",
-            Tone::Bad,
+            ColorTone::Bad,
             "this ACL denies it, which overrides any ACL that allows it",
         ),
-        Reason::NoneApplies => (
+        AuthorizationReason::NoneApplies => (
             "denied",
-            Tone::Bad,
+            ColorTone::Bad,
             "the resource has ACLs, but none allows this operation",
         ),
-        Reason::NoAcl => (
+        AuthorizationReason::NoAcl => (
             "no rule",
-            Tone::Warn,
+            ColorTone::Warn,
             "the resource has no ACLs, so access is denied unless the brokers set \
              allow.everyone.if.no.acl.found=true",
         ),
     };
     let rule = match decision.reason {
-        Reason::Acl(acl) => Some(acl),
+        AuthorizationReason::Acl(acl) => Some(acl),
         _ => None,
     };
     answer(word, tone, why, rule)
 }
 
-fn answer(word: &str, tone: Tone, why: &str, rule: Option<&Acl>) -> Report {
-    let facts = Facts::default()
+fn answer(word: &str, tone: ColorTone, why: &str, rule: Option<&Acl>) -> CommandReport {
+    let facts = ObjectFields::default()
         .with("answer", "answer", fact(word).toned(tone))
         .with("because", "because", fact(why))
         .json_only("rule", fact(rule.map(|acl| rows::rows().object(acl))));
@@ -167,5 +170,5 @@ fn answer(word: &str, tone: Tone, why: &str, rule: Option<&Acl>) -> Report {
         None => facts,
     };
     let (json, facts) = facts.into_parts();
-    Report::new(&json, Page::default().facts(facts))
+    CommandReport::new(&json, ReportPage::default().facts(facts))
 }

@@ -6,9 +6,9 @@ use client::admin::AclFilter;
 use security::Principal;
 use security::acl::ResourceKind;
 
-use super::{rows, words};
+use super::{parse, rows};
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::output::note;
 
@@ -21,9 +21,9 @@ Examples:
 /// List ACLs.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct List {
+pub(crate) struct AclListArgs {
     /// List only this resource type: topic, group, cluster, transactional-id, delegation-token or user
-    #[arg(value_name = "KIND", value_parser = words::kind, add = ArgValueCompleter::new(complete::acl_kinds))]
+    #[arg(value_name = "KIND", value_parser = parse::kind, add = ArgValueCompleter::new(complete::acl_kinds))]
     kind: Option<ResourceKind>,
     /// List only the ACLs that apply to this resource
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::topics))]
@@ -33,14 +33,14 @@ pub(crate) struct List {
         long,
         visible_alias = "principal",
         value_name = "USER",
-        value_parser = words::principal,
+        value_parser = parse::principal,
         add = ArgValueCompleter::new(complete::users)
     )]
     user: Option<Principal>,
 }
 
 /// Lists them.
-pub(crate) async fn run(list: List, context: &Context) -> Result {
+pub(crate) async fn run(list: AclListArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let filter = AclFilter {
         resource: list.kind,

@@ -9,33 +9,33 @@ mod create;
 mod delete;
 mod explain;
 mod list;
+mod parse;
 mod rows;
-mod words;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
-pub(crate) use words::check;
+pub(crate) use parse::check;
 
 /// The subcommands of `kcli acl`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Create ACLs that allow or deny operations on a resource
-    Create(create::Create),
+    Create(create::AclCreateArgs),
     /// List ACLs
     #[command(visible_alias = "ls")]
-    List(list::List),
+    List(list::AclListArgs),
     /// Delete matching ACLs, after listing them for confirmation
     #[command(visible_alias = "rm")]
-    Delete(delete::Delete),
+    Delete(delete::AclDeleteArgs),
     /// Show whether an operation is authorized, and which ACL decides
-    Explain(explain::Explain),
+    Explain(explain::AclExplainArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Create(create) => create::run(create, context).await,
         Command::List(list) => list::run(list, context).await,

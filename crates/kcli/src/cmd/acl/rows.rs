@@ -2,19 +2,19 @@
 
 use security::acl::{Acl, Permission};
 
-use crate::output::{Rows, Tone, fact};
-use crate::wording::word;
+use crate::enum_names::word;
+use crate::output::{ColorTone, RowFields, fact};
 
 /// The columns of rules, and their keys in JSON.
-pub(super) fn rows() -> Rows<'static, Acl> {
-    Rows::new(ToString::to_string)
+pub(super) fn rows() -> RowFields<'static, Acl> {
+    RowFields::new(ToString::to_string)
         .text("PRINCIPAL", "principal", |acl: &Acl| {
             fact(acl.principal.as_str())
         })
         .text("PERMISSION", "permission", |acl| {
             let tone = match acl.permission {
-                Permission::Allow => Tone::Plain,
-                Permission::Deny => Tone::Warn,
+                Permission::Allow => ColorTone::Plain,
+                Permission::Deny => ColorTone::Warn,
             };
             fact(word(acl.permission.word())).toned(tone)
         })

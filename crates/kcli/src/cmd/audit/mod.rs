@@ -9,16 +9,16 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
 use client::admin::{ConfigEntry, Resource, ResourceKind};
-use lab::check::replicas::{self, Audited, Broker, Retention, State};
+use lab::check::replicas::{self, AuditBroker, AuditRetention, PartitionAudit, ReplicaAuditState};
 
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::{complete, topics};
 
 /// Verify that all replicas of a topic are identical, byte for byte.
 #[derive(Debug, Args)]
-pub(crate) struct Audit {
+pub(crate) struct AuditArgs {
     /// The topic to audit
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
@@ -35,12 +35,12 @@ pub(crate) struct Audit {
 
 /// Compares the replicas of each partition. Exit code 11 if replicas differ, 10 if a replica could not be compared or
 /// has lost the beginning of its log.
-pub(crate) async fn run(audit: Audit, context: &Context) -> Result {
+pub(crate) async fn run(audit: AuditArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let topic = topics::find(admin.client(), &audit.topic).await?;
     let configs = configs(&admin, &audit.topic).await;
     refuse_compacted(&configs, &audit.topic)?;
-    let retention = Retention::new(&configs, &admin);
+    let retention = AuditRetention::new(&configs, &admin);
     for wanted in &audit.partitions {
         if topic.partition(*wanted).is_none() {
             let count = topic.partitions.len();
@@ -48,23 +48,23 @@ pub(crate) async fn run(audit: Audit, context: &Context) -> Result {
                 "topic {} has no partition {wanted}: it has {count}",
                 topic.name
             );
-            return Err(Failure::usage(message));
+            return Err(CommandFailure::usage(message));
         }
     }
     let cluster = admin.client().cluster();
     let brokers = cluster.brokers.values().map(|broker| {
         let address = (!audit.fetch).then_some(&broker.address);
-        Broker::new(broker.id, address, &admin)
+        AuditBroker::new(broker.id, address, &admin)
     });
-    let brokers: Vec<Broker> = brokers.collect();
-    let bar = progress::Bar::new(context);
+    let brokers: Vec<AuditBroker> = brokers.collect();
+    let bar = progress::AuditProgressBar::new(context);
     let mut all = Vec::new();
     for partition in &topic.partitions {
         if !audit.partitions.is_empty() && !audit.partitions.contains(&partition.index) {
             continue;
         }
         if context.interrupt.is_cancelled() {
-            return Err(Failure::reported(Exit::Interrupted));
+            return Err(CommandFailure::reported(ExitReason::Interrupted));
         }
         let audited =
             replicas::audit(&topic, partition, &brokers, &retention, audit.deep, &bar).await;
@@ -72,12 +72,19 @@ pub(crate) async fn run(audit: Audit, context: &Context) -> Result {
     }
     bar.finish();
     show::print(&topic.name, &all, context)?;
-    let has = |wanted: fn(&State) -> bool| all.iter().any(|it: &Audited| wanted(&it.state));
-    if has(|state| matches!(state, State::Differs(_) | State::Damaged)) {
-        return Err(Failure::reported(Exit::Broken));
+    let has = |wanted: fn(&ReplicaAuditState) -> bool| {
+        all.iter().any(|it: &PartitionAudit| wanted(&it.state))
+    };
+    if has(|state| {
+        matches!(
+            state,
+            ReplicaAuditState::Differs(_) | ReplicaAuditState::Damaged
+        )
+    }) {
+        return Err(CommandFailure::reported(ExitReason::Broken));
     }
-    if has(|state| matches!(state, State::Incomplete)) {
-        return Err(Failure::reported(Exit::Unhealthy));
+    if has(|state| matches!(state, ReplicaAuditState::Incomplete)) {
+        return Err(CommandFailure::reported(ExitReason::Unhealthy));
     }
     Ok(())
 }
@@ -103,9 +110,8 @@ fn refuse_compacted(configs: &[ConfigEntry], topic: &str) -> Result {
             "{topic} is compacted, so its replicas may differ: each replica compacts \
                  independently"
         );
-        return Err(
-            Failure::usage(message).hint("only topics with cleanup.policy=delete can be audited")
-        );
+        return Err(CommandFailure::usage(message)
+            .hint("only topics with cleanup.policy=delete can be audited"));
     }
     Ok(())
 }

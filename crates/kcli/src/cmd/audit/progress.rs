@@ -3,19 +3,19 @@
 use std::io::IsTerminal as _;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use lab::check::replicas::Progress;
+use lab::check::replicas::AuditProgress;
 use types::Offset;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 
 /// A progress bar, shown on a terminal only.
 #[derive(Debug)]
-pub(super) struct Bar {
+pub(super) struct AuditProgressBar {
     bar: ProgressBar,
 }
 
-impl Bar {
-    pub(super) fn new(context: &Context) -> Self {
+impl AuditProgressBar {
+    pub(super) fn new(context: &CommandContext) -> Self {
         let bar = ProgressBar::new(0);
         let style = ProgressStyle::with_template("{msg} {bar:30} {pos}/{len} offsets {eta} left");
         if let Ok(style) = style {
@@ -32,7 +32,7 @@ impl Bar {
     }
 }
 
-impl Progress for Bar {
+impl AuditProgress for AuditProgressBar {
     fn begin(&self, partition: i32, from: Offset, end: Offset) {
         self.bar.reset();
         self.bar.set_message(format!("partition {partition}"));

@@ -2,18 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use lab::check::replicas::{Audited, Difference, State};
+use lab::check::replicas::{PartitionAudit, ReplicaAuditState, ReplicaDifference};
 use serde_json::{Value, json};
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Fact, Report, Rows, Tone, fact, note};
+use crate::output::{
+    ColorTone, CommandReport, FieldValue, RowFields, TableCell, TableColumn, fact, note,
+};
 
 /// Prints the table, then a line for each problem.
-pub(super) fn print(topic: &str, all: &[Audited], context: &Context) -> Result {
+pub(super) fn print(topic: &str, all: &[PartitionAudit], context: &CommandContext) -> Result {
     let rows = rows(topic);
     let json = json!({ "topic": topic, "partitions": rows.objects(all) });
-    context.output.print(&Report::new(&json, rows.table(all)))?;
+    context
+        .output
+        .print(&CommandReport::new(&json, rows.table(all)))?;
     for it in all {
         let name = format!("{topic}-{}", it.partition);
         for (broker, why) in &it.notes {
@@ -28,7 +32,7 @@ pub(super) fn print(topic: &str, all: &[Audited], context: &Context) -> Result {
                 "error: {name} on broker {broker} {compared}: {why}"
             ));
         }
-        if let State::Differs(difference) = &it.state {
+        if let ReplicaAuditState::Differs(difference) = &it.state {
             note(&format!(
                 "error: {name}: replicas diverge at offset {}: {}",
                 difference.offset,
@@ -44,18 +48,18 @@ pub(super) fn print(topic: &str, all: &[Audited], context: &Context) -> Result {
 }
 
 /// The fields of a partition's row.
-fn rows(topic: &str) -> Rows<'_, Audited> {
-    Rows::new(move |it: &Audited| format!("{topic}-{}", it.partition))
+fn rows(topic: &str) -> RowFields<'_, PartitionAudit> {
+    RowFields::new(move |it: &PartitionAudit| format!("{topic}-{}", it.partition))
         .number("PARTITION", "partition", |it| fact(it.partition))
         .text("BROKERS", "compared", |it| {
             let compared = it.compared.iter();
             let json = compared.map(|(broker, way)| json!({ "broker": broker, "by": way }));
             let brokers: Vec<_> = it.compared.iter().map(|(broker, _)| *broker).collect();
-            fact(json.collect::<Vec<_>>()).shown(Cell::list(&brokers))
+            fact(json.collect::<Vec<_>>()).shown(TableCell::list(&brokers))
         })
-        .column_only(Column::new("BY"), |it| {
+        .column_only(TableColumn::new("BY"), |it| {
             let ways: BTreeSet<_> = it.compared.iter().map(|(_, way)| *way).collect();
-            Cell::list(&ways.into_iter().collect::<Vec<_>>())
+            TableCell::list(&ways.into_iter().collect::<Vec<_>>())
         })
         .json_only("notCompared", |it| reasons(&it.missing))
         .json_only("notes", |it| reasons(&it.notes))
@@ -65,27 +69,30 @@ fn rows(topic: &str) -> Rows<'_, Audited> {
         .number("BYTES", "bytes", |it| fact(it.bytes))
         .text("RESULT", "result", |it| {
             let tone = match it.state {
-                State::Same | State::Alone => Tone::Good,
-                State::Incomplete => Tone::Warn,
-                State::Differs(_) | State::Damaged => Tone::Bad,
+                ReplicaAuditState::Same | ReplicaAuditState::Alone => ColorTone::Good,
+                ReplicaAuditState::Incomplete => ColorTone::Warn,
+                ReplicaAuditState::Differs(_) | ReplicaAuditState::Damaged => ColorTone::Bad,
             };
-            fact(it.state.name().to_lowercase()).shown(Cell::toned(it.state.name(), tone))
+            fact(it.state.name().to_lowercase()).shown(TableCell::toned(it.state.name(), tone))
         })
         .json_only("firstDifference", |it| match &it.state {
-            State::Differs(difference) => fact(difference_json(difference)),
-            State::Same | State::Damaged | State::Incomplete | State::Alone => fact(()),
+            ReplicaAuditState::Differs(difference) => fact(difference_json(difference)),
+            ReplicaAuditState::Same
+            | ReplicaAuditState::Damaged
+            | ReplicaAuditState::Incomplete
+            | ReplicaAuditState::Alone => fact(()),
         })
 }
 
 /// A list of brokers with a reason each, for JSON.
-fn reasons(list: &[(i32, String)]) -> Fact {
+fn reasons(list: &[(i32, String)]) -> FieldValue {
     let reasons = list.iter();
     let reasons = reasons.map(|(broker, why)| json!({ "broker": broker, "why": why }));
     fact(reasons.collect::<Vec<_>>())
 }
 
 /// A difference for programs.
-fn difference_json(difference: &Difference) -> Value {
+fn difference_json(difference: &ReplicaDifference) -> Value {
     let versions = difference.versions.iter().map(|version| {
         let batch = version.batch.map(|batch| {
             json!({

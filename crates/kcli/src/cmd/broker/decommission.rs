@@ -12,14 +12,14 @@ use types::TopicPartition;
 use super::find::find;
 use super::{drain, draining};
 use crate::cmd::partition::moves::{self, MoveOptions};
-use crate::cmd::partition::placement::Placement;
-use crate::cmd::partition::plan::{self, Change, Placed};
+use crate::cmd::partition::placement::PlacementSnapshot;
+use crate::cmd::partition::plan::{self, PartitionPlacement, PlannedReassignment};
 use crate::cmd::partition::{rebalance, throttle};
 use crate::complete;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -36,7 +36,7 @@ const AGAIN: &str = "run the command again to reassign the new partitions";
 
 /// Reassign all replicas of a broker, then unregister it.
 #[derive(Debug, Args)]
-pub(crate) struct Decommission {
+pub(crate) struct BrokerDecommissionArgs {
     /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
@@ -53,7 +53,7 @@ pub(crate) struct Decommission {
 
 /// Shows the plan and asks, drains the broker, moves its replicas until none is left, waits for the process to end,
 /// and unregisters the broker.
-pub(super) async fn run(command: &Decommission, context: &Context) -> Result {
+pub(super) async fn run(command: &BrokerDecommissionArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let is_up = find(&admin, command.id).await?.is_fenced != Some(true);
     let mut changes = plan(command.id, &admin, context).await?;
@@ -95,29 +95,29 @@ pub(super) async fn run(command: &Decommission, context: &Context) -> Result {
                 "new partitions keep being assigned to broker {}",
                 command.id
             );
-            return Err(Failure::failed(message).hint(AGAIN));
+            return Err(CommandFailure::failed(message).hint(AGAIN));
         }
         context.remark("new partitions were assigned to the broker in the meantime");
         ask(command.id, &changes, context).await.map_err(|no| {
             // Something has been done by now, so the exit code for "not confirmed, nothing was done" would be wrong.
             let exit = match no.exit {
-                Exit::Interrupted => Exit::Interrupted,
-                _ => Exit::Failed,
+                ExitReason::Interrupted => ExitReason::Interrupted,
+                _ => ExitReason::Failed,
             };
             let message = format!(
                 "not confirmed: the new partitions stay on broker {}, and it was not unregistered",
                 command.id
             );
-            Failure::new(exit, message)
+            CommandFailure::new(exit, message)
         })?;
     }
     let result = forget(command, draining.is_some(), &admin, context).await?;
-    let item = Item::done(command.id.to_string(), result).with("PARTITIONS", partitions);
+    let item = ItemResult::done(command.id.to_string(), result).with("PARTITIONS", partitions);
     items::finish(context, "BROKER", &[item.with("COPIED", copies)])
 }
 
 /// Shows which replicas will move, and asks.
-async fn ask(id: i32, changes: &[Change], context: &Context) -> Result {
+async fn ask(id: i32, changes: &[PlannedReassignment], context: &CommandContext) -> Result {
     if !changes.is_empty() {
         rebalance::show(context, changes)?;
     }
@@ -127,13 +127,17 @@ async fn ask(id: i32, changes: &[Change], context: &Context) -> Result {
 }
 
 /// The moves after which the broker has no replicas.
-async fn plan(id: i32, admin: &Admin, context: &Context) -> Result<Vec<Change>> {
-    let now = Placement::look(admin).await?;
+async fn plan(
+    id: i32,
+    admin: &Admin,
+    context: &CommandContext,
+) -> Result<Vec<PlannedReassignment>> {
+    let now = PlacementSnapshot::snapshot(admin).await?;
     let held = Held::sort(id, now.on(id), |partition| now.moving(partition));
     if let Some(first) = held.busy.first() {
         let others = and_others(held.busy.len());
         let message = format!("{first}{others} on broker {id}: a reassignment is in progress");
-        return Err(Failure::failed(message).hint(
+        return Err(CommandFailure::failed(message).hint(
             "wait for the reassignments (`kcli partition status`) or cancel them (`kcli partition \
              cancel`)",
         ));
@@ -153,9 +157,9 @@ async fn plan(id: i32, admin: &Admin, context: &Context) -> Result<Vec<Change>> 
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Held {
     /// Partitions that are not being moved.
-    staying: Vec<Placed>,
+    staying: Vec<PartitionPlacement>,
     /// Partitions that are already moving to other brokers, as an interrupted run may have left them.
-    leaving: Vec<Change>,
+    leaving: Vec<PlannedReassignment>,
     /// Partitions that are moving and will have a replica on this broker afterwards.
     busy: Vec<String>,
 }
@@ -163,7 +167,7 @@ struct Held {
 impl Held {
     fn sort<'a>(
         id: i32,
-        all: Vec<Placed>,
+        all: Vec<PartitionPlacement>,
         moving: impl Fn(&TopicPartition) -> Option<&'a Reassignment>,
     ) -> Self {
         let mut held = Self::default();
@@ -174,7 +178,7 @@ impl Held {
                     let TopicPartition { topic, partition } = &placed.partition;
                     held.busy.push(format!("{topic}/{partition}"));
                 }
-                Some(moving) => held.leaving.push(Change {
+                Some(moving) => held.leaving.push(PlannedReassignment {
                     partition: placed.partition,
                     from: moving.origin(),
                     to: moving.target(),
@@ -187,10 +191,10 @@ impl Held {
 
 /// Unregisters the broker once its process has ended, and ends its draining if possible.
 async fn forget(
-    command: &Decommission,
+    command: &BrokerDecommissionArgs,
     drains: bool,
     admin: &Admin,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result<&'static str> {
     if command.keep_registered {
         return Ok("empty");
@@ -232,13 +236,13 @@ fn and_others(count: usize) -> String {
 
 /// The last check before unregistering: partitions that still have replicas here would lose them.
 async fn refuse_if_in_use(id: i32, admin: &Admin) -> Result {
-    let held = Placement::look(admin).await?.on(id);
+    let held = PlacementSnapshot::snapshot(admin).await?.on(id);
     let Some(first) = held.first() else {
         return Ok(());
     };
     let TopicPartition { topic, partition } = &first.partition;
     let others = and_others(held.len());
-    Err(Failure::failed(format!(
+    Err(CommandFailure::failed(format!(
         "{topic}/{partition}{others} came to broker {id} in the meantime, so it was NOT \
          unregistered"
     ))
@@ -246,7 +250,7 @@ async fn refuse_if_in_use(id: i32, admin: &Admin) -> Result {
     .hint(AGAIN))
 }
 
-async fn wait_until_down(id: i32, admin: &Admin, context: &Context) -> Result {
+async fn wait_until_down(id: i32, admin: &Admin, context: &CommandContext) -> Result {
     let until = Instant::now() + context.settings.client.api_timeout;
     let mut is_told = false;
     loop {
@@ -264,12 +268,12 @@ async fn wait_until_down(id: i32, admin: &Admin, context: &Context) -> Result {
             let message = format!(
                 "broker {id} has no replicas but is still running, so it was not unregistered"
             );
-            return Err(Failure::new(Exit::Failed, message)
+            return Err(CommandFailure::new(ExitReason::Failed, message)
                 .hint("stop its process and run the command again, or add --while-running"));
         }
         tokio::select! {
             () = tokio::time::sleep(LOOK_EVERY) => {}
-            () = context.interrupt.cancelled() => return Err(Failure::reported(Exit::Interrupted)),
+            () = context.interrupt.cancelled() => return Err(CommandFailure::reported(ExitReason::Interrupted)),
         }
     }
 }
@@ -281,7 +285,7 @@ mod tests {
     #[test]
     fn what_moves_already_is_not_given_a_replica_more() {
         let partition = |index| TopicPartition::new("t", index);
-        let placed = |index, replicas: &[i32]| Placed {
+        let placed = |index, replicas: &[i32]| PartitionPlacement {
             partition: partition(index),
             replicas: replicas.to_vec(),
         };

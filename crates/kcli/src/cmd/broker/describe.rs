@@ -1,13 +1,13 @@
 //! `kcli broker describe`.
 
-use super::find::{OneBroker, find};
+use super::find::{BrokerIdArgs, find};
 use super::{list, logdirs};
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Facts, Page, Report, fact};
+use crate::output::{CommandReport, ObjectFields, ReportPage, fact};
 
 /// Describes one broker.
-pub(crate) async fn run(one: &OneBroker, context: &Context) -> Result {
+pub(crate) async fn run(one: &BrokerIdArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let described = &find(&admin, one.id).await?;
     let topics = admin.client().all_topics().await?;
@@ -23,7 +23,7 @@ pub(crate) async fn run(one: &OneBroker, context: &Context) -> Result {
     };
     let broker = &described.broker;
     let dirs = &[(broker.id, dirs)];
-    let (json, facts) = Facts::default()
+    let (json, facts) = ObjectFields::default()
         .with("broker", "id", fact(broker.id))
         .json_only("host", fact(&broker.address.host))
         .json_only("port", fact(broker.address.port))
@@ -36,6 +36,8 @@ pub(crate) async fn run(one: &OneBroker, context: &Context) -> Result {
         .with("replicas", "replicas", fact(replicas))
         .json_only("logDirs", fact(logdirs::json(dirs, false)))
         .into_parts();
-    let page = Page::default().facts(facts).table(logdirs::table(dirs));
-    context.output.print(&Report::new(&json, page))
+    let page = ReportPage::default()
+        .facts(facts)
+        .table(logdirs::table(dirs));
+    context.output.print(&CommandReport::new(&json, page))
 }

@@ -12,10 +12,10 @@ use types::ErrorCode;
 use super::draining;
 use super::find::find;
 use crate::complete;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -27,7 +27,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// A broker to drain or to resume.
 #[derive(Debug, Args)]
-pub(crate) struct Drain {
+pub(crate) struct BrokerDrainArgs {
     /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
@@ -38,7 +38,7 @@ pub(crate) struct Drain {
 
 /// Resumes a broker.
 #[derive(Debug, Args)]
-pub(crate) struct Resume {
+pub(crate) struct BrokerResumeArgs {
     /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
@@ -48,7 +48,7 @@ pub(crate) struct Resume {
 }
 
 /// Drains it and waits until it leads nothing.
-pub(super) async fn drain(drain: &Drain, context: &Context) -> Result {
+pub(super) async fn drain(drain: &BrokerDrainArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     find(&admin, drain.id).await?;
     if inspect::brokers::is_draining(&admin, drain.id)
@@ -60,16 +60,16 @@ pub(super) async fn drain(drain: &Drain, context: &Context) -> Result {
     let leads = leads(&*admin.client().all_topics().await?, drain.id);
     let name = drain.id.to_string();
     if context.is_dry_run {
-        let item = Item::done(name, "would be drained").with("LEADS", leads.len());
+        let item = ItemResult::done(name, "would be drained").with("LEADS", leads.len());
         return items::finish(context, "BROKER", &[item]);
     }
     draining::set(&admin, drain.id, true).await?;
     if drain.no_wait {
-        let item = Item::done(name, "draining").with("LEADS", leads.len());
+        let item = ItemResult::done(name, "draining").with("LEADS", leads.len());
         return items::finish(context, "BROKER", &[item]);
     }
     let left = wait_until_drained(&admin, drain.id, context).await?;
-    let item = Item::done(
+    let item = ItemResult::done(
         name,
         if left.is_empty() {
             "drained"
@@ -85,8 +85,8 @@ pub(super) async fn drain(drain: &Drain, context: &Context) -> Result {
         return Ok(());
     }
     let shown: Vec<_> = left.iter().take(5).map(String::as_str).collect();
-    let failure = Failure::new(
-        Exit::Failed,
+    let failure = CommandFailure::new(
+        ExitReason::Failed,
         format!("broker {} still leads {}", drain.id, shown.join(", ")),
     )
     .hint(
@@ -101,18 +101,18 @@ pub(super) async fn drain(drain: &Drain, context: &Context) -> Result {
 pub(super) async fn wait_until_drained(
     admin: &Admin,
     id: i32,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result<Vec<String>> {
-    let patience = context.settings.client.api_timeout;
+    let timeout = context.settings.client.api_timeout;
     tokio::select! {
-        left = drained(admin, id, patience) => left,
-        () = context.interrupt.cancelled() => Err(Failure::reported(Exit::Interrupted)),
+        left = drained(admin, id, timeout) => left,
+        () = context.interrupt.cancelled() => Err(CommandFailure::reported(ExitReason::Interrupted)),
     }
 }
 
 /// The same, whatever Ctrl-C says.
-pub(crate) async fn drained(admin: &Admin, id: i32, patience: Duration) -> Result<Vec<String>> {
-    let until = Instant::now() + patience;
+pub(crate) async fn drained(admin: &Admin, id: i32, timeout: Duration) -> Result<Vec<String>> {
+    let until = Instant::now() + timeout;
     loop {
         let cluster = admin.client().all_topics().await?;
         let left = leads(&cluster, id);
@@ -146,17 +146,25 @@ fn alone(cluster: &Cluster, id: i32) -> usize {
 }
 
 /// Ends draining.
-pub(super) async fn resume(resume: &Resume, context: &Context) -> Result {
+pub(super) async fn resume(resume: &BrokerResumeArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     find(&admin, resume.id).await?;
     let name = resume.id.to_string();
     match inspect::brokers::is_draining(&admin, resume.id).await {
         None => return Err(draining::unknown(resume.id)),
         Some(false) => {
-            return items::finish(context, "BROKER", &[Item::done(name, "was not draining")]);
+            return items::finish(
+                context,
+                "BROKER",
+                &[ItemResult::done(name, "was not draining")],
+            );
         }
         Some(true) if context.is_dry_run => {
-            return items::finish(context, "BROKER", &[Item::done(name, "would be resumed")]);
+            return items::finish(
+                context,
+                "BROKER",
+                &[ItemResult::done(name, "would be resumed")],
+            );
         }
         Some(true) => {}
     }
@@ -171,7 +179,7 @@ pub(super) async fn resume(resume: &Resume, context: &Context) -> Result {
              you run `kcli partition elect-preferred`",
         );
     }
-    items::finish(context, "BROKER", &[Item::done(name, "resumed")])
+    items::finish(context, "BROKER", &[ItemResult::done(name, "resumed")])
 }
 
 /// Gives a broker the partitions back that it leads by preference. Returns the elections that were refused.

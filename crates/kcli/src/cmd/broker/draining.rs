@@ -4,7 +4,7 @@ use client::Admin;
 use client::admin::AlterOp;
 use inspect::brokers::{DRAIN_KEY, resource};
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// Switches draining on or off.
 pub(crate) async fn set(admin: &Admin, id: i32, drains: bool) -> Result {
@@ -17,8 +17,8 @@ pub(crate) async fn set(admin: &Admin, id: i32, drains: bool) -> Result {
 }
 
 /// The failure for clusters that do not support draining.
-pub(super) fn unknown(id: i32) -> Failure {
-    Failure::failed(format!(
+pub(super) fn unknown(id: i32) -> CommandFailure {
+    CommandFailure::failed(format!(
         "cannot drain broker {id}: this cluster does not support draining"
     ))
     .hint(

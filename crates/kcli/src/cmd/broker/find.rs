@@ -6,11 +6,11 @@ use client::Admin;
 use client::admin::DescribedBroker;
 
 use crate::complete;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// A broker by id.
 #[derive(Debug, Args)]
-pub(crate) struct OneBroker {
+pub(crate) struct BrokerIdArgs {
     /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     pub(crate) id: i32,
@@ -25,7 +25,7 @@ pub(crate) async fn find(admin: &Admin, id: i32) -> Result<DescribedBroker> {
         .ok_or_else(|| {
             let ids = description.brokers.iter().map(|b| b.broker.id.to_string());
             let ids: Vec<_> = ids.collect();
-            Failure::failed(format!("there is no broker {id}"))
+            CommandFailure::failed(format!("there is no broker {id}"))
                 .hint(format!("available brokers: {}", ids.join(", ")))
         })
 }

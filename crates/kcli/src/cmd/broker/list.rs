@@ -6,35 +6,35 @@ use std::sync::Arc;
 use client::admin::{ClusterDescription, DescribedBroker};
 use client::metadata::Cluster;
 use inspect::brokers::{draining, leads, replicas};
-use inspect::controllers::Controllers;
+use inspect::controllers::ControllerAvailability;
 use serde_json::Value;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::controllers;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Rows, Table, Tone, fact};
+use crate::output::{ColorTone, RowFields, TableCell, TableColumn, TextTable, fact};
 
 /// Lists brokers.
-pub(crate) async fn run(context: &Context) -> Result {
+pub(crate) async fn run(context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let description = admin.describe_cluster().await?;
     let topics = admin.client().all_topics().await?;
     let drains = draining(&admin, &description).await;
-    let (topics, silent) = match Controllers::ask(&admin).await {
-        Controllers::Decide(_) | Controllers::Unknown => (topics, Vec::new()),
-        Controllers::Silent(silent) => {
+    let (topics, silent) = match ControllerAvailability::ask(&admin).await {
+        ControllerAvailability::Decide(_) | ControllerAvailability::Unknown => (topics, Vec::new()),
+        ControllerAvailability::Silent(silent) => {
             controllers::tell(&silent);
             (Arc::new(silent.corrected(&topics)), silent.brokers)
         }
     };
-    let standing = &Standing { drains, silent };
+    let standing = &BrokerStatus { drains, silent };
     let report = rows(&topics, standing).report(&description.brokers);
     context.output.print(&report)
 }
 
 /// The state of live brokers beyond what the metadata says.
 #[derive(Debug)]
-pub(crate) struct Standing {
+pub(crate) struct BrokerStatus {
     /// Whether each broker drains. Brokers that do not answer are missing.
     pub(crate) drains: BTreeMap<i32, bool>,
     /// Brokers that do not answer while the controllers, which would fence them, do not answer either.
@@ -42,30 +42,30 @@ pub(crate) struct Standing {
 }
 
 /// The broker's state as the controller sees it.
-pub(super) fn status(broker: &DescribedBroker, drains: Option<bool>) -> Cell {
+pub(super) fn status(broker: &DescribedBroker, drains: Option<bool>) -> TableCell {
     match (broker.is_fenced, drains) {
-        (Some(true), _) => Cell::toned("fenced", Tone::Bad),
-        (_, Some(true)) => Cell::toned("draining", Tone::Warn),
-        _ => Cell::toned("up", Tone::Good),
+        (Some(true), _) => TableCell::toned("fenced", ColorTone::Bad),
+        (_, Some(true)) => TableCell::toned("draining", ColorTone::Warn),
+        _ => TableCell::toned("up", ColorTone::Good),
     }
 }
 
 /// The fields of a broker's row.
-fn rows<'a>(topics: &'a Cluster, standing: &'a Standing) -> Rows<'a, DescribedBroker> {
+fn rows<'a>(topics: &'a Cluster, standing: &'a BrokerStatus) -> RowFields<'a, DescribedBroker> {
     let drains = |it: &DescribedBroker| standing.drains.get(&it.broker.id).copied();
     let is_silent = |it: &DescribedBroker| standing.silent.contains(&it.broker.id);
-    Rows::new(|it: &DescribedBroker| it.broker.id.to_string())
+    RowFields::new(|it: &DescribedBroker| it.broker.id.to_string())
         .number("BROKER", "id", |it| fact(it.broker.id))
         .json_only("host", |it| fact(&it.broker.address.host))
         .json_only("port", |it| fact(it.broker.address.port))
-        .column_only(Column::new("ADDRESS"), |it| {
-            Cell::from(it.broker.address.to_string())
+        .column_only(TableColumn::new("ADDRESS"), |it| {
+            TableCell::from(it.broker.address.to_string())
         })
         .json_only("isFenced", |it| fact(it.is_fenced))
         .json_only("isDraining", move |it| fact(drains(it)))
         .json_only("isSilent", move |it| fact(is_silent(it)))
-        .column_only(Column::new("STATUS"), move |it| match is_silent(it) {
-            true => Cell::toned("no answer", Tone::Bad),
+        .column_only(TableColumn::new("STATUS"), move |it| match is_silent(it) {
+            true => TableCell::toned("no answer", ColorTone::Bad),
             false => status(it, drains(it)),
         })
         .number("LEADS", "leads", |it| fact(leads(topics, it.broker.id)))
@@ -79,8 +79,8 @@ fn rows<'a>(topics: &'a Cluster, standing: &'a Standing) -> Rows<'a, DescribedBr
 pub(crate) fn table(
     description: &ClusterDescription,
     topics: &Cluster,
-    standing: &Standing,
-) -> Table {
+    standing: &BrokerStatus,
+) -> TextTable {
     rows(topics, standing).table(&description.brokers)
 }
 
@@ -88,7 +88,7 @@ pub(crate) fn table(
 pub(crate) fn json(
     description: &ClusterDescription,
     topics: &Cluster,
-    standing: &Standing,
+    standing: &BrokerStatus,
 ) -> Vec<Value> {
     rows(topics, standing).objects(&description.brokers)
 }

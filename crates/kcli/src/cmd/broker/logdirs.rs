@@ -6,14 +6,16 @@ use client::admin::{LogDir, ReplicaSize};
 use serde_json::{Value, json};
 
 use crate::complete;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Column, Fact, Report, Rows, Table, Tone, fact, note};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{
+    ColorTone, CommandReport, FieldValue, RowFields, TableCell, TableColumn, TextTable, fact, note,
+};
 
 /// Show the log directories of brokers, with their contents and disk usage.
 #[derive(Debug, Args)]
-pub(crate) struct LogDirs {
+pub(crate) struct BrokerLogDirsArgs {
     /// The broker IDs [default: all brokers]
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     ids: Vec<i32>,
@@ -23,7 +25,7 @@ pub(crate) struct LogDirs {
 }
 
 /// Shows them.
-pub(crate) async fn run(command: LogDirs, context: &Context) -> Result {
+pub(crate) async fn run(command: BrokerLogDirsArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let mut ids = command.ids.clone();
     if ids.is_empty() {
@@ -33,7 +35,7 @@ pub(crate) async fn run(command: LogDirs, context: &Context) -> Result {
     for id in ids {
         match admin.describe_log_dirs(id).await {
             Ok(dirs) => all.push((id, dirs)),
-            Err(error) => failures.push((id, Failure::from(error))),
+            Err(error) => failures.push((id, CommandFailure::from(error))),
         }
     }
     if let ([(_, failure)], true) = (failures.as_slice(), all.is_empty()) {
@@ -50,13 +52,13 @@ pub(crate) async fn run(command: LogDirs, context: &Context) -> Result {
         .map(|(id, failure)| json!({ "broker": id, "error": failure.to_json() }));
     let mut json = json(&all, with_replicas);
     json.extend(failed);
-    context.output.print(&Report::new(&json, table))?;
+    context.output.print(&CommandReport::new(&json, table))?;
     failures
         .iter()
         .for_each(|(_, failure)| note(&format!("error: {failure}")));
     match failures.is_empty() {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+        false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
@@ -74,8 +76,8 @@ fn of_brokers(all: &[(i32, Vec<LogDir>)]) -> Vec<Dir<'_>> {
 }
 
 /// The fields of a directory's row.
-fn rows<'a>() -> Rows<'a, Dir<'a>> {
-    Rows::new(|(_, dir): &Dir<'_>| dir.path.clone())
+fn rows<'a>() -> RowFields<'a, Dir<'a>> {
+    RowFields::new(|(_, dir): &Dir<'_>| dir.path.clone())
         .number("BROKER", "broker", |(id, _)| fact(id))
         .text("DIRECTORY", "directory", |(_, dir)| fact(&dir.path))
         .number("REPLICAS", "replicaCount", |(_, dir)| {
@@ -91,21 +93,21 @@ fn rows<'a>() -> Rows<'a, Dir<'a>> {
             bytes(dir.total_bytes)
         })
         .text("STATUS", "error", |(_, dir)| match &dir.error {
-            None => fact(()).shown(Cell::toned("online", Tone::Good)),
+            None => fact(()).shown(TableCell::toned("online", ColorTone::Good)),
             Some(error) => {
                 let name = error.refusal().map_or("no answer", client::Refusal::name);
-                let status = Cell::toned(format!("OFFLINE ({name})"), Tone::Bad);
+                let status = TableCell::toned(format!("OFFLINE ({name})"), ColorTone::Bad);
                 fact(error.to_string()).shown(status)
             }
         })
 }
 
-fn bytes(count: Option<i64>) -> Fact {
-    fact(count).shown(Cell::bytes(count))
+fn bytes(count: Option<i64>) -> FieldValue {
+    fact(count).shown(TableCell::bytes(count))
 }
 
 /// Directories for people.
-pub(super) fn table(all: &[(i32, Vec<LogDir>)]) -> Table {
+pub(super) fn table(all: &[(i32, Vec<LogDir>)]) -> TextTable {
     rows().table(&of_brokers(all))
 }
 
@@ -132,17 +134,17 @@ fn replicas<'a>(dirs: &[Dir<'a>]) -> Vec<Replica<'a>> {
 }
 
 /// The fields of a replica's row. In JSON replicas are nested in their directory.
-fn replica_rows<'a>() -> Rows<'a, Replica<'a>> {
-    Rows::new(|(_, _, replica): &Replica<'_>| replica.partition.to_string())
-        .column_only(Column::number("BROKER"), |(id, ..)| {
-            Cell::from(id.to_string())
+fn replica_rows<'a>() -> RowFields<'a, Replica<'a>> {
+    RowFields::new(|(_, _, replica): &Replica<'_>| replica.partition.to_string())
+        .column_only(TableColumn::number("BROKER"), |(id, ..)| {
+            TableCell::from(id.to_string())
         })
         .json_only("topic", |(_, _, replica)| fact(&*replica.partition.topic))
         .json_only("partition", |(_, _, replica)| {
             fact(replica.partition.partition)
         })
-        .column_only(Column::new("PARTITION"), |(_, _, replica)| {
-            Cell::from(replica.partition.to_string())
+        .column_only(TableColumn::new("PARTITION"), |(_, _, replica)| {
+            TableCell::from(replica.partition.to_string())
         })
         .number("BYTES", "sizeBytes", |(_, _, replica)| {
             bytes(Some(replica.size_bytes))
@@ -151,7 +153,7 @@ fn replica_rows<'a>() -> Rows<'a, Replica<'a>> {
             fact(replica.offset_lag)
         })
         .json_only("isFuture", |(_, _, replica)| fact(replica.is_future))
-        .column_only(Column::new("DIRECTORY"), |(_, dir, _)| {
-            Cell::from(dir.path.as_str())
+        .column_only(TableColumn::new("DIRECTORY"), |(_, dir, _)| {
+            TableCell::from(dir.path.as_str())
         })
 }

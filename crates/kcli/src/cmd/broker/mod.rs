@@ -13,10 +13,10 @@ use clap_complete::ArgValueCompleter;
 use client::admin::{Resource, ResourceKind};
 
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
-use find::OneBroker;
+use find::BrokerIdArgs;
 
 /// Verbs on brokers.
 #[derive(Debug, Subcommand)]
@@ -25,28 +25,28 @@ pub(crate) enum Command {
     #[command(visible_alias = "ls")]
     List,
     /// Show a broker's address, partitions and log directories
-    Describe(OneBroker),
+    Describe(BrokerIdArgs),
     /// Transfer a broker's leaderships to other brokers, so that it can be stopped without downtime
     #[command(after_help = drain::EXAMPLES)]
-    Drain(drain::Drain),
+    Drain(drain::BrokerDrainArgs),
     /// Allow a drained broker to lead partitions again
-    Resume(drain::Resume),
+    Resume(drain::BrokerResumeArgs),
     /// Reassign all replicas of a broker, then unregister it
     #[command(after_help = decommission::EXAMPLES)]
-    Decommission(decommission::Decommission),
+    Decommission(decommission::BrokerDecommissionArgs),
     /// Show the log directories of brokers, with their contents and disk usage
-    Logdirs(logdirs::LogDirs),
+    Logdirs(logdirs::BrokerLogDirsArgs),
     /// Show a broker's configs; same as `kcli config describe broker/ID`
-    Config(ConfigOf),
+    Config(BrokerConfigArgs),
 }
 
 /// The subcommands of `kcli cluster maintenance`, which are other names for `drain` and `resume`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum MaintenanceCommand {
     /// Transfer a broker's leaderships to other brokers (alias of `kcli broker drain`)
-    Enable(drain::Drain),
+    Enable(drain::BrokerDrainArgs),
     /// Allow a drained broker to lead partitions again (alias of `kcli broker resume`)
-    Disable(drain::Resume),
+    Disable(drain::BrokerResumeArgs),
 }
 
 impl From<MaintenanceCommand> for Command {
@@ -60,7 +60,7 @@ impl From<MaintenanceCommand> for Command {
 
 /// Show a broker's configs.
 #[derive(Debug, Args)]
-pub(crate) struct ConfigOf {
+pub(crate) struct BrokerConfigArgs {
     /// The broker ID
     #[arg(value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     id: i32,
@@ -73,7 +73,7 @@ pub(crate) struct ConfigOf {
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::List => list::run(context).await,
         Command::Describe(one) => describe::run(&one, context).await,
@@ -82,7 +82,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
         Command::Decommission(command) => decommission::run(&command, context).await,
         Command::Logdirs(log_dirs) => logdirs::run(log_dirs, context).await,
         Command::Config(config) => {
-            let describe = super::config::Describe {
+            let describe = super::config::ConfigDescribeArgs {
                 resource: Resource {
                     kind: ResourceKind::Broker,
                     name: config.id.to_string(),

@@ -4,21 +4,21 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use lab::cluster::{Life, SavedCluster};
+use lab::cluster::{ProcessState, SavedCluster};
 use tokio_util::sync::CancellationToken;
 
-use super::members::Member;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::machines::words::{filled, shown};
-use crate::machines::{Carrier, MachineArgs, Machines, ask_person, run};
+use super::members::ClusterMember;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::machines::remote_command::{filled, shown};
+use crate::machines::{MachineArgs, NodeMachines, SshTransport, ask_person, run};
 
 /// How long a question to a machine may take.
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
 /// `--method`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Method {
+pub(super) enum NodeControlMethod {
     /// Control the local cluster created by `kcli dev start`
     Dev,
     /// Connect to the node's machine with ssh
@@ -31,17 +31,17 @@ pub(super) enum Method {
 
 /// The options that say how nodes are stopped and started.
 #[derive(Debug, Clone, Args)]
-pub(super) struct Reach {
+pub(super) struct NodeControlArgs {
     /// How to reach the nodes' machines [default: dev, if the cluster was created by `kcli dev start`]
     #[arg(long, value_enum, value_name = "METHOD")]
-    pub(super) method: Option<Method>,
+    pub(super) method: Option<NodeControlMethod>,
     #[command(flatten)]
     pub(super) machines: MachineArgs,
 }
 
 /// What is done to a node that is stopped, before it is started again.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Upgrade {
+pub(super) struct NodeUpgrade {
     /// The command that installs the new version.
     pub(super) command: Option<String>,
     /// Files that it needs.
@@ -52,7 +52,7 @@ pub(super) struct Upgrade {
 
 /// A node's process.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Process {
+pub(super) struct NodeProcessStatus {
     /// Why it does not run, if it does not.
     pub(super) down: Option<String>,
     /// How often its supervisor has restarted it.
@@ -61,37 +61,37 @@ pub(super) struct Process {
 
 /// Stops and starts nodes with the chosen method.
 #[derive(Debug)]
-pub(super) struct Control {
-    method: Method,
-    machines: Machines,
-    upgrade: Upgrade,
+pub(super) struct NodeControl {
+    method: NodeControlMethod,
+    machines: NodeMachines,
+    upgrade: NodeUpgrade,
     /// Whether the user handles nodes of the `kcli dev start` cluster by hand.
     is_dev_by_hand: bool,
 }
 
-impl Control {
+impl NodeControl {
     /// Chooses the method.
     ///
     /// # Errors
     /// No method fits, or an option does not fit the method.
     pub(super) fn new(
-        reach: &Reach,
-        upgrade: Upgrade,
+        reach: &NodeControlArgs,
+        upgrade: NodeUpgrade,
         cluster_id: &str,
-        members: &[Member],
+        members: &[ClusterMember],
     ) -> Result<Self> {
-        let found = reach.machines.place.load()?;
+        let found = reach.machines.node_host.load()?;
         let is_ours = found.is_some_and(|cluster| cluster.cluster_id == cluster_id);
         let method = match reach.method {
-            Some(Method::Dev) if !is_ours => {
+            Some(NodeControlMethod::Dev) if !is_ours => {
                 let message = "this is not the cluster that `kcli dev start` created";
-                return Err(Failure::usage(message)
+                return Err(CommandFailure::usage(message)
                     .hint("give that cluster's directory with --dir, or choose another --method"));
             }
             Some(method) => method,
-            None if is_ours => Method::Dev,
+            None if is_ours => NodeControlMethod::Dev,
             None => {
-                return Err(Failure::usage(
+                return Err(CommandFailure::usage(
                     "--method is required: it selects how kcli reaches the machines",
                 )
                 .hint("ssh and gcloud restart the service on each machine")
@@ -101,20 +101,20 @@ impl Control {
                 ));
             }
         };
-        let refuse = |message: &str, hint: &str| Err(Failure::usage(message).hint(hint));
-        if method == Method::Gcloud && reach.machines.instance.is_none() {
+        let refuse = |message: &str, hint: &str| Err(CommandFailure::usage(message).hint(hint));
+        if method == NodeControlMethod::Gcloud && reach.machines.instance.is_none() {
             return refuse(
                 "--method gcloud needs the instance names",
                 "give them with --instance, for example --instance raudal-{id}",
             );
         }
-        if method == Method::Dev && upgrade.command.is_some() {
+        if method == NodeControlMethod::Dev && upgrade.command.is_some() {
             return refuse(
                 "--upgrade cannot be used with the dev cluster",
                 "upgrade the dev cluster to another binary with --raudal FILE",
             );
         }
-        if method != Method::Dev && upgrade.binary.is_some() {
+        if method != NodeControlMethod::Dev && upgrade.binary.is_some() {
             return refuse(
                 "--raudal applies only to the cluster of `kcli dev start`",
                 "give the command that upgrades a machine with --upgrade COMMAND",
@@ -126,7 +126,7 @@ impl Control {
         let racks = members
             .iter()
             .filter_map(|it| Some((it.id, it.rack.clone()?)));
-        let machines = Machines::new(
+        let machines = NodeMachines::new(
             reach.machines.clone(),
             &addresses.collect(),
             &racks.collect(),
@@ -135,15 +135,15 @@ impl Control {
             method,
             machines,
             upgrade,
-            is_dev_by_hand: is_ours && method == Method::Manual,
+            is_dev_by_hand: is_ours && method == NodeControlMethod::Manual,
         };
-        let is_far = matches!(method, Method::Ssh | Method::Gcloud);
+        let is_far = matches!(method, NodeControlMethod::Ssh | NodeControlMethod::Gcloud);
         let mut shared = members.iter().filter(|member| {
-            let place = control.machines.place(member.id);
+            let place = control.machines.node_host(member.id);
             place.is_some_and(|place| place.has_neighbours)
         });
         if let Some(member) = shared.next().filter(|_| is_far) {
-            return Err(Failure::usage(format!(
+            return Err(CommandFailure::usage(format!(
                 "node {} shares its machine with another node, so its service name is unknown",
                 member.id
             ))
@@ -157,7 +157,7 @@ impl Control {
 
     /// Whether kcli itself starts nodes.
     pub(super) fn is_automatic(&self) -> bool {
-        self.method != Method::Manual
+        self.method != NodeControlMethod::Manual
     }
 
     /// Whether the nodes get another version.
@@ -168,15 +168,15 @@ impl Control {
     /// What will be done to a node, as the user would type it.
     pub(super) fn plan(&self, id: i32) -> String {
         match self.method {
-            Method::Dev => {
+            NodeControlMethod::Dev => {
                 let upgraded = match &self.upgrade.binary {
                     Some(binary) => format!(" --raudal {}", binary.display()),
                     None => String::new(),
                 };
                 format!("kcli dev restart {id}{upgraded}")
             }
-            Method::Manual => format!("you run {}", self.down_command(id)),
-            Method::Ssh | Method::Gcloud => {
+            NodeControlMethod::Manual => format!("you run {}", self.down_command(id)),
+            NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
                 let service = self.service(id);
                 let command = self.upgrade.command.as_ref();
                 let upgrade = command.map_or_else(String::new, |command| {
@@ -193,7 +193,10 @@ impl Control {
     /// # Errors
     /// It cannot, or has not.
     pub(super) async fn check(&self, id: i32) -> Result {
-        if !matches!(self.method, Method::Ssh | Method::Gcloud) {
+        if !matches!(
+            self.method,
+            NodeControlMethod::Ssh | NodeControlMethod::Gcloud
+        ) {
             return Ok(());
         }
         let service = self.service(id);
@@ -205,7 +208,7 @@ impl Control {
         })?;
         match state.trim() {
             "loaded" => Ok(()),
-            state => Err(Failure::failed(format!(
+            state => Err(CommandFailure::failed(format!(
                 "node {id}: {} has no service {service} ({state})",
                 self.machines.host(id)
             ))
@@ -217,17 +220,17 @@ impl Control {
     ///
     /// # Errors
     /// They cannot be copied.
-    pub(super) async fn copy(&self, id: i32, patience: Duration) -> Result {
+    pub(super) async fn copy(&self, id: i32, timeout: Duration) -> Result {
         let carrier = match self.method {
-            Method::Ssh => Carrier::Ssh,
-            Method::Gcloud => Carrier::Gcloud,
-            Method::Dev | Method::Manual => return Ok(()),
+            NodeControlMethod::Ssh => SshTransport::Ssh,
+            NodeControlMethod::Gcloud => SshTransport::Gcloud,
+            NodeControlMethod::Dev | NodeControlMethod::Manual => return Ok(()),
         };
         for file in &self.upgrade.copies {
             let words = self
                 .machines
                 .copy_words(carrier, id, &file.display().to_string());
-            run(&words, patience).await?;
+            run(&words, timeout).await?;
         }
         Ok(())
     }
@@ -236,20 +239,22 @@ impl Control {
     ///
     /// # Errors
     /// It does not stop, or it is not known whether it did.
-    pub(super) async fn stop(&self, id: i32, patience: Duration) -> Result {
+    pub(super) async fn stop(&self, id: i32, timeout: Duration) -> Result {
         match self.method {
-            Method::Dev => {
+            NodeControlMethod::Dev => {
                 let cluster = self.dev_cluster()?;
                 let node = cluster.node(id)?;
                 match node.life() {
-                    Life::Gone => Ok(()),
-                    Life::Up | Life::Paused => Ok(cluster.stop(&[node], patience).await?),
+                    ProcessState::Gone => Ok(()),
+                    ProcessState::Up | ProcessState::Paused => {
+                        Ok(cluster.stop(&[node], timeout).await?)
+                    }
                 }
             }
-            Method::Manual => self.ask(id, &self.down_command(id)).await,
-            Method::Ssh | Method::Gcloud => {
+            NodeControlMethod::Manual => self.ask(id, &self.down_command(id)).await,
+            NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
                 let words = self.far_words(id, &self.stop_command(id));
-                run(&words, patience).await.map(drop)
+                run(&words, timeout).await.map(drop)
             }
         }
     }
@@ -258,17 +263,17 @@ impl Control {
     ///
     /// # Errors
     /// The command fails.
-    pub(super) async fn upgrade(&self, id: i32, patience: Duration) -> Result {
-        if let (Method::Dev, Some(binary)) = (self.method, &self.upgrade.binary) {
+    pub(super) async fn upgrade(&self, id: i32, timeout: Duration) -> Result {
+        if let (NodeControlMethod::Dev, Some(binary)) = (self.method, &self.upgrade.binary) {
             let mut cluster = self.dev_cluster()?;
             cluster.binary.clone_from(binary);
             return Ok(cluster.save()?);
         }
         match (self.method, &self.upgrade.command) {
-            (Method::Ssh | Method::Gcloud, Some(command)) => {
+            (NodeControlMethod::Ssh | NodeControlMethod::Gcloud, Some(command)) => {
                 let command = filled(command, id, &self.machines.host(id));
                 let words = self.far_words(id, &command);
-                run(&words, patience).await.map(drop)
+                run(&words, timeout).await.map(drop)
             }
             _ => Ok(()),
         }
@@ -280,9 +285,9 @@ impl Control {
     /// It cannot be started.
     pub(super) async fn start(&self, id: i32) -> Result {
         match self.method {
-            Method::Dev => Ok(self.dev_cluster()?.restore(id).await?),
-            Method::Manual => self.ask(id, &self.start_command(id)).await,
-            Method::Ssh | Method::Gcloud => {
+            NodeControlMethod::Dev => Ok(self.dev_cluster()?.restore(id).await?),
+            NodeControlMethod::Manual => self.ask(id, &self.start_command(id)).await,
+            NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
                 let words = self.far_words(id, &self.start_command(id));
                 run(&words, ANSWER_WITHIN).await.map(drop)
             }
@@ -290,30 +295,33 @@ impl Control {
     }
 
     /// How a node's process is, if its machine tells.
-    pub(super) async fn process(&self, id: i32) -> Option<Process> {
+    pub(super) async fn process(&self, id: i32) -> Option<NodeProcessStatus> {
         match self.method {
-            Method::Dev => {
+            NodeControlMethod::Dev => {
                 let cluster = self.dev_cluster().ok()?;
                 let node = cluster.node(id).ok()?;
-                Some(Process {
-                    down: (node.life() == Life::Gone).then(|| node.ended().to_string()),
+                Some(NodeProcessStatus {
+                    down: (node.life() == ProcessState::Gone).then(|| node.ended().to_string()),
                     restarts: 0,
                 })
             }
-            Method::Manual => None,
-            Method::Ssh | Method::Gcloud => {
+            NodeControlMethod::Manual => None,
+            NodeControlMethod::Ssh | NodeControlMethod::Gcloud => {
                 let service = self.service(id);
                 let question =
                     format!("systemctl show -p ActiveState -p NRestarts -p Result {service}");
                 let answer = run(&self.far_words(id, &question), ANSWER_WITHIN).await;
-                Process::of_service(service, &answer.ok()?)
+                NodeProcessStatus::of_service(service, &answer.ok()?)
             }
         }
     }
 
     /// The last lines that a service has logged.
     pub(super) async fn last_lines(&self, id: i32) -> String {
-        if !matches!(self.method, Method::Ssh | Method::Gcloud) {
+        if !matches!(
+            self.method,
+            NodeControlMethod::Ssh | NodeControlMethod::Gcloud
+        ) {
             return String::new();
         }
         let service = self.service(id);
@@ -326,7 +334,7 @@ impl Control {
     }
 
     fn service(&self, id: i32) -> &str {
-        let place = self.machines.place(id);
+        let place = self.machines.node_host(id);
         place.map_or(crate::machines::SERVICE, |place| &place.service)
     }
 
@@ -353,7 +361,7 @@ impl Control {
         match (self.is_dev_by_hand, self.method) {
             (true, _) => self.dev_command(&["restart", &id.to_string(), "--no-wait"]),
             // It is waited for here, where it can be told how far it is.
-            (_, Method::Ssh | Method::Gcloud) => {
+            (_, NodeControlMethod::Ssh | NodeControlMethod::Gcloud) => {
                 format!("sudo systemctl start --no-block {}", self.service(id))
             }
             _ => format!("sudo systemctl start {}", self.service(id)),
@@ -361,7 +369,13 @@ impl Control {
     }
 
     fn dev_command(&self, words: &[&str]) -> String {
-        let dir = self.machines.args().place.dir.as_deref().map(Path::display);
+        let dir = self
+            .machines
+            .args()
+            .node_host
+            .dir
+            .as_deref()
+            .map(Path::display);
         let dir = dir.map(|dir| ["--dir".to_owned(), dir.to_string()]);
         let words = ["kcli", "dev"].iter().chain(words).copied();
         let words = words.map(str::to_owned);
@@ -370,16 +384,17 @@ impl Control {
 
     fn far_words(&self, id: i32, command: &str) -> Vec<String> {
         let carrier = match self.method {
-            Method::Gcloud => Carrier::Gcloud,
-            _ => Carrier::Ssh,
+            NodeControlMethod::Gcloud => SshTransport::Gcloud,
+            _ => SshTransport::Ssh,
         };
         self.machines.words(carrier, id, command)
     }
 
     /// Loaded each time, since other commands change its state, too.
     fn dev_cluster(&self) -> Result<SavedCluster> {
-        let cluster = self.machines.args().place.load()?;
-        cluster.ok_or_else(|| Failure::failed("the dev cluster has been wiped in the meantime"))
+        let cluster = self.machines.args().node_host.load()?;
+        cluster
+            .ok_or_else(|| CommandFailure::failed("the dev cluster has been wiped in the meantime"))
     }
 
     async fn ask(&self, id: i32, command: &str) -> Result {
@@ -394,12 +409,12 @@ impl Control {
         // Ctrl-C ends the roll after this node, so the question stays; the second one ends kcli.
         match ask_person(what.trim_end(), &CancellationToken::new()).await? {
             true => Ok(()),
-            false => Err(Failure::reported(Exit::Interrupted)),
+            false => Err(CommandFailure::reported(ExitReason::Interrupted)),
         }
     }
 }
 
-impl Process {
+impl NodeProcessStatus {
     /// Reads what `systemctl show` tells.
     fn of_service(service: &str, shown: &str) -> Option<Self> {
         let value = |name: &str| {
@@ -430,7 +445,7 @@ mod tests {
     fn a_service_that_has_failed_is_told_from_one_that_starts() {
         let told = |state, restarts| {
             let shown = format!("Result=exit-code\nActiveState={state}\nNRestarts={restarts}\n");
-            Process::of_service("r", &shown).expect("told")
+            NodeProcessStatus::of_service("r", &shown).expect("told")
         };
         let starts = told("activating", 2);
         assert_eq!((starts.down, starts.restarts), (None, 2));
@@ -439,6 +454,6 @@ mod tests {
             Some("r has failed (exit-code)")
         );
         assert_eq!(told("inactive", 0).down.as_deref(), Some("r is stopped"));
-        assert_eq!(Process::of_service("r", ""), None);
+        assert_eq!(NodeProcessStatus::of_service("r", ""), None);
     }
 }

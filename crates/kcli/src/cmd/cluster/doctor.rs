@@ -1,13 +1,13 @@
 //! `kcli cluster doctor`: findings on health and configuration, each with a remedy.
 
 use clap::Args;
-use inspect::Look;
+use inspect::ClusterSnapshot;
 
-use super::checks::{self, Finding, Verdict};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Page, Report, Rows, Tone, fact};
+use super::checks::{self, DoctorFinding, DoctorSeverity};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -19,45 +19,45 @@ The exit code is 10 if any verdict is \"bad\", and 0 if there are only warnings.
 
 /// Judge the cluster's health and configuration, with a remedy for each finding.
 #[derive(Debug, Args)]
-pub(crate) struct Doctor {
+pub(crate) struct ClusterDoctorArgs {
     /// Also show the checks that passed
     #[arg(long)]
     all: bool,
 }
 
 /// Runs all checks and prints their findings.
-pub(crate) async fn run(doctor: &Doctor, context: &Context) -> Result {
+pub(crate) async fn run(doctor: &ClusterDoctorArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let look = Look::take(&admin).await?;
-    let findings = checks::all(&admin, &look, context).await;
-    let is_shown = |finding: &&Finding| doctor.all || finding.verdict != Verdict::Ok;
+    let snapshot = ClusterSnapshot::take(&admin).await?;
+    let findings = checks::all(&admin, &snapshot, context).await;
+    let is_shown = |finding: &&DoctorFinding| doctor.all || finding.verdict != DoctorSeverity::Ok;
     let table = rows().table(findings.iter().filter(is_shown));
     let is_bad = findings
         .iter()
-        .any(|finding| finding.verdict == Verdict::Bad);
+        .any(|finding| finding.verdict == DoctorSeverity::Bad);
     if table.rows.is_empty() {
         context.remark(&format!("all {} checks passed", findings.len()));
     }
-    let page = Page::unless_empty(table, &context.output);
+    let page = ReportPage::unless_empty(table, &context.output);
     context
         .output
-        .print(&Report::new(&rows().objects(&findings), page))?;
+        .print(&CommandReport::new(&rows().objects(&findings), page))?;
     match is_bad {
-        true => Err(Failure::reported(Exit::Unhealthy)),
+        true => Err(CommandFailure::reported(ExitReason::Unhealthy)),
         false => Ok(()),
     }
 }
 
-fn rows<'a>() -> Rows<'a, Finding> {
-    Rows::new(|finding: &Finding| finding.check.to_owned())
+fn rows<'a>() -> RowFields<'a, DoctorFinding> {
+    RowFields::new(|finding: &DoctorFinding| finding.check.to_owned())
         .text("VERDICT", "verdict", |finding| {
             let (code, word, tone) = match finding.verdict {
-                Verdict::Ok => ("ok", "ok", Tone::Good),
-                Verdict::Warn => ("warn", "WARN", Tone::Warn),
-                Verdict::Bad => ("bad", "BAD", Tone::Bad),
-                Verdict::Unknown => ("unknown", "UNKNOWN", Tone::Warn),
+                DoctorSeverity::Ok => ("ok", "ok", ColorTone::Good),
+                DoctorSeverity::Warn => ("warn", "WARN", ColorTone::Warn),
+                DoctorSeverity::Bad => ("bad", "BAD", ColorTone::Bad),
+                DoctorSeverity::Unknown => ("unknown", "UNKNOWN", ColorTone::Warn),
             };
-            fact(code).shown(Cell::toned(word, tone))
+            fact(code).shown(TableCell::toned(word, tone))
         })
         .text("CHECK", "check", |finding| fact(finding.check))
         .text("FINDING", "finding", |finding| fact(&finding.text))

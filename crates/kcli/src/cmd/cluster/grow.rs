@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::{Address, Admin};
-use inspect::Look;
+use inspect::ClusterSnapshot;
 use tokio::time::{Instant, sleep};
 
+use super::recovery::LOOK_EVERY;
 use super::settings::{self, NewNode};
-use super::whole::LOOK_EVERY;
-use crate::cmd::partition::rebalance::{self, Rebalance};
+use crate::cmd::partition::rebalance::{self, PartitionRebalanceArgs};
 use crate::cmd::quorum::add_voter;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
-use crate::machines::words::is_host;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
+use crate::machines::remote_command::is_host;
 use crate::output::note;
-use crate::when;
+use crate::time_spec;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -32,18 +32,18 @@ const CONTROLLER_PORT: u16 = 9093;
 
 /// What is added.
 #[derive(Debug, Subcommand)]
-pub(crate) enum Grow {
+pub(crate) enum ClusterGrowCommand {
     /// Add a broker on a new machine
-    Node(NewMachine),
+    Node(NewMachineArgs),
     /// Add a dedicated controller on a new machine
-    Voter(NewMachine),
+    Voter(NewMachineArgs),
     /// Add a disk (log directory) to a running node
-    Disk(NewDisk),
+    Disk(NewDiskArgs),
 }
 
 /// The new machine.
 #[derive(Debug, Args)]
-pub(crate) struct NewMachine {
+pub(crate) struct NewMachineArgs {
     /// The host name or address at which clients and other nodes reach the new node
     #[arg(value_name = "HOST")]
     host: String,
@@ -54,13 +54,13 @@ pub(crate) struct NewMachine {
     #[arg(long, value_name = "RACK")]
     rack: Option<String>,
     /// How long to wait for the node to join the cluster
-    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = when::duration)]
+    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = time_spec::duration)]
     wait: Duration,
 }
 
 /// The new disk.
 #[derive(Debug, Args)]
-pub(crate) struct NewDisk {
+pub(crate) struct NewDiskArgs {
     /// The node ID
     #[arg(value_name = "ID")]
     id: i32,
@@ -68,32 +68,32 @@ pub(crate) struct NewDisk {
     #[arg(value_name = "FOLDER")]
     folder: String,
     /// How long to wait for the node to start using the disk
-    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = when::duration)]
+    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = time_spec::duration)]
     wait: Duration,
 }
 
 /// Says what to do, waits for it, and does the rest.
-pub(super) async fn run(grow: Grow, context: &Context) -> Result {
+pub(super) async fn run(grow: ClusterGrowCommand, context: &CommandContext) -> Result {
     match grow {
-        Grow::Node(new) => node(&new, context).await,
-        Grow::Voter(new) => voter(&new, context).await,
-        Grow::Disk(new) => disk(&new, context).await,
+        ClusterGrowCommand::Node(new) => node(&new, context).await,
+        ClusterGrowCommand::Voter(new) => voter(&new, context).await,
+        ClusterGrowCommand::Disk(new) => disk(&new, context).await,
     }
 }
 
-async fn node(new: &NewMachine, context: &Context) -> Result {
+async fn node(new: &NewMachineArgs, context: &CommandContext) -> Result {
     check_host(&new.host)?;
     let admin = context.admin().await?;
-    let look = Look::take(&admin).await?;
-    let mut brokers = look.cluster.brokers.iter();
+    let snapshot = ClusterSnapshot::take(&admin).await?;
+    let mut brokers = snapshot.cluster.brokers.iter();
     let there = brokers.find(|it| it.broker.address.host == new.host && new.id.is_none());
     let id = match (there, new.id) {
         (Some(there), _) => there.broker.id,
         (None, Some(id)) => id,
-        (None, None) => free_id(&look, false),
+        (None, None) => free_id(&snapshot, false),
     };
-    if !look.up().contains(&id) {
-        let model = settings::model(&admin, &look, id).await?;
+    if !snapshot.up().contains(&id) {
+        let model = settings::model(&admin, &snapshot, id).await?;
         let properties = settings::text(
             &model,
             NewNode {
@@ -122,34 +122,34 @@ async fn node(new: &NewMachine, context: &Context) -> Result {
         wait_for(&admin, new.wait, context, &what, has_joined).await?;
     }
     context.remark(&format!("node {id} has joined"));
-    Box::pin(rebalance::run(Rebalance::default(), context)).await
+    Box::pin(rebalance::run(PartitionRebalanceArgs::default(), context)).await
 }
 
-async fn voter(new: &NewMachine, context: &Context) -> Result {
+async fn voter(new: &NewMachineArgs, context: &CommandContext) -> Result {
     check_host(&new.host)?;
     let admin = context.admin().await?;
-    let look = Look::take(&admin).await?;
+    let snapshot = ClusterSnapshot::take(&admin).await?;
     let quorum = admin.describe_quorum().await?;
     let known = quorum.listeners.iter();
     let there = known.clone().find(|it| it.address.host == new.host);
     let id = match (there, new.id) {
         (Some(there), None) => there.node_id,
         (_, Some(id)) => id,
-        (None, None) => free_id(&look, true),
+        (None, None) => free_id(&snapshot, true),
     };
     let listener = known.clone().next();
     let (name, port) = listener.map_or(("CONTROLLER", CONTROLLER_PORT), |it| {
         (it.name.as_str(), it.address.port)
     });
     let done = |result| {
-        let item = Item::done(id.to_string(), result);
+        let item = ItemResult::done(id.to_string(), result);
         items::finish(context, "NODE", &[item])
     };
     if quorum.voters.iter().any(|voter| voter.node_id == id) {
         return done("votes already");
     }
     let addresses: Vec<String> = known.map(|it| it.address.to_string()).collect();
-    let model = settings::model(&admin, &look, id).await?;
+    let model = settings::model(&admin, &snapshot, id).await?;
     let properties = settings::text(
         &model,
         NewNode {
@@ -163,7 +163,7 @@ async fn voter(new: &NewMachine, context: &Context) -> Result {
     let format = format!(
         "sudo install -d -m 700 -o raudal -g raudal /var/lib/raudal\n\
          sudo -u raudal raudal format -c /etc/raudal/server.properties --cluster-id {} --no-initial-controllers",
-        look.cluster.cluster_id
+        snapshot.cluster.cluster_id
     );
     let advice = settings::to_paste(&properties, Some(&format));
     if advise(id, &new.host, &advice, context) {
@@ -182,7 +182,7 @@ async fn voter(new: &NewMachine, context: &Context) -> Result {
     done("votes")
 }
 
-async fn disk(new: &NewDisk, context: &Context) -> Result {
+async fn disk(new: &NewDiskArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let model = settings::of_broker(&admin, new.id).await?;
     let value = |name: &str| {
@@ -194,7 +194,7 @@ async fn disk(new: &NewDisk, context: &Context) -> Result {
     let is_plain = |c: char| c.is_alphanumeric() || "/.-_".contains(c);
     if !folder.starts_with('/') || !folder.chars().all(is_plain) {
         let message = format!("{:?} is not a valid directory for log.dirs", new.folder);
-        return Err(Failure::usage(message)
+        return Err(CommandFailure::usage(message)
             .hint("use an absolute path without spaces or special characters"));
     }
     let former = value("log.dirs").or_else(|| value("log.dir"));
@@ -219,15 +219,17 @@ async fn disk(new: &NewDisk, context: &Context) -> Result {
         "new replicas are placed on the disk with the fewest replicas; existing replicas are not \
          moved",
     );
-    let item = Item::done(new.id.to_string(), "has the disk").with("FOLDER", folder);
+    let item = ItemResult::done(new.id.to_string(), "has the disk").with("FOLDER", folder);
     items::finish(context, "NODE", &[item])
 }
 
 fn check_host(host: &str) -> Result {
     match is_host(host) {
         true => Ok(()),
-        false => Err(Failure::usage(format!("{host:?} is not a valid host name"))
-            .hint("give only the host name or address, without a port")),
+        false => Err(
+            CommandFailure::usage(format!("{host:?} is not a valid host name"))
+                .hint("give only the host name or address, without a port"),
+        ),
     }
 }
 
@@ -248,10 +250,13 @@ fn disk_advice(former: &str, folder: &str) -> String {
 }
 
 /// The next id: of brokers, or of controllers, which often count from a number of their own.
-fn free_id(look: &Look, is_controller: bool) -> i32 {
-    let brokers = look.cluster.brokers.iter().map(|it| it.broker.id);
+fn free_id(snapshot: &ClusterSnapshot, is_controller: bool) -> i32 {
+    let brokers = snapshot.cluster.brokers.iter().map(|it| it.broker.id);
     let brokers: Vec<i32> = brokers.collect();
-    let quorum = look.quorum.as_ref().and_then(|quorum| quorum.as_ref().ok());
+    let quorum = snapshot
+        .quorum
+        .as_ref()
+        .and_then(|quorum| quorum.as_ref().ok());
     let voters = quorum.iter().flat_map(|it| &it.voters).map(|it| it.node_id);
     let voters: Vec<i32> = voters.collect();
     let apart = voters.iter().filter(|id| !brokers.contains(id)).max();
@@ -264,7 +269,7 @@ fn free_id(look: &Look, is_controller: bool) -> i32 {
 }
 
 /// Says what to run. `true` if that was all that is wanted.
-fn advise(id: i32, place: &str, advice: &str, context: &Context) -> bool {
+fn advise(id: i32, place: &str, advice: &str, context: &CommandContext) -> bool {
     if context.is_dry_run {
         note(&format!(
             "for node {id} ({place}), run on its machine:\n\n{advice}\n"
@@ -281,19 +286,21 @@ fn advise(id: i32, place: &str, advice: &str, context: &Context) -> bool {
 /// Looks again and again until there is something.
 async fn wait_for(
     admin: &Admin,
-    patience: Duration,
-    context: &Context,
+    timeout: Duration,
+    context: &CommandContext,
     what: &str,
-    look: impl AsyncFn(&Admin) -> Option<()>,
+    snapshot: impl AsyncFn(&Admin) -> Option<()>,
 ) -> Result {
-    let until = Instant::now() + patience;
-    while look(admin).await.is_none() {
+    let until = Instant::now() + timeout;
+    while snapshot(admin).await.is_none() {
         if context.interrupt.is_cancelled() {
-            return Err(Failure::reported(Exit::Interrupted));
+            return Err(CommandFailure::reported(ExitReason::Interrupted));
         }
         if Instant::now() >= until {
-            return Err(Failure::new(Exit::Unhealthy, format!("{what} yet"))
-                .hint("run the same command again to resume"));
+            return Err(
+                CommandFailure::new(ExitReason::Unhealthy, format!("{what} yet"))
+                    .hint("run the same command again to resume"),
+            );
         }
         sleep(LOOK_EVERY).await;
     }

@@ -8,18 +8,18 @@ mod grow;
 mod health;
 mod info;
 mod members;
+mod recovery;
 mod replace;
 mod roll;
 mod settings;
 pub(crate) mod upgrade;
-mod whole;
 
 use clap::Subcommand;
 use serde_json::json;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::Report;
+use crate::output::CommandReport;
 
 /// Verbs on the cluster.
 #[derive(Debug, Subcommand)]
@@ -28,10 +28,10 @@ pub(crate) enum Command {
     Info,
     /// Check the cluster's health; exit with 10 if it is unhealthy
     #[command(after_help = health::EXAMPLES)]
-    Health(health::Health),
+    Health(health::ClusterHealthArgs),
     /// Diagnose problems and risks in the cluster, and suggest remedies
     #[command(after_help = doctor::EXAMPLES)]
-    Doctor(doctor::Doctor),
+    Doctor(doctor::ClusterDoctorArgs),
     /// Print the cluster ID
     Id,
     /// Show the finalized feature levels and the levels that the brokers support
@@ -41,13 +41,13 @@ pub(crate) enum Command {
     Upgrade,
     /// Perform a rolling restart or rolling upgrade of all nodes, without downtime
     #[command(after_help = roll::EXAMPLES)]
-    Roll(Box<roll::Roll>),
+    Roll(Box<roll::ClusterRollArgs>),
     /// Add a broker, a controller or a disk to the cluster
     #[command(subcommand, after_help = grow::EXAMPLES)]
-    Grow(Box<grow::Grow>),
+    Grow(Box<grow::ClusterGrowCommand>),
     /// Replace a failed node or disk
     #[command(subcommand, after_help = replace::EXAMPLES)]
-    Replace(Box<replace::Replace>),
+    Replace(Box<replace::ClusterReplaceCommand>),
     /// Show and change configs (alias of `kcli config`)
     #[command(subcommand)]
     Config(super::config::Command),
@@ -57,7 +57,7 @@ pub(crate) enum Command {
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Info => info::run(context).await,
         Command::Health(health) => health::run(&health, context).await,
@@ -77,7 +77,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
             let page = format!("{id}\n");
             context
                 .output
-                .print(&Report::new(&json!({ "clusterId": id }), page))
+                .print(&CommandReport::new(&json!({ "clusterId": id }), page))
         }
     }
 }

@@ -11,25 +11,25 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use client::Admin;
 use client::admin::QuorumDescription;
-use inspect::Look;
-use inspect::State;
+use inspect::ClusterSnapshot;
+use inspect::PartitionHealth;
 use tokio::time::{Instant, sleep};
 use types::Uuid;
 
-use super::control::{Control, Method, Reach, Upgrade};
-use super::members::{self, Member};
+use super::control::{NodeControl, NodeControlArgs, NodeControlMethod, NodeUpgrade};
+use super::members::{self, ClusterMember};
+use super::recovery::{LOOK_EVERY, NodeRecoveryWaiter};
 use super::settings::{self, NewNode};
-use super::whole::{LOOK_EVERY, Whole};
 use crate::cmd::dev;
-use crate::cmd::quorum::listening::Listening;
+use crate::cmd::quorum::voter_observation::VoterObservation;
 use crate::cmd::quorum::{add_voter, remove_voter};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
-use crate::machines::words::shown;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
+use crate::machines::remote_command::shown;
 use crate::output::note;
-use crate::when;
+use crate::time_spec;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -47,37 +47,37 @@ const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 
 /// What is replaced.
 #[derive(Debug, Subcommand)]
-pub(crate) enum Replace {
+pub(crate) enum ClusterReplaceCommand {
     /// Replace a node that lost its machine and disk with an empty machine
-    Node(Lost),
+    Node(LostNodeArgs),
     /// Replace a failed disk with an empty disk
-    Disk(Lost),
+    Disk(LostNodeArgs),
     /// Replace a dedicated controller that lost its machine and disk
-    Voter(Lost),
+    Voter(LostNodeArgs),
 }
 
 /// The node, and how its new machine is reached.
 #[derive(Debug, Args)]
-pub(crate) struct Lost {
+pub(crate) struct LostNodeArgs {
     /// The node ID
     #[arg(value_name = "ID")]
     id: i32,
     /// How long to wait for the node to rejoin and recover all its replicas
-    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = when::duration)]
+    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = time_spec::duration)]
     wait: Duration,
     #[command(flatten)]
-    reach: Reach,
+    reach: NodeControlArgs,
 }
 
 /// Takes the former vote, has the node started, and waits until it is whole.
-pub(super) async fn run(replace: Replace, context: &Context) -> Result {
+pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext) -> Result {
     let (is_disk, lost) = match replace {
-        Replace::Node(lost) | Replace::Voter(lost) => (false, lost),
-        Replace::Disk(lost) => (true, lost),
+        ClusterReplaceCommand::Node(lost) | ClusterReplaceCommand::Voter(lost) => (false, lost),
+        ClusterReplaceCommand::Disk(lost) => (true, lost),
     };
     let id = lost.id;
     let bootstrap = &context.settings.client.bootstrap;
-    if let Some(login) = dev::login_for(&lost.reach.machines.place, bootstrap)? {
+    if let Some(login) = dev::login_for(&lost.reach.machines.node_host, bootstrap)? {
         context.log_in_by(login);
     }
     let admin = context.admin().await?;
@@ -85,11 +85,11 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
     let former = quorum.voters.iter().find(|voter| voter.node_id == id);
     let former = former.map(|voter| voter.directory_id);
     let has_vote = former.is_some() && is_heard(&admin, id, context).await?;
-    let look = Look::take(&admin).await?;
-    let members = members::all(&look);
+    let snapshot = ClusterSnapshot::take(&admin).await?;
+    let members = members::all(&snapshot);
     let mut member = find(id, &members, &quorum)?;
-    let is_up = look.up().contains(&id);
-    let failed: Vec<&str> = look
+    let is_up = snapshot.up().contains(&id);
+    let failed: Vec<&str> = snapshot
         .bad_dirs()
         .iter()
         .filter(|(broker, _, _)| *broker == id)
@@ -100,19 +100,19 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
         if !(is_waiting && should_vote(&admin, &member, is_up).await) {
             let message =
                 format!("node {id} is up and its disks are online: there is nothing to replace");
-            return Err(Failure::failed(message).hint(
+            return Err(CommandFailure::failed(message).hint(
                 "`kcli cluster roll` restarts nodes, `kcli broker decommission` removes them",
             ));
         }
     }
     let reach = members::with_zones(&lost.reach, std::slice::from_ref(&member)).await;
-    let control = control(&reach, &look, &members)?;
+    let control = control(&reach, &snapshot, &members)?;
     let takes_vote = former.filter(|_| !has_vote);
     let listeners = quorum.listeners.iter().filter(|it| it.node_id == id);
     let listeners: Vec<_> = listeners
         .map(|it| (it.name.clone(), it.address.clone()))
         .collect();
-    let model = settings::model(&admin, &look, id).await;
+    let model = settings::model(&admin, &snapshot, id).await;
     let advice = match (is_disk && is_up, &model) {
         (true, _) => disk_advice(&failed),
         (false, Ok(model)) => machine_advice(model, &member, former.is_some()),
@@ -120,7 +120,7 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
             format!("restore its previous server.properties ({failure}), and start it")
         }
     };
-    let alone = only_there(&look, id);
+    let alone = only_there(&snapshot, id);
     if !alone.is_empty() {
         let (first, count) = (&alone[0], alone.len());
         note(&format!(
@@ -130,7 +130,8 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
     }
     if context.is_dry_run {
         note(&format!("on the machine of node {id}:\n\n{advice}\n"));
-        let item = Item::done(id.to_string(), "would be replaced").with("ROLES", member.roles());
+        let item =
+            ItemResult::done(id.to_string(), "would be replaced").with("ROLES", member.roles());
         return items::finish(context, "NODE", &[item]);
     }
     if !is_up {
@@ -140,7 +141,7 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
         let was_open = asked.elapsed() >= HEARD_WITHIN;
         if was_open && takes_vote.is_some() && is_heard(&admin, id, context).await? {
             let message = format!("node {id} has come back with its old disk in the meantime");
-            return Err(Failure::failed(message).hint("see `kcli cluster health`"));
+            return Err(CommandFailure::failed(message).hint("see `kcli cluster health`"));
         }
     }
     if let Some(directory_id) = takes_vote {
@@ -148,11 +149,11 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
         context.remark(&format!("node {id}: removed the old voter from the quorum"));
     }
     let begun = Instant::now();
-    let whole = Whole {
+    let whole = NodeRecoveryWaiter {
         admin: &admin,
         control: &control,
         context,
-        patience: lost.wait,
+        max_wait: lost.wait,
         gives_up_lost: true,
     };
     let until = begun + lost.wait;
@@ -174,7 +175,7 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
         member.is_voter = true;
     }
     whole.wait(&member, false).await?;
-    let offline = offline(&whole.look().await?);
+    let offline = offline(&whole.snapshot().await?);
     if !offline.is_empty() {
         note(&format!(
             "partitions lost with the old disk: {}; bring them back online with: kcli partition \
@@ -183,13 +184,13 @@ pub(super) async fn run(replace: Replace, context: &Context) -> Result {
             offline.join(" ")
         ));
     }
-    let item = Item::done(id.to_string(), "replaced").with("ROLES", member.roles());
+    let item = ItemResult::done(id.to_string(), "replaced").with("ROLES", member.roles());
     let item = item.with("SECONDS", begun.elapsed().as_secs());
     items::finish(context, "NODE", &[item])
 }
 
 /// The node as a broker or voter, or as a controller whose former vote was taken by an earlier call.
-fn find(id: i32, members: &[Member], quorum: &QuorumDescription) -> Result<Member> {
+fn find(id: i32, members: &[ClusterMember], quorum: &QuorumDescription) -> Result<ClusterMember> {
     if let Some(member) = members.iter().find(|member| member.id == id) {
         return Ok(member.clone());
     }
@@ -198,7 +199,7 @@ fn find(id: i32, members: &[Member], quorum: &QuorumDescription) -> Result<Membe
         .iter()
         .any(|observer| observer.node_id == id)
     {
-        return Ok(Member {
+        return Ok(ClusterMember {
             id,
             address: None,
             rack: None,
@@ -207,7 +208,7 @@ fn find(id: i32, members: &[Member], quorum: &QuorumDescription) -> Result<Membe
         });
     }
     let ids: Vec<String> = members.iter().map(|it| it.id.to_string()).collect();
-    Err(Failure::usage(format!("there is no node {id}"))
+    Err(CommandFailure::usage(format!("there is no node {id}"))
         .hint(format!("the nodes are {}", ids.join(", ")))
         .hint(format!(
             "to add a new controller, or one that was removed from the quorum: kcli cluster grow \
@@ -216,12 +217,22 @@ fn find(id: i32, members: &[Member], quorum: &QuorumDescription) -> Result<Membe
 }
 
 /// kcli starts the node where it can, and else says what to do.
-fn control(reach: &Reach, look: &Look, members: &[Member]) -> Result<Control> {
-    let new =
-        |reach: &Reach| Control::new(reach, Upgrade::default(), &look.cluster.cluster_id, members);
+fn control(
+    reach: &NodeControlArgs,
+    snapshot: &ClusterSnapshot,
+    members: &[ClusterMember],
+) -> Result<NodeControl> {
+    let new = |reach: &NodeControlArgs| {
+        NodeControl::new(
+            reach,
+            NodeUpgrade::default(),
+            &snapshot.cluster.cluster_id,
+            members,
+        )
+    };
     match new(reach) {
-        Err(_no_method) if reach.method.is_none() => new(&Reach {
-            method: Some(Method::Manual),
+        Err(_no_method) if reach.method.is_none() => new(&NodeControlArgs {
+            method: Some(NodeControlMethod::Manual),
             ..reach.clone()
         }),
         control => control,
@@ -233,9 +244,9 @@ fn control(reach: &Reach, look: &Look, members: &[Member]) -> Result<Control> {
 ///
 /// # Errors
 /// It stays unclear.
-async fn is_heard(admin: &Admin, id: i32, context: &Context) -> Result<bool> {
+async fn is_heard(admin: &Admin, id: i32, context: &CommandContext) -> Result<bool> {
     let begun = Instant::now();
-    let mut listening = Listening::default();
+    let mut listening = VoterObservation::default();
     loop {
         let quorum = admin.describe_quorum().await?;
         if !listening.silent(&quorum, context.now_ms()).contains(&id) {
@@ -245,7 +256,7 @@ async fn is_heard(admin: &Admin, id: i32, context: &Context) -> Result<bool> {
             let cluster = admin.describe_cluster().await?;
             let mut brokers = cluster.brokers.iter();
             let is_up = brokers.any(|it| it.broker.id == id && it.is_fenced != Some(true));
-            Ok::<_, Failure>(!is_up || has_new_disk(&quorum, id))
+            Ok::<_, CommandFailure>(!is_up || has_new_disk(&quorum, id))
         };
         if begun.elapsed() >= HEARD_WITHIN && is_lost().await? {
             return Ok(false);
@@ -254,7 +265,7 @@ async fn is_heard(admin: &Admin, id: i32, context: &Context) -> Result<bool> {
             let message = format!(
                 "node {id} is not fetching from the quorum leader, although its broker is up"
             );
-            return Err(Failure::new(Exit::Unhealthy, message)
+            return Err(CommandFailure::new(ExitReason::Unhealthy, message)
                 .hint("it may be overloaded; to replace it, stop it first"));
         }
         sleep(LOOK_EVERY).await;
@@ -270,7 +281,7 @@ fn has_new_disk(quorum: &QuorumDescription, id: i32) -> bool {
 }
 
 /// Whether a node that has no vote is a controller, by its own settings.
-async fn should_vote(admin: &Admin, member: &Member, is_up: bool) -> bool {
+async fn should_vote(admin: &Admin, member: &ClusterMember, is_up: bool) -> bool {
     if member.is_voter || !member.is_broker {
         return true;
     }
@@ -286,8 +297,8 @@ async fn should_vote(admin: &Admin, member: &Member, is_up: bool) -> bool {
 }
 
 /// Partitions that no other broker has completely.
-fn only_there(look: &Look, id: i32) -> Vec<String> {
-    let partitions = look.partitions().into_iter();
+fn only_there(snapshot: &ClusterSnapshot, id: i32) -> Vec<String> {
+    let partitions = snapshot.partitions().into_iter();
     let alone = partitions.filter(|(_, partition, _)| partition.isr == [id]);
     alone
         .map(|(topic, partition, _)| format!("{topic}/{}", partition.index))
@@ -295,9 +306,9 @@ fn only_there(look: &Look, id: i32) -> Vec<String> {
 }
 
 /// Partitions that have no leader.
-fn offline(look: &Look) -> Vec<String> {
-    let partitions = look.partitions().into_iter();
-    let offline = partitions.filter(|(_, _, state)| *state == State::Offline);
+fn offline(snapshot: &ClusterSnapshot) -> Vec<String> {
+    let partitions = snapshot.partitions().into_iter();
+    let offline = partitions.filter(|(_, _, state)| *state == PartitionHealth::Offline);
     offline
         .map(|(topic, partition, _)| format!("{topic}/{}", partition.index))
         .collect()
@@ -312,7 +323,11 @@ fn disk_advice(failed: &[&str]) -> String {
     )
 }
 
-fn machine_advice(model: &settings::Model, member: &Member, votes: bool) -> String {
+fn machine_advice(
+    model: &settings::ReferenceBrokerConfig,
+    member: &ClusterMember,
+    votes: bool,
+) -> String {
     let host = member
         .address
         .as_ref()
@@ -334,13 +349,13 @@ fn machine_advice(model: &settings::Model, member: &Member, votes: bool) -> Stri
 }
 
 /// Starts the node where kcli reaches its machine, and else says what has to run there.
-async fn start(whole: &Whole<'_>, id: i32, is_up: bool, advice: &str) -> Result {
+async fn start(whole: &NodeRecoveryWaiter<'_>, id: i32, is_up: bool, advice: &str) -> Result {
     let mut unready = None;
     if whole.control.is_automatic() && !is_up {
         match whole.control.check(id).await {
             Ok(()) => {
                 // A service that has given up is stopped, too.
-                whole.control.stop(id, whole.patience).await?;
+                whole.control.stop(id, whole.max_wait).await?;
                 whole.control.start(id).await?;
                 whole.tell(id, "started");
                 return Ok(());
@@ -359,10 +374,14 @@ async fn start(whole: &Whole<'_>, id: i32, is_up: bool, advice: &str) -> Result 
 }
 
 /// Waits until a broker is registered.
-async fn wait_for_broker(whole: &Whole<'_>, member: &Member, until: Instant) -> Result {
+async fn wait_for_broker(
+    whole: &NodeRecoveryWaiter<'_>,
+    member: &ClusterMember,
+    until: Instant,
+) -> Result {
     let is_up = async || {
-        let look = whole.look().await;
-        look.is_ok_and(|look| look.up().contains(&member.id))
+        let snapshot = whole.snapshot().await;
+        snapshot.is_ok_and(|snapshot| snapshot.up().contains(&member.id))
     };
     while member.is_broker && !is_up().await {
         go_on(whole, member.id, until)?;
@@ -372,21 +391,21 @@ async fn wait_for_broker(whole: &Whole<'_>, member: &Member, until: Instant) -> 
 }
 
 /// Whether a node may still come.
-fn go_on(whole: &Whole<'_>, id: i32, until: Instant) -> Result {
+fn go_on(whole: &NodeRecoveryWaiter<'_>, id: i32, until: Instant) -> Result {
     if whole.context.interrupt.is_cancelled() {
-        return Err(Failure::reported(Exit::Interrupted));
+        return Err(CommandFailure::reported(ExitReason::Interrupted));
     }
     if Instant::now() < until {
         return Ok(());
     }
     let message = format!("node {id} has not come back yet");
-    Err(Failure::new(Exit::Unhealthy, message)
+    Err(CommandFailure::new(ExitReason::Unhealthy, message)
         .hint("start it on its new machine, then run the same command again to resume"))
 }
 
 /// Waits until the node follows the quorum with another disk than the former one.
 async fn wait_for_follower(
-    whole: &Whole<'_>,
+    whole: &NodeRecoveryWaiter<'_>,
     id: i32,
     former: Option<Uuid>,
     until: Instant,

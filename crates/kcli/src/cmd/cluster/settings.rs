@@ -2,10 +2,10 @@
 
 use client::Admin;
 use client::admin::{ConfigSource, Resource, ResourceKind};
-use config::server::Endpoint;
-use inspect::Look;
+use config::server::HostAndPort;
+use inspect::ClusterSnapshot;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// Keys that every node has for itself.
 const OWN: [&str; 4] = ["node.id", "broker.id", "process.roles", "broker.rack"];
@@ -26,13 +26,13 @@ pub(super) struct NewNode<'a> {
 }
 
 /// The settings in a broker's file. A secret has no value.
-pub(super) type Model = Vec<(String, Option<String>)>;
+pub(super) type ReferenceBrokerConfig = Vec<(String, Option<String>)>;
 
 /// The settings in the file of a running broker.
 ///
 /// # Errors
 /// It does not answer, or does not tell.
-pub(super) async fn of_broker(admin: &Admin, id: i32) -> Result<Model> {
+pub(super) async fn of_broker(admin: &Admin, id: i32) -> Result<ReferenceBrokerConfig> {
     let resource = Resource {
         kind: ResourceKind::Broker,
         name: id.to_string(),
@@ -55,27 +55,34 @@ pub(super) async fn of_broker(admin: &Admin, id: i32) -> Result<Model> {
 ///
 /// # Errors
 /// No other broker tells its settings.
-pub(super) async fn model(admin: &Admin, look: &Look, id: i32) -> Result<Model> {
-    let quorum = look.quorum.as_ref().and_then(|quorum| quorum.as_ref().ok());
+pub(super) async fn model(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+    id: i32,
+) -> Result<ReferenceBrokerConfig> {
+    let quorum = snapshot
+        .quorum
+        .as_ref()
+        .and_then(|quorum| quorum.as_ref().ok());
     let votes =
         |id: i32| quorum.is_some_and(|it| it.voters.iter().any(|voter| voter.node_id == id));
-    let mut others = look.up();
+    let mut others = snapshot.up();
     others.retain(|other| *other != id);
     others.sort_by_key(|other| !votes(*other));
     match others.first() {
         Some(other) => of_broker(admin, *other).await,
-        None => Err(Failure::failed("no other broker is up")),
+        None => Err(CommandFailure::failed("no other broker is up")),
     }
 }
 
 /// Whether the broker that the settings are from is a controller, too.
-pub(super) fn has_controller(model: &Model) -> bool {
+pub(super) fn has_controller(model: &ReferenceBrokerConfig) -> bool {
     let mut roles = model.iter().filter(|(key, _)| key == "process.roles");
     roles.any(|(_, roles)| roles.as_ref().is_some_and(|it| it.contains("controller")))
 }
 
 /// The text of the new node's file.
-pub(super) fn text(model: &Model, node: NewNode<'_>) -> String {
+pub(super) fn text(model: &ReferenceBrokerConfig, node: NewNode<'_>) -> String {
     let mut lines = vec![
         format!("node.id={}", node.id),
         format!("process.roles={}", node.roles),
@@ -145,7 +152,7 @@ fn at_host(listener: &str, host: &str) -> String {
 fn http_at_host(listener: &str, host: &str) -> String {
     let is_local = |host: &str| {
         let host = host.trim_matches(['[', ']']).to_owned();
-        Endpoint { host, port: 0 }.is_loopback()
+        HostAndPort { host, port: 0 }.is_loopback()
     };
     let address = listener.split_once("://").map(|(_, address)| address);
     let own_host = address.and_then(|it| Some(it.rsplit_once(':')?.0));
@@ -171,7 +178,7 @@ pub(super) fn to_paste(properties: &str, format: Option<&str>) -> String {
 mod tests {
     use super::*;
 
-    fn model() -> Model {
+    fn model() -> ReferenceBrokerConfig {
         let keys = [
             ("advertised.listeners", Some("PLAINTEXT://k1:9092")),
             ("broker.rack", Some("a")),

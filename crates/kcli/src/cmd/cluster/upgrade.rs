@@ -12,9 +12,9 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 use types::ErrorCode;
 
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -39,21 +39,21 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// A feature whose level can be raised.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Step {
+pub(super) struct FeatureUpgradeStep {
     pub(super) feature: &'static str,
     pub(super) from: i16,
     pub(super) to: i16,
 }
 
-impl Step {
-    fn item(&self, result: &'static str) -> Item {
-        Item::done(self.feature, result)
+impl FeatureUpgradeStep {
+    fn item(&self, result: &'static str) -> ItemResult {
+        ItemResult::done(self.feature, result)
             .with("LEVEL", json!(format!("{} -> {}", self.from, self.to)))
     }
 }
 
 /// Finds the features to raise, asks, and raises them.
-pub(super) async fn run(context: &Context) -> Result {
+pub(super) async fn run(context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let steps = steps(&admin).await?;
     if steps.is_empty() {
@@ -84,7 +84,7 @@ pub(super) async fn run(context: &Context) -> Result {
 
 /// The features whose supported level is higher than the one in force. A broker that is not upgraded yet does not
 /// hide them: the controller refuses and names it.
-pub(super) async fn steps(admin: &Admin) -> Result<Vec<Step>> {
+pub(super) async fn steps(admin: &Admin) -> Result<Vec<FeatureUpgradeStep>> {
     let cluster = admin.describe_cluster().await?;
     let up = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
     let ids: Vec<i32> = up.map(|it| it.broker.id).collect();
@@ -115,18 +115,21 @@ async fn supported_by(admin: &Admin, id: i32) -> Result<BrokerVersions> {
     let place = format!("API versions of broker {id}");
     let failure = match answer {
         Ok(Ok(versions)) => return Ok(versions),
-        Ok(Err(error)) => Failure::from(error),
+        Ok(Err(error)) => CommandFailure::from(error),
         Err(_elapsed) => {
-            Failure::failed(format!("no response within {} s", ANSWER_WITHIN.as_secs()))
+            CommandFailure::failed(format!("no response within {} s", ANSWER_WITHIN.as_secs()))
         }
     };
     Err(failure.at(&place))
 }
 
-fn steps_to(in_force: &BTreeMap<String, i16>, highest: &BTreeMap<&str, i16>) -> Vec<Step> {
+fn steps_to(
+    in_force: &BTreeMap<String, i16>,
+    highest: &BTreeMap<&str, i16>,
+) -> Vec<FeatureUpgradeStep> {
     let steps = LEVELS.into_iter().filter_map(|feature| {
         let (from, to) = (*in_force.get(feature)?, *highest.get(feature)?);
-        (to > from).then_some(Step { feature, from, to })
+        (to > from).then_some(FeatureUpgradeStep { feature, from, to })
     });
     let mut steps: Vec<_> = steps.collect();
     let brings_transactions = steps.iter().any(|step| {
@@ -135,7 +138,7 @@ fn steps_to(in_force: &BTreeMap<String, i16>, highest: &BTreeMap<&str, i16>) -> 
     let (feature, to) = TRANSACTION_VERSION;
     let from = in_force.get(feature).copied().unwrap_or(0);
     if brings_transactions && from < to {
-        steps.push(Step { feature, from, to });
+        steps.push(FeatureUpgradeStep { feature, from, to });
     }
     steps
 }
@@ -144,7 +147,11 @@ fn steps_to(in_force: &BTreeMap<String, i16>, highest: &BTreeMap<&str, i16>) -> 
 ///
 /// # Errors
 /// The controller's refusal names the nodes that are not ready.
-pub(super) async fn order(admin: &Admin, steps: &[Step], only_look: bool) -> Result<(), Error> {
+pub(super) async fn order(
+    admin: &Admin,
+    steps: &[FeatureUpgradeStep],
+    only_look: bool,
+) -> Result<(), Error> {
     let updates = steps.iter().map(|step| FeatureUpdateKey {
         feature: Str::from(step.feature),
         max_version_level: step.to,
@@ -168,19 +175,19 @@ pub(super) fn is_too_early(error: &Error) -> bool {
     error.code() == Some(ErrorCode::InvalidUpdateVersion)
 }
 
-fn explain(error: Error) -> Failure {
+fn explain(error: Error) -> CommandFailure {
     let hint = is_too_early(&error).then(|| {
         "every node must be upgraded, running and healthy: `kcli cluster health --wait 5m`; \
          remove a node that is permanently gone with `kcli broker decommission` or `kcli quorum \
          remove-voter`"
             .to_owned()
     });
-    Failure::from(error).hint_if(hint)
+    CommandFailure::from(error).hint_if(hint)
 }
 
 /// Waits until a broker shows the new levels, so that the next command sees them. A timeout is no failure: the levels
 /// are already raised.
-async fn wait_until_shown(admin: &Admin, steps: &[Step]) {
+async fn wait_until_shown(admin: &Admin, steps: &[FeatureUpgradeStep]) {
     let until = Instant::now() + SHOWN_WITHIN;
     // `Admin::api_versions` returns the answer from when the connection was made, which has the former levels.
     let request = protocol::messages::api_versions::ApiVersionsRequest {
@@ -225,7 +232,7 @@ mod tests {
             ("raudal.version", 2),
             ("group.version", 1),
         ];
-        let step = Step {
+        let step = FeatureUpgradeStep {
             feature: RAUDAL_VERSION,
             from: 1,
             to: 2,

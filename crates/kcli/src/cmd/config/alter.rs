@@ -10,9 +10,9 @@ use tokio::time::Instant;
 
 use super::resource;
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::items::{self, Item};
+use crate::items::{self, ItemResult};
 use crate::topics::config_value;
 
 /// How long brokers may take to apply a change.
@@ -41,7 +41,7 @@ macro_rules! verb_with_values {
             values: Vec<(String, String)>,
         }
 
-        impl From<$name> for Change {
+        impl From<$name> for ResourceConfigChange {
             fn from(verb: $name) -> Self {
                 let values = verb.values.into_iter();
                 Self {
@@ -68,7 +68,7 @@ verb_with_values! {
 
 /// Reset configs to their defaults.
 #[derive(Debug, Args)]
-pub(crate) struct Unset {
+pub(crate) struct ConfigUnsetArgs {
     /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
     #[arg(
         value_name = "TYPE/NAME",
@@ -81,8 +81,8 @@ pub(crate) struct Unset {
     keys: Vec<String>,
 }
 
-impl From<Unset> for Change {
-    fn from(unset: Unset) -> Self {
+impl From<ConfigUnsetArgs> for ResourceConfigChange {
+    fn from(unset: ConfigUnsetArgs) -> Self {
         let keys = unset.keys.into_iter();
         Self {
             resource: unset.resource,
@@ -93,13 +93,13 @@ impl From<Unset> for Change {
 
 /// The changes to make.
 #[derive(Debug)]
-pub(crate) struct Change {
+pub(crate) struct ResourceConfigChange {
     resource: Resource,
     ops: Vec<(String, AlterOp)>,
 }
 
 /// Makes all changes or none, and prints the values before and after.
-pub(crate) async fn run(change: Change, context: &Context) -> Result {
+pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let before = values(&admin, &change.resource).await;
     let altered = admin
@@ -116,7 +116,7 @@ pub(crate) async fn run(change: Change, context: &Context) -> Result {
         false => ("changed", changed_values(&admin, &change, &before).await),
     };
     for (key, op) in &change.ops {
-        let why = || why_idle(&after, key).or_else(|| why_idle(&before, key));
+        let why = || why_ignored(&after, key).or_else(|| why_ignored(&before, key));
         if let Some(hint) = resource::nearest_key(&change.resource, key) {
             context.remark(&format!("warning: {key} is not a known config; {hint}"));
         } else if *op != AlterOp::Delete
@@ -135,7 +135,7 @@ pub(crate) async fn run(change: Change, context: &Context) -> Result {
         } else {
             result
         };
-        Item::done(key.as_str(), result)
+        ItemResult::done(key.as_str(), result)
             .of_config()
             .with("BEFORE", value_of(&before, key))
             .with("AFTER", after)
@@ -146,7 +146,7 @@ pub(crate) async fn run(change: Change, context: &Context) -> Result {
 /// The values after the change. If the brokers do not show it in time, the values they show then.
 async fn changed_values(
     admin: &Admin,
-    change: &Change,
+    change: &ResourceConfigChange,
     before: &[ConfigEntry],
 ) -> Vec<ConfigEntry> {
     let until = Instant::now() + TAKEN_OVER_WITHIN;
@@ -173,7 +173,7 @@ async fn values(admin: &Admin, resource: &Resource) -> Vec<ConfigEntry> {
 }
 
 /// The broker's explanation for a key that it accepts but does not use.
-fn why_idle<'c>(configs: &'c [ConfigEntry], key: &str) -> Option<&'c str> {
+fn why_ignored<'c>(configs: &'c [ConfigEntry], key: &str) -> Option<&'c str> {
     let known = configs.iter().find(|config| config.name == key);
     let documentation = known?.documentation.as_deref()?;
     documentation
@@ -248,7 +248,10 @@ mod tests {
             config("a", "No effect: no reason."),
             config("b", "Does much."),
         ];
-        assert_eq!(why_idle(&configs, "a"), Some("No effect: no reason."));
-        assert_eq!(why_idle(&configs, "b").or(why_idle(&configs, "c")), None);
+        assert_eq!(why_ignored(&configs, "a"), Some("No effect: no reason."));
+        assert_eq!(
+            why_ignored(&configs, "b").or(why_ignored(&configs, "c")),
+            None
+        );
     }
 }

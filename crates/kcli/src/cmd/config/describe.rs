@@ -7,13 +7,13 @@ use serde_json::json;
 
 use super::resource;
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Fact, Rows, fact};
+use crate::output::{FieldValue, RowFields, TableCell, fact};
 
 /// Show the configs that are set, or all configs with --all.
 #[derive(Debug, Args)]
-pub(crate) struct Describe {
+pub(crate) struct ConfigDescribeArgs {
     /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
     #[arg(
         value_name = "TYPE/NAME",
@@ -30,7 +30,7 @@ pub(crate) struct Describe {
 }
 
 /// Describes it.
-pub(crate) async fn describe(describe: Describe, context: &Context) -> Result {
+pub(crate) async fn describe(describe: ConfigDescribeArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let asked = admin
         .describe_configs(&describe.resource, describe.docs)
@@ -56,8 +56,8 @@ fn is_set(config: &ConfigEntry) -> bool {
 }
 
 /// Prints configs with their source.
-pub(super) fn print(configs: &[&ConfigEntry], with_docs: bool, context: &Context) -> Result {
-    let rows = Rows::new(|config: &&ConfigEntry| config.name.clone())
+pub(super) fn print(configs: &[&ConfigEntry], with_docs: bool, context: &CommandContext) -> Result {
+    let rows = RowFields::new(|config: &&ConfigEntry| config.name.clone())
         .text("KEY", "name", |config| fact(&config.name))
         .text("VALUE", "value", |config| {
             fact(&config.value).shown(value(config))
@@ -76,18 +76,18 @@ pub(super) fn print(configs: &[&ConfigEntry], with_docs: bool, context: &Context
     context.output.print(&rows.report(configs))
 }
 
-fn value(config: &ConfigEntry) -> Cell {
+fn value(config: &ConfigEntry) -> TableCell {
     match config.is_sensitive {
-        true => Cell::from("(hidden)"),
-        false => Cell::config(&config.name, config.value.as_deref()),
+        true => TableCell::from("(hidden)"),
+        false => TableCell::config(&config.name, config.value.as_deref()),
     }
 }
 
-fn synonyms(config: &ConfigEntry) -> Fact {
+fn synonyms(config: &ConfigEntry) -> FieldValue {
     let all = || config.synonyms.iter();
     let json = all().map(|synonym| {
         json!({ "name": synonym.name, "value": synonym.value, "source": synonym.source.name() })
     });
     let texts = all().map(|s| format!("{}={}", s.name, s.value.as_deref().unwrap_or("-")));
-    fact(json.collect::<Vec<_>>()).shown(Cell::list(&texts.collect::<Vec<_>>()))
+    fact(json.collect::<Vec<_>>()).shown(TableCell::list(&texts.collect::<Vec<_>>()))
 }

@@ -6,12 +6,12 @@ use client::admin::{ConfigEntry, Resource};
 
 use super::{describe, resource};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 
 /// Show the values of the named configs.
 #[derive(Debug, Args)]
-pub(crate) struct Get {
+pub(crate) struct ConfigGetArgs {
     /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
     #[arg(
         value_name = "TYPE/NAME",
@@ -25,7 +25,7 @@ pub(crate) struct Get {
 }
 
 /// Shows them.
-pub(crate) async fn run(get: Get, context: &Context) -> Result {
+pub(crate) async fn run(get: ConfigGetArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let configs = match admin.describe_configs(&get.resource, false).await {
         Ok(configs) => configs,
@@ -39,7 +39,7 @@ pub(crate) async fn run(get: Get, context: &Context) -> Result {
         let found = configs.iter().find(|config| config.name == *key);
         shown.push(found.ok_or_else(|| {
             let name = resource::display(&get.resource);
-            Failure::failed(format!("{name} has no config {key}"))
+            CommandFailure::failed(format!("{name} has no config {key}"))
                 .hint_if(resource::nearest_key(&get.resource, key))
         })?);
     }

@@ -7,22 +7,22 @@ mod resource;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
-pub(crate) use describe::{Describe, describe};
+pub(crate) use describe::{ConfigDescribeArgs, describe};
 
 /// Verbs on settings.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Show the values of the named configs
-    Get(get::Get),
+    Get(get::ConfigGetArgs),
     /// Show the configs that are set, or all configs with --all
-    Describe(Describe),
+    Describe(ConfigDescribeArgs),
     /// Set configs
     Set(alter::Set),
     /// Reset configs to their defaults
-    Unset(alter::Unset),
+    Unset(alter::ConfigUnsetArgs),
     /// Append values to list configs
     Append(alter::Append),
     /// Remove values from list configs
@@ -30,7 +30,7 @@ pub(crate) enum Command {
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Get(get) => get::run(get, context).await,
         Command::Describe(command) => describe(command, context).await,

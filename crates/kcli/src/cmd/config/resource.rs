@@ -2,10 +2,10 @@
 
 use client::Error;
 use client::admin::{Resource, ResourceKind};
-use config::Scope;
+use config::ConfigKeyScope;
 use types::ErrorCode;
 
-use crate::failure::Failure;
+use crate::failure::CommandFailure;
 use crate::nearest::did_you_mean;
 use crate::numbers;
 
@@ -57,11 +57,11 @@ pub(crate) fn display(resource: &Resource) -> String {
 }
 
 /// The scope of the resource's config keys.
-pub(crate) fn scope(resource: &Resource) -> Scope {
+pub(crate) fn scope(resource: &Resource) -> ConfigKeyScope {
     match resource.kind {
-        ResourceKind::Topic => Scope::Topic,
-        ResourceKind::Broker => Scope::Broker,
-        ResourceKind::Group => Scope::Group,
+        ResourceKind::Topic => ConfigKeyScope::Topic,
+        ResourceKind::Broker => ConfigKeyScope::Broker,
+        ResourceKind::Group => ConfigKeyScope::Group,
     }
 }
 
@@ -70,7 +70,7 @@ pub(crate) fn nearest_key(resource: &Resource, key: &str) -> Option<String> {
     let scope = scope(resource);
     match config::key(scope, key) {
         Some(_) => None,
-        None => did_you_mean(key, config::keys(scope).iter().map(config::Key::name)),
+        None => did_you_mean(key, config::keys(scope).iter().map(config::ConfigKey::name)),
     }
 }
 
@@ -80,11 +80,11 @@ pub(crate) async fn explain<'k>(
     resource: &Resource,
     keys: impl Iterator<Item = &'k str>,
     error: Error,
-) -> Failure {
+) -> CommandFailure {
     if error.code() == Some(ErrorCode::UnknownTopicOrPartition) {
         return crate::topics::explain(admin.client(), &resource.name, error).await;
     }
-    let mut failure = Failure::from(error);
+    let mut failure = CommandFailure::from(error);
     // Raudal's error message already names the nearest key.
     let is_new = |hint: &String| !failure.message.contains(hint.as_str());
     let hints = keys.filter_map(|key| nearest_key(resource, key));

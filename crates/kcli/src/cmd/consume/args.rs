@@ -7,15 +7,15 @@ use clap_complete::ArgValueCompleter;
 use client::{IsolationLevel, Reset, Settings};
 use regex::Regex;
 
-use super::grep::Grep;
-use super::layout::Layout;
+use super::formatter::ConsoleFormatter;
+use super::grep::GrepCondition;
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::group_records::Decode;
-use crate::offset_spec::{self, Point, Range};
-use crate::output::Format;
-use crate::template::Template;
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::group_records::DecodeFormat;
+use crate::offset_spec::{self, LogPoint, OffsetRangeSpec};
+use crate::output::OutputFormat;
+use crate::template::RecordTemplate;
 use crate::topics::property;
 
 /// How long the group's coordinator may take to answer.
@@ -23,7 +23,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
 /// The arguments of `kcli consume`.
 #[derive(Debug, Args)]
-pub(crate) struct Consume {
+pub(crate) struct ConsumeArgs {
     /// The topics to consume
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     pub(super) topics: Vec<String>,
@@ -62,11 +62,11 @@ pub(crate) struct Consume {
     #[arg(long, value_name = "MS")]
     timeout_ms: Option<u64>,
     /// The output template for each record: %k %v %t %p %o %h{..} %d{..} (see: kcli help format)
-    #[arg(short = 'f', long, value_name = "TEMPLATE", value_parser = Template::parse)]
-    format: Option<Template>,
+    #[arg(short = 'f', long, value_name = "TEMPLATE", value_parser = RecordTemplate::parse)]
+    format: Option<RecordTemplate>,
     /// Print only matching records: RE matches the value, k:RE the key, and h:NAME=RE a header
-    #[arg(long, value_name = "RE", value_parser = Grep::parse)]
-    pub(super) grep: Vec<Grep>,
+    #[arg(long, value_name = "RE", value_parser = GrepCondition::parse)]
+    pub(super) grep: Vec<GrepCondition>,
     /// Also print each record's key
     #[arg(long)]
     print_key: bool,
@@ -84,7 +84,7 @@ pub(crate) struct Consume {
     print_offset: bool,
     /// Decode the records of an internal topic: offsets for `__consumer_offsets`
     #[arg(long, value_enum, value_name = "WHAT", conflicts_with = "format")]
-    decode: Option<Decode>,
+    decode: Option<DecodeFormat>,
     /// The isolation level; `read_committed` skips aborted transactions and waits for open ones [default: `read_uncommitted`]
     #[arg(long, value_name = "LEVEL", value_parser = isolation_level)]
     isolation_level: Option<IsolationLevel>,
@@ -108,11 +108,11 @@ pub(crate) struct Consume {
 
 /// How events are printed.
 #[derive(Debug, Clone)]
-pub(super) enum Style {
+pub(super) enum RecordPrintStyle {
     /// Field by field, as Kafka's console consumer does.
-    Layout(Layout),
+    Layout(ConsoleFormatter),
     /// By a template.
-    Template(Template),
+    Template(RecordTemplate),
     /// One object a line.
     JsonLines,
     /// One array of objects.
@@ -121,17 +121,17 @@ pub(super) enum Style {
     Csv,
 }
 
-impl Consume {
+impl ConsumeArgs {
     /// Checks combinations of options, before any request is sent.
     pub(super) fn check(&self) -> Result {
         if self.topics.is_empty() && self.regex.is_none() {
-            return Err(Failure::usage("no topic specified").hint("see `kcli topic list`"));
+            return Err(CommandFailure::usage("no topic specified").hint("see `kcli topic list`"));
         }
         Ok(())
     }
 
     /// The client settings with all options applied.
-    pub(super) fn settings(&self, context: &Context) -> Result<Settings> {
+    pub(super) fn settings(&self, context: &CommandContext) -> Result<Settings> {
         let mut settings = context.settings.clone();
         let chooses = self.offset.is_some() || self.tail.is_some() || self.partitions.is_some();
         if let (None, Some(origin), true) = (&self.group, &context.group_origin, chooses) {
@@ -171,20 +171,20 @@ impl Consume {
     /// Refuses options for what a group decides itself.
     fn check_group(&self) -> Result {
         if self.partitions.is_some() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "-p cannot be used with a group, which assigns partitions to its members",
             )
             .hint("omit --group to consume a specific partition"));
         }
         if self.offset.is_some() || self.tail.is_some() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "--offset cannot be used with a group, which resumes at its committed offsets",
             )
             .hint("`kcli group reset GROUP --to WORD` changes the committed offsets")
             .hint("--from-beginning applies to partitions without a committed offset"));
         }
         if self.regex.is_some() && !self.topics.is_empty() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "--regex: a group subscribes either to topic names or to a pattern, not both",
             )
             .hint("specify one pattern that matches all the topics"));
@@ -193,18 +193,18 @@ impl Consume {
     }
 
     /// The range of offsets to read, and whether the user gave its start.
-    pub(super) fn range(&self, context: &Context) -> Result<(Range, bool)> {
-        let plain = |from| Range { from, to: None };
+    pub(super) fn range(&self, context: &CommandContext) -> Result<(OffsetRangeSpec, bool)> {
+        let plain = |from| OffsetRangeSpec { from, to: None };
         let mut range = match (&self.offset, self.tail, self.from_beginning) {
             (Some(text), ..) => {
-                offset_spec::parse(text, context.now_ms()).map_err(Failure::usage)?
+                offset_spec::parse(text, context.now_ms()).map_err(CommandFailure::usage)?
             }
-            (None, Some(count), _) => plain(Point::BeforeEnd(count.into())),
-            (None, None, true) => plain(Point::Start),
-            (None, None, false) => plain(Point::End),
+            (None, Some(count), _) => plain(LogPoint::BeforeEnd(count.into())),
+            (None, None, true) => plain(LogPoint::Start),
+            (None, None, false) => plain(LogPoint::End),
         };
         if self.exit_at_end && range.to.is_none() {
-            range.to = Some(Point::End);
+            range.to = Some(LogPoint::End);
         }
         let is_start_given = self.offset.is_some() || self.tail.is_some() || self.from_beginning;
         Ok((range, is_start_given))
@@ -216,38 +216,42 @@ impl Consume {
     }
 
     /// How long to wait for another event.
-    pub(super) fn idle_max(&self, context: &Context) -> Option<Duration> {
+    pub(super) fn idle_max(&self, context: &CommandContext) -> Option<Duration> {
         self.timeout_ms
             .map(Duration::from_millis)
             .or(context.timeout_given)
     }
 
-    pub(super) fn style(&self, format: Format) -> Result<Style> {
+    pub(super) fn style(&self, format: OutputFormat) -> Result<RecordPrintStyle> {
         match (format, &self.format) {
-            (Format::Jsonl, None) => Ok(Style::JsonLines),
-            (Format::Json, None) => Ok(Style::Json),
-            (Format::Csv, None) => Ok(Style::Csv),
-            (Format::Table, Some(template)) => Ok(Style::Template(template.clone())),
-            (Format::Table, None) => Ok(Style::Layout(self.layout()?)),
-            (Format::Wide, None) => Ok(Style::Layout(Layout::everything())),
-            (Format::Yaml | Format::Name, _) => Err(Failure::usage(
+            (OutputFormat::Jsonl, None) => Ok(RecordPrintStyle::JsonLines),
+            (OutputFormat::Json, None) => Ok(RecordPrintStyle::Json),
+            (OutputFormat::Csv, None) => Ok(RecordPrintStyle::Csv),
+            (OutputFormat::Table, Some(template)) => {
+                Ok(RecordPrintStyle::Template(template.clone()))
+            }
+            (OutputFormat::Table, None) => Ok(RecordPrintStyle::Layout(self.layout()?)),
+            (OutputFormat::Wide, None) => {
+                Ok(RecordPrintStyle::Layout(ConsoleFormatter::everything()))
+            }
+            (OutputFormat::Yaml | OutputFormat::Name, _) => Err(CommandFailure::usage(
                 "records cannot be printed in this format: use -o json, jsonl, csv or wide",
             )),
-            (_, Some(_)) => Err(Failure::usage(
+            (_, Some(_)) => Err(CommandFailure::usage(
                 "-f and -o cannot be combined: both set the output format of records",
             )),
         }
     }
 
-    fn layout(&self) -> Result<Layout> {
-        let mut layout = Layout::default();
+    fn layout(&self) -> Result<ConsoleFormatter> {
+        let mut layout = ConsoleFormatter::default();
         layout.has_key = self.print_key || self.decode.is_some();
         layout.has_headers = self.print_headers;
         layout.has_timestamp = self.print_timestamp;
         layout.has_partition = self.print_partition;
         layout.has_offset = self.print_offset;
         for (key, value) in &self.properties {
-            layout.set(key, value).map_err(Failure::usage)?;
+            layout.set(key, value).map_err(CommandFailure::usage)?;
         }
         Ok(layout)
     }

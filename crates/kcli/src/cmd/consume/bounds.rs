@@ -6,19 +6,19 @@ use client::Consumer;
 use client::consumer::ConsumerRecord;
 use types::{Offset, TopicPartition};
 
-use super::start::Part;
+use super::start::PartitionReadRange;
 
 /// The wanted range of each partition.
 #[derive(Debug)]
-pub(super) struct Bounds {
+pub(super) struct ConsumeBounds {
     /// The first wanted offset, of partitions that are read from an earlier offset on.
     firsts: BTreeMap<TopicPartition, Offset>,
     /// The end offset (exclusive), of partitions that have one.
     ends: BTreeMap<TopicPartition, Offset>,
 }
 
-impl Bounds {
-    pub(super) fn new(parts: &BTreeMap<TopicPartition, Part>) -> Self {
+impl ConsumeBounds {
+    pub(super) fn new(parts: &BTreeMap<TopicPartition, PartitionReadRange>) -> Self {
         let ends = parts
             .iter()
             .filter_map(|(partition, part)| Some((partition.clone(), part.to?)));

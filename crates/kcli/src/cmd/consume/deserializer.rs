@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 /// What the bytes of a key, a value or a header are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Deserializer {
+pub(super) enum ConsoleDeserializer {
     /// Text, or bytes that are printed as they are.
     #[default]
     Bytes,
@@ -16,7 +16,7 @@ pub(super) enum Deserializer {
     Boolean,
 }
 
-impl Deserializer {
+impl ConsoleDeserializer {
     /// Parses the name of a class, with or without its package.
     ///
     /// # Errors
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     fn text(class: &str, bytes: &[u8]) -> String {
-        let deserializer = Deserializer::parse(class).expect(class);
+        let deserializer = ConsoleDeserializer::parse(class).expect(class);
         String::from_utf8_lossy(&deserializer.text(bytes)).into_owned()
     }
 
@@ -106,6 +106,6 @@ mod tests {
                 "{class}"
             );
         }
-        assert!(Deserializer::parse("io.confluent.KafkaAvroDeserializer").is_err());
+        assert!(ConsoleDeserializer::parse("io.confluent.KafkaAvroDeserializer").is_err());
     }
 }

@@ -5,41 +5,41 @@ use regex::bytes::Regex;
 
 /// One condition.
 #[derive(Debug, Clone)]
-pub(super) struct Grep {
-    place: Place,
+pub(super) struct GrepCondition {
+    field: GrepField,
     regex: Regex,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Place {
+enum GrepField {
     Value,
     Key,
     Header(String),
 }
 
-impl Grep {
+impl GrepCondition {
     /// Reads `RE`, `v:RE`, `k:RE` or `h:NAME=RE`.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
-        let (place, pattern) = match text.split_at_checked(2) {
-            Some(("v:", pattern)) => (Place::Value, pattern),
-            Some(("k:", pattern)) => (Place::Key, pattern),
+        let (field, pattern) = match text.split_at_checked(2) {
+            Some(("v:", pattern)) => (GrepField::Value, pattern),
+            Some(("k:", pattern)) => (GrepField::Key, pattern),
             Some(("h:", rest)) => match rest.split_once('=') {
-                Some((name, pattern)) => (Place::Header(name.to_owned()), pattern),
+                Some((name, pattern)) => (GrepField::Header(name.to_owned()), pattern),
                 None => return Err("expected h:NAME=RE".to_owned()),
             },
-            _ => (Place::Value, text),
+            _ => (GrepField::Value, text),
         };
         let regex = Regex::new(pattern).map_err(|error| error.to_string())?;
-        Ok(Self { place, regex })
+        Ok(Self { field, regex })
     }
 
     /// Whether the event matches. A null field never matches.
     pub(super) fn matches(&self, record: &ConsumerRecord) -> bool {
         let is_match = |bytes: Option<&bytes::Bytes>| bytes.is_some_and(|b| self.regex.is_match(b));
-        match &self.place {
-            Place::Value => is_match(record.value.as_ref()),
-            Place::Key => is_match(record.key.as_ref()),
-            Place::Header(name) => {
+        match &self.field {
+            GrepField::Value => is_match(record.value.as_ref()),
+            GrepField::Key => is_match(record.key.as_ref()),
+            GrepField::Header(name) => {
                 let headers = record.headers.iter().filter(|header| *header.key == **name);
                 headers
                     .into_iter()
@@ -69,7 +69,9 @@ mod tests {
             producer_id: -1,
             producer_epoch: -1,
         };
-        Grep::parse(pattern).expect(pattern).matches(&record)
+        GrepCondition::parse(pattern)
+            .expect(pattern)
+            .matches(&record)
     }
 
     #[test]
@@ -84,7 +86,7 @@ mod tests {
 
     #[test]
     fn patterns_that_are_none_are_refused() {
-        assert!(Grep::parse("(").is_err());
-        assert!(Grep::parse("h:x").is_err());
+        assert!(GrepCondition::parse("(").is_err());
+        assert!(GrepCondition::parse("h:x").is_err());
     }
 }

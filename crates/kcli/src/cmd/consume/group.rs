@@ -11,13 +11,13 @@ use client::{Client, GroupConsumer, IsolationLevel, Settings};
 use tokio::time::Instant;
 use types::TopicPartition;
 
-use super::args::{Consume, Style};
-use super::ending::{End, POLL_WAIT, conclude, warn_about_trouble};
-use super::held_back::{Ends, HeldBack};
-use super::printer::Printer;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use super::args::{ConsumeArgs, RecordPrintStyle};
+use super::printer::RecordPrinter;
+use super::termination::{ConsumeEndReason, POLL_WAIT, conclude, warn_about_trouble};
+use super::unstable_partitions::{PartitionEndOffsets, UnstablePartitions};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::check_reader;
 use crate::topics;
 
@@ -29,10 +29,10 @@ const EMPTY_WITHIN: Duration = Duration::from_secs(10);
 
 /// Reads and prints events.
 pub(super) async fn run(
-    consume: &Consume,
+    consume: &ConsumeArgs,
     settings: Settings,
-    style: Style,
-    context: &Context,
+    style: RecordPrintStyle,
+    context: &CommandContext,
 ) -> Result {
     let client = context.client_with(settings.client).await?;
     let selection = selection(consume, &client).await?;
@@ -42,24 +42,25 @@ pub(super) async fn run(
         consume,
         context,
         consumer,
-        printer: Printer::new(style, context.output.has_header).decoding(consume.is_decoded()),
+        printer: RecordPrinter::new(style, context.output.has_header)
+            .decoding(consume.is_decoded()),
         isolation_level,
-        held_back: HeldBack::new(isolation_level),
+        held_back: UnstablePartitions::new(isolation_level),
         settled_at: None,
         idle_since: None,
-        is_told: false,
+        is_reported: false,
     };
     let outcome = member.read().await;
     let finished = member.printer.finish();
     let closed = member.consumer.close().await;
     let concluded = conclude(outcome, finished, &member.printer, context);
-    concluded.and(closed.map_err(Failure::from))
+    concluded.and(closed.map_err(CommandFailure::from))
 }
 
 /// Prints events up to `max` in all, and flushes them. Returns the number of events whose offsets may be committed,
 /// and whether `max` was reached.
 fn print(
-    printer: &mut Printer,
+    printer: &mut RecordPrinter,
     records: &[ConsumerRecord],
     is_wanted: impl Fn(&ConsumerRecord) -> bool,
     max: Option<u64>,
@@ -81,7 +82,7 @@ fn print(
     }
 }
 
-async fn selection(consume: &Consume, client: &Client) -> Result<Selection> {
+async fn selection(consume: &ConsumeArgs, client: &Client) -> Result<Selection> {
     if let Some(regex) = &consume.regex {
         let matches = regex.clone();
         return Ok(Selection::Pattern {
@@ -97,7 +98,7 @@ async fn selection(consume: &Consume, client: &Client) -> Result<Selection> {
     Ok(Selection::topics(names))
 }
 
-fn ends(consumer: &GroupConsumer) -> impl Iterator<Item = Ends<'_>> {
+fn ends(consumer: &GroupConsumer) -> impl Iterator<Item = PartitionEndOffsets<'_>> {
     let assigned = consumer.assignment().iter();
     assigned.map(|it| {
         (
@@ -109,31 +110,31 @@ fn ends(consumer: &GroupConsumer) -> impl Iterator<Item = Ends<'_>> {
 }
 
 struct Member<'a> {
-    consume: &'a Consume,
-    context: &'a Context,
+    consume: &'a ConsumeArgs,
+    context: &'a CommandContext,
     consumer: GroupConsumer,
-    printer: Printer,
+    printer: RecordPrinter,
     isolation_level: IsolationLevel,
-    held_back: HeldBack,
+    held_back: UnstablePartitions,
     /// When the group finished its last rebalance.
     settled_at: Option<Instant>,
     /// When the last event arrived, or when the group became stable if that was later.
     idle_since: Option<Instant>,
-    is_told: bool,
+    is_reported: bool,
 }
 
 impl Member<'_> {
-    async fn read(&mut self) -> Result<End> {
+    async fn read(&mut self) -> Result<ConsumeEndReason> {
         let idle_max = self.consume.idle_max(self.context);
         let begun = Instant::now();
         if self.consume.max_messages == Some(0) {
-            return Ok(End::Done);
+            return Ok(ConsumeEndReason::Done);
         }
         loop {
             let idle_left = self.idle_left(idle_max, begun);
             let records = tokio::select! {
                 records = self.consumer.poll(idle_left.min(POLL_WAIT)) => records,
-                () = self.context.interrupt.cancelled() => return Ok(End::Interrupted),
+                () = self.context.interrupt.cancelled() => return Ok(ConsumeEndReason::Interrupted),
             };
             self.warn_about_changes();
             let records = records?;
@@ -144,16 +145,16 @@ impl Member<'_> {
                 self.idle_since = Some(Instant::now());
             }
             if self.print(&records)? {
-                return Ok(End::Done);
+                return Ok(ConsumeEndReason::Done);
             }
             check_reader()?;
             let trouble = self.consumer.trouble();
             let trouble = trouble.as_ref().map(|(age, error)| (*age, error));
-            warn_about_trouble(trouble, &mut self.is_told, self.context);
+            warn_about_trouble(trouble, &mut self.is_reported, self.context);
             self.held_back.watch(ends(&self.consumer), self.context);
             if self.consume.exit_at_end && self.is_settled() && self.is_at_end() {
                 self.held_back.stops(ends(&self.consumer), self.context);
-                return Ok(End::Done);
+                return Ok(ConsumeEndReason::Done);
             }
             if records.is_empty() && self.idle_left(idle_max, begun).is_zero() {
                 return self.stopped();
@@ -219,18 +220,18 @@ impl Member<'_> {
     }
 
     /// Ends reading after the time without events is up. That is a success if the brokers answer.
-    fn stopped(&self) -> Result<End> {
+    fn stopped(&self) -> Result<ConsumeEndReason> {
         if let Some((_, error)) = self.consumer.trouble() {
             let message = format!("stopped while the brokers were not responding: {error}");
-            return Err(Failure::new(Exit::Unreachable, message));
+            return Err(CommandFailure::new(ExitReason::Unreachable, message));
         }
         if self.idle_since.is_none() {
             let message = "stopped before the group had assigned its partitions";
-            return Err(Failure::new(Exit::Unreachable, message).hint(
+            return Err(CommandFailure::new(ExitReason::Unreachable, message).hint(
                 "another member may be holding up the rebalance: see `kcli group describe`",
             ));
         }
-        Ok(End::Done)
+        Ok(ConsumeEndReason::Done)
     }
 
     fn warn_about_changes(&mut self) {
@@ -252,7 +253,7 @@ impl Member<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cmd::consume::layout::Layout;
+    use crate::cmd::consume::formatter::ConsoleFormatter;
 
     fn records(count: i64) -> Vec<ConsumerRecord> {
         let record = |offset| ConsumerRecord {
@@ -271,14 +272,14 @@ mod tests {
         (0..count).map(record).collect()
     }
 
-    fn printer() -> Printer {
-        Printer::new(Style::Layout(Layout::default()), true)
+    fn printer() -> RecordPrinter {
+        RecordPrinter::new(RecordPrintStyle::Layout(ConsoleFormatter::default()), true)
     }
 
     #[test]
     fn what_could_not_be_written_is_not_done_with() {
         for max in [None, Some(5)] {
-            let mut full = printer().writing(|_bytes| Err(Failure::failed("no space left")));
+            let mut full = printer().writing(|_bytes| Err(CommandFailure::failed("no space left")));
             let (done_count, printed) = print(&mut full, &records(10), |_| true, max);
             assert_eq!(done_count, 0, "{max:?}");
             assert!(printed.is_err());

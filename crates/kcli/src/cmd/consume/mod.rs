@@ -2,20 +2,20 @@
 
 mod args;
 mod bounds;
+mod decode;
 mod deserializer;
-mod ending;
 mod export_summary;
+mod formatter;
 mod grep;
 mod group;
-mod held_back;
 pub(crate) mod json_record;
-mod layout;
-mod meaning;
 mod printer;
 mod run;
 mod start;
+mod termination;
+mod unstable_partitions;
 
-pub(crate) use args::Consume;
-pub(crate) use layout::KEYS as FORMATTER_KEYS;
+pub(crate) use args::ConsumeArgs;
+pub(crate) use formatter::KEYS as FORMATTER_KEYS;
 pub(crate) use printer::CSV_HEADER;
 pub(crate) use run::run;

@@ -4,13 +4,13 @@ use std::borrow::Cow;
 
 use client::consumer::ConsumerRecord;
 
-use super::args::Style;
+use super::args::RecordPrintStyle;
+use super::decode::DecodedKeyValue;
 use super::json_record;
-use super::meaning::Meaning;
 use crate::bytes_text;
 use crate::failure::Result;
 use crate::output::write_stdout;
-use crate::template::Fields;
+use crate::template::TemplateFields;
 
 /// The first line of `-o csv`.
 pub(crate) const CSV_HEADER: &str = "topic,partition,offset,timestamp,key,value\n";
@@ -19,8 +19,8 @@ const CHUNK_BYTES: usize = 64 * 1024;
 
 /// Formats events and buffers them.
 #[derive(Debug)]
-pub(super) struct Printer {
-    style: Style,
+pub(super) struct RecordPrinter {
+    style: RecordPrintStyle,
     has_header: bool,
     is_decoding: bool,
     printed_count: u64,
@@ -28,8 +28,8 @@ pub(super) struct Printer {
     write: fn(&[u8]) -> Result,
 }
 
-impl Printer {
-    pub(super) fn new(style: Style, has_header: bool) -> Self {
+impl RecordPrinter {
+    pub(super) fn new(style: RecordPrintStyle, has_header: bool) -> Self {
         Self {
             style,
             has_header,
@@ -63,7 +63,10 @@ impl Printer {
     pub(super) fn print(&mut self, record: &ConsumerRecord) -> Result {
         let is_first = self.printed_count == 0;
         self.printed_count += 1;
-        let meaning = self.is_decoding.then(|| Meaning::of(record)).flatten();
+        let meaning = self
+            .is_decoding
+            .then(|| DecodedKeyValue::of(record))
+            .flatten();
         let in_words = meaning.as_ref().map(|meaning| meaning.in_words(record));
         let record = in_words.as_ref().unwrap_or(record);
         let json = || {
@@ -75,19 +78,19 @@ impl Printer {
         };
         let out = &mut self.buffer;
         match &self.style {
-            Style::Layout(layout) => layout.render(record, out),
-            Style::Template(template) => {
+            RecordPrintStyle::Layout(layout) => layout.render(record, out),
+            RecordPrintStyle::Template(template) => {
                 template.render(&fields(record, self.printed_count), out);
             }
-            Style::JsonLines => {
+            RecordPrintStyle::JsonLines => {
                 out.extend(json());
                 out.push(b'\n');
             }
-            Style::Json => {
+            RecordPrintStyle::Json => {
                 out.extend_from_slice(if is_first { b"[\n" } else { b",\n" });
                 out.extend(json());
             }
-            Style::Csv => {
+            RecordPrintStyle::Csv => {
                 if is_first && self.has_header {
                     out.extend_from_slice(CSV_HEADER.as_bytes());
                 }
@@ -111,7 +114,7 @@ impl Printer {
 
     /// Writes the end of the output, such as the closing bracket of a JSON array.
     pub(super) fn finish(&mut self) -> Result {
-        if matches!(self.style, Style::Json) {
+        if matches!(self.style, RecordPrintStyle::Json) {
             let end: &[u8] = if self.printed_count == 0 {
                 b"[]\n"
             } else {
@@ -123,9 +126,9 @@ impl Printer {
     }
 }
 
-fn fields(record: &ConsumerRecord, iteration: u64) -> Fields<'_> {
+fn fields(record: &ConsumerRecord, iteration: u64) -> TemplateFields<'_> {
     let headers = record.headers.iter();
-    Fields {
+    TemplateFields {
         topic: &record.topic,
         partition: record.partition,
         offset: record.offset,
@@ -167,7 +170,7 @@ mod tests {
 
     use super::*;
     use crate::cmd::produce::parse_json_line;
-    use crate::template::Template;
+    use crate::template::RecordTemplate;
 
     /// Compact JSON documents with numbers in every notation, and with any strings.
     fn document() -> impl Strategy<Value = String> {
@@ -192,8 +195,8 @@ mod tests {
         })
     }
 
-    fn printed(style: Style, record: &ConsumerRecord) -> String {
-        let mut printer = Printer::new(style, false);
+    fn printed(style: RecordPrintStyle, record: &ConsumerRecord) -> String {
+        let mut printer = RecordPrinter::new(style, false);
         printer.print(record).expect("buffered");
         String::from_utf8(printer.buffer).expect("UTF-8")
     }
@@ -219,12 +222,12 @@ mod tests {
                 producer_epoch: -1,
             };
             let template = |text| {
-                printed(Style::Template(Template::parse(text).expect("a template")), &record)
+                printed(RecordPrintStyle::Template(RecordTemplate::parse(text).expect("a template")), &record)
             };
             prop_assert_eq!(template("%k %v %h{%v}"), format!("{json} {json} {json}"));
             prop_assert_eq!(template("%v{json}"), Value::from(json.as_str()).to_string());
 
-            for style in [Style::JsonLines, Style::Json] {
+            for style in [RecordPrintStyle::JsonLines, RecordPrintStyle::Json] {
                 let export = printed(style, &record);
                 let imported = parse_json_line(export.trim_start_matches('[').as_bytes());
                 let imported = imported.expect("an export");
@@ -238,7 +241,7 @@ mod tests {
             } else {
                 json
             };
-            prop_assert_eq!(printed(Style::Csv, &record), format!("t,0,0,0,{field},{field}\n"));
+            prop_assert_eq!(printed(RecordPrintStyle::Csv, &record), format!("t,0,0,0,{field},{field}\n"));
         }
     }
 }

@@ -7,22 +7,22 @@ use client::{Admin, Consumer, IsolationLevel, OffsetSpec, Reset};
 use tokio::time::Instant;
 use types::TopicPartition;
 
-use super::args::{Consume, Style};
-use super::bounds::Bounds;
-use super::ending::{End, POLL_WAIT, conclude, warn_about_trouble};
+use super::args::{ConsumeArgs, RecordPrintStyle};
+use super::bounds::ConsumeBounds;
 use super::export_summary;
 use super::group;
-use super::held_back::HeldBack;
-use super::printer::Printer;
-use super::start::{self, Part};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::offset_spec::Point;
+use super::printer::RecordPrinter;
+use super::start::{self, PartitionReadRange};
+use super::termination::{ConsumeEndReason, POLL_WAIT, conclude, warn_about_trouble};
+use super::unstable_partitions::UnstablePartitions;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::offset_spec::LogPoint;
 use crate::output::check_reader;
 
 /// Reads and prints events.
-pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
+pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Result {
     consume.check()?;
     let style = consume.style(context.output.format)?;
     let settings = consume.settings(context)?;
@@ -43,10 +43,10 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
         context.remark(&why);
     }
     let isolation_level = config.isolation_level;
-    let mut held_back = HeldBack::new(isolation_level);
-    let is_to_end = range.to == Some(Point::End);
+    let mut held_back = UnstablePartitions::new(isolation_level);
+    let is_to_end = range.to == Some(LogPoint::End);
     let is_export =
-        is_to_end && matches!(style, Style::JsonLines) && consume.max_messages.is_none();
+        is_to_end && matches!(style, RecordPrintStyle::JsonLines) && consume.max_messages.is_none();
     let mut unstable_count = 0;
     if is_export || (is_to_end && isolation_level == IsolationLevel::ReadCommitted) {
         let latest = |level| start::offsets(&admin, &partitions, OffsetSpec::Latest, level);
@@ -66,8 +66,9 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
     for (partition, part) in &parts {
         consumer.assign(partition.clone(), part.from);
     }
-    let mut printer = Printer::new(style, context.output.has_header).decoding(consume.is_decoded());
-    let bounds = Bounds::new(&parts);
+    let mut printer =
+        RecordPrinter::new(style, context.output.has_header).decoding(consume.is_decoded());
+    let bounds = ConsumeBounds::new(&parts);
     let reading = read(
         &consume,
         context,
@@ -79,7 +80,7 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
     let outcome = reading.await;
     let finished = printer.finish();
     if is_export
-        && matches!(outcome, Ok(End::Done))
+        && matches!(outcome, Ok(ConsumeEndReason::Done))
         && let Some(remark) =
             export_summary::remark(isolation_level, consumer.skipped_aborts(), unstable_count)
     {
@@ -89,25 +90,25 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
 }
 
 async fn read(
-    consume: &Consume,
-    context: &Context,
+    consume: &ConsumeArgs,
+    context: &CommandContext,
     consumer: &mut Consumer,
-    bounds: &Bounds,
-    printer: &mut Printer,
-    held_back: &mut HeldBack,
-) -> Result<End> {
+    bounds: &ConsumeBounds,
+    printer: &mut RecordPrinter,
+    held_back: &mut UnstablePartitions,
+) -> Result<ConsumeEndReason> {
     let idle_max = consume.idle_max(context);
     let mut last_event = Instant::now();
     let mut is_told = false;
     if bounds.stop_finished(consumer) || consume.max_messages == Some(0) {
-        return Ok(End::Done);
+        return Ok(ConsumeEndReason::Done);
     }
     loop {
         let idle_left = idle_max.map(|max| max.saturating_sub(last_event.elapsed()));
         let wait = idle_left.map_or(POLL_WAIT, |left| left.min(POLL_WAIT));
         let records = tokio::select! {
             records = consumer.poll(wait) => records?,
-            () = context.interrupt.cancelled() => return Ok(End::Interrupted),
+            () = context.interrupt.cancelled() => return Ok(ConsumeEndReason::Interrupted),
         };
         if !records.is_empty() {
             last_event = Instant::now();
@@ -118,7 +119,7 @@ async fn read(
             if is_wanted {
                 printer.print(record)?;
                 if consume.max_messages == Some(printer.printed_count()) {
-                    return Ok(End::Done);
+                    return Ok(ConsumeEndReason::Done);
                 }
             }
         }
@@ -134,7 +135,7 @@ async fn read(
         };
         held_back.watch(consumer.assignment().map(ends), context);
         if bounds.stop_finished(consumer) {
-            return Ok(End::Done);
+            return Ok(ConsumeEndReason::Done);
         }
         if idle_max.is_some_and(|max| last_event.elapsed() >= max) {
             return stopped(consumer, bounds);
@@ -144,15 +145,15 @@ async fn read(
 
 /// Ends reading after the time without events is up. That is a success if no end offset was asked for and the brokers
 /// answer. Otherwise it is a failure: an incomplete topic must not pass for a complete one.
-fn stopped(consumer: &Consumer, bounds: &Bounds) -> Result<End> {
+fn stopped(consumer: &Consumer, bounds: &ConsumeBounds) -> Result<ConsumeEndReason> {
     let trouble = consumer.trouble().map(|(_, error)| error.to_string());
     let unfinished = bounds.unfinished(consumer);
     let Some((partition, position, end)) = unfinished.first() else {
         return match trouble {
-            None => Ok(End::Done),
+            None => Ok(ConsumeEndReason::Done),
             Some(trouble) => {
                 let message = format!("stopped while the brokers were not responding: {trouble}");
-                Err(Failure::new(Exit::Unreachable, message))
+                Err(CommandFailure::new(ExitReason::Unreachable, message))
             }
         };
     };
@@ -162,7 +163,7 @@ fn stopped(consumer: &Consumer, bounds: &Bounds) -> Result<End> {
     };
     let message =
         format!("stopped before the end: {partition} was read to {position} of {end}{others}");
-    let failure = Failure::new(Exit::Unreachable, message);
+    let failure = CommandFailure::new(ExitReason::Unreachable, message);
     Err(match trouble {
         Some(trouble) => failure.hint(format!("last error: {trouble}")),
         None => failure.hint("allow more time with --timeout"),
@@ -171,7 +172,10 @@ fn stopped(consumer: &Consumer, bounds: &Bounds) -> Result<End> {
 
 /// Users who forget `--from-beginning` would wait for ever, so a remark on the terminal says how many older events
 /// there are.
-fn warn_about_earlier(parts: &BTreeMap<TopicPartition, Part>, context: &Context) {
+fn warn_about_earlier(
+    parts: &BTreeMap<TopicPartition, PartitionReadRange>,
+    context: &CommandContext,
+) {
     if !std::io::stderr().is_terminal() {
         return;
     }

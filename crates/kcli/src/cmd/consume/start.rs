@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use client::{Admin, IsolationLevel, OffsetSpec};
 use types::{Offset, TopicPartition};
 
-use super::args::Consume;
-use crate::failure::{Failure, Result};
-use crate::offset_spec::{Point, Range};
+use super::args::ConsumeArgs;
+use crate::failure::{CommandFailure, Result};
+use crate::offset_spec::{LogPoint, OffsetRangeSpec};
 use crate::topics;
 
 /// The range to read from one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Part {
+pub(super) struct PartitionReadRange {
     /// Where to begin reading.
     pub(super) from: Offset,
     /// The first wanted offset. Larger than `from` if that offset has not been written yet.
@@ -24,7 +24,10 @@ pub(super) struct Part {
 }
 
 /// The partitions of all topics asked for.
-pub(super) async fn partitions(consume: &Consume, admin: &Admin) -> Result<Vec<TopicPartition>> {
+pub(super) async fn partitions(
+    consume: &ConsumeArgs,
+    admin: &Admin,
+) -> Result<Vec<TopicPartition>> {
     let mut names = consume.topics.clone();
     if let Some(regex) = &consume.regex {
         let cluster = admin.client().all_topics().await?;
@@ -43,7 +46,7 @@ pub(super) async fn partitions(consume: &Consume, admin: &Admin) -> Result<Vec<T
         partitions.extend(wanted.map(|index| TopicPartition::new(name.as_str(), index)));
     }
     if partitions.is_empty() {
-        return Err(Failure::failed("no topic matches"));
+        return Err(CommandFailure::failed("no topic matches"));
     }
     Ok(partitions)
 }
@@ -52,14 +55,14 @@ pub(super) async fn partitions(consume: &Consume, admin: &Admin) -> Result<Vec<T
 pub(super) async fn parts(
     admin: &Admin,
     partitions: &[TopicPartition],
-    range: Range,
+    range: OffsetRangeSpec,
     isolation_level: IsolationLevel,
-) -> Result<BTreeMap<TopicPartition, Part>> {
+) -> Result<BTreeMap<TopicPartition, PartitionReadRange>> {
     let look_up = async |spec| offsets(admin, partitions, spec, isolation_level).await;
     let starts = look_up(OffsetSpec::Earliest).await?;
     let ends = look_up(OffsetSpec::Latest).await?;
-    let time_of = |point: Option<Point>| match point {
-        Some(Point::Time(ms)) => Some(OffsetSpec::Timestamp(ms)),
+    let time_of = |point: Option<LogPoint>| match point {
+        Some(LogPoint::Time(ms)) => Some(OffsetSpec::Timestamp(ms)),
         _ => None,
     };
     let from_times = match time_of(Some(range.from)) {
@@ -79,10 +82,10 @@ pub(super) async fn parts(
             .to
             .map(|to| to.resolve(to_times.get(partition).copied(), start, end));
         let first = match range.from {
-            Point::At(offset) => offset.max(from),
+            LogPoint::At(offset) => offset.max(from),
             _ => from,
         };
-        Part {
+        PartitionReadRange {
             from,
             first,
             to,
@@ -96,7 +99,9 @@ pub(super) async fn parts(
 }
 
 /// A remark for users who asked for offsets beyond the end of a log.
-pub(super) fn not_written_yet(parts: &BTreeMap<TopicPartition, Part>) -> Option<String> {
+pub(super) fn not_written_yet(
+    parts: &BTreeMap<TopicPartition, PartitionReadRange>,
+) -> Option<String> {
     let mut late = parts.iter().filter(|(_, part)| part.first > part.from);
     let (partition, part) = late.next()?;
     let others = match late.count() {
@@ -121,7 +126,8 @@ pub(super) async fn offsets(
     let mut offsets = BTreeMap::new();
     for partition in partitions {
         let result = found.remove(partition);
-        let result = result.ok_or_else(|| Failure::failed(format!("no offsets of {partition}")))?;
+        let result =
+            result.ok_or_else(|| CommandFailure::failed(format!("no offsets of {partition}")))?;
         offsets.insert(partition.clone(), result?.offset);
     }
     Ok(offsets)
@@ -133,13 +139,13 @@ mod tests {
 
     #[test]
     fn an_offset_behind_the_end_is_told_with_the_end() {
-        let part = |from, first| Part {
+        let part = |from, first| PartitionReadRange {
             from,
             first,
             to: None,
             log_start: 0,
         };
-        let parts = |all: &[Part]| {
+        let parts = |all: &[PartitionReadRange]| {
             let named = (0..).zip(all);
             let named = named.map(|(index, part)| (TopicPartition::new("t", index), *part));
             not_written_yet(&named.collect())

@@ -5,23 +5,23 @@ use clap_complete::ArgValueCompleter;
 use protocol::ApiKey;
 
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Rows, fact};
+use crate::output::{RowFields, fact};
 
 /// List the APIs and versions that a broker supports.
 #[derive(Debug, Args)]
-pub(crate) struct ApiVersions {
+pub(crate) struct DebugApiVersionsArgs {
     /// The broker to query [default: any broker]
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     broker: Option<i32>,
 }
 
 /// Shows them.
-pub(crate) async fn run(command: &ApiVersions, context: &Context) -> Result {
+pub(crate) async fn run(command: &DebugApiVersionsArgs, context: &CommandContext) -> Result {
     let versions = context.admin().await?.api_versions(command.broker).await?;
     let ranges: Vec<_> = versions.ranges.iter().collect();
-    let rows = Rows::new(|(key, _): &(&i16, &(i16, i16))| name(**key).to_owned())
+    let rows = RowFields::new(|(key, _): &(&i16, &(i16, i16))| name(**key).to_owned())
         .number("KEY", "key", |(key, _)| fact(key))
         .text("API", "api", |(key, _)| fact(name(**key)))
         .number("MIN", "min", |(_, (min, _))| fact(min))

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use storage::AbortedTransaction;
 
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::output::{Rows, fact};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{RowFields, fact};
 
 /// An entry, and its file.
 type Entry = (AbortedTransaction, String);
@@ -17,12 +17,16 @@ pub(super) fn is_index(path: &Path) -> bool {
 }
 
 /// Prints at most `count_max` entries of each file. Returns what is wrong with the files.
-pub(super) fn print(files: &[PathBuf], count_max: usize, context: &Context) -> Result<Vec<String>> {
+pub(super) fn print(
+    files: &[PathBuf],
+    count_max: usize,
+    context: &CommandContext,
+) -> Result<Vec<String>> {
     let (mut all, mut troubles) = (Vec::new(), Vec::new());
     for path in files {
         let file = path.display().to_string();
-        let bytes =
-            std::fs::read(path).map_err(|error| Failure::failed(format!("{file}: {error}")))?;
+        let bytes = std::fs::read(path)
+            .map_err(|error| CommandFailure::failed(format!("{file}: {error}")))?;
         let (entries, rest_bytes) = storage::decode_aborts(&bytes);
         if rest_bytes > 0 {
             let position = bytes.len() - rest_bytes;
@@ -35,8 +39,8 @@ pub(super) fn print(files: &[PathBuf], count_max: usize, context: &Context) -> R
     Ok(troubles)
 }
 
-fn rows() -> Rows<'static, Entry> {
-    Rows::new(|it: &Entry| it.0.first_offset.to_string())
+fn rows() -> RowFields<'static, Entry> {
+    RowFields::new(|it: &Entry| it.0.first_offset.to_string())
         .number("PRODUCER", "producerId", |it| fact(it.0.producer_id.0))
         .number("FIRST", "firstOffset", |it| fact(it.0.first_offset))
         .number("MARKER", "lastOffset", |it| fact(it.0.last_offset))

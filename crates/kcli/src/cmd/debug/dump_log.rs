@@ -7,17 +7,20 @@ use clap::Args;
 use protocol::records::{Batch, BatchHeader, ControlRecord, EndTxnMarker, Record, TimestampType};
 use serde_json::{Value, json};
 
-use super::dump_segment::{Placed, Segment, read_records};
+use super::dump_segment::{PositionedBatch, SegmentDumpReader, read_records};
 use super::{dump_aborts, events};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Column, Fact, Format, Report, Rows, Table, fact, note};
-use crate::{bytes_text, group_records, when};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{
+    CommandReport, FieldValue, OutputFormat, RowFields, TableCell, TableColumn, TextTable, fact,
+    note,
+};
+use crate::{bytes_text, group_records, time_spec};
 
 /// Print the record batches of log segment files, without a broker.
 #[derive(Debug, Args)]
-pub(crate) struct DumpLog {
+pub(crate) struct DumpLogArgs {
     /// Segment files, such as 00000000000000000000.log, or .txnindex files to list their aborted transactions
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -57,14 +60,14 @@ enum Decode {
 }
 
 /// Shows them.
-pub(crate) fn run(dump: &DumpLog, context: &Context) -> Result {
+pub(crate) fn run(dump: &DumpLogArgs, context: &CommandContext) -> Result {
     if dump.events {
         let batches_max = dump.max_batches.unwrap_or(usize::MAX);
         return events::print(&dump.files, batches_max, context);
     }
     if dump.files.iter().any(|path| dump_aborts::is_index(path)) {
         if !dump.files.iter().all(|path| dump_aborts::is_index(path)) {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "specify either segment files or .txnindex files, not both",
             ));
         }
@@ -73,14 +76,14 @@ pub(crate) fn run(dump: &DumpLog, context: &Context) -> Result {
     }
     // With JSON lines, batches are printed in pieces instead of collecting a large log in memory.
     let piece_max = match context.output.format {
-        Format::Jsonl => 1000,
+        OutputFormat::Jsonl => 1000,
         _ => usize::MAX,
     };
     let mut printed = Printed::new(dump.has_records());
     let mut troubles = Vec::new();
     for path in &dump.files {
-        let mut segment = Segment::open(path)
-            .map_err(|error| Failure::failed(format!("{}: {error}", path.display())))?;
+        let mut segment = SegmentDumpReader::open(path)
+            .map_err(|error| CommandFailure::failed(format!("{}: {error}", path.display())))?;
         let file = Arc::from(path.display().to_string());
         let mut shown = 0;
         while let Some(next) = segment.next_batch() {
@@ -111,11 +114,11 @@ fn report(troubles: &[String]) -> Result {
     }
     match troubles.is_empty() {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+        false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
-impl DumpLog {
+impl DumpLogArgs {
     fn decoding(&self) -> Option<Decode> {
         let transactions = self.transaction_log_decoder.then_some(Decode::Transactions);
         let offsets = self.offsets_decoder.then_some(Decode::Offsets);
@@ -126,7 +129,7 @@ impl DumpLog {
         self.records || self.decoding().is_some()
     }
 
-    fn read(&self, placed: Placed, file: &Arc<str>) -> Dumped {
+    fn read(&self, placed: PositionedBatch, file: &Arc<str>) -> Dumped {
         let batch = &placed.batch;
         let base_offset = batch.header.base_offset;
         let crc = batch.check_crc();
@@ -171,7 +174,7 @@ impl DumpLog {
 
 /// A batch that is printed.
 struct Dumped {
-    placed: Placed,
+    placed: PositionedBatch,
     file: Arc<str>,
     is_crc_valid: bool,
     /// `None` if records are not printed.
@@ -192,11 +195,11 @@ struct DumpedRecord {
 }
 
 /// The fields of a batch.
-fn batches() -> Rows<'static, Dumped> {
+fn batches() -> RowFields<'static, Dumped> {
     fn header(it: &Dumped) -> &BatchHeader {
         &it.placed.batch.header
     }
-    Rows::new(|it: &Dumped| header(it).base_offset.to_string())
+    RowFields::new(|it: &Dumped| header(it).base_offset.to_string())
         .number("POSITION", "position", |it| fact(it.placed.position))
         .number("BYTES", "sizeBytes", |it| fact(it.placed.batch.bytes.len()))
         .number("OFFSET", "baseOffset", |it| fact(header(it).base_offset))
@@ -238,8 +241,8 @@ fn batches() -> Rows<'static, Dumped> {
 }
 
 /// The fields of a record. In JSON the file is a field of the batch.
-fn records() -> Rows<'static, DumpedRecord> {
-    Rows::new(|it: &DumpedRecord| it.offset.to_string())
+fn records() -> RowFields<'static, DumpedRecord> {
+    RowFields::new(|it: &DumpedRecord| it.offset.to_string())
         .number("OFFSET", "offset", |it| fact(it.offset))
         .text("TIMESTAMP", "timestamp", |it| timestamp(it.timestamp))
         .text("KEY", "key", |it| match it.marker {
@@ -254,20 +257,20 @@ fn records() -> Rows<'static, DumpedRecord> {
             let headers = Value::from(it.headers.clone());
             fact(&headers).shown(headers.to_string())
         })
-        .column_only(Column::wide("FILE"), |it| Cell::from(&*it.file))
+        .column_only(TableColumn::wide("FILE"), |it| TableCell::from(&*it.file))
 }
 
-fn timestamp(timestamp_ms: i64) -> Fact {
-    fact(timestamp_ms).shown(when::display(timestamp_ms))
+fn timestamp(timestamp_ms: i64) -> FieldValue {
+    fact(timestamp_ms).shown(time_spec::display(timestamp_ms))
 }
 
 /// Batches that have been read and not printed yet.
 struct Printed {
-    batches: Rows<'static, Dumped>,
-    records: Rows<'static, DumpedRecord>,
+    batches: RowFields<'static, Dumped>,
+    records: RowFields<'static, DumpedRecord>,
     has_records: bool,
     json: Vec<Value>,
-    table: Table,
+    table: TextTable,
 }
 
 impl Printed {
@@ -277,13 +280,13 @@ impl Printed {
             records: records(),
             has_records,
             json: Vec::new(),
-            table: Table::default(),
+            table: TextTable::default(),
         };
         printed.table = printed.empty_table();
         printed
     }
 
-    fn empty_table(&self) -> Table {
+    fn empty_table(&self) -> TextTable {
         match self.has_records {
             true => self.records.table([]),
             false => self.batches.table([]),
@@ -309,11 +312,11 @@ impl Printed {
     }
 
     /// Prints what was added since the last call.
-    fn print(&mut self, context: &Context) -> Result {
+    fn print(&mut self, context: &CommandContext) -> Result {
         let empty = self.empty_table();
         let table = std::mem::replace(&mut self.table, empty);
         let json = std::mem::take(&mut self.json);
-        context.output.print(&Report::of_rows(json, table))
+        context.output.print(&CommandReport::of_rows(json, table))
     }
 }
 

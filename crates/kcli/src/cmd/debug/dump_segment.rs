@@ -18,7 +18,7 @@ pub(super) const UNUSED: &str =
 
 /// A segment file and the position of the next batch.
 #[derive(Debug)]
-pub(crate) struct Segment {
+pub(crate) struct SegmentDumpReader {
     path: PathBuf,
     file: Arc<dyn DiskFile>,
     size_bytes: u64,
@@ -27,12 +27,12 @@ pub(crate) struct Segment {
 
 /// A batch and its position in the file.
 #[derive(Debug)]
-pub(crate) struct Placed {
+pub(crate) struct PositionedBatch {
     pub(crate) position: u64,
     pub(crate) batch: Batch,
 }
 
-impl Segment {
+impl SegmentDumpReader {
     pub(crate) fn open(path: &Path) -> std::io::Result<Self> {
         let file = RealDisk.open_to_read(path)?;
         Ok(Self {
@@ -50,7 +50,7 @@ impl Segment {
 
     /// The next batch; `None` at the end. Reading ends with the first error, since the size of a damaged batch does
     /// not lead to the next one.
-    pub(crate) fn next_batch(&mut self) -> Option<Result<Placed, String>> {
+    pub(crate) fn next_batch(&mut self) -> Option<Result<PositionedBatch, String>> {
         let left = self.size_bytes - self.position;
         if left == 0 {
             return None;
@@ -62,7 +62,10 @@ impl Segment {
             Err(_) => self.position = self.size_bytes,
         }
         let at = |reason| format!("{}: at byte {position}: {reason}", self.path.display());
-        Some(read.map(|batch| Placed { position, batch }).map_err(at))
+        Some(
+            read.map(|batch| PositionedBatch { position, batch })
+                .map_err(at),
+        )
     }
 
     /// Whether the file has only zeros from this position to its end.

@@ -3,21 +3,21 @@
 use clap::Args;
 use types::ErrorCode;
 
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
-use crate::output::{Rows, fact};
+use crate::output::{RowFields, fact};
 
 /// Look up Kafka error codes by number or name.
 #[derive(Debug, Args)]
-pub(crate) struct Lookup {
+pub(crate) struct ErrorLookupArgs {
     /// Error codes or names [default: all errors]
     #[arg(value_name = "CODE|NAME", allow_negative_numbers = true)]
     codes: Vec<String>,
 }
 
 /// Shows them.
-pub(crate) fn run(lookup: &Lookup, context: &Context) -> Result {
+pub(crate) fn run(lookup: &ErrorLookupArgs, context: &CommandContext) -> Result {
     let mut codes = lookup
         .codes
         .iter()
@@ -26,7 +26,7 @@ pub(crate) fn run(lookup: &Lookup, context: &Context) -> Result {
     if codes.is_empty() {
         codes = ErrorCode::ALL.to_vec();
     }
-    let rows = Rows::new(|code: &ErrorCode| code.name().to_owned())
+    let rows = RowFields::new(|code: &ErrorCode| code.name().to_owned())
         .number("CODE", "code", |code| fact(code.to_wire()))
         .text("NAME", "name", |code| fact(code.name()))
         .text("RETRIABLE", "isRetriable", |code| {
@@ -50,7 +50,7 @@ fn find(text: &str) -> Result<ErrorCode> {
     };
     number.or_else(by_name).ok_or_else(|| {
         let names = ErrorCode::ALL.iter().map(|code| code.name());
-        Failure::usage(format!("{text} is not a Kafka error name or code"))
+        CommandFailure::usage(format!("{text} is not a Kafka error name or code"))
             .hint_if(did_you_mean(&name, names))
     })
 }

@@ -17,7 +17,7 @@ use super::export_check::{CheckedSegment, check, is_in_transaction};
 use super::export_files::logs_of;
 use super::transaction_outcomes::TransactionOutcomes;
 use crate::cmd::consume::json_record;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::output::closed_pipe;
 
@@ -31,7 +31,7 @@ struct ExportCounts {
 }
 
 /// Prints the committed records in the first `batches_max` batches of each file, each partition in offset order.
-pub(super) fn print(files: &[PathBuf], batches_max: usize, context: &Context) -> Result {
+pub(super) fn print(files: &[PathBuf], batches_max: usize, context: &CommandContext) -> Result {
     let logs = logs_of(files)?;
     let mut outcomes = TransactionOutcomes::default();
     let checked = logs

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use protocol::records::{Batch, ControlRecord};
 use types::{LeaderEpoch, Offset};
 
-use super::dump_segment::{Segment, UNUSED, read_records};
+use super::dump_segment::{SegmentDumpReader, UNUSED, read_records};
 use super::export_files::{ExportedLog, SegmentFile, failed};
 use super::transaction_outcomes::TransactionOutcomes;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The part of a file that was verified. A running broker may append more before the second pass.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(super) struct CheckedSegment {
 
 impl CheckedSegment {
     /// Opens the file again, unless compaction has replaced it.
-    pub(super) fn reopen(&self) -> Result<Segment> {
+    pub(super) fn reopen(&self) -> Result<SegmentDumpReader> {
         let (segment, inode) = open(&self.path)?;
         if inode == self.inode {
             Ok(segment)
@@ -30,7 +30,7 @@ impl CheckedSegment {
         }
     }
 
-    pub(super) fn changed(&self) -> Failure {
+    pub(super) fn changed(&self) -> CommandFailure {
         failed(&self.path, "the file changed during the export")
             .hint("the output is incomplete; stop the broker, or export a copy of the directory")
     }
@@ -103,9 +103,8 @@ fn check_sequence(
         let message = format!(
             "the previous segment ends at offset {end}, so the two do not belong to the same log"
         );
-        return Err(
-            Failure::failed(message).hint("put each partition's files in a separate directory")
-        );
+        return Err(CommandFailure::failed(message)
+            .hint("put each partition's files in a separate directory"));
     }
     if base_offset == end || base_offset <= log.folder.log_start_offset(LeaderEpoch(0)) {
         return Ok(());
@@ -117,7 +116,7 @@ fn check_sequence(
     if was_removed || may_lack_marker || previous.has_unused_space {
         let last = base_offset - 1;
         let message = format!("the offsets {end} to {last} before this segment are missing");
-        return Err(Failure::failed(message).hint(
+        return Err(CommandFailure::failed(message).hint(
             "use the whole directory of another replica, or export the segments before and after \
              the gap from separate directories",
         ));
@@ -150,7 +149,7 @@ fn check_file(
             return Ok((checked, None));
         }
         let damaged = |reason: String| {
-            Failure::failed(reason).hint(format!(
+            CommandFailure::failed(reason).hint(format!(
                 "use another replica. If a crash left an incomplete write at the end of the log, \
                  copy the directory and truncate the copy of this file with `truncate -s \
                  {position}`"
@@ -201,8 +200,8 @@ fn verify(batch: &Batch, is_exported: bool) -> Result<Option<ControlRecord>, Str
     batch.control_record().map_err(|error| error.to_string())
 }
 
-fn open(path: &Path) -> Result<(Segment, u64)> {
-    let segment = Segment::open(path).map_err(|error| failed(path, error))?;
+fn open(path: &Path) -> Result<(SegmentDumpReader, u64)> {
+    let segment = SegmentDumpReader::open(path).map_err(|error| failed(path, error))?;
     let metadata = path.metadata().map_err(|error| failed(path, error))?;
     Ok((segment, metadata.ino()))
 }

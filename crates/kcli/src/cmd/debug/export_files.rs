@@ -11,7 +11,7 @@ use storage::adoption::UnopenedLog;
 use storage::disk::{Disk, RealDisk};
 use types::{Offset, TopicPartition};
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 const OFFSET_DIGITS: usize = 20;
 
@@ -50,7 +50,7 @@ pub(super) fn logs_of(files: &[PathBuf]) -> Result<Vec<ExportedLog>> {
         if index == logs.len() {
             let segments = base_offset.map(|_| segments_in(folder)).transpose()?;
             let read = UnopenedLog::read(&disk, folder);
-            let mut log = read.map_err(|error| Failure::failed(error.to_string()))?;
+            let mut log = read.map_err(|error| CommandFailure::failed(error.to_string()))?;
             // A partition's folder may be a symbolic link to a folder with any name.
             log.partition = log.partition.or_else(|| {
                 let name = given.parent()?.file_name()?.to_str()?;
@@ -96,6 +96,6 @@ fn base_offset(file_name: &str) -> Option<Offset> {
 }
 
 /// A failure that names its file.
-pub(super) fn failed(path: &Path, reason: impl std::fmt::Display) -> Failure {
-    Failure::failed(format!("{}: {reason}", path.display()))
+pub(super) fn failed(path: &Path, reason: impl std::fmt::Display) -> CommandFailure {
+    CommandFailure::failed(format!("{}: {reason}", path.display()))
 }

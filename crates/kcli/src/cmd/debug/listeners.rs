@@ -3,10 +3,10 @@
 
 use client::metadata::Broker;
 
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Page, Report, Rows, Tone, fact, note};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact, note};
 
 /// A broker, and the result of connecting to its advertised address.
 struct Probed<'a> {
@@ -16,7 +16,7 @@ struct Probed<'a> {
 }
 
 /// Connects to the advertised address of every broker.
-pub(crate) async fn run(context: &Context) -> Result {
+pub(crate) async fn run(context: &CommandContext) -> Result {
     let client = context.client().await?;
     let cluster = client.cluster();
     let mut probed = Vec::new();
@@ -31,24 +31,24 @@ pub(crate) async fn run(context: &Context) -> Result {
             elapsed_ms: u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX),
         });
     }
-    let rows = Rows::new(|it: &Probed<'_>| it.broker.id.to_string())
+    let rows = RowFields::new(|it: &Probed<'_>| it.broker.id.to_string())
         .number("BROKER", "broker", |it| fact(it.broker.id))
         .text("ADVERTISES", "advertised", |it| {
             fact(it.broker.address.to_string())
         })
         .json_only("isReachable", |it| fact(it.trouble.is_none()))
         .text("FROM HERE", "result", |it| match &it.trouble {
-            None => fact("reachable").toned(Tone::Good),
-            Some(trouble) => fact(trouble).toned(Tone::Bad),
+            None => fact("reachable").toned(ColorTone::Good),
+            Some(trouble) => fact(trouble).toned(ColorTone::Bad),
         })
         .number("MS", "elapsedMs", |it| fact(it.elapsed_ms));
     let bootstrap = client.bootstrap_address().to_string();
-    let page = Page::default()
-        .facts(vec![("bootstrap", Cell::from(bootstrap))])
+    let page = ReportPage::default()
+        .facts(vec![("bootstrap", TableCell::from(bootstrap))])
         .table(rows.table(&probed));
     context
         .output
-        .print(&Report::new(&rows.objects(&probed), page))?;
+        .print(&CommandReport::new(&rows.objects(&probed), page))?;
     let broken: Vec<_> = probed.iter().filter(|it| it.trouble.is_some()).collect();
     for Probed { broker, .. } in &broken {
         note(&format!(
@@ -60,5 +60,5 @@ pub(crate) async fn run(context: &Context) -> Result {
         return Ok(());
     }
     note("  hint: set advertised.listeners on these brokers to an address that clients can reach");
-    Err(Failure::reported(Exit::Unreachable))
+    Err(CommandFailure::reported(ExitReason::Unreachable))
 }

@@ -14,27 +14,27 @@ mod transaction_outcomes;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// Commands that show protocol and storage details.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Look up Kafka error codes by number or name
-    Error(error::Lookup),
+    Error(error::ErrorLookupArgs),
     /// Test the connection from this machine to every advertised listener
     Listeners,
     /// List the APIs and versions that a broker supports
-    ApiVersions(api_versions::ApiVersions),
+    ApiVersions(api_versions::DebugApiVersionsArgs),
     /// Print the record batches of log segment files, without a broker
-    DumpLog(dump_log::DumpLog),
+    DumpLog(dump_log::DumpLogArgs),
     /// Collect a support bundle of diagnostic information, without secrets
     #[command(after_help = bundle::EXAMPLES)]
-    Bundle(bundle::Bundle),
+    Bundle(bundle::DebugBundleArgs),
 }
 
 /// Runs it.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Error(lookup) => error::run(&lookup, context),
         Command::Listeners => listeners::run(context).await,

@@ -12,7 +12,7 @@ use std::os::unix::fs::FileExt as _;
 use protocol::records::Outcome;
 use types::ProducerId;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 const SLOT_BYTES: u64 = 8;
 const OPEN: u64 = u64::MAX;
@@ -87,7 +87,7 @@ impl TransactionOutcomes {
         let file = self.file.take().map_or_else(tempfile::tempfile, Ok);
         let accessed = file.and_then(|file| access(self.file.insert(file)));
         accessed.map_err(|error| {
-            Failure::failed(format!("cannot use a temporary file: {error}"))
+            CommandFailure::failed(format!("cannot use a temporary file: {error}"))
                 .hint("set TMPDIR to a directory that is writable and has free space")
         })
     }

@@ -7,9 +7,9 @@ use lab::cluster::SavedCluster;
 
 use super::options::ClusterOptions;
 use super::secure;
-use crate::dev_cluster::Place;
-use crate::failure::{Failure, Result};
-use crate::machines::words::shown;
+use crate::dev_cluster::DevClusterDir;
+use crate::failure::{CommandFailure, Result};
+use crate::machines::remote_command::shown;
 use crate::server_binary;
 
 /// Keys that identify a node, locate its data or set the addresses that the state file records.
@@ -37,7 +37,11 @@ const SPARE_BASE_PORTS: [u16; 4] = [31_092, 30_092, 28_092, 27_092];
 ///
 /// # Errors
 /// It cannot. The failure names each difference.
-pub(super) fn check(cluster: &SavedCluster, wanted: &ClusterOptions, place: &Place) -> Result {
+pub(super) fn check(
+    cluster: &SavedCluster,
+    wanted: &ClusterOptions,
+    place: &DevClusterDir,
+) -> Result {
     let existing = ClusterOptions::of(cluster);
     let changed = changed_keys(cluster, wanted)?;
     let mut differences = layout_differences(cluster, &existing, wanted);
@@ -49,7 +53,7 @@ pub(super) fn check(cluster: &SavedCluster, wanted: &ClusterOptions, place: &Pla
         }
     }
     if !differences.is_empty() {
-        let failure = Failure::failed(format!(
+        let failure = CommandFailure::failed(format!(
             "the cluster in {} cannot be changed to these options: {}",
             cluster.dir.display(),
             differences.join("; ")
@@ -63,7 +67,7 @@ pub(super) fn check(cluster: &SavedCluster, wanted: &ClusterOptions, place: &Pla
                 Some(admin) => ["--command-config".to_owned(), admin.display().to_string()],
                 None => ["-b".to_owned(), cluster.bootstrap()],
             };
-            Err(Failure::failed(message).hint(format!(
+            Err(CommandFailure::failed(message).hint(format!(
                 "to change it in the running cluster: kcli config set broker/default {key}={value} {}",
                 shown(&target)
             )))
@@ -82,8 +86,9 @@ fn changed_keys<'a>(
         return Ok(changed);
     }
     for node in &cluster.nodes {
-        let file = Properties::parse(&node.read_config()?)
-            .map_err(|error| Failure::failed(format!("{}: {error}", node.config.display())))?;
+        let file = Properties::parse(&node.read_config()?).map_err(|error| {
+            CommandFailure::failed(format!("{}: {error}", node.config.display()))
+        })?;
         for pair in &wanted.configs {
             if file.get(&pair.0) != Some(pair.1.as_str()) && !changed.contains(&pair) {
                 changed.push(pair);
@@ -129,16 +134,16 @@ fn layout_differences(
 
 /// Fails with the commands that start a cluster with these options, beside the existing cluster or in its place.
 fn with_remedies(
-    failure: Failure,
+    failure: CommandFailure,
     cluster: &SavedCluster,
     options: &ClusterOptions,
-    place: &Place,
+    place: &DevClusterDir,
 ) -> Result {
     // Options that describe no cluster at all get their own error, instead of advice to delete data for nothing.
     let nodes = options.nodes(&cluster.dir)?;
     let mut keys = options.configs.iter().map(|(key, _)| key);
     if let Some(key) = keys.find(|key| options.secure && secure::is_security_key(&nodes, key)) {
-        return Err(Failure::failed(format!(
+        return Err(CommandFailure::failed(format!(
             "-c {key}: --secure sets this key, and it cannot be changed"
         ))
         .hint("omit it; `kcli security init` writes files that you can edit"));

@@ -2,10 +2,10 @@
 
 use lab::cluster::Error;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
+use crate::exit::ExitReason;
+use crate::failure::CommandFailure;
 
-impl From<Error> for Failure {
+impl From<Error> for CommandFailure {
     fn from(error: Error) -> Self {
         let message = error.to_string();
         match error {
@@ -17,9 +17,9 @@ impl From<Error> for Failure {
             Error::Down { node } => {
                 Self::failed(message).hint(format!("start it with `kcli dev restart {node}`"))
             }
-            Error::StillUp { node, .. } => Self::new(Exit::Unreachable, message).hint(format!(
-                "wait longer with --timeout, or kill it: `kcli dev kill {node}`"
-            )),
+            Error::StillUp { node, .. } => Self::new(ExitReason::Unreachable, message).hint(
+                format!("wait longer with --timeout, or kill it: `kcli dev kill {node}`"),
+            ),
             Error::PortsInUse { .. } => Self::failed(message).hint(
                 "stop the program that uses the port, or choose other ports with --base-port, for \
                  example 19092",

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use client::{Admin, Client};
-use lab::cluster::{HOST, Life, SavedCluster};
+use lab::cluster::{HOST, ProcessState, SavedCluster};
 use tokio::time::Instant;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::dev_cluster;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 
 /// How long the cluster may take to become healthy without `--timeout`.
-const PATIENCE: Duration = Duration::from_secs(60);
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How long the check of one broker may take.
 const LOOK_MAX: Duration = Duration::from_secs(2);
@@ -22,8 +22,8 @@ const LOOK_MAX: Duration = Duration::from_secs(2);
 ///
 /// # Errors
 /// A node ended, or time is up; then the message says what is missing.
-pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
-    let until = Instant::now() + context.timeout_given.unwrap_or(PATIENCE);
+pub(super) async fn wait(cluster: &SavedCluster, context: &CommandContext) -> Result {
+    let until = Instant::now() + context.timeout_given.unwrap_or(HEALTH_TIMEOUT);
     let mut ports = cluster.nodes.iter().filter_map(|node| node.port).peekable();
     while let Some(&port) = ports.peek() {
         let missing = match tokio::time::timeout(LOOK_MAX, missing(cluster, port, context)).await {
@@ -31,7 +31,11 @@ pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
             Ok(Err(failure)) => Some(failure.message),
             Err(_elapsed) => Some(format!("no response on port {port}")),
         };
-        if let Some(dead) = cluster.nodes.iter().find(|node| node.life() == Life::Gone) {
+        if let Some(dead) = cluster
+            .nodes
+            .iter()
+            .find(|node| node.life() == ProcessState::Gone)
+        {
             return Err(dead.ended().into());
         }
         let Some(missing) = missing else {
@@ -40,7 +44,7 @@ pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
         };
         if Instant::now() >= until {
             let message = format!("the cluster is up but not ready: {missing}");
-            return Err(Failure::new(Exit::Unreachable, message)
+            return Err(CommandFailure::new(ExitReason::Unreachable, message)
                 .hint("allow more time with --timeout; see `kcli dev status` for the logs"));
         }
         tokio::time::sleep(LOOK_EVERY).await;
@@ -49,7 +53,11 @@ pub(super) async fn wait(cluster: &SavedCluster, context: &Context) -> Result {
 }
 
 /// What is still missing according to the broker on this port, or `None` if the cluster is healthy.
-async fn missing(cluster: &SavedCluster, port: u16, context: &Context) -> Result<Option<String>> {
+async fn missing(
+    cluster: &SavedCluster,
+    port: u16,
+    context: &CommandContext,
+) -> Result<Option<String>> {
     let mut settings = context.settings.clone();
     settings.set("bootstrap.servers", &format!("{HOST}:{port}"))?;
     settings.client.api_timeout = LOOK_MAX;

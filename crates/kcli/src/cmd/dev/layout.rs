@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use config::server::Http;
-use lab::cluster::{Node, Role, SavedCluster};
+use config::server::HttpConfig;
+use lab::cluster::{LabNode, LabNodeRole, SavedCluster};
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The ids of nodes that are only controllers start here.
 const FIRST_CONTROLLER_ID: i32 = 101;
@@ -27,25 +27,25 @@ pub(super) fn plan(
     controllers: Option<u8>,
     base_port: u16,
     dir: &Path,
-) -> Result<Vec<Node>> {
+) -> Result<Vec<LabNode>> {
     let apart = match (brokers, controllers) {
         (0, _) => {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "--brokers 0: at least one broker is required",
             ));
         }
         (_, Some(0)) => {
-            return Err(
-                Failure::usage("--controllers 0: at least one controller is required")
-                    .hint("omit --controllers, and the brokers also act as controllers"),
-            );
+            return Err(CommandFailure::usage(
+                "--controllers 0: at least one controller is required",
+            )
+            .hint("omit --controllers, and the brokers also act as controllers"));
         }
         (_, Some(apart)) => apart,
         (2, None) => 1,
         (_, None) => 0,
     };
     if brokers.saturating_add(apart) > NODES_MAX {
-        return Err(Failure::usage(format!(
+        return Err(CommandFailure::usage(format!(
             "a dev cluster can have at most {NODES_MAX} nodes"
         )));
     }
@@ -58,13 +58,13 @@ pub(super) fn plan(
     let port = |above: u16| {
         let port = base_port.checked_add(above);
         port.ok_or_else(|| {
-            Failure::usage(format!(
+            CommandFailure::usage(format!(
                 "--base-port {base_port} is too high for the ports of all nodes"
             ))
         })
     };
     let node = |id, role, port, controller_port| {
-        Node::new(
+        LabNode::new(
             id,
             role,
             port,
@@ -78,23 +78,23 @@ pub(super) fn plan(
         nodes.push(match i < combined {
             true => {
                 let controller = port(CONTROLLER_PORTS_ABOVE + u16::from(i))?;
-                node(id, Role::Combined, client, Some(controller))
+                node(id, LabNodeRole::Combined, client, Some(controller))
             }
-            false => node(id, Role::Broker, client, None),
+            false => node(id, LabNodeRole::Broker, client, None),
         });
     }
     for i in 0..apart {
         let above = CONTROLLER_PORTS_ABOVE + u16::from(brokers) + u16::from(i);
         let id = FIRST_CONTROLLER_ID + i32::from(i);
-        nodes.push(node(id, Role::Controller, None, Some(port(above)?)));
+        nodes.push(node(id, LabNodeRole::Controller, None, Some(port(above)?)));
     }
     Ok(nodes)
 }
 
 /// Gives each node a port for its console and metrics. One that is in use is changed when the node starts.
-pub(super) fn add_http_ports(nodes: &mut [Node], base_port: u16) {
+pub(super) fn add_http_ports(nodes: &mut [LabNode], base_port: u16) {
     let first = match base_port {
-        client::DEFAULT_PORT => Http::DEFAULT_PORT,
+        client::DEFAULT_PORT => HttpConfig::DEFAULT_PORT,
         other => other.saturating_add(HTTP_PORTS_ABOVE),
     };
     for (node, port) in nodes.iter_mut().zip(first..u16::MAX) {
@@ -105,7 +105,7 @@ pub(super) fn add_http_ports(nodes: &mut [Node], base_port: u16) {
 /// Gives each broker a schema registry, a REST proxy or both: with Kafka's usual port 8081 and 8082, then ten more for each.
 /// A broker keeps the ones that it has.
 pub(super) fn add_services(
-    nodes: &mut [Node],
+    nodes: &mut [LabNode],
     base_port: u16,
     has_registry: bool,
     has_rest_proxy: bool,
@@ -122,7 +122,7 @@ pub(super) fn add_services(
 }
 
 /// `default.replication.factor`: topics created without a replication factor survive the loss of a broker, too.
-pub(super) fn replicas(nodes: &[Node]) -> usize {
+pub(super) fn replicas(nodes: &[LabNode]) -> usize {
     let brokers = nodes.iter().filter(|node| node.role.is_broker());
     brokers.count().min(REPLICAS_MAX)
 }
@@ -131,27 +131,27 @@ pub(super) fn replicas(nodes: &[Node]) -> usize {
 mod tests {
     use super::*;
 
-    fn plan(brokers: u8, controllers: Option<u8>, base_port: u16) -> Result<Vec<Node>> {
+    fn plan(brokers: u8, controllers: Option<u8>, base_port: u16) -> Result<Vec<LabNode>> {
         super::plan(brokers, controllers, base_port, Path::new("/dev"))
     }
 
-    fn roles(brokers: u8, controllers: Option<u8>) -> Vec<(i32, Role)> {
+    fn roles(brokers: u8, controllers: Option<u8>) -> Vec<(i32, LabNodeRole)> {
         let nodes = plan(brokers, controllers, 9092).expect("possible");
         nodes.iter().map(|node| (node.id, node.role)).collect()
     }
 
     #[test]
     fn three_brokers_are_three_voters() {
-        let all = [1, 2, 3].map(|id| (id, Role::Combined));
+        let all = [1, 2, 3].map(|id| (id, LabNodeRole::Combined));
         assert_eq!(roles(3, None), all);
     }
 
     #[test]
     fn two_brokers_get_a_third_voter_beside_them() {
         let expected = [
-            (1, Role::Combined),
-            (2, Role::Combined),
-            (101, Role::Controller),
+            (1, LabNodeRole::Combined),
+            (2, LabNodeRole::Combined),
+            (101, LabNodeRole::Controller),
         ];
         assert_eq!(roles(2, None), expected);
     }
@@ -180,9 +180,9 @@ mod tests {
     #[test]
     fn controllers_may_stand_apart() {
         let expected = [
-            (1, Role::Broker),
-            (2, Role::Broker),
-            (101, Role::Controller),
+            (1, LabNodeRole::Broker),
+            (2, LabNodeRole::Broker),
+            (101, LabNodeRole::Controller),
         ];
         assert_eq!(roles(2, Some(1)), expected);
     }

@@ -6,51 +6,51 @@ mod conflict;
 mod failures;
 mod health;
 mod layout;
+mod node_commands;
 mod options;
 mod reconfigure;
 mod secure;
 mod show;
 mod start;
-mod verbs;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
-pub(crate) use crate::dev_cluster::{Place, login_for};
+pub(crate) use crate::dev_cluster::{DevClusterDir, login_for};
 
 /// Verbs on it.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Start a local cluster or its stopped nodes, or change its options
-    Start(start::Start),
+    Start(start::DevStartArgs),
     /// Show which nodes are running; exit with 10 if a node is down
-    Status(Place),
+    Status(DevClusterDir),
     /// Kill a node without a controlled shutdown
-    Kill(verbs::Kill),
+    Kill(node_commands::DevKillArgs),
     /// Suspend a node's process (SIGSTOP)
-    Pause(verbs::OneNode),
+    Pause(node_commands::DevNodeArgs),
     /// Resume a paused node (SIGCONT)
-    Resume(verbs::OneNode),
+    Resume(node_commands::DevNodeArgs),
     /// Shut down one node or all nodes gracefully, and wait for them to exit
-    Stop(verbs::Stop),
+    Stop(node_commands::DevStopArgs),
     /// Restart a node, or start it if it is down
-    Restart(verbs::Restart),
+    Restart(node_commands::DevRestartArgs),
     /// Kill all nodes and delete all their data
-    Wipe(Place),
+    Wipe(DevClusterDir),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Start(start) => start::run(start, context).await,
         Command::Status(place) => show::status(&place, context),
-        Command::Kill(kill) => verbs::kill(&kill, context).await,
-        Command::Pause(node) => verbs::pause(&node, context).await,
-        Command::Resume(node) => verbs::resume(&node, context).await,
-        Command::Stop(stop) => verbs::stop(&stop, context).await,
-        Command::Restart(restart) => verbs::restart(&restart, context).await,
-        Command::Wipe(place) => verbs::wipe(&place, context).await,
+        Command::Kill(kill) => node_commands::kill(&kill, context).await,
+        Command::Pause(node) => node_commands::pause(&node, context).await,
+        Command::Resume(node) => node_commands::resume(&node, context).await,
+        Command::Stop(stop) => node_commands::stop(&stop, context).await,
+        Command::Restart(restart) => node_commands::restart(&restart, context).await,
+        Command::Wipe(place) => node_commands::wipe(&place, context).await,
     }
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::Args;
-use lab::cluster::{Node, SavedCluster};
+use lab::cluster::{LabNode, SavedCluster};
 
 use super::layout::{add_http_ports, add_services, plan};
 use super::secure;
@@ -41,7 +41,7 @@ pub(super) struct ClusterOptions {
 impl ClusterOptions {
     /// The options that create a cluster like this one. Keys of `-c` are only in the nodes' files, and are not included.
     pub(super) fn of(cluster: &SavedCluster) -> Self {
-        let count = |is_counted: fn(&Node) -> bool| {
+        let count = |is_counted: fn(&LabNode) -> bool| {
             let nodes = cluster.nodes.iter().filter(|node| is_counted(node));
             u8::try_from(nodes.count()).unwrap_or(u8::MAX)
         };
@@ -81,7 +81,7 @@ impl ClusterOptions {
     }
 
     /// Plans the nodes of a new cluster in this folder. Writes nothing.
-    pub(super) fn nodes(&self, dir: &Path) -> Result<Vec<Node>> {
+    pub(super) fn nodes(&self, dir: &Path) -> Result<Vec<LabNode>> {
         let brokers = self.brokers.unwrap_or(BROKERS_DEFAULT);
         let mut nodes = plan(brokers, self.controllers, self.first_port(), dir)?;
         if self.secure {

@@ -1,13 +1,13 @@
 //! Applies `--registry`, `--rest-proxy` and `-c` to an existing cluster, by restarting it with changed files.
 
-use lab::cluster::{Node, SavedCluster, Target};
+use lab::cluster::{LabNode, SavedCluster, ServerInstallation};
 
 use super::health;
 use super::layout::add_services;
+use super::node_commands::STOP_TIMEOUT;
 use super::options::ClusterOptions;
-use super::verbs::STOP_PATIENCE;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 
 /// A validated change of a cluster's configuration.
 #[derive(Debug)]
@@ -19,7 +19,7 @@ pub(super) struct ClusterReconfiguration {
 /// A node's ports, and the text of its `server.properties`.
 #[derive(Debug)]
 struct NodeConfig {
-    node: Node,
+    node: LabNode,
     text: String,
 }
 
@@ -31,7 +31,7 @@ impl ClusterReconfiguration {
     pub(super) fn plan(
         cluster: &SavedCluster,
         options: &ClusterOptions,
-        context: &Context,
+        context: &CommandContext,
     ) -> Result<Option<Self>> {
         let mut nodes = cluster.nodes.clone();
         let base_port = ClusterOptions::of(cluster).first_port();
@@ -70,10 +70,14 @@ impl ClusterReconfiguration {
     ///
     /// # Errors
     /// The cluster does not become healthy. It was restarted with its previous configuration then.
-    pub(super) async fn apply(self, cluster: &mut SavedCluster, context: &Context) -> Result {
+    pub(super) async fn apply(
+        self,
+        cluster: &mut SavedCluster,
+        context: &CommandContext,
+    ) -> Result {
         context.remark("restarting the cluster with the new options; its data is kept");
         // The files change only while no node runs, so that they show the options in effect even after an interruption.
-        let timeout = context.timeout_given.unwrap_or(STOP_PATIENCE);
+        let timeout = context.timeout_given.unwrap_or(STOP_TIMEOUT);
         cluster.stop_all(timeout).await?;
         let Err(failure) = start_with(cluster, &self.after, context).await else {
             return Ok(());
@@ -93,7 +97,7 @@ impl ClusterReconfiguration {
 async fn start_with(
     cluster: &mut SavedCluster,
     configs: &[NodeConfig],
-    context: &Context,
+    context: &CommandContext,
 ) -> Result {
     for config in configs {
         config.node.configure(&config.text)?;
@@ -105,7 +109,7 @@ async fn start_with(
 }
 
 /// A listener that `-c` sets no longer has the port that kcli chose for it.
-fn forget_overridden_ports(node: &mut Node, options: &ClusterOptions) {
+fn forget_overridden_ports(node: &mut LabNode, options: &ClusterOptions) {
     for (key, port) in [
         ("http.listeners", &mut node.http_port),
         ("schema.registry.listeners", &mut node.registry_port),
@@ -117,7 +121,7 @@ fn forget_overridden_ports(node: &mut Node, options: &ClusterOptions) {
     }
 }
 
-fn check_new_ports(old: &Node, new: &Node) -> Result {
+fn check_new_ports(old: &LabNode, new: &LabNode) -> Result {
     let taken = new.taken_ports();
     for (service, had, port) in [
         ("schema registry", old.registry_port, new.registry_port),
@@ -125,7 +129,7 @@ fn check_new_ports(old: &Node, new: &Node) -> Result {
     ] {
         if let Some(port) = port.filter(|port| had.is_none() && taken.contains(port)) {
             let message = format!("port {port} for the {service} of node {} is in use", new.id);
-            return Err(Failure::failed(message)
+            return Err(CommandFailure::failed(message)
                 .hint("stop the program that uses it; the cluster was not changed"));
         }
     }
@@ -133,8 +137,12 @@ fn check_new_ports(old: &Node, new: &Node) -> Result {
 }
 
 /// Runs `raudal check-config` with these keys, and returns its warnings and notes about them.
-fn validate(cluster: &SavedCluster, node: &Node, keys: &[(String, String)]) -> Result<Vec<String>> {
-    let server = Target::raudal(cluster.binary.clone());
+fn validate(
+    cluster: &SavedCluster,
+    node: &LabNode,
+    keys: &[(String, String)],
+) -> Result<Vec<String>> {
+    let server = ServerInstallation::raudal(cluster.binary.clone());
     let output = server.check_config(&node.config, keys).output();
     let output = output.map_err(|why| lab::cluster::Error::Run {
         program: cluster.binary.clone(),
@@ -147,7 +155,7 @@ fn validate(cluster: &SavedCluster, node: &Node, keys: &[(String, String)]) -> R
             node.id,
             reason.trim()
         );
-        return Err(Failure::failed(message).hint("the cluster was not changed"));
+        return Err(CommandFailure::failed(message).hint("the cluster was not changed"));
     }
     let printed = String::from_utf8_lossy(&output.stdout);
     let is_relevant = |line: &&str| keys.iter().any(|(key, _)| line.contains(key));

@@ -1,20 +1,22 @@
 //! `kcli dev start --secure`: a cluster as `kcli security init` sets it up, on this machine.
 
-use lab::cluster::{HOST, Node, SavedCluster};
+use lab::cluster::{HOST, LabNode, SavedCluster};
 
-use crate::cmd::security::{BrokerPorts, Member, Shared, is_reserved_key, write_all};
-use crate::failure::{Failure, Result};
+use crate::cmd::security::{
+    BrokerPorts, SecuredNode, SharedSecurityFiles, is_reserved_key, write_all,
+};
+use crate::failure::{CommandFailure, Result};
 
 /// A broker's port for other brokers is its port for clients plus this.
 const INTERNAL_PORTS_ABOVE: u16 = 200;
 
 /// Gives brokers a port for each other.
-pub(super) fn add_ports(nodes: &mut [Node]) -> Result {
+pub(super) fn add_ports(nodes: &mut [LabNode]) -> Result {
     for node in nodes {
         let Some(port) = node.port else { continue };
         let above = port.checked_add(INTERNAL_PORTS_ABOVE);
         node.internal_port = Some(above.ok_or_else(|| {
-            Failure::usage(format!("port {port} of node {} is too high", node.id))
+            CommandFailure::usage(format!("port {port} of node {} is too high", node.id))
                 .hint("choose a lower --base-port")
         })?);
     }
@@ -23,8 +25,8 @@ pub(super) fn add_ports(nodes: &mut [Node]) -> Result {
 
 /// Writes certificates, settings and the administrator's file. `extra` are keys for all nodes.
 pub(super) fn write(cluster: &mut SavedCluster, extra: &[(String, String)]) -> Result {
-    let members: Vec<Member> = cluster.nodes.iter().map(member).collect();
-    let shared = Shared::of(&cluster.dir);
+    let members: Vec<SecuredNode> = cluster.nodes.iter().map(member).collect();
+    let shared = SharedSecurityFiles::of(&cluster.dir);
     write_all(&cluster.dir, &members, extra)?;
     cluster.admin = Some(shared.admin);
     cluster.files = vec![shared.issuer, shared.key];
@@ -32,18 +34,18 @@ pub(super) fn write(cluster: &mut SavedCluster, extra: &[(String, String)]) -> R
 }
 
 /// Whether the key is one of the settings that `--secure` generates for these nodes. The HTTP listeners are not.
-pub(super) fn is_security_key(nodes: &[Node], key: &str) -> bool {
-    let without_http = |node| Member {
+pub(super) fn is_security_key(nodes: &[LabNode], key: &str) -> bool {
+    let without_http = |node| SecuredNode {
         http: Vec::new(),
         ..member(node)
     };
     is_reserved_key(&nodes.iter().map(without_http).collect::<Vec<_>>(), key)
 }
 
-fn member(node: &Node) -> Member {
+fn member(node: &LabNode) -> SecuredNode {
     let ports = node.port.zip(node.internal_port);
     let console = node.console().map(|it| ("http.listeners".to_owned(), it));
-    Member {
+    SecuredNode {
         id: node.id,
         host: HOST.to_owned(),
         bind: HOST,

@@ -3,32 +3,36 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
-use lab::cluster::{Life, Node, SavedCluster};
+use lab::cluster::{LabNode, ProcessState, SavedCluster};
 use serde_json::json;
 
-use crate::context::Context;
-use crate::dev_cluster::Place;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Page, Report, Rows, Tone, fact};
+use crate::context::CommandContext;
+use crate::dev_cluster::DevClusterDir;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact};
 
 /// `kcli dev status`.
-pub(super) fn status(place: &Place, context: &Context) -> Result {
+pub(super) fn status(place: &DevClusterDir, context: &CommandContext) -> Result {
     let cluster = place.find()?;
     print(&cluster, context)?;
-    match cluster.nodes.iter().all(|node| node.life() == Life::Up) {
+    match cluster
+        .nodes
+        .iter()
+        .all(|node| node.life() == ProcessState::Up)
+    {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Unhealthy)),
+        false => Err(CommandFailure::reported(ExitReason::Unhealthy)),
     }
 }
 
 /// Prints the cluster and its nodes.
-pub(super) fn print(cluster: &SavedCluster, context: &Context) -> Result {
-    let pid = |node: &Node| match (&node.process, node.life()) {
-        (Some(process), Life::Up | Life::Paused) => Some(process.pid),
+pub(super) fn print(cluster: &SavedCluster, context: &CommandContext) -> Result {
+    let pid = |node: &LabNode| match (&node.process, node.life()) {
+        (Some(process), ProcessState::Up | ProcessState::Paused) => Some(process.pid),
         _ => None,
     };
-    let rows = Rows::new(|node: &Node| node.id.to_string())
+    let rows = RowFields::new(|node: &LabNode| node.id.to_string())
         .number("NODE", "id", |node| fact(node.id))
         .text("ROLES", "roles", |node| {
             fact(node.role.name().split(',').collect::<Vec<_>>())
@@ -36,9 +40,9 @@ pub(super) fn print(cluster: &SavedCluster, context: &Context) -> Result {
         .text("STATE", "state", |node| {
             let life = node.life();
             fact(life.name()).toned(match life {
-                Life::Up => Tone::Good,
-                Life::Paused => Tone::Warn,
-                Life::Gone => Tone::Bad,
+                ProcessState::Up => ColorTone::Good,
+                ProcessState::Paused => ColorTone::Warn,
+                ProcessState::Gone => ColorTone::Bad,
             })
         })
         .number("PORT", "port", |node| fact(node.port))
@@ -51,7 +55,7 @@ pub(super) fn print(cluster: &SavedCluster, context: &Context) -> Result {
         .json_only("restProxyUrl", |node| fact(node.rest_proxy()))
         .json_only("config", |node| fact(&node.config))
         .text("LOG", "log", |node| {
-            fact(&node.log).shown(Cell::file_in(&cluster.dir, &node.log))
+            fact(&node.log).shown(TableCell::file_in(&cluster.dir, &node.log))
         });
     let json = json!({
         "clusterId": cluster.cluster_id,
@@ -61,32 +65,35 @@ pub(super) fn print(cluster: &SavedCluster, context: &Context) -> Result {
         "nodes": rows.objects(&cluster.nodes),
     });
     let mut facts = vec![
-        ("bootstrap", Cell::from(cluster.bootstrap())),
-        ("folder", Cell::from(cluster.dir.display().to_string())),
+        ("bootstrap", TableCell::from(cluster.bootstrap())),
+        ("folder", TableCell::from(cluster.dir.display().to_string())),
     ];
     let brokers = || cluster.nodes.iter().filter(|node| node.role.is_broker());
     for (label, urls) in [
         (
             "console",
-            brokers().filter_map(Node::console).collect::<Vec<_>>(),
+            brokers().filter_map(LabNode::console).collect::<Vec<_>>(),
         ),
         (
             "schema registry",
-            brokers().filter_map(Node::registry).collect(),
+            brokers().filter_map(LabNode::registry).collect(),
         ),
         (
             "REST proxy",
-            brokers().filter_map(Node::rest_proxy).collect(),
+            brokers().filter_map(LabNode::rest_proxy).collect(),
         ),
     ] {
-        facts.extend((!urls.is_empty()).then(|| (label, Cell::from(urls.join("  ")))));
+        facts.extend((!urls.is_empty()).then(|| (label, TableCell::from(urls.join("  ")))));
     }
     if let Some(admin) = &cluster.admin {
-        facts.push(("administrator", Cell::from(admin.display().to_string())));
+        facts.push((
+            "administrator",
+            TableCell::from(admin.display().to_string()),
+        ));
     }
-    context.output.print(&Report::new(
+    context.output.print(&CommandReport::new(
         &json,
-        Page::default()
+        ReportPage::default()
             .facts(facts)
             .table(rows.table(&cluster.nodes)),
     ))
@@ -99,7 +106,7 @@ fn export(own_dir: &Path, path: &OsStr) -> Option<String> {
 }
 
 /// Prints commands to try on the cluster.
-pub(super) fn how_to_break(cluster: &SavedCluster, dir: Option<&Path>, context: &Context) {
+pub(super) fn how_to_break(cluster: &SavedCluster, dir: Option<&Path>, context: &CommandContext) {
     if context.output.format.is_json() {
         return;
     }

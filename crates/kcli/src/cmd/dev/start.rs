@@ -3,20 +3,20 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use lab::cluster::{Life, SavedCluster};
+use lab::cluster::{ProcessState, SavedCluster};
 
 use super::layout::replicas;
 use super::options::ClusterOptions;
 use super::reconfigure::ClusterReconfiguration;
 use super::{conflict, health, secure, show};
-use crate::context::Context;
-use crate::dev_cluster::{Place, dir_of};
+use crate::context::CommandContext;
+use crate::dev_cluster::{DevClusterDir, dir_of};
 use crate::failure::Result;
 use crate::server_binary;
 
 /// Start a cluster on this machine or its stopped nodes, or change its options.
 #[derive(Debug, Args)]
-pub(crate) struct Start {
+pub(crate) struct DevStartArgs {
     #[command(flatten)]
     options: ClusterOptions,
     /// The server binary, if it is neither next to kcli nor on the PATH. In an existing cluster, each node uses it from its
@@ -24,11 +24,11 @@ pub(crate) struct Start {
     #[arg(long, value_name = "FILE")]
     raudal: Option<PathBuf>,
     #[command(flatten)]
-    place: Place,
+    place: DevClusterDir,
 }
 
 /// Creates or updates the cluster, waits until it is healthy, and prints commands to try.
-pub(crate) async fn run(start: Start, context: &Context) -> Result {
+pub(crate) async fn run(start: DevStartArgs, context: &CommandContext) -> Result {
     let dir = dir_of(&start.place)?;
     let lock = (!context.is_dry_run).then(|| SavedCluster::lock(&dir));
     let _lock = lock.transpose()?;
@@ -43,9 +43,13 @@ pub(crate) async fn run(start: Start, context: &Context) -> Result {
     Ok(())
 }
 
-impl Start {
+impl DevStartArgs {
     /// Starts the nodes of an existing cluster that are down, or restarts all of them if the options change.
-    async fn update(&self, mut cluster: SavedCluster, context: &Context) -> Result<SavedCluster> {
+    async fn update(
+        &self,
+        mut cluster: SavedCluster,
+        context: &CommandContext,
+    ) -> Result<SavedCluster> {
         if self.raudal.is_some() {
             cluster.binary = server_binary::find(self.raudal.as_deref())?;
         }
@@ -67,7 +71,7 @@ impl Start {
         Ok(cluster)
     }
 
-    async fn create(&self, dir: PathBuf, context: &Context) -> Result<SavedCluster> {
+    async fn create(&self, dir: PathBuf, context: &CommandContext) -> Result<SavedCluster> {
         let nodes = self.options.nodes(&dir)?;
         let binary = server_binary::find(self.raudal.as_deref())?;
         SavedCluster::check_ports(&nodes)?;
@@ -90,7 +94,11 @@ impl Start {
         }
     }
 
-    async fn format_and_start(&self, cluster: &mut SavedCluster, context: &Context) -> Result {
+    async fn format_and_start(
+        &self,
+        cluster: &mut SavedCluster,
+        context: &CommandContext,
+    ) -> Result {
         let replicas = replicas(&cluster.nodes).to_string();
         let mut configs = vec![("default.replication.factor".to_owned(), replicas)];
         configs.extend(self.options.configs.iter().cloned());
@@ -105,13 +113,17 @@ impl Start {
 }
 
 /// Starts all nodes that are down, and waits until the cluster is healthy.
-async fn start_stopped_nodes(cluster: &mut SavedCluster, context: &Context) -> Result {
+async fn start_stopped_nodes(cluster: &mut SavedCluster, context: &CommandContext) -> Result {
     for node in &cluster.nodes {
         node.wait_if_exiting().await;
     }
     // The nodes keep running after kcli exits, so these handles are never waited for.
     let started = cluster.start_all()?;
-    for paused in cluster.nodes.iter().filter(|n| n.life() == Life::Paused) {
+    for paused in cluster
+        .nodes
+        .iter()
+        .filter(|n| n.life() == ProcessState::Paused)
+    {
         context.remark(&format!(
             "node {0} is paused: `kcli dev resume {0}`",
             paused.id

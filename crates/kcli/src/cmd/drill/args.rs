@@ -9,9 +9,9 @@ use client::Acks;
 
 use crate::cmd::produce::{acks, rate};
 use crate::complete;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::quantity::size_argument;
-use crate::when;
+use crate::time_spec;
 
 /// The load of a drill.
 #[derive(Debug, Clone, Args)]
@@ -43,14 +43,14 @@ impl LoadArgs {
                     "--report {}: the file name must end in .json or .html",
                     path.display()
                 );
-                return Err(Failure::usage(message));
+                return Err(CommandFailure::usage(message));
             }
             let parent = path
                 .parent()
                 .filter(|parent| !parent.as_os_str().is_empty());
             if parent.is_some_and(|parent| !parent.is_dir()) {
                 let message = format!("--report {}: the directory does not exist", path.display());
-                return Err(Failure::usage(message));
+                return Err(CommandFailure::usage(message));
             }
         }
         Ok(())
@@ -68,5 +68,5 @@ impl LoadArgs {
 
 /// Parses a time such as `--duration`.
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
-    when::duration(text)
+    time_spec::duration(text)
 }

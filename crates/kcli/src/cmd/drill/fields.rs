@@ -2,41 +2,43 @@
 
 use std::time::Duration;
 
-use lab::drill::{Event, Gap, PartitionFigures, Strike, What, ms};
-use lab::history::{Ledger, PartitionLedger};
+use lab::drill::{DrillEvent, DrillEventKind, DrillGap, InjectedFault, PartitionStatistics, ms};
+use lab::history::{PartitionSendLedger, SendLedger};
 use serde_json::json;
 
-use crate::output::{Cell, Column, Fact, Rows, Tone, fact};
+use crate::output::{ColorTone, FieldValue, RowFields, TableCell, TableColumn, fact};
 
 /// The fields of an event.
-pub(super) fn events(strikes: &[Strike]) -> Rows<'_, Event> {
-    Rows::new(|event: &Event| event.what.kind().to_owned())
+pub(super) fn events(strikes: &[InjectedFault]) -> RowFields<'_, DrillEvent> {
+    RowFields::new(|event: &DrillEvent| event.what.kind().to_owned())
         .number("SECONDS", "atMs", |event| {
             fact(ms(event.at)).shown(format!("{:.3}", event.at.as_secs_f64()))
         })
-        .column_only(Column::number("SINCE BLOW"), |event| {
+        .column_only(TableColumn::number("SINCE BLOW"), |event| {
             let since = since_strike(strikes, event.at);
-            Cell::optional(since.map(|since| format!("{:.0} ms", ms(since))))
+            TableCell::optional(since.map(|since| format!("{:.0} ms", ms(since))))
         })
         .json_only("kind", |event| fact(event.what.kind()))
         .json_only("node", |event| fact(event.what.node()))
         .json_only("partition", |event| fact(event.what.partition()))
         .text("EVENT", "text", |event| {
             fact(event.what.to_string()).toned(match event.what {
-                What::Struck { .. } | What::FirstError { .. } | What::Reader { .. } => Tone::Bad,
-                What::FirstAck { .. } | What::Whole => Tone::Good,
-                _ => Tone::Plain,
+                DrillEventKind::Struck { .. }
+                | DrillEventKind::FirstError { .. }
+                | DrillEventKind::Reader { .. } => ColorTone::Bad,
+                DrillEventKind::FirstAck { .. } | DrillEventKind::Whole => ColorTone::Good,
+                _ => ColorTone::Plain,
             })
         })
 }
 
 /// The fields of a partition.
 pub(super) fn partitions<'a>(
-    strikes: &'a [Strike],
-    ledger: &'a Ledger,
-) -> Rows<'a, PartitionFigures> {
-    let ledger = |it: &PartitionFigures| ledger.get(&it.partition);
-    Rows::new(|it: &PartitionFigures| it.partition.to_string())
+    strikes: &'a [InjectedFault],
+    ledger: &'a SendLedger,
+) -> RowFields<'a, PartitionStatistics> {
+    let ledger = |it: &PartitionStatistics| ledger.get(&it.partition);
+    RowFields::new(|it: &PartitionStatistics| it.partition.to_string())
         .number("PARTITION", "partition", |it| fact(it.partition))
         .number("LEADER", "leaderBefore", |it| fact(it.leader_before))
         .number("THEN", "leaderAfter", |it| fact(it.leader_after))
@@ -46,7 +48,7 @@ pub(super) fn partitions<'a>(
         .number("NEW LEADER", "newLeaderAtMs", |it| {
             let at = it.new_leader_at;
             let since = at.and_then(|at| since_strike(strikes, at));
-            fact(at.map(ms)).shown(Cell::optional(since.map(shown)))
+            fact(at.map(ms)).shown(TableCell::optional(since.map(shown)))
         })
         .json_only("failoverGap", |it| gap(it.failover_gap))
         .number("LONGEST GAP", "longestGap", |it| gap(it.longest_gap))
@@ -55,16 +57,16 @@ pub(super) fn partitions<'a>(
             fact(ledger(it).map(|ledger| ledger.start_offset))
         })
         .json_only("acknowledged", move |it| {
-            fact(ledger(it).map(PartitionLedger::acked_ranges))
+            fact(ledger(it).map(PartitionSendLedger::acked_ranges))
         })
 }
 
-fn gap(gap: Option<Gap>) -> Fact {
+fn gap(gap: Option<DrillGap>) -> FieldValue {
     let Some(gap) = gap else { return fact(()) };
     let length = shown(gap.length());
     let cell = match gap.is_open {
-        true => Cell::toned(format!("{length}, ongoing"), Tone::Bad),
-        false => Cell::from(length),
+        true => TableCell::toned(format!("{length}, ongoing"), ColorTone::Bad),
+        false => TableCell::from(length),
     };
     let json = json!({
         "startMs": ms(gap.start),
@@ -76,7 +78,7 @@ fn gap(gap: Option<Gap>) -> Fact {
 }
 
 /// The time since the latest strike before `at`.
-pub(super) fn since_strike(strikes: &[Strike], at: Duration) -> Option<Duration> {
+pub(super) fn since_strike(strikes: &[InjectedFault], at: Duration) -> Option<Duration> {
     let before = strikes.iter().map(|strike| strike.at);
     let latest = before.filter(|strike| *strike <= at).max();
     latest.map(|strike| at - strike)

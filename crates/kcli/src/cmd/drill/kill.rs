@@ -4,44 +4,44 @@ use std::time::Duration;
 
 use clap::Args;
 use client::Admin;
-use lab::drill::{Event, Strike, What};
+use lab::drill::{DrillEvent, DrillEventKind, InjectedFault};
 
 use super::args::{LoadArgs, duration};
-use super::ending::Ending;
+use super::cluster_state::DrillClusterState;
+use super::conclusion::DrillConclusion;
+use super::fault_evidence;
 use super::fields::shown;
-use super::heal::are_back;
-use super::method::{MethodArgs, Mode, Striker};
-use super::outcome::Outcome;
+use super::method::{FaultInjector, FaultMode, MethodArgs};
+use super::outcome::DrillOutcome;
 use super::own_topic;
-use super::plan::{self, Plan};
-use super::preflight::{Preflight, look_again, preflight};
+use super::plan::{self, DrillPlan};
+use super::preflight::{PreflightReport, look_again, preflight};
+use super::recovery::are_back;
 use super::report;
-use super::scene::Scene;
-use super::session::Session;
-use super::signs;
-use super::victim::Target;
+use super::session::DrillSession;
+use super::victim::DrillTarget;
 use crate::cmd::dev;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 
 /// How long replicas may take to get back in sync after a node was restored.
-const HEAL_PATIENCE: Duration = Duration::from_secs(120);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Inject a node failure while producing, and count the lost records.
 #[derive(Debug, Args)]
-pub(crate) struct Kill {
+pub(crate) struct DrillKillArgs {
     #[command(flatten)]
     load: LoadArgs,
     #[command(flatten)]
     method: MethodArgs,
     /// The node to fail: leader, controller, both, follower, broker:N or random
-    #[arg(long, value_name = "WHOM", default_value = "leader", value_parser = Target::parse)]
-    target: Target,
+    #[arg(long, value_name = "WHOM", default_value = "leader", value_parser = DrillTarget::parse)]
+    target: DrillTarget,
     /// The kind of fault to inject
     #[arg(long, value_enum, value_name = "HOW", default_value = "kill9")]
-    mode: Mode,
+    mode: FaultMode,
     /// The total time for which records are produced
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     duration: Duration,
@@ -54,13 +54,13 @@ pub(crate) struct Kill {
 }
 
 /// Runs the drill and prints its outcome.
-pub(crate) async fn run(kill: Kill, context: &Context) -> Result {
+pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result {
     kill.load.check()?;
     let admin = context.admin().await?;
-    let scene = Scene::look(&admin, kill.load.topic.as_deref(), context).await?;
+    let scene = DrillClusterState::snapshot(&admin, kill.load.topic.as_deref(), context).await?;
     refuse_compacted(&scene)?;
     let victims = kill.target.choose(&scene)?;
-    let striker = Striker::new(kill.method.clone(), &scene)?;
+    let striker = FaultInjector::new(kill.method.clone(), &scene)?;
     for id in victims.iter().filter(|_| kill.restore) {
         let known = striker.check_restore(*id, kill.mode);
         known.map_err(|failure| failure.at(&"--restore"))?;
@@ -78,7 +78,7 @@ pub(crate) async fn run(kill: Kill, context: &Context) -> Result {
     report::finish(&carried_out?, &kill.load.reports, context)
 }
 
-pub(super) fn refuse_compacted(scene: &Scene) -> Result {
+pub(super) fn refuse_compacted(scene: &DrillClusterState) -> Result {
     if !scene.is_compacted {
         return Ok(());
     }
@@ -86,12 +86,12 @@ pub(super) fn refuse_compacted(scene: &Scene) -> Result {
         "{} is compacted, so a lost record cannot be told from a compacted one",
         scene.topic
     );
-    Err(Failure::usage(message).hint("use a topic with cleanup.policy=delete"))
+    Err(CommandFailure::usage(message).hint("use a topic with cleanup.policy=delete"))
 }
 
-impl Kill {
-    pub(super) fn place(&self) -> &dev::Place {
-        &self.method.machines.place
+impl DrillKillArgs {
+    pub(super) fn cluster_dir(&self) -> &dev::DevClusterDir {
+        &self.method.machines.node_host
     }
 
     fn before(&self) -> Duration {
@@ -104,7 +104,12 @@ impl Kill {
         self.duration.saturating_sub(self.before()) / 2
     }
 
-    fn plan(&self, scene: &Scene, victims: &[i32], striker: &Striker) -> Plan {
+    fn plan(
+        &self,
+        scene: &DrillClusterState,
+        victims: &[i32],
+        striker: &FaultInjector,
+    ) -> DrillPlan {
         let mut plan = plan::load_lines(&self.load, scene);
         for id in victims {
             let how = format!(
@@ -130,17 +135,17 @@ impl Kill {
     async fn carry_out(
         &self,
         admin: &Admin,
-        scene: &Scene,
+        scene: &DrillClusterState,
         victims: &[i32],
-        mut striker: Striker,
-        (plan, preflight): (Plan, Preflight),
-        context: &Context,
-    ) -> Result<Outcome> {
-        let began = crate::when::display(context.now_ms());
-        let mut session = Session::start(admin, scene, &self.load, victims, context).await?;
+        mut striker: FaultInjector,
+        (plan, preflight): (DrillPlan, PreflightReport),
+        context: &CommandContext,
+    ) -> Result<DrillOutcome> {
+        let began = crate::time_spec::display(context.now_ms());
+        let mut session = DrillSession::start(admin, scene, &self.load, victims, context).await?;
         let interrupt = context.interrupt.clone();
         let mut own = Vec::new();
-        let mut strikes: Vec<Strike> = Vec::new();
+        let mut strikes: Vec<InjectedFault> = Vec::new();
         let mut is_going = session.go_on(self.before(), &interrupt).await;
         let leaders = session.leaders();
         if is_going {
@@ -149,18 +154,18 @@ impl Kill {
         }
         for id in victims.iter().filter(|_| is_going) {
             let earliest = session.zero.elapsed();
-            striker.strike(*id, self.mode, &interrupt).await?;
+            striker.inject(*id, self.mode, &interrupt).await?;
             let at = session.zero.elapsed();
             tell(
                 &mut own,
                 at,
-                What::Struck {
+                DrillEventKind::Struck {
                     node: *id,
                     how: self.mode.verb(),
                 },
                 context,
             );
-            strikes.push(Strike {
+            strikes.push(InjectedFault {
                 node: *id,
                 how: self.mode.verb(),
                 // With a slow method, the time of the strike is found from its effects: see `move_to_first_sign`.
@@ -176,7 +181,12 @@ impl Kill {
             for strike in &mut strikes {
                 striker.restore(strike.node, self.mode, &interrupt).await?;
                 let at = session.zero.elapsed();
-                tell(&mut own, at, What::Restored { node: strike.node }, context);
+                tell(
+                    &mut own,
+                    at,
+                    DrillEventKind::Restored { node: strike.node },
+                    context,
+                );
                 strike.restored_at = Some(at);
             }
         }
@@ -188,7 +198,7 @@ impl Kill {
         if self.restore && is_going && !strikes.is_empty() {
             context.remark("waiting until all replicas are in sync");
             let place = (admin, scene);
-            if !are_back(victims, HEAL_PATIENCE, &mut session, place, context).await {
+            if !are_back(victims, RECOVERY_TIMEOUT, &mut session, place, context).await {
                 let nodes: Vec<_> = victims.iter().map(ToString::to_string).collect();
                 let text = format!("node {} has not fully recovered", nodes.join(" and "));
                 note(&format!("error: {text}"));
@@ -197,7 +207,7 @@ impl Kill {
         }
         let run = session.run;
         let (notes, reader) = session.finish().await?;
-        let not_struck = signs::missed(&striker, &strikes, scene, &notes);
+        let not_struck = fault_evidence::missed(&striker, &strikes, scene, &notes);
         if striker.is_slow() {
             move_to_first_sign(
                 &mut strikes,
@@ -207,7 +217,7 @@ impl Kill {
             );
         }
         let is_untouched = strikes.is_empty();
-        let ending = Ending {
+        let ending = DrillConclusion {
             drill: "kill",
             run,
             began,
@@ -221,15 +231,20 @@ impl Kill {
         };
         let outcome = ending.conclude(scene, notes, &reader, context).await;
         if interrupt.is_cancelled() && is_untouched {
-            return Err(Failure::reported(Exit::Interrupted));
+            return Err(CommandFailure::reported(ExitReason::Interrupted));
         }
         Ok(outcome)
     }
 }
 
 /// Records an event and prints it.
-pub(super) fn tell(events: &mut Vec<Event>, at: Duration, what: What, context: &Context) {
-    let event = Event { at, what };
+pub(super) fn tell(
+    events: &mut Vec<DrillEvent>,
+    at: Duration,
+    what: DrillEventKind,
+    context: &CommandContext,
+) {
+    let event = DrillEvent { at, what };
     context.remark(&event.to_string());
     events.push(event);
 }
@@ -237,20 +252,20 @@ pub(super) fn tell(events: &mut Vec<Event>, at: Duration, what: What, context: &
 /// Corrects the time of a strike. A remote command or a person takes a while, so the strike is dated to the first
 /// sign of trouble. Until then it has the earliest possible time.
 fn move_to_first_sign(
-    strikes: &mut [Strike],
-    own: &mut [Event],
-    events: &[Event],
+    strikes: &mut [InjectedFault],
+    own: &mut [DrillEvent],
+    events: &[DrillEvent],
     troubles: &[(Duration, String)],
 ) {
     for strike in strikes {
         let told = own
             .iter_mut()
-            .find(|event| matches!(event.what, What::Struck { node, .. } if node == strike.node));
+            .find(|event| matches!(event.what, DrillEventKind::Struck { node, .. } if node == strike.node));
         let Some(told) = told else { continue };
         let signs = troubles.iter().map(|(at, _)| *at);
-        let fenced = events
-            .iter()
-            .filter(|event| matches!(event.what, What::Fenced { node } if node == strike.node));
+        let fenced = events.iter().filter(
+            |event| matches!(event.what, DrillEventKind::Fenced { node } if node == strike.node),
+        );
         let signs = signs.chain(fenced.map(|event| event.at));
         let first = signs.filter(|at| *at >= strike.at).min();
         let at = first.map_or(told.at, |first| first.min(told.at));
@@ -266,23 +281,23 @@ mod tests {
     #[test]
     fn a_slow_hand_is_timed_by_its_first_effect() {
         let ms = Duration::from_millis;
-        let mut strikes = [Strike {
+        let mut strikes = [InjectedFault {
             node: 2,
             how: "killed",
             at: ms(1000),
             restored_at: None,
         }];
-        let struck = What::Struck {
+        let struck = DrillEventKind::Struck {
             node: 2,
             how: "killed",
         };
-        let mut own = [Event {
+        let mut own = [DrillEvent {
             at: ms(9000),
             what: struck,
         }];
-        let events = [Event {
+        let events = [DrillEvent {
             at: ms(4100),
-            what: What::Fenced { node: 2 },
+            what: DrillEventKind::Fenced { node: 2 },
         }];
         let troubles = [(ms(500), "old".to_owned()), (ms(4000), "reset".to_owned())];
         move_to_first_sign(&mut strikes, &mut own, &events, &troubles);

@@ -13,20 +13,20 @@
 //! (preflight, victim, signs); what waits is in session, watch and method.
 
 mod args;
-mod ending;
+mod cluster_state;
+mod conclusion;
+mod fault_evidence;
 mod fields;
-mod heal;
 mod kill;
 mod method;
 mod outcome;
 mod own_topic;
 mod plan;
 mod preflight;
+mod recovery;
 mod report;
 mod rolling;
-mod scene;
 mod session;
-mod signs;
 mod topic_plan;
 mod verify;
 mod victim;
@@ -35,35 +35,35 @@ mod watch;
 use clap::Subcommand;
 
 use crate::cmd::dev;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// The drills.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Inject a node failure while producing, and count the lost records
-    Kill(Box<kill::Kill>),
+    Kill(Box<kill::DrillKillArgs>),
     /// Restart the brokers one at a time while producing
-    RollingRestart(Box<rolling::Rolling>),
+    RollingRestart(Box<rolling::DrillRollingRestartArgs>),
     /// Verify that the records acknowledged in an earlier drill can still be read
-    Verify(verify::Verify),
+    Verify(verify::DrillVerifyArgs),
 }
 
 impl Command {
     /// Where the dev cluster is.
-    fn place(&self) -> dev::Place {
+    fn cluster_dir(&self) -> dev::DevClusterDir {
         match self {
-            Self::Kill(kill) => kill.place().clone(),
-            Self::RollingRestart(rolling) => rolling.place().clone(),
+            Self::Kill(kill) => kill.cluster_dir().clone(),
+            Self::RollingRestart(rolling) => rolling.cluster_dir().clone(),
             Self::Verify(verify) => verify.place.clone(),
         }
     }
 }
 
 /// Runs one.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     let bootstrap = &context.settings.client.bootstrap;
-    if let Some(login) = dev::login_for(&command.place(), bootstrap)? {
+    if let Some(login) = dev::login_for(&command.cluster_dir(), bootstrap)? {
         context.log_in_by(login);
     }
     match command {

@@ -2,22 +2,22 @@
 
 use std::time::Duration;
 
-use lab::check::claims::Verdict;
-use lab::drill::{Analysis, Gap, Strike, longest, ms};
-use lab::history::Ledger;
+use lab::check::claims::ClaimsVerdict;
+use lab::drill::{DrillAnalysis, DrillGap, InjectedFault, longest, ms};
+use lab::history::SendLedger;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::fields::{self, shown};
-use super::preflight::{Preflight, Weight};
-use crate::exit::Exit;
+use super::preflight::{PreflightReport, PreflightSeverity};
+use crate::exit::ExitReason;
 
 /// The version of the JSON format.
 const VERSION: u32 = 1;
 
 /// Everything about one drill.
 #[derive(Debug)]
-pub(super) struct Outcome {
+pub(super) struct DrillOutcome {
     /// `kill` or `rolling-restart`.
     pub(super) drill: &'static str,
     pub(super) cluster_id: String,
@@ -27,10 +27,10 @@ pub(super) struct Outcome {
     pub(super) began: String,
     /// The plan: labels and texts.
     pub(super) plan: Vec<(&'static str, String)>,
-    pub(super) preflight: Preflight,
-    pub(super) strikes: Vec<Strike>,
-    pub(super) ledger: Ledger,
-    pub(super) analysis: Analysis,
+    pub(super) preflight: PreflightReport,
+    pub(super) strikes: Vec<InjectedFault>,
+    pub(super) ledger: SendLedger,
+    pub(super) analysis: DrillAnalysis,
     /// When the last record was sent.
     pub(super) ended: Duration,
     /// What had not recovered when the drill ended, if anything.
@@ -40,10 +40,10 @@ pub(super) struct Outcome {
     /// Whether the drill deleted the topic that it had created.
     pub(super) is_topic_deleted: bool,
     /// The result of reading back, or why that failed.
-    pub(super) verdict: Result<Verdict, String>,
+    pub(super) verdict: Result<ClaimsVerdict, String>,
 }
 
-impl Outcome {
+impl DrillOutcome {
     /// Whether a partition has acknowledged nothing since it was struck.
     pub(super) fn is_stuck(&self) -> bool {
         let figures = &self.analysis.partitions;
@@ -65,18 +65,22 @@ impl Outcome {
 
     /// Whether every acknowledged record was read back, once and in order.
     pub(super) fn is_proved(&self) -> bool {
-        self.verdict.as_ref().is_ok_and(Verdict::is_clean)
+        self.verdict.as_ref().is_ok_and(ClaimsVerdict::is_clean)
     }
 
     /// The drill's exit code.
-    pub(super) fn exit(&self) -> Exit {
+    pub(super) fn exit(&self) -> ExitReason {
         match &self.verdict {
-            Err(_) => Exit::Unreachable,
-            Ok(verdict) if !verdict.is_clean() => Exit::Broken,
-            Ok(_) if !self.not_struck.is_empty() => Exit::NothingStruck,
-            Ok(_) if !self.unproved().is_empty() || self.not_healed.is_some() => Exit::Unhealthy,
-            Ok(_) if self.is_stuck() && self.preflight.weight < Weight::Stops => Exit::Unhealthy,
-            Ok(_) => Exit::Ok,
+            Err(_) => ExitReason::Unreachable,
+            Ok(verdict) if !verdict.is_clean() => ExitReason::Broken,
+            Ok(_) if !self.not_struck.is_empty() => ExitReason::NothingStruck,
+            Ok(_) if !self.unproved().is_empty() || self.not_healed.is_some() => {
+                ExitReason::Unhealthy
+            }
+            Ok(_) if self.is_stuck() && self.preflight.weight < PreflightSeverity::Stops => {
+                ExitReason::Unhealthy
+            }
+            Ok(_) => ExitReason::Ok,
         }
     }
 
@@ -111,7 +115,7 @@ impl Outcome {
     }
 
     /// The sentence for a drill that lost nothing.
-    fn proved(&self, verdict: &Verdict) -> String {
+    fn proved(&self, verdict: &ClaimsVerdict) -> String {
         let count = verdict.acknowledged;
         let unproved = self.unproved().join(", ");
         if count == 0 {
@@ -149,13 +153,13 @@ impl Outcome {
     }
 
     /// The longest gap caused by a strike, over all partitions.
-    pub(super) fn failover_gap(&self) -> Option<Gap> {
+    pub(super) fn failover_gap(&self) -> Option<DrillGap> {
         let longest = longest(&self.analysis.partitions, |it| it.failover_gap);
         longest.map(|(_, gap)| gap)
     }
 
     /// The longest gap of all, and its partition.
-    pub(super) fn longest_gap(&self) -> Option<(i32, Gap)> {
+    pub(super) fn longest_gap(&self) -> Option<(i32, DrillGap)> {
         longest(&self.analysis.partitions, |it| it.longest_gap)
     }
 
@@ -220,7 +224,7 @@ impl Outcome {
 /// The part of a report that `drill verify` reads.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Claimed {
+pub(super) struct ReportedClaims {
     version: u32,
     pub(super) cluster_id: String,
     pub(super) topic: String,
@@ -239,7 +243,7 @@ pub(super) struct ClaimedPartition {
     pub(super) acknowledged: Vec<(u64, u64)>,
 }
 
-impl Claimed {
+impl ReportedClaims {
     /// Parses a report.
     ///
     /// # Errors

@@ -10,9 +10,9 @@ use inspect::min_isr;
 use tokio::time::timeout;
 use types::ErrorCode;
 
-use super::outcome::Outcome;
-use super::scene::Scene;
-use crate::failure::{Failure, Result};
+use super::cluster_state::DrillClusterState;
+use super::outcome::DrillOutcome;
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 use crate::topics;
 
@@ -22,7 +22,7 @@ const RETENTION_MS: &str = "604800000";
 const DELETED_WITHIN: Duration = Duration::from_secs(10);
 
 /// Creates the topic, unless the drill uses an existing one.
-pub(super) async fn make(scene: &Scene, admin: &Admin) -> Result {
+pub(super) async fn make(scene: &DrillClusterState, admin: &Admin) -> Result {
     if !scene.is_own {
         return Ok(());
     }
@@ -51,7 +51,7 @@ pub(super) async fn make(scene: &Scene, admin: &Admin) -> Result {
         Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {}
         Err(error) => {
             delete(&scene.topic, admin).await;
-            return Err(Failure::from(error).hint("use an existing topic with --topic"));
+            return Err(CommandFailure::from(error).hint("use an existing topic with --topic"));
         }
         Ok(()) => {}
     }
@@ -68,11 +68,15 @@ pub(super) async fn make(scene: &Scene, admin: &Admin) -> Result {
         "a partition of the drill's topic {} is not led by its planned leader",
         scene.topic
     );
-    Err(Failure::failed(message).hint("see `kcli cluster health`"))
+    Err(CommandFailure::failed(message).hint("see `kcli cluster health`"))
 }
 
 /// Deletes the topic after the drill, unless its records are still needed. Records the deletion in the outcome.
-pub(super) async fn clear_up(scene: &Scene, admin: &Admin, carried_out: &mut Result<Outcome>) {
+pub(super) async fn clear_up(
+    scene: &DrillClusterState,
+    admin: &Admin,
+    carried_out: &mut Result<DrillOutcome>,
+) {
     if !scene.is_own {
         return;
     }

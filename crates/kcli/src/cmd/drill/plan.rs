@@ -3,18 +3,18 @@
 use serde_json::json;
 
 use super::args::LoadArgs;
-use super::preflight::{Preflight, Weight};
-use super::scene::Scene;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Page, Report, Tone, note};
+use super::cluster_state::DrillClusterState;
+use super::preflight::{PreflightReport, PreflightSeverity};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, CommandReport, ReportPage, TableCell, note};
 
 /// Labels and texts, one pair for each line.
-pub(super) type Plan = Vec<(&'static str, String)>;
+pub(super) type DrillPlan = Vec<(&'static str, String)>;
 
 /// The lines about the load and its topic.
-pub(super) fn load_lines(args: &LoadArgs, scene: &Scene) -> Plan {
+pub(super) fn load_lines(args: &LoadArgs, scene: &DrillClusterState) -> DrillPlan {
     let load = format!(
         "{} records/s of {} bytes to {} partition(s) of {}, acks={}",
         args.rate,
@@ -37,7 +37,11 @@ pub(super) fn load_lines(args: &LoadArgs, scene: &Scene) -> Plan {
 ///
 /// # Errors
 /// The plan was not confirmed, or the cluster is protected.
-pub(super) async fn confirm(plan: &Plan, preflight: &Preflight, context: &Context) -> Result<bool> {
+pub(super) async fn confirm(
+    plan: &DrillPlan,
+    preflight: &PreflightReport,
+    context: &CommandContext,
+) -> Result<bool> {
     if context.is_dry_run {
         let lines = plan
             .iter()
@@ -49,12 +53,12 @@ pub(super) async fn confirm(plan: &Plan, preflight: &Preflight, context: &Contex
         });
         context
             .output
-            .print(&Report::new(&json, page(plan, preflight)))?;
+            .print(&CommandReport::new(&json, page(plan, preflight)))?;
         return Ok(false);
     }
     if context.is_protected {
         let message = "this cluster is protected, so drills are not allowed";
-        return Err(Failure::new(Exit::NotConfirmed, message)
+        return Err(CommandFailure::new(ExitReason::NotConfirmed, message)
             .hint("protected=true is set in .kcli.toml, or KCLI_PROTECTED is set"));
     }
     // The plan must be visible before the question, even with `--quiet`.
@@ -65,16 +69,16 @@ pub(super) async fn confirm(plan: &Plan, preflight: &Preflight, context: &Contex
     Ok(true)
 }
 
-fn mark(weight: Weight) -> (&'static str, Tone) {
+fn mark(weight: PreflightSeverity) -> (&'static str, ColorTone) {
     match weight {
-        Weight::Good => ("ok", Tone::Good),
-        Weight::Note => ("note", Tone::Plain),
-        Weight::Stops => ("stops", Tone::Warn),
-        Weight::MayLose => ("may lose", Tone::Bad),
+        PreflightSeverity::Good => ("ok", ColorTone::Good),
+        PreflightSeverity::Note => ("note", ColorTone::Plain),
+        PreflightSeverity::Stops => ("stops", ColorTone::Warn),
+        PreflightSeverity::MayLose => ("may lose", ColorTone::Bad),
     }
 }
 
-fn text(plan: &Plan, preflight: &Preflight) -> Vec<String> {
+fn text(plan: &DrillPlan, preflight: &PreflightReport) -> Vec<String> {
     let mut lines = vec!["plan".to_owned()];
     lines.extend(
         plan.iter()
@@ -88,16 +92,16 @@ fn text(plan: &Plan, preflight: &Preflight) -> Vec<String> {
 }
 
 /// The plan as a page.
-pub(super) fn page(plan: &Plan, preflight: &Preflight) -> Page {
+pub(super) fn page(plan: &DrillPlan, preflight: &PreflightReport) -> ReportPage {
     let planned = plan
         .iter()
-        .map(|(label, text)| (*label, Cell::from(text.as_str())));
+        .map(|(label, text)| (*label, TableCell::from(text.as_str())));
     let findings = preflight.findings.iter().map(|it| {
         let (word, tone) = mark(it.weight);
-        (word, Cell::toned(it.text.as_str(), tone))
+        (word, TableCell::toned(it.text.as_str(), tone))
     });
-    let expected = findings.chain([("so", Cell::from(preflight.sentence()))]);
-    Page::default()
+    let expected = findings.chain([("so", TableCell::from(preflight.sentence()))]);
+    ReportPage::default()
         .title("plan")
         .facts(planned.collect())
         .title("expected")

@@ -4,15 +4,15 @@
 use client::{Acks, Admin};
 use serde::Serialize;
 
-use super::scene::Scene;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use super::cluster_state::DrillClusterState;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Weight {
+pub(super) enum PreflightSeverity {
     /// No effect is expected.
     Good,
     /// Worth knowing.
@@ -25,9 +25,9 @@ pub(super) enum Weight {
 
 /// One finding.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(super) struct Finding {
+pub(super) struct PreflightFinding {
     /// How serious it is.
-    pub(super) weight: Weight,
+    pub(super) weight: PreflightSeverity,
     /// A sentence.
     pub(super) text: String,
 }
@@ -35,25 +35,25 @@ pub(super) struct Finding {
 /// All findings, and the most serious weight.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Preflight {
+pub(super) struct PreflightReport {
     /// The largest weight of the findings.
-    pub(super) weight: Weight,
+    pub(super) weight: PreflightSeverity,
     /// The findings.
-    pub(super) findings: Vec<Finding>,
+    pub(super) findings: Vec<PreflightFinding>,
 }
 
-impl Preflight {
+impl PreflightReport {
     /// The prediction in one sentence.
     pub(super) fn sentence(&self) -> &'static str {
         match self.weight {
-            Weight::Good | Weight::Note => {
+            PreflightSeverity::Good | PreflightSeverity::Note => {
                 "the cluster should survive this: writing resumes shortly and nothing \
                  acknowledged is lost"
             }
-            Weight::Stops => {
+            PreflightSeverity::Stops => {
                 "this will interrupt the service until the node is back; nothing acknowledged is lost"
             }
-            Weight::MayLose => "this may lose acknowledged records",
+            PreflightSeverity::MayLose => "this may lose acknowledged records",
         }
     }
 }
@@ -64,17 +64,17 @@ impl Preflight {
 /// The strike would do more harm than the plan said. No node has been struck.
 pub(super) async fn look_again(
     admin: &Admin,
-    planned: (&Scene, &Preflight),
+    planned: (&DrillClusterState, &PreflightReport),
     victims: &[i32],
     acks: Acks,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result {
     let (scene, expected) = planned;
-    let now = Scene::look(admin, Some(&scene.topic), context).await?;
+    let now = DrillClusterState::snapshot(admin, Some(&scene.topic), context).await?;
     refuse_worse(expected, &preflight(&now, victims, acks))
 }
 
-fn refuse_worse(expected: &Preflight, now: &Preflight) -> Result {
+fn refuse_worse(expected: &PreflightReport, now: &PreflightReport) -> Result {
     if now.weight <= expected.weight {
         return Ok(());
     }
@@ -82,38 +82,38 @@ fn refuse_worse(expected: &Preflight, now: &Preflight) -> Result {
     let worst = worst.map_or_else(|| now.sentence(), |finding| finding.text.as_str());
     let message =
         format!("no fault was injected: the cluster has changed since the plan was made: {worst}");
-    Err(Failure::new(Exit::Unhealthy, message).hint("see `kcli cluster health`"))
+    Err(CommandFailure::new(ExitReason::Unhealthy, message).hint("see `kcli cluster health`"))
 }
 
 /// Predicts the effect of striking these nodes.
-pub(super) fn preflight(scene: &Scene, victims: &[i32], acks: Acks) -> Preflight {
+pub(super) fn preflight(scene: &DrillClusterState, victims: &[i32], acks: Acks) -> PreflightReport {
     let mut findings = Vec::new();
-    let mut found = |weight, text: String| findings.push(Finding { weight, text });
+    let mut found = |weight, text: String| findings.push(PreflightFinding { weight, text });
     quorum(scene, victims, &mut found);
     partitions(scene, victims, acks, &mut found);
     match acks {
         Acks::All => {}
         Acks::Leader => found(
-            Weight::MayLose,
+            PreflightSeverity::MayLose,
             "acks=1: records are acknowledged before they are replicated, and can be lost with \
              the leader"
                 .to_owned(),
         ),
         Acks::None => found(
-            Weight::MayLose,
+            PreflightSeverity::MayLose,
             "acks=0: nothing is acknowledged, so nothing can be proved".to_owned(),
         ),
     }
     if scene.may_elect_unclean {
         found(
-            Weight::MayLose,
+            PreflightSeverity::MayLose,
             "unclean.leader.election.enable=true: a replica that lacks records may become leader"
                 .to_owned(),
         );
     }
     for (topic, replicas) in &scene.weak_internal {
         found(
-            Weight::Note,
+            PreflightSeverity::Note,
             format!(
                 "{topic} has {replicas} replica(s): groups or transactions coordinated by the \
                  failed broker stop, even if the drill's topic stays available"
@@ -121,32 +121,36 @@ pub(super) fn preflight(scene: &Scene, victims: &[i32], acks: Acks) -> Preflight
         );
     }
     let weight = findings.iter().map(|finding| finding.weight).max();
-    Preflight {
-        weight: weight.unwrap_or(Weight::Good),
+    PreflightReport {
+        weight: weight.unwrap_or(PreflightSeverity::Good),
         findings,
     }
 }
 
-fn quorum(scene: &Scene, victims: &[i32], found: &mut impl FnMut(Weight, String)) {
+fn quorum(
+    scene: &DrillClusterState,
+    victims: &[i32],
+    found: &mut impl FnMut(PreflightSeverity, String),
+) {
     let (total, needed) = (scene.voters.len(), scene.voters.len() / 2 + 1);
     let remedy = "no leader can be elected until";
     if let Some(why) = &scene.quorum_trouble {
         let text = format!("the metadata quorum does not respond: {remedy} it does ({why})");
-        return found(Weight::Stops, text);
+        return found(PreflightSeverity::Stops, text);
     }
     if total == 0 {
         return found(
-            Weight::Note,
+            PreflightSeverity::Note,
             "the state of the metadata quorum is unknown".to_owned(),
         );
     }
     if scene.active_controller.is_none() {
         let text = format!("the metadata quorum already has no leader: {remedy} it has one");
-        return found(Weight::Stops, text);
+        return found(PreflightSeverity::Stops, text);
     }
     for (id, why) in &scene.lagging_voters {
         let text = format!("voter {id} {why}, so it does not count");
-        found(Weight::Note, text);
+        found(PreflightSeverity::Note, text);
     }
     let is_struck = |id: &&i32| victims.contains(id);
     let is_lagging = |id: &&i32| {
@@ -166,7 +170,7 @@ fn quorum(scene: &Scene, victims: &[i32], found: &mut impl FnMut(Weight, String)
         .is_some_and(|id| victims.contains(&id));
     if struck == 0 && left >= needed {
         return found(
-            Weight::Good,
+            PreflightSeverity::Good,
             format!("the metadata quorum loses no voter (of {total})"),
         );
     }
@@ -176,7 +180,7 @@ fn quorum(scene: &Scene, victims: &[i32], found: &mut impl FnMut(Weight, String)
             false => "",
         };
         return found(
-            Weight::Good,
+            PreflightSeverity::Good,
             format!("{left} of {total} voters remain, {needed} are a majority{active}"),
         );
     }
@@ -185,16 +189,24 @@ fn quorum(scene: &Scene, victims: &[i32], found: &mut impl FnMut(Weight, String)
         2 => "there are two voters, and one alone is not a majority".to_owned(),
         _ => format!("{left} of {total} voters remain, a majority is {needed}"),
     };
-    found(Weight::Stops, format!("{why}: {remedy} the node is back"));
+    found(
+        PreflightSeverity::Stops,
+        format!("{why}: {remedy} the node is back"),
+    );
     if total == 2 {
         found(
-            Weight::Note,
+            PreflightSeverity::Note,
             "add a third voter, which can be a small dedicated controller".to_owned(),
         );
     }
 }
 
-fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut(Weight, String)) {
+fn partitions(
+    scene: &DrillClusterState,
+    victims: &[i32],
+    acks: Acks,
+    found: &mut impl FnMut(PreflightSeverity, String),
+) {
     let (mut moving, mut well) = (Vec::new(), 0);
     for partition in &scene.partitions {
         let name = format!("{}-{}", scene.topic, partition.index);
@@ -205,7 +217,10 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
             .filter(|id| !victims.contains(id))
             .collect();
         if partition.leader < 0 {
-            found(Weight::Stops, format!("{name} is already offline"));
+            found(
+                PreflightSeverity::Stops,
+                format!("{name} is already offline"),
+            );
             continue;
         }
         if left.is_empty() {
@@ -213,7 +228,10 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
                 1 => "has one replica",
                 _ => "has no other replica in sync",
             };
-            found(Weight::Stops, format!("{name} {why}: it will go offline"));
+            found(
+                PreflightSeverity::Stops,
+                format!("{name} {why}: it will go offline"),
+            );
             continue;
         }
         if acks == Acks::All && left.len() < scene.min_isr {
@@ -223,7 +241,7 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
                 left.len(),
                 scene.min_isr
             );
-            found(Weight::Stops, text);
+            found(PreflightSeverity::Stops, text);
             continue;
         }
         if victims.contains(&partition.leader) {
@@ -233,7 +251,7 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
         if partition.isr.len() < partition.replicas.len() {
             let (isr, all) = (partition.isr.len(), partition.replicas.len());
             found(
-                Weight::Note,
+                PreflightSeverity::Note,
                 format!("{name} has only {isr} of {all} replicas in sync now"),
             );
         }
@@ -243,12 +261,12 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
             [one] => format!("partition {one} gets a new leader"),
             all => format!("partitions {} get a new leader", all.join(", ")),
         };
-        found(Weight::Good, text);
+        found(PreflightSeverity::Good, text);
     }
     if well > moving.len() {
         let count = well - moving.len();
         found(
-            Weight::Good,
+            PreflightSeverity::Good,
             format!("{count} partition(s) keep their leader"),
         );
     }
@@ -257,7 +275,7 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
         && scene.partitions.iter().any(|p| p.replicas.len() > 1)
     {
         found(
-            Weight::Note,
+            PreflightSeverity::Note,
             "min.insync.replicas=1: if the followers fall out of sync, acknowledged records may \
              exist only on the target node"
                 .to_owned(),
@@ -268,12 +286,12 @@ fn partitions(scene: &Scene, victims: &[i32], acks: Acks, found: &mut impl FnMut
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cmd::drill::topic_plan::PartitionScene;
+    use crate::cmd::drill::topic_plan::DrillPartitionState;
 
-    fn scene(replicas: &[i32], isr: &[i32], voters: &[i32], min_isr: usize) -> Scene {
-        Scene {
+    fn scene(replicas: &[i32], isr: &[i32], voters: &[i32], min_isr: usize) -> DrillClusterState {
+        DrillClusterState {
             topic: "t".to_owned(),
-            partitions: vec![PartitionScene {
+            partitions: vec![DrillPartitionState {
                 index: 0,
                 leader: isr[0],
                 replicas: replicas.to_vec(),
@@ -282,11 +300,11 @@ mod tests {
             voters: voters.to_vec(),
             active_controller: voters.first().copied(),
             min_isr,
-            ..Scene::default()
+            ..DrillClusterState::default()
         }
     }
 
-    fn says(preflight: &Preflight, part: &str) -> bool {
+    fn says(preflight: &PreflightReport, part: &str) -> bool {
         preflight
             .findings
             .iter()
@@ -300,7 +318,7 @@ mod tests {
             &[1],
             Acks::All,
         );
-        assert_eq!(preflight.weight, Weight::Good, "{preflight:?}");
+        assert_eq!(preflight.weight, PreflightSeverity::Good, "{preflight:?}");
         assert!(says(&preflight, "first elect another one"), "{preflight:?}");
         assert!(
             says(&preflight, "partition 0 gets a new leader"),
@@ -311,7 +329,7 @@ mod tests {
     #[test]
     fn two_voters_do_not_survive_one() {
         let preflight = preflight(&scene(&[1, 2], &[1, 2], &[1, 2], 1), &[2], Acks::All);
-        assert_eq!(preflight.weight, Weight::Stops);
+        assert_eq!(preflight.weight, PreflightSeverity::Stops);
         assert!(
             says(&preflight, "one alone is not a majority"),
             "{preflight:?}"
@@ -324,36 +342,39 @@ mod tests {
         let mut scene = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
         scene.lagging_voters = vec![(3, "has not fetched for 12 s".to_owned())];
         let other = preflight(&scene, &[2], Acks::All);
-        assert_eq!(other.weight, Weight::Stops, "{other:?}");
+        assert_eq!(other.weight, PreflightSeverity::Stops, "{other:?}");
         assert!(says(&other, "1 of 3 voters remain"), "{other:?}");
         assert!(says(&other, "voter 3 has not fetched"), "{other:?}");
         // The node is down already, so striking it changes nothing.
         let same = preflight(&scene, &[3], Acks::All);
         assert!(says(&same, "2 of 3 voters remain"), "{same:?}");
-        assert!(same.weight < Weight::Stops, "{same:?}");
+        assert!(same.weight < PreflightSeverity::Stops, "{same:?}");
     }
 
     #[test]
     fn nothing_is_promised_of_a_quorum_that_does_not_answer() {
         let known = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
-        let silent = Scene {
+        let silent = DrillClusterState {
             voters: vec![],
             quorum_trouble: Some("no answer".to_owned()),
             ..known.clone()
         };
-        let leaderless = Scene {
+        let leaderless = DrillClusterState {
             active_controller: None,
             ..known
         };
         for scene in [silent, leaderless] {
-            assert_eq!(preflight(&scene, &[1], Acks::All).weight, Weight::Stops);
+            assert_eq!(
+                preflight(&scene, &[1], Acks::All).weight,
+                PreflightSeverity::Stops
+            );
         }
     }
 
     #[test]
     fn a_partition_with_one_replica_stops_with_its_broker() {
         let preflight = preflight(&scene(&[1], &[1], &[101], 1), &[1], Acks::All);
-        assert_eq!(preflight.weight, Weight::Stops);
+        assert_eq!(preflight.weight, PreflightSeverity::Stops);
         assert!(says(&preflight, "t-0 has one replica"), "{preflight:?}");
     }
 
@@ -363,7 +384,7 @@ mod tests {
         let all = preflight(&scene, &[1], Acks::All);
         assert!(says(&all, "writes with acks=all are rejected"), "{all:?}");
         let leader = preflight(&scene, &[1], Acks::Leader);
-        assert_eq!(leader.weight, Weight::MayLose);
+        assert_eq!(leader.weight, PreflightSeverity::MayLose);
         assert!(!says(&leader, "refused"), "{leader:?}");
     }
 
@@ -371,7 +392,10 @@ mod tests {
     fn an_unclean_election_may_lose_records() {
         let mut scene = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
         scene.may_elect_unclean = true;
-        assert_eq!(preflight(&scene, &[1], Acks::All).weight, Weight::MayLose);
+        assert_eq!(
+            preflight(&scene, &[1], Acks::All).weight,
+            PreflightSeverity::MayLose
+        );
     }
 
     #[test]

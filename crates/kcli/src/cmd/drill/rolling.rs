@@ -4,34 +4,34 @@ use std::time::Duration;
 
 use clap::Args;
 use client::Admin;
-use lab::drill::{Strike, What};
+use lab::drill::{DrillEventKind, InjectedFault};
 
 use super::args::LoadArgs;
-use super::ending::Ending;
-use super::heal::are_back;
+use super::cluster_state::DrillClusterState;
+use super::conclusion::DrillConclusion;
+use super::fault_evidence;
 use super::kill::{refuse_compacted, tell};
-use super::method::{MethodArgs, Mode, Striker};
-use super::outcome::Outcome;
+use super::method::{FaultInjector, FaultMode, MethodArgs};
+use super::outcome::DrillOutcome;
 use super::own_topic;
-use super::plan::{self, Plan};
-use super::preflight::{Preflight, Weight, look_again, preflight};
+use super::plan::{self, DrillPlan};
+use super::preflight::{PreflightReport, PreflightSeverity, look_again, preflight};
+use super::recovery::are_back;
 use super::report;
-use super::scene::Scene;
-use super::session::Session;
-use super::signs;
+use super::session::DrillSession;
 use crate::cmd::dev;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::output::note;
 
 /// The pause before the first restart, between restarts, and after the last one.
 const CALM: Duration = Duration::from_secs(3);
 /// How long a broker may take to get back in sync.
-const HEAL_PATIENCE: Duration = Duration::from_secs(180);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Restart the brokers one at a time while producing.
 #[derive(Debug, Args)]
-pub(crate) struct Rolling {
+pub(crate) struct DrillRollingRestartArgs {
     #[command(flatten)]
     load: LoadArgs,
     #[command(flatten)]
@@ -39,22 +39,22 @@ pub(crate) struct Rolling {
 }
 
 /// Runs the drill and prints its outcome.
-pub(crate) async fn run(rolling: Rolling, context: &Context) -> Result {
+pub(crate) async fn run(rolling: DrillRollingRestartArgs, context: &CommandContext) -> Result {
     rolling.load.check()?;
     let admin = context.admin().await?;
-    let scene = Scene::look(&admin, rolling.load.topic.as_deref(), context).await?;
+    let scene = DrillClusterState::snapshot(&admin, rolling.load.topic.as_deref(), context).await?;
     refuse_compacted(&scene)?;
-    let striker = Striker::new(rolling.method.clone(), &scene)?;
+    let striker = FaultInjector::new(rolling.method.clone(), &scene)?;
     let order = order(&scene);
     for id in &order {
-        striker.check_restore(*id, Mode::Stop)?;
+        striker.check_restore(*id, FaultMode::Stop)?;
     }
     let expected = expected(&scene, &order, &rolling.load);
     let mut plan = plan::load_lines(&rolling.load, &scene);
     plan.extend(order.iter().map(|id| {
         let how = format!(
             "broker {id} is stopped and started: {}",
-            striker.plan(*id, Mode::Stop)
+            striker.plan(*id, FaultMode::Stop)
         );
         ("restart", how)
     }));
@@ -78,23 +78,23 @@ pub(crate) async fn run(rolling: Rolling, context: &Context) -> Result {
 }
 
 /// Brokers by id, the active controller last, so that the controller moves only once.
-fn order(scene: &Scene) -> Vec<i32> {
+fn order(scene: &DrillClusterState) -> Vec<i32> {
     let mut order: Vec<i32> = scene.brokers.iter().map(|(id, _)| *id).collect();
     order.sort_by_key(|id| (scene.active_controller == Some(*id), *id));
     order
 }
 
 /// The findings for striking each broker alone, without repetitions.
-fn expected(scene: &Scene, order: &[i32], load: &LoadArgs) -> Preflight {
-    let mut all = Preflight {
-        weight: Weight::Good,
+fn expected(scene: &DrillClusterState, order: &[i32], load: &LoadArgs) -> PreflightReport {
+    let mut all = PreflightReport {
+        weight: PreflightSeverity::Good,
         findings: Vec::new(),
     };
     for id in order {
         let one = preflight(scene, &[*id], load.acks);
         all.weight = all.weight.max(one.weight);
         for finding in one.findings {
-            if finding.weight > Weight::Good && !all.findings.contains(&finding) {
+            if finding.weight > PreflightSeverity::Good && !all.findings.contains(&finding) {
                 all.findings.push(finding);
             }
         }
@@ -102,22 +102,22 @@ fn expected(scene: &Scene, order: &[i32], load: &LoadArgs) -> Preflight {
     all
 }
 
-impl Rolling {
-    pub(super) fn place(&self) -> &dev::Place {
-        &self.method.machines.place
+impl DrillRollingRestartArgs {
+    pub(super) fn cluster_dir(&self) -> &dev::DevClusterDir {
+        &self.method.machines.node_host
     }
 
     async fn carry_out(
         &self,
         admin: &Admin,
-        scene: &Scene,
+        scene: &DrillClusterState,
         order: &[i32],
-        mut striker: Striker,
-        (plan, preflight): (Plan, Preflight),
-        context: &Context,
-    ) -> Result<Outcome> {
-        let began = crate::when::display(context.now_ms());
-        let mut session = Session::start(admin, scene, &self.load, &[], context).await?;
+        mut striker: FaultInjector,
+        (plan, preflight): (DrillPlan, PreflightReport),
+        context: &CommandContext,
+    ) -> Result<DrillOutcome> {
+        let began = crate::time_spec::display(context.now_ms());
+        let mut session = DrillSession::start(admin, scene, &self.load, &[], context).await?;
         let interrupt = context.interrupt.clone();
         let (mut own, mut strikes) = (Vec::new(), Vec::new());
         let mut not_healed = None;
@@ -134,13 +134,23 @@ impl Rolling {
                 break;
             }
             let at = session.zero.elapsed();
-            striker.strike(*id, Mode::Stop, &interrupt).await?;
-            let how = Mode::Stop.verb();
-            tell(&mut own, at, What::Struck { node: *id, how }, context);
-            striker.restore(*id, Mode::Stop, &interrupt).await?;
+            striker.inject(*id, FaultMode::Stop, &interrupt).await?;
+            let how = FaultMode::Stop.verb();
+            tell(
+                &mut own,
+                at,
+                DrillEventKind::Struck { node: *id, how },
+                context,
+            );
+            striker.restore(*id, FaultMode::Stop, &interrupt).await?;
             let restored_at = session.zero.elapsed();
-            tell(&mut own, restored_at, What::Restored { node: *id }, context);
-            strikes.push(Strike {
+            tell(
+                &mut own,
+                restored_at,
+                DrillEventKind::Restored { node: *id },
+                context,
+            );
+            strikes.push(InjectedFault {
                 node: *id,
                 how,
                 at,
@@ -148,7 +158,15 @@ impl Rolling {
             });
             // Waits for fresh metadata, so that a picture from before the stop does not count as recovered.
             session.go_on(Duration::from_millis(200), &interrupt).await;
-            if !are_back(&[*id], HEAL_PATIENCE, &mut session, (admin, scene), context).await {
+            if !are_back(
+                &[*id],
+                RECOVERY_TIMEOUT,
+                &mut session,
+                (admin, scene),
+                context,
+            )
+            .await
+            {
                 not_healed = Some(left_alone(&format!("broker {id} is not back in sync")));
                 break;
             }
@@ -156,8 +174,8 @@ impl Rolling {
         }
         let run = session.run;
         let (notes, reader) = session.finish().await?;
-        let not_struck = signs::missed(&striker, &strikes, scene, &notes);
-        let ending = Ending {
+        let not_struck = fault_evidence::missed(&striker, &strikes, scene, &notes);
+        let ending = DrillConclusion {
             drill: "rolling-restart",
             run,
             began,
@@ -187,10 +205,10 @@ mod tests {
     #[test]
     fn the_active_controller_is_restarted_last() {
         let address = |id: i32| (id, client::Address::new("h", 9092));
-        let scene = Scene {
+        let scene = DrillClusterState {
             brokers: vec![address(1), address(2), address(3)],
             active_controller: Some(2),
-            ..Scene::default()
+            ..DrillClusterState::default()
         };
         assert_eq!(order(&scene), [1, 3, 2]);
     }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::{Admin, IsolationLevel, OffsetSpec};
-use lab::drill::Event;
-use lab::load::numbered::{Live, Reader, Writer, Written};
+use lab::drill::DrillEvent;
+use lab::load::numbered::{LiveReads, NumberedReader, NumberedWriteResult, NumberedWriter};
 use rand::RngExt as _;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -14,50 +14,50 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use types::{Offset, PartitionIndex, TopicPartition};
 
 use super::args::LoadArgs;
-use super::scene::Scene;
-use super::watch::{Picture, Watch};
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use super::cluster_state::DrillClusterState;
+use super::watch::{MetadataWatcher, ObservedCluster};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 
 /// How long to wait for answers after the last record.
-const ANSWER_PATIENCE: Duration = Duration::from_secs(60);
+const ACK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The running tasks. Dropping it stops them.
 #[derive(Debug)]
-pub(super) struct Session {
+pub(super) struct DrillSession {
     pub(super) zero: Instant,
     pub(super) run: u64,
-    pub(super) reader: Reader,
-    current: watch::Receiver<Picture>,
+    pub(super) reader: NumberedReader,
+    current: watch::Receiver<ObservedCluster>,
     stop_load: CancellationToken,
     stop_rest: CancellationToken,
-    load: JoinHandle<client::Result<Written>>,
-    live: JoinHandle<Live>,
-    watches: Vec<JoinHandle<Vec<Event>>>,
+    load: JoinHandle<client::Result<NumberedWriteResult>>,
+    live: JoinHandle<LiveReads>,
+    watches: Vec<JoinHandle<Vec<DrillEvent>>>,
     _guards: [DropGuard; 2],
 }
 
 /// Everything that the tasks recorded.
 #[derive(Debug)]
-pub(super) struct Notes {
-    pub(super) loaded: Written,
-    pub(super) live: Live,
-    pub(super) events: Vec<Event>,
+pub(super) struct DrillObservations {
+    pub(super) loaded: NumberedWriteResult,
+    pub(super) live: LiveReads,
+    pub(super) events: Vec<DrillEvent>,
 }
 
-impl Session {
+impl DrillSession {
     /// Starts the tasks. Metadata requests go to the victims last.
     pub(super) async fn start(
         admin: &Admin,
-        scene: &Scene,
+        scene: &DrillClusterState,
         args: &LoadArgs,
         victims: &[i32],
-        context: &Context,
+        context: &CommandContext,
     ) -> Result<Self> {
         let starts = ends(admin, scene).await?;
         let (zero, run) = (Instant::now(), rand::rng().random());
         let (stop_load, stop_rest) = (CancellationToken::new(), CancellationToken::new());
-        let writer = Writer {
+        let writer = NumberedWriter {
             client: admin.client().clone(),
             topic: scene.topic.as_str().into(),
             starts: starts.clone(),
@@ -67,9 +67,9 @@ impl Session {
             acks: args.acks,
             zero,
             stop: stop_load.clone(),
-            patience: context.timeout_given.unwrap_or(ANSWER_PATIENCE),
+            flush_timeout: context.timeout_given.unwrap_or(ACK_TIMEOUT),
         };
-        let reader = Reader {
+        let reader = NumberedReader {
             client: admin.client().clone(),
             settings: context.settings.clone(),
             topic: scene.topic.clone(),
@@ -79,7 +79,7 @@ impl Session {
         };
         let mut brokers = scene.brokers.clone();
         brokers.sort_by_key(|(id, _)| victims.contains(id));
-        let watched = Watch {
+        let watched = MetadataWatcher {
             client: admin.client().clone(),
             settings: context.settings.clone(),
             addresses: brokers.into_iter().map(|(_, address)| address).collect(),
@@ -88,7 +88,7 @@ impl Session {
             stop: stop_rest.clone(),
             is_quiet: context.is_quiet,
         };
-        let (sender, current) = watch::channel(Picture::default());
+        let (sender, current) = watch::channel(ObservedCluster::default());
         Ok(Self {
             zero,
             run,
@@ -130,7 +130,7 @@ impl Session {
     pub(super) async fn wait_until(
         &mut self,
         patience: Duration,
-        is_so: impl FnMut(&Picture) -> bool,
+        is_so: impl FnMut(&ObservedCluster) -> bool,
     ) -> bool {
         timeout(patience, self.current.wait_for(is_so))
             .await
@@ -150,9 +150,9 @@ impl Session {
     }
 
     /// Waits for outstanding answers, ends all tasks, and returns what they recorded.
-    pub(super) async fn finish(mut self) -> Result<(Notes, Reader)> {
+    pub(super) async fn finish(mut self) -> Result<(DrillObservations, NumberedReader)> {
         self.stop_load.cancel();
-        let crashed = |error: tokio::task::JoinError| Failure::failed(error.to_string());
+        let crashed = |error: tokio::task::JoinError| CommandFailure::failed(error.to_string());
         let loaded = (&mut self.load).await.map_err(crashed)??;
         self.stop_rest.cancel();
         let live = (&mut self.live).await.map_err(crashed)?;
@@ -160,7 +160,7 @@ impl Session {
         for watched in self.watches.drain(..) {
             events.extend(watched.await.map_err(crashed)?);
         }
-        let notes = Notes {
+        let notes = DrillObservations {
             loaded,
             live,
             events,
@@ -169,7 +169,10 @@ impl Session {
     }
 }
 
-async fn ends(admin: &Admin, scene: &Scene) -> Result<BTreeMap<PartitionIndex, Offset>> {
+async fn ends(
+    admin: &Admin,
+    scene: &DrillClusterState,
+) -> Result<BTreeMap<PartitionIndex, Offset>> {
     let asked: Vec<_> = scene
         .partitions
         .iter()

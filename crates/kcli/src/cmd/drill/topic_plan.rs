@@ -9,7 +9,7 @@ const REPLICAS_MAX: usize = 3;
 
 /// One partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct PartitionScene {
+pub(super) struct DrillPartitionState {
     pub(super) index: i32,
     pub(super) leader: i32,
     pub(super) replicas: Vec<i32>,
@@ -22,13 +22,13 @@ pub(super) fn name() -> String {
 }
 
 /// The topic's partitions on these brokers, as they will be after its creation.
-pub(super) fn partitions(brokers: &[i32]) -> Vec<PartitionScene> {
+pub(super) fn partitions(brokers: &[i32]) -> Vec<DrillPartitionState> {
     let count = brokers.len().clamp(PARTITIONS_MIN, PARTITIONS_MAX);
     let partitions = (0..).zip(0..count).map(|(index, first)| {
         let replicas = brokers.iter().cycle().skip(first % brokers.len().max(1));
         let replicas = replicas.take(brokers.len().min(REPLICAS_MAX)).copied();
         let replicas: Vec<i32> = replicas.collect();
-        PartitionScene {
+        DrillPartitionState {
             index,
             leader: replicas.first().copied().unwrap_or(-1),
             isr: replicas.clone(),
@@ -39,7 +39,7 @@ pub(super) fn partitions(brokers: &[i32]) -> Vec<PartitionScene> {
 }
 
 /// The topic's `min.insync.replicas`: writing goes on when one replica fails.
-pub(super) fn min_isr(partitions: &[PartitionScene]) -> usize {
+pub(super) fn min_isr(partitions: &[DrillPartitionState]) -> usize {
     let replicas = partitions.first().map_or(1, |it| it.replicas.len());
     replicas.div_ceil(2).max(1)
 }

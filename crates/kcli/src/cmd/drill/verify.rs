@@ -6,40 +6,41 @@ use std::path::PathBuf;
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use lab::check::claims::{Claims, Verdict, judge};
-use lab::history::{Answer, Ledger};
-use lab::load::numbered::{Live, Reader, Unread};
+use lab::check::claims::{ClaimsVerdict, PartitionClaims, judge};
+use lab::history::{SendLedger, SendOutcome};
+use lab::load::numbered::{LiveReads, NumberedReader, ReadBackError};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::outcome::Claimed;
+use super::outcome::ReportedClaims;
 use super::report::verdict_facts;
 use crate::cmd::dev;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Page, Report, note};
-use crate::text_file::{self, NotUnicode};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{CommandReport, ReportPage, note};
+use crate::text_file::{self, NonUnicodePolicy};
 
 /// Verify that the records acknowledged in an earlier drill can still be read.
 #[derive(Debug, Args)]
-pub(crate) struct Verify {
+pub(crate) struct DrillVerifyArgs {
     /// The JSON report written by `drill … --report F.json`
     #[arg(value_name = "F.json")]
     report: PathBuf,
     #[command(flatten)]
-    pub(super) place: dev::Place,
+    pub(super) place: dev::DevClusterDir,
 }
 
 /// Reads the records back and counts failures.
-pub(crate) async fn run(verify: &Verify, context: &Context) -> Result {
+pub(crate) async fn run(verify: &DrillVerifyArgs, context: &CommandContext) -> Result {
     let name = verify.report.display();
-    let text = text_file::read(&verify.report, NotUnicode::Refuse).map_err(Failure::usage)?;
-    let (claimed, run) = Claimed::parse(text.as_bytes())
-        .map_err(|error| Failure::usage(format!("{name}: {error}")))?;
+    let text =
+        text_file::read(&verify.report, NonUnicodePolicy::Refuse).map_err(CommandFailure::usage)?;
+    let (claimed, run) = ReportedClaims::parse(text.as_bytes())
+        .map_err(|error| CommandFailure::usage(format!("{name}: {error}")))?;
     if claimed.is_topic_deleted {
         let message = format!("{name}: the drill has deleted its topic, {}", claimed.topic);
-        return Err(Failure::failed(message).hint(
+        return Err(CommandFailure::failed(message).hint(
             "the drill has already read all records back; run it with --topic to keep the \
                  records",
         ));
@@ -51,13 +52,13 @@ pub(crate) async fn run(verify: &Verify, context: &Context) -> Result {
             "the report is for cluster {}, but this is cluster {}",
             claimed.cluster_id, cluster.cluster_id
         );
-        return Err(Failure::usage(message));
+        return Err(CommandFailure::usage(message));
     }
     let starts = claimed
         .partitions
         .iter()
         .map(|it| (it.partition, it.start_offset));
-    let reader = Reader {
+    let reader = NumberedReader {
         client: admin.client().clone(),
         settings: context.settings.clone(),
         topic: claimed.topic.clone(),
@@ -66,28 +67,28 @@ pub(crate) async fn run(verify: &Verify, context: &Context) -> Result {
         zero: Instant::now(),
     };
     let mut found = all(&reader, context).await?;
-    let mut verdict = Verdict::default();
+    let mut verdict = ClaimsVerdict::default();
     for partition in claimed.partitions {
-        let claims = Claims {
+        let claims = PartitionClaims {
             partition: partition.partition,
             acked: partition.acknowledged,
-            ..Claims::default()
+            ..PartitionClaims::default()
         };
         let read_back = found.remove(&claims.partition).unwrap_or_default();
         verdict.add(judge(&claims, &read_back));
     }
     let json = json!({ "topic": claimed.topic, "run": claimed.run, "verification": verdict });
-    let page = Page::default().facts(verdict_facts(&verdict));
-    context.output.print(&Report::new(&json, page))?;
+    let page = ReportPage::default().facts(verdict_facts(&verdict));
+    context.output.print(&CommandReport::new(&json, page))?;
     verdict
         .samples
         .iter()
         .for_each(|sample| note(&format!("error: {sample}")));
     match (verdict.is_clean(), verdict.acknowledged) {
-        (false, _) => Err(Failure::reported(Exit::Broken)),
+        (false, _) => Err(CommandFailure::reported(ExitReason::Broken)),
         (true, 0) => {
             note("error: nothing was proved: the report has no acknowledged record");
-            Err(Failure::reported(Exit::Unhealthy))
+            Err(CommandFailure::reported(ExitReason::Unhealthy))
         }
         (true, _) => Ok(()),
     }
@@ -96,23 +97,23 @@ pub(crate) async fn run(verify: &Verify, context: &Context) -> Result {
 /// Reads all records of the drill back, and compares them with the ledger and with what the reader received during
 /// the drill.
 pub(super) async fn read_back(
-    reader: &Reader,
-    ledger: &Ledger,
-    live: &Live,
-    context: &Context,
-) -> Result<Verdict> {
+    reader: &NumberedReader,
+    ledger: &SendLedger,
+    live: &LiveReads,
+    context: &CommandContext,
+) -> Result<ClaimsVerdict> {
     context.remark("reading back");
     let mut found = all(reader, context).await?;
-    let mut verdict = Verdict::default();
+    let mut verdict = ClaimsVerdict::default();
     for (partition, ledger) in ledger {
         let answers = (0..).zip(&ledger.entries);
         let offsets = answers.filter_map(|(sequence, entry)| match entry.answer {
-            Answer::Acked { offset, .. } => Some((sequence, offset)),
-            Answer::None | Answer::Failed { .. } => None,
+            SendOutcome::Acked { offset, .. } => Some((sequence, offset)),
+            SendOutcome::None | SendOutcome::Failed { .. } => None,
         });
         let seen = live.by_partition.get(partition);
         let seen = seen.map(|all| all.iter().map(|it| it.seen).collect());
-        let claims = Claims {
+        let claims = PartitionClaims {
             partition: *partition,
             acked: ledger.acked_ranges(),
             offsets: offsets.collect::<HashMap<_, _>>(),
@@ -125,9 +126,9 @@ pub(super) async fn read_back(
 }
 
 async fn all(
-    reader: &Reader,
-    context: &Context,
-) -> Result<std::collections::BTreeMap<i32, Vec<lab::check::claims::Numbered>>> {
+    reader: &NumberedReader,
+    context: &CommandContext,
+) -> Result<std::collections::BTreeMap<i32, Vec<lab::check::claims::NumberedRecord>>> {
     let bar = ProgressBar::new(0);
     if let Ok(style) = ProgressStyle::with_template("{bar:30} {pos}/{len} read back") {
         bar.set_style(style);
@@ -144,13 +145,14 @@ async fn all(
     found.map_err(unread)
 }
 
-fn unread(error: Unread) -> Failure {
+fn unread(error: ReadBackError) -> CommandFailure {
     let message = error.to_string();
     match error {
-        Unread::Deleted { .. } => {
-            Failure::failed(message).hint("raise retention.ms and retention.bytes of the topic")
+        ReadBackError::Deleted { .. } => CommandFailure::failed(message)
+            .hint("raise retention.ms and retention.bytes of the topic"),
+        ReadBackError::Stalled { why } => {
+            CommandFailure::new(ExitReason::Unreachable, message).hint_if(why)
         }
-        Unread::Stalled { why } => Failure::new(Exit::Unreachable, message).hint_if(why),
-        Unread::Client(error) => error.into(),
+        ReadBackError::Client(error) => error.into(),
     }
 }

@@ -2,12 +2,12 @@
 
 use rand::seq::IndexedRandom as _;
 
-use super::scene::Scene;
-use crate::failure::{Failure, Result};
+use super::cluster_state::DrillClusterState;
+use crate::failure::{CommandFailure, Result};
 
 /// `--target`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Target {
+pub(super) enum DrillTarget {
     /// The leader of the first partition.
     Leader,
     /// The active controller.
@@ -22,7 +22,7 @@ pub(super) enum Target {
     Random,
 }
 
-impl Target {
+impl DrillTarget {
     /// Reads `--target`.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         Ok(match text {
@@ -45,22 +45,26 @@ impl Target {
     }
 
     /// The ids of the nodes to strike.
-    pub(super) fn choose(self, scene: &Scene) -> Result<Vec<i32>> {
+    pub(super) fn choose(self, scene: &DrillClusterState) -> Result<Vec<i32>> {
         let controller = || {
             let none = "the active controller is not known";
-            scene.active_controller.ok_or_else(|| Failure::failed(none))
+            scene
+                .active_controller
+                .ok_or_else(|| CommandFailure::failed(none))
         };
         let first = scene.partitions.first();
         let leader = || {
             let leader = first.map(|p| p.leader).filter(|leader| *leader >= 0);
-            leader.ok_or_else(|| Failure::failed("the first partition has no leader"))
+            leader.ok_or_else(|| CommandFailure::failed("the first partition has no leader"))
         };
         match self {
             Self::Leader => Ok(vec![leader()?]),
             Self::Controller => Ok(vec![controller()?]),
             Self::Broker(id) => match scene.brokers.iter().any(|(broker, _)| *broker == id) {
                 true => Ok(vec![id]),
-                false => Err(Failure::usage(format!("broker {id} is not a live broker"))),
+                false => Err(CommandFailure::usage(format!(
+                    "broker {id} is not a live broker"
+                ))),
             },
             Self::Both => {
                 let controller = controller()?;
@@ -74,7 +78,7 @@ impl Target {
                     "node {controller} is the active controller and leads no partition of {}",
                     scene.topic
                 );
-                Err(Failure::failed(message).hint(match scene.is_own {
+                Err(CommandFailure::failed(message).hint(match scene.is_own {
                     true => "use --topic with a topic in which it leads a partition".to_owned(),
                     false => format!(
                         "make it a leader (kcli partition transfer {}/0 --to {controller}), or \
@@ -91,15 +95,16 @@ impl Target {
                     .filter(|id| *id != leader);
                 let follower = others
                     .min_by_key(|id| (scene.led_by(*id), scene.active_controller == Some(*id)));
-                let none =
-                    || Failure::failed("there is no follower: the leader is the only replica");
+                let none = || {
+                    CommandFailure::failed("there is no follower: the leader is the only replica")
+                };
                 Ok(vec![follower.ok_or_else(none)?])
             }
             Self::Random => {
                 let all = scene.replica_brokers();
                 let one = all.choose(&mut rand::rng());
                 one.map(|id| vec![*id])
-                    .ok_or_else(|| Failure::failed("there is no replica"))
+                    .ok_or_else(|| CommandFailure::failed("there is no replica"))
             }
         }
     }
@@ -108,16 +113,18 @@ impl Target {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cmd::drill::topic_plan::PartitionScene;
+    use crate::cmd::drill::topic_plan::DrillPartitionState;
 
-    fn scene(leaders: &[i32], brokers: &[i32], controller: i32) -> Scene {
-        let partitions = (0..).zip(leaders).map(|(index, leader)| PartitionScene {
-            index,
-            leader: *leader,
-            replicas: brokers.to_vec(),
-            isr: brokers.to_vec(),
-        });
-        Scene {
+    fn scene(leaders: &[i32], brokers: &[i32], controller: i32) -> DrillClusterState {
+        let partitions = (0..)
+            .zip(leaders)
+            .map(|(index, leader)| DrillPartitionState {
+                index,
+                leader: *leader,
+                replicas: brokers.to_vec(),
+                isr: brokers.to_vec(),
+            });
+        DrillClusterState {
             topic: "t".to_owned(),
             partitions: partitions.collect(),
             brokers: brokers
@@ -125,7 +132,7 @@ mod tests {
                 .map(|id| (*id, client::Address::new("h", 9092)))
                 .collect(),
             active_controller: Some(controller),
-            ..Scene::default()
+            ..DrillClusterState::default()
         }
     }
 
@@ -139,24 +146,24 @@ mod tests {
             ("follower", 1),
             ("broker:1", 1),
         ] {
-            let target = Target::parse(text).expect(text);
+            let target = DrillTarget::parse(text).expect(text);
             assert_eq!(target.choose(&scene).expect(text), [expected], "{text}");
         }
-        let random = Target::Random.choose(&scene).expect("a node");
+        let random = DrillTarget::Random.choose(&scene).expect("a node");
         assert!([1, 2, 3].contains(&random[0]));
-        assert!(Target::parse("broker:x").is_err());
-        assert!(Target::Broker(9).choose(&scene).is_err());
+        assert!(DrillTarget::parse("broker:x").is_err());
+        assert!(DrillTarget::Broker(9).choose(&scene).is_err());
     }
 
     #[test]
     fn controllers_apart_and_a_leader_are_two_victims() {
         let scene = scene(&[2], &[1, 2, 3], 101);
-        assert_eq!(Target::Both.choose(&scene).expect("both"), [2, 101]);
+        assert_eq!(DrillTarget::Both.choose(&scene).expect("both"), [2, 101]);
     }
 
     #[test]
     fn a_controller_that_leads_nothing_is_not_both() {
-        let refused = Target::Both
+        let refused = DrillTarget::Both
             .choose(&scene(&[2], &[1, 2, 3], 1))
             .expect_err("not both");
         assert!(

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::{Address, Admin, Client, Settings};
-use lab::drill::{Event, What};
+use lab::drill::{DrillEvent, DrillEventKind};
 use protocol::Str;
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseTopic,
@@ -25,39 +25,39 @@ const EVENTS_MAX: usize = 10_000;
 
 /// The cluster as a broker's metadata shows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Picture {
+pub(super) struct ObservedCluster {
     /// Unfenced brokers.
     pub(super) brokers: BTreeSet<i32>,
     /// Partitions of the topic.
-    pub(super) partitions: BTreeMap<i32, PartitionPicture>,
+    pub(super) partitions: BTreeMap<i32, ObservedPartition>,
 }
 
 /// One partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct PartitionPicture {
+pub(super) struct ObservedPartition {
     pub(super) leader: i32,
     pub(super) epoch: i32,
     pub(super) isr: Vec<i32>,
     pub(super) replicas: usize,
 }
 
-impl Picture {
+impl ObservedCluster {
     /// Whether every partition has a leader and all its replicas in sync.
     pub(super) fn is_whole(&self) -> bool {
-        let is_whole = |p: &PartitionPicture| p.leader >= 0 && p.isr.len() == p.replicas;
+        let is_whole = |p: &ObservedPartition| p.leader >= 0 && p.isr.len() == p.replicas;
         !self.partitions.is_empty() && self.partitions.values().all(is_whole)
     }
 
     /// The differences between this picture and a later one.
-    pub(super) fn changes_to(&self, now: &Self) -> Vec<What> {
+    pub(super) fn changes_to(&self, now: &Self) -> Vec<DrillEventKind> {
         let mut changes = Vec::new();
         if *self == Self::default() {
             return changes;
         }
         let gone = self.brokers.difference(&now.brokers);
-        changes.extend(gone.map(|id| What::Fenced { node: *id }));
+        changes.extend(gone.map(|id| DrillEventKind::Fenced { node: *id }));
         let back = now.brokers.difference(&self.brokers);
-        changes.extend(back.map(|id| What::Unfenced { node: *id }));
+        changes.extend(back.map(|id| DrillEventKind::Unfenced { node: *id }));
         for (partition, is) in &now.partitions {
             let Some(was) = self.partitions.get(partition) else {
                 continue;
@@ -67,7 +67,7 @@ impl Picture {
                 continue;
             }
             if is.leader != was.leader {
-                changes.push(What::Leader {
+                changes.push(DrillEventKind::Leader {
                     partition: *partition,
                     from: was.leader,
                     to: is.leader,
@@ -80,14 +80,14 @@ impl Picture {
                 isr
             };
             if sorted(&is.isr) != sorted(&was.isr) {
-                changes.push(What::Isr {
+                changes.push(DrillEventKind::Isr {
                     partition: *partition,
                     isr: sorted(&is.isr),
                 });
             }
         }
         if now.is_whole() && !self.is_whole() {
-            changes.push(What::Whole);
+            changes.push(DrillEventKind::Whole);
         }
         changes
     }
@@ -98,7 +98,7 @@ impl Picture {
             .first()
             .filter(|topic| topic.error_code == 0)?;
         let partitions = topic.partitions.iter().map(|partition| {
-            let picture = PartitionPicture {
+            let picture = ObservedPartition {
                 leader: partition.leader_id,
                 epoch: partition.leader_epoch,
                 isr: partition.isr_nodes.clone(),
@@ -127,7 +127,7 @@ fn is_out(topic: &MetadataResponseTopic, broker: i32) -> bool {
 
 /// The brokers to ask, and the clock.
 #[derive(Debug, Clone)]
-pub(super) struct Watch {
+pub(super) struct MetadataWatcher {
     /// Whose login the connections have.
     pub(super) client: Client,
     pub(super) settings: Settings,
@@ -139,11 +139,11 @@ pub(super) struct Watch {
     pub(super) is_quiet: bool,
 }
 
-impl Watch {
+impl MetadataWatcher {
     /// Watches brokers and partitions until stopped.
-    pub(super) async fn cluster(self, current: watch::Sender<Picture>) -> Vec<Event> {
+    pub(super) async fn cluster(self, current: watch::Sender<ObservedCluster>) -> Vec<DrillEvent> {
         let mut events = Vec::new();
-        let mut last = Picture::default();
+        let mut last = ObservedCluster::default();
         let mut admin: Option<Admin> = None;
         let mut next_address = 0;
         let request = MetadataRequest {
@@ -164,7 +164,7 @@ impl Watch {
             };
             match timeout(ANSWER_MAX, asked.raw(None, &request)).await {
                 Ok(Ok(response)) => {
-                    if let Some(now) = Picture::of(&response) {
+                    if let Some(now) = ObservedCluster::of(&response) {
                         self.tell(last.changes_to(&now), &mut events);
                         last = now.clone();
                         current.send_replace(now);
@@ -178,7 +178,7 @@ impl Watch {
     }
 
     /// Watches which node is the active controller, until stopped.
-    pub(super) async fn quorum(self) -> Vec<Event> {
+    pub(super) async fn quorum(self) -> Vec<DrillEvent> {
         let mut events = Vec::new();
         let (mut last, mut admin, mut next_address) = (None, None, 0);
         while !self.stop.is_cancelled() {
@@ -194,7 +194,7 @@ impl Watch {
                 Ok(Ok(quorum)) if quorum.leader_id >= 0 => {
                     let now = (quorum.leader_id, quorum.leader_epoch);
                     if last.is_some_and(|last| last != now) {
-                        let what = What::Controller {
+                        let what = DrillEventKind::Controller {
                             node: quorum.leader_id,
                             epoch: quorum.leader_epoch,
                         };
@@ -226,13 +226,13 @@ impl Watch {
         drop(timeout(time, self.stop.cancelled()).await);
     }
 
-    fn tell(&self, changes: Vec<What>, events: &mut Vec<Event>) {
+    fn tell(&self, changes: Vec<DrillEventKind>, events: &mut Vec<DrillEvent>) {
         let at = self.zero.elapsed();
         for what in changes {
             if events.len() >= EVENTS_MAX {
                 return;
             }
-            let event = Event { at, what };
+            let event = DrillEvent { at, what };
             if !self.is_quiet {
                 note(&event.to_string());
             }
@@ -247,14 +247,14 @@ mod tests {
 
     use super::*;
 
-    fn picture(brokers: &[i32], leader: i32, epoch: i32, isr: &[i32]) -> Picture {
-        let partition = PartitionPicture {
+    fn picture(brokers: &[i32], leader: i32, epoch: i32, isr: &[i32]) -> ObservedCluster {
+        let partition = ObservedPartition {
             leader,
             epoch,
             isr: isr.to_vec(),
             replicas: 3,
         };
-        Picture {
+        ObservedCluster {
             brokers: brokers.iter().copied().collect(),
             partitions: BTreeMap::from([(0, partition)]),
         }
@@ -265,14 +265,14 @@ mod tests {
         let before = picture(&[1, 2, 3], 1, 5, &[1, 2, 3]);
         let after = picture(&[2, 3], 2, 6, &[3, 2]);
         let expected = [
-            What::Fenced { node: 1 },
-            What::Leader {
+            DrillEventKind::Fenced { node: 1 },
+            DrillEventKind::Leader {
                 partition: 0,
                 from: 1,
                 to: 2,
                 epoch: 6,
             },
-            What::Isr {
+            DrillEventKind::Isr {
                 partition: 0,
                 isr: vec![2, 3],
             },
@@ -280,7 +280,7 @@ mod tests {
         assert_eq!(before.changes_to(&after), expected);
         let healed = picture(&[1, 2, 3], 2, 6, &[3, 2, 1]);
         let last = after.changes_to(&healed).pop();
-        assert_eq!(last, Some(What::Whole));
+        assert_eq!(last, Some(DrillEventKind::Whole));
     }
 
     #[test]
@@ -304,7 +304,7 @@ mod tests {
                 topics: vec![topic],
                 ..MetadataResponse::default()
             };
-            let picture = Picture::of(&response).expect("a picture");
+            let picture = ObservedCluster::of(&response).expect("a picture");
             picture.brokers.into_iter().collect::<Vec<_>>()
         };
         assert_eq!(brokers(vec![partition(&[1]), partition(&[1])]), [2, 3]);
@@ -319,13 +319,13 @@ mod tests {
         assert!(
             !new.changes_to(&old)
                 .iter()
-                .any(|what| matches!(what, What::Leader { .. }))
+                .any(|what| matches!(what, DrillEventKind::Leader { .. }))
         );
     }
 
     #[test]
     fn the_first_picture_is_no_change() {
-        let changes = Picture::default().changes_to(&picture(&[1], 1, 5, &[1, 2, 3]));
+        let changes = ObservedCluster::default().changes_to(&picture(&[1], 1, 5, &[1, 2, 3]));
         assert!(changes.is_empty(), "{changes:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! Folds the events about partitions of internal topics, so that a failover in 50 partitions of `__consumer_offsets`
 //! takes one row of the table.
 
-use inspect::timeline::{Event, Subject};
+use inspect::timeline::{Event, EventSubject};
 use inspect::topics::is_internal;
 
 /// Events that are this much later than the first one of a row begin a new row.
@@ -9,9 +9,9 @@ const ROW_SPAN_MS: i64 = 5_000;
 
 /// Whether `--about` names an internal topic or one of its partitions. Such events are then listed one by one.
 pub(super) fn is_about_internal_topic(about: &str) -> bool {
-    match Subject::parse(about) {
-        Subject::Topic(topic) | Subject::Partition(topic, _) => is_internal(topic),
-        Subject::Broker(_) | Subject::Other(..) => false,
+    match EventSubject::parse(about) {
+        EventSubject::Topic(topic) | EventSubject::Partition(topic, _) => is_internal(topic),
+        EventSubject::Broker(_) | EventSubject::Other(..) => false,
     }
 }
 
@@ -22,7 +22,7 @@ pub(super) fn internal_topics(events: Vec<Event>) -> Vec<Event> {
     // The positions of the rows that later events may still join.
     let mut open: Vec<usize> = Vec::new();
     for event in events {
-        if matches!(event.subject(), Subject::Broker(_)) {
+        if matches!(event.subject(), EventSubject::Broker(_)) {
             // The events after a broker's failure or return have another cause than those before it.
             open.clear();
         }
@@ -42,7 +42,7 @@ pub(super) fn internal_topics(events: Vec<Event>) -> Vec<Event> {
 /// The topic, if the event is about a partition of an internal topic.
 fn internal_topic(event: &Event) -> Option<&str> {
     match event.subject() {
-        Subject::Partition(topic, _) if is_internal(topic) => Some(topic),
+        EventSubject::Partition(topic, _) if is_internal(topic) => Some(topic),
         _ => None,
     }
 }
@@ -56,8 +56,8 @@ fn is_similar(a: &Event, b: &Event) -> bool {
 fn summarize(row: Vec<Event>) -> Option<Event> {
     let count = row.len();
     let mut first = row.into_iter().next()?;
-    if let (2.., Subject::Partition(topic, index)) = (count, first.subject()) {
-        let about = Subject::Topic(topic).to_string();
+    if let (2.., EventSubject::Partition(topic, index)) = (count, first.subject()) {
+        let about = EventSubject::Topic(topic).to_string();
         first.message = format!(
             "{count} events, first in partition {index}: {}",
             first.message
@@ -69,13 +69,13 @@ fn summarize(row: Vec<Event>) -> Option<Event> {
 
 #[cfg(test)]
 mod tests {
-    use inspect::timeline::{Code, Severity};
+    use inspect::timeline::{EventCode, Severity};
 
     use super::*;
 
     const OFFSETS: &str = "__consumer_offsets";
 
-    fn event(at: i64, code: Code, about: Subject<'_>) -> Event {
+    fn event(at: i64, code: EventCode, about: EventSubject<'_>) -> Event {
         let details = serde_json::Value::Null;
         Event {
             at,
@@ -85,8 +85,8 @@ mod tests {
 
     fn failover(at: i64, topic: &str, partitions: i32) -> Vec<Event> {
         let of_partition = |index| {
-            let about = Subject::Partition(topic, index);
-            [Code::LeaderElected, Code::IsrShrunk].map(|code| event(at, code, about))
+            let about = EventSubject::Partition(topic, index);
+            [EventCode::LeaderElected, EventCode::IsrShrunk].map(|code| event(at, code, about))
         };
         (0..partitions).flat_map(of_partition).collect()
     }
@@ -125,10 +125,14 @@ mod tests {
         let first = failover(0, OFFSETS, 9);
         let later = failover(ROW_SPAN_MS + 1, OFFSETS, 9);
         assert_eq!(rows(&[first.clone(), later]).len(), 4);
-        let fenced = vec![event(1, Code::BrokerFenced, Subject::Broker(2))];
+        let fenced = vec![event(1, EventCode::BrokerFenced, EventSubject::Broker(2))];
         let second = failover(1, OFFSETS, 9);
         assert_eq!(rows(&[first.clone(), fenced, second]).len(), 5);
-        let unclean = event(1, Code::LeaderElected, Subject::Partition(OFFSETS, 9));
+        let unclean = event(
+            1,
+            EventCode::LeaderElected,
+            EventSubject::Partition(OFFSETS, 9),
+        );
         let unclean = vec![unclean.with_severity(Severity::Error)];
         assert_eq!(
             rows(&[first, unclean])[2],

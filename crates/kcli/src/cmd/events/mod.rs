@@ -1,19 +1,21 @@
 //! `kcli events` and `kcli history`: what happened in the cluster, and who changed what.
 
 mod fold;
+pub(crate) mod parse;
 mod rows;
-pub(crate) mod words;
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use inspect::timeline::{self, Code, Event, Follower, LIMIT_MAX, Question, Timeline, Unheard};
+use inspect::timeline::{
+    self, Event, EventCode, EventFollower, EventQuery, EventTimeline, LIMIT_MAX, UnheardBroker,
+};
 use types::TimestampMs;
 
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::output::{Format, Output, check_reader};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{OutputFormat, OutputOptions, check_reader};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -44,26 +46,26 @@ const FOLDED_EVENTS_MAX: usize = 2_000;
 /// List cluster events: elections, fencing, ISR changes and administrative changes.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Events {
+pub(crate) struct EventsArgs {
     #[command(flatten)]
     span: Span,
     /// Keep running and print new events as they occur
     #[arg(short, long, conflicts_with = "until")]
     follow: bool,
     /// Show only events about this resource, such as topic/NAME or broker/ID, or about a resource type, such as broker
-    #[arg(long, value_name = "TYPE/NAME", value_parser = words::about, add = ArgValueCompleter::new(complete::resources))]
+    #[arg(long, value_name = "TYPE/NAME", value_parser = parse::about, add = ArgValueCompleter::new(complete::resources))]
     about: Option<String>,
     /// Show only events with these comma-separated codes, such as leaderElected
-    #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = words::code)]
-    kind: Vec<Code>,
+    #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = parse::code)]
+    kind: Vec<EventCode>,
 }
 
 /// Show the change history of a resource: who changed what, and when.
 #[derive(Debug, Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
-pub(crate) struct History {
+pub(crate) struct HistoryArgs {
     /// The resource (topic/NAME, broker/ID, broker/default, group/NAME, user/NAME), or a resource type such as acl
-    #[arg(value_name = "TYPE/NAME", value_parser = words::about, add = ArgValueCompleter::new(complete::resources))]
+    #[arg(value_name = "TYPE/NAME", value_parser = parse::about, add = ArgValueCompleter::new(complete::resources))]
     resource: String,
     #[command(flatten)]
     span: Span,
@@ -72,13 +74,13 @@ pub(crate) struct History {
 #[derive(Debug, Args)]
 struct Span {
     /// Show only entries after this time, such as @-10m or @2026-01-31T03:00
-    #[arg(long, value_name = "@TIME", value_parser = words::moment, allow_hyphen_values = true)]
+    #[arg(long, value_name = "@TIME", value_parser = parse::moment, allow_hyphen_values = true)]
     since: Option<TimestampMs>,
     /// Show only entries up to this time
-    #[arg(long, value_name = "@TIME", value_parser = words::moment, allow_hyphen_values = true)]
+    #[arg(long, value_name = "@TIME", value_parser = parse::moment, allow_hyphen_values = true)]
     until: Option<TimestampMs>,
     /// Show at most this many of the most recent entries
-    #[arg(short = 'n', long, value_name = "COUNT", default_value_t = 1000, value_parser = words::limit)]
+    #[arg(short = 'n', long, value_name = "COUNT", default_value_t = 1000, value_parser = parse::limit)]
     limit: usize,
 }
 
@@ -86,28 +88,28 @@ impl Span {
     fn question(
         &self,
         about: Option<String>,
-        codes: impl Iterator<Item = Code>,
-    ) -> Result<Question> {
+        codes: impl Iterator<Item = EventCode>,
+    ) -> Result<EventQuery> {
         if self
             .since
             .zip(self.until)
             .is_some_and(|(since, until)| since >= until)
         {
-            return Err(Failure::usage("--since must be before --until"));
+            return Err(CommandFailure::usage("--since must be before --until"));
         }
-        Ok(Question {
+        Ok(EventQuery {
             since: self.since,
             until: self.until,
             about,
             codes: codes.map(|code| code.name().to_owned()).collect(),
             limit: self.limit,
-            ..Question::default()
+            ..EventQuery::default()
         })
     }
 }
 
 /// Lists events, or follows them.
-pub(crate) async fn run(events: Events, context: &Context) -> Result {
+pub(crate) async fn run(events: EventsArgs, context: &CommandContext) -> Result {
     let question = events
         .span
         .question(events.about, events.kind.into_iter())?;
@@ -121,8 +123,11 @@ pub(crate) async fn run(events: Events, context: &Context) -> Result {
 }
 
 /// Lists the changes of a resource.
-pub(crate) async fn history(history: History, context: &Context) -> Result {
-    let changes = Code::ALL.iter().copied().filter(|code| code.is_change());
+pub(crate) async fn history(history: HistoryArgs, context: &CommandContext) -> Result {
+    let changes = EventCode::ALL
+        .iter()
+        .copied()
+        .filter(|code| code.is_change());
     let question = history
         .span
         .question(Some(history.resource.clone()), changes)?;
@@ -135,13 +140,18 @@ pub(crate) async fn history(history: History, context: &Context) -> Result {
 }
 
 /// Whether the output folds the events of internal topics. Only the default table does.
-fn is_folded(question: &Question, context: &Context) -> bool {
+fn is_folded(question: &EventQuery, context: &CommandContext) -> bool {
     let about = question.about.as_deref();
-    context.output.format == Format::Table && !about.is_some_and(fold::is_about_internal_topic)
+    context.output.format == OutputFormat::Table
+        && !about.is_some_and(fold::is_about_internal_topic)
 }
 
 /// Requests enough events for `question.limit` rows.
-async fn find(admin: &Admin, question: &Question, context: &Context) -> Result<Timeline> {
+async fn find(
+    admin: &Admin,
+    question: &EventQuery,
+    context: &CommandContext,
+) -> Result<EventTimeline> {
     let mut question = question.clone();
     if question.limit > 0 && is_folded(&question, context) {
         question.limit = LIMIT_MAX.min(question.limit + FOLDED_EVENTS_MAX);
@@ -152,7 +162,7 @@ async fn find(admin: &Admin, question: &Question, context: &Context) -> Result<T
 }
 
 /// The rows that show these events.
-fn to_rows(events: Vec<Event>, question: &Question, context: &Context) -> Vec<Event> {
+fn to_rows(events: Vec<Event>, question: &EventQuery, context: &CommandContext) -> Vec<Event> {
     if is_folded(question, context) {
         fold::internal_topics(events)
     } else {
@@ -161,7 +171,11 @@ fn to_rows(events: Vec<Event>, question: &Question, context: &Context) -> Vec<Ev
 }
 
 /// The newest `question.limit` rows. Prints a remark if there are older ones.
-fn newest_rows(found: Timeline, question: &Question, context: &Context) -> Vec<Event> {
+fn newest_rows(
+    found: EventTimeline,
+    question: &EventQuery,
+    context: &CommandContext,
+) -> Vec<Event> {
     let mut rows = to_rows(found.events, question, context);
     let left_out = rows.len().saturating_sub(question.limit);
     rows.drain(..left_out);
@@ -176,33 +190,33 @@ fn newest_rows(found: Timeline, question: &Question, context: &Context) -> Vec<E
 }
 
 /// Prints the events since `--since`, and then each new one.
-async fn follow(admin: Admin, question: Question, context: &Context) -> Result {
+async fn follow(admin: Admin, question: EventQuery, context: &CommandContext) -> Result {
     let now = context.now_ms();
     // Also without --since, to refuse at once where no broker keeps events.
     let limit = question.since.map_or(0, |_| question.limit);
-    let initial = Question {
+    let initial = EventQuery {
         limit,
         ..question.clone()
     };
     let past = find(&admin, &initial, context).await?;
     let since = question
         .since
-        .map_or(now, |since| since.max(now - Follower::OVERLAP_MS));
-    let mut follower = Follower::new(
+        .map_or(now, |since| since.max(now - EventFollower::OVERLAP_MS));
+    let mut follower = EventFollower::new(
         admin,
-        Question {
+        EventQuery {
             since: Some(since),
             ..question
         },
     );
     past.events.iter().for_each(|event| _ = follower.see(event));
     // One document would never end.
-    let mut output = Output {
+    let mut output = OutputOptions {
         width: None,
         ..context.output.clone()
     };
-    if output.format == Format::Json {
-        output.format = Format::Jsonl;
+    if output.format == OutputFormat::Json {
+        output.format = OutputFormat::Jsonl;
     }
     let mut told = past.unheard.clone();
     let mut events = newest_rows(past, &initial, context);
@@ -222,8 +236,8 @@ async fn follow(admin: Admin, question: Question, context: &Context) -> Result {
     }
 }
 
-fn tell_unheard(unheard: &[Unheard], told: &[Unheard], context: &Context) {
-    for Unheard { node, why } in unheard {
+fn tell_unheard(unheard: &[UnheardBroker], told: &[UnheardBroker], context: &CommandContext) {
+    for UnheardBroker { node, why } in unheard {
         if told.iter().all(|it| it.node != *node) {
             context.remark(&format!(
                 "events that only broker {node} saw are missing: {why}"

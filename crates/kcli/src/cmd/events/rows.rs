@@ -2,27 +2,29 @@
 
 use inspect::timeline::{Event, Severity};
 
-use crate::output::{Fact, Format, Rows, Tone, fact};
-use crate::when;
+use crate::output::{ColorTone, FieldValue, OutputFormat, RowFields, fact};
+use crate::time_spec;
 
 /// The widths of EVENT, ABOUT and BY in tables that are printed piece by piece. Longer texts push the rest of their row.
 const FOLLOWED_WIDTHS: [usize; 3] = [19, 28, 14];
 
-pub(super) fn events<'a>() -> Rows<'a, Event> {
+pub(super) fn events<'a>() -> RowFields<'a, Event> {
     padded([0; 3])
 }
 
 /// Rows of which each piece lines up with the one before it.
-pub(super) fn followed<'a>(format: Format) -> Rows<'a, Event> {
+pub(super) fn followed<'a>(format: OutputFormat) -> RowFields<'a, Event> {
     match format {
-        Format::Table | Format::Wide => padded(FOLLOWED_WIDTHS),
+        OutputFormat::Table | OutputFormat::Wide => padded(FOLLOWED_WIDTHS),
         _ => events(),
     }
 }
 
-fn padded<'a>([code, about, by]: [usize; 3]) -> Rows<'a, Event> {
-    Rows::new(|event: &Event| event.id.clone())
-        .text("TIME", "at", |it| fact(it.at).shown(when::display(it.at)))
+fn padded<'a>([code, about, by]: [usize; 3]) -> RowFields<'a, Event> {
+    RowFields::new(|event: &Event| event.id.clone())
+        .text("TIME", "at", |it| {
+            fact(it.at).shown(time_spec::display(it.at))
+        })
         .text("EVENT", "code", move |it| {
             text(&it.code, code).toned(tone(it.severity))
         })
@@ -38,7 +40,7 @@ fn padded<'a>([code, about, by]: [usize; 3]) -> Rows<'a, Event> {
         .json_only("details", |it| fact(&it.details))
 }
 
-fn text(text: &str, width: usize) -> Fact {
+fn text(text: &str, width: usize) -> FieldValue {
     fact(text).shown(printable(text, width))
 }
 
@@ -47,11 +49,11 @@ fn printable(text: &str, width: usize) -> String {
     crate::output::padded(&crate::output::printable(text, &[]), width)
 }
 
-const fn tone(severity: Severity) -> Tone {
+const fn tone(severity: Severity) -> ColorTone {
     match severity {
-        Severity::Info => Tone::Plain,
-        Severity::Warning => Tone::Warn,
-        Severity::Error => Tone::Bad,
+        Severity::Info => ColorTone::Plain,
+        Severity::Warning => ColorTone::Warn,
+        Severity::Error => ColorTone::Bad,
     }
 }
 

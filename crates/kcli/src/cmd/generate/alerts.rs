@@ -5,7 +5,7 @@
 use serde_json::{Value, json};
 
 /// One rule.
-pub(super) struct Alert {
+pub(super) struct AlertRule {
     pub(super) name: &'static str,
     severity: &'static str,
     /// How long the query has to find something.
@@ -18,7 +18,7 @@ pub(super) struct Alert {
 pub(super) fn rule_file(jobs: &str, runbooks: &str) -> Value {
     // A string of JSON is one of PromQL, too.
     let selector = format!("{{job=~{}", Value::from(jobs));
-    let rule = |alert: &Alert| {
+    let rule = |alert: &AlertRule| {
         json!({
             "alert": alert.name,
             "expr": alert.query.replace("{@", &selector),
@@ -36,7 +36,7 @@ pub(super) fn rule_file(jobs: &str, runbooks: &str) -> Value {
 
 macro_rules! alerts {
     ($($name:ident $severity:ident $lasting:literal $query:literal $summary:literal;)*) => {
-        pub(super) const ALERTS: &[Alert] = &[$(Alert {
+        pub(super) const ALERTS: &[AlertRule] = &[$(AlertRule {
             name: concat!("Raudal", stringify!($name)),
             severity: stringify!($severity),
             lasting: $lasting,

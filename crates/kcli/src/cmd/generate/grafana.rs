@@ -8,15 +8,15 @@ const COLUMNS: usize = 24;
 const SCHEMA_VERSION: u32 = 39;
 
 /// One dashboard.
-pub(super) struct Board {
+pub(super) struct GrafanaDashboard {
     /// Part of its address, and the name of its file.
     pub(super) name: &'static str,
     pub(super) title: &'static str,
     pub(super) time: TimeSettings,
     /// What can be chosen beside the cluster.
-    pub(super) choices: &'static [Choice],
+    pub(super) choices: &'static [DashboardVariable],
     /// The panels of one row share its width.
-    pub(super) rows: &'static [&'static [Panel]],
+    pub(super) rows: &'static [&'static [DashboardPanel]],
 }
 
 /// The time range and the resolution of a dashboard.
@@ -29,7 +29,7 @@ pub(super) struct TimeSettings {
 }
 
 /// A variable that has one or all values of a label. Queries name it as `$name`.
-pub(super) struct Choice {
+pub(super) struct DashboardVariable {
     pub(super) name: &'static str,
     pub(super) series: &'static str,
     pub(super) label: &'static str,
@@ -39,16 +39,16 @@ pub(super) struct Choice {
 type Queries = &'static [(&'static str, &'static str)];
 
 /// One box of a dashboard. Units are Grafana's ids.
-pub(super) enum Panel {
+pub(super) enum DashboardPanel {
     /// A number: title, unit, which values are good, query.
-    Stat(&'static str, &'static str, Good, &'static str),
+    Stat(&'static str, &'static str, PanelThreshold, &'static str),
     /// Lines over time: title, unit, queries.
     Lines(&'static str, &'static str, Queries),
 }
 
 /// When a number is green, and not red.
 #[derive(Clone, Copy)]
-pub(super) enum Good {
+pub(super) enum PanelThreshold {
     /// It has no colour.
     Any,
     Zero,
@@ -86,7 +86,7 @@ fn expand(query: &str) -> String {
     query.replace("{@", "{job=\"$cluster\"")
 }
 
-impl Board {
+impl GrafanaDashboard {
     /// As Grafana imports and provisions it.
     pub(super) fn to_json(&self) -> Value {
         let mark = |[name, colour, query, text]: &[&str; 4]| {
@@ -144,7 +144,7 @@ impl Board {
         let (mut panels, mut y) = (Vec::new(), 0);
         for row in self.rows {
             let width = COLUMNS / row.len();
-            let has_lines = row.iter().any(|it| matches!(it, Panel::Lines(..)));
+            let has_lines = row.iter().any(|it| matches!(it, DashboardPanel::Lines(..)));
             let height = if has_lines { 8 } else { 4 };
             for (index, panel) in row.iter().enumerate() {
                 let mut panel = panel.to_json(self.time.min_step);
@@ -158,7 +158,7 @@ impl Board {
     }
 }
 
-impl Panel {
+impl DashboardPanel {
     fn to_json(&self, min_step: Option<&str>) -> Value {
         match *self {
             Self::Stat(title, unit, good, query) => json!({
@@ -200,7 +200,7 @@ impl Panel {
     }
 }
 
-impl Good {
+impl PanelThreshold {
     /// Colours, each from a value on.
     fn steps(self) -> Vec<Value> {
         let steps: &[(&str, Option<u8>)] = match self {

@@ -5,8 +5,8 @@ use std::path::Path;
 use clap::builder::PossibleValuesParser;
 
 use super::alerts::rule_file;
-use super::boards::BOARDS;
-use super::grafana::Board;
+use super::dashboards::BOARDS;
+use super::grafana::GrafanaDashboard;
 use crate::failure::Result;
 use crate::output::{write_stdout, yaml};
 
@@ -38,7 +38,7 @@ pub(super) fn rules(jobs: &str, runbooks: &str) -> Result {
     write_stdout(rules_text(jobs, runbooks).as_bytes())
 }
 
-fn board_text(board: &Board) -> String {
+fn board_text(board: &GrafanaDashboard) -> String {
     format!("{:#}\n", board.to_json())
 }
 

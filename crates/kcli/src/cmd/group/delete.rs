@@ -4,23 +4,23 @@ use clap::Args;
 use client::Error;
 use types::ErrorCode;
 
-use super::names::{self, Groups};
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use super::names::{self, GroupIdArgs};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 /// Delete consumer groups and all their committed offsets. The groups must have no members.
 #[derive(Debug, Args)]
-pub(crate) struct Delete {
+pub(crate) struct GroupDeleteArgs {
     #[command(flatten)]
-    groups: Groups,
+    groups: GroupIdArgs,
     /// Do not fail if a group does not exist
     #[arg(long)]
     if_exists: bool,
 }
 
 /// Asks, and deletes them.
-pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
+pub(crate) async fn run(delete: GroupDeleteArgs, context: &CommandContext) -> Result {
     delete.groups.check()?;
     let admin = context.admin().await?;
     let names = delete.groups.names(&admin).await?;
@@ -31,21 +31,24 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
             items.push(match result {
                 // Older brokers return a group with the state Dead for unknown groups.
                 Ok(group) if group.state == "Dead" && delete.if_exists => {
-                    Item::done(name, "absent")
+                    ItemResult::done(name, "absent")
                 }
                 Ok(group) if group.state == "Dead" => {
                     let code = ErrorCode::GroupIdNotFound.to_wire();
                     let error = Error::refused(code, None, format!("group {name}"));
-                    Item::failed(&name, names::explain(&admin, &name, error).await)
+                    ItemResult::failed(&name, names::explain(&admin, &name, error).await)
                 }
-                Ok(group) if group.members.is_empty() => Item::done(name, "would be deleted"),
+                Ok(group) if group.members.is_empty() => ItemResult::done(name, "would be deleted"),
                 Ok(group) => {
                     let count = group.members.len();
-                    let failure = Failure::failed(format!("group {name} has {count} members"));
-                    Item::failed(name, failure)
+                    let failure =
+                        CommandFailure::failed(format!("group {name} has {count} members"));
+                    ItemResult::failed(name, failure)
                 }
-                Err(error) if delete.if_exists && is_absent(&error) => Item::done(name, "absent"),
-                Err(error) => Item::failed(&name, names::explain(&admin, &name, error).await),
+                Err(error) if delete.if_exists && is_absent(&error) => {
+                    ItemResult::done(name, "absent")
+                }
+                Err(error) => ItemResult::failed(&name, names::explain(&admin, &name, error).await),
             });
         }
         return items::finish(context, "GROUP", &items);
@@ -60,9 +63,9 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     let mut items = Vec::new();
     for (name, result) in admin.delete_groups(&groups).await? {
         items.push(match result {
-            Ok(()) => Item::done(name, "deleted"),
-            Err(error) if delete.if_exists && is_absent(&error) => Item::done(name, "absent"),
-            Err(error) => Item::failed(&name, names::explain(&admin, &name, error).await),
+            Ok(()) => ItemResult::done(name, "deleted"),
+            Err(error) if delete.if_exists && is_absent(&error) => ItemResult::done(name, "absent"),
+            Err(error) => ItemResult::failed(&name, names::explain(&admin, &name, error).await),
         });
     }
     items::finish(context, "GROUP", &items)

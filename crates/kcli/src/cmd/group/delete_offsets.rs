@@ -6,15 +6,15 @@ use inspect::groups::committed;
 use types::{ErrorCode, TopicPartition};
 
 use super::names;
-use super::reset::scope::{TopicPart, topic_part};
+use super::reset::scope::{TopicPartitionSelection, topic_part};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 /// Delete a group's committed offsets for topics that it is not consuming.
 #[derive(Debug, Args)]
-pub(crate) struct DeleteOffsets {
+pub(crate) struct GroupDeleteOffsetsArgs {
     /// The group ID
     #[arg(value_name = "GROUP", add = ArgValueCompleter::new(complete::groups))]
     group: Option<String>,
@@ -30,11 +30,11 @@ pub(crate) struct DeleteOffsets {
         value_parser = topic_part,
         add = ArgValueCompleter::new(complete::topics)
     )]
-    topic: Vec<TopicPart>,
+    topic: Vec<TopicPartitionSelection>,
 }
 
 /// Asks, and deletes them.
-pub(crate) async fn run(delete: DeleteOffsets, context: &Context) -> Result {
+pub(crate) async fn run(delete: GroupDeleteOffsetsArgs, context: &CommandContext) -> Result {
     let group = names::one(delete.group.as_ref(), delete.kafkas.as_ref())?;
     let admin = context.admin().await?;
     let found = committed(&admin, &[&group]).await?.remove(&group);
@@ -43,7 +43,9 @@ pub(crate) async fn run(delete: DeleteOffsets, context: &Context) -> Result {
         Ok(_) => {
             let code = ErrorCode::GroupIdNotFound.to_wire();
             return match admin.describe_groups(&[&group]).await?.remove(&group) {
-                Some(Ok(_)) => Err(Failure::failed(format!("group {group} has no offsets"))),
+                Some(Ok(_)) => Err(CommandFailure::failed(format!(
+                    "group {group} has no offsets"
+                ))),
                 Some(Err(error)) => Err(names::explain(&admin, &group, error).await),
                 None => {
                     let error = client::Error::refused(code, None, format!("group {group}"));
@@ -71,14 +73,17 @@ pub(crate) async fn run(delete: DeleteOffsets, context: &Context) -> Result {
                 "group {group} has no committed offsets for topic {}",
                 part.topic
             );
-            items.push(Item::failed(part.topic.as_str(), Failure::failed(text)));
+            items.push(ItemResult::failed(
+                part.topic.as_str(),
+                CommandFailure::failed(text),
+            ));
         }
         wanted.append(&mut of_part);
     }
     let before = |key: &TopicPartition| offsets.get(key).map(|committed| committed.offset);
     if context.is_dry_run {
         let planned = wanted.iter().map(|key| {
-            Item::done(key.to_string(), "would be deleted").with("COMMITTED", before(key))
+            ItemResult::done(key.to_string(), "would be deleted").with("COMMITTED", before(key))
         });
         items.extend(planned);
         return items::finish(context, "PARTITION", &items);
@@ -101,17 +106,19 @@ pub(crate) async fn run(delete: DeleteOffsets, context: &Context) -> Result {
         };
         for (key, result) in deleted {
             items.push(match result {
-                Ok(()) => Item::done(key.to_string(), "deleted").with("COMMITTED", before(&key)),
-                Err(error) => Item::failed(key.to_string(), explain(&group, error)),
+                Ok(()) => {
+                    ItemResult::done(key.to_string(), "deleted").with("COMMITTED", before(&key))
+                }
+                Err(error) => ItemResult::failed(key.to_string(), explain(&group, error)),
             });
         }
     }
     items::finish(context, "PARTITION", &items)
 }
 
-fn explain(group: &str, error: client::Error) -> Failure {
+fn explain(group: &str, error: client::Error) -> CommandFailure {
     let is_read = error.code() == Some(ErrorCode::GroupSubscribedToTopic);
-    let failure = Failure::from(error);
+    let failure = CommandFailure::from(error);
     match is_read {
         true => failure.hint(format!(
             "members of {group} are subscribed to that topic: kcli group describe {group} \

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use client::Admin;
-use inspect::groups::{Standing, standings};
+use inspect::groups::{GroupLag, group_lags};
 use serde_json::{Value, json};
 
 use super::list::{named, state_cell};
-use super::names::{self, Groups};
+use super::names::{self, GroupIdArgs};
 use super::{lag, members};
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Facts, Page, fact, write_stdout};
-use crate::when;
+use crate::output::{ObjectFields, ReportPage, fact, write_stdout};
+use crate::time_spec;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -28,9 +28,9 @@ const CLEAR: &[u8] = b"\x1b[H\x1b[2J";
 /// Show the state, lag and members of consumer groups.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Describe {
+pub(crate) struct GroupDescribeArgs {
     #[command(flatten)]
-    groups: Groups,
+    groups: GroupIdArgs,
     /// Show only these sections
     #[arg(long, value_name = "PART", value_delimiter = ',')]
     section: Vec<Part>,
@@ -38,7 +38,7 @@ pub(crate) struct Describe {
     #[arg(
         long,
         value_name = "EVERY",
-        value_parser = when::duration,
+        value_parser = time_spec::duration,
         num_args = 0..=1,
         default_missing_value = "2s",
         require_equals = true
@@ -68,7 +68,7 @@ enum Part {
 }
 
 /// Describes them, once or again and again.
-pub(crate) async fn run(describe: Describe, context: &Context) -> Result {
+pub(crate) async fn run(describe: GroupDescribeArgs, context: &CommandContext) -> Result {
     describe.groups.check()?;
     let admin = context.admin().await?;
     let Some(every) = describe.watch else {
@@ -83,11 +83,11 @@ pub(crate) async fn run(describe: Describe, context: &Context) -> Result {
     }
 }
 
-impl Describe {
-    async fn once(&self, admin: &Admin, context: &Context) -> Result {
+impl GroupDescribeArgs {
+    async fn once(&self, admin: &Admin, context: &CommandContext) -> Result {
         let names = self.groups.names(admin).await?;
-        let (mut page, mut json, mut failures) = (Page::default(), Vec::new(), Vec::new());
-        for (name, result) in standings(admin, &names).await? {
+        let (mut page, mut json, mut failures) = (ReportPage::default(), Vec::new(), Vec::new());
+        for (name, result) in group_lags(admin, &names).await? {
             match result {
                 Ok(standing) => {
                     page = page.followed_by(self.page(&standing));
@@ -116,9 +116,9 @@ impl Describe {
         is_all || asked(part)
     }
 
-    fn page(&self, standing: &Standing) -> Page {
+    fn page(&self, standing: &GroupLag) -> ReportPage {
         let group = &standing.group;
-        let mut page = Page::default();
+        let mut page = ReportPage::default();
         if self.shows(Part::State) {
             let title = format!("group {}", group.group_id);
             page = page.title(title).facts(facts(standing).into_parts().1);
@@ -134,12 +134,12 @@ impl Describe {
 }
 
 /// The state of a group. For people the epoch is left out if the group has none.
-fn facts(standing: &Standing) -> Facts {
+fn facts(standing: &GroupLag) -> ObjectFields {
     let group = &standing.group;
     let total_lag = standing.total_lag();
     let named = |name: &str| fact(name).shown(named(name));
     let state = fact(&group.state).shown(state_cell(&group.state));
-    let facts = Facts::default()
+    let facts = ObjectFields::default()
         .json_only("group", fact(&group.group_id))
         .with("state", "state", state)
         .with("type", "type", named(group.group_type.name()))
@@ -161,7 +161,7 @@ fn facts(standing: &Standing) -> Facts {
     facts.json_only("assignmentEpoch", fact(group.assignment_epoch))
 }
 
-fn to_json(standing: &Standing) -> Value {
+fn to_json(standing: &GroupLag) -> Value {
     let partitions = fact(lag::partitions_json(standing));
     let members = fact(members::json(&standing.group));
     facts(standing)

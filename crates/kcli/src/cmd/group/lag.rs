@@ -1,14 +1,16 @@
 //! `kcli group lag`.
 
 use clap::Args;
-use inspect::groups::{Progress, Standing, TotalLag, host, standings};
+use inspect::groups::{GroupLag, PartitionProgress, TotalLag, group_lags, host};
 use serde_json::{Value, json};
 
-use super::names::{self, Groups};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Column, Page, Report, Rows, Table, Tone, fact, note};
+use super::names::{self, GroupIdArgs};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{
+    ColorTone, CommandReport, ReportPage, RowFields, TableCell, TableColumn, TextTable, fact, note,
+};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -26,18 +28,18 @@ are any, totalLag is a lower bound.";
 /// Show the committed offset and consumer lag of groups for each partition.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Lag {
+pub(crate) struct GroupLagArgs {
     #[command(flatten)]
-    groups: Groups,
+    groups: GroupIdArgs,
 }
 
 /// Shows it.
-pub(crate) async fn run(lag: Lag, context: &Context) -> Result {
+pub(crate) async fn run(lag: GroupLagArgs, context: &CommandContext) -> Result {
     lag.groups.check()?;
     let admin = context.admin().await?;
     let names = lag.groups.names(&admin).await?;
     let (mut json, mut failures, mut shown) = (Vec::new(), Vec::new(), Vec::new());
-    for (name, result) in standings(&admin, &names).await? {
+    for (name, result) in group_lags(&admin, &names).await? {
         match result {
             Ok(standing) => {
                 json.push(to_json(&standing));
@@ -56,15 +58,15 @@ pub(crate) async fn run(lag: Lag, context: &Context) -> Result {
 /// Prints the groups and the failures. If a single group was asked for, its failure is returned as it is.
 pub(super) fn finish(
     json: &[Value],
-    page: Page,
-    failures: &[Failure],
+    page: ReportPage,
+    failures: &[CommandFailure],
     asked_count: usize,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result {
     if let ([failure], 1) = (failures, asked_count) {
         return Err(failure.clone());
     }
-    context.output.print(&Report::new(&json, page))?;
+    context.output.print(&CommandReport::new(&json, page))?;
     for failure in failures {
         note(&format!("error: {failure}"));
         failure
@@ -75,19 +77,19 @@ pub(super) fn finish(
     match failures {
         [] => Ok(()),
         [first, rest @ ..] if rest.iter().all(|f| f.exit == first.exit) => {
-            Err(Failure::reported(first.exit))
+            Err(CommandFailure::reported(first.exit))
         }
-        _ => Err(Failure::reported(Exit::Failed)),
+        _ => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
-fn page(standings: &[Standing]) -> Page {
+fn page(standings: &[GroupLag]) -> ReportPage {
     let all: Vec<_> = standings.iter().flat_map(partitions).collect();
-    let page = Page::default().table(rows().table(&all));
+    let page = ReportPage::default().table(rows().table(&all));
     match standings {
         [] => page,
         _ => {
-            let totals = standings.iter().map(Standing::total_lag);
+            let totals = standings.iter().map(GroupLag::total_lag);
             let total = totals.fold(TotalLag::default(), TotalLag::plus);
             page.facts(vec![("total lag", total_cell(total))])
         }
@@ -95,19 +97,19 @@ fn page(standings: &[Standing]) -> Page {
 }
 
 /// A group and one of its partitions.
-type Read<'a> = (&'a Standing, &'a Progress);
+type Read<'a> = (&'a GroupLag, &'a PartitionProgress);
 
-fn partitions(standing: &Standing) -> Vec<Read<'_>> {
+fn partitions(standing: &GroupLag) -> Vec<Read<'_>> {
     let partitions = standing.partitions.iter();
     partitions.map(|progress| (standing, progress)).collect()
 }
 
 /// The fields of a partition's row.
-fn rows<'a>() -> Rows<'a, Read<'a>> {
+fn rows<'a>() -> RowFields<'a, Read<'a>> {
     let reader = |(standing, it): &Read<'a>| standing.reader(it);
-    Rows::new(|(_, it): &Read<'_>| it.partition.to_string())
-        .column_only(Column::new("GROUP"), |(standing, _)| {
-            Cell::from(standing.group.group_id.as_str())
+    RowFields::new(|(_, it): &Read<'_>| it.partition.to_string())
+        .column_only(TableColumn::new("GROUP"), |(standing, _)| {
+            TableCell::from(standing.group.group_id.as_str())
         })
         .text("TOPIC", "topic", |(_, it)| fact(&*it.partition.topic))
         .number("PARTITION", "partition", |(_, it)| {
@@ -134,46 +136,48 @@ fn rows<'a>() -> Rows<'a, Read<'a>> {
         })
         .wide("EPOCH", "leaderEpoch", |(_, it)| {
             let epoch = it.committed.as_ref().map(|c| c.leader_epoch);
-            fact(epoch.filter(|epoch| *epoch >= 0)).shown(Cell::optional(epoch))
+            fact(epoch.filter(|epoch| *epoch >= 0)).shown(TableCell::optional(epoch))
         })
         .wide("METADATA", "metadata", |(_, it)| {
             let metadata = it.committed.as_ref().map(|c| c.metadata.as_str());
-            fact(metadata).shown(Cell::optional(metadata.filter(|text| !text.is_empty())))
+            fact(metadata).shown(TableCell::optional(
+                metadata.filter(|text| !text.is_empty()),
+            ))
         })
 }
 
 /// The partitions for people.
-pub(super) fn table(standing: &Standing) -> Table {
+pub(super) fn table(standing: &GroupLag) -> TextTable {
     rows().table(&partitions(standing))
 }
 
 /// The lag in colour: green if there is none.
-fn lag_cell(lag: Option<i64>) -> Cell {
+fn lag_cell(lag: Option<i64>) -> TableCell {
     match lag {
-        None => Cell::from("-"),
-        Some(0) => Cell::toned("0", Tone::Good),
-        Some(n) => Cell::toned(n.to_string(), Tone::Warn),
+        None => TableCell::from("-"),
+        Some(0) => TableCell::toned("0", ColorTone::Good),
+        Some(n) => TableCell::toned(n.to_string(), ColorTone::Warn),
     }
 }
 
 /// The lag over several partitions, for people.
-pub(super) fn total_cell(total: TotalLag) -> Cell {
+pub(super) fn total_cell(total: TotalLag) -> TableCell {
     let partitions = match total.unknown_count {
         1 => "1 partition".to_owned(),
         count => format!("{count} partitions"),
     };
     match (total.known, total.unknown_count) {
-        (None, 0) => Cell::from("-"),
-        (Some(0), 0) => Cell::toned("0", Tone::Good),
-        (Some(known), 0) => Cell::toned(known.to_string(), Tone::Warn),
-        (known, _) => Cell::toned(
+        (None, 0) => TableCell::from("-"),
+        (Some(0), 0) => TableCell::toned("0", ColorTone::Good),
+        (Some(known), 0) => TableCell::toned(known.to_string(), ColorTone::Warn),
+        (known, _) => TableCell::toned(
             format!("at least {}, {partitions} unknown", known.unwrap_or(0)),
-            Tone::Warn,
+            ColorTone::Warn,
         ),
     }
 }
 
-fn to_json(standing: &Standing) -> Value {
+fn to_json(standing: &GroupLag) -> Value {
     json!({
         "group": standing.group.group_id,
         "state": standing.group.state,
@@ -184,7 +188,7 @@ fn to_json(standing: &Standing) -> Value {
 }
 
 /// The partitions for programs.
-pub(super) fn partitions_json(standing: &Standing) -> Vec<Value> {
+pub(super) fn partitions_json(standing: &GroupLag) -> Vec<Value> {
     rows().objects(&partitions(standing))
 }
 

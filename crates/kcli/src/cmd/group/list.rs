@@ -3,11 +3,11 @@
 use clap::Args;
 use client::admin::{GroupFilter, GroupType, ListedGroup};
 
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Rows, Tone, fact, note};
-use crate::wording::known_state;
+use crate::context::CommandContext;
+use crate::enum_names::known_state;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, RowFields, TableCell, fact, note};
 
 /// States as Kafka writes them.
 const STATES: &[&str] = &[
@@ -23,7 +23,7 @@ const STATES: &[&str] = &[
 
 /// List consumer groups.
 #[derive(Debug, Args)]
-pub(crate) struct List {
+pub(crate) struct GroupListArgs {
     /// List only groups in these states, such as stable, empty or reconciling
     #[arg(long, value_name = "STATE", value_delimiter = ',', num_args = 0..=1, value_parser = state)]
     state: Vec<String>,
@@ -33,14 +33,14 @@ pub(crate) struct List {
 }
 
 /// Lists them.
-pub(crate) async fn run(list: List, context: &Context) -> Result {
+pub(crate) async fn run(list: GroupListArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let filter = GroupFilter {
         states: list.state,
         types: list.group_type,
     };
     let listing = admin.list_groups(&filter).await?;
-    let rows = Rows::new(|group: &ListedGroup| group.group_id.clone())
+    let rows = RowFields::new(|group: &ListedGroup| group.group_id.clone())
         .text("GROUP", "group", |group| fact(&group.group_id))
         .text("TYPE", "type", |group| fact(group.group_type.name()))
         .text("STATE", "state", |group| {
@@ -60,23 +60,23 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
     }
     match listing.failed.is_empty() {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+        false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
 /// A group's state in colour: yellow during a rebalance.
-pub(super) fn state_cell(state: &str) -> Cell {
+pub(super) fn state_cell(state: &str) -> TableCell {
     match state {
-        "" => Cell::from("-"),
-        "Stable" => Cell::toned(state, Tone::Good),
-        "Empty" => Cell::from(state),
-        _ => Cell::toned(state, Tone::Warn),
+        "" => TableCell::from("-"),
+        "Stable" => TableCell::toned(state, ColorTone::Good),
+        "Empty" => TableCell::from(state),
+        _ => TableCell::toned(state, ColorTone::Warn),
     }
 }
 
 /// A name, or `-` if it is empty.
-pub(super) fn named(name: &str) -> Cell {
-    Cell::optional((!name.is_empty()).then_some(name))
+pub(super) fn named(name: &str) -> TableCell {
+    TableCell::optional((!name.is_empty()).then_some(name))
 }
 
 /// Parses a state in any spelling: `preparing-rebalance`.

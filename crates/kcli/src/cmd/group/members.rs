@@ -7,31 +7,33 @@ use inspect::groups::host;
 use serde_json::{Value, json};
 use types::TopicPartition;
 
-use crate::output::{Cell, Column, Rows, Table, fact};
+use crate::output::{RowFields, TableCell, TableColumn, TextTable, fact};
 
 /// The fields of a member's row.
-fn rows(group: &GroupDescription) -> Rows<'_, GroupMember> {
-    Rows::new(|member: &GroupMember| member.member_id.clone())
+fn rows(group: &GroupDescription) -> RowFields<'_, GroupMember> {
+    RowFields::new(|member: &GroupMember| member.member_id.clone())
         .text("MEMBER", "memberId", |member| fact(&member.member_id))
         .text("CLIENT ID", "clientId", |member| fact(&member.client_id))
         .text("HOST", "host", |member| fact(host(&member.client_host)))
         .text("INSTANCE", "instanceId", |member| fact(&member.instance_id))
-        .column_only(Column::number("COUNT"), |member| {
-            Cell::from(member.assignment.len().to_string())
+        .column_only(TableColumn::number("COUNT"), |member| {
+            TableCell::from(member.assignment.len().to_string())
         })
         .text("PARTITIONS", "assignment", |member| {
-            fact(partitions(&member.assignment)).shown(Cell::list(&by_topic(&member.assignment)))
+            fact(partitions(&member.assignment))
+                .shown(TableCell::list(&by_topic(&member.assignment)))
         })
         .json_only("topics", |member| fact(&member.topics))
         .json_only("topicRegex", |member| fact(&member.topic_regex))
-        .column_only(Column::wide("SUBSCRIBED"), |member| {
-            Cell::list(&subscriptions(member))
+        .column_only(TableColumn::wide("SUBSCRIBED"), |member| {
+            TableCell::list(&subscriptions(member))
         })
         .wide("RACK", "rack", |member| fact(&member.rack))
         .wide("EPOCH", "epoch", |member| fact(member.epoch))
         .wide("TARGET", "target", |member| {
             let target = member.target.as_deref();
-            fact(target.map(partitions)).shown(Cell::list(&by_topic(target.unwrap_or_default())))
+            fact(target.map(partitions))
+                .shown(TableCell::list(&by_topic(target.unwrap_or_default())))
         })
         .wide("PROTOCOL", "protocol", |member| {
             fact(protocol(group, member))
@@ -39,7 +41,7 @@ fn rows(group: &GroupDescription) -> Rows<'_, GroupMember> {
 }
 
 /// The members for people.
-pub(super) fn table(group: &GroupDescription) -> Table {
+pub(super) fn table(group: &GroupDescription) -> TextTable {
     rows(group).table(&group.members)
 }
 

@@ -16,34 +16,34 @@ mod reset;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 pub(crate) use reset::scope::topic_part;
-pub(crate) use reset::{Planned, Reset};
+pub(crate) use reset::{GroupResetArgs, PlannedOffset};
 
 /// Verbs on groups.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// List consumer groups
     #[command(visible_alias = "ls")]
-    List(list::List),
+    List(list::GroupListArgs),
     /// Show the state, lag and members of consumer groups
-    Describe(describe::Describe),
+    Describe(describe::GroupDescribeArgs),
     /// Show the committed offset and consumer lag of groups for each partition
-    Lag(lag::Lag),
+    Lag(lag::GroupLagArgs),
     /// Reset a group's committed offsets, after a preview and a confirmation
     #[command(visible_alias = "seek")]
-    Reset(Box<Reset>),
+    Reset(Box<GroupResetArgs>),
     /// Delete consumer groups and all their committed offsets
     #[command(visible_alias = "rm")]
-    Delete(delete::Delete),
+    Delete(delete::GroupDeleteArgs),
     /// Delete a group's committed offsets for topics or partitions
-    DeleteOffsets(delete_offsets::DeleteOffsets),
+    DeleteOffsets(delete_offsets::GroupDeleteOffsetsArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::List(list) => list::run(list, context).await,
         Command::Describe(describe) => describe::run(describe, context).await,

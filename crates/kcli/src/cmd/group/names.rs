@@ -7,12 +7,12 @@ use client::{Admin, Error};
 use types::ErrorCode;
 
 use crate::complete;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
 
 /// The groups of a command.
 #[derive(Debug, Args)]
-pub(super) struct Groups {
+pub(super) struct GroupIdArgs {
     /// The group IDs
     #[arg(value_name = "GROUP", add = ArgValueCompleter::new(complete::groups))]
     groups: Vec<String>,
@@ -24,15 +24,13 @@ pub(super) struct Groups {
     all: bool,
 }
 
-impl Groups {
+impl GroupIdArgs {
     /// Checks that groups are named, before any request is sent.
     pub(super) fn check(&self) -> Result {
         match self.all || !self.groups.is_empty() || !self.kafkas.is_empty() {
             true => Ok(()),
-            false => {
-                Err(Failure::usage("no group specified")
-                    .hint("see `kcli group list`, or add --all"))
-            }
+            false => Err(CommandFailure::usage("no group specified")
+                .hint("see `kcli group list`, or add --all")),
         }
     }
 
@@ -60,15 +58,17 @@ impl Groups {
 pub(super) fn one(given: Option<&String>, kafkas: Option<&String>) -> Result<String> {
     match (given, kafkas) {
         (Some(name), None) | (None, Some(name)) => Ok(name.clone()),
-        (Some(_), Some(_)) => Err(Failure::usage("the group is specified twice")),
-        (None, None) => Err(Failure::usage("no group specified").hint("see `kcli group list`")),
+        (Some(_), Some(_)) => Err(CommandFailure::usage("the group is specified twice")),
+        (None, None) => {
+            Err(CommandFailure::usage("no group specified").hint("see `kcli group list`"))
+        }
     }
 }
 
 /// An error about a group as a failure. If the group is unknown, with the nearest names as a hint.
-pub(super) async fn explain(admin: &Admin, name: &str, error: Error) -> Failure {
+pub(super) async fn explain(admin: &Admin, name: &str, error: Error) -> CommandFailure {
     let code = error.code();
-    let mut failure = Failure::from(error);
+    let mut failure = CommandFailure::from(error);
     match code {
         Some(ErrorCode::GroupIdNotFound) => {
             if let Ok(listing) = admin.list_groups(&GroupFilter::default()).await {

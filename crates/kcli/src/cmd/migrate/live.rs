@@ -1,89 +1,100 @@
 //! `kcli migrate run --from` and `reopen`.
 
 use client::{Client, Security, Settings};
-use mirror::migrate::{CutOver, Migration, Progress, Summary, reopen_alone};
-use mirror::settings::{Choice, Patterns};
+use mirror::migrate::{
+    ClusterMigration, CutOver, MigrationProgress, MigrationSummary, reopen_alone,
+};
+use mirror::settings::{NameFilter, NamePatterns};
 
-use super::{Live, Run};
+use super::{LiveSourceArgs, MigrateRunArgs};
 use crate::cmd::mirror::to_terminal;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, fact, note};
-use crate::progress::Line;
-use crate::sources::Sources;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{CommandReport, ObjectFields, ReportPage, fact, note};
+use crate::progress::ProgressLine;
+use crate::sources::SettingSources;
 
 /// Connects to both clusters.
-pub(super) async fn connect(live: &Live, context: &Context) -> Result<Migration> {
+pub(super) async fn connect(
+    live: &LiveSourceArgs,
+    context: &CommandContext,
+) -> Result<ClusterMigration> {
     let choices = choices(live)?;
     let source = kafka(live, context).await?;
     let target = context.client().await?;
-    Ok(Migration::new(source, target, choices, !live.without_acls))
+    Ok(ClusterMigration::new(
+        source,
+        target,
+        choices,
+        !live.without_acls,
+    ))
 }
 
 /// The topics and the groups that move.
-fn choices(live: &Live) -> Result<(Choice, Choice)> {
+fn choices(live: &LiveSourceArgs) -> Result<(NameFilter, NameFilter)> {
     let patterns = |option: &str, given: &Option<String>, default: &str| {
-        let parsed = Patterns::parse(given.as_deref().unwrap_or(default));
-        parsed.map_err(|why| Failure::usage(format!("{option}: {why}")))
+        let parsed = NamePatterns::parse(given.as_deref().unwrap_or(default));
+        parsed.map_err(|why| CommandFailure::usage(format!("{option}: {why}")))
     };
-    let topics = Choice {
+    let topics = NameFilter {
         included: patterns("--topics", &live.topics, ".*")?,
         excluded: patterns("--exclude-topics", &live.exclude_topics, "")?,
     };
-    let groups = Choice {
+    let groups = NameFilter {
         included: patterns("--groups", &live.groups, ".*")?,
-        excluded: Patterns::default(),
+        excluded: NamePatterns::default(),
     };
     Ok((topics, groups))
 }
 
 /// The login for Raudal is never sent to Kafka.
-async fn kafka(live: &Live, context: &Context) -> Result<Client> {
+async fn kafka(live: &LiveSourceArgs, context: &CommandContext) -> Result<Client> {
     let (mut settings, mut security) = (Settings::new(Vec::new()), Security::default());
     settings.client = context.settings.client.clone();
     settings.client.bootstrap.clear();
     if let Some(path) = &live.from_config {
-        Sources::of_file(path)?.apply(&mut settings, &mut security)?;
+        SettingSources::of_file(path)?.apply(&mut settings, &mut security)?;
     }
     if let Some(servers) = &live.from {
         let set = settings.set("bootstrap.servers", servers);
-        set.map_err(|error| Failure::from(error).at(&"--from"))?;
+        set.map_err(|error| CommandFailure::from(error).at(&"--from"))?;
     }
     if settings.client.bootstrap.is_empty() {
-        let failure = Failure::usage("the Kafka cluster to migrate from is required")
+        let failure = CommandFailure::usage("the Kafka cluster to migrate from is required")
             .hint("for a running cluster, use --from HOST:PORT");
         return Err(failure.hint("for a stopped node, use --data server.properties"));
     }
     let connected = Client::connect_with(settings.client, &security).await;
-    connected.map_err(|error| Failure {
+    connected.map_err(|error| CommandFailure {
         hints: vec!["give Kafka's TLS and SASL settings in a file with --from-config".to_owned()],
-        ..Failure::from(error).at(&"--from")
+        ..CommandFailure::from(error).at(&"--from")
     })
 }
 
 /// Copies, and ends the move if it is to.
-pub(super) async fn run(run: &Run, context: &Context) -> Result {
+pub(super) async fn run(run: &MigrateRunArgs, context: &CommandContext) -> Result {
     let closes_source = run.cut_over && !run.leave_open;
     let prepared = async {
         let migration = connect(&run.origin.live, context).await?;
         let plan = migration.plan(closes_source).await?;
-        Ok::<_, Failure>((migration, plan))
+        Ok::<_, CommandFailure>((migration, plan))
     };
     let prepared = context
         .interrupt
         .run_until_cancelled(Box::pin(prepared))
         .await;
-    let (migration, plan) = prepared.ok_or_else(|| Failure::reported(Exit::Interrupted))??;
+    let (migration, plan) =
+        prepared.ok_or_else(|| CommandFailure::reported(ExitReason::Interrupted))??;
     let obstacles = if run.cut_over {
         plan.all_obstacles()
     } else {
         plan.obstacles.clone()
     };
     if !obstacles.is_empty() {
-        return Err(Failure {
+        return Err(CommandFailure {
             hints: obstacles,
-            ..Failure::failed("the migration is blocked, and nothing was changed")
+            ..CommandFailure::failed("the migration is blocked, and nothing was changed")
         });
     }
     for remark in &plan.remarks {
@@ -116,11 +127,11 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
     if !changes.is_empty() {
         context.confirm(&changes.join(", and ")).await?;
     }
-    let line = Line::new(context);
+    let line = ProgressLine::new(context);
     let progress = |progress| line.show(&words(&progress));
     let told = (
         to_terminal(String::new(), context),
-        &progress as &dyn Fn(Progress),
+        &progress as &dyn Fn(MigrationProgress),
     );
     let outcome = Box::pin(migration.run(cut_over, told, &context.interrupt)).await;
     drop(line);
@@ -130,8 +141,8 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
     match outcome {
         Ok(Some(summary)) => context.output.print(&report(&summary)),
         Ok(None) if run.cut_over => {
-            let failure = Failure::new(
-                Exit::Interrupted,
+            let failure = CommandFailure::new(
+                ExitReason::Interrupted,
                 "the cut-over is not complete; run it again",
             );
             Err(failure.hint_if(reopen))
@@ -143,23 +154,23 @@ pub(super) async fn run(run: &Run, context: &Context) -> Result {
             );
             Ok(())
         }
-        Err(error) => Err(Failure::from(error).hint_if(reopen)),
+        Err(error) => Err(CommandFailure::from(error).hint_if(reopen)),
     }
 }
 
-fn words(progress: &Progress) -> String {
+fn words(progress: &MigrationProgress) -> String {
     match progress {
-        Progress::Copying { left_count: 0 } => "caught up".to_owned(),
-        Progress::Copying { left_count } => format!("copying; offsets left: {left_count}"),
-        Progress::Waiting(what) => format!("waiting for {what}"),
-        Progress::Comparing { done_count, count } => {
+        MigrationProgress::Copying { left_count: 0 } => "caught up".to_owned(),
+        MigrationProgress::Copying { left_count } => format!("copying; offsets left: {left_count}"),
+        MigrationProgress::Waiting(what) => format!("waiting for {what}"),
+        MigrationProgress::Comparing { done_count, count } => {
             format!("{done_count} of {count} partitions compared")
         }
     }
 }
 
-fn report(summary: &Summary) -> Report {
-    let (json, shown) = Facts::default()
+fn report(summary: &MigrationSummary) -> CommandReport {
+    let (json, shown) = ObjectFields::default()
         .with("topics", "topics", fact(summary.topic_count))
         .with("partitions", "partitions", fact(summary.partition_count))
         .with(
@@ -176,11 +187,11 @@ fn report(summary: &Summary) -> Report {
              empty state.dir",
         )
         .into_parts();
-    Report::new(&json, Page::default().facts(shown))
+    CommandReport::new(&json, ReportPage::default().facts(shown))
 }
 
 /// Opens Kafka's topics again, also while Raudal is down.
-pub(super) async fn reopen(live: &Live, context: &Context) -> Result {
+pub(super) async fn reopen(live: &LiveSourceArgs, context: &CommandContext) -> Result {
     let (choices, source) = (choices(live)?, kafka(live, context).await?);
     if context.is_dry_run {
         context.remark("nothing was reopened (--dry-run)");
@@ -194,17 +205,17 @@ pub(super) async fn reopen(live: &Live, context: &Context) -> Result {
         .await?;
     let reopened = match context.client().await {
         Ok(target) => {
-            Migration::new(source, target, choices, false)
+            ClusterMigration::new(source, target, choices, false)
                 .reopen()
                 .await?
         }
-        Err(failure) if failure.exit == Exit::Unreachable => {
+        Err(failure) if failure.exit == ExitReason::Unreachable => {
             note(&format!("warning: {failure}"));
             reopen_alone(source, &choices.0).await?
         }
         Err(failure) => return Err(failure),
     };
-    let (json, shown) = Facts::default()
+    let (json, shown) = ObjectFields::default()
         .with("topics opened", "opened", fact(reopened.count))
         .with(
             "former max.message.bytes unknown",
@@ -212,7 +223,8 @@ pub(super) async fn reopen(live: &Live, context: &Context) -> Result {
             fact(&reopened.without_limit),
         )
         .into_parts();
-    context
-        .output
-        .print(&Report::new(&json, Page::default().facts(shown)))
+    context.output.print(&CommandReport::new(
+        &json,
+        ReportPage::default().facts(shown),
+    ))
 }

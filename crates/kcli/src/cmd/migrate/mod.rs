@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::{server_binary, when};
+use crate::{server_binary, time_spec};
 
 /// Verbs of a migration.
 #[derive(Debug, Subcommand)]
@@ -26,16 +26,16 @@ pub(crate) enum Command {
     ///
     /// Without --cut-over, the command copies until Ctrl-C and does not affect Kafka's clients. It
     /// resumes where it stopped.
-    Run(Run),
+    Run(MigrateRunArgs),
     /// Roll back a cut-over, so that Kafka's topics accept records again
-    Reopen(Live),
+    Reopen(LiveSourceArgs),
 }
 
 /// Show what would be migrated and what blocks the migration, without changing anything.
 #[derive(Debug, Args)]
 pub(crate) struct PlanOptions {
     #[command(flatten)]
-    origin: Origin,
+    origin: MigrationSourceArgs,
     /// Plan a cut-over that leaves Kafka's topics writable, and so needs no permission to alter them
     #[arg(long, conflicts_with = "data")]
     leave_open: bool,
@@ -43,17 +43,21 @@ pub(crate) struct PlanOptions {
 
 /// The Kafka that is left.
 #[derive(Debug, Args)]
-pub(crate) struct Origin {
+pub(crate) struct MigrationSourceArgs {
     #[command(flatten)]
-    live: Live,
+    live: LiveSourceArgs,
     /// The configuration file of a stopped Kafka node on this machine, whose data directories Raudal adopts
-    #[arg(long, value_name = "server.properties", conflicts_with = "Live")]
+    #[arg(
+        long,
+        value_name = "server.properties",
+        conflicts_with = "LiveSourceArgs"
+    )]
     data: Option<PathBuf>,
 }
 
 /// A Kafka cluster that runs.
 #[derive(Debug, Args)]
-pub(crate) struct Live {
+pub(crate) struct LiveSourceArgs {
     /// The bootstrap servers of the Kafka cluster. Use -b for those of the Raudal cluster
     #[arg(long, value_name = "HOST:PORT")]
     from: Option<String>,
@@ -76,15 +80,15 @@ pub(crate) struct Live {
 
 /// The arguments of `kcli migrate run`.
 #[derive(Debug, Args)]
-pub(crate) struct Run {
+pub(crate) struct MigrateRunArgs {
     #[command(flatten)]
-    origin: Origin,
+    origin: MigrationSourceArgs,
     /// Complete the migration: compare both clusters, wait until Kafka's clients have stopped, close Kafka's topics
     /// to writes, and copy offsets, configs, quotas and ACLs
     #[arg(long, conflicts_with = "data")]
     cut_over: bool,
     /// Consider the producers stopped when no record has arrived for this long
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = when::duration, requires = "cut_over")]
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = time_spec::duration, requires = "cut_over")]
     quiet_for: Duration,
     /// Leave Kafka unchanged and its topics writable. Records produced to Kafka after the cut-over are not migrated
     #[arg(long, requires = "cut_over")]
@@ -96,7 +100,7 @@ pub(crate) struct Run {
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Plan(plan) => show_plan(&plan.origin, plan.leave_open, context).await,
         Command::Run(run) if context.is_dry_run => {
@@ -117,7 +121,11 @@ pub(crate) async fn run(command: Command, context: &Context) -> Result {
     }
 }
 
-async fn show_plan(origin: &Origin, leaves_open: bool, context: &Context) -> Result {
+async fn show_plan(
+    origin: &MigrationSourceArgs,
+    leaves_open: bool,
+    context: &CommandContext,
+) -> Result {
     match &origin.data {
         Some(config) => adopt(config, &["--check"]),
         None => {

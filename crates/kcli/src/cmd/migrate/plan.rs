@@ -1,15 +1,15 @@
 //! `kcli migrate plan --from`.
 
-use mirror::migrate::Plan;
+use mirror::migrate::MigrationPlan;
 
 use crate::cmd::mirror::topic_rows;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, fact, note};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{CommandReport, ObjectFields, ReportPage, fact, note};
 
 /// Shows what would move. Fails if something stands in the way.
-pub(super) fn show(plan: &Plan, context: &Context) -> Result {
+pub(super) fn show(plan: &MigrationPlan, context: &CommandContext) -> Result {
     let (rows, obstacles) = (topic_rows(), plan.all_obstacles());
     let names = |wanted: fn(bool) -> bool| {
         let groups = plan
@@ -18,7 +18,7 @@ pub(super) fn show(plan: &Plan, context: &Context) -> Result {
             .filter(|(_, has_members)| wanted(*has_members));
         fact(groups.map(|(name, _)| name).collect::<Vec<_>>())
     };
-    let (json, shown) = Facts::default()
+    let (json, shown) = ObjectFields::default()
         .json_only("topics", fact(rows.objects(&plan.topics)))
         .with("groups", "groups", names(|_| true))
         .with(
@@ -31,8 +31,8 @@ pub(super) fn show(plan: &Plan, context: &Context) -> Result {
         .json_only("remarks", fact(&plan.remarks))
         .json_only("obstacles", fact(&obstacles))
         .into_parts();
-    let page = Page::from(rows.table(&plan.topics)).facts(shown);
-    context.output.print(&Report::new(&json, page))?;
+    let page = ReportPage::from(rows.table(&plan.topics)).facts(shown);
+    context.output.print(&CommandReport::new(&json, page))?;
     for remark in &plan.remarks {
         context.remark(&format!("note: {remark}"));
     }
@@ -42,6 +42,6 @@ pub(super) fn show(plan: &Plan, context: &Context) -> Result {
     if obstacles.is_empty() {
         Ok(())
     } else {
-        Err(Failure::reported(Exit::Failed))
+        Err(CommandFailure::reported(ExitReason::Failed))
     }
 }

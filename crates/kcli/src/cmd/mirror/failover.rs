@@ -1,21 +1,21 @@
 //! `kcli mirror failover`.
 
 use clap::Args;
-use mirror::failover::{Moved, Order, fail_over};
-use mirror::settings::{Choice, Flow, Settings};
+use mirror::failover::{FailoverRequest, MovedOffset, fail_over};
+use mirror::settings::{FlowConfig, MirrorSettings, NameFilter};
 
-use super::file::Flows;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Rows, Tone, fact, note};
-use crate::when;
+use super::file::MirrorFlowArgs;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, RowFields, fact, note};
+use crate::time_spec;
 
 /// The arguments of `kcli mirror failover`.
 #[derive(Debug, Args)]
-pub(crate) struct Failover {
+pub(crate) struct MirrorFailoverArgs {
     #[command(flatten)]
-    flows: Flows,
+    flows: MirrorFlowArgs,
     /// The group to fail over; may be repeated
     #[arg(
         short,
@@ -30,14 +30,14 @@ pub(crate) struct Failover {
 }
 
 /// Commits the offsets, and shows them.
-pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
+pub(super) async fn run(arguments: &MirrorFailoverArgs, context: &CommandContext) -> Result {
     let settings = arguments.flows.read(context)?;
     let (flow, back) = direction(&arguments.flows, &settings)?;
-    let named = (!arguments.all_groups).then(|| Choice::of_names(&arguments.group));
-    let order = Order {
+    let named = (!arguments.all_groups).then(|| NameFilter::of_names(&arguments.group));
+    let order = FailoverRequest {
         flow,
         back,
-        groups: named.transpose().map_err(Failure::usage)?,
+        groups: named.transpose().map_err(CommandFailure::usage)?,
         is_dry_run: context.is_dry_run,
     };
     let outcome = fail_over(&order).await?;
@@ -74,7 +74,7 @@ pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
         note(&format!("error: {failure}"));
     }
     if !failures.is_empty() {
-        return Err(Failure::reported(Exit::Failed));
+        return Err(CommandFailure::reported(ExitReason::Failed));
     }
     context.remark(&match (moved.is_empty(), context.is_dry_run) {
         (true, _) => "no group has offsets in a mirrored topic".to_owned(),
@@ -88,27 +88,32 @@ pub(super) async fn run(arguments: &Failover, context: &Context) -> Result {
 }
 
 /// The flow from the cluster that the groups leave, and the enabled one in the other direction.
-fn direction<'s>(flows: &Flows, settings: &'s Settings) -> Result<(&'s Flow, Option<&'s Flow>)> {
-    let back_of = |flow: &Flow| {
+fn direction<'s>(
+    flows: &MirrorFlowArgs,
+    settings: &'s MirrorSettings,
+) -> Result<(&'s FlowConfig, Option<&'s FlowConfig>)> {
+    let back_of = |flow: &FlowConfig| {
         let mut enabled = settings.flows.iter().filter(|it| it.is_enabled);
         enabled
             .find(|it| it.source.alias == flow.target.alias && it.target.alias == flow.source.alias)
     };
     let is_named = flows.from.is_some() || flows.to.is_some();
     let chosen = settings.flows.iter().filter(|flow| flows.has(flow));
-    let possible: Vec<&Flow> = chosen
+    let possible: Vec<&FlowConfig> = chosen
         .filter(|it| it.is_enabled || (is_named && back_of(it).is_some()))
         .collect();
     match possible[..] {
         [flow] => Ok((flow, back_of(flow))),
-        [] => Err(Failure::usage("no flow is enabled between these clusters")),
-        _ => Err(Failure::usage("the file has several flows")
+        [] => Err(CommandFailure::usage(
+            "no flow is enabled between these clusters",
+        )),
+        _ => Err(CommandFailure::usage("the file has several flows")
             .hint("choose the direction of the failover with --from ALIAS --to ALIAS")),
     }
 }
 
-fn rows(context: &Context) -> Rows<'_, (String, Moved)> {
-    Rows::new(|(group, _): &(String, Moved)| group.clone())
+fn rows(context: &CommandContext) -> RowFields<'_, (String, MovedOffset)> {
+    RowFields::new(|(group, _): &(String, MovedOffset)| group.clone())
         .text("GROUP", "group", |(group, _)| fact(group))
         .text("TOPIC", "topic", |(_, it)| fact(&*it.partition.topic))
         .number("PARTITION", "partition", |(_, it)| {
@@ -119,10 +124,10 @@ fn rows(context: &Context) -> Rows<'_, (String, Moved)> {
         .text("BASIS", "basis", |(_, it)| match it.checkpoint_ms {
             _ if it.is_kept => fact("kept").shown("kept the target's later offset"),
             Some(at_ms) => {
-                let age = when::age(at_ms, context.now_ms());
+                let age = time_spec::age(at_ms, context.now_ms());
                 fact("checkpoint")
                     .shown(format!("checkpoint, {age} old"))
-                    .toned(Tone::Warn)
+                    .toned(ColorTone::Warn)
             }
             None => fact("commit").shown("its last commit"),
         })

@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use mirror::settings::{Flow, Settings};
+use mirror::settings::{FlowConfig, MirrorSettings};
 
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 use crate::local_system::LocalSystem;
 
 /// A file, and some of its flows.
 #[derive(Debug, Args)]
-pub(crate) struct Flows {
+pub(crate) struct MirrorFlowArgs {
     /// A MirrorMaker 2 properties file, or a server.properties with raudal.mirror.* keys
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -23,16 +23,16 @@ pub(crate) struct Flows {
     pub(super) to: Option<String>,
 }
 
-impl Flows {
+impl MirrorFlowArgs {
     /// All flows of the file, enabled or not.
-    pub(super) fn read(&self, context: &Context) -> Result<Settings> {
-        let settings = Settings::of_file(&self.file, &LocalSystem);
-        let mut settings = settings.map_err(|wrong| Failure::usage(wrong.to_string()))?;
+    pub(super) fn read(&self, context: &CommandContext) -> Result<MirrorSettings> {
+        let settings = MirrorSettings::of_file(&self.file, &LocalSystem);
+        let mut settings = settings.map_err(|wrong| CommandFailure::usage(wrong.to_string()))?;
         let mut aliases: Vec<&str> = settings.flows.iter().map(|it| &*it.source.alias).collect();
         aliases.dedup();
         let mut named = [&self.from, &self.to].into_iter().flatten();
         if let Some(unknown) = named.find(|alias| !aliases.contains(&alias.as_str())) {
-            let failure = Failure::usage(format!(
+            let failure = CommandFailure::usage(format!(
                 "{}: cluster {unknown} is not defined",
                 self.file.display()
             ));
@@ -50,19 +50,19 @@ impl Flows {
     }
 
     /// Whether the options ask for this flow.
-    pub(super) fn has(&self, flow: &Flow) -> bool {
+    pub(super) fn has(&self, flow: &FlowConfig) -> bool {
         let is =
             |wanted: &Option<String>, alias: &str| wanted.as_deref().is_none_or(|it| it == alias);
         is(&self.from, &flow.source.alias) && is(&self.to, &flow.target.alias)
     }
 
     /// The enabled flows that the options ask for; at least one.
-    pub(super) fn enabled<'s>(&self, settings: &'s Settings) -> Result<Vec<&'s Flow>> {
+    pub(super) fn enabled<'s>(&self, settings: &'s MirrorSettings) -> Result<Vec<&'s FlowConfig>> {
         let enabled = || settings.flows.iter().filter(|flow| flow.is_enabled);
-        let chosen: Vec<&Flow> = enabled().filter(|flow| self.has(flow)).collect();
+        let chosen: Vec<&FlowConfig> = enabled().filter(|flow| self.has(flow)).collect();
         if chosen.is_empty() {
-            let names: Vec<String> = enabled().map(Flow::name).collect();
-            let failure = Failure::usage("no such flow is enabled");
+            let names: Vec<String> = enabled().map(FlowConfig::name).collect();
+            let failure = CommandFailure::usage("no such flow is enabled");
             return Err(failure.hint(format!("enabled: {}", names.join(", "))));
         }
         Ok(chosen)

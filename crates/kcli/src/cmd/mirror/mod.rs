@@ -9,7 +9,7 @@ mod verify;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 pub(super) use plan::topic_rows;
 pub(super) use run::to_terminal;
@@ -23,24 +23,24 @@ pub(super) use run::to_terminal;
 )]
 pub(crate) enum Command {
     /// Show what would be mirrored, without changing anything
-    Plan(file::Flows),
+    Plan(file::MirrorFlowArgs),
     /// Mirror topics until Ctrl-C
     #[command(visible_alias = "start")]
-    Run(file::Flows),
+    Run(file::MirrorFlowArgs),
     /// Show who runs each flow and the mirroring progress of each partition
-    Status(file::Flows),
+    Status(file::MirrorFlowArgs),
     /// Compare mirrored topics with their source topics, record by record
-    Verify(verify::Verify),
+    Verify(verify::MirrorVerifyArgs),
     /// Fail over consumer groups: translate their offsets and commit them in the other cluster
     ///
     /// Stop the groups' consumers first. If the cluster that the groups leave is reachable, they
     /// resume at exactly the next record. If it is down, they resume at their last checkpoint. To
     /// fail back to the source topics, give --from and --to in the opposite direction to the flow.
-    Failover(failover::Failover),
+    Failover(failover::MirrorFailoverArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Plan(flows) => plan::run(&flows, context).await,
         Command::Run(flows) => run::run(&flows, context).await,

@@ -4,19 +4,21 @@ use mirror::SchemaComparison;
 use mirror::topics::PlannedTopic;
 use serde_json::json;
 
-use super::file::Flows;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Facts, Page, Report, Rows, Tone, fact};
+use super::file::MirrorFlowArgs;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{
+    ColorTone, CommandReport, ObjectFields, ReportPage, RowFields, TableCell, fact,
+};
 
 /// Shows what each flow would copy. Fails if a topic or a schema cannot be copied.
-pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
+pub(super) async fn run(flows: &MirrorFlowArgs, context: &CommandContext) -> Result {
     let settings = flows.read(context)?;
     for note in &settings.notes {
         context.remark(&format!("note: {note}"));
     }
-    let (mut all, mut page, mut is_possible) = (Vec::new(), Page::default(), true);
+    let (mut all, mut page, mut is_possible) = (Vec::new(), ReportPage::default(), true);
     for flow in flows.enabled(&settings)? {
         let plan = mirror::flow::plan(flow).await?;
         let (schemas, obstacles): (_, Vec<String>) = match &plan.schemas {
@@ -30,7 +32,7 @@ pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
         is_possible &=
             obstacles.is_empty() && plan.topics.iter().all(|topic| topic.obstacle.is_none());
         let rows = topic_rows();
-        let facts = Facts::default()
+        let facts = ObjectFields::default()
             .with("flow", "flow", fact(flow.name()))
             .with("groups", "groups", fact(&plan.groups))
             .with("ACLs", "acls", fact(plan.acl_count));
@@ -41,15 +43,20 @@ pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
         all.push(json);
         page = page.facts(shown).table(rows.table(&plan.topics));
     }
-    context.output.print(&Report::new(&json!(all), page))?;
+    context
+        .output
+        .print(&CommandReport::new(&json!(all), page))?;
     match is_possible {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+        false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
 /// Adds the result of comparing the two schema registries.
-pub(super) fn with_schemas(facts: Facts, schemas: Option<&SchemaComparison>) -> Facts {
+pub(super) fn with_schemas(
+    facts: ObjectFields,
+    schemas: Option<&SchemaComparison>,
+) -> ObjectFields {
     let value = schemas.map_or_else(
         || fact(()),
         |compared| {
@@ -67,19 +74,21 @@ pub(super) fn with_schemas(facts: Facts, schemas: Option<&SchemaComparison>) -> 
 
 /// Adds the reasons for a failure: one line each under `label`, and a JSON array under `key`.
 pub(super) fn with_reasons(
-    facts: Facts,
+    facts: ObjectFields,
     label: &'static str,
     key: &str,
     reasons: &[String],
-) -> Facts {
-    let add = |facts: Facts, reason| facts.shown_only(label, Cell::toned(reason, Tone::Bad));
+) -> ObjectFields {
+    let add = |facts: ObjectFields, reason| {
+        facts.shown_only(label, TableCell::toned(reason, ColorTone::Bad))
+    };
     let facts = reasons.iter().fold(facts, add);
     facts.json_only(key, fact(reasons))
 }
 
 /// The table of topics that would be copied.
-pub(in crate::cmd) fn topic_rows<'a>() -> Rows<'a, PlannedTopic> {
-    Rows::new(|topic: &PlannedTopic| topic.name.clone())
+pub(in crate::cmd) fn topic_rows<'a>() -> RowFields<'a, PlannedTopic> {
+    RowFields::new(|topic: &PlannedTopic| topic.name.clone())
         .text("TOPIC", "topic", |topic| fact(&topic.name))
         .text("COPY", "copy", |topic| fact(&topic.remote))
         .number("PARTITIONS", "partitions", |topic| {
@@ -89,7 +98,7 @@ pub(in crate::cmd) fn topic_rows<'a>() -> Rows<'a, PlannedTopic> {
             fact(topic.replication_factor)
         })
         .text("ACTION", "action", |topic| match &topic.obstacle {
-            Some(why) => fact("refused").shown(why).toned(Tone::Bad),
+            Some(why) => fact("refused").shown(why).toned(ColorTone::Bad),
             None if topic.existing_count == 0 => fact("create"),
             None if topic.existing_count < topic.partition_count => fact("grow"),
             None => fact("continue"),

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use mirror::{Listener, Note};
+use mirror::{FlowNotice, FlowNoticeListener};
 use types::{Clock as _, SystemClock};
 
-use super::file::Flows;
-use crate::context::Context;
+use super::file::MirrorFlowArgs;
+use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::output::note;
-use crate::when;
+use crate::time_spec;
 
 /// Runs the flows until Ctrl-C or SIGTERM. A cluster that is down is waited for.
-pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
+pub(super) async fn run(flows: &MirrorFlowArgs, context: &CommandContext) -> Result {
     if context.is_dry_run {
         return super::plan::run(flows, context).await;
     }
@@ -33,14 +33,14 @@ pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
 }
 
 /// Prints notes to standard error, each after the time and a label. `--quiet` leaves only the warnings.
-pub(in crate::cmd) fn to_terminal(label: String, context: &Context) -> Listener {
+pub(in crate::cmd) fn to_terminal(label: String, context: &CommandContext) -> FlowNoticeListener {
     let (is_quiet, clock) = (context.is_quiet, SystemClock::new());
     Arc::new(move |told| {
-        let time = when::strftime(clock.wall_ms(), "%H:%M:%S");
+        let time = time_spec::strftime(clock.wall_ms(), "%H:%M:%S");
         match told {
-            Note::News(_) if is_quiet => {}
-            Note::News(text) => note(&format!("{time} {label}{text}")),
-            Note::Warning(text) => note(&format!("{time} {label}warning: {text}")),
+            FlowNotice::News(_) if is_quiet => {}
+            FlowNotice::News(text) => note(&format!("{time} {label}{text}")),
+            FlowNotice::Warning(text) => note(&format!("{time} {label}warning: {text}")),
         }
     })
 }

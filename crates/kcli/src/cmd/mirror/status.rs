@@ -1,20 +1,20 @@
 //! `kcli mirror status`.
 
-use mirror::status::{PartitionStatus, Runner, Status, status};
+use mirror::status::{FlowRunner, FlowStatus, PartitionStatus, status};
 use serde_json::json;
 
-use super::file::Flows;
+use super::file::MirrorFlowArgs;
 use super::plan::{with_reasons, with_schemas};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, Rows, Tone, fact};
-use crate::when;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, CommandReport, ObjectFields, ReportPage, RowFields, fact};
+use crate::time_spec;
 
 /// Shows each flow. Fails if one of them has a problem.
-pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
+pub(super) async fn run(flows: &MirrorFlowArgs, context: &CommandContext) -> Result {
     let settings = flows.read(context)?;
-    let (mut all, mut page, mut is_healthy) = (Vec::new(), Page::default(), true);
+    let (mut all, mut page, mut is_healthy) = (Vec::new(), ReportPage::default(), true);
     for flow in flows.enabled(&settings)? {
         let status = status(flow).await?;
         is_healthy &= status.problems.is_empty();
@@ -25,38 +25,42 @@ pub(super) async fn run(flows: &Flows, context: &Context) -> Result {
         all.push(json);
         page = page.facts(shown).table(rows.table(&status.partitions));
     }
-    context.output.print(&Report::new(&json!(all), page))?;
+    context
+        .output
+        .print(&CommandReport::new(&json!(all), page))?;
     match is_healthy {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Unhealthy)),
+        false => Err(CommandFailure::reported(ExitReason::Unhealthy)),
     }
 }
 
-fn facts(name: String, status: &Status, context: &Context) -> Facts {
+fn facts(name: String, status: &FlowStatus, context: &CommandContext) -> ObjectFields {
     let runner = match status.runner {
-        Some(Runner::Raudal) => fact("raudal").shown("Raudal").toned(Tone::Good),
-        Some(Runner::MirrorMaker) => fact("mirrormaker").shown("MirrorMaker 2").toned(Tone::Good),
-        None => fact(()).shown("no process").toned(Tone::Bad),
+        Some(FlowRunner::Raudal) => fact("raudal").shown("Raudal").toned(ColorTone::Good),
+        Some(FlowRunner::MirrorMaker) => fact("mirrormaker")
+            .shown("MirrorMaker 2")
+            .toned(ColorTone::Good),
+        None => fact(()).shown("no process").toned(ColorTone::Bad),
     };
     let source = match &status.source_error {
-        Some(error) => fact(error.to_string()).toned(Tone::Bad),
+        Some(error) => fact(error.to_string()).toned(ColorTone::Bad),
         None => fact(()).shown("reachable"),
     };
     let lag: Option<i64> = status.partitions.iter().map(|it| it.lag).sum();
     let newest = status.checkpoints.values().max().map(|at_ms| {
         let (count, age) = (
             status.checkpoints.len(),
-            when::age(*at_ms, context.now_ms()),
+            time_spec::age(*at_ms, context.now_ms()),
         );
         format!("groups: {count}; the newest is {age} old")
     });
     let times = status
         .checkpoints
         .iter()
-        .map(|(group, at_ms)| json!({"group": group, "time": when::display(*at_ms)}));
+        .map(|(group, at_ms)| json!({"group": group, "time": time_spec::display(*at_ms)}));
     let checkpoints =
         fact(times.collect::<Vec<_>>()).shown(newest.unwrap_or_else(|| "none".to_owned()));
-    let facts = Facts::default()
+    let facts = ObjectFields::default()
         .with("flow", "flow", fact(name))
         .with("run by", "runBy", runner)
         .with("source", "sourceError", source)
@@ -66,8 +70,8 @@ fn facts(name: String, status: &Status, context: &Context) -> Facts {
     with_reasons(facts, "problem", "problems", &status.problems)
 }
 
-fn rows<'a>() -> Rows<'a, PartitionStatus> {
-    Rows::new(|it: &PartitionStatus| it.partition.to_string())
+fn rows<'a>() -> RowFields<'a, PartitionStatus> {
+    RowFields::new(|it: &PartitionStatus| it.partition.to_string())
         .text("TOPIC", "topic", |it| fact(&*it.partition.topic))
         .number("PARTITION", "partition", |it| fact(it.partition.partition))
         .text("COPY", "copy", |it| fact(&it.remote))
@@ -75,7 +79,7 @@ fn rows<'a>() -> Rows<'a, PartitionStatus> {
         .number("END", "sourceEnd", |it| fact(it.source_end))
         .number("LAG", "lag", |it| fact(it.lag))
         .text("TROUBLE", "trouble", |it| match &it.trouble {
-            Some(why) => fact(why).toned(Tone::Bad),
+            Some(why) => fact(why).toned(ColorTone::Bad),
             None => fact(()),
         })
 }

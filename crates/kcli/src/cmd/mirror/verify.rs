@@ -1,15 +1,15 @@
 //! `kcli mirror verify`.
 
 use clap::Args;
-use mirror::Pair;
-use mirror::verify::{Findings, Verified, verify};
+use mirror::ClusterPair;
+use mirror::verify::{VerificationFindings, VerifiedPartition, verify};
 
-use super::file::Flows;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Fact, Rows, Tone, fact};
-use crate::progress::Line;
+use super::file::MirrorFlowArgs;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, FieldValue, RowFields, fact};
+use crate::progress::ProgressLine;
 
 /// Compare mirrored topics with their source topics: the key, value, headers and timestamp of every record mirrored
 /// so far. For a compacted topic, only the latest record of each key is compared.
@@ -18,25 +18,25 @@ use crate::progress::Line;
     after_help = "The exit code is 11 if a mirrored topic lacks a record. Records found only in the target are counted, \
                         because MirrorMaker 2 writes duplicates after a crash."
 )]
-pub(crate) struct Verify {
+pub(crate) struct MirrorVerifyArgs {
     #[command(flatten)]
-    flows: Flows,
+    flows: MirrorFlowArgs,
     /// Verify only this topic; may be repeated
     #[arg(short, long, value_name = "TOPIC", value_delimiter = ',')]
     topic: Vec<String>,
 }
 
 /// Reads both clusters, and shows a row for each partition.
-pub(super) async fn run(arguments: &Verify, context: &Context) -> Result {
+pub(super) async fn run(arguments: &MirrorVerifyArgs, context: &CommandContext) -> Result {
     let settings = arguments.flows.read(context)?;
     let is_wanted =
         |name: &str| arguments.topic.is_empty() || arguments.topic.iter().any(|it| it == name);
-    let (mut all, line) = (Vec::new(), Line::new(context));
+    let (mut all, line) = (Vec::new(), ProgressLine::new(context));
     for flow in arguments.flows.enabled(&settings)? {
         let name = flow.name();
         let progress =
             |done, count| line.show(&format!("{name}: {done} of {count} partitions compared"));
-        let verified = verify(&Pair::connect(flow).await?, is_wanted, progress).await?;
+        let verified = verify(&ClusterPair::connect(flow).await?, is_wanted, progress).await?;
         all.extend(verified.into_iter().map(|it| (name.clone(), it)));
     }
     drop(line);
@@ -45,29 +45,31 @@ pub(super) async fn run(arguments: &Verify, context: &Context) -> Result {
             .any(|(_, it)| *it.partition.topic == ***name || it.remote == **name)
     };
     if let Some(unknown) = arguments.topic.iter().find(|name| !is_seen(name)) {
-        return Err(Failure::failed(format!("no flow mirrors topic {unknown}")));
+        return Err(CommandFailure::failed(format!(
+            "no flow mirrors topic {unknown}"
+        )));
     }
     context.output.print(&rows().report(&all))?;
     let findings = || all.iter().map(|(_, it)| it.findings.as_ref());
     if findings().flatten().any(|it| it.missing.is_some()) {
-        return Err(Failure::reported(Exit::Broken));
+        return Err(CommandFailure::reported(ExitReason::Broken));
     }
     match findings().all(|it| it.is_ok_and(|it| !is_uncopied(it))) {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Unhealthy)),
+        false => Err(CommandFailure::reported(ExitReason::Unhealthy)),
     }
 }
 
 /// Where keys are compared, each of them may have a newer record.
-fn is_uncopied(findings: &Findings) -> bool {
+fn is_uncopied(findings: &VerificationFindings) -> bool {
     findings.same_count == 0 && findings.lag > 0 && !findings.is_by_key
 }
 
-fn rows<'a>() -> Rows<'a, (String, Verified)> {
-    fn found((_, verified): &(String, Verified)) -> Option<&Findings> {
+fn rows<'a>() -> RowFields<'a, (String, VerifiedPartition)> {
+    fn found((_, verified): &(String, VerifiedPartition)) -> Option<&VerificationFindings> {
         verified.findings.as_ref().ok()
     }
-    Rows::new(|(_, it): &(String, Verified)| it.partition.to_string())
+    RowFields::new(|(_, it): &(String, VerifiedPartition)| it.partition.to_string())
         .text("FLOW", "flow", |(flow, _)| fact(flow))
         .text("TOPIC", "topic", |(_, it)| fact(&*it.partition.topic))
         .number("PARTITION", "partition", |(_, it)| {
@@ -92,21 +94,23 @@ fn rows<'a>() -> Rows<'a, (String, Verified)> {
         })
 }
 
-fn result(verified: &Verified) -> Fact {
+fn result(verified: &VerifiedPartition) -> FieldValue {
     match &verified.findings {
-        Err(error) => fact("unknown").shown(error.to_string()).toned(Tone::Warn),
-        Ok(Findings {
+        Err(error) => fact("unknown")
+            .shown(error.to_string())
+            .toned(ColorTone::Warn),
+        Ok(VerificationFindings {
             missing: Some(offset),
             ..
         }) => fact("missing")
             .shown(format!("lacks offset {offset}"))
-            .toned(Tone::Bad),
-        Ok(findings) if is_uncopied(findings) => {
-            fact("uncopied").shown("not copied yet").toned(Tone::Warn)
-        }
+            .toned(ColorTone::Bad),
+        Ok(findings) if is_uncopied(findings) => fact("uncopied")
+            .shown("not copied yet")
+            .toned(ColorTone::Warn),
         Ok(findings) if findings.extra_count > 0 => fact("more")
             .shown("complete, with extra records")
-            .toned(Tone::Warn),
-        Ok(_) => fact("same").toned(Tone::Good),
+            .toned(ColorTone::Warn),
+        Ok(_) => fact("same").toned(ColorTone::Good),
     }
 }

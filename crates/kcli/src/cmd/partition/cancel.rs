@@ -4,29 +4,28 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 
 use super::list::text;
-use super::names::{self, Name};
+use super::names::{self, PartitionSelector};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 /// Cancel partition reassignments and keep the original replicas.
 #[derive(Debug, Args)]
-pub(crate) struct Cancel {
+pub(crate) struct PartitionCancelArgs {
     /// The topics or partitions whose reassignments to cancel
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
-    names: Vec<Name>,
+    names: Vec<PartitionSelector>,
     /// Cancel all reassignments in progress
     #[arg(long, conflicts_with = "names")]
     all: bool,
 }
 
 /// Cancels them.
-pub(crate) async fn run(cancel: Cancel, context: &Context) -> Result {
+pub(crate) async fn run(cancel: PartitionCancelArgs, context: &CommandContext) -> Result {
     if cancel.names.is_empty() && !cancel.all {
-        return Err(
-            Failure::usage("no partition specified").hint("specify the partitions, or add --all")
-        );
+        return Err(CommandFailure::usage("no partition specified")
+            .hint("specify the partitions, or add --all"));
     }
     let admin = context.admin().await?;
     let moving = admin.list_reassignments(None).await?;
@@ -54,7 +53,7 @@ pub(crate) async fn run(cancel: Cancel, context: &Context) -> Result {
     if context.is_dry_run {
         let items = wanted
             .iter()
-            .map(|name| Item::done(text(name), "would be cancelled"));
+            .map(|name| ItemResult::done(text(name), "would be cancelled"));
         return items::finish(context, "PARTITION", &items.collect::<Vec<_>>());
     }
     if wanted.is_empty() {
@@ -64,8 +63,8 @@ pub(crate) async fn run(cancel: Cancel, context: &Context) -> Result {
     let orders: Vec<_> = wanted.into_iter().map(|name| (name, None)).collect();
     let results = admin.alter_reassignments(&orders).await?.into_iter();
     let items = results.map(|(name, result)| match result {
-        Ok(()) => Item::done(text(&name), "cancelled"),
-        Err(error) => Item::failed(text(&name), error.into()),
+        Ok(()) => ItemResult::done(text(&name), "cancelled"),
+        Err(error) => ItemResult::failed(text(&name), error.into()),
     });
     items::finish(context, "PARTITION", &items.collect::<Vec<_>>())
 }

@@ -9,11 +9,11 @@ use client::admin::Election;
 use types::{ErrorCode, TopicPartition};
 
 use super::list::text;
-use super::names::{self, Name};
+use super::names::{self, PartitionSelector};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -23,27 +23,27 @@ Examples:
 
 /// Run a preferred leader election: return leadership to the first replica of each partition.
 #[derive(Debug, Args)]
-pub(crate) struct ElectPreferred {
+pub(crate) struct ElectPreferredArgs {
     /// The topics or partitions to hold the election for [default: all]
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
-    names: Vec<Name>,
+    names: Vec<PartitionSelector>,
 }
 
 /// Run an unclean leader election for offline partitions, which can lose records.
 #[derive(Debug, Args)]
-pub(crate) struct ElectUnclean {
+pub(crate) struct ElectUncleanArgs {
     /// The topics or partitions to hold the election for
     #[arg(required = true, value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
-    names: Vec<Name>,
+    names: Vec<PartitionSelector>,
 }
 
 /// Elects preferred leaders.
-pub(crate) async fn preferred(elect: ElectPreferred, context: &Context) -> Result {
+pub(crate) async fn preferred(elect: ElectPreferredArgs, context: &CommandContext) -> Result {
     run(&elect.names, Election::Preferred, context).await
 }
 
 /// Asks, and elects a live replica, even if it is not in sync.
-pub(crate) async fn unclean(elect: ElectUnclean, context: &Context) -> Result {
+pub(crate) async fn unclean(elect: ElectUncleanArgs, context: &CommandContext) -> Result {
     if !context.is_dry_run {
         let all = elect.names.iter().map(|name| match name.partition {
             Some(index) => format!("{}/{index}", name.topic),
@@ -61,7 +61,7 @@ pub(crate) async fn unclean(elect: ElectUnclean, context: &Context) -> Result {
     run(&elect.names, Election::Unclean, context).await
 }
 
-async fn run(names: &[Name], election: Election, context: &Context) -> Result {
+async fn run(names: &[PartitionSelector], election: Election, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let (cluster, partitions) = names::resolve(&admin, names).await?;
     let needs_it = |name: &TopicPartition| {
@@ -74,7 +74,7 @@ async fn run(names: &[Name], election: Election, context: &Context) -> Result {
     };
     if context.is_dry_run {
         let would = partitions.iter().filter(|name| needs_it(name));
-        let items = would.map(|name| Item::done(text(name), "would be elected"));
+        let items = would.map(|name| ItemResult::done(text(name), "would be elected"));
         return items::finish(context, "PARTITION", &items.collect::<Vec<_>>());
     }
     let named: Vec<_> = match names {
@@ -88,15 +88,15 @@ async fn run(names: &[Name], election: Election, context: &Context) -> Result {
     let mut items = Vec::new();
     for (name, result) in admin.elect_leaders(election, Some(&named)).await? {
         items.push(match result {
-            Ok(()) => Item::done(text(&name), "elected"),
+            Ok(()) => ItemResult::done(text(&name), "elected"),
             Err(error) => match error.code() {
-                Some(ErrorCode::ElectionNotNeeded) => Item::done(text(&name), "not needed"),
+                Some(ErrorCode::ElectionNotNeeded) => ItemResult::done(text(&name), "not needed"),
                 Some(ErrorCode::PreferredLeaderNotAvailable) => {
-                    let failure = Failure::from(error)
+                    let failure = CommandFailure::from(error)
                         .hint("its preferred replica is down, out of sync or draining");
-                    Item::failed(text(&name), failure)
+                    ItemResult::failed(text(&name), failure)
                 }
-                _ => Item::failed(text(&name), error.into()),
+                _ => ItemResult::failed(text(&name), error.into()),
             },
         });
     }
@@ -107,7 +107,7 @@ async fn run(names: &[Name], election: Election, context: &Context) -> Result {
 }
 
 /// Says which brokers lead now, and how many of the partitions.
-async fn say_who_leads(admin: &Admin, named: &[TopicPartition], context: &Context) {
+async fn say_who_leads(admin: &Admin, named: &[TopicPartition], context: &CommandContext) {
     let Ok(cluster) = admin.client().all_topics().await else {
         return;
     };

@@ -3,16 +3,16 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::metadata::Partition;
-use inspect::State;
+use inspect::PartitionHealth;
 use inspect::min_isr;
 use types::TopicPartition;
 
-use super::names::{self, Name};
+use super::names::{self, PartitionSelector};
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::controllers;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Rows, fact};
+use crate::output::{RowFields, TableCell, TableColumn, fact};
 use crate::replicas::{self, leader, offline};
 
 pub(super) const EXAMPLES: &str = "\
@@ -24,10 +24,10 @@ Examples:
 
 /// List partitions with their leader, replicas and state.
 #[derive(Debug, Args)]
-pub(crate) struct List {
+pub(crate) struct PartitionListArgs {
     /// The topics or partitions to list [default: all]
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
-    names: Vec<Name>,
+    names: Vec<PartitionSelector>,
     /// List only partitions that this broker leads
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     leader: Option<i32>,
@@ -43,7 +43,7 @@ pub(crate) struct List {
 }
 
 /// Lists them.
-pub(crate) async fn run(list: List, context: &Context) -> Result {
+pub(crate) async fn run(list: PartitionListArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let (cluster, wanted) = names::resolve(&admin, &list.names).await?;
     let mut topics: Vec<String> = wanted.iter().map(|p| p.topic.to_string()).collect();
@@ -62,7 +62,7 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
             name,
             partition,
             min_isr: min,
-            state: State::of(partition.leader, &partition.replicas, &partition.isr, min),
+            state: PartitionHealth::of(partition.leader, &partition.replicas, &partition.isr, min),
         };
         if list.shows(&listed) {
             shown.push(listed);
@@ -77,7 +77,7 @@ struct Listed<'a> {
     partition: &'a Partition,
     /// `min.insync.replicas`, at most the number of replicas.
     min_isr: Option<usize>,
-    state: State,
+    state: PartitionHealth,
 }
 
 impl Listed<'_> {
@@ -86,23 +86,25 @@ impl Listed<'_> {
     }
 }
 
-impl List {
+impl PartitionListArgs {
     fn shows(&self, listed: &Listed<'_>) -> bool {
         let Listed { partition, .. } = listed;
         self.leader.is_none_or(|id| partition.leader == id)
             && self
                 .broker
                 .is_none_or(|id| partition.replicas.contains(&id))
-            && (!self.unhealthy || listed.state != State::Ok)
+            && (!self.unhealthy || listed.state != PartitionHealth::Ok)
             && (!self.not_preferred || !listed.is_preferred())
     }
 }
 
-fn rows<'a>() -> Rows<'a, Listed<'a>> {
-    Rows::new(|it: &Listed<'_>| text(it.name))
+fn rows<'a>() -> RowFields<'a, Listed<'a>> {
+    RowFields::new(|it: &Listed<'_>| text(it.name))
         .json_only("topic", |it| fact(&*it.name.topic))
         .json_only("partition", |it| fact(it.name.partition))
-        .column_only(Column::new("PARTITION"), |it| Cell::from(text(it.name)))
+        .column_only(TableColumn::new("PARTITION"), |it| {
+            TableCell::from(text(it.name))
+        })
         .number("LEADER", "leader", |it| leader(it.partition.leader))
         .json_only("isPreferredLeader", |it| fact(it.is_preferred()))
         .text("REPLICAS", "replicas", |it| fact(&it.partition.replicas))

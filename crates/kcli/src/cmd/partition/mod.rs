@@ -16,8 +16,8 @@ pub(crate) mod unthrottle;
 
 use clap::Subcommand;
 
-pub(crate) use self::r#move::Move;
-use crate::context::Context;
+pub(crate) use self::r#move::PartitionMoveArgs;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// Verbs on partitions.
@@ -25,31 +25,31 @@ use crate::failure::Result;
 pub(crate) enum Command {
     /// List partitions with their leader, replicas and state
     #[command(visible_alias = "ls", after_help = list::EXAMPLES)]
-    List(list::List),
+    List(list::PartitionListArgs),
     /// Reassign partitions to other brokers and wait until the reassignment completes
     #[command(visible_alias = "reassign", after_help = r#move::EXAMPLES)]
-    Move(Move),
+    Move(PartitionMoveArgs),
     /// Transfer partition leadership to another in-sync replica
     #[command(after_help = transfer::EXAMPLES)]
-    Transfer(transfer::Transfer),
+    Transfer(transfer::PartitionTransferArgs),
     /// Run a preferred leader election: return leadership to the first replica of each partition
     #[command(after_help = elect::EXAMPLES)]
-    ElectPreferred(elect::ElectPreferred),
+    ElectPreferred(elect::ElectPreferredArgs),
     /// Run an unclean leader election for offline partitions, which can lose records
-    ElectUnclean(elect::ElectUnclean),
+    ElectUnclean(elect::ElectUncleanArgs),
     /// Balance replicas and leaders across brokers and racks, after a preview and a confirmation
     #[command(after_help = rebalance::EXAMPLES)]
-    Rebalance(rebalance::Rebalance),
+    Rebalance(rebalance::PartitionRebalanceArgs),
     /// Show the progress of partition reassignments
-    Status(status::Status),
+    Status(status::PartitionStatusArgs),
     /// Cancel partition reassignments and keep the original replicas
-    Cancel(cancel::Cancel),
+    Cancel(cancel::PartitionCancelArgs),
     /// Remove replication throttles that an interrupted reassignment left behind
     Unthrottle,
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::List(list) => list::run(list, context).await,
         Command::Move(command) => r#move::run(command, context).await,

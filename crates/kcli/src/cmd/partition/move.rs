@@ -8,14 +8,14 @@ use types::TopicPartition;
 
 use super::list::text;
 use super::moves::{self, MoveOptions};
-use super::names::{self, Name};
-use super::placement::{Placement, ids};
-use super::plan::Change;
+use super::names::{self, PartitionSelector};
+use super::placement::{PlacementSnapshot, ids};
+use super::plan::PlannedReassignment;
 use super::throttle;
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -27,7 +27,7 @@ Examples:
 
 /// Reassign partitions to other brokers and wait until the reassignment completes.
 #[derive(Debug, Args)]
-pub(crate) struct Move {
+pub(crate) struct PartitionMoveArgs {
     /// A partition and the brokers for its replicas, preferred leader first; the pair may be repeated
     #[arg(required = true, num_args = 2.., value_name = "TOPIC/N BROKERS", add = ArgValueCompleter::new(complete::partitions))]
     words: Vec<String>,
@@ -44,10 +44,10 @@ pub(crate) struct Move {
 }
 
 /// Moves them.
-pub(crate) async fn run(command: Move, context: &Context) -> Result {
+pub(crate) async fn run(command: PartitionMoveArgs, context: &CommandContext) -> Result {
     let orders = orders(&command.words)?;
     let admin = context.admin().await?;
-    let now = Placement::look(&admin).await?;
+    let now = PlacementSnapshot::snapshot(&admin).await?;
     let mut changes = Vec::new();
     let mut items = Vec::new();
     for (name, brokers) in orders {
@@ -68,7 +68,7 @@ pub(crate) async fn run(command: Move, context: &Context) -> Result {
             }
             match moving.is_none() && from == to {
                 true => items.push(there(&partition)),
-                false => changes.push(Change {
+                false => changes.push(PlannedReassignment {
                     partition,
                     from,
                     to,
@@ -102,19 +102,22 @@ fn replicas(brokers: &[i32], partition: i32, is_spread: bool) -> Vec<i32> {
     replicas
 }
 
-fn there(partition: &TopicPartition) -> Item {
-    Item::done(text(partition), "is there")
+fn there(partition: &TopicPartition) -> ItemResult {
+    ItemResult::done(text(partition), "is there")
 }
 
 /// Parses pairs of a partition and its brokers.
-fn orders(words: &[String]) -> Result<Vec<(Name, Vec<i32>)>> {
+fn orders(words: &[String]) -> Result<Vec<(PartitionSelector, Vec<i32>)>> {
     let pairs = words.chunks(2).map(|pair| match pair {
         [name, brokers] => {
-            let name = names::parse(name).map_err(Failure::usage)?;
-            Ok((name, names::brokers(brokers).map_err(Failure::usage)?))
+            let name = names::parse(name).map_err(CommandFailure::usage)?;
+            Ok((
+                name,
+                names::brokers(brokers).map_err(CommandFailure::usage)?,
+            ))
         }
         _ => Err(
-            Failure::usage("a partition is specified without brokers").hint(
+            CommandFailure::usage("a partition is specified without brokers").hint(
                 "specify pairs of a partition and its brokers: kcli partition move cities/0 1,2,3 \
                  cities/1 2,3,1",
             ),
@@ -124,7 +127,7 @@ fn orders(words: &[String]) -> Result<Vec<(Name, Vec<i32>)>> {
 }
 
 /// Warns about partitions that get fewer replicas than they have, as a broker may have been forgotten.
-fn warn_about_fewer(changes: &[Change], context: &Context) {
+fn warn_about_fewer(changes: &[PlannedReassignment], context: &CommandContext) {
     let mut fewer = changes.iter().filter(|it| it.to.len() < it.from.len());
     let Some(first) = fewer.next() else {
         return;
@@ -143,7 +146,11 @@ fn warn_about_fewer(changes: &[Change], context: &Context) {
 }
 
 /// Warns about brokers that are down: a move to them does not end. The cluster itself refuses unknown brokers.
-async fn warn_about_absent(admin: &Admin, changes: &[Change], context: &Context) -> Result {
+async fn warn_about_absent(
+    admin: &Admin,
+    changes: &[PlannedReassignment],
+    context: &CommandContext,
+) -> Result {
     let cluster = admin.describe_cluster().await?;
     let mut fenced = cluster.brokers.iter().filter(|b| b.is_fenced == Some(true));
     let is_needed = |id: i32| changes.iter().any(|change| change.adding().contains(&id));
@@ -156,7 +163,7 @@ async fn warn_about_absent(admin: &Admin, changes: &[Change], context: &Context)
     let known = |id: &i32| cluster.brokers.iter().any(|b| b.broker.id == *id);
     let unknown = changes
         .iter()
-        .flat_map(Change::adding)
+        .flat_map(PlannedReassignment::adding)
         .find(|id| !known(id));
     match unknown {
         None => Ok(()),
@@ -166,7 +173,7 @@ async fn warn_about_absent(admin: &Admin, changes: &[Change], context: &Context)
                 .iter()
                 .map(|b| b.broker.id.to_string())
                 .collect();
-            Err(Failure::failed(format!("there is no broker {id}"))
+            Err(CommandFailure::failed(format!("there is no broker {id}"))
                 .hint(format!("available brokers: {}", ids.join(", "))))
         }
     }

@@ -12,14 +12,14 @@ use tokio::time::Instant;
 use types::TopicPartition;
 
 use super::list::text;
-use super::placement::{Placement, arrived, replicas};
-use super::plan::Change;
-use super::throttle::Throttle;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::Item;
-use crate::output::{Cell, Column, Rows, fact};
+use super::placement::{PlacementSnapshot, arrived, replicas};
+use super::plan::PlannedReassignment;
+use super::throttle::ReassignmentThrottle;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::ItemResult;
+use crate::output::{RowFields, TableCell, TableColumn, fact};
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// How long a broker may take to show the final replicas of a partition after its move.
@@ -39,12 +39,12 @@ pub(crate) struct MoveOptions {
 }
 
 /// The fields of a planned move.
-pub(crate) fn plan<'a>() -> Rows<'a, Change> {
-    Rows::new(|change: &Change| text(&change.partition))
+pub(crate) fn plan<'a>() -> RowFields<'a, PlannedReassignment> {
+    RowFields::new(|change: &PlannedReassignment| text(&change.partition))
         .json_only("topic", |change| fact(&*change.partition.topic))
         .json_only("partition", |change| fact(change.partition.partition))
-        .column_only(Column::new("PARTITION"), |change| {
-            Cell::from(text(&change.partition))
+        .column_only(TableColumn::new("PARTITION"), |change| {
+            TableCell::from(text(&change.partition))
         })
         .text("NOW", "from", |change| fact(&change.from))
         .text("THEN", "to", |change| fact(&change.to))
@@ -58,13 +58,13 @@ pub(crate) fn plan<'a>() -> Rows<'a, Change> {
 /// # Errors
 /// No move could be started, or waiting was interrupted or timed out. Moves that were accepted go on in the cluster.
 pub(crate) async fn carry_out(
-    context: &Context,
+    context: &CommandContext,
     admin: &Admin,
-    changes: &[Change],
+    changes: &[PlannedReassignment],
     manner: MoveOptions,
-) -> Result<Vec<Item>> {
-    let mut failed: BTreeMap<TopicPartition, Failure> = BTreeMap::new();
-    let now = Placement::look(admin).await?;
+) -> Result<Vec<ItemResult>> {
+    let mut failed: BTreeMap<TopicPartition, CommandFailure> = BTreeMap::new();
+    let now = PlacementSnapshot::snapshot(admin).await?;
     if !manner.replaces_moves {
         let outdated = changes.iter().filter_map(|change| {
             let failure = now.check(change).err()?;
@@ -75,7 +75,9 @@ pub(crate) async fn carry_out(
     let open = open(changes, &failed);
     warn_about_leaderless(context, &now, &open);
     let throttle = match manner.throttle {
-        Some(rate) if !open.is_empty() => Some(Throttle::set(admin, &open, rate).await?),
+        Some(rate) if !open.is_empty() => {
+            Some(ReassignmentThrottle::set(admin, &open, rate).await?)
+        }
         _ => None,
     };
     let mut left = Vec::new();
@@ -116,8 +118,8 @@ pub(crate) async fn carry_out(
     let items = changes.iter().map(|change| {
         let name = text(&change.partition);
         match failed.remove(&change.partition) {
-            Some(failure) => Item::failed(name, failure),
-            None => Item::done(name, done)
+            Some(failure) => ItemResult::failed(name, failure),
+            None => ItemResult::done(name, done)
                 .with("FROM", ids(&change.from))
                 .with("TO", ids(&change.to)),
         }
@@ -127,15 +129,20 @@ pub(crate) async fn carry_out(
         let failure = failure.hint(
             "the replication throttle is still set; remove it with `kcli partition unthrottle`",
         );
-        Item::failed(name, failure)
+        ItemResult::failed(name, failure)
     }));
     Ok(items)
 }
 
 /// Warns about partitions without a leader: their replicas cannot be copied, so the moves may never end.
-fn warn_about_leaderless(context: &Context, now: &Placement, changes: &[&Change]) {
-    let waits =
-        |change: &&&Change| !change.adding().is_empty() && now.is_leaderless(&change.partition);
+fn warn_about_leaderless(
+    context: &CommandContext,
+    now: &PlacementSnapshot,
+    changes: &[&PlannedReassignment],
+) {
+    let waits = |change: &&&PlannedReassignment| {
+        !change.adding().is_empty() && now.is_leaderless(&change.partition)
+    };
     let waiting: Vec<_> = changes.iter().filter(waits).collect();
     if let Some(first) = waiting.first() {
         context.remark(&format!(
@@ -148,19 +155,25 @@ fn warn_about_leaderless(context: &Context, now: &Placement, changes: &[&Change]
 }
 
 /// The changes that have not failed.
-fn open<'a>(changes: &'a [Change], failed: &BTreeMap<TopicPartition, Failure>) -> Vec<&'a Change> {
-    let is_open = |change: &&Change| !failed.contains_key(&change.partition);
+fn open<'a>(
+    changes: &'a [PlannedReassignment],
+    failed: &BTreeMap<TopicPartition, CommandFailure>,
+) -> Vec<&'a PlannedReassignment> {
+    let is_open = |change: &&PlannedReassignment| !failed.contains_key(&change.partition);
     changes.iter().filter(is_open).collect()
 }
 
 /// Starts the moves. Returns those that were refused.
-async fn order(admin: &Admin, changes: &[&Change]) -> Result<Vec<(TopicPartition, Failure)>> {
+async fn order(
+    admin: &Admin,
+    changes: &[&PlannedReassignment],
+) -> Result<Vec<(TopicPartition, CommandFailure)>> {
     // Where the number of replicas stays the same, the controller checks that it does, since our metadata may be
     // outdated.
-    let (same, other): (Vec<&Change>, Vec<&Change>) = changes
+    let (same, other): (Vec<&PlannedReassignment>, Vec<&PlannedReassignment>) = changes
         .iter()
         .partition(|change| change.from.len() == change.to.len());
-    let orders = |changes: Vec<&Change>| {
+    let orders = |changes: Vec<&PlannedReassignment>| {
         let orders = changes.into_iter();
         let orders = orders.map(|change| (change.partition.clone(), Some(change.to.clone())));
         orders.collect::<Vec<_>>()
@@ -175,7 +188,7 @@ async fn order(admin: &Admin, changes: &[&Change]) -> Result<Vec<(TopicPartition
     }
     let refused = results.into_iter();
     Ok(refused
-        .filter_map(|(partition, result)| Some((partition, Failure::from(result.err()?))))
+        .filter_map(|(partition, result)| Some((partition, CommandFailure::from(result.err()?))))
         .collect())
 }
 
@@ -184,17 +197,17 @@ fn ids(ids: &[i32]) -> serde_json::Value {
     ids.into()
 }
 
-fn left_alone(failure: Failure, throttle: Option<&Throttle>) -> Failure {
+fn left_alone(failure: CommandFailure, throttle: Option<&ReassignmentThrottle>) -> CommandFailure {
     let failure = failure.hint(
         "the reassignments continue: see `kcli partition status`, or run `kcli partition cancel \
          --all`",
     );
     let lines = throttle.into_iter().flat_map(throttle_stays);
-    lines.fold(failure, Failure::hint)
+    lines.fold(failure, CommandFailure::hint)
 }
 
 /// How to remove a throttle after the moves.
-fn throttle_stays(throttle: &Throttle) -> Vec<String> {
+fn throttle_stays(throttle: &ReassignmentThrottle) -> Vec<String> {
     let mut lines = vec![
         "the replication throttle is still set; run `kcli partition unthrottle` when they are \
          complete"
@@ -208,9 +221,9 @@ fn throttle_stays(throttle: &Throttle) -> Vec<String> {
 }
 
 struct Watch<'a> {
-    context: &'a Context,
+    context: &'a CommandContext,
     admin: &'a Admin,
-    open: BTreeMap<TopicPartition, &'a Change>,
+    open: BTreeMap<TopicPartition, &'a PlannedReassignment>,
     /// Partitions that are no longer moving but not where they were sent, with the time when this was first seen.
     strayed_since: BTreeMap<TopicPartition, Instant>,
     total_count: usize,
@@ -221,9 +234,14 @@ struct Watch<'a> {
 }
 
 impl<'a> Watch<'a> {
-    async fn new(context: &'a Context, admin: &'a Admin, accepted: &[&'a Change]) -> Self {
+    async fn new(
+        context: &'a CommandContext,
+        admin: &'a Admin,
+        accepted: &[&'a PlannedReassignment],
+    ) -> Self {
         let sizes =
-            Sizes::measure(admin, accepted.iter().flat_map(|c| c.from.iter().copied())).await;
+            ReplicaSizes::measure(admin, accepted.iter().flat_map(|c| c.from.iter().copied()))
+                .await;
         let mut adding = BTreeMap::new();
         for change in accepted {
             let of = |id: &i32| sizes.get(&change.partition, *id);
@@ -250,7 +268,7 @@ impl<'a> Watch<'a> {
     }
 
     /// Waits until no partition is moving. Returns the partitions that are not where they were sent.
-    async fn run(mut self) -> Result<Vec<(TopicPartition, Failure)>> {
+    async fn run(mut self) -> Result<Vec<(TopicPartition, CommandFailure)>> {
         let mut strayed = Vec::new();
         let mut measure_at = Instant::now() + MEASURE_EVERY;
         while !self.open.is_empty() {
@@ -265,13 +283,13 @@ impl<'a> Watch<'a> {
             }
             if self.until.is_some_and(|until| Instant::now() >= until) {
                 let message = still_moving(self.open.len(), self.total_count);
-                return Err(Failure::new(Exit::Unreachable, message));
+                return Err(CommandFailure::new(ExitReason::Unreachable, message));
             }
             tokio::select! {
                 () = tokio::time::sleep(LOOK_EVERY) => {}
                 () = self.context.interrupt.cancelled() => {
                     let message = format!("interrupted: {}", still_moving(self.open.len(), self.total_count));
-                    return Err(Failure::new(Exit::Interrupted, message));
+                    return Err(CommandFailure::new(ExitReason::Interrupted, message));
                 }
             }
         }
@@ -285,7 +303,7 @@ impl<'a> Watch<'a> {
     async fn close_finished(
         &mut self,
         moving: &[Reassignment],
-    ) -> Result<Vec<(TopicPartition, Failure)>> {
+    ) -> Result<Vec<(TopicPartition, CommandFailure)>> {
         let is_moving =
             |partition: &TopicPartition| moving.iter().any(|m| m.partition == *partition);
         let (still, ended): (Vec<_>, Vec<_>) = self.open.keys().cloned().partition(is_moving);
@@ -329,7 +347,7 @@ impl<'a> Watch<'a> {
     /// Updates the progress from the sizes of the new replicas on disk.
     async fn measure(&self) {
         let Some(bar) = &self.bar else { return };
-        let sizes = Sizes::measure(self.admin, self.adding.keys().map(|(_, id)| *id)).await;
+        let sizes = ReplicaSizes::measure(self.admin, self.adding.keys().map(|(_, id)| *id)).await;
         let copied = self.adding.iter().map(|((partition, id), total)| {
             let is_done = !self.open.contains_key(partition);
             if is_done {
@@ -365,9 +383,9 @@ fn bar(total_bytes: i64) -> ProgressBar {
 
 /// Sizes of replicas on some brokers' disks, in bytes.
 #[derive(Debug, Default)]
-pub(super) struct Sizes(BTreeMap<(TopicPartition, i32), i64>);
+pub(super) struct ReplicaSizes(BTreeMap<(TopicPartition, i32), i64>);
 
-impl Sizes {
+impl ReplicaSizes {
     /// Asks each of these brokers once. Brokers that do not answer have no sizes, and their progress is not shown.
     pub(super) async fn measure(admin: &Admin, brokers: impl Iterator<Item = i32>) -> Self {
         let mut sizes = Self::default();

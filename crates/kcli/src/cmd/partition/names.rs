@@ -6,17 +6,17 @@ use client::Admin;
 use client::metadata::{Cluster, Topic};
 use types::TopicPartition;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
 
 /// A partition, or all of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Name {
+pub(crate) struct PartitionSelector {
     pub(super) topic: String,
     pub(super) partition: Option<i32>,
 }
 
-impl Name {
+impl PartitionSelector {
     /// Whether it means all partitions of the topic.
     pub(crate) fn is_topic(&self) -> bool {
         self.partition.is_none()
@@ -24,7 +24,7 @@ impl Name {
 }
 
 /// Reads `TOPIC/N`, or `TOPIC` for all its partitions.
-pub(crate) fn parse(text: &str) -> Result<Name, String> {
+pub(crate) fn parse(text: &str) -> Result<PartitionSelector, String> {
     let (topic, index) = match text.split_once('/') {
         Some((topic, index)) => (topic, Some(index)),
         None => (text, None),
@@ -34,7 +34,7 @@ pub(crate) fn parse(text: &str) -> Result<Name, String> {
     }
     let partition = index.map(|index| index.parse::<u32>().map(|n| n.cast_signed()));
     match partition.transpose() {
-        Ok(partition) => Ok(Name {
+        Ok(partition) => Ok(PartitionSelector {
             topic: topic.to_owned(),
             partition,
         }),
@@ -59,7 +59,7 @@ pub(super) fn brokers(text: &str) -> Result<Vec<i32>, String> {
 /// The partitions that these names select, or all partitions without a name.
 pub(crate) async fn resolve(
     admin: &Admin,
-    names: &[Name],
+    names: &[PartitionSelector],
 ) -> Result<(Arc<Cluster>, Vec<TopicPartition>)> {
     let cluster = admin.client().all_topics().await?;
     let mut partitions = Vec::new();
@@ -100,7 +100,7 @@ fn all_of(topic: &Topic) -> impl Iterator<Item = TopicPartition> {
 pub(super) fn find<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a Topic> {
     cluster.topics.get(name).map(AsRef::as_ref).ok_or_else(|| {
         let known: Vec<&str> = cluster.topics.keys().map(AsRef::as_ref).collect();
-        Failure::failed(format!("there is no topic {name}"))
+        CommandFailure::failed(format!("there is no topic {name}"))
             .hint_if(did_you_mean(name, known))
             .hint("see `kcli topic list`")
     })

@@ -10,22 +10,22 @@ use client::metadata::Cluster;
 use types::TopicPartition;
 
 use super::list::text;
-use super::plan::{Change, Placed};
-use crate::failure::{Failure, Result};
+use super::plan::{PartitionPlacement, PlannedReassignment};
+use crate::failure::{CommandFailure, Result};
 
 /// A snapshot of all partitions.
 #[derive(Debug)]
-pub(crate) struct Placement {
+pub(crate) struct PlacementSnapshot {
     cluster: Arc<Cluster>,
     moving: BTreeMap<TopicPartition, Reassignment>,
 }
 
-impl Placement {
+impl PlacementSnapshot {
     /// Takes the snapshot.
     ///
     /// # Errors
     /// No broker answers, or the controller does not.
-    pub(crate) async fn look(admin: &Admin) -> Result<Self> {
+    pub(crate) async fn snapshot(admin: &Admin) -> Result<Self> {
         // A moving partition shows its old and its new replicas together. Moves are listed before and after the
         // metadata is read, so that a partition whose move begins or ends in between counts as moving. Otherwise all
         // of these replicas would pass for its regular ones.
@@ -57,11 +57,11 @@ impl Placement {
     }
 
     /// All partitions with a replica on this broker, in order.
-    pub(crate) fn on(&self, broker: i32) -> Vec<Placed> {
+    pub(crate) fn on(&self, broker: i32) -> Vec<PartitionPlacement> {
         let topics = self.cluster.topics.values();
         let all = topics.flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)));
         let own = all.filter(|(_, partition)| partition.replicas.contains(&broker));
-        let own = own.map(|(topic, partition)| Placed {
+        let own = own.map(|(topic, partition)| PartitionPlacement {
             partition: TopicPartition::new(Arc::clone(&topic.name), partition.index),
             replicas: partition.replicas.clone(),
         });
@@ -74,7 +74,7 @@ impl Placement {
     ///
     /// # Errors
     /// It is not; the message says where it is.
-    pub(crate) fn check(&self, change: &Change) -> Result {
+    pub(crate) fn check(&self, change: &PlannedReassignment) -> Result {
         let partition = &change.partition;
         still_planned(change, self.replicas(partition), self.moving(partition))
     }
@@ -86,7 +86,11 @@ pub(super) fn replicas<'a>(cluster: &'a Cluster, partition: &TopicPartition) -> 
     Some(&topic.partition(partition.partition)?.replicas)
 }
 
-fn still_planned(change: &Change, now: Option<&[i32]>, moving: Option<&Reassignment>) -> Result {
+fn still_planned(
+    change: &PlannedReassignment,
+    now: Option<&[i32]>,
+    moving: Option<&Reassignment>,
+) -> Result {
     let name = text(&change.partition);
     let trouble = match (now, moving) {
         // The same move is already under way.
@@ -97,7 +101,7 @@ fn still_planned(change: &Change, now: Option<&[i32]>, moving: Option<&Reassignm
         (Some(now), None) => format!("it is on {} now", ids(now)),
     };
     let from = ids(&change.from);
-    Err(Failure::failed(format!(
+    Err(CommandFailure::failed(format!(
         "{name} was skipped: it was on {from} when the plan was made, but {trouble}"
     ))
     .hint("run the command again to make a new plan"))
@@ -107,12 +111,12 @@ fn still_planned(change: &Change, now: Option<&[i32]>, moving: Option<&Reassignm
 ///
 /// # Errors
 /// It is elsewhere, or deleted.
-pub(super) fn arrived(change: &Change, now: Option<&[i32]>) -> Result {
+pub(super) fn arrived(change: &PlannedReassignment, now: Option<&[i32]>) -> Result {
     let name = text(&change.partition);
     match now {
         Some(now) if now == change.to => Ok(()),
         None => Err(gone(&name)),
-        Some(now) => Err(Failure::failed(format!(
+        Some(now) => Err(CommandFailure::failed(format!(
             "{name} is on {}, not on {}: its reassignment was cancelled or replaced in the \
              meantime",
             ids(now),
@@ -121,8 +125,8 @@ pub(super) fn arrived(change: &Change, now: Option<&[i32]>) -> Result {
     }
 }
 
-fn gone(name: &str) -> Failure {
-    Failure::failed(format!("{name} no longer exists"))
+fn gone(name: &str) -> CommandFailure {
+    CommandFailure::failed(format!("{name} no longer exists"))
 }
 
 /// Broker ids, separated by commas.
@@ -135,8 +139,8 @@ pub(super) fn ids(ids: &[i32]) -> String {
 mod tests {
     use super::*;
 
-    fn change() -> Change {
-        Change {
+    fn change() -> PlannedReassignment {
+        PlannedReassignment {
             partition: TopicPartition::new("t", 0),
             from: vec![1, 4],
             to: vec![1, 3],

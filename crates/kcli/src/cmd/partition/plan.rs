@@ -13,18 +13,18 @@ use types::TopicPartition;
 
 /// A broker of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Broker {
+pub(crate) struct PlanBroker {
     /// `node.id`.
     pub(crate) id: i32,
     /// `broker.rack`.
     pub(crate) rack: Option<String>,
     /// What a plan may do with it.
-    pub(crate) role: Role,
+    pub(crate) role: PlanBrokerRole,
 }
 
 /// How a plan may use a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Role {
+pub(crate) enum PlanBrokerRole {
     /// Replicas may be added and removed.
     Open,
     /// The broker is down or draining, which may end soon: it keeps its replicas and gets no new ones.
@@ -35,7 +35,7 @@ pub(crate) enum Role {
 
 /// A partition and its replicas, preferred leader first.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Placed {
+pub(crate) struct PartitionPlacement {
     /// The partition.
     pub(crate) partition: TopicPartition,
     /// Its replicas.
@@ -44,7 +44,7 @@ pub(crate) struct Placed {
 
 /// A partition whose replicas change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Change {
+pub(crate) struct PlannedReassignment {
     /// The partition.
     pub(crate) partition: TopicPartition,
     /// Its replicas before.
@@ -53,7 +53,7 @@ pub(crate) struct Change {
     pub(crate) to: Vec<i32>,
 }
 
-impl Change {
+impl PlannedReassignment {
     /// Brokers that get a new replica.
     pub(crate) fn adding(&self) -> Vec<i32> {
         let new = self.to.iter().filter(|id| !self.from.contains(id));
@@ -69,7 +69,7 @@ impl Change {
 
 /// A partition with more replicas than there would be brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct NoRoom {
+pub(crate) struct TooFewBrokersError {
     /// The partition.
     pub(crate) partition: TopicPartition,
     /// The number of its replicas.
@@ -82,7 +82,10 @@ pub(crate) struct NoRoom {
 ///
 /// # Errors
 /// A partition has more replicas than there are brokers.
-pub(crate) fn leave(placed: &[Placed], brokers: &[Broker]) -> Result<Vec<Change>, NoRoom> {
+pub(crate) fn leave(
+    placed: &[PartitionPlacement],
+    brokers: &[PlanBroker],
+) -> Result<Vec<PlannedReassignment>, TooFewBrokersError> {
     let mut planner = Planner::new(placed, brokers);
     planner.evacuate()?;
     Ok(planner.changes())
@@ -93,7 +96,10 @@ pub(crate) fn leave(placed: &[Placed], brokers: &[Broker]) -> Result<Vec<Change>
 ///
 /// # Errors
 /// A partition has more replicas than there are brokers.
-pub(crate) fn balance(placed: &[Placed], brokers: &[Broker]) -> Result<Vec<Change>, NoRoom> {
+pub(crate) fn balance(
+    placed: &[PartitionPlacement],
+    brokers: &[PlanBroker],
+) -> Result<Vec<PlannedReassignment>, TooFewBrokersError> {
     let mut planner = Planner::new(placed, brokers);
     planner.evacuate()?;
     planner.spread();
@@ -103,7 +109,7 @@ pub(crate) fn balance(placed: &[Placed], brokers: &[Broker]) -> Result<Vec<Chang
 }
 
 struct Planner<'a> {
-    before: &'a [Placed],
+    before: &'a [PartitionPlacement],
     now: Vec<Vec<i32>>,
     /// The racks of all brokers, including those that are away or leaving.
     racks: BTreeMap<i32, &'a str>,
@@ -118,8 +124,8 @@ struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    fn new(before: &'a [Placed], brokers: &'a [Broker]) -> Self {
-        let rack = |broker: &'a Broker| (broker.id, broker.rack.as_deref().unwrap_or_default());
+    fn new(before: &'a [PartitionPlacement], brokers: &'a [PlanBroker]) -> Self {
+        let rack = |broker: &'a PlanBroker| (broker.id, broker.rack.as_deref().unwrap_or_default());
         let ids = |role| {
             let all = brokers.iter().filter(move |broker| broker.role == role);
             all.map(|broker| broker.id)
@@ -131,10 +137,10 @@ impl<'a> Planner<'a> {
                 .map(|placed| placed.replicas.clone())
                 .collect(),
             racks: brokers.iter().map(rack).collect(),
-            away: ids(Role::Away).collect(),
-            counts: ids(Role::Open).map(|id| (id, 0)).collect(),
+            away: ids(PlanBrokerRole::Away).collect(),
+            counts: ids(PlanBrokerRole::Open).map(|id| (id, 0)).collect(),
             topic_counts: HashMap::new(),
-            leads: ids(Role::Open).map(|id| (id, 0)).collect(),
+            leads: ids(PlanBrokerRole::Open).map(|id| (id, 0)).collect(),
         };
         for placed in before {
             for id in &placed.replicas {
@@ -205,7 +211,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Replaces replicas on brokers that are leaving or unknown to the cluster.
-    fn evacuate(&mut self) -> Result<(), NoRoom> {
+    fn evacuate(&mut self) -> Result<(), TooFewBrokersError> {
         for index in 0..self.now.len() {
             let stays = |id: &&i32| self.is_open(**id) || self.away.contains(id);
             let kept = self.now[index].iter().filter(|id| self.away.contains(id));
@@ -213,11 +219,13 @@ impl<'a> Planner<'a> {
             let gone = self.now[index].iter().filter(|id| !stays(id));
             let gone: Vec<i32> = gone.copied().collect();
             for old in gone {
-                let new = self.best_for(index, old).ok_or_else(|| NoRoom {
-                    partition: self.before[index].partition.clone(),
-                    replica_count: self.before[index].replicas.len(),
-                    broker_count,
-                })?;
+                let new = self
+                    .best_for(index, old)
+                    .ok_or_else(|| TooFewBrokersError {
+                        partition: self.before[index].partition.clone(),
+                        replica_count: self.before[index].replicas.len(),
+                        broker_count,
+                    })?;
                 self.replace(index, old, new);
             }
         }
@@ -327,11 +335,11 @@ impl<'a> Planner<'a> {
         self.leads.entry(new).and_modify(|n| *n += 1);
     }
 
-    fn changes(self) -> Vec<Change> {
+    fn changes(self) -> Vec<PlannedReassignment> {
         let pairs = self.before.iter().zip(self.now);
         let changed = pairs.filter(|(before, now)| before.replicas != *now);
         changed
-            .map(|(before, now)| Change {
+            .map(|(before, now)| PlannedReassignment {
                 partition: before.partition.clone(),
                 from: before.replicas.clone(),
                 to: now,

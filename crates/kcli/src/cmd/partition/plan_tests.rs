@@ -4,31 +4,34 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn brokers(racks: &[(i32, &str)]) -> Vec<Broker> {
-    let broker = |(id, rack): &(i32, &str)| Broker {
+fn brokers(racks: &[(i32, &str)]) -> Vec<PlanBroker> {
+    let broker = |(id, rack): &(i32, &str)| PlanBroker {
         id: *id,
         rack: (!rack.is_empty()).then(|| (*rack).to_owned()),
-        role: Role::Open,
+        role: PlanBrokerRole::Open,
     };
     racks.iter().map(broker).collect()
 }
 
 /// The same brokers, some of them in another role.
-fn with(mut brokers: Vec<Broker>, role: Role, ids: &[i32]) -> Vec<Broker> {
+fn with(mut brokers: Vec<PlanBroker>, role: PlanBrokerRole, ids: &[i32]) -> Vec<PlanBroker> {
     let meant = brokers.iter_mut().filter(|broker| ids.contains(&broker.id));
     meant.for_each(|broker| broker.role = role);
     brokers
 }
 
-fn placed(replicas: &[&[i32]]) -> Vec<Placed> {
-    let placed = replicas.iter().zip(0..).map(|(replicas, index)| Placed {
-        partition: TopicPartition::new("t", index),
-        replicas: replicas.to_vec(),
-    });
+fn placed(replicas: &[&[i32]]) -> Vec<PartitionPlacement> {
+    let placed = replicas
+        .iter()
+        .zip(0..)
+        .map(|(replicas, index)| PartitionPlacement {
+            partition: TopicPartition::new("t", index),
+            replicas: replicas.to_vec(),
+        });
     placed.collect()
 }
 
-fn after(before: &[Placed], changes: &[Change]) -> Vec<Vec<i32>> {
+fn after(before: &[PartitionPlacement], changes: &[PlannedReassignment]) -> Vec<Vec<i32>> {
     let now = before.iter().map(|placed| {
         let change = changes.iter().find(|c| c.partition == placed.partition);
         change.map_or_else(|| placed.replicas.clone(), |change| change.to.clone())
@@ -85,7 +88,7 @@ fn two_replicas_on_one_rack_part() {
 fn a_leaving_broker_is_replaced_in_its_place_on_another_rack() {
     let before = placed(&[&[1, 2], &[2, 3], &[3, 4]]);
     let all = brokers(&[(1, "a"), (2, "b"), (3, "b"), (4, "a")]);
-    let changes = leave(&before, &with(all, Role::Leaving, &[2])).expect("there is room");
+    let changes = leave(&before, &with(all, PlanBrokerRole::Leaving, &[2])).expect("there is room");
     let now: Vec<_> = changes.iter().map(|change| change.to.clone()).collect();
     assert_eq!(now, [vec![1, 3], vec![1, 3]]);
 }
@@ -94,7 +97,11 @@ fn a_leaving_broker_is_replaced_in_its_place_on_another_rack() {
 fn what_is_on_a_broker_that_is_only_away_stays() {
     let before = placed(&[&[1, 2, 3]]);
     let all = brokers(&[(1, ""), (2, ""), (3, ""), (4, "")]);
-    let all = with(with(all, Role::Leaving, &[2]), Role::Away, &[3]);
+    let all = with(
+        with(all, PlanBrokerRole::Leaving, &[2]),
+        PlanBrokerRole::Away,
+        &[3],
+    );
     let changes = leave(&before, &all);
     assert_eq!(changes.expect("there is room")[0].to, [1, 4, 3]);
 }
@@ -104,7 +111,11 @@ fn the_rack_of_a_broker_that_is_away_counts() {
     let before = placed(&[&[1, 2]]);
     let all = brokers(&[(1, "a"), (2, "b"), (3, "b"), (4, "a")]);
     for away in [&[][..], &[2]] {
-        let all = with(with(all.clone(), Role::Leaving, &[1]), Role::Away, away);
+        let all = with(
+            with(all.clone(), PlanBrokerRole::Leaving, &[1]),
+            PlanBrokerRole::Away,
+            away,
+        );
         let changes = leave(&before, &all).expect("there is room");
         assert_eq!(changes[0].to, [4, 2], "away: {away:?}");
     }
@@ -113,7 +124,7 @@ fn the_rack_of_a_broker_that_is_away_counts() {
 #[test]
 fn balancing_leaves_what_is_on_a_broker_that_is_away_and_gives_it_nothing() {
     let all = brokers(&[(1, ""), (2, ""), (3, "")]);
-    let drains = with(all.clone(), Role::Away, &[2]);
+    let drains = with(all.clone(), PlanBrokerRole::Away, &[2]);
     let even = placed(&[&[1, 2], &[2, 3], &[3, 1]]);
     assert_eq!(balance(&even, &drains), Ok(vec![]));
     let lopsided = placed(&[&[1, 2], &[1, 2], &[1, 2], &[1, 2]]);
@@ -121,7 +132,7 @@ fn balancing_leaves_what_is_on_a_broker_that_is_away_and_gives_it_nothing() {
     assert!(now.iter().all(|replicas| replicas[1] == 2), "{now:?}");
     assert_eq!(spread(&now, &[1, 3], |r, id| has(r, id)), 0, "{now:?}");
     // Only replicas on the leaving broker move.
-    let leaves = with(all, Role::Leaving, &[2]);
+    let leaves = with(all, PlanBrokerRole::Leaving, &[2]);
     let now = after(&even, &balance(&even, &leaves).expect("room"));
     assert!(now.iter().all(|replicas| !replicas.contains(&2)), "{now:?}");
 }
@@ -130,8 +141,8 @@ fn balancing_leaves_what_is_on_a_broker_that_is_away_and_gives_it_nothing() {
 fn more_replicas_than_brokers_cannot_be_placed() {
     let before = placed(&[&[1, 2, 3]]);
     let all = brokers(&[(1, ""), (2, ""), (3, "")]);
-    let refused = leave(&before, &with(all, Role::Leaving, &[3]));
-    let NoRoom {
+    let refused = leave(&before, &with(all, PlanBrokerRole::Leaving, &[3]));
+    let TooFewBrokersError {
         replica_count,
         broker_count,
         ..
@@ -158,7 +169,7 @@ proptest! {
     ) {
         let racks: Vec<_> = left.iter().map(|id: &i32| (*id, ["a", "b", "c"][id.unsigned_abs() as usize % 3])).collect();
         let brokers = brokers(&racks);
-        let before: Vec<Placed> = placed(&ids.iter().map(Vec::as_slice).collect::<Vec<_>>());
+        let before: Vec<PartitionPlacement> = placed(&ids.iter().map(Vec::as_slice).collect::<Vec<_>>());
         let changes = balance(&before, &brokers).expect("three brokers have room for three replicas");
         let now = after(&before, &changes);
         let rack_count = racks.iter().map(|(_, rack)| *rack).collect::<BTreeSet<_>>().len();
@@ -171,8 +182,8 @@ proptest! {
                 replicas.len().min(rack_count));
         }
         // A second plan has no changes.
-        let again: Vec<Placed> = before.iter().zip(&now)
-            .map(|(p, r)| Placed { partition: p.partition.clone(), replicas: r.clone() }).collect();
+        let again: Vec<PartitionPlacement> = before.iter().zip(&now)
+            .map(|(p, r)| PartitionPlacement { partition: p.partition.clone(), replicas: r.clone() }).collect();
         prop_assert_eq!(balance(&again, &brokers), Ok(vec![]));
     }
 }

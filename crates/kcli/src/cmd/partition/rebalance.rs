@@ -7,14 +7,16 @@ use client::admin::{ClusterDescription, Election};
 use types::ErrorCode;
 
 use super::moves::{self, MoveOptions};
-use super::names::{self, Name};
-use super::plan::{self, Broker, Change, NoRoom, Placed, Role};
+use super::names::{self, PartitionSelector};
+use super::plan::{
+    self, PartitionPlacement, PlanBroker, PlanBrokerRole, PlannedReassignment, TooFewBrokersError,
+};
 use super::throttle;
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 use crate::items;
-use crate::output::{Page, Report, note};
+use crate::output::{CommandReport, ReportPage, note};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -25,10 +27,10 @@ Examples:
 
 /// Balance replicas and leaders across brokers and racks, after a preview and a confirmation.
 #[derive(Debug, Default, Args)]
-pub(crate) struct Rebalance {
+pub(crate) struct PartitionRebalanceArgs {
     /// Rebalance only these topics
     #[arg(value_name = "TOPIC", value_parser = names::parse, add = ArgValueCompleter::new(complete::topics))]
-    topics: Vec<Name>,
+    topics: Vec<PartitionSelector>,
     /// Show the reassignment plan without executing it
     #[arg(long)]
     plan: bool,
@@ -44,11 +46,11 @@ pub(crate) struct Rebalance {
 }
 
 /// Plans the moves, shows them, asks, carries them out, and elects the preferred leaders.
-pub(crate) async fn run(rebalance: Rebalance, context: &Context) -> Result {
+pub(crate) async fn run(rebalance: PartitionRebalanceArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let moving = admin.list_reassignments(None).await?;
     if !moving.is_empty() {
-        return Err(Failure::failed(format!(
+        return Err(CommandFailure::failed(format!(
             "{} partitions are already being reassigned",
             moving.len()
         ))
@@ -65,10 +67,10 @@ pub(crate) async fn run(rebalance: Rebalance, context: &Context) -> Result {
             context.remark("replicas and preferred leaders are balanced: nothing to reassign");
         }
         let plan = moves::plan();
-        let page = Page::unless_empty(plan.table(&changes), &context.output);
+        let page = ReportPage::unless_empty(plan.table(&changes), &context.output);
         return context
             .output
-            .print(&Report::new(&plan.objects(&changes), page));
+            .print(&CommandReport::new(&plan.objects(&changes), page));
     }
     show(context, &changes)?;
     context.confirm(&question(&changes)).await?;
@@ -85,15 +87,15 @@ pub(crate) async fn run(rebalance: Rebalance, context: &Context) -> Result {
 }
 
 /// Prints the plan to standard error, before the question.
-pub(crate) fn show(context: &Context, changes: &[Change]) -> Result {
+pub(crate) fn show(context: &CommandContext, changes: &[PlannedReassignment]) -> Result {
     let mut output = context.output.clone();
-    output.format = crate::output::Format::Table;
+    output.format = crate::output::OutputFormat::Table;
     note(moves::plan().table(changes).text(&output)?.trim_end());
     Ok(())
 }
 
 /// The question before the moves.
-pub(crate) fn question(changes: &[Change]) -> String {
+pub(crate) fn question(changes: &[PlannedReassignment]) -> String {
     let copies: usize = changes.iter().map(|change| change.adding().len()).sum();
     let partitions = if changes.len() == 1 {
         "partition"
@@ -111,17 +113,19 @@ pub(crate) async fn brokers(
     admin: &Admin,
     cluster: &ClusterDescription,
     leaving: &[i32],
-) -> Vec<Broker> {
+) -> Vec<PlanBroker> {
     let mut brokers = Vec::new();
     for described in &cluster.brokers {
         let id = described.broker.id;
         let role = match described.is_fenced == Some(true) {
-            _ if leaving.contains(&id) => Role::Leaving,
-            true => Role::Away,
-            false if inspect::brokers::is_draining(admin, id).await == Some(true) => Role::Away,
-            false => Role::Open,
+            _ if leaving.contains(&id) => PlanBrokerRole::Leaving,
+            true => PlanBrokerRole::Away,
+            false if inspect::brokers::is_draining(admin, id).await == Some(true) => {
+                PlanBrokerRole::Away
+            }
+            false => PlanBrokerRole::Open,
         };
-        brokers.push(Broker {
+        brokers.push(PlanBroker {
             id,
             rack: described.broker.rack.clone(),
             role,
@@ -131,8 +135,11 @@ pub(crate) async fn brokers(
 }
 
 /// Says which brokers the plan leaves out because they are down or draining.
-pub(crate) fn warn_about_away(context: &Context, brokers: &[Broker]) {
-    for broker in brokers.iter().filter(|broker| broker.role == Role::Away) {
+pub(crate) fn warn_about_away(context: &CommandContext, brokers: &[PlanBroker]) {
+    for broker in brokers
+        .iter()
+        .filter(|broker| broker.role == PlanBrokerRole::Away)
+    {
         context.remark(&format!(
             "note: broker {} is down or draining: it keeps its replicas and receives no new ones",
             broker.id
@@ -141,11 +148,11 @@ pub(crate) fn warn_about_away(context: &Context, brokers: &[Broker]) {
 }
 
 /// The partitions of these topics, or of all topics.
-async fn placed(admin: &Admin, topics: &[Name]) -> Result<Vec<Placed>> {
+async fn placed(admin: &Admin, topics: &[PartitionSelector]) -> Result<Vec<PartitionPlacement>> {
     let (cluster, partitions) = names::resolve(admin, topics).await?;
     let placed = partitions.into_iter().filter_map(|name| {
         let partition = cluster.topics.get(&name.topic)?.partition(name.partition)?;
-        Some(Placed {
+        Some(PartitionPlacement {
             replicas: partition.replicas.clone(),
             partition: name,
         })
@@ -154,8 +161,8 @@ async fn placed(admin: &Admin, topics: &[Name]) -> Result<Vec<Placed>> {
 }
 
 /// The failure if no plan is possible.
-pub(crate) fn explain(no_room: &NoRoom) -> Failure {
-    let NoRoom {
+pub(crate) fn explain(no_room: &TooFewBrokersError) -> CommandFailure {
+    let TooFewBrokersError {
         partition,
         replica_count,
         broker_count,
@@ -166,7 +173,7 @@ pub(crate) fn explain(no_room: &NoRoom) -> Failure {
     } else {
         "brokers are"
     };
-    Failure::failed(format!(
+    CommandFailure::failed(format!(
         "{name} has {replica_count} replicas, and only {broker_count} {brokers} left for them"
     ))
     .hint(format!(
@@ -175,7 +182,7 @@ pub(crate) fn explain(no_room: &NoRoom) -> Failure {
 }
 
 /// Elects the new first replicas as leaders. The cluster elects those later that are not in sync yet.
-async fn elect(admin: &Admin, changes: &[Change]) {
+async fn elect(admin: &Admin, changes: &[PlannedReassignment]) {
     let names: Vec<_> = changes
         .iter()
         .map(|change| change.partition.clone())

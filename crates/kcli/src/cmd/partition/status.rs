@@ -4,33 +4,34 @@ use clap::Args;
 use client::admin::Reassignment;
 
 use super::list::text;
-use super::moves::Sizes;
-use crate::context::Context;
+use super::moves::ReplicaSizes;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Rows, fact};
+use crate::output::{RowFields, TableCell, TableColumn, fact};
 
 /// Show the progress of partition reassignments.
 #[derive(Debug, Args)]
-pub(crate) struct Status {}
+pub(crate) struct PartitionStatusArgs {}
 
 /// Shows them.
-pub(crate) async fn run(_status: Status, context: &Context) -> Result {
+pub(crate) async fn run(_status: PartitionStatusArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let moving = admin.list_reassignments(None).await?;
     let live = admin.client().all_topics().await?;
     let involved = moving.iter().flat_map(|m| &m.replicas).copied();
-    let sizes = Sizes::measure(&admin, involved.filter(|id| live.brokers.contains_key(id))).await;
+    let sizes =
+        ReplicaSizes::measure(&admin, involved.filter(|id| live.brokers.contains_key(id))).await;
     if moving.is_empty() {
         context.remark("no reassignment is in progress");
     }
     let copied = |moved: &Reassignment| progress(moved, &sizes).0;
     let total = |moved: &Reassignment| progress(moved, &sizes).1;
-    let bytes = |count: i64| fact(count).shown(Cell::bytes(Some(count)));
-    let rows = Rows::new(|moved: &Reassignment| text(&moved.partition))
+    let bytes = |count: i64| fact(count).shown(TableCell::bytes(Some(count)));
+    let rows = RowFields::new(|moved: &Reassignment| text(&moved.partition))
         .json_only("topic", |moved| fact(&*moved.partition.topic))
         .json_only("partition", |moved| fact(moved.partition.partition))
-        .column_only(Column::new("PARTITION"), |moved| {
-            Cell::from(text(&moved.partition))
+        .column_only(TableColumn::new("PARTITION"), |moved| {
+            TableCell::from(text(&moved.partition))
         })
         .text("REPLICAS", "replicas", |moved| fact(&moved.replicas))
         .text("ADDING", "adding", |moved| fact(&moved.adding))
@@ -38,15 +39,15 @@ pub(crate) async fn run(_status: Status, context: &Context) -> Result {
         .json_only("target", |moved| fact(moved.target()))
         .number("COPIED", "copiedBytes", |moved| bytes(copied(moved)))
         .number("TOTAL", "totalBytes", |moved| bytes(total(moved)))
-        .column_only(Column::number("DONE"), |moved| {
+        .column_only(TableColumn::number("DONE"), |moved| {
             let percent = (copied(moved) * 100).checked_div(total(moved));
-            Cell::optional(percent.map(|percent| format!("{percent} %")))
+            TableCell::optional(percent.map(|percent| format!("{percent} %")))
         });
     context.output.print(&rows.report(&moving))
 }
 
 /// The bytes that the new replicas have, and will have.
-fn progress(moved: &Reassignment, sizes: &Sizes) -> (i64, i64) {
+fn progress(moved: &Reassignment, sizes: &ReplicaSizes) -> (i64, i64) {
     let of = |id: &i32| sizes.get(&moved.partition, *id);
     let is_old = |id: &&i32| !moved.adding.contains(id);
     let one = moved

@@ -12,8 +12,8 @@ use client::{Admin, Error};
 use tokio::time::Instant;
 use types::{ErrorCode, TopicPartition};
 
-use super::plan::Change;
-use crate::failure::{Failure, Result};
+use super::plan::PlannedReassignment;
+use crate::failure::{CommandFailure, Result};
 use crate::quantity;
 
 /// The rates, which are configs of brokers.
@@ -36,7 +36,7 @@ type Rates = [Option<String>; 2];
 
 /// The throttles for one set of moves.
 #[derive(Debug)]
-pub(crate) struct Throttle {
+pub(crate) struct ReassignmentThrottle {
     rate: u64,
     /// Throttled brokers with their former rates.
     brokers: BTreeMap<i32, Rates>,
@@ -44,13 +44,17 @@ pub(crate) struct Throttle {
     topics: BTreeMap<String, Replicas>,
 }
 
-impl Throttle {
+impl ReassignmentThrottle {
     /// Limits the bytes per second that each broker sends and receives for these moves. Brokers that are down copy
     /// nothing and are left out.
     ///
     /// # Errors
     /// A throttle could not be set. The others are removed again.
-    pub(crate) async fn set(admin: &Admin, changes: &[&Change], rate: u64) -> Result<Self> {
+    pub(crate) async fn set(
+        admin: &Admin,
+        changes: &[&PlannedReassignment],
+        rate: u64,
+    ) -> Result<Self> {
         let (mut concerned, wanted) = concerned(changes);
         let up = up(admin).await?;
         concerned.retain(|id| up.contains(id));
@@ -132,7 +136,7 @@ impl Throttle {
     }
 
     /// Removes the throttles, and restores former ones. Returns those that could not be restored, and why.
-    pub(super) async fn clear(&self, admin: &Admin) -> Vec<(String, Failure)> {
+    pub(super) async fn clear(&self, admin: &Admin) -> Vec<(String, CommandFailure)> {
         let mut left = Vec::new();
         for (topic, replicas) in &self.topics {
             if let Err(failure) = clear_topic(admin, topic, replicas).await {
@@ -141,7 +145,7 @@ impl Throttle {
         }
         // If the moves under way are unknown, all brokers keep their rates.
         let still =
-            async { Ok::<_, Failure>((up(admin).await?, throttled_by_moves(admin).await?)) };
+            async { Ok::<_, CommandFailure>((up(admin).await?, throttled_by_moves(admin).await?)) };
         let (up, busy) = match still.await {
             Ok(still) => still,
             Err(failure) => {
@@ -156,7 +160,7 @@ impl Throttle {
             }
             let cleared = match up.contains(id) {
                 true => self.clear_broker(admin, *id, before).await,
-                false => Err(Failure::failed(format!(
+                false => Err(CommandFailure::failed(format!(
                     "broker {id} is down, so its throttle cannot be removed"
                 ))),
             };
@@ -195,7 +199,7 @@ fn back(ours: &str, before: Option<&str>, now: Option<&str>) -> Option<AlterOp> 
 }
 
 /// The brokers and replicas that copy data in these moves.
-fn concerned(changes: &[&Change]) -> (BTreeSet<i32>, BTreeMap<String, Replicas>) {
+fn concerned(changes: &[&PlannedReassignment]) -> (BTreeSet<i32>, BTreeMap<String, Replicas>) {
     let (mut brokers, mut topics) = (BTreeSet::new(), BTreeMap::<String, Replicas>::new());
     for change in changes.iter().filter(|change| !change.adding().is_empty()) {
         let (index, topic) = (change.partition.partition, &change.partition.topic);
@@ -363,7 +367,7 @@ mod tests {
 
     #[test]
     fn old_replicas_are_throttled_as_leaders_and_new_ones_as_followers() {
-        let change = Change {
+        let change = PlannedReassignment {
             partition: TopicPartition::new("t", 3),
             from: vec![1, 2],
             to: vec![4, 2],

@@ -13,12 +13,12 @@ use tokio::time::Instant;
 use types::{ErrorCode, TopicPartition};
 
 use super::list::text;
-use super::names::{self, Name};
-use super::placement::{Placement, ids as list};
+use super::names::{self, PartitionSelector};
+use super::placement::{PlacementSnapshot, ids as list};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -32,19 +32,19 @@ const SHOWN_WITHIN: Duration = Duration::from_secs(10);
 
 /// Transfer partition leadership to another in-sync replica.
 #[derive(Debug, Args)]
-pub(crate) struct Transfer {
+pub(crate) struct PartitionTransferArgs {
     /// A partition, or a topic for all its partitions
     #[arg(required = true, value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
-    names: Vec<Name>,
+    names: Vec<PartitionSelector>,
     /// The broker that becomes the leader; it must be in the ISR
     #[arg(long, value_name = "ID", add = ArgValueCompleter::new(complete::brokers))]
     to: i32,
 }
 
 /// Transfers it.
-pub(crate) async fn run(transfer: Transfer, context: &Context) -> Result {
+pub(crate) async fn run(transfer: PartitionTransferArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let now = Placement::look(&admin).await?;
+    let now = PlacementSnapshot::snapshot(&admin).await?;
     let (cluster, partitions) = names::resolve(&admin, &transfer.names).await?;
     let mut items = Vec::new();
     let mut orders = Vec::new();
@@ -54,16 +54,16 @@ pub(crate) async fn run(transfer: Transfer, context: &Context) -> Result {
             continue;
         };
         if partition.leader == transfer.to && partition.replicas.first() == Some(&transfer.to) {
-            items.push(Item::done(text(&name), "leads already").with("LEADER", transfer.to));
+            items.push(ItemResult::done(text(&name), "leads already").with("LEADER", transfer.to));
             continue;
         }
         match may_lead(partition, now.moving(&name), transfer.to) {
-            Err(reason) => items.push(Item::failed(
+            Err(reason) => items.push(ItemResult::failed(
                 text(&name),
-                Failure::failed(format!("{}: {reason}", text(&name))),
+                CommandFailure::failed(format!("{}: {reason}", text(&name))),
             )),
             Ok(()) if context.is_dry_run => {
-                let item = Item::done(text(&name), "would be transferred");
+                let item = ItemResult::done(text(&name), "would be transferred");
                 items.push(
                     item.with("FROM", partition.leader)
                         .with("LEADER", transfer.to),
@@ -113,18 +113,22 @@ fn first(replicas: &[i32], id: i32) -> Vec<i32> {
 
 type Order = (TopicPartition, i32, Vec<i32>);
 
-async fn carry_out(admin: &Admin, orders: &[Order], to: i32) -> Result<Vec<Item>> {
+async fn carry_out(admin: &Admin, orders: &[Order], to: i32) -> Result<Vec<ItemResult>> {
     let reorders = orders
         .iter()
         .map(|(name, _, replicas)| (name.clone(), Some(replicas.clone())));
-    let mut failed: Vec<(TopicPartition, Failure)> = Vec::new();
+    let mut failed: Vec<(TopicPartition, CommandFailure)> = Vec::new();
     for (name, result) in admin
         .alter_reassignments_keeping_factor(&reorders.collect::<Vec<_>>())
         .await?
     {
-        failed.extend(result.err().map(|error| (name, Failure::from(error))));
+        failed.extend(
+            result
+                .err()
+                .map(|error| (name, CommandFailure::from(error))),
+        );
     }
-    let is_open = |name: &TopicPartition, failed: &[(TopicPartition, Failure)]| {
+    let is_open = |name: &TopicPartition, failed: &[(TopicPartition, CommandFailure)]| {
         !failed.iter().any(|(other, _)| other == name)
     };
     let open: Vec<_> = orders
@@ -148,9 +152,9 @@ async fn carry_out(admin: &Admin, orders: &[Order], to: i32) -> Result<Vec<Item>
     for (name, from, _) in orders {
         let failure = failed.iter().find(|(other, _)| other == name);
         items.push(match failure {
-            Some((_, failure)) => Item::failed(text(name), failure.clone()),
+            Some((_, failure)) => ItemResult::failed(text(name), failure.clone()),
             None if wait_until_leads(admin, name, to).await => {
-                Item::done(text(name), "transferred")
+                ItemResult::done(text(name), "transferred")
                     .with("FROM", *from)
                     .with("LEADER", to)
             }
@@ -159,7 +163,7 @@ async fn carry_out(admin: &Admin, orders: &[Order], to: i32) -> Result<Vec<Item>
                     "{}: broker {to} was elected but is not the leader",
                     text(name)
                 );
-                Item::failed(text(name), Failure::failed(message).hint(LEADS_NOT))
+                ItemResult::failed(text(name), CommandFailure::failed(message).hint(LEADS_NOT))
             }
         });
     }

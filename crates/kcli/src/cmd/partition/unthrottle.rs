@@ -4,22 +4,22 @@ use client::Admin;
 use client::admin::{AlterOp, ConfigSource};
 
 use super::throttle::{FOLLOWERS, LEADERS, RATES, broker, of_topic};
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 /// The throttles that are set.
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct ActiveThrottles {
     /// Brokers with a replication rate.
     pub(crate) brokers: Vec<i32>,
     /// Topics with throttled replicas.
     pub(crate) topics: Vec<String>,
 }
 
-impl Found {
+impl ActiveThrottles {
     /// Reads the configs of all live brokers and all topics.
-    pub(crate) async fn look(admin: &Admin) -> Result<Self> {
+    pub(crate) async fn snapshot(admin: &Admin) -> Result<Self> {
         let cluster = admin.client().all_topics().await?;
         let mut found = Self::default();
         for id in cluster.brokers.keys() {
@@ -49,7 +49,7 @@ impl Found {
 }
 
 /// Removes all throttles.
-pub(super) async fn run(context: &Context) -> Result {
+pub(super) async fn run(context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let moving = admin.list_reassignments(None).await?;
     if !moving.is_empty() {
@@ -58,7 +58,7 @@ pub(super) async fn run(context: &Context) -> Result {
             moving.len()
         ));
     }
-    let found = Found::look(&admin).await?;
+    let found = ActiveThrottles::snapshot(&admin).await?;
     let brokers = found.brokers.iter();
     let brokers = brokers.map(|id| (format!("broker/{id}"), broker(*id), RATES));
     let topics = found.topics.iter();
@@ -81,8 +81,8 @@ pub(super) async fn run(context: &Context) -> Result {
             "unthrottled"
         };
         items.push(match altered {
-            Ok(()) => Item::done(name, done),
-            Err(error) => Item::failed(name, Failure::from(error)),
+            Ok(()) => ItemResult::done(name, done),
+            Err(error) => ItemResult::failed(name, CommandFailure::from(error)),
         });
     }
     if items.is_empty() && !context.output.format.is_json() {

@@ -8,11 +8,11 @@ use client::{Admin, Consumer, OffsetSpec, Reset};
 use tokio::time::Instant;
 use types::TopicPartition;
 
-use super::meter::Meter;
+use super::meter::ThroughputMeter;
 use super::report;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::{complete, topics};
 
 /// How long to wait for the next record without `--timeout`.
@@ -20,7 +20,7 @@ const IDLE_MAX: Duration = Duration::from_secs(5);
 
 /// Measure consumer throughput, starting at the earliest offset.
 #[derive(Debug, Args)]
-pub(crate) struct Consume {
+pub(crate) struct PerfConsumeArgs {
     /// The topic to consume from
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
@@ -33,7 +33,7 @@ pub(crate) struct Consume {
 }
 
 /// Measures.
-pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
+pub(crate) async fn run(consume: PerfConsumeArgs, context: &CommandContext) -> Result {
     let client = context.client().await?;
     let topic = topics::find(&client, &consume.topic).await?;
     let spec = match consume.from_latest {
@@ -58,22 +58,22 @@ pub(crate) async fn run(consume: Consume, context: &Context) -> Result {
     for (partition, start) in starts {
         consumer.assign(partition, start?.offset);
     }
-    let mut meter = Meter::new(consume.records, context)?;
+    let mut meter = ThroughputMeter::new(consume.records, context)?;
     let idle_max = context.timeout_given.unwrap_or(IDLE_MAX);
     read(&consume, context, &mut consumer, &mut meter, idle_max).await?;
     meter.finish();
     report::print("consume", &meter, context)?;
     match context.interrupt.is_cancelled() {
-        true => Err(Failure::reported(Exit::Interrupted)),
+        true => Err(CommandFailure::reported(ExitReason::Interrupted)),
         false => Ok(()),
     }
 }
 
 async fn read(
-    consume: &Consume,
-    context: &Context,
+    consume: &PerfConsumeArgs,
+    context: &CommandContext,
     consumer: &mut Consumer,
-    meter: &mut Meter,
+    meter: &mut ThroughputMeter,
     idle_max: Duration,
 ) -> Result {
     let mut last_event = Instant::now();

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use client::producer::{Delivery, Receipt, Record};
 use client::{Producer, TransactionError, TransactionalProducer};
-use lab::load::{Answers, Pace};
+use lab::load::{PendingSends, SendPacer};
 use tokio::time::Instant;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 
 /// The largest number of unacknowledged records.
@@ -58,7 +58,7 @@ pub(crate) async fn send_all(
             }
         }
     };
-    let (mut open, mut pace) = (Answers::default(), Pace::new(rate));
+    let (mut open, mut pace) = (PendingSends::default(), SendPacer::new(rate));
     for (index, record) in (0..).zip(records) {
         let send = async {
             pace.wait().await;
@@ -88,7 +88,7 @@ pub(crate) async fn send_all(
 /// Settles records while `work` waits. Otherwise the pause between two records would count as latency.
 async fn settling<T>(
     work: impl Future<Output = T>,
-    open: &mut Answers<SentRecord>,
+    open: &mut PendingSends<SentRecord>,
     settle: &mut impl FnMut(SentRecord, client::Result<Receipt>),
 ) -> T {
     tokio::pin!(work);
@@ -144,6 +144,6 @@ impl LoadProducer {
     }
 }
 
-fn failure_of(error: TransactionError) -> Failure {
-    Failure::failed(error.to_string())
+fn failure_of(error: TransactionError) -> CommandFailure {
+    CommandFailure::failed(error.to_string())
 }

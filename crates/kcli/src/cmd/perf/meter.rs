@@ -8,15 +8,15 @@ use hdrhistogram::Histogram;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use tokio::time::Instant;
 
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 
 /// Latencies up to ten minutes, with three significant digits.
 const LATENCY_US_MAX: u64 = 600_000_000;
 
 /// Counts records, bytes and latencies.
 #[derive(Debug)]
-pub(super) struct Meter {
+pub(super) struct ThroughputMeter {
     pub(super) started: Instant,
     pub(super) count: u64,
     pub(super) bytes: u64,
@@ -25,9 +25,9 @@ pub(super) struct Meter {
     bar: ProgressBar,
 }
 
-impl Meter {
+impl ThroughputMeter {
     /// Starts the measurement. The bar is shown on a terminal only.
-    pub(super) fn new(total: Option<u64>, context: &Context) -> Result<Self> {
+    pub(super) fn new(total: Option<u64>, context: &CommandContext) -> Result<Self> {
         let bar = match total {
             Some(total) => ProgressBar::new(total),
             None => ProgressBar::new_spinner(),
@@ -47,7 +47,7 @@ impl Meter {
             bar.set_draw_target(ProgressDrawTarget::hidden());
         }
         let latency_us = Histogram::new_with_bounds(1, LATENCY_US_MAX, 3)
-            .map_err(|error| Failure::failed(error.to_string()))?;
+            .map_err(|error| CommandFailure::failed(error.to_string()))?;
         Ok(Self {
             started: Instant::now(),
             count: 0,

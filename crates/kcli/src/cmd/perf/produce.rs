@@ -12,14 +12,14 @@ use rand::RngExt as _;
 use tokio::time::Instant;
 
 use super::load::{self, LoadProducer, SentRecord};
-use super::meter::Meter;
+use super::meter::ThroughputMeter;
 use super::report;
 use crate::cmd::produce::{acks, codec, rate};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::quantity::size_argument;
-use crate::{complete, topics, when};
+use crate::{complete, time_spec, topics};
 
 /// The number of different payloads: enough that compression has work to do, few enough that they are made in
 /// advance.
@@ -27,7 +27,7 @@ const PAYLOAD_COUNT: usize = 64;
 
 /// Measure producer throughput and acknowledgement latency, at full speed or at a fixed rate.
 #[derive(Debug, Args)]
-pub(crate) struct Produce {
+pub(crate) struct PerfProduceArgs {
     /// The topic to produce to
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
@@ -50,7 +50,7 @@ pub(crate) struct Produce {
     )]
     size: usize,
     /// Stop after this time, even if not all records have been produced
-    #[arg(long, value_name = "TIME", value_parser = when::duration)]
+    #[arg(long, value_name = "TIME", value_parser = time_spec::duration)]
     duration: Option<Duration>,
     /// Produce at most this many records per second
     #[arg(long, visible_alias = "throughput", value_name = "N", value_parser = rate)]
@@ -67,7 +67,7 @@ pub(crate) struct Produce {
 }
 
 /// Measures.
-pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
+pub(crate) async fn run(produce: PerfProduceArgs, context: &CommandContext) -> Result {
     let mut config = context.settings.producer.clone();
     config.compression = produce.compression.unwrap_or(config.compression);
     config.acks = produce.acks.unwrap_or(config.acks);
@@ -76,7 +76,7 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     topics::find(&client, &produce.topic).await?;
     let producer = Producer::new(client, config)?;
     producer.learn(&produce.topic).await?;
-    let mut meter = Meter::new(Some(produce.records), context)?;
+    let mut meter = ThroughputMeter::new(Some(produce.records), context)?;
     let (topic, payloads) = (
         Arc::<str>::from(produce.topic.as_str()),
         payloads(produce.size),
@@ -105,9 +105,9 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     report::print("produce", &meter, context)?;
     producer.close().await;
     match (context.interrupt.is_cancelled(), meter.failed) {
-        (true, _) => Err(Failure::reported(Exit::Interrupted)),
+        (true, _) => Err(CommandFailure::reported(ExitReason::Interrupted)),
         (false, 0) => Ok(()),
-        (false, _) => Err(Failure::reported(Exit::Failed)),
+        (false, _) => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 

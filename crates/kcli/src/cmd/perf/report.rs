@@ -2,13 +2,17 @@
 
 use serde_json::json;
 
-use super::meter::Meter;
-use crate::context::Context;
+use super::meter::ThroughputMeter;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Fact, Report, Rows, fact};
+use crate::output::{CommandReport, FieldValue, RowFields, TableCell, TableColumn, fact};
 
 /// Prints the result as a table with one row, so that CSV works, too.
-pub(super) fn print(what: &'static str, meter: &Meter, context: &Context) -> Result {
+pub(super) fn print(
+    what: &'static str,
+    meter: &ThroughputMeter,
+    context: &CommandContext,
+) -> Result {
     let seconds = meter.started.elapsed().as_secs_f64().max(1e-9);
     #[expect(clippy::cast_precision_loss, reason = "rates for people")]
     let (rate, mb_rate) = (
@@ -20,7 +24,7 @@ pub(super) fn print(what: &'static str, meter: &Meter, context: &Context) -> Res
     let at = |percentile: f64| histogram.value_at_percentile(percentile) as f64 / 1000.0;
     #[expect(clippy::cast_precision_loss, reason = "milliseconds for people")]
     let max = histogram.max() as f64 / 1000.0;
-    let mut rows = Rows::new(|_: &&Meter| what.to_owned())
+    let mut rows = RowFields::new(|_: &&ThroughputMeter| what.to_owned())
         .text("TEST", "test", |_| fact(what))
         .number("EVENTS", "events", |meter| fact(meter.count))
         .number("FAILED", "failed", |meter| fact(meter.failed))
@@ -36,13 +40,13 @@ pub(super) fn print(what: &'static str, meter: &Meter, context: &Context) -> Res
             ("P99.9 MS", 99.9),
         ];
         for (title, percentile) in percentiles {
-            rows = rows.column_only(Column::number(title), move |_| {
-                Cell::from(format!("{:.2}", at(percentile)))
+            rows = rows.column_only(TableColumn::number(title), move |_| {
+                TableCell::from(format!("{:.2}", at(percentile)))
             });
         }
         rows = rows
-            .column_only(Column::number("MAX MS"), |_| {
-                Cell::from(format!("{max:.2}"))
+            .column_only(TableColumn::number("MAX MS"), |_| {
+                TableCell::from(format!("{max:.2}"))
             })
             .json_only("latencyMs", |_| {
                 fact(json!({
@@ -52,11 +56,11 @@ pub(super) fn print(what: &'static str, meter: &Meter, context: &Context) -> Res
                 }))
             });
     }
-    let report = Report::new(&rows.object(&meter), rows.table([&meter]));
+    let report = CommandReport::new(&rows.object(&meter), rows.table([&meter]));
     context.output.print(&report)
 }
 
 /// A number that tables show with this many decimal places.
-fn rounded(number: f64, digits: usize) -> Fact {
+fn rounded(number: f64, digits: usize) -> FieldValue {
     fact(number).shown(format!("{number:.digits$}"))
 }

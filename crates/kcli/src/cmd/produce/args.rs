@@ -9,13 +9,13 @@ use clap_complete::ArgValueCompleter;
 use client::producer::{Compression, Record, RecordHeader};
 use client::{Acks, ProducerConfig};
 
-use super::line::{LineFormat, Parsed};
-use super::reader::Reader;
+use super::line::{LineFormat, ParsedLine};
+use super::reader::LineReaderProperties;
 use super::transaction_args::TransactionArgs;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 use crate::topics::{key_value, property};
-use crate::{complete, numbers, when};
+use crate::{complete, numbers, time_spec};
 
 // Each paragraph is one line: clap wraps it at the terminal's width.
 const FILES: &str = "\
@@ -43,7 +43,7 @@ Examples:
 /// Produce records to a topic, one record per input line.
 #[derive(Debug, Args)]
 #[command(after_help = FILES)]
-pub(crate) struct Produce {
+pub(crate) struct ProduceArgs {
     /// The topic to produce to
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     pub(super) topic: String,
@@ -95,7 +95,7 @@ pub(crate) struct Produce {
     json_lines: bool,
     /// The timestamp of all records: a number as in @TIME (see `kcli help offsets`), 2026-01-31 or
     /// 2026-01-31T12:00:00Z
-    #[arg(long, value_name = "TIME", value_parser = when::timestamp)]
+    #[arg(long, value_name = "TIME", value_parser = time_spec::timestamp)]
     timestamp: Option<i64>,
     /// Produce at most this many records per second
     #[arg(long, value_name = "N", value_parser = rate)]
@@ -108,7 +108,7 @@ pub(crate) struct Produce {
     properties: Vec<(String, String)>,
 }
 
-impl Produce {
+impl ProduceArgs {
     pub(super) fn reads_stdin(&self) -> bool {
         self.files.is_empty() || self.files.iter().any(|path| path.as_os_str() == "-")
     }
@@ -117,13 +117,13 @@ impl Produce {
         if self.json_lines {
             return Ok(LineFormat::Json);
         }
-        let mut reader = Reader::default();
+        let mut reader = LineReaderProperties::default();
         for (key, value) in &self.properties {
             reader.set(key, value)?;
         }
         let key_separator = reader.key_separator().or(self.key_separator.clone());
         if key_separator.as_deref() == Some("") {
-            return Err(Failure::usage("-K: the separator is empty"));
+            return Err(CommandFailure::usage("-K: the separator is empty"));
         }
         let null_marker = reader.null_marker.clone().or(self.null_marker.clone());
         Ok(LineFormat::Text {
@@ -138,12 +138,14 @@ impl Produce {
     pub(super) fn delimiter_bytes(&self) -> Result<Vec<u8>> {
         match &self.delimiter {
             None => Ok(b"\n".to_vec()),
-            Some(text) if text.is_empty() => Err(Failure::usage("-D: the delimiter is empty")),
+            Some(text) if text.is_empty() => {
+                Err(CommandFailure::usage("-D: the delimiter is empty"))
+            }
             Some(text) => unescaped(text),
         }
     }
 
-    pub(super) fn producer_config(&self, context: &Context) -> Result<ProducerConfig> {
+    pub(super) fn producer_config(&self, context: &CommandContext) -> Result<ProducerConfig> {
         let mut config = context.settings.producer.clone();
         config.compression = self.compression.unwrap_or(config.compression);
         config.acks = self.acks.unwrap_or(config.acks);
@@ -157,7 +159,7 @@ impl Produce {
     }
 
     /// The record for a parsed line, with headers, key, partition and time from the options.
-    pub(super) fn complete(&self, parsed: Parsed, topic: &Arc<str>) -> Record {
+    pub(super) fn complete(&self, parsed: ParsedLine, topic: &Arc<str>) -> Record {
         let flags = self.headers.iter().map(|(name, value)| {
             RecordHeader::new(name.as_str(), Some(Bytes::from(value.clone())))
         });
@@ -197,5 +199,5 @@ pub(crate) fn rate(text: &str) -> Result<f64, String> {
 
 /// Replaces C escapes, as templates do.
 pub(super) fn unescaped(text: &str) -> Result<Vec<u8>> {
-    crate::template::literal(text).map_err(Failure::usage)
+    crate::template::literal(text).map_err(CommandFailure::usage)
 }

@@ -9,36 +9,38 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use types::ErrorCode;
 
-use super::places::Place;
-use super::tally::Tally;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Format, Output, Page, Report, note, note_hints, write_stdout};
+use super::delivery_counts::DeliveryCounts;
+use super::source_lines::SourceLine;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{
+    CommandReport, OutputFormat, OutputOptions, ReportPage, note, note_hints, write_stdout,
+};
 
 /// The largest number of events without an answer.
 const OPEN_MAX: usize = 50_000;
 /// The largest number of failures that are printed. Further ones are counted.
-const TOLD_MAX: usize = 10;
+const PRINTED_FAILURES_MAX: usize = 10;
 
 /// An event without an answer.
 #[derive(Debug)]
 struct Open {
     delivery: Delivery,
-    place: Place,
+    source_line: SourceLine,
 }
 
 /// The answers, and what was counted so far.
 #[derive(Debug)]
-pub(super) struct Deliveries {
+pub(super) struct PendingDeliveries {
     open: VecDeque<Open>,
     started: Instant,
-    tally: Tally,
+    tally: DeliveryCounts,
     written_bytes: u64,
     failed_count: u64,
-    first_failure: Option<Exit>,
+    first_failure: Option<ExitReason>,
     prints_offsets: bool,
-    format: Format,
+    format: OutputFormat,
     is_quiet: bool,
     is_dry_run: bool,
     is_first: bool,
@@ -63,12 +65,12 @@ fn is_unwritten(error: &Error) -> bool {
     )
 }
 
-impl Deliveries {
-    pub(super) fn new(prints_offsets: bool, context: &Context) -> Self {
+impl PendingDeliveries {
+    pub(super) fn new(prints_offsets: bool, context: &CommandContext) -> Self {
         Self {
             open: VecDeque::new(),
             started: Instant::now(),
-            tally: Tally::default(),
+            tally: DeliveryCounts::default(),
             written_bytes: 0,
             failed_count: 0,
             first_failure: None,
@@ -93,10 +95,13 @@ impl Deliveries {
         &mut self,
         delivery: Delivery,
         record: &Record,
-        place: Place,
+        source_line: SourceLine,
     ) -> Result {
         self.written_bytes += size_of(record);
-        self.open.push_back(Open { delivery, place });
+        self.open.push_back(Open {
+            delivery,
+            source_line,
+        });
         if self.open.len() >= OPEN_MAX {
             self.settle_one().await?;
         }
@@ -126,7 +131,7 @@ impl Deliveries {
         while !self.open.is_empty() {
             self.settle_one().await?;
         }
-        if self.prints_offsets && self.format == Format::Json {
+        if self.prints_offsets && self.format == OutputFormat::Json {
             write_stdout(if self.is_first { b"[]\n" } else { b"\n]\n" })?;
         }
         Ok(())
@@ -146,34 +151,34 @@ impl Deliveries {
             }
             Err(error) => {
                 match is_unwritten(&error) {
-                    true => self.tally.refused.add(&open.place),
-                    false => self.tally.unconfirmed.add(&open.place),
+                    true => self.tally.refused.add(&open.source_line),
+                    false => self.tally.unconfirmed.add(&open.source_line),
                 }
-                self.tell(&open.place, &error.into());
+                self.tell(&open.source_line, &error.into());
                 Ok(())
             }
         }
     }
 
     /// Counts an event that could not be sent.
-    pub(super) fn refuse(&mut self, place: &Place, failure: &Failure) {
+    pub(super) fn refuse(&mut self, place: &SourceLine, failure: &CommandFailure) {
         self.tally.refused.add(place);
         self.tell(place, failure);
     }
 
     /// Prints a failed event, up to the limit.
-    fn tell(&mut self, place: &Place, failure: &Failure) {
+    fn tell(&mut self, place: &SourceLine, failure: &CommandFailure) {
         self.failed_count += 1;
         self.first_failure.get_or_insert(failure.exit);
         if !self.tells_errors {
             return;
         }
-        if self.failed_count <= TOLD_MAX as u64 {
+        if self.failed_count <= PRINTED_FAILURES_MAX as u64 {
             note(&format!("error: {place}: {}", failure.message));
             if self.failed_count == 1 {
                 note_hints(failure);
             }
-        } else if self.failed_count == TOLD_MAX as u64 + 1 {
+        } else if self.failed_count == PRINTED_FAILURES_MAX as u64 + 1 {
             note("error: more records failed; they are counted but not listed");
         }
     }
@@ -181,10 +186,10 @@ impl Deliveries {
     fn print(&mut self, partition: i32, offset: i64) -> Result {
         let json: Value = json!({ "partition": partition, "offset": offset });
         let line = match self.format {
-            Format::Jsonl => format!("{json}\n"),
-            Format::Json if self.is_first => format!("[\n  {json}"),
-            Format::Json => format!(",\n  {json}"),
-            Format::Csv => format!("{partition},{offset}\n"),
+            OutputFormat::Jsonl => format!("{json}\n"),
+            OutputFormat::Json if self.is_first => format!("[\n  {json}"),
+            OutputFormat::Json => format!(",\n  {json}"),
+            OutputFormat::Csv => format!("{partition},{offset}\n"),
             _ => format!("{partition}\t{offset}\n"),
         };
         self.is_first = false;
@@ -192,7 +197,7 @@ impl Deliveries {
     }
 
     /// How to continue without writing events twice. `next` is the first event that was not sent, if there is one.
-    pub(super) fn remedy(&self, next: Option<&Place>) -> Option<String> {
+    pub(super) fn remedy(&self, next: Option<&SourceLine>) -> Option<String> {
         match self.is_dry_run {
             true => None,
             false => self.tally.remedy(next),
@@ -200,7 +205,7 @@ impl Deliveries {
     }
 
     /// The exit code of the first failure.
-    pub(super) fn failed_exit(&self) -> Option<Exit> {
+    pub(super) fn failed_exit(&self) -> Option<ExitReason> {
         self.first_failure
     }
 
@@ -209,9 +214,12 @@ impl Deliveries {
         &self,
         topic: &str,
         more: impl IntoIterator<Item = (&'static str, Value)>,
-        output: &Output,
+        output: &OutputOptions,
     ) -> Result {
-        let is_for_programs = matches!(self.format, Format::Json | Format::Jsonl | Format::Yaml);
+        let is_for_programs = matches!(
+            self.format,
+            OutputFormat::Json | OutputFormat::Jsonl | OutputFormat::Yaml
+        );
         if self.prints_offsets || !is_for_programs {
             return Ok(());
         }
@@ -226,7 +234,7 @@ impl Deliveries {
         for (key, value) in more {
             json[key] = value;
         }
-        output.print(&Report::new(&json, Page::default()))
+        output.print(&CommandReport::new(&json, ReportPage::default()))
     }
 
     fn result(&self) -> &'static str {

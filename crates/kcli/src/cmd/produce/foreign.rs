@@ -1,7 +1,7 @@
 //! Recognises files that do not have one event in each line, by their first bytes.
 
 use crate::cmd::consume::CSV_HEADER;
-use crate::failure::Failure;
+use crate::failure::CommandFailure;
 
 /// The first bytes of compressed files, the format's name, and the command that unpacks it.
 const PACKED: [(&[u8], &str, &str); 4] = [
@@ -12,10 +12,13 @@ const PACKED: [(&[u8], &str, &str); 4] = [
 ];
 
 /// The reason why the first line of a file cannot be an event.
-pub(super) fn refusal(first_line: &[u8], file: &str) -> Option<Failure> {
+pub(super) fn error(first_line: &[u8], file: &str) -> Option<CommandFailure> {
     let (_, kind, unpack) = PACKED.iter().find(|it| first_line.starts_with(it.0))?;
     let message = format!("{file}: a {kind} file, not lines of text");
-    Some(Failure::failed(message).hint(format!("unpack it: {unpack} FILE | kcli produce TOPIC")))
+    Some(
+        CommandFailure::failed(message)
+            .hint(format!("unpack it: {unpack} FILE | kcli produce TOPIC")),
+    )
 }
 
 /// A hint at another option, for a file that can be read but looks like CSV or JSON.
@@ -35,10 +38,10 @@ mod tests {
 
     #[test]
     fn a_packed_file_is_no_text() {
-        let refused = refusal(b"\x1f\x8b\x08\0", "a.gz").expect("gzip");
+        let refused = error(b"\x1f\x8b\x08\0", "a.gz").expect("gzip");
         assert_eq!(refused.message, "a.gz: a gzip file, not lines of text");
         assert!(refused.hints[0].contains("zcat FILE |"), "{refused:?}");
-        assert!(refusal(b"PK is a text", "a").is_none());
+        assert!(error(b"PK is a text", "a").is_none());
     }
 
     #[test]

@@ -12,13 +12,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
-use super::events::Events;
 use super::foreign;
-use super::lines::Lines;
-use super::places::Place;
-use crate::failure::{Failure, Result};
+use super::lines::DelimitedReader;
+use super::record_builder::LineRecordBuilder;
+use super::source_lines::SourceLine;
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
-use crate::text_file::{self, Decoded};
+use crate::text_file::{self, DecodingReader};
 
 /// The largest number of chunks that are read ahead of the producer.
 const CHUNKS_AHEAD: usize = 16;
@@ -27,14 +27,14 @@ const STDIN: &str = "standard input";
 
 /// A source of lines.
 #[derive(Debug)]
-pub(super) enum Input {
+pub(super) enum ProduceInput {
     /// Standard input, if it is a pipe or a terminal.
     Stdin,
     /// An open file with its name.
     File(File, String),
 }
 
-impl Input {
+impl ProduceInput {
     /// Standard input. If the shell has redirected it from a file, it is read like that file.
     fn stdin() -> Self {
         let descriptor = std::io::stdin().as_fd().try_clone_to_owned();
@@ -58,7 +58,8 @@ impl Input {
 
     fn open(path: &Path) -> Result<Self> {
         let name = path.display().to_string();
-        let failure = |error: &dyn std::fmt::Display| Failure::usage(format!("{name}: {error}"));
+        let failure =
+            |error: &dyn std::fmt::Display| CommandFailure::usage(format!("{name}: {error}"));
         let file = text_file::open(path).map_err(|error| failure(&error))?;
         if file.metadata().is_ok_and(|found| found.is_dir()) {
             return Err(failure(&"is a directory, not a file"));
@@ -74,7 +75,7 @@ fn is_plain(file: &File) -> bool {
 
 /// Consecutive lines of one source, or the reason why reading ended.
 #[derive(Debug)]
-pub(super) struct Chunk {
+pub(super) struct InputChunk {
     pub(super) source: Arc<str>,
     /// The number of the first line, from 1.
     pub(super) first_line: usize,
@@ -83,7 +84,7 @@ pub(super) struct Chunk {
 
 /// Options for reading.
 #[derive(Debug)]
-pub(super) struct Reading {
+pub(super) struct InputOptions {
     /// The bytes that end an event.
     pub(super) delimiter: Vec<u8>,
     /// Whether events are typed on a terminal, so that a prompt is shown.
@@ -94,18 +95,18 @@ pub(super) struct Reading {
 
 /// Starts the thread. It ends with the input, or when the receiver is dropped.
 pub(super) fn start(
-    inputs: Vec<Input>,
-    reading: Reading,
-    events: Arc<Events>,
-) -> mpsc::Receiver<Chunk> {
+    inputs: Vec<ProduceInput>,
+    reading: InputOptions,
+    events: Arc<LineRecordBuilder>,
+) -> mpsc::Receiver<InputChunk> {
     let (sender, receiver) = mpsc::channel(CHUNKS_AHEAD);
     std::thread::spawn(move || {
         for input in &inputs {
-            if let Input::File(file, name) = input
+            if let ProduceInput::File(file, name) = input
                 && is_plain(file)
                 && let Err(failure) = reading.check(file, name, &events)
             {
-                let refused = Chunk {
+                let refused = InputChunk {
                     source: name.as_str().into(),
                     first_line: 1,
                     lines: Err(failure),
@@ -117,12 +118,14 @@ pub(super) fn start(
         }
         for input in inputs {
             let went_on = match input {
-                Input::Stdin => {
+                ProduceInput::Stdin => {
                     let stdin = std::io::stdin().lock();
-                    let reader = BufReader::with_capacity(READ_BYTES, Decoded::new(stdin));
+                    let reader = BufReader::with_capacity(READ_BYTES, DecodingReader::new(stdin));
                     reading.send(reader, STDIN, reading.is_prompting, &sender)
                 }
-                Input::File(file, name) => reading.send(decoded(&file), &name, false, &sender),
+                ProduceInput::File(file, name) => {
+                    reading.send(decoded(&file), &name, false, &sender)
+                }
             };
             if !went_on {
                 return;
@@ -134,15 +137,15 @@ pub(super) fn start(
 
 fn decoded(file: &File) -> BufReader<impl Read> {
     let bytes = BufReader::with_capacity(READ_BYTES, file);
-    BufReader::with_capacity(READ_BYTES, Decoded::new(bytes))
+    BufReader::with_capacity(READ_BYTES, DecodingReader::new(bytes))
 }
 
-impl Reading {
+impl InputOptions {
     /// Checks every line of a file, and returns to its start.
-    fn check(&self, mut file: &File, name: &str, events: &Events) -> Result {
-        let trouble = |error: std::io::Error| Failure::failed(format!("{name}: {error}"));
+    fn check(&self, mut file: &File, name: &str, events: &LineRecordBuilder) -> Result {
+        let trouble = |error: std::io::Error| CommandFailure::failed(format!("{name}: {error}"));
         let start = file.stream_position().map_err(trouble)?;
-        let mut lines = Lines::new(decoded(file), &self.delimiter);
+        let mut lines = DelimitedReader::new(decoded(file), &self.delimiter);
         let (mut count, mut has_returns) = (0, false);
         while let Some((first, some)) = lines.next_lines().map_err(trouble)? {
             for (line, number) in some.into_iter().zip(first..) {
@@ -152,7 +155,7 @@ impl Reading {
                 count = number;
                 has_returns = line.contains(&b'\r');
                 events.check(line).map_err(|failure| {
-                    let place = Place::new(name, number);
+                    let place = SourceLine::new(name, number);
                     let failure = failure.at(&place).hint_if(has_returns.then(old_lines));
                     failure.hint("nothing was written")
                 })?;
@@ -171,7 +174,7 @@ impl Reading {
         if self.delimiter != b"\n" {
             return Ok(());
         }
-        if let Some(failure) = foreign::refusal(line, name) {
+        if let Some(failure) = foreign::error(line, name) {
             return Err(failure.hint("nothing was written"));
         }
         if let Some(remark) = foreign::remark(line, name).filter(|_| !self.is_quiet) {
@@ -186,10 +189,10 @@ impl Reading {
         reader: BufReader<impl Read>,
         source: &str,
         is_prompting: bool,
-        sender: &mpsc::Sender<Chunk>,
+        sender: &mpsc::Sender<InputChunk>,
     ) -> bool {
         let source: Arc<str> = source.into();
-        let mut lines = Lines::new(reader, &self.delimiter);
+        let mut lines = DelimitedReader::new(reader, &self.delimiter);
         loop {
             if is_prompting {
                 prompt();
@@ -197,11 +200,11 @@ impl Reading {
             let (first_line, lines) = match lines.next_lines() {
                 Ok(Some((first, lines))) => (first, Ok(lines)),
                 Ok(None) => break,
-                Err(error) => (1, Err(Failure::failed(format!("{source}: {error}")))),
+                Err(error) => (1, Err(CommandFailure::failed(format!("{source}: {error}")))),
             };
             let is_end = lines.is_err();
             let source = Arc::clone(&source);
-            let chunk = Chunk {
+            let chunk = InputChunk {
                 source,
                 first_line,
                 lines,

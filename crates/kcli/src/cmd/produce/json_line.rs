@@ -8,9 +8,9 @@ use client::producer::RecordHeader;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::line::Parsed;
+use super::line::ParsedLine;
 use crate::bytes_text::from_base64;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::nearest::mistyped;
 
 const BASE64: &str = "base64";
@@ -88,17 +88,17 @@ impl<'de> Deserialize<'de> for Fields<'de> {
 
 /// Parses a line. A missing value is refused, and so is a field whose name looks mistyped: in a compacted topic, an
 /// event without a value deletes its key. Unknown fields are ignored.
-pub(crate) fn parse(line: &[u8]) -> Result<Parsed> {
+pub(crate) fn parse(line: &[u8]) -> Result<ParsedLine> {
     let json: &RawValue = serde_json::from_slice(line).map_err(|error| no_json(line, &error))?;
     let fields: Fields<'_> = serde_json::from_str(json.get())
-        .map_err(|_error| Failure::failed("not a JSON object").hint(AS_IT_IS))?;
+        .map_err(|_error| CommandFailure::failed("not a JSON object").hint(AS_IT_IS))?;
     check_names(&fields)?;
     check_whole(&fields)?;
-    fields_of(&fields).map_err(Failure::failed)
+    fields_of(&fields).map_err(CommandFailure::failed)
 }
 
-fn no_json(line: &[u8], error: &serde_json::Error) -> Failure {
-    let failure = Failure::failed(format!("invalid JSON: {error}"));
+fn no_json(line: &[u8], error: &serde_json::Error) -> CommandFailure {
+    let failure = CommandFailure::failed(format!("invalid JSON: {error}"));
     // The line may be the beginning of a list, or of an object that spans several lines.
     let is_begun = error.is_eof() && matches!(line.trim_ascii_start().first(), Some(b'[' | b'{'));
     failure.hint_if(is_begun.then(|| {
@@ -111,17 +111,17 @@ fn no_json(line: &[u8], error: &serde_json::Error) -> Failure {
 fn check_names(fields: &Fields<'_>) -> Result {
     let has_value = fields.get("value").is_some();
     let failure = match slip(fields, &FIELDS) {
-        Some((name, meant)) => Failure::failed(format!("unknown field {name:?}"))
+        Some((name, meant)) => CommandFailure::failed(format!("unknown field {name:?}"))
             .hint(format!("did you mean {meant}?")),
         None if has_value => return Ok(()),
         None if fields.get("payload").is_some() => {
             let message = "no field \"value\", but \"payload\", as kcat writes it";
-            return Err(Failure::failed(message).hint(OF_KCAT));
+            return Err(CommandFailure::failed(message).hint(OF_KCAT));
         }
         None => {
             let is_ours = fields.names().all(|name| FIELDS.contains(&name));
             let delete = "a tombstone is written as \"value\":null";
-            Failure::failed("no field \"value\"").hint_if(is_ours.then(|| delete.to_owned()))
+            CommandFailure::failed("no field \"value\"").hint_if(is_ours.then(|| delete.to_owned()))
         }
     };
     Err(match has_value {
@@ -137,7 +137,7 @@ fn check_whole(fields: &Fields<'_>) -> Result {
     let of_header = || list.iter().flatten().find_map(incompleteness);
     let reason = incompleteness(fields).or_else(|| Some(format!("headers: {}", of_header()?)));
     reason.map_or(Ok(()), |reason| {
-        Err(Failure::failed(reason).hint(EXPORT_WHOLE))
+        Err(CommandFailure::failed(reason).hint(EXPORT_WHOLE))
     })
 }
 
@@ -177,23 +177,23 @@ fn read<'a>(raw: Option<&'a RawValue>, what: &str) -> Result<Field<'a>, String> 
     }
 }
 
-fn number<T: FromStr>(raw: Option<&RawValue>, refusal: &str) -> Result<Option<T>, String> {
-    match read(raw, refusal)? {
+fn number<T: FromStr>(raw: Option<&RawValue>, error: &str) -> Result<Option<T>, String> {
+    match read(raw, error)? {
         Field::Null => Ok(None),
-        Field::Text(_) => Err(refusal.to_owned()),
+        Field::Text(_) => Err(error.to_owned()),
         Field::Other(text) => match text.parse() {
             Ok(number) => Ok(Some(number)),
-            Err(_) => Err(refusal.to_owned()),
+            Err(_) => Err(error.to_owned()),
         },
     }
 }
 
-fn fields_of(fields: &Fields<'_>) -> Result<Parsed, String> {
+fn fields_of(fields: &Fields<'_>) -> Result<ParsedLine, String> {
     let timestamp_ms = number(
         fields.get("timestamp"),
         "timestamp: expected a number of milliseconds",
     )?;
-    Ok(Parsed {
+    Ok(ParsedLine {
         key: bytes(fields.get("key"), fields.get("keyEncoding"), "key")?,
         value: bytes(fields.get("value"), fields.get("valueEncoding"), "value")?,
         headers: headers(fields.get("headers"))?,
@@ -345,7 +345,7 @@ mod tests {
     #[test]
     fn null_is_null_and_a_missing_value_a_mistake() {
         let parsed = parse(br#"{"value":null,"timestamp":-1}"#).expect("parses");
-        assert_eq!(parsed, Parsed::default());
+        assert_eq!(parsed, ParsedLine::default());
         let refused = parse(br#"{"key":"a"}"#).expect_err("no value");
         assert!(refused.message.contains("no field \"value\""), "{refused}");
         assert!(refused.hints[0].contains("null"), "{refused:?}");

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use client::producer::RecordHeader;
 
 use super::json_line;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The format of a line.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub(super) struct HeadersFormat {
 
 /// The parts of a record that a line contains.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Parsed {
+pub(crate) struct ParsedLine {
     pub(crate) key: Option<Bytes>,
     pub(crate) value: Option<Bytes>,
     pub(crate) headers: Vec<RecordHeader>,
@@ -45,7 +45,7 @@ pub(crate) struct Parsed {
 
 impl LineFormat {
     /// Parses a line without its delimiter. Blank lines are skipped if lines are objects or have keys.
-    pub(super) fn parse(&self, line: Bytes) -> Result<Option<Parsed>> {
+    pub(super) fn parse(&self, line: Bytes) -> Result<Option<ParsedLine>> {
         let is_blank = line.trim_ascii().is_empty();
         let Self::Text {
             headers,
@@ -69,9 +69,9 @@ impl LineFormat {
         };
         let missing = |what: &str, separator: &[u8]| {
             let shown = String::from_utf8_lossy(separator);
-            Failure::failed(format!("no {what} separator {shown:?} in the line"))
+            CommandFailure::failed(format!("no {what} separator {shown:?} in the line"))
         };
-        let mut parsed = Parsed::default();
+        let mut parsed = ParsedLine::default();
         let mut rest = line;
         if let Some(format) = headers {
             match split(&rest, &format.delimiter) {
@@ -118,12 +118,13 @@ impl HeadersFormat {
                     String::from_utf8_lossy(&header),
                     String::from_utf8_lossy(&self.key_separator),
                 );
-                return Err(Failure::failed(format!(
+                return Err(CommandFailure::failed(format!(
                     "no {between:?} between name and value of the header {shown:?}"
                 )));
             };
             let name = std::str::from_utf8(&name);
-            let name = name.map_err(|_e| Failure::failed("a header name is not valid UTF-8"))?;
+            let name =
+                name.map_err(|_e| CommandFailure::failed("a header name is not valid UTF-8"))?;
             parsed.push(RecordHeader::new(name, nullable(value)));
             rest = behind;
         }

@@ -10,7 +10,7 @@ use super::line::find;
 const LINE_BYTES_MAX: usize = 1 << 30;
 
 /// Reads a stream line by line.
-pub(super) struct Lines<'a, R> {
+pub(super) struct DelimitedReader<'a, R> {
     reader: R,
     delimiter: &'a [u8],
     pending: Vec<u8>,
@@ -20,7 +20,7 @@ pub(super) struct Lines<'a, R> {
     next: usize,
 }
 
-impl<'a, R: BufRead> Lines<'a, R> {
+impl<'a, R: BufRead> DelimitedReader<'a, R> {
     pub(super) fn new(reader: R, delimiter: &'a [u8]) -> Self {
         Self {
             reader,
@@ -97,11 +97,11 @@ mod tests {
     use std::io::BufReader;
 
     use super::*;
-    use crate::text_file::typed::Typed;
+    use crate::text_file::fake_terminal::FakeTerminalInput;
 
     fn lines(input: &str, delimiter: &str, capacity: usize) -> Vec<String> {
         let reader = BufReader::with_capacity(capacity, input.as_bytes());
-        let mut lines = Lines::new(reader, delimiter.as_bytes());
+        let mut lines = DelimitedReader::new(reader, delimiter.as_bytes());
         let mut all = Vec::new();
         while let Some((first, some)) = lines.next_lines().expect("no error") {
             assert_eq!(first, all.len() + 1);
@@ -121,7 +121,8 @@ mod tests {
 
     #[test]
     fn one_end_is_enough_after_an_unfinished_line() {
-        let mut lines = Lines::new(BufReader::new(Typed::new(b"a\nb")), b"\n");
+        let mut lines =
+            DelimitedReader::new(BufReader::new(FakeTerminalInput::new(b"a\nb")), b"\n");
         let mut next = || lines.next_lines().expect("no error");
         assert_eq!(next(), Some((1, vec!["a".into()])));
         assert_eq!(next(), Some((2, vec!["b".into()])));

@@ -7,15 +7,15 @@
 
 mod args;
 mod deliveries;
-mod events;
+mod delivery_counts;
 mod foreign;
 mod input;
 mod json_line;
 mod line;
 mod lines;
-mod places;
 mod reader;
-mod tally;
+mod record_builder;
+mod source_lines;
 mod transaction;
 mod transaction_args;
 
@@ -24,35 +24,35 @@ use std::sync::Arc;
 
 use client::producer::Record;
 use client::{Client, Producer, TransactionalProducer};
-use lab::load::Pace;
+use lab::load::SendPacer;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use types::ErrorCode;
 
-pub(crate) use args::{Produce, acks, codec, rate};
+pub(crate) use args::{ProduceArgs, acks, codec, rate};
 #[cfg(test)]
 pub(crate) use json_line::parse as parse_json_line;
 pub(crate) use reader::KEYS as READER_KEYS;
 
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 use crate::topics;
-use deliveries::Deliveries;
-use events::{Events, too_large};
-use input::{Chunk, Reading};
-use places::Place;
-use transaction::Transactions;
+use deliveries::PendingDeliveries;
+use input::{InputChunk, InputOptions};
+use record_builder::{LineRecordBuilder, too_large};
+use source_lines::SourceLine;
+use transaction::TransactionalWriter;
 
 /// Sends all events, then prints a summary.
-pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
+pub(crate) async fn run(produce: ProduceArgs, context: &CommandContext) -> Result {
     let format = produce.line_format()?;
     produce.transaction.check()?;
-    let input = input::Input::open_all(&produce.files)?;
+    let input = input::ProduceInput::open_all(&produce.files)?;
     let config = produce.producer_config(context)?;
     let is_prompting = produce.reads_stdin() && std::io::stdin().is_terminal();
-    let reading = Reading {
+    let reading = InputOptions {
         delimiter: produce.delimiter_bytes()?,
         is_prompting,
         is_quiet: context.is_quiet,
@@ -61,7 +61,7 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
     let client = context.client().await?;
     let producer = Producer::new(client.clone(), config.clone())?;
     learn(&producer, &client, &produce.topic).await?;
-    let events = Arc::new(Events {
+    let events = Arc::new(LineRecordBuilder {
         topic: Arc::from(produce.topic.as_str()),
         format,
         partition_count: client.topic(&produce.topic).await?.partitions.len(),
@@ -85,18 +85,18 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
             ));
         }
         let chunks = input::start(input, reading, Arc::clone(&events));
-        return Transactions::new(producer, transaction, &events, context)
+        return TransactionalWriter::new(producer, transaction, &events, context)
             .run(chunks)
             .await;
     }
     if is_prompting {
         context.remark("each line is a record; press Ctrl-D to finish");
     }
-    let mut deliveries = Deliveries::new(events.produce.print_offsets, context);
+    let mut deliveries = PendingDeliveries::new(events.produce.print_offsets, context);
     let sending = Sending {
         producer: &producer,
         events: &events,
-        pace: Pace::new(events.produce.rate),
+        pace: SendPacer::new(events.produce.rate),
         interrupt: &context.interrupt,
         is_dry_run: context.is_dry_run,
         next: None,
@@ -116,8 +116,8 @@ pub(crate) async fn run(produce: Produce, context: &Context) -> Result {
         note(&format!("  hint: {remedy}"));
     }
     match (context.interrupt.is_cancelled(), deliveries.failed_exit()) {
-        (true, _) => Err(Failure::reported(Exit::Interrupted)),
-        (false, Some(exit)) => Err(Failure::reported(exit)),
+        (true, _) => Err(CommandFailure::reported(ExitReason::Interrupted)),
+        (false, Some(exit)) => Err(CommandFailure::reported(exit)),
         (false, None) => Ok(()),
     }
 }
@@ -135,21 +135,21 @@ async fn learn(producer: &Producer, client: &Client, topic: &str) -> Result {
 
 struct Sending<'a> {
     producer: &'a Producer,
-    events: &'a Events,
-    pace: Pace,
+    events: &'a LineRecordBuilder,
+    pace: SendPacer,
     interrupt: &'a CancellationToken,
     is_dry_run: bool,
     /// The first event that was not sent, if reading has come to one.
-    next: Option<Place>,
+    next: Option<SourceLine>,
 }
 
 impl Sending<'_> {
     /// Sends all events. If it fails before the end, `next` is the first event that was not sent.
     async fn run(
         mut self,
-        mut chunks: mpsc::Receiver<Chunk>,
-        deliveries: &mut Deliveries,
-    ) -> (Result, Option<Place>) {
+        mut chunks: mpsc::Receiver<InputChunk>,
+        deliveries: &mut PendingDeliveries,
+    ) -> (Result, Option<SourceLine>) {
         loop {
             let chunk = tokio::select! {
                 chunk = chunks.recv() => chunk,
@@ -166,9 +166,9 @@ impl Sending<'_> {
         }
     }
 
-    async fn send_all(&mut self, chunk: Chunk, deliveries: &mut Deliveries) -> Result {
+    async fn send_all(&mut self, chunk: InputChunk, deliveries: &mut PendingDeliveries) -> Result {
         for (line, number) in chunk.lines?.into_iter().zip(chunk.first_line..) {
-            let place = Place {
+            let place = SourceLine {
                 source: Arc::clone(&chunk.source),
                 line: number,
             };
@@ -184,12 +184,17 @@ impl Sending<'_> {
             if let Some(record) = record.map_err(|failure| failure.at(&place))? {
                 self.send(&record, place, deliveries).await?;
             }
-            self.next = Some(Place::new(Arc::clone(&chunk.source), number + 1));
+            self.next = Some(SourceLine::new(Arc::clone(&chunk.source), number + 1));
         }
         deliveries.settle_ready().await
     }
 
-    async fn send(&mut self, record: &Record, place: Place, deliveries: &mut Deliveries) -> Result {
+    async fn send(
+        &mut self,
+        record: &Record,
+        place: SourceLine,
+        deliveries: &mut PendingDeliveries,
+    ) -> Result {
         if self.is_dry_run {
             deliveries.count_only(record);
             return Ok(());
@@ -201,7 +206,7 @@ impl Sending<'_> {
                 deliveries.refuse(&place, &too_large(error));
                 Ok(())
             }
-            Err(error) => Err(Failure::from(error).at(&place)),
+            Err(error) => Err(CommandFailure::from(error).at(&place)),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::args::unescaped;
 use super::line::HeadersFormat;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The properties that are known.
 pub(crate) const KEYS: &[&str] = &[
@@ -18,7 +18,7 @@ pub(crate) const KEYS: &[&str] = &[
 
 /// The properties, with Kafka's defaults.
 #[derive(Debug)]
-pub(super) struct Reader {
+pub(super) struct LineReaderProperties {
     parses_key: bool,
     key_separator: String,
     parses_headers: bool,
@@ -30,7 +30,7 @@ pub(super) struct Reader {
     pub(super) ignores_errors: bool,
 }
 
-impl Default for Reader {
+impl Default for LineReaderProperties {
     fn default() -> Self {
         Self {
             parses_key: false,
@@ -45,7 +45,7 @@ impl Default for Reader {
     }
 }
 
-impl Reader {
+impl LineReaderProperties {
     pub(super) fn set(&mut self, key: &str, value: &str) -> Result {
         let is_true = value.trim().eq_ignore_ascii_case("true");
         let text = value.to_owned();
@@ -60,7 +60,9 @@ impl Reader {
             "ignore.error" => self.ignores_errors = is_true,
             _ => {
                 let message = format!("--reader-property {key}: not supported");
-                return Err(Failure::usage(message).hint(format!("available: {}", KEYS.join(", "))));
+                return Err(
+                    CommandFailure::usage(message).hint(format!("available: {}", KEYS.join(", ")))
+                );
             }
         }
         Ok(())
@@ -77,7 +79,7 @@ impl Reader {
             return Ok(None);
         }
         let bytes = |name: &str, text: &str| match text {
-            "" => Err(Failure::usage(format!(
+            "" => Err(CommandFailure::usage(format!(
                 "--reader-property {name}: the separator is empty"
             ))),
             _ => unescaped(text),

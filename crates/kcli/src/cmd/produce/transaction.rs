@@ -8,20 +8,20 @@ use std::time::Duration;
 
 use client::{Admin, Client, TransactionConfig, TransactionError, TransactionalProducer};
 use inspect::RAUDAL_VERSION;
-use lab::load::Pace;
+use lab::load::SendPacer;
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::deliveries::Deliveries;
-use super::events::{Events, too_large};
-use super::input::Chunk;
-use super::places::Place;
-use super::transaction_args::Every;
+use super::deliveries::PendingDeliveries;
+use super::input::InputChunk;
+use super::record_builder::{LineRecordBuilder, too_large};
+use super::source_lines::SourceLine;
+use super::transaction_args::CommitInterval;
 use crate::cmd::cluster::upgrade::TRANSACTIONS_SINCE;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 use crate::quantity;
 
@@ -33,7 +33,7 @@ const INTERRUPT_WITHIN: Duration = Duration::from_millis(50);
 pub(super) async fn check_level(client: &Client) -> Result {
     let versions = Admin::new(client.clone()).api_versions(None).await?;
     match versions.finalized_features.get(RAUDAL_VERSION) {
-        Some(level) if *level < TRANSACTIONS_SINCE => Err(Failure::failed(format!(
+        Some(level) if *level < TRANSACTIONS_SINCE => Err(CommandFailure::failed(format!(
             "transactions require {RAUDAL_VERSION} {TRANSACTIONS_SINCE}, but the cluster has \
              {level}"
         ))
@@ -43,41 +43,42 @@ pub(super) async fn check_level(client: &Client) -> Result {
 }
 
 /// Writes events in transactions.
-pub(super) struct Transactions<'a> {
+pub(super) struct TransactionalWriter<'a> {
     producer: TransactionalProducer,
     config: TransactionConfig,
-    events: &'a Events,
-    context: &'a Context,
-    pace: Pace,
-    deliveries: Deliveries,
+    events: &'a LineRecordBuilder,
+    context: &'a CommandContext,
+    pace: SendPacer,
+    deliveries: PendingDeliveries,
     open: Option<Open>,
     /// The transactions that have ended as asked for, and their events.
     ended_count: u64,
     event_count: u64,
     /// The line after the last commit.
-    resume: Option<Place>,
+    resume: Option<SourceLine>,
 }
 
 struct Open {
     began: Instant,
     event_count: u64,
-    last: Place,
+    last: SourceLine,
 }
 
-impl<'a> Transactions<'a> {
+impl<'a> TransactionalWriter<'a> {
     pub(super) fn new(
         producer: TransactionalProducer,
         config: TransactionConfig,
-        events: &'a Events,
-        context: &'a Context,
+        events: &'a LineRecordBuilder,
+        context: &'a CommandContext,
     ) -> Self {
         Self {
             producer,
             config,
             events,
             context,
-            pace: Pace::new(events.produce.rate),
-            deliveries: Deliveries::new(events.produce.print_offsets, context).without_errors(),
+            pace: SendPacer::new(events.produce.rate),
+            deliveries: PendingDeliveries::new(events.produce.print_offsets, context)
+                .without_errors(),
             open: None,
             ended_count: 0,
             event_count: 0,
@@ -86,7 +87,7 @@ impl<'a> Transactions<'a> {
     }
 
     /// Sends all events, and says what has become of them.
-    pub(super) async fn run(mut self, chunks: mpsc::Receiver<Chunk>) -> Result {
+    pub(super) async fn run(mut self, chunks: mpsc::Receiver<InputChunk>) -> Result {
         if let Err(failure) = self.write(chunks).await {
             return Err(self.give_up(failure).await);
         }
@@ -114,7 +115,7 @@ impl<'a> Transactions<'a> {
         self.deliveries.report(topic, more, &self.context.output)
     }
 
-    async fn write(&mut self, mut chunks: mpsc::Receiver<Chunk>) -> Result {
+    async fn write(&mut self, mut chunks: mpsc::Receiver<InputChunk>) -> Result {
         let interrupt = &self.context.interrupt;
         loop {
             let due_at = self.due_at();
@@ -135,9 +136,9 @@ impl<'a> Transactions<'a> {
         self.end().await
     }
 
-    async fn send_all(&mut self, chunk: Chunk) -> Result {
+    async fn send_all(&mut self, chunk: InputChunk) -> Result {
         for (line, number) in chunk.lines?.into_iter().zip(chunk.first_line..) {
-            let place = Place::new(Arc::clone(&chunk.source), number);
+            let place = SourceLine::new(Arc::clone(&chunk.source), number);
             let record = self.events.record(line);
             let Some(record) = record.map_err(|failure| failure.at(&place))? else {
                 continue;
@@ -170,7 +171,7 @@ impl<'a> Transactions<'a> {
     /// When the open transaction is committed or times out.
     fn due_at(&self) -> Option<Instant> {
         let after = match self.events.produce.transaction.commit_every {
-            Some(Every::Time(time)) => time.min(self.config.timeout),
+            Some(CommitInterval::Time(time)) => time.min(self.config.timeout),
             _ => self.config.timeout,
         };
         self.open.as_ref()?.began.checked_add(after)
@@ -184,12 +185,12 @@ impl<'a> Transactions<'a> {
         if age >= self.config.timeout {
             let timeout = quantity::duration(self.config.timeout);
             let message = format!("the transaction timed out after {timeout}");
-            return Err(Failure::failed(message)
+            return Err(CommandFailure::failed(message)
                 .hint("raise --transaction-timeout, or commit in parts with --commit-every"));
         }
         match self.events.produce.transaction.commit_every {
-            Some(Every::Events(count)) if open.event_count >= count => self.end().await,
-            Some(Every::Time(time)) if age >= time => self.end().await,
+            Some(CommitInterval::Events(count)) if open.event_count >= count => self.end().await,
+            Some(CommitInterval::Time(time)) if age >= time => self.end().await,
             _ => Ok(()),
         }
     }
@@ -213,20 +214,20 @@ impl<'a> Transactions<'a> {
         if let Some(open) = self.open.take() {
             self.ended_count += 1;
             self.event_count += open.event_count;
-            self.resume = Some(Place::new(open.last.source, open.last.line + 1));
+            self.resume = Some(SourceLine::new(open.last.source, open.last.line + 1));
         }
         Ok(())
     }
 
     fn check_interrupt(&self) -> Result {
         match self.context.interrupt.is_cancelled() {
-            true => Err(Failure::new(Exit::Interrupted, "interrupted")),
+            true => Err(CommandFailure::new(ExitReason::Interrupted, "interrupted")),
             false => Ok(()),
         }
     }
 
     /// Aborts what is open, and adds to the failure what is committed.
-    async fn give_up(mut self, mut failure: Failure) -> Failure {
+    async fn give_up(mut self, mut failure: CommandFailure) -> CommandFailure {
         let id = &self.config.transactional_id;
         let aborted = match self.open {
             Some(_) => Some(self.producer.abort().await),
@@ -263,21 +264,21 @@ impl<'a> Transactions<'a> {
         }
         if failure.is_reported {
             note(&format!("error: standard output is closed: {outcome}"));
-            return Failure::reported(Exit::Failed);
+            return CommandFailure::reported(ExitReason::Failed);
         }
         failure.hints.insert(0, outcome);
         failure
     }
 }
 
-fn failure_of(error: TransactionError) -> Failure {
+fn failure_of(error: TransactionError) -> CommandFailure {
     let Some(cause) = error.cause() else {
-        return Failure::failed(error.to_string());
+        return CommandFailure::failed(error.to_string());
     };
-    let failure = Failure::from(cause.clone());
+    let failure = CommandFailure::from(cause.clone());
     match error {
         TransactionError::MustAbort(_) | TransactionError::Failed(_) => failure,
-        _ => Failure {
+        _ => CommandFailure {
             message: error.to_string(),
             ..failure
         },

@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::Args;
 use client::TransactionConfig;
 
-use crate::failure::Failure;
-use crate::{quantity, when};
+use crate::failure::CommandFailure;
+use crate::{quantity, time_spec};
 
 /// Long enough for a large file or for typing. If kcli is killed, `read_committed` consumers wait this long.
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(5 * 60);
@@ -21,11 +21,11 @@ pub(super) struct TransactionArgs {
     #[arg(long, value_name = "ID")]
     transactional_id: Option<String>,
     /// Abort a transaction that stays open for longer than this [default: 5m]
-    #[arg(long, value_name = "DURATION", value_parser = when::duration)]
+    #[arg(long, value_name = "DURATION", value_parser = time_spec::duration)]
     transaction_timeout: Option<Duration>,
     /// Split a long input into several transactions: commit after this many records, or after a duration such as 5s
     #[arg(long, value_name = "N|DURATION", value_parser = every)]
-    pub(super) commit_every: Option<Every>,
+    pub(super) commit_every: Option<CommitInterval>,
     /// Produce the records and then abort the transaction, to test how consumers handle that
     #[arg(long, conflicts_with = "commit_every")]
     pub(super) abort: bool,
@@ -33,7 +33,7 @@ pub(super) struct TransactionArgs {
 
 /// When a transaction is committed before the input ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Every {
+pub(super) enum CommitInterval {
     Events(u64),
     /// From its first event on.
     Time(Duration),
@@ -41,15 +41,15 @@ pub(super) enum Every {
 
 impl TransactionArgs {
     /// Refuses an interval at which each transaction would time out first.
-    pub(super) fn check(&self) -> Result<(), Failure> {
+    pub(super) fn check(&self) -> Result<(), CommandFailure> {
         let timeout = self.transaction_timeout.unwrap_or(TIMEOUT_DEFAULT);
         match self.commit_every {
-            Some(Every::Time(time)) if time >= timeout => {
+            Some(CommitInterval::Time(time)) if time >= timeout => {
                 let timeout = quantity::duration(timeout);
                 let message = format!(
                     "--commit-every must be shorter than the transaction timeout of {timeout}"
                 );
-                Err(Failure::usage(message).hint("raise --transaction-timeout"))
+                Err(CommandFailure::usage(message).hint("raise --transaction-timeout"))
             }
             _ => Ok(()),
         }
@@ -70,10 +70,10 @@ impl TransactionArgs {
     }
 }
 
-fn every(text: &str) -> Result<Every, String> {
-    match (text.parse(), when::duration(text)) {
-        (Ok(count @ 1..), _) => Ok(Every::Events(count)),
-        (Err(_), Ok(time)) if !time.is_zero() => Ok(Every::Time(time)),
+fn every(text: &str) -> Result<CommitInterval, String> {
+    match (text.parse(), time_spec::duration(text)) {
+        (Ok(count @ 1..), _) => Ok(CommitInterval::Events(count)),
+        (Err(_), Ok(time)) if !time.is_zero() => Ok(CommitInterval::Time(time)),
         _ => Err("expected a number of records or a duration, for example 1000 or 5s".to_owned()),
     }
 }
@@ -84,8 +84,11 @@ mod tests {
 
     #[test]
     fn a_bare_number_counts_events() {
-        assert_eq!(every("5"), Ok(Every::Events(5)));
-        assert_eq!(every("5s"), Ok(Every::Time(Duration::from_secs(5))));
+        assert_eq!(every("5"), Ok(CommitInterval::Events(5)));
+        assert_eq!(
+            every("5s"),
+            Ok(CommitInterval::Time(Duration::from_secs(5)))
+        );
         assert!(
             ["0", "0s", "-1", "often"]
                 .iter()
@@ -99,7 +102,7 @@ mod tests {
             transaction: false,
             transactional_id: None,
             transaction_timeout,
-            commit_every: Some(Every::Time(TIMEOUT_DEFAULT)),
+            commit_every: Some(CommitInterval::Time(TIMEOUT_DEFAULT)),
             abort: false,
         };
         assert!(args(None).check().is_err());

@@ -7,9 +7,9 @@ use types::Uuid;
 
 use super::change::{outcome, refuse_fixed};
 use super::voters::known;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -21,11 +21,11 @@ Start the controller first: it must replicate the metadata log as an observer be
 voter.";
 
 /// Listener names with addresses.
-pub(crate) type Listeners = Vec<(String, Address)>;
+pub(crate) type VoterListeners = Vec<(String, Address)>;
 
 /// Add a running controller to the quorum as a voter.
 #[derive(Debug, Args)]
-pub(crate) struct AddVoter {
+pub(crate) struct AddVoterArgs {
     /// The controller's node ID
     #[arg(value_name = "ID")]
     id: i32,
@@ -39,18 +39,18 @@ pub(crate) struct AddVoter {
 }
 
 /// Adds the voter.
-pub(super) async fn add(add: AddVoter, context: &Context) -> Result {
+pub(super) async fn add(add: AddVoterArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let quorum = admin.describe_quorum().await?;
     let wanted = add.directory_id;
     let wanted = wanted.or_else(|| directory_of(&quorum.observers, add.id));
     if votes(&quorum.voters, add.id, wanted)? {
-        let item = Item::done(add.id.to_string(), "votes already");
+        let item = ItemResult::done(add.id.to_string(), "votes already");
         return items::finish(context, "NODE", &[item]);
     }
     refuse_fixed(&quorum)?;
     let directory_id = wanted.ok_or_else(|| {
-        Failure::failed(format!("node {} is not an observer of the quorum", add.id))
+        CommandFailure::failed(format!("node {} is not an observer of the quorum", add.id))
             .hint("start its controller first, or specify --directory-id (see its meta.properties)")
     })?;
     let advertised = match add.endpoint.is_empty() && !is_listed(&quorum, add.id) {
@@ -66,7 +66,7 @@ pub(super) async fn add(add: AddVoter, context: &Context) -> Result {
         ));
     }
     let item = |result| {
-        Item::done(add.id.to_string(), result)
+        ItemResult::done(add.id.to_string(), result)
             .with("DIRECTORY", directory_id.to_string())
             .with("VOTERS", format!("{before} -> {after}"))
     };
@@ -85,17 +85,18 @@ pub(super) async fn add(add: AddVoter, context: &Context) -> Result {
 ///
 /// # Errors
 /// It does not follow, its address is not known, or the controllers refuse.
-pub(crate) async fn let_in(admin: &Admin, id: i32, known: Listeners) -> Result {
+pub(crate) async fn let_in(admin: &Admin, id: i32, known: VoterListeners) -> Result {
     let quorum = admin.describe_quorum().await?;
-    let directory_id = directory_of(&quorum.observers, id)
-        .ok_or_else(|| Failure::failed(format!("node {id} is not an observer of the quorum")))?;
+    let directory_id = directory_of(&quorum.observers, id).ok_or_else(|| {
+        CommandFailure::failed(format!("node {id} is not an observer of the quorum"))
+    })?;
     let listeners = match known.is_empty() {
         true => advertised(admin, id).await,
         false => known,
     };
     if listeners.is_empty() {
         let message = format!("the endpoint of node {id} is unknown");
-        return Err(Failure::failed(message).hint(format!(
+        return Err(CommandFailure::failed(message).hint(format!(
             "specify the address of its controller listener: kcli quorum add-voter {id} \
              --endpoint HOST:PORT"
         )));
@@ -114,7 +115,7 @@ fn votes(voters: &[QuorumReplica], id: i32, wanted: Option<Uuid>) -> Result<bool
         return Ok(false);
     };
     match (known(voter.directory_id), wanted) {
-        (Some(votes), Some(wanted)) if votes != wanted => Err(Failure::failed(format!(
+        (Some(votes), Some(wanted)) if votes != wanted => Err(CommandFailure::failed(format!(
             "node {id} is already a voter with another directory id: {votes}, not {wanted}"
         ))
         .hint(format!(
@@ -128,10 +129,10 @@ fn votes(voters: &[QuorumReplica], id: i32, wanted: Option<Uuid>) -> Result<bool
 /// The addresses of the new voter: as given, else as the quorum knows them, else as the broker of that node
 /// advertises them.
 fn listeners(
-    add: &AddVoter,
+    add: &AddVoterArgs,
     quorum: &QuorumDescription,
-    advertised: Listeners,
-) -> Result<Listeners> {
+    advertised: VoterListeners,
+) -> Result<VoterListeners> {
     let known = quorum.listeners.iter();
     if add.endpoint.is_empty() {
         let own = known.filter(|listener| listener.node_id == add.id);
@@ -139,7 +140,7 @@ fn listeners(
         return match (own.is_empty(), advertised.is_empty()) {
             (false, _) => Ok(own),
             (true, false) => Ok(advertised),
-            (true, true) => Err(Failure::usage(format!(
+            (true, true) => Err(CommandFailure::usage(format!(
                 "the endpoint of node {} is unknown",
                 add.id
             ))
@@ -154,7 +155,7 @@ fn listeners(
         };
         let address: Result<Address, _> = address.parse();
         let address = address.map_err(|error: client::ParseAddressError| {
-            Failure::usage(format!("--endpoint {text}: {error}"))
+            CommandFailure::usage(format!("--endpoint {text}: {error}"))
         })?;
         Ok((name.to_owned(), address))
     });
@@ -167,7 +168,7 @@ fn is_listed(quorum: &QuorumDescription, id: i32) -> bool {
 
 /// The controller listeners from the configuration of a node that is also a broker. Empty if it is no broker or does
 /// not answer.
-async fn advertised(admin: &Admin, id: i32) -> Listeners {
+async fn advertised(admin: &Admin, id: i32) -> VoterListeners {
     let Ok(cluster) = admin.describe_cluster().await else {
         return Vec::new();
     };
@@ -194,7 +195,7 @@ async fn advertised(admin: &Admin, id: i32) -> Listeners {
 
 /// Each controller listener, from the first of these lists that contains it. A listener bound to all addresses gets
 /// the broker's host.
-fn controller_listeners(names: &str, lists: &[&str], broker_host: &str) -> Listeners {
+fn controller_listeners(names: &str, lists: &[&str], broker_host: &str) -> VoterListeners {
     let names = names.split(',').map(str::trim).filter(|n| !n.is_empty());
     let found = names.filter_map(|name| {
         let mut listeners = lists.iter().flat_map(|list| list.split(','));

@@ -6,8 +6,8 @@ use client::admin::QuorumDescription;
 use client::{Admin, Error};
 use tokio::time::{Instant, timeout};
 
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 
 /// How long a broker may take to show the new voters.
 const SHOWN_WITHIN: Duration = Duration::from_secs(10);
@@ -23,7 +23,7 @@ pub(super) fn refuse_fixed(quorum: &QuorumDescription) -> Result {
         .all(|voter| voter.directory_id.is_zero())
     {
         false => Ok(()),
-        true => Err(Failure::failed(
+        true => Err(CommandFailure::failed(
             "the voters cannot be changed: this quorum is static (controller.quorum.voters)",
         )
         .hint(
@@ -55,8 +55,8 @@ pub(super) async fn outcome(
     Err(unsure(error.into()))
 }
 
-fn unsure(mut failure: Failure) -> Failure {
-    if failure.exit == Exit::Unreachable {
+fn unsure(mut failure: CommandFailure) -> CommandFailure {
+    if failure.exit == ExitReason::Unreachable {
         failure.message += "; the change may have been applied anyway";
         failure
             .hints
@@ -87,12 +87,12 @@ mod tests {
 
     #[test]
     fn an_order_without_an_answer_is_not_told_as_refused() {
-        let silent = Failure::new(
-            Exit::Unreachable,
+        let silent = CommandFailure::new(
+            ExitReason::Unreachable,
             "RemoveRaftVoter: timed out after 6000 ms",
         );
         assert!(unsure(silent).message.contains("may have been applied"));
-        let refused = unsure(Failure::failed("no"));
+        let refused = unsure(CommandFailure::failed("no"));
         assert_eq!(refused.message, "no");
     }
 }

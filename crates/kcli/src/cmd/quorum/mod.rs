@@ -2,15 +2,15 @@
 
 pub(crate) mod add_voter;
 mod change;
-pub(crate) mod listening;
 pub(crate) mod remove_voter;
 mod replication;
 mod status;
+pub(crate) mod voter_observation;
 mod voters;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// Verbs on the metadata quorum.
@@ -24,14 +24,14 @@ pub(crate) enum Command {
     Replication,
     /// Add a running controller to the quorum as a voter
     #[command(after_help = add_voter::EXAMPLES)]
-    AddVoter(add_voter::AddVoter),
+    AddVoter(add_voter::AddVoterArgs),
     /// Remove a voter from the quorum
     #[command(after_help = remove_voter::EXAMPLES)]
-    RemoveVoter(remove_voter::RemoveVoter),
+    RemoveVoter(remove_voter::RemoveVoterArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Status => status::run(context).await,
         Command::Voters => voters::list(context).await,

@@ -9,10 +9,10 @@ use tokio::time::Instant;
 use types::{ErrorCode, Uuid};
 
 use super::change::{outcome, refuse_fixed};
-use super::listening::Listening;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use super::voter_observation::VoterObservation;
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -20,12 +20,12 @@ Examples:
   kcli quorum remove-voter 4 --directory-id 4bPt0xYVQQyuCDrvVSaBVQ -y";
 
 /// How long to wait for fetches of busy voters, which normally come several times a second.
-const PATIENCE: Duration = Duration::from_secs(10);
+const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Remove a voter from the quorum.
 #[derive(Debug, Args)]
-pub(crate) struct RemoveVoter {
+pub(crate) struct RemoveVoterArgs {
     /// The voter's node ID
     #[arg(value_name = "ID")]
     id: i32,
@@ -35,7 +35,7 @@ pub(crate) struct RemoveVoter {
 }
 
 /// Asks, and removes the voter.
-pub(super) async fn remove(remove: RemoveVoter, context: &Context) -> Result {
+pub(super) async fn remove(remove: RemoveVoterArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let quorum = admin.describe_quorum().await?;
     let voters: Vec<_> = quorum
@@ -44,7 +44,7 @@ pub(super) async fn remove(remove: RemoveVoter, context: &Context) -> Result {
         .map(|voter| voter.node_id.to_string())
         .collect();
     let no_voter = || {
-        Failure::failed(format!("node {} is not a voter", remove.id))
+        CommandFailure::failed(format!("node {} is not a voter", remove.id))
             .hint(format!("current voters: {}", voters.join(", ")))
     };
     let directory_id = match remove.directory_id {
@@ -58,7 +58,7 @@ pub(super) async fn remove(remove: RemoveVoter, context: &Context) -> Result {
     let may_fail = wait_for_majority(&admin, remove.id, context).await?;
     let (before, after) = (voters.len(), voters.len().saturating_sub(1));
     let item = |result| {
-        Item::done(remove.id.to_string(), result)
+        ItemResult::done(remove.id.to_string(), result)
             .with("DIRECTORY", directory_id.to_string())
             .with("VOTERS", format!("{before} -> {after}"))
     };
@@ -79,7 +79,12 @@ pub(super) async fn remove(remove: RemoveVoter, context: &Context) -> Result {
 ///
 /// # Errors
 /// There is none, or the controllers refuse.
-pub(crate) async fn take(admin: &Admin, id: i32, directory_id: Uuid, context: &Context) -> Result {
+pub(crate) async fn take(
+    admin: &Admin,
+    id: i32,
+    directory_id: Uuid,
+    context: &CommandContext,
+) -> Result {
     let quorum = admin.describe_quorum().await?;
     refuse_fixed(&quorum)?;
     // Another voter may have failed while a question was open.
@@ -105,9 +110,9 @@ pub(crate) async fn take(admin: &Admin, id: i32, directory_id: Uuid, context: &C
 ///
 /// # Errors
 /// No majority has fetched in time.
-async fn wait_for_majority(admin: &Admin, id: i32, context: &Context) -> Result<usize> {
-    let until = Instant::now() + PATIENCE;
-    let mut listening = Listening::default();
+async fn wait_for_majority(admin: &Admin, id: i32, context: &CommandContext) -> Result<usize> {
+    let until = Instant::now() + OBSERVATION_TIMEOUT;
+    let mut listening = VoterObservation::default();
     loop {
         let quorum = admin.describe_quorum().await?;
         let silent = listening.silent(&quorum, context.now_ms());
@@ -131,7 +136,7 @@ fn without(quorum: &QuorumDescription, id: i32, silent: &[i32]) -> Result<usize>
     }
     if quorum.leader_id < 0 {
         let message = "the quorum has no leader, so its voters cannot be changed";
-        return Err(Failure::failed(message).hint("see `kcli quorum status`"));
+        return Err(CommandFailure::failed(message).hint("see `kcli quorum status`"));
     }
     let (silent, heard): (Vec<i32>, Vec<i32>) = left.iter().partition(|id| silent.contains(id));
     let needed = left.len() / 2 + 1;
@@ -143,7 +148,7 @@ fn without(quorum: &QuorumDescription, id: i32, silent: &[i32]) -> Result<usize>
         ids.join(", ")
     };
     let lost = silent.first().copied().unwrap_or_default();
-    Err(Failure::failed(format!(
+    Err(CommandFailure::failed(format!(
         "without node {id} there is no majority: voters {} would remain, with no response from {}",
         list(&left),
         list(&silent)

@@ -2,19 +2,19 @@
 
 use client::admin::QuorumReplica;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Rows, Tone, fact};
-use crate::when;
+use crate::output::{ColorTone, RowFields, TableCell, fact};
+use crate::time_spec;
 
 /// Shows each replica of the metadata log.
-pub(crate) async fn run(context: &Context) -> Result {
+pub(crate) async fn run(context: &CommandContext) -> Result {
     let quorum = context.admin().await?.describe_quorum().await?;
     let end = inspect::reasons::log_end(&quorum);
     let lag = |replica: &QuorumReplica| (end - replica.log_end_offset).max(0);
     let ago = |at: i64| match at {
-        ..=0 => Cell::from("-"),
-        at => Cell::from(format!("{} ago", when::age(at, context.now_ms()))),
+        ..=0 => TableCell::from("-"),
+        at => TableCell::from(format!("{} ago", time_spec::age(at, context.now_ms()))),
     };
     let voters = quorum.voters.iter().map(|replica| {
         let is_leader = replica.node_id == quorum.leader_id;
@@ -22,10 +22,10 @@ pub(crate) async fn run(context: &Context) -> Result {
     });
     let observers = quorum.observers.iter().map(|replica| (replica, "observer"));
     let replicas: Vec<_> = voters.chain(observers).collect();
-    let rows = Rows::new(|(replica, _): &(&QuorumReplica, &str)| replica.node_id.to_string())
+    let rows = RowFields::new(|(replica, _): &(&QuorumReplica, &str)| replica.node_id.to_string())
         .number("NODE", "nodeId", |(replica, _)| fact(replica.node_id))
         .text("ROLE", "role", |(_, role)| match *role {
-            "leader" => fact(role).toned(Tone::Good),
+            "leader" => fact(role).toned(ColorTone::Good),
             role => fact(role),
         })
         .number("LOG END", "logEndOffset", |(replica, _)| {
@@ -33,7 +33,7 @@ pub(crate) async fn run(context: &Context) -> Result {
         })
         .number("LAG", "lag", |(replica, _)| match lag(replica) {
             0 => fact(0),
-            lag => fact(lag).toned(Tone::Warn),
+            lag => fact(lag).toned(ColorTone::Warn),
         })
         .text("LAST FETCH", "lastFetchTimestamp", |(replica, _)| {
             fact(replica.last_fetch_ms).shown(ago(replica.last_fetch_ms))

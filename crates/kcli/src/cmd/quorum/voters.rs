@@ -3,18 +3,18 @@
 use client::admin::{QuorumDescription, QuorumReplica};
 use types::Uuid;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Rows, Tone, fact};
-use crate::when;
+use crate::output::{ColorTone, RowFields, TableCell, fact};
+use crate::time_spec;
 
 /// Lists voters.
-pub(super) async fn list(context: &Context) -> Result {
+pub(super) async fn list(context: &CommandContext) -> Result {
     let quorum = context.admin().await?.describe_quorum().await?;
     let end = end_of(&quorum);
     let ago = |at: i64| match at {
-        ..=0 => Cell::from("-"),
-        at => Cell::from(format!("{} ago", when::age(at, context.now_ms()))),
+        ..=0 => TableCell::from("-"),
+        at => TableCell::from(format!("{} ago", time_spec::age(at, context.now_ms()))),
     };
     let endpoints = |voter: &QuorumReplica| -> Vec<String> {
         let all = quorum.listeners.iter();
@@ -22,11 +22,11 @@ pub(super) async fn list(context: &Context) -> Result {
         own.map(|listener| format!("{}://{}", listener.name, listener.address))
             .collect()
     };
-    let rows = Rows::new(|voter: &QuorumReplica| voter.node_id.to_string())
+    let rows = RowFields::new(|voter: &QuorumReplica| voter.node_id.to_string())
         .number("NODE", "nodeId", |voter| fact(voter.node_id))
         .text("ROLE", "isLeader", |voter| {
             match voter.node_id == quorum.leader_id {
-                true => fact(true).shown(Cell::toned("leader", Tone::Good)),
+                true => fact(true).shown(TableCell::toned("leader", ColorTone::Good)),
                 false => fact(false).shown("voter"),
             }
         })

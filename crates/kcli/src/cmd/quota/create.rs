@@ -5,10 +5,10 @@ use clap_complete::ArgValueCompleter;
 use client::admin::QuotaFilter;
 use security::quota::{Kind, Limit};
 
+use super::entity::{self, QuotaEntityArgs};
 use super::limit;
-use super::rows::{self, Quota};
-use super::whom::{self, Whom};
-use crate::context::Context;
+use super::rows::{self, EntityQuotas};
+use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::output::fact;
 
@@ -28,9 +28,9 @@ quotas independently.";
 /// Create or change the quotas of a user, client ID or IP address.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Create {
+pub(crate) struct QuotaCreateArgs {
     #[command(flatten)]
-    whom: Whom,
+    whom: QuotaEntityArgs,
     /// The limits to set: produce, consume, request, mutations or, for an IP address, connections
     #[arg(
         required = true,
@@ -44,14 +44,14 @@ pub(crate) struct Create {
 
 /// The quota as it is afterwards.
 struct Changed {
-    quota: Quota,
+    quota: EntityQuotas,
     result: &'static str,
 }
 
 /// Sets the limits.
-pub(crate) async fn run(create: Create, context: &Context) -> Result {
+pub(crate) async fn run(create: QuotaCreateArgs, context: &CommandContext) -> Result {
     let clients = create.whom.clients()?;
-    whom::check(&clients, create.limits.iter().map(|(kind, _)| *kind))?;
+    entity::check(&clients, create.limits.iter().map(|(kind, _)| *kind))?;
     let admin = context.admin().await?;
     let before = admin.describe_quotas(&QuotaFilter::of(&clients)).await?;
     let before = rows::quotas(&before.quotas).into_iter().next();
@@ -74,7 +74,7 @@ pub(crate) async fn run(create: Create, context: &Context) -> Result {
         let altered = admin.alter_quota(&clients, &new, context.is_dry_run);
         altered.await?;
     }
-    let quota = Quota { clients, limits };
+    let quota = EntityQuotas { clients, limits };
     let rows = rows::rows(|changed: &Changed| &changed.quota)
         .text("RESULT", "result", |changed| fact(changed.result));
     context

@@ -5,11 +5,11 @@ use clap_complete::ArgValueCompleter;
 use client::admin::QuotaFilter;
 use security::quota::Kind;
 
+use super::entity::QuotaEntityArgs;
 use super::limit;
-use super::rows::{self, Quota};
-use super::whom::Whom;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use super::rows::{self, EntityQuotas};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{fact, note};
 
 const EXAMPLES: &str = "\
@@ -21,9 +21,9 @@ Examples:
 /// Delete quotas, after a preview and a confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Delete {
+pub(crate) struct QuotaDeleteArgs {
     #[command(flatten)]
-    whom: Whom,
+    whom: QuotaEntityArgs,
     /// Delete only these limits: produce, consume, request, mutations, connections
     #[arg(
         value_name = "LIMIT",
@@ -39,12 +39,12 @@ pub(crate) struct Delete {
 
 /// Limits that were lifted.
 struct Lifted {
-    quota: Quota,
+    quota: EntityQuotas,
     result: &'static str,
 }
 
 /// Shows them, asks, and lifts them.
-pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
+pub(crate) async fn run(delete: QuotaDeleteArgs, context: &CommandContext) -> Result {
     let clients = delete.whom.clients()?;
     let name = rows::name(&clients);
     let admin = context.admin().await?;
@@ -55,7 +55,7 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     let result = match (limits.is_empty(), context.is_dry_run) {
         (true, _) if !delete.if_exists => {
             let message = format!("there is no such quota for {name}");
-            return Err(Failure::failed(message).hint("see `kcli quota list`"));
+            return Err(CommandFailure::failed(message).hint("see `kcli quota list`"));
         }
         (true, _) => "absent",
         (false, true) => "would be deleted",
@@ -74,7 +74,7 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
         let altered = admin.alter_quota(&clients, &gone, context.is_dry_run);
         altered.await?;
     }
-    let quota = Quota { clients, limits };
+    let quota = EntityQuotas { clients, limits };
     let rows = rows::rows(|lifted: &Lifted| &lifted.quota)
         .text("RESULT", "result", |lifted| fact(lifted.result));
     context

@@ -7,12 +7,12 @@ use clap_complete::ArgValueCompleter;
 use client::admin::QuotaFilter;
 use security::quota::{Clients, Kind, Limit, Whom};
 
-use super::precedence::{Asker, holding};
+use super::precedence::{QuotaClient, holding};
 use super::{limit, list, rows};
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Fact, Rows, fact};
+use crate::output::{FieldValue, RowFields, TableCell, TableColumn, fact};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -27,7 +27,7 @@ alone, the default client ID.";
 /// Show which quotas apply to a client, and for which entity each is defined.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Explain {
+pub(crate) struct QuotaExplainArgs {
     /// The name of the authenticated user
     #[arg(value_name = "USER", add = ArgValueCompleter::new(complete::users))]
     user: String,
@@ -46,18 +46,18 @@ struct Held {
 }
 
 /// Explains it.
-pub(crate) async fn run(explain: Explain, context: &Context) -> Result {
-    let asker = explain.asker();
+pub(crate) async fn run(explain: QuotaExplainArgs, context: &CommandContext) -> Result {
+    let caller = explain.caller();
     let admin = context.admin().await?;
     let listing = admin.describe_quotas(&QuotaFilter::default()).await?;
     let held = limit::ALL.map(|kind| Held {
         kind,
-        by: holding(&listing.quotas, &asker, kind),
+        by: holding(&listing.quotas, &caller, kind),
     });
-    context.output.print(&report(&asker).report(&held))?;
+    context.output.print(&report(&caller).report(&held))?;
     list::tell_unknown(listing.unknown_count);
     let any = |is: &dyn Fn(&Clients) -> bool| listing.quotas.iter().any(|(it, ..)| is(it));
-    if explain.client.is_none() && any(&|clients| asker.may_be_client(clients)) {
+    if explain.client.is_none() && any(&|clients| caller.may_be_client(clients)) {
         context.remark("note: some quotas apply only to certain client ids: see --client");
     }
     if explain.ip.is_none() && any(&|clients| is_named(clients.ip.as_ref())) {
@@ -70,10 +70,10 @@ pub(crate) async fn run(explain: Explain, context: &Context) -> Result {
     Ok(())
 }
 
-impl Explain {
-    fn asker(&self) -> Asker {
+impl QuotaExplainArgs {
+    fn caller(&self) -> QuotaClient {
         let user = self.user.strip_prefix("User:").unwrap_or(&self.user);
-        Asker {
+        QuotaClient {
             user: user.to_owned(),
             client_id: self.client.clone(),
             ip: self.ip.map(|ip| ip.to_string()),
@@ -81,8 +81,8 @@ impl Explain {
     }
 }
 
-fn report(asker: &Asker) -> Rows<'_, Held> {
-    Rows::new(|held: &Held| limit::word(held.kind).to_owned())
+fn report(caller: &QuotaClient) -> RowFields<'_, Held> {
+    RowFields::new(|held: &Held| limit::word(held.kind).to_owned())
         .text("LIMIT", "limit", |held| {
             fact(held.kind.key()).shown(limit::title(held.kind).to_lowercase())
         })
@@ -90,13 +90,13 @@ fn report(asker: &Asker) -> Rows<'_, Held> {
             let limit = held.by.as_ref().map(|(_, limit)| *limit);
             fact(limit.map(limit::number)).shown(limit::cell(held.kind, limit))
         })
-        .column_only(Column::new("FROM"), |held| match &held.by {
-            Some((clients, _)) => Cell::from(rows::name(clients)),
-            None => Cell::from("no quota"),
+        .column_only(TableColumn::new("FROM"), |held| match &held.by {
+            Some((clients, _)) => TableCell::from(rows::name(clients)),
+            None => TableCell::from("no quota"),
         })
-        .column_only(Column::new("COUNTED FOR"), |held| {
+        .column_only(TableColumn::new("COUNTED FOR"), |held| {
             let clients = held.by.as_ref().map(|(clients, _)| clients);
-            Cell::optional(clients.map(|clients| asker.counted_for(clients)))
+            TableCell::optional(clients.map(|clients| caller.counted_for(clients)))
         })
         .json_only("user", |held| held.name(|clients| clients.user.as_ref()))
         .json_only("clientId", |held| {
@@ -107,12 +107,12 @@ fn report(asker: &Asker) -> Rows<'_, Held> {
 
 impl Held {
     /// One of the names of those whom the quota is for.
-    fn name(&self, of: fn(&Clients) -> Option<&Whom>) -> Fact {
+    fn name(&self, of: fn(&Clients) -> Option<&Whom>) -> FieldValue {
         rows::whom(self.by.as_ref().and_then(|(clients, _)| of(clients)))
     }
 }
 
-impl Asker {
+impl QuotaClient {
     /// Whose use is added up: a default is a limit for each one, not for all together.
     fn counted_for(&self, clients: &Clients) -> String {
         let client = self.client_id.as_deref().unwrap_or("each client.id");

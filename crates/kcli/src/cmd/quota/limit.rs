@@ -7,7 +7,7 @@ use security::quota::{Kind, Limit};
 use serde_json::{Value, json};
 
 use crate::nearest::did_you_mean;
-use crate::output::Cell;
+use crate::output::TableCell;
 use crate::quantity;
 
 /// What can be limited, in the order in which it is shown.
@@ -42,10 +42,10 @@ pub(super) fn title(kind: Kind) -> &'static str {
 }
 
 /// Its value in a table, `-` without one. Terminals show bytes with a unit.
-pub(super) fn cell(kind: Kind, limit: Option<Limit>) -> Cell {
+pub(super) fn cell(kind: Kind, limit: Option<Limit>) -> TableCell {
     match (kind, limit.and_then(whole)) {
-        (Kind::Produce | Kind::Fetch, Some(bytes)) => Cell::bytes(Some(bytes)),
-        _ => Cell::optional(limit.map(Limit::get)),
+        (Kind::Produce | Kind::Fetch, Some(bytes)) => TableCell::bytes(Some(bytes)),
+        _ => TableCell::optional(limit.map(Limit::get)),
     }
 }
 
@@ -168,6 +168,9 @@ mod tests {
         let limit = |value| Limit::new(value).expect("a number");
         assert_eq!(number(limit(10_485_760.0)).to_string(), "10485760");
         assert_eq!(number(limit(12.5)).to_string(), "12.5");
-        assert_eq!(cell(Kind::Requests, Some(limit(50.0))), Cell::from("50"));
+        assert_eq!(
+            cell(Kind::Requests, Some(limit(50.0))),
+            TableCell::from("50")
+        );
     }
 }

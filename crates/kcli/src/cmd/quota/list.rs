@@ -4,10 +4,10 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::{QuotaFilter, QuotaMatch};
 
+use super::entity::{self, QuotaEntityOptions, QuotaEntityType};
 use super::rows;
-use super::whom::{self, Kind, More};
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::output::note;
 
@@ -20,19 +20,19 @@ Examples:
 /// List quotas.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct List {
+pub(crate) struct QuotaListArgs {
     /// List only quotas of this entity type: user, client or ip
-    #[arg(value_name = "KIND", value_parser = whom::kind)]
-    kind: Option<Kind>,
+    #[arg(value_name = "KIND", value_parser = entity::kind)]
+    kind: Option<QuotaEntityType>,
     /// List only quotas for this entity name, or `default` for the default quotas
     #[arg(value_name = "NAME", add = ArgValueCompleter::new(complete::users))]
     name: Option<String>,
     #[command(flatten)]
-    more: More,
+    more: QuotaEntityOptions,
 }
 
 /// Lists them.
-pub(crate) async fn run(list: List, context: &Context) -> Result {
+pub(crate) async fn run(list: QuotaListArgs, context: &CommandContext) -> Result {
     let filter = list.filter()?;
     let admin = context.admin().await?;
     let listing = admin.describe_quotas(&filter).await?;
@@ -43,7 +43,7 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
     Ok(())
 }
 
-impl List {
+impl QuotaListArgs {
     fn filter(&self) -> Result<QuotaFilter> {
         let client = self.more.client(self.kind)?.map(QuotaMatch::Only);
         let mut filter = QuotaFilter {
@@ -53,9 +53,9 @@ impl List {
         if let Some(kind) = self.kind {
             let wanted = self.more.wanted(kind, self.name.as_deref())?;
             let of_kind = match kind {
-                Kind::User => &mut filter.user,
-                Kind::Client => &mut filter.client_id,
-                Kind::Ip => &mut filter.ip,
+                QuotaEntityType::User => &mut filter.user,
+                QuotaEntityType::Client => &mut filter.client_id,
+                QuotaEntityType::Ip => &mut filter.ip,
             };
             *of_kind = Some(wanted);
         }

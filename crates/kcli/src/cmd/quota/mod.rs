@@ -7,16 +7,16 @@
 
 mod create;
 mod delete;
+mod entity;
 mod explain;
 mod limit;
 mod list;
 mod precedence;
 mod rows;
-mod whom;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// Verbs on quotas.
@@ -24,19 +24,19 @@ use crate::failure::Result;
 pub(crate) enum Command {
     /// Create or change the quotas of a user, client ID or IP address
     #[command(visible_alias = "set")]
-    Create(create::Create),
+    Create(create::QuotaCreateArgs),
     /// List quotas
     #[command(visible_alias = "ls")]
-    List(list::List),
+    List(list::QuotaListArgs),
     /// Delete quotas, after a preview and a confirmation
     #[command(visible_alias = "rm")]
-    Delete(delete::Delete),
+    Delete(delete::QuotaDeleteArgs),
     /// Show which quotas apply to a client, and for which entity each is defined
-    Explain(explain::Explain),
+    Explain(explain::QuotaExplainArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Create(create) => create::run(create, context).await,
         Command::List(list) => list::run(list, context).await,

@@ -4,7 +4,7 @@ use security::quota::{Clients, Kind, Limit, Quotas};
 
 /// A client, as brokers see it.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Asker {
+pub(super) struct QuotaClient {
     /// The user that has logged in.
     pub(super) user: String,
     /// Its `client.id`; `None` for one that no quota names.
@@ -14,12 +14,16 @@ pub(super) struct Asker {
 }
 
 /// The limit that holds, and whom it was set for.
-pub(super) fn holding(quotas: &Quotas, asker: &Asker, kind: Kind) -> Option<(Clients, Limit)> {
+pub(super) fn holding(
+    quotas: &Quotas,
+    caller: &QuotaClient,
+    kind: Kind,
+) -> Option<(Clients, Limit)> {
     // An empty name is one that no quota names.
     let name = |name: &Option<String>| name.clone().unwrap_or_default();
     match kind.is_of_addresses() {
-        true => quotas.of_address(&name(&asker.ip)),
-        false => quotas.holding(kind, &asker.user, &name(&asker.client_id)),
+        true => quotas.of_address(&name(&caller.ip)),
+        false => quotas.holding(kind, &caller.user, &name(&caller.client_id)),
     }
 }
 
@@ -48,7 +52,7 @@ mod tests {
 
     #[test]
     fn whatever_quotas_there_are_the_first_in_kafkas_order_holds_as_for_brokers() {
-        let asker = Asker {
+        let caller = QuotaClient {
             user: "alice".to_owned(),
             client_id: Some("billing".to_owned()),
             ip: None,
@@ -60,7 +64,7 @@ mod tests {
             for (place, clients) in places.iter().enumerate().filter(|(it, _)| is_set(*it)) {
                 quotas.set(clients, Kind::Produce, limit(1 << place));
             }
-            let found = holding(&quotas, &asker, Kind::Produce);
+            let found = holding(&quotas, &caller, Kind::Produce);
             let expected = (0..ORDER.len()).find(|place| is_set(*place));
             let names = found.as_ref().map(|(clients, _)| name(clients));
             assert_eq!(names.as_deref(), expected.map(|place| ORDER[place]));
@@ -71,9 +75,9 @@ mod tests {
 
     #[test]
     fn quotas_of_others_do_not_hold() {
-        let alice = Asker {
+        let alice = QuotaClient {
             user: "alice".to_owned(),
-            ..Asker::default()
+            ..QuotaClient::default()
         };
         let named = |name: &str| Some(Whom::Named(name.into()));
         let of = |user, client_id, ip| Clients {
@@ -91,10 +95,11 @@ mod tests {
         ] {
             quotas.set(&clients, kind, limit(value));
         }
-        let value = |asker: &Asker, kind| holding(&quotas, asker, kind).map(|(_, limit)| limit);
+        let value =
+            |caller: &QuotaClient, kind| holding(&quotas, caller, kind).map(|(_, limit)| limit);
         assert_eq!(value(&alice, Kind::Requests), limit(3));
         assert_eq!(value(&alice, Kind::Connections), limit(5));
-        let from_here = Asker {
+        let from_here = QuotaClient {
             ip: Some("::1".to_owned()),
             ..alice
         };

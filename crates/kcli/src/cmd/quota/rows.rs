@@ -6,33 +6,35 @@ use security::quota::{Clients, Kind, Limit, Quotas, Whom};
 use serde_json::{Map, Value};
 
 use super::limit;
-use crate::output::{Column, Fact, Rows, fact};
+use crate::output::{FieldValue, RowFields, TableColumn, fact};
 
 /// All limits for the same clients.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Quota {
+pub(super) struct EntityQuotas {
     pub(super) clients: Clients,
     pub(super) limits: BTreeMap<Kind, Limit>,
 }
 
 /// The quotas by whom they are for: users first, then client ids, then addresses.
-pub(super) fn quotas(all: &Quotas) -> Vec<Quota> {
+pub(super) fn quotas(all: &Quotas) -> Vec<EntityQuotas> {
     let mut by_clients: BTreeMap<&Clients, BTreeMap<Kind, Limit>> = BTreeMap::new();
     for (clients, kind, limit) in all.iter() {
         by_clients.entry(clients).or_default().insert(kind, limit);
     }
-    let quotas = by_clients.into_iter().map(|(clients, limits)| Quota {
-        clients: clients.clone(),
-        limits,
-    });
+    let quotas = by_clients
+        .into_iter()
+        .map(|(clients, limits)| EntityQuotas {
+            clients: clients.clone(),
+            limits,
+        });
     let mut quotas: Vec<_> = quotas.collect();
     quotas.sort_by_key(|quota| (quota.clients.user.is_none(), quota.clients.ip.is_some()));
     quotas
 }
 
 /// The columns of quotas, and their keys in JSON.
-pub(super) fn rows<T: 'static>(quota: fn(&T) -> &Quota) -> Rows<'static, T> {
-    let rows = Rows::new(move |row: &T| name(&quota(row).clients))
+pub(super) fn rows<T: 'static>(quota: fn(&T) -> &EntityQuotas) -> RowFields<'static, T> {
+    let rows = RowFields::new(move |row: &T| name(&quota(row).clients))
         .text("USER", "user", move |row| {
             whom(quota(row).clients.user.as_ref())
         })
@@ -46,7 +48,7 @@ pub(super) fn rows<T: 'static>(quota: fn(&T) -> &Quota) -> Rows<'static, T> {
             fact(Value::Object(limits.collect::<Map<_, _>>()))
         });
     limit::ALL.into_iter().fold(rows, |rows, kind| {
-        let column = Column::number(limit::title(kind));
+        let column = TableColumn::number(limit::title(kind));
         rows.column_only(column, move |row| {
             limit::cell(kind, quota(row).limits.get(&kind).copied())
         })
@@ -54,7 +56,7 @@ pub(super) fn rows<T: 'static>(quota: fn(&T) -> &Quota) -> Rows<'static, T> {
 }
 
 /// A name as Kafka's tools write it.
-pub(super) fn whom(whom: Option<&Whom>) -> Fact {
+pub(super) fn whom(whom: Option<&Whom>) -> FieldValue {
     fact(whom.map(text))
 }
 

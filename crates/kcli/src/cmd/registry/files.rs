@@ -7,8 +7,8 @@ use clap::{Args, ValueEnum};
 use schemas::json_text::without_comments;
 use serde_json::{Value, json};
 
-use crate::failure::{Failure, Result};
-use crate::text_file::{self, NotUnicode};
+use crate::failure::{CommandFailure, Result};
+use crate::text_file::{self, NonUnicodePolicy};
 
 /// The largest schema in UTF-16.
 const FILE_BYTES_MAX: u64 = 2_000_000;
@@ -47,8 +47,9 @@ enum Type {
 impl SchemaFile {
     /// The body of a request with this schema.
     pub(super) fn body(&self) -> Result<Value> {
-        let text = read(&self.file)
-            .map_err(|reason| Failure::usage(format!("{}: {reason}", self.file.display())))?;
+        let text = read(&self.file).map_err(|reason| {
+            CommandFailure::usage(format!("{}: {reason}", self.file.display()))
+        })?;
         let kind = self.r#type.unwrap_or_else(|| guess(&self.file, &text));
         Ok(
             json!({ "schemaType": format!("{kind:?}").to_uppercase(), "schema": text, "references": self.references }),
@@ -78,12 +79,12 @@ fn read(path: &Path) -> Result<String, String> {
 
 /// An XML file that declares Latin-1 is converted, and then declares UTF-8.
 fn decode(bytes: &[u8]) -> Result<String, String> {
-    let unicode = text_file::decode(bytes, NotUnicode::Refuse);
+    let unicode = text_file::decode(bytes, NonUnicodePolicy::Refuse);
     // Windows-1252 differs from Latin-1 only in these bytes.
     if unicode.is_ok() || bytes.iter().any(|byte| (0x80..0xa0).contains(byte)) {
         return unicode;
     }
-    let text = text_file::decode(bytes, NotUnicode::ReadAsLatin1)?;
+    let text = text_file::decode(bytes, NonUnicodePolicy::ReadAsLatin1)?;
     let declaration = text.split_once("?>").map(|(declaration, _)| declaration);
     let declaration = declaration.filter(|declaration| declaration.starts_with("<?xml"));
     let encoding = declaration.and_then(|declaration| {

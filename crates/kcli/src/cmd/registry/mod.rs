@@ -1,14 +1,14 @@
 //! `kcli registry`: the schema registry of a Raudal cluster. It is asked through a broker, with kcli's usual login.
 
-mod ask;
 mod files;
+mod registry_client;
 pub(crate) mod schema;
 mod settings;
 mod subject;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// What the registry has.
@@ -23,11 +23,11 @@ pub(crate) enum Command {
     /// Show or set the schema compatibility level
     Config(settings::Config),
     /// Show or set the registry mode: read-write, read-only or import
-    Mode(settings::Mode),
+    Mode(settings::RegistryModeArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Subject(command) => subject::run(command, context).await,
         Command::Schema(command) => schema::run(command, context).await,

@@ -4,11 +4,11 @@ use clap::{Args, Subcommand};
 use inspect::schema_text::{LineChange, differences, of_version, readable};
 use serde_json::{Value, json};
 
-use super::ask::Registry;
 use super::files::SchemaFile;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::output::{Facts, Page, Report, fact, note};
+use super::registry_client::SchemaRegistryClient;
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{CommandReport, ObjectFields, ReportPage, fact, note};
 
 /// Unchanged lines that are shown around a difference.
 const CONTEXT_LINES: usize = 3;
@@ -21,17 +21,17 @@ pub(crate) enum Command {
         after_help = "Examples:\n  kcli registry schema register ciudades-value ciudad.avsc\n  \
                             kcli registry schema register pedidos-value pedido.proto --reference cliente.proto=cliente"
     )]
-    Register(Register),
+    Register(SchemaRegisterArgs),
     /// Print a schema
-    Get(Get),
+    Get(SchemaGetArgs),
     /// Check whether a schema is compatible with a subject; if not, print the reasons and exit with 1
     Check(SchemaFile),
     /// Show the differences between two versions of a subject
-    Diff(Diff),
+    Diff(SchemaDiffArgs),
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Register {
+pub(crate) struct SchemaRegisterArgs {
     #[command(flatten)]
     schema: SchemaFile,
     /// Normalize the schema, so that schemas that differ only in insignificant ordering get the same ID
@@ -40,7 +40,7 @@ pub(crate) struct Register {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Get {
+pub(crate) struct SchemaGetArgs {
     /// The subject
     #[arg(required_unless_present = "id", conflicts_with = "id")]
     subject: Option<String>,
@@ -53,7 +53,7 @@ pub(crate) struct Get {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Diff {
+pub(crate) struct SchemaDiffArgs {
     /// The subject
     subject: String,
     /// The older version [default: the version before the newer one]
@@ -62,21 +62,24 @@ pub(crate) struct Diff {
     to: Option<i64>,
 }
 
-pub(super) async fn run(command: Command, context: &Context) -> Result {
+pub(super) async fn run(command: Command, context: &CommandContext) -> Result {
     let report = match command {
         Command::Register(register) if context.is_dry_run => {
             check(&register.schema, context).await?
         }
         Command::Register(wanted) => register(&wanted, context).await?,
-        Command::Get(wanted) => get(wanted, &Registry::find(context).await?).await?,
+        Command::Get(wanted) => get(wanted, &SchemaRegistryClient::find(context).await?).await?,
         Command::Check(schema) => check(&schema, context).await?,
-        Command::Diff(wanted) => diff(&wanted, &Registry::find(context).await?).await?,
+        Command::Diff(wanted) => diff(&wanted, &SchemaRegistryClient::find(context).await?).await?,
     };
     context.output.print(&report)
 }
 
-async fn register(wanted: &Register, context: &Context) -> Result<Report> {
-    let (body, registry) = (wanted.schema.body()?, Registry::find(context).await?);
+async fn register(wanted: &SchemaRegisterArgs, context: &CommandContext) -> Result<CommandReport> {
+    let (body, registry) = (
+        wanted.schema.body()?,
+        SchemaRegistryClient::find(context).await?,
+    );
     let path = ["subjects", &wanted.schema.subject, "versions"];
     let flags = [("normalize", wanted.normalize), ("warnings", true)];
     let registered = registry.call("POST", &path, &flags, &body).await;
@@ -90,19 +93,27 @@ async fn register(wanted: &Register, context: &Context) -> Result<Report> {
         registered => registered?,
     };
     print_warnings(&version);
-    let facts = Facts::default()
+    let facts = ObjectFields::default()
         .with("subject", "subject", fact(&version["subject"]))
         .with("version", "version", fact(&version["version"]))
         .with("id", "id", fact(&version["id"]))
         .with("type", "schemaType", fact(&body["schemaType"]));
     let (json, shown) = facts.into_parts();
-    Ok(Report::new(&json, Page::default().facts(shown)))
+    Ok(CommandReport::new(
+        &json,
+        ReportPage::default().facts(shown),
+    ))
 }
 
-async fn check(schema: &SchemaFile, context: &Context) -> Result<Report> {
+async fn check(schema: &SchemaFile, context: &CommandContext) -> Result<CommandReport> {
     let body = schema.body()?;
-    verdict(&Registry::find(context).await?, &schema.subject, &body).await?;
-    Ok(Report::new(
+    verdict(
+        &SchemaRegistryClient::find(context).await?,
+        &schema.subject,
+        &body,
+    )
+    .await?;
+    Ok(CommandReport::new(
         &json!({ "isCompatible": true }),
         format!("{} would accept this schema\n", schema.subject),
     ))
@@ -117,7 +128,7 @@ fn print_warnings(response: &Value) {
 }
 
 /// Fails with a hint for each reason why the subject would not take the schema.
-async fn verdict(registry: &Registry, subject: &str, body: &Value) -> Result {
+async fn verdict(registry: &SchemaRegistryClient, subject: &str, body: &Value) -> Result {
     let path = ["compatibility", "subjects", subject, "versions"];
     let verdict = registry
         .call(
@@ -147,12 +158,12 @@ async fn verdict(registry: &Registry, subject: &str, body: &Value) -> Result {
             .replacen(": '", ": ", 1)
     };
     Err(messages.map(plain).fold(
-        Failure::failed(format!("{subject} does not accept this schema")),
-        Failure::hint,
+        CommandFailure::failed(format!("{subject} does not accept this schema")),
+        CommandFailure::hint,
     ))
 }
 
-async fn get(wanted: Get, registry: &Registry) -> Result<Report> {
+async fn get(wanted: SchemaGetArgs, registry: &SchemaRegistryClient) -> Result<CommandReport> {
     let shown = match (wanted.id, wanted.subject) {
         (Some(id), _) => {
             registry
@@ -169,13 +180,13 @@ async fn get(wanted: Get, registry: &Registry) -> Result<Report> {
             registry.get(&path, &[]).await?
         }
     };
-    Ok(Report::new(
+    Ok(CommandReport::new(
         &shown,
         harmless(&readable(shown["schema"].as_str().unwrap_or_default())),
     ))
 }
 
-async fn diff(wanted: &Diff, registry: &Registry) -> Result<Report> {
+async fn diff(wanted: &SchemaDiffArgs, registry: &SchemaRegistryClient) -> Result<CommandReport> {
     let subject = wanted.subject.as_str();
     let numbers = registry
         .get(&["subjects", subject, "versions"], &[])
@@ -189,8 +200,8 @@ async fn diff(wanted: &Diff, registry: &Registry) -> Result<Report> {
     };
     let to = wanted.to.or(numbers().max()).unwrap_or_default();
     let from = wanted.from.or(numbers().filter(|it| *it < to).max());
-    let from =
-        from.ok_or_else(|| Failure::failed(format!("{subject} has no version before {to}")))?;
+    let from = from
+        .ok_or_else(|| CommandFailure::failed(format!("{subject} has no version before {to}")))?;
     let text = async |number: i64| {
         let path = ["subjects", subject, "versions", &number.to_string()];
         registry
@@ -215,7 +226,7 @@ async fn diff(wanted: &Diff, registry: &Registry) -> Result<Report> {
             LineChange::Added => ["+ ", &line.text, "\n"],
         });
     }
-    Ok(Report::new(
+    Ok(CommandReport::new(
         &json!({ "subject": subject, "from": from, "to": to, "lines": lines }),
         harmless(&shown),
     ))

@@ -4,10 +4,10 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use serde_json::{Value, json};
 
-use super::ask::Registry;
-use crate::context::Context;
+use super::registry_client::SchemaRegistryClient;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::Report;
+use crate::output::CommandReport;
 
 const LEVELS: [&str; 7] = [
     "backward",
@@ -45,7 +45,7 @@ pub(crate) struct Config {
 
 /// Show or set the registry mode: read-write, read-only or import.
 #[derive(Debug, Args)]
-pub(crate) struct Mode {
+pub(crate) struct RegistryModeArgs {
     #[command(flatten)]
     scope: Scope,
     /// The new mode. In import mode, schemas are registered with their existing IDs
@@ -56,12 +56,12 @@ pub(crate) struct Mode {
     force: bool,
 }
 
-pub(super) async fn config(wanted: Config, context: &Context) -> Result {
+pub(super) async fn config(wanted: Config, context: &CommandContext) -> Result {
     let names = ["config", "compatibility", "compatibilityLevel"];
     apply(names, &wanted.scope, wanted.set, false, context).await
 }
 
-pub(super) async fn mode(wanted: Mode, context: &Context) -> Result {
+pub(super) async fn mode(wanted: RegistryModeArgs, context: &CommandContext) -> Result {
     apply(
         ["mode"; 3],
         &wanted.scope,
@@ -79,9 +79,9 @@ async fn apply(
     scope: &Scope,
     new: Option<String>,
     is_forced: bool,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result {
-    let registry = Registry::find(context).await?;
+    let registry = SchemaRegistryClient::find(context).await?;
     let path: Vec<&str> = [route]
         .into_iter()
         .chain(scope.subject.as_deref())
@@ -103,7 +103,7 @@ async fn apply(
     }
     let now = registry.get(&path, &[("defaultToGlobal", true)]).await?;
     let word = now[answered].as_str().unwrap_or_default();
-    context.output.print(&Report::new(
+    context.output.print(&CommandReport::new(
         &json!({ "subject": scope.subject, changed: word }),
         format!("{word}\n"),
     ))

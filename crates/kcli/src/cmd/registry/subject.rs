@@ -3,11 +3,11 @@
 use clap::{Args, Subcommand};
 use serde_json::Value;
 
-use super::ask::Registry;
-use crate::context::Context;
+use super::registry_client::SchemaRegistryClient;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::items::{self, Item};
-use crate::output::{Rows, fact};
+use crate::items::{self, ItemResult};
+use crate::output::{RowFields, fact};
 
 /// Verbs on subjects.
 #[derive(Debug, Subcommand)]
@@ -27,11 +27,11 @@ pub(crate) enum Command {
     /// Delete subjects or one version. Without --permanent this is a soft delete, and records that use the schemas
     /// stay readable
     #[command(visible_alias = "rm")]
-    Delete(Delete),
+    Delete(SubjectDeleteArgs),
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Delete {
+pub(crate) struct SubjectDeleteArgs {
     /// The subjects to delete
     #[arg(required = true, value_name = "SUBJECT")]
     subjects: Vec<String>,
@@ -43,9 +43,9 @@ pub(crate) struct Delete {
     permanent: bool,
 }
 
-pub(super) async fn run(command: Command, context: &Context) -> Result {
-    let registry = Registry::find(context).await?;
-    let rows = Rows::new(|it: &Value| it["subject"].as_str().unwrap_or_default().to_owned())
+pub(super) async fn run(command: Command, context: &CommandContext) -> Result {
+    let registry = SchemaRegistryClient::find(context).await?;
+    let rows = RowFields::new(|it: &Value| it["subject"].as_str().unwrap_or_default().to_owned())
         .text("SUBJECT", "subject", |it| fact(&it["subject"]))
         .number("VERSION", "version", |it| fact(&it["version"]))
         .number("ID", "id", |it| fact(&it["id"]))
@@ -92,7 +92,11 @@ pub(super) async fn run(command: Command, context: &Context) -> Result {
     context.output.print(&report)
 }
 
-async fn delete(wanted: &Delete, registry: &Registry, context: &Context) -> Result {
+async fn delete(
+    wanted: &SubjectDeleteArgs,
+    registry: &SchemaRegistryClient,
+    context: &CommandContext,
+) -> Result {
     let number = wanted.version.map(|it| it.to_string());
     if !context.is_dry_run {
         let which = number
@@ -133,8 +137,8 @@ async fn delete(wanted: &Delete, registry: &Registry, context: &Context) -> Resu
             }
         };
         items.push(outcome.map_or_else(
-            |failure| Item::failed(subject, failure),
-            |done| Item::done(subject, done),
+            |failure| ItemResult::failed(subject, failure),
+            |done| ItemResult::done(subject, done),
         ));
     }
     items::finish(context, "SUBJECT", &items)

@@ -8,7 +8,7 @@ use rcgen::{
     ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, date_time_ymd,
 };
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The files of an issuer: its certificate, which everyone may have, and its key.
 pub(super) const CERTIFICATE: &str = "ca.pem";
@@ -19,20 +19,20 @@ const ISSUER_YEARS: i32 = 10;
 const NODE_YEARS: i32 = 2;
 
 /// Issues certificates for one cluster.
-pub(super) struct Authority {
+pub(super) struct CertificateAuthority {
     issuer: Issuer<'static, KeyPair>,
 }
 
 /// A new issuer, and its files.
-pub(super) struct Founded {
-    pub(super) authority: Authority,
+pub(super) struct GeneratedAuthority {
+    pub(super) authority: CertificateAuthority,
     pub(super) certificate: String,
     pub(super) key: String,
 }
 
-impl Authority {
+impl CertificateAuthority {
     /// Makes a new issuer.
-    pub(super) fn found() -> Result<Founded> {
+    pub(super) fn found() -> Result<GeneratedAuthority> {
         let mut params = CertificateParams::default();
         params.distinguished_name = named("raudal cluster");
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -42,7 +42,7 @@ impl Authority {
         let key_text = key.serialize_pem();
         let issuer = CertifiedIssuer::self_signed(params, key).map_err(|error| failed(&error))?;
         let certificate = issuer.pem();
-        Ok(Founded {
+        Ok(GeneratedAuthority {
             authority: Self::of(&certificate, &key_text)?,
             certificate,
             key: key_text,
@@ -54,7 +54,7 @@ impl Authority {
         let read = |name: &str| {
             let path = dir.join(name);
             std::fs::read_to_string(&path).map_err(|error| {
-                Failure::failed(format!("{}: {error}", path.display()))
+                CommandFailure::failed(format!("{}: {error}", path.display()))
                     .hint("use --dir to specify the directory that `kcli security init` created")
             })
         };
@@ -100,6 +100,6 @@ fn in_years(years: i32) -> time::OffsetDateTime {
     date_time_ymd(i32::from(now.year()) + years, month, day)
 }
 
-fn failed(error: &rcgen::Error) -> Failure {
-    Failure::failed(format!("cannot generate a certificate: {error}"))
+fn failed(error: &rcgen::Error) -> CommandFailure {
+    CommandFailure::failed(format!("cannot generate a certificate: {error}"))
 }

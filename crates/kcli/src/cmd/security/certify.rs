@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::authority::{Authority, CERTIFICATE};
+use super::authority::{CERTIFICATE, CertificateAuthority};
 use super::files::node_name;
 use super::write::write;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -22,7 +22,7 @@ to super.users on every node.";
 
 /// Issue a TLS certificate from the CA that `init` created, for a new node or as a renewal.
 #[derive(Debug, Args)]
-pub(crate) struct Certify {
+pub(crate) struct SecurityCertifyArgs {
     /// The node ID
     #[arg(value_name = "ID")]
     id: usize,
@@ -35,13 +35,13 @@ pub(crate) struct Certify {
 }
 
 /// Writes the certificate into the node's folder.
-pub(super) fn run(certify: &Certify, context: &Context) -> Result {
-    let authority = Authority::read(&certify.dir)?;
+pub(super) fn run(certify: &SecurityCertifyArgs, context: &CommandContext) -> Result {
+    let authority = CertificateAuthority::read(&certify.dir)?;
     let name = node_name(certify.id);
     let dir = certify.dir.join(&name);
     let path = dir.join("node.pem");
     if context.is_dry_run {
-        let item = Item::done(path.display().to_string(), "would be written");
+        let item = ItemResult::done(path.display().to_string(), "would be written");
         return items::finish(context, "FILE", &[item]);
     }
     let mut hosts = certify.hosts.clone();
@@ -49,6 +49,6 @@ pub(super) fn run(certify: &Certify, context: &Context) -> Result {
     let identity = authority.certify(&name, &hosts)?;
     std::fs::create_dir_all(&dir)
         .and_then(|()| std::fs::copy(certify.dir.join(CERTIFICATE), dir.join(CERTIFICATE)))
-        .map_err(|error| Failure::failed(format!("{}: {error}", dir.display())))?;
+        .map_err(|error| CommandFailure::failed(format!("{}: {error}", dir.display())))?;
     items::finish(context, "FILE", &[write(&path, &identity)?])
 }

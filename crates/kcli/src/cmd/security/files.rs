@@ -6,7 +6,7 @@ use std::fmt::{Display, Write as _};
 pub(super) const ADMIN: &str = "admin";
 
 /// A node whose files are written.
-pub(crate) struct Member {
+pub(crate) struct SecuredNode {
     /// `node.id`.
     pub(crate) id: i32,
     /// By what clients and other nodes reach it.
@@ -34,9 +34,9 @@ pub(crate) struct BrokerPorts {
 }
 
 /// A cluster whose files are written.
-pub(super) struct Plan<'a> {
+pub(super) struct SecuredClusterPlan<'a> {
     /// Its nodes.
-    pub(super) members: &'a [Member],
+    pub(super) members: &'a [SecuredNode],
     /// The administrator's password.
     pub(super) password: &'a str,
     /// What the passwords of delegation tokens follow from.
@@ -48,7 +48,7 @@ pub(super) fn node_name(id: impl Display) -> String {
     format!("node-{id}")
 }
 
-impl Member {
+impl SecuredNode {
     /// A listener of this name, as `listeners` has it, or `advertised.listeners`.
     fn listener(&self, name: &str, host: &str, port: u16) -> String {
         format!("{name}://{}:{port}", in_address(host))
@@ -64,9 +64,9 @@ impl Member {
     }
 }
 
-impl Plan<'_> {
+impl SecuredClusterPlan<'_> {
     /// `server.properties` of a node.
-    pub(super) fn node(&self, node: &Member) -> String {
+    pub(super) fn node(&self, node: &SecuredNode) -> String {
         let voters = self.members.iter().filter_map(|it| {
             let host = in_address(&it.host);
             Some(format!("{}@{host}:{}", it.id, it.controller?))
@@ -169,7 +169,7 @@ listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.pl
 }
 
 /// What a broker tells of itself, and where it meets the others.
-fn advertised(node: &Member, ports: BrokerPorts) -> String {
+fn advertised(node: &SecuredNode, ports: BrokerPorts) -> String {
     format!(
         "advertised.listeners={},{}\ninter.broker.listener.name=INTERNAL\n",
         node.listener("CLIENTS", &node.host, ports.clients),
@@ -188,13 +188,13 @@ fn in_address(host: &str) -> String {
 #[cfg(test)]
 mod tests {
     use config::Properties;
-    use config::server::{ServerConfig, Surroundings};
+    use config::server::{ServerConfig, StartupContext};
 
     use super::*;
 
     /// A node with both roles, unless the test takes one away.
-    fn member(id: i32, host: &str) -> Member {
-        Member {
+    fn member(id: i32, host: &str) -> SecuredNode {
+        SecuredNode {
             id,
             host: host.to_owned(),
             bind: "",
@@ -217,26 +217,26 @@ mod tests {
             member(3, "fd00::3"),
         ];
         let apart = [
-            Member {
+            SecuredNode {
                 controller: None,
                 bind: "127.0.0.1",
                 ..member(1, "127.0.0.1")
             },
-            Member {
+            SecuredNode {
                 broker: None,
                 bind: "127.0.0.1",
                 ..member(101, "127.0.0.1")
             },
         ];
         for members in [&of_both[..], &apart] {
-            let plan = Plan {
+            let plan = SecuredClusterPlan {
                 members,
                 password: "secret-of-the-admin",
                 token_secret: "secret-of-the-tokens",
             };
             for node in members {
                 let properties = Properties::parse(&plan.node(node)).expect("a properties file");
-                let surroundings = Surroundings {
+                let surroundings = StartupContext {
                     host_name: "here".to_owned(),
                     has_file: true,
                 };
@@ -246,7 +246,7 @@ mod tests {
                 assert_eq!(access.super_users.len(), 1 + members.len());
                 let idle = config.properties.iter();
                 let idle: Vec<_> = idle
-                    .filter_map(|(key, _)| Some((key.to_owned(), config.why_idle(key)?)))
+                    .filter_map(|(key, _)| Some((key.to_owned(), config.why_ignored(key)?)))
                     .collect();
                 assert!(idle.is_empty(), "{idle:?}");
             }
@@ -255,11 +255,11 @@ mod tests {
 
     #[test]
     fn the_administrators_file_has_everything_in_it() {
-        let apart = Member {
+        let apart = SecuredNode {
             broker: None,
             ..member(101, "c")
         };
-        let plan = Plan {
+        let plan = SecuredClusterPlan {
             members: &[member(1, "a"), member(2, "b"), apart],
             password: "secret",
             token_secret: "another secret",

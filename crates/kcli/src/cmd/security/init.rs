@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::files::{BrokerPorts, Member, node_name};
-use super::found::write_all;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use super::cluster_setup::write_all;
+use super::files::{BrokerPorts, SecuredNode, node_name};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -27,7 +27,7 @@ Keep ca.key secret: anyone who has it can issue node certificates.";
 
 /// Generate TLS certificates, each node's server.properties and admin credentials for a new cluster.
 #[derive(Debug, Args)]
-pub(crate) struct Init {
+pub(crate) struct SecurityInitArgs {
     /// The host name or IP address of each node, as clients and other nodes reach it
     #[arg(value_name = "HOST", required = true)]
     hosts: Vec<String>,
@@ -43,11 +43,11 @@ pub(crate) struct Init {
 }
 
 /// Writes all files.
-pub(super) fn run(init: &Init, context: &Context) -> Result {
+pub(super) fn run(init: &SecurityInitArgs, context: &CommandContext) -> Result {
     check(&init.hosts)?;
     if init.dir.try_exists()? {
         let dir = init.dir.display();
-        return Err(Failure::failed(format!("{dir} already exists")).hint(
+        return Err(CommandFailure::failed(format!("{dir} already exists")).hint(
             "specify another directory with --dir; `kcli security certify` adds a node to this one",
         ));
     }
@@ -56,7 +56,8 @@ pub(super) fn run(init: &Init, context: &Context) -> Result {
         .into_iter()
         .map(|node| init.dir.join(node_name(node.id)));
     if context.is_dry_run {
-        let would = |path: PathBuf| Item::done(path.display().to_string(), "would be written");
+        let would =
+            |path: PathBuf| ItemResult::done(path.display().to_string(), "would be written");
         let files = folders.map(|dir| dir.join("server.properties")).map(would);
         return items::finish(context, "FILE", &files.collect::<Vec<_>>());
     }
@@ -73,24 +74,24 @@ fn check(hosts: &[String]) -> Result {
         let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | ':' | '_');
         if host.is_empty() || !host.chars().all(is_name) {
             let message = format!("{host:?} is neither a host name nor an IP address");
-            return Err(Failure::usage(message)
+            return Err(CommandFailure::usage(message)
                 .hint("specify it without a protocol, such as kafka-1.example.com"));
         }
         let is_address = host.parse::<std::net::IpAddr>().is_ok();
         if host.contains(':') && !is_address {
             let message = format!("{host} includes a port, but the ports are always 9092 to 9094");
-            return Err(Failure::usage(message).hint("omit the port"));
+            return Err(CommandFailure::usage(message).hint("omit the port"));
         }
         if hosts[..place].contains(host) {
-            return Err(Failure::usage(format!("{host} is specified twice")));
+            return Err(CommandFailure::usage(format!("{host} is specified twice")));
         }
     }
     Ok(())
 }
 
-impl Init {
-    fn members(&self) -> Vec<Member> {
-        let members = (1..).zip(&self.hosts).map(|(id, host)| Member {
+impl SecurityInitArgs {
+    fn members(&self) -> Vec<SecuredNode> {
+        let members = (1..).zip(&self.hosts).map(|(id, host)| SecuredNode {
             id,
             host: host.clone(),
             bind: "",

@@ -5,8 +5,8 @@ use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-use crate::failure::{Failure, Result};
-use crate::items::Item;
+use crate::failure::{CommandFailure, Result};
+use crate::items::ItemResult;
 
 /// Writes a file that only its owner may read, because most of them have keys or passwords. A file of that name, which
 /// others may read, gives way to it.
@@ -14,7 +14,7 @@ use crate::items::Item;
     clippy::disallowed_methods,
     reason = "storage::disk is for the files that the broker writes itself"
 )]
-pub(super) fn write(path: &Path, text: &str) -> Result<Item> {
+pub(super) fn write(path: &Path, text: &str) -> Result<ItemResult> {
     let mut options = OpenOptions::new();
     options.write(true).mode(0o600).create_new(true);
     let mut new = path.as_os_str().to_owned();
@@ -28,7 +28,7 @@ pub(super) fn write(path: &Path, text: &str) -> Result<Item> {
         .and_then(|()| std::fs::rename(&new, path));
     let shown = path.display().to_string();
     match written {
-        Ok(()) => Ok(Item::done(shown, "written")),
-        Err(error) => Err(Failure::failed(format!("{shown}: {error}"))),
+        Ok(()) => Ok(ItemResult::done(shown, "written")),
+        Err(error) => Err(CommandFailure::failed(format!("{shown}: {error}"))),
     }
 }

@@ -8,13 +8,13 @@ use client::admin::{DelegationToken, NewToken};
 use security::Principal;
 use serde_json::json;
 
-use super::words;
+use super::parse;
 use crate::bytes_text::base64;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::items::{self, Item};
-use crate::output::{Facts, Page, Report, fact};
-use crate::{complete, when};
+use crate::items::{self, ItemResult};
+use crate::output::{CommandReport, ObjectFields, ReportPage, fact};
+use crate::{complete, time_spec};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -28,32 +28,32 @@ then with `kcli token renew`. If the brokers enable only SCRAM-SHA-256, set sasl
 /// Create a delegation token and print its secret once.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Create {
+pub(crate) struct TokenCreateArgs {
     /// The token's owner, whose permissions the token grants [default: the authenticated user]
-    #[arg(long, value_name = "USER", value_parser = words::user, add = ArgValueCompleter::new(complete::users))]
+    #[arg(long, value_name = "USER", value_parser = parse::user, add = ArgValueCompleter::new(complete::users))]
     owner: Option<Principal>,
     /// A user who may renew and expire the token, in addition to its owner; may be repeated
     #[arg(
         long,
         value_name = "USER",
         value_delimiter = ',',
-        value_parser = words::user,
+        value_parser = parse::user,
         add = ArgValueCompleter::new(complete::users)
     )]
     renewer: Vec<Principal>,
     /// The maximum lifetime, up to which the token can be renewed, such as 12h or 7d [default: the brokers' limit]
-    #[arg(long, value_name = "TIME", value_parser = when::duration)]
+    #[arg(long, value_name = "TIME", value_parser = time_spec::duration)]
     lifetime: Option<Duration>,
 }
 
 /// Makes it.
-pub(crate) async fn run(create: Create, context: &Context) -> Result {
+pub(crate) async fn run(create: TokenCreateArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     if context.is_dry_run {
         // Who may not have a token learns it here, too.
         admin.describe_tokens(Some(&[])).await?;
         let owner = create.owner.as_ref().map(Principal::name);
-        let item = Item::done(owner.unwrap_or("yourself"), "would be created");
+        let item = ItemResult::done(owner.unwrap_or("yourself"), "would be created");
         return items::finish(context, "TOKEN FOR", &[item]);
     }
     let token = NewToken {
@@ -74,7 +74,7 @@ pub(crate) async fn run(create: Create, context: &Context) -> Result {
     Ok(())
 }
 
-fn report(token: &DelegationToken) -> Report {
+fn report(token: &DelegationToken) -> CommandReport {
     let secret = base64(token.hmac.as_bytes());
     let properties = [
         ("sasl.mechanism", "SCRAM-SHA-512".to_owned()),
@@ -92,20 +92,24 @@ fn report(token: &DelegationToken) -> Report {
         .map(|(key, value)| format!("{key}={value}\n"));
     let properties = properties.map(|(key, value)| (key.to_owned(), json!(value)));
     let renewers: Vec<_> = token.renewers.iter().map(Principal::name).collect();
-    let facts = Facts::default()
+    let facts = ObjectFields::default()
         .with("token", "token", fact(&token.id))
         .with("secret", "hmac", fact(&secret))
         .with("owner", "owner", fact(token.owner.name()))
         .with("renewers", "renewers", fact(renewers))
-        .with("expires", "expires", fact(when::display(token.expires_ms)))
+        .with(
+            "expires",
+            "expires",
+            fact(time_spec::display(token.expires_ms)),
+        )
         .with(
             "renewable until",
             "renewableUntil",
-            fact(when::display(token.ends_ms)),
+            fact(time_spec::display(token.ends_ms)),
         )
         .json_only("properties", fact(serde_json::Map::from_iter(properties)));
     let (json, facts) = facts.into_parts();
-    let page = Page::default().facts(facts);
+    let page = ReportPage::default().facts(facts);
     let page = page.title("for the client's properties file");
-    Report::new(&json, page.followed_by(Page::from(lines.concat())))
+    CommandReport::new(&json, page.followed_by(ReportPage::from(lines.concat())))
 }

@@ -3,16 +3,16 @@
 use clap::Args;
 use types::ErrorCode;
 
-use super::find::Visible;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use super::find::VisibleTokens;
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 const GONE: ErrorCode = ErrorCode::DelegationTokenNotFound;
 
 /// Expire delegation tokens immediately, so that clients can no longer authenticate with them.
 #[derive(Debug, Args)]
-pub(crate) struct Delete {
+pub(crate) struct TokenDeleteArgs {
     /// The token IDs
     #[arg(required = true, value_name = "TOKEN")]
     tokens: Vec<String>,
@@ -22,20 +22,20 @@ pub(crate) struct Delete {
 }
 
 /// Asks, and ends them.
-pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
+pub(crate) async fn run(delete: TokenDeleteArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let visible = Visible::ask(&admin).await?;
+    let visible = VisibleTokens::ask(&admin).await?;
     let (mut items, mut found) = (Vec::new(), Vec::new());
     for id in &delete.tokens {
         match visible.find(id) {
             Ok(hmac) => found.push((id, hmac)),
-            Err(_) if delete.if_exists => items.push(Item::done(id, "absent")),
-            Err(failure) => items.push(Item::failed(id, failure)),
+            Err(_) if delete.if_exists => items.push(ItemResult::done(id, "absent")),
+            Err(failure) => items.push(ItemResult::failed(id, failure)),
         }
     }
     if context.is_dry_run {
         let all = found.iter();
-        items.extend(all.map(|(id, _)| Item::done(*id, "would be deleted")));
+        items.extend(all.map(|(id, _)| ItemResult::done(*id, "would be deleted")));
         return items::finish(context, "TOKEN", &items);
     }
     if !found.is_empty() {
@@ -47,12 +47,12 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
     }
     for (id, hmac) in found {
         items.push(match admin.expire_token(hmac, None).await {
-            Ok(()) => Item::done(id, "deleted"),
+            Ok(()) => ItemResult::done(id, "deleted"),
             // This broker had not heard of its end.
             Err(error) if delete.if_exists && error.code() == Some(GONE) => {
-                Item::done(id, "absent")
+                ItemResult::done(id, "absent")
             }
-            Err(error) => Item::failed(id, Failure::from(error).at(id)),
+            Err(error) => ItemResult::failed(id, CommandFailure::from(error).at(id)),
         });
     }
     items::finish(context, "TOKEN", &items)

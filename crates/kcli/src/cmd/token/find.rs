@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use client::Admin;
 use client::admin::TokenHmac;
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The tokens that the caller may see.
-pub(super) struct Visible(BTreeMap<String, TokenHmac>);
+pub(super) struct VisibleTokens(BTreeMap<String, TokenHmac>);
 
-impl Visible {
+impl VisibleTokens {
     /// Asks for them.
     pub(super) async fn ask(admin: &Admin) -> Result<Self> {
         let tokens = admin.describe_tokens(None).await?.into_iter();
@@ -22,7 +22,7 @@ impl Visible {
         self.0.get(id).ok_or_else(|| {
             let message =
                 format!("token {id} has expired, does not exist, or is not visible to this user");
-            Failure::failed(message).hint("see `kcli token list`")
+            CommandFailure::failed(message).hint("see `kcli token list`")
         })
     }
 }

@@ -5,36 +5,36 @@ use clap_complete::ArgValueCompleter;
 use client::admin::DelegationToken;
 use security::Principal;
 
-use super::words;
-use crate::context::Context;
+use super::parse;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Rows, fact};
-use crate::{complete, when};
+use crate::output::{RowFields, fact};
+use crate::{complete, time_spec};
 
 /// List the delegation tokens that you own, may renew, or may describe according to the ACLs.
 #[derive(Debug, Args)]
 #[command(
     after_help = "To list another user's tokens: kcli acl create YOU describe-tokens user OWNER"
 )]
-pub(crate) struct List {
+pub(crate) struct TokenListArgs {
     /// List only tokens that this user owns or may renew; may be repeated
     #[arg(
         long,
         value_name = "USER",
         value_delimiter = ',',
-        value_parser = words::user,
+        value_parser = parse::user,
         add = ArgValueCompleter::new(complete::users)
     )]
     user: Vec<Principal>,
 }
 
 /// Lists them, without their secrets.
-pub(crate) async fn run(list: List, context: &Context) -> Result {
+pub(crate) async fn run(list: TokenListArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let users = Some(&*list.user).filter(|users| !users.is_empty());
     let tokens = admin.describe_tokens(users).await?;
-    let time = |ms| fact(when::display(ms));
-    let rows = Rows::new(|token: &DelegationToken| token.id.clone())
+    let time = |ms| fact(time_spec::display(ms));
+    let rows = RowFields::new(|token: &DelegationToken| token.id.clone())
         .text("TOKEN", "token", |token| fact(&token.id))
         .text("OWNER", "owner", |token| fact(token.owner.name()))
         .text("RENEWERS", "renewers", |token| {

@@ -4,31 +4,31 @@ mod create;
 mod delete;
 mod find;
 mod list;
+mod parse;
 mod renew;
-mod words;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// Verbs on tokens.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Create a delegation token and print its secret once
-    Create(create::Create),
+    Create(create::TokenCreateArgs),
     /// List delegation tokens
     #[command(visible_alias = "ls")]
-    List(list::List),
+    List(list::TokenListArgs),
     /// Renew delegation tokens to extend their expiry time
-    Renew(renew::Renew),
+    Renew(renew::TokenRenewArgs),
     /// Expire delegation tokens immediately
     #[command(visible_alias = "rm")]
-    Delete(delete::Delete),
+    Delete(delete::TokenDeleteArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Create(create) => create::run(create, context).await,
         Command::List(list) => list::run(list, context).await,

@@ -5,14 +5,14 @@ use clap_complete::ArgValueCompleter;
 use client::metadata::Topic;
 
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 use crate::topics;
 
 /// Add partitions to a topic. Records with a given key may then go to a different partition than before.
 #[derive(Debug, Args)]
-pub(crate) struct AddPartitions {
+pub(crate) struct TopicAddPartitionsArgs {
     /// The topic
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
@@ -33,9 +33,9 @@ pub(crate) struct AddPartitions {
 }
 
 /// Adds partitions.
-pub(crate) async fn run(add: AddPartitions, context: &Context) -> Result {
+pub(crate) async fn run(add: TopicAddPartitionsArgs, context: &CommandContext) -> Result {
     if let Some(bare) = add.bare {
-        return Err(Failure::usage(format!(
+        return Err(CommandFailure::usage(format!(
             "{bare} is ambiguous: it could be the new total or the number of partitions to add"
         ))
         .hint(format!("specify --to {bare} or --by {bare}")));
@@ -47,14 +47,16 @@ pub(crate) async fn run(add: AddPartitions, context: &Context) -> Result {
         (Some(total), _) => total,
         (None, Some(more)) => before + more,
         (None, None) => {
-            return Err(Failure::usage("no partition count specified").hint(format!(
-                "{} has {before}; specify --to TOTAL or --by MORE",
-                add.topic
-            )));
+            return Err(
+                CommandFailure::usage("no partition count specified").hint(format!(
+                    "{} has {before}; specify --to TOTAL or --by MORE",
+                    add.topic
+                )),
+            );
         }
     };
-    let total =
-        i32::try_from(after).map_err(|_e| Failure::usage("the partition count is too large"))?;
+    let total = i32::try_from(after)
+        .map_err(|_e| CommandFailure::usage("the partition count is too large"))?;
     admin
         .create_partitions(&add.topic, total, context.is_dry_run)
         .await?;
@@ -67,7 +69,7 @@ pub(crate) async fn run(add: AddPartitions, context: &Context) -> Result {
     } else {
         "grown"
     };
-    let item = Item::done(add.topic, result)
+    let item = ItemResult::done(add.topic, result)
         .with("BEFORE", before)
         .with("AFTER", after);
     items::finish(context, "TOPIC", &[item])?;

@@ -5,13 +5,13 @@ use clap_complete::ArgValueCompleter;
 use client::admin::{CreatedTopic, NewTopic};
 use client::metadata::Topic;
 use client::{Admin, Error};
-use config::Scope;
+use config::ConfigKeyScope;
 use types::ErrorCode;
 
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 use crate::nearest::did_you_mean;
 use crate::topics::{self, config_value};
 
@@ -25,7 +25,7 @@ Examples:
 /// Create topics.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Create {
+pub(crate) struct TopicCreateArgs {
     /// The names of the topics to create
     #[arg(required = true, value_name = "TOPIC")]
     topics: Vec<String>,
@@ -66,7 +66,7 @@ pub(crate) struct Create {
 type Assignment = Vec<Vec<i32>>;
 
 /// Creates them.
-pub(crate) async fn run(create: Create, context: &Context) -> Result {
+pub(crate) async fn run(create: TopicCreateArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let topics: Vec<NewTopic> = create
         .topics
@@ -85,21 +85,21 @@ pub(crate) async fn run(create: Create, context: &Context) -> Result {
                 }
                 item(&created, context.is_dry_run)
             }
-            Err(error) if create.accepts(&error) => Item::done(name, "exists"),
-            Err(error) => Item::failed(name, create.explain(&admin, error).await),
+            Err(error) if create.accepts(&error) => ItemResult::done(name, "exists"),
+            Err(error) => ItemResult::failed(name, create.explain(&admin, error).await),
         });
     }
     items::finish(context, "TOPIC", &items)
 }
 
-fn item(created: &CreatedTopic, is_dry_run: bool) -> Item {
+fn item(created: &CreatedTopic, is_dry_run: bool) -> ItemResult {
     let result = if is_dry_run {
         "would be created"
     } else {
         "created"
     };
     let count = |n: i32| (n >= 0).then_some(n);
-    Item::done(created.name.as_str(), result)
+    ItemResult::done(created.name.as_str(), result)
         .with("PARTITIONS", count(created.partition_count))
         .with("REPLICAS", count(created.replication_factor.into()))
         .with(
@@ -108,7 +108,7 @@ fn item(created: &CreatedTopic, is_dry_run: bool) -> Item {
         )
 }
 
-impl Create {
+impl TopicCreateArgs {
     fn topic(&self, name: &str) -> NewTopic {
         NewTopic {
             name: name.to_owned(),
@@ -123,8 +123,8 @@ impl Create {
         self.if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists)
     }
 
-    async fn explain(&self, admin: &Admin, error: Error) -> Failure {
-        let mut failure = Failure::from(error);
+    async fn explain(&self, admin: &Admin, error: Error) -> CommandFailure {
+        let mut failure = CommandFailure::from(error);
         match failure.code() {
             Some(ErrorCode::InvalidReplicationFactor | ErrorCode::InvalidReplicaAssignment) => {
                 failure.hints.extend(self.replication_hint(admin).await);
@@ -164,7 +164,7 @@ impl Create {
     }
 
     /// Warns about replicas on brokers that are down: the topic is created all the same.
-    async fn warn_about_absent(&self, admin: &Admin, name: &str, context: &Context) {
+    async fn warn_about_absent(&self, admin: &Admin, name: &str, context: &CommandContext) {
         let Ok(topic) = admin.client().topic(name).await else {
             return;
         };
@@ -180,7 +180,7 @@ impl Create {
     }
 
     /// Warns if the topic has one replica by default, though there are more brokers.
-    fn warn_about_single(&self, admin: &Admin, created: &CreatedTopic, context: &Context) {
+    fn warn_about_single(&self, admin: &Admin, created: &CreatedTopic, context: &CommandContext) {
         let brokers = admin.client().cluster().brokers.len().min(3);
         let is_asked = self.replication_factor.is_some() || self.replica_assignment.is_some();
         if !is_asked && created.replication_factor == 1 && brokers > 1 {
@@ -194,8 +194,12 @@ impl Create {
 
     fn config_hint(&self) -> Option<String> {
         let keys = self.config.iter().map(|(key, _)| key.as_str());
-        let unknown = keys.filter(|key| config::key(Scope::Topic, key).is_none());
-        let known = || config::keys(Scope::Topic).iter().map(config::Key::name);
+        let unknown = keys.filter(|key| config::key(ConfigKeyScope::Topic, key).is_none());
+        let known = || {
+            config::keys(ConfigKeyScope::Topic)
+                .iter()
+                .map(config::ConfigKey::name)
+        };
         unknown
             .into_iter()
             .find_map(|key| did_you_mean(key, known()))

@@ -5,14 +5,14 @@ use clap_complete::ArgValueCompleter;
 use types::{ErrorCode, InternalTopic};
 
 use crate::complete;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::items::{self, Item};
+use crate::items::{self, ItemResult};
 use crate::topics;
 
 /// Delete topics and all their records.
 #[derive(Debug, Args)]
-pub(crate) struct Delete {
+pub(crate) struct TopicDeleteArgs {
     /// The topics to delete
     #[arg(required = true, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<String>,
@@ -22,19 +22,18 @@ pub(crate) struct Delete {
 }
 
 /// Asks, and deletes them.
-pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
+pub(crate) async fn run(delete: TopicDeleteArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     if context.is_dry_run {
         let mut items = Vec::new();
         for name in delete.topics {
             items.push(match topics::find(admin.client(), &name).await {
-                Ok(topic) => {
-                    Item::done(name, "would be deleted").with("PARTITIONS", topic.partitions.len())
-                }
+                Ok(topic) => ItemResult::done(name, "would be deleted")
+                    .with("PARTITIONS", topic.partitions.len()),
                 Err(failure) if delete.if_exists && is_absent(failure.code()) => {
-                    Item::done(name, "absent")
+                    ItemResult::done(name, "absent")
                 }
-                Err(failure) => Item::failed(name, failure),
+                Err(failure) => ItemResult::failed(name, failure),
             });
         }
         return items::finish(context, "TOPIC", &items);
@@ -45,12 +44,14 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
         items.push(match result {
             Ok(()) => {
                 topics::wait_until(admin.client(), &name, |topic| topic.is_none()).await;
-                Item::done(name, "deleted")
+                ItemResult::done(name, "deleted")
             }
-            Err(error) if delete.if_exists && is_absent(error.code()) => Item::done(name, "absent"),
+            Err(error) if delete.if_exists && is_absent(error.code()) => {
+                ItemResult::done(name, "absent")
+            }
             Err(error) => {
                 let failure = topics::explain(admin.client(), &name, error).await;
-                Item::failed(name, failure)
+                ItemResult::failed(name, failure)
             }
         });
     }

@@ -8,19 +8,21 @@ use client::Admin;
 use client::admin::{
     ConfigEntry, ConfigSource, PartitionDetail, Resource, ResourceKind, TopicDetail,
 };
-use inspect::State;
-use inspect::controllers::Controllers;
+use inspect::PartitionHealth;
+use inspect::controllers::ControllerAvailability;
 use serde_json::{Value, json};
 use types::TimestampMs;
 
-use super::groups::{self, Reader};
-use super::past::{self, Past};
-use crate::cmd::events::words;
-use crate::context::Context;
+use super::groups::{self, TopicConsumerGroup};
+use super::history::{self, HistoricalTopic};
+use crate::cmd::events::parse;
+use crate::context::CommandContext;
 use crate::controllers;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Column, Facts, Page, Report, Rows, fact, note};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{
+    CommandReport, ObjectFields, ReportPage, RowFields, TableCell, TableColumn, fact, note,
+};
 use crate::replicas::{self, leader, offline};
 use crate::{complete, topics};
 
@@ -40,7 +42,7 @@ EPOCH is the leader epoch.";
 /// Show the partitions, leaders, replicas, ISR and configs of topics.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Describe {
+pub(crate) struct TopicDescribeArgs {
     /// The topics to describe. With a partition filter, the default is all topics
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<String>,
@@ -48,7 +50,7 @@ pub(crate) struct Describe {
     #[arg(long, value_name = "PART", value_delimiter = ',', default_values = ["summary", "partitions", "configs"])]
     section: Vec<Part>,
     /// Show the topic and its config overrides as they were at this time, such as @-2h or @2026-01-31T03:12
-    #[arg(long, value_name = "@TIME", value_parser = words::moment, allow_hyphen_values = true, requires = "topics")]
+    #[arg(long, value_name = "@TIME", value_parser = parse::moment, allow_hyphen_values = true, requires = "topics")]
     at: Option<TimestampMs>,
     #[command(flatten)]
     filter: Filter,
@@ -107,7 +109,7 @@ struct Described {
     /// Replicas that moves are adding: they need not be in sync yet.
     adding: BTreeMap<i32, Vec<i32>>,
     /// The groups that read it, if asked for.
-    readers: Option<Vec<Reader>>,
+    readers: Option<Vec<TopicConsumerGroup>>,
     /// `min.insync.replicas`, if the user may describe configs.
     min_isr: Option<usize>,
     /// Whether it is from the history, which does not know which replicas were offline.
@@ -115,11 +117,11 @@ struct Described {
 }
 
 /// Describes them.
-pub(crate) async fn run(mut describe: Describe, context: &Context) -> Result {
+pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     if describe.topics.is_empty() {
         if !describe.filter.is_set() {
-            return Err(Failure::usage("no topic specified").hint("see `kcli topic list`"));
+            return Err(CommandFailure::usage("no topic specified").hint("see `kcli topic list`"));
         }
         let cluster = admin.client().all_topics().await?;
         describe.topics = cluster.topics.keys().map(ToString::to_string).collect();
@@ -127,14 +129,14 @@ pub(crate) async fn run(mut describe: Describe, context: &Context) -> Result {
     }
     let standings = match describe.section.contains(&Part::Groups) {
         true if describe.at.is_some() => {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "no history is kept for groups: omit --at or the groups section",
             ));
         }
         true => Some(groups::all(&admin).await?),
         false => None,
     };
-    let (mut page, mut json, mut failures) = (Page::default(), Vec::new(), Vec::new());
+    let (mut page, mut json, mut failures) = (ReportPage::default(), Vec::new(), Vec::new());
     let all = match describe.at {
         Some(at) => as_they_were(&admin, &describe.topics, at).await,
         None => as_they_are(&admin, &describe.topics).await?,
@@ -157,13 +159,13 @@ pub(crate) async fn run(mut describe: Describe, context: &Context) -> Result {
     if let ([failure], [_]) = (failures.as_slice(), describe.topics.as_slice()) {
         return Err(failure.clone());
     }
-    context.output.print(&Report::new(&json, page))?;
+    context.output.print(&CommandReport::new(&json, page))?;
     failures
         .iter()
         .for_each(|failure| note(&format!("error: {failure}")));
     match failures.is_empty() {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+        false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
@@ -187,9 +189,9 @@ async fn as_they_were(
 ) -> Vec<(String, Result<Described>)> {
     let mut all = Vec::new();
     for name in names {
-        let described = past::topic(admin, name, at)
+        let described = history::topic(admin, name, at)
             .await
-            .map(|past: Past| Described {
+            .map(|past: HistoricalTopic| Described {
                 topic: past.topic,
                 configs: past.configs,
                 adding: past.adding,
@@ -208,7 +210,7 @@ async fn correct(admin: &Admin, all: impl Iterator<Item = &mut Described>) {
     if all.peek().is_none() {
         return;
     }
-    if let Controllers::Silent(silent) = Controllers::ask(admin).await {
+    if let ControllerAvailability::Silent(silent) = ControllerAvailability::ask(admin).await {
         controllers::tell(&silent);
         let partitions = all.flat_map(|described| &mut described.topic.partitions);
         partitions.for_each(|partition| silent.correct(partition));
@@ -253,9 +255,9 @@ impl Described {
         Some(self.min_isr?.min(self.replication_factor()))
     }
 
-    fn state(&self, partition: &PartitionDetail) -> State {
+    fn state(&self, partition: &PartitionDetail) -> PartitionHealth {
         let expected = self.expected(partition);
-        State::of(partition.leader, &expected, &partition.isr, self.min_isr())
+        PartitionHealth::of(partition.leader, &expected, &partition.isr, self.min_isr())
     }
 
     /// Replicas that should be in sync.
@@ -290,14 +292,14 @@ impl Described {
     }
 }
 
-impl Describe {
+impl TopicDescribeArgs {
     fn has_something(&self, described: &Described) -> bool {
         !self.filter.is_set() || described.partitions(&self.filter).next().is_some()
     }
 
-    fn page(&self, described: &Described) -> Page {
+    fn page(&self, described: &Described) -> ReportPage {
         let topic = &described.topic;
-        let mut page = Page::default();
+        let mut page = ReportPage::default();
         let shows = |part| self.section.contains(&part) && !self.filter.is_set();
         if shows(Part::Summary) {
             let title = format!("topic {}", topic.name);
@@ -318,13 +320,13 @@ impl Describe {
 }
 
 /// The fields of a partition's row.
-fn partitions(described: &Described) -> Rows<'_, PartitionDetail> {
+fn partitions(described: &Described) -> RowFields<'_, PartitionDetail> {
     let topic = described.topic.name.as_str();
     let elr = |replicas: &Option<Vec<i32>>| {
-        fact(replicas).shown(Cell::list(replicas.as_deref().unwrap_or_default()))
+        fact(replicas).shown(TableCell::list(replicas.as_deref().unwrap_or_default()))
     };
-    let rows = Rows::new(move |it: &PartitionDetail| format!("{topic}-{}", it.index))
-        .column_only(Column::new("TOPIC"), move |_| Cell::from(topic))
+    let rows = RowFields::new(move |it: &PartitionDetail| format!("{topic}-{}", it.index))
+        .column_only(TableColumn::new("TOPIC"), move |_| TableCell::from(topic))
         .number("PARTITION", "partition", |it| fact(it.index))
         .number("LEADER", "leader", |it| leader(it.leader))
         .number("EPOCH", "leaderEpoch", |it| fact(it.leader_epoch))
@@ -344,20 +346,20 @@ fn partitions(described: &Described) -> Rows<'_, PartitionDetail> {
 }
 
 /// The fields of a config's row.
-fn configs<'a>() -> Rows<'a, ConfigEntry> {
-    Rows::new(|config: &ConfigEntry| config.name.clone())
+fn configs<'a>() -> RowFields<'a, ConfigEntry> {
+    RowFields::new(|config: &ConfigEntry| config.name.clone())
         .text("CONFIG", "name", |config| fact(&config.name))
         .text("VALUE", "value", |config| {
-            fact(&config.value).shown(Cell::config(&config.name, config.value.as_deref()))
+            fact(&config.value).shown(TableCell::config(&config.name, config.value.as_deref()))
         })
         .json_only("source", |config| fact(config.source.name()))
 }
 
 /// The summary of a topic.
-fn facts(described: &Described) -> Facts {
+fn facts(described: &Described) -> ObjectFields {
     let topic = &described.topic;
     let is_internal = if topic.is_internal { "yes" } else { "no" };
-    Facts::default()
+    ObjectFields::default()
         .json_only("name", fact(&*topic.name))
         .with("id", "id", fact(topic.id.to_string()))
         .shown_only("partitions", topic.partitions.len().to_string())

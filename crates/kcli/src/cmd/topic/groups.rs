@@ -2,15 +2,15 @@
 
 use client::Admin;
 use client::admin::GroupFilter;
-use inspect::groups::{Standing, TotalLag, standings};
+use inspect::groups::{GroupLag, TotalLag, group_lags};
 use serde_json::Value;
 
 use crate::failure::Result;
-use crate::output::{Rows, Table, fact};
+use crate::output::{RowFields, TextTable, fact};
 
 /// A group with committed offsets or assigned partitions in a topic.
 #[derive(Debug)]
-pub(super) struct Reader {
+pub(super) struct TopicConsumerGroup {
     group: String,
     state: String,
     member_count: usize,
@@ -19,7 +19,7 @@ pub(super) struct Reader {
 }
 
 /// The progress of all groups in the cluster.
-pub(super) async fn all(admin: &Admin) -> Result<Vec<Standing>> {
+pub(super) async fn all(admin: &Admin) -> Result<Vec<GroupLag>> {
     let listing = admin.list_groups(&GroupFilter::default()).await?;
     if let Some((_, error)) = listing.failed.into_iter().next() {
         return Err(error.into());
@@ -29,7 +29,7 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<Standing>> {
         .into_iter()
         .map(|group| group.group_id)
         .collect();
-    let standings = standings(admin, &names).await?.into_iter();
+    let standings = group_lags(admin, &names).await?.into_iter();
     let mut all = Vec::new();
     for (_, standing) in standings {
         match standing {
@@ -45,8 +45,8 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<Standing>> {
 }
 
 /// The groups that read this topic.
-pub(super) fn readers(topic: &str, all: &[Standing]) -> Vec<Reader> {
-    let reader = |standing: &Standing| {
+pub(super) fn readers(topic: &str, all: &[GroupLag]) -> Vec<TopicConsumerGroup> {
+    let reader = |standing: &GroupLag| {
         let parts = standing.in_topic(topic);
         let members = standing.group.members.iter();
         let reads = |member: &&client::admin::GroupMember| {
@@ -55,7 +55,7 @@ pub(super) fn readers(topic: &str, all: &[Standing]) -> Vec<Reader> {
                 .iter()
                 .any(|partition| *partition.topic == *topic)
         };
-        (!parts.is_empty()).then(|| Reader {
+        (!parts.is_empty()).then(|| TopicConsumerGroup {
             group: standing.group.group_id.clone(),
             state: standing.group.state.clone(),
             member_count: members.filter(reads).count(),
@@ -66,8 +66,8 @@ pub(super) fn readers(topic: &str, all: &[Standing]) -> Vec<Reader> {
     all.iter().filter_map(reader).collect()
 }
 
-fn rows(topic: &str) -> Rows<'_, Reader> {
-    Rows::new(move |_: &Reader| topic.to_owned())
+fn rows(topic: &str) -> RowFields<'_, TopicConsumerGroup> {
+    RowFields::new(move |_: &TopicConsumerGroup| topic.to_owned())
         .text("READ BY", "group", |reader| fact(&reader.group))
         .text("STATE", "state", |reader| fact(&reader.state))
         .number("MEMBERS", "members", |reader| fact(reader.member_count))
@@ -81,11 +81,11 @@ fn rows(topic: &str) -> Rows<'_, Reader> {
 }
 
 /// For people.
-pub(super) fn table(topic: &str, readers: &[Reader]) -> Table {
+pub(super) fn table(topic: &str, readers: &[TopicConsumerGroup]) -> TextTable {
     rows(topic).table(readers)
 }
 
 /// For programs.
-pub(super) fn json(topic: &str, readers: &[Reader]) -> Vec<Value> {
+pub(super) fn json(topic: &str, readers: &[TopicConsumerGroup]) -> Vec<Value> {
     rows(topic).objects(readers)
 }

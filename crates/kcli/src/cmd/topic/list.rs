@@ -7,14 +7,14 @@ use client::metadata::Topic;
 use inspect::topics::{leaderless, replication_factor, under_replicated};
 use regex::Regex;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::controllers;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Rows, Tone, fact};
+use crate::output::{ColorTone, RowFields, TableCell, TableColumn, fact};
 
 /// List topics.
 #[derive(Debug, Args)]
-pub(crate) struct List {
+pub(crate) struct TopicListArgs {
     /// Include internal topics
     #[arg(long)]
     internal: bool,
@@ -27,7 +27,7 @@ pub(crate) struct List {
 }
 
 /// Lists them.
-pub(crate) async fn run(list: List, context: &Context) -> Result {
+pub(crate) async fn run(list: TopicListArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let shown = admin.client().all_topics().await?;
     let cluster = controllers::as_they_are(&admin, shown).await;
@@ -41,11 +41,11 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
     let mut topics: Vec<_> = cluster.topics.values().filter(is_wanted).collect();
     topics.sort_by(|a, b| a.name.cmp(&b.name));
     let optional = if list.detail {
-        Column::new
+        TableColumn::new
     } else {
-        Column::wide
+        TableColumn::wide
     };
-    let rows = Rows::new(|topic: &&Arc<Topic>| topic.name.to_string())
+    let rows = RowFields::new(|topic: &&Arc<Topic>| topic.name.to_string())
         .text("TOPIC", "name", |topic| fact(&*topic.name))
         .number("PARTITIONS", "partitions", |topic| {
             fact(topic.partitions.len())
@@ -55,7 +55,7 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
         })
         .json_only("leaderless", |topic| fact(leaderless(topic)))
         .json_only("underReplicated", |topic| fact(under_replicated(topic)))
-        .column_only(Column::new("HEALTH"), |topic| health(topic))
+        .column_only(TableColumn::new("HEALTH"), |topic| health(topic))
         .field(optional("ID"), "id", |topic| fact(topic.id.to_string()))
         .field(optional("INTERNAL"), "isInternal", |topic| {
             fact(topic.is_internal)
@@ -63,10 +63,10 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
     context.output.print(&rows.report(&topics))
 }
 
-fn health(topic: &Topic) -> Cell {
+fn health(topic: &Topic) -> TableCell {
     match (leaderless(topic), under_replicated(topic)) {
-        (0, 0) => Cell::toned("ok", Tone::Good),
-        (0, n) => Cell::toned(format!("{n} under-replicated"), Tone::Warn),
-        (n, _) => Cell::toned(format!("{n} without leader"), Tone::Bad),
+        (0, 0) => TableCell::toned("ok", ColorTone::Good),
+        (0, n) => TableCell::toned(format!("{n} under-replicated"), ColorTone::Warn),
+        (n, _) => TableCell::toned(format!("{n} without leader"), ColorTone::Bad),
     }
 }

@@ -5,44 +5,44 @@ mod create;
 mod delete;
 mod describe;
 mod groups;
+mod history;
 mod list;
 mod offsets;
-mod past;
 mod trim;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// Verbs on topics.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Create topics
-    Create(create::Create),
+    Create(create::TopicCreateArgs),
     /// List topics
     #[command(visible_alias = "ls")]
-    List(list::List),
+    List(list::TopicListArgs),
     /// Show the partitions, leaders, replicas, ISR and configs of topics
-    Describe(describe::Describe),
+    Describe(describe::TopicDescribeArgs),
     /// Delete topics and all their records
     #[command(visible_alias = "rm")]
-    Delete(delete::Delete),
+    Delete(delete::TopicDeleteArgs),
     /// Add partitions to a topic
     #[command(alias = "alter")]
-    AddPartitions(add_partitions::AddPartitions),
+    AddPartitions(add_partitions::TopicAddPartitionsArgs),
     /// Show the start and end offsets of each partition
-    Offsets(offsets::Offsets),
+    Offsets(offsets::TopicOffsetsArgs),
     /// Delete the records of a topic before an offset or a time
-    Trim(trim::Trim),
+    Trim(trim::TopicTrimArgs),
     /// Produce records to a topic (the same as `kcli produce`)
-    Produce(Box<super::produce::Produce>),
+    Produce(Box<super::produce::ProduceArgs>),
     /// Consume records from topics (the same as `kcli consume`)
-    Consume(Box<super::consume::Consume>),
+    Consume(Box<super::consume::ConsumeArgs>),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Create(create) => create::run(create, context).await,
         Command::List(list) => list::run(list, context).await,

@@ -7,18 +7,18 @@ use client::{Admin, IsolationLevel, OffsetSpec};
 use serde_json::{Value, json};
 use types::TopicPartition;
 
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Output, Report, Rows, fact, note};
-use crate::{complete, topics, when};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{CommandReport, OutputOptions, RowFields, TableCell, fact, note};
+use crate::{complete, time_spec, topics};
 
 /// Show the start and end offsets of each partition.
 #[derive(Debug, Args)]
 #[command(
     after_help = "COUNT is a number of offsets. It includes transaction markers, aborted records and records removed by compaction."
 )]
-pub(crate) struct Offsets {
+pub(crate) struct TopicOffsetsArgs {
     /// The topics
     #[arg(required = true, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topics: Vec<String>,
@@ -33,11 +33,11 @@ pub(crate) struct Offsets {
 type Found = Vec<(TopicPartition, Result<FoundOffset>)>;
 
 /// Shows them.
-pub(crate) async fn run(offsets: Offsets, context: &Context) -> Result {
+pub(crate) async fn run(offsets: TopicOffsetsArgs, context: &CommandContext) -> Result {
     let at = offsets
         .at
         .as_deref()
-        .map(|text| place(text, context))
+        .map(|text| parse_offset_spec(text, context))
         .transpose()?;
     let admin = context.admin().await?;
     let mut partitions = Vec::new();
@@ -59,17 +59,18 @@ pub(crate) async fn run(offsets: Offsets, context: &Context) -> Result {
     }
 }
 
-fn place(text: &str, context: &Context) -> Result<OffsetSpec> {
+fn parse_offset_spec(text: &str, context: &CommandContext) -> Result<OffsetSpec> {
     match text {
         "earliest" | "start" => Ok(OffsetSpec::Earliest),
         "latest" | "end" => Ok(OffsetSpec::Latest),
         "max-timestamp" => Ok(OffsetSpec::MaxTimestamp),
         _ => match text.strip_prefix('@') {
             Some(time) => {
-                let moment = when::parse(time, context.now_ms()).map_err(Failure::usage)?;
+                let moment =
+                    time_spec::parse(time, context.now_ms()).map_err(CommandFailure::usage)?;
                 Ok(OffsetSpec::Timestamp(moment))
             }
-            None => Err(Failure::usage(format!(
+            None => Err(CommandFailure::usage(format!(
                 "--at {text}: expected earliest, latest, max-timestamp or @TIME"
             ))),
         },
@@ -83,11 +84,11 @@ async fn look_up(admin: &Admin, partitions: &[TopicPartition], spec: OffsetSpec)
         .await?;
     Ok(found
         .into_iter()
-        .map(|(p, result)| (p, result.map_err(Failure::from)))
+        .map(|(p, result)| (p, result.map_err(CommandFailure::from)))
         .collect())
 }
 
-fn print_both(starts: &Found, ends: &Found, output: &Output) -> Result {
+fn print_both(starts: &Found, ends: &Found, output: &OutputOptions) -> Result {
     let both = starts.iter().zip(ends);
     let both = both.map(|((partition, start), (_, end))| {
         let range = match (start, end) {
@@ -103,15 +104,17 @@ fn print_both(starts: &Found, ends: &Found, output: &Output) -> Result {
     print(&rows, both.collect(), output)
 }
 
-fn print_one(found: &Found, output: &Output) -> Result {
+fn print_one(found: &Found, output: &OutputOptions) -> Result {
     let found = found.iter();
     let found = found.map(|(partition, result)| (partition, result.as_ref()));
     let rows = rows()
         .number("OFFSET", "offset", |(_, found): &(_, &FoundOffset)| {
-            fact(found.offset).shown(Cell::optional((found.offset >= 0).then_some(found.offset)))
+            fact(found.offset).shown(TableCell::optional(
+                (found.offset >= 0).then_some(found.offset),
+            ))
         })
         .text("TIMESTAMP", "timestamp", |(_, found)| {
-            fact(found.timestamp_ms).shown(when::display(found.timestamp_ms))
+            fact(found.timestamp_ms).shown(time_spec::display(found.timestamp_ms))
         })
         .wide("EPOCH", "leaderEpoch", |(_, found)| {
             fact(found.leader_epoch)
@@ -120,8 +123,8 @@ fn print_one(found: &Found, output: &Output) -> Result {
 }
 
 /// The first fields of a row: topic and partition.
-fn rows<'a, T>() -> Rows<'a, (&'a TopicPartition, T)> {
-    Rows::new(|(partition, _): &(&TopicPartition, T)| partition.to_string())
+fn rows<'a, T>() -> RowFields<'a, (&'a TopicPartition, T)> {
+    RowFields::new(|(partition, _): &(&TopicPartition, T)| partition.to_string())
         .text("TOPIC", "topic", |(partition, _)| fact(&*partition.topic))
         .number("PARTITION", "partition", |(partition, _)| {
             fact(partition.partition)
@@ -130,9 +133,9 @@ fn rows<'a, T>() -> Rows<'a, (&'a TopicPartition, T)> {
 
 /// Prints a table of the offsets. JSON contains the partitions that failed, too.
 fn print<'a, T>(
-    rows: &Rows<'a, (&'a TopicPartition, T)>,
-    all: Vec<(&'a TopicPartition, Result<T, &Failure>)>,
-    output: &Output,
+    rows: &RowFields<'a, (&'a TopicPartition, T)>,
+    all: Vec<(&'a TopicPartition, Result<T, &CommandFailure>)>,
+    output: &OutputOptions,
 ) -> Result {
     let (mut json, mut found, mut failed) = (Vec::new(), Vec::new(), Vec::new());
     for (partition, result) in all {
@@ -148,17 +151,17 @@ fn print<'a, T>(
             }
         }
     }
-    output.print(&Report::new(&json, rows.table(&found)))?;
+    output.print(&CommandReport::new(&json, rows.table(&found)))?;
     failed
         .iter()
         .for_each(|failure| note(&format!("error: {failure}")));
     match failed.is_empty() {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+        false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
-fn failed_json(partition: &TopicPartition, failure: &Failure) -> Value {
+fn failed_json(partition: &TopicPartition, failure: &CommandFailure) -> Value {
     json!({
         "topic": &*partition.topic, "partition": partition.partition, "error": failure.to_json(),
     })

@@ -5,14 +5,14 @@ use clap_complete::ArgValueCompleter;
 use client::{Admin, IsolationLevel, OffsetSpec};
 use types::{ErrorCode, Offset, TopicPartition};
 
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
-use crate::{complete, numbers, topics, when};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
+use crate::{complete, numbers, time_spec, topics};
 
 /// Delete the records of a topic before an offset or a time.
 #[derive(Debug, Args)]
-pub(crate) struct Trim {
+pub(crate) struct TopicTrimArgs {
     /// The topic
     #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
     topic: String,
@@ -32,7 +32,7 @@ struct Cut {
 }
 
 /// Shows what will go, asks, and deletes it.
-pub(crate) async fn run(trim: Trim, context: &Context) -> Result {
+pub(crate) async fn run(trim: TopicTrimArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let topic = topics::find(admin.client(), &trim.topic).await?;
     let chosen = topics::partitions(&topic, trim.partitions.as_deref())?.into_iter();
@@ -49,9 +49,9 @@ pub(crate) async fn run(trim: Trim, context: &Context) -> Result {
         let records = if total == 1 { "record" } else { "records" };
         // As it was understood.
         let before = match trim.before.strip_prefix('@') {
-            Some(time) => {
-                when::display(when::parse(time, context.now_ms()).map_err(Failure::usage)?)
-            }
+            Some(time) => time_spec::display(
+                time_spec::parse(time, context.now_ms()).map_err(CommandFailure::usage)?,
+            ),
             None => trim.before.clone(),
         };
         context
@@ -73,22 +73,25 @@ pub(crate) async fn run(trim: Trim, context: &Context) -> Result {
     };
     let items = cuts.iter().map(|cut| match results.get(&cut.partition) {
         Some(Err(error)) if is_uncertain(error) => {
-            Item::failed(cut.partition.to_string(), uncertain(cut, error.clone()))
+            ItemResult::failed(cut.partition.to_string(), uncertain(cut, error.clone()))
         }
         _ if cut.count() == 0 => planned(cut),
-        Some(Ok(start)) => Item::done(cut.partition.to_string(), "trimmed")
+        Some(Ok(start)) => ItemResult::done(cut.partition.to_string(), "trimmed")
             .with("BEFORE", cut.start)
             .with("LOG START", *start),
-        Some(Err(error)) => Item::failed(cut.partition.to_string(), refused(error.clone())),
-        None => Item::failed(cut.partition.to_string(), Failure::failed("no answer")),
+        Some(Err(error)) => ItemResult::failed(cut.partition.to_string(), refused(error.clone())),
+        None => ItemResult::failed(
+            cut.partition.to_string(),
+            CommandFailure::failed("no answer"),
+        ),
     });
     items::finish(context, "PARTITION", &items.collect::<Vec<_>>())
 }
 
-fn refused(error: client::Error) -> Failure {
+fn refused(error: client::Error) -> CommandFailure {
     let is_policy = error.code() == Some(ErrorCode::PolicyViolation);
     let hint = "only topics whose cleanup.policy contains delete can be trimmed";
-    Failure::from(error).hint_if(is_policy.then(|| hint.to_owned()))
+    CommandFailure::from(error).hint_if(is_policy.then(|| hint.to_owned()))
 }
 
 /// Whether the leader waited in vain for another replica to delete the events, too.
@@ -96,15 +99,15 @@ fn is_uncertain(error: &client::Error) -> bool {
     error.code() == Some(ErrorCode::RequestTimedOut)
 }
 
-fn uncertain(cut: &Cut, error: client::Error) -> Failure {
+fn uncertain(cut: &Cut, error: client::Error) -> CommandFailure {
     let partition = &cut.partition;
-    let failure = Failure {
+    let failure = CommandFailure {
         message: format!(
             "{partition}: deleted on the leader, but not yet confirmed by all replicas \
              (REQUEST_TIMED_OUT): the records may reappear after a leader change"
         ),
         hints: Vec::new(),
-        ..Failure::from(error)
+        ..CommandFailure::from(error)
     };
     failure
         .hint(format!(
@@ -121,12 +124,12 @@ impl Cut {
     }
 }
 
-fn planned(cut: &Cut) -> Item {
+fn planned(cut: &Cut) -> ItemResult {
     let result = match cut.count() {
         0 => "nothing to trim",
         _ => "would be trimmed",
     };
-    Item::done(cut.partition.to_string(), result)
+    ItemResult::done(cut.partition.to_string(), result)
         .with("BEFORE", cut.start)
         .with("LOG START", cut.before.max(cut.start))
 }
@@ -135,11 +138,11 @@ async fn plan(
     admin: &Admin,
     partitions: &[TopicPartition],
     before: &str,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result<Vec<Cut>> {
     let spec = match before.strip_prefix('@') {
         Some(time) => {
-            let moment = when::parse(time, context.now_ms()).map_err(Failure::usage)?;
+            let moment = time_spec::parse(time, context.now_ms()).map_err(CommandFailure::usage)?;
             Some(OffsetSpec::Timestamp(moment))
         }
         None if before == "end" => Some(OffsetSpec::Latest),
@@ -148,7 +151,7 @@ async fn plan(
     let fixed = match spec {
         Some(_) => None,
         None => Some(numbers::natural::<Offset>(before).ok_or_else(|| {
-            Failure::usage(format!(
+            CommandFailure::usage(format!(
                 "--before {before}: expected an offset, @TIME or end"
             ))
         })?),
@@ -159,7 +162,7 @@ async fn plan(
         && fixed > *last
     {
         return Err(
-            Failure::failed(format!("--before {fixed}: the last offset is {last}"))
+            CommandFailure::failed(format!("--before {fixed}: the last offset is {last}"))
                 .hint("to delete all records, use --before end"),
         );
     }
@@ -190,7 +193,8 @@ async fn offsets(
     let mut offsets = Vec::new();
     for partition in partitions {
         let result = found.remove(partition);
-        let result = result.ok_or_else(|| Failure::failed(format!("no offsets of {partition}")))?;
+        let result =
+            result.ok_or_else(|| CommandFailure::failed(format!("no offsets of {partition}")))?;
         offsets.push(result?.offset);
     }
     Ok(offsets)

@@ -3,16 +3,16 @@
 use clap::{ArgGroup, Args};
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use inspect::transactions::{Fate, PartitionProducer, abort_in};
+use inspect::transactions::{PartitionProducer, TransactionOutlook, abort_in};
 use types::Offset;
 
+use super::format::{ONGOING, explain, is_open};
 use super::producers::{name, search};
-use super::words::{ONGOING, explain, is_open};
-use crate::cmd::partition::names::{self, Name};
+use crate::cmd::partition::names::{self, PartitionSelector};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -27,7 +27,7 @@ without that partition's records.";
 /// Abort an open or hanging transaction.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, group(ArgGroup::new("which").required(true)))]
-pub(crate) struct Abort {
+pub(crate) struct TxnAbortArgs {
     /// The transactional IDs whose open transactions to abort. Their producers are fenced
     #[arg(value_name = "ID", group = "which", add = ArgValueCompleter::new(complete::transactional_ids))]
     ids: Vec<String>,
@@ -46,16 +46,21 @@ pub(crate) struct Abort {
         value_parser = names::parse,
         add = ArgValueCompleter::new(complete::partitions)
     )]
-    partition: Option<Name>,
+    partition: Option<PartitionSelector>,
     /// With --start-offset, write the abort marker even if the transaction might not be hanging
     #[arg(long, conflicts_with_all = ["ids", "hanging"])]
     force: bool,
 }
 
 /// Asks, and aborts.
-pub(crate) async fn run(abort: Abort, context: &Context) -> Result {
-    if abort.start_offset.is_some() && abort.partition.as_ref().is_some_and(Name::is_topic) {
-        return Err(Failure::usage(
+pub(crate) async fn run(abort: TxnAbortArgs, context: &CommandContext) -> Result {
+    if abort.start_offset.is_some()
+        && abort
+            .partition
+            .as_ref()
+            .is_some_and(PartitionSelector::is_topic)
+    {
+        return Err(CommandFailure::usage(
             "--start-offset requires a single partition: specify -p TOPIC/N",
         ));
     }
@@ -78,7 +83,7 @@ pub(crate) async fn run(abort: Abort, context: &Context) -> Result {
     }
     let unseen = found.failed.into_iter();
     let unseen = unseen
-        .map(|error| Item::failed("-", error.into()))
+        .map(|error| ItemResult::failed("-", error.into()))
         .collect();
     write_markers(&admin, &abort, found.all, unseen, context).await
 }
@@ -86,20 +91,21 @@ pub(crate) async fn run(abort: Abort, context: &Context) -> Result {
 /// Refuses a marker for a transaction that does not hang.
 fn check(found: Option<&PartitionProducer>, offset: Offset, is_forced: bool) -> Result {
     let Some(open) = found.and_then(|it| it.open.as_ref()) else {
-        let failure = Failure::failed(format!("no open transaction begins at offset {offset}"));
+        let failure =
+            CommandFailure::failed(format!("no open transaction begins at offset {offset}"));
         return Err(failure.hint("see `kcli txn producers --open`"));
     };
     let failure = match (open.fate, &open.transactional_id) {
         _ if is_forced => return Ok(()),
-        (Fate::Hanging, _) => return Ok(()),
-        (Fate::Coordinated, Some(id)) => Failure::failed(format!(
+        (TransactionOutlook::Hanging, _) => return Ok(()),
+        (TransactionOutlook::Coordinated, Some(id)) => CommandFailure::failed(format!(
             "the transaction at offset {offset} is not hanging: it is still open at the \
              coordinator of {id}"
         ))
         .hint(format!(
             "abort it in all its partitions: kcli txn abort {id}"
         )),
-        _ => Failure::failed(format!(
+        _ => CommandFailure::failed(format!(
             "the transaction at offset {offset} might not be hanging: not all coordinators \
              reported all their transactions"
         ))
@@ -112,10 +118,10 @@ fn check(found: Option<&PartitionProducer>, offset: Offset, is_forced: bool) -> 
 
 async fn write_markers(
     admin: &Admin,
-    abort: &Abort,
+    abort: &TxnAbortArgs,
     mut producers: Vec<PartitionProducer>,
-    mut items: Vec<Item>,
-    context: &Context,
+    mut items: Vec<ItemResult>,
+    context: &CommandContext,
 ) -> Result {
     if producers.is_empty() && items.is_empty() {
         context.remark("no hanging transactions found");
@@ -141,7 +147,7 @@ async fn write_markers(
             let name = name(&changed.partition);
             let message =
                 format!("{name}: the transaction changed in the meantime and was not aborted");
-            items.push(Item::failed(name, Failure::failed(message)));
+            items.push(ItemResult::failed(name, CommandFailure::failed(message)));
         }
     }
     for PartitionProducer {
@@ -149,10 +155,10 @@ async fn write_markers(
     } in &producers
     {
         let item = match context.is_dry_run {
-            true => Item::done(name(partition), "would be aborted"),
+            true => ItemResult::done(name(partition), "would be aborted"),
             false => match abort_in(admin, partition, state).await {
-                Ok(()) => Item::done(name(partition), "aborted"),
-                Err(error) => Item::failed(name(partition), error.into()),
+                Ok(()) => ItemResult::done(name(partition), "aborted"),
+                Err(error) => ItemResult::failed(name(partition), error.into()),
             },
         };
         let item = item.with("PRODUCER ID", state.producer.id.0);
@@ -162,15 +168,15 @@ async fn write_markers(
 }
 
 /// Fences the producers that have a transaction open. The others are left alone.
-async fn fence(admin: &Admin, ids: &[String], context: &Context) -> Result {
+async fn fence(admin: &Admin, ids: &[String], context: &CommandContext) -> Result {
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
     let (mut items, mut open) = (Vec::new(), Vec::new());
     for (id, described) in admin.describe_transactions(&ids).await? {
         match described {
-            Err(error) => items.push(Item::failed(id, explain(error))),
+            Err(error) => items.push(ItemResult::failed(id, explain(error))),
             Ok(it) if it.state == ONGOING => open.push(id),
-            Ok(it) if is_open(&it.state) => items.push(Item::done(id, "is ending already")),
-            Ok(_) => items.push(Item::done(id, "nothing is open")),
+            Ok(it) if is_open(&it.state) => items.push(ItemResult::done(id, "is ending already")),
+            Ok(_) => items.push(ItemResult::done(id, "nothing is open")),
         }
     }
     if !open.is_empty() && !context.is_dry_run {
@@ -180,10 +186,10 @@ async fn fence(admin: &Admin, ids: &[String], context: &Context) -> Result {
     }
     for id in open {
         items.push(match context.is_dry_run {
-            true => Item::done(id, "would be fenced"),
+            true => ItemResult::done(id, "would be fenced"),
             false => match admin.fence_producer(&id).await {
-                Ok(_next) => Item::done(id, "fenced"),
-                Err(error) => Item::failed(id, error.into()),
+                Ok(_next) => ItemResult::done(id, "fenced"),
+                Err(error) => ItemResult::failed(id, error.into()),
             },
         });
     }

@@ -5,23 +5,23 @@ use clap_complete::ArgValueCompleter;
 use client::admin::TransactionDescription;
 use serde_json::json;
 
-use super::words::{explain, is_open, state_fact, tell_missing};
-use crate::context::Context;
+use super::format::{explain, is_open, state_fact, tell_missing};
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Rows, fact};
-use crate::{complete, quantity, when};
+use crate::output::{RowFields, TableCell, fact};
+use crate::{complete, quantity, time_spec};
 
 /// Show the latest transaction of each given transactional ID.
 #[derive(Debug, Args)]
 #[command(after_help = "PARTITIONS lists the partitions that have no transaction marker yet.")]
-pub(crate) struct Describe {
+pub(crate) struct TxnDescribeArgs {
     /// The transactional IDs
     #[arg(required = true, value_name = "ID", add = ArgValueCompleter::new(complete::transactional_ids))]
     ids: Vec<String>,
 }
 
 /// Shows them.
-pub(crate) async fn run(describe: Describe, context: &Context) -> Result {
+pub(crate) async fn run(describe: TxnDescribeArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let ids: Vec<&str> = describe.ids.iter().map(String::as_str).collect();
     let (mut found, mut failures) = (Vec::new(), Vec::new());
@@ -40,16 +40,17 @@ pub(crate) async fn run(describe: Describe, context: &Context) -> Result {
     tell_missing(failures)
 }
 
-fn rows<'a>(now_ms: i64) -> Rows<'a, TransactionDescription> {
-    Rows::new(|it: &TransactionDescription| it.transactional_id.clone())
+fn rows<'a>(now_ms: i64) -> RowFields<'a, TransactionDescription> {
+    RowFields::new(|it: &TransactionDescription| it.transactional_id.clone())
         .text("TRANSACTIONAL ID", "transactionalId", |it| {
             fact(&it.transactional_id)
         })
         .text("STATE", "state", |it| state_fact(&it.state))
         .number("OPEN FOR", "openForMs", move |it| {
             let since = it.start_time_ms.filter(|_| is_open(&it.state));
-            fact(since.map(|ms| (now_ms - ms).max(0)))
-                .shown(Cell::optional(since.map(|ms| when::age(ms, now_ms))))
+            fact(since.map(|ms| (now_ms - ms).max(0))).shown(TableCell::optional(
+                since.map(|ms| time_spec::age(ms, now_ms)),
+            ))
         })
         .number("TIMEOUT", "timeoutMs", |it| {
             let ms = it.timeout.as_millis();
@@ -62,9 +63,9 @@ fn rows<'a>(now_ms: i64) -> Rows<'a, TransactionDescription> {
             let all = it.partitions.iter();
             let objects = all.map(|it| json!({"topic": &*it.topic, "partition": it.partition}));
             let names: Vec<_> = it.partitions.iter().map(super::producers::name).collect();
-            fact(objects.collect::<Vec<_>>()).shown(Cell::list(&names))
+            fact(objects.collect::<Vec<_>>()).shown(TableCell::list(&names))
         })
         .wide("BEGAN", "began", |it| {
-            fact(it.start_time_ms.map(when::display))
+            fact(it.start_time_ms.map(time_spec::display))
         })
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 use clap::Args;
 use client::admin::{ListedTransaction, TransactionFilter};
 
-use super::words::{STATES, is_open, state_fact, tell_missing};
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Rows, fact};
-use crate::when;
-use crate::wording::known_state;
+use super::format::{STATES, is_open, state_fact, tell_missing};
+use crate::context::CommandContext;
+use crate::enum_names::known_state;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{RowFields, TableCell, fact};
+use crate::time_spec;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -23,12 +23,12 @@ producers --hanging`.";
 /// List transactional IDs and their transaction state.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct List {
+pub(crate) struct TxnListArgs {
     /// List only IDs in these states, such as ongoing, complete-commit, complete-abort or empty
     #[arg(long, value_name = "STATE", value_delimiter = ',', value_parser = |text: &str| known_state(STATES, text))]
     state: Vec<String>,
     /// List only IDs whose latest transaction started longer ago than this, such as 30s or 5m
-    #[arg(long, value_name = "DURATION", value_parser = when::duration)]
+    #[arg(long, value_name = "DURATION", value_parser = time_spec::duration)]
     older_than: Option<Duration>,
     /// List only IDs that fully match this regular expression
     #[arg(long, value_name = "REGEX")]
@@ -36,7 +36,7 @@ pub(crate) struct List {
 }
 
 /// Lists them.
-pub(crate) async fn run(list: List, context: &Context) -> Result {
+pub(crate) async fn run(list: TxnListArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let mut filter = TransactionFilter::default();
     (filter.states, filter.older_than, filter.pattern) = (list.state, list.older_than, list.regex);
@@ -45,7 +45,7 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
     let open: Vec<&str> = open.map(|it| &*it.transactional_id).collect();
     let described = admin.describe_transactions(&open).await?;
     let now_ms = context.now_ms();
-    let rows = Rows::new(|it: &ListedTransaction| it.transactional_id.clone())
+    let rows = RowFields::new(|it: &ListedTransaction| it.transactional_id.clone())
         .text("TRANSACTIONAL ID", "transactionalId", |it| {
             fact(&it.transactional_id)
         })
@@ -53,14 +53,15 @@ pub(crate) async fn run(list: List, context: &Context) -> Result {
         .number("OPEN FOR", "openForMs", |it| {
             let described = described.get(&it.transactional_id);
             let since = described.and_then(|it| it.as_ref().ok()?.start_time_ms);
-            fact(since.map(|ms| (now_ms - ms).max(0)))
-                .shown(Cell::optional(since.map(|ms| when::age(ms, now_ms))))
+            fact(since.map(|ms| (now_ms - ms).max(0))).shown(TableCell::optional(
+                since.map(|ms| time_spec::age(ms, now_ms)),
+            ))
         })
         .number("PRODUCER", "producerId", |it| fact(it.producer_id.0))
         .number("COORDINATOR", "coordinator", |it| fact(it.coordinator));
     context.output.print(&rows.report(&listing.transactions))?;
     tell_missing(listing.failed.iter().map(|(node_id, error)| {
-        Failure::failed(format!(
+        CommandFailure::failed(format!(
             "transactions of broker {node_id} are missing: {error}"
         ))
     }))

@@ -2,13 +2,13 @@
 
 mod abort;
 mod describe;
+mod format;
 mod list;
 mod producers;
-mod words;
 
 use clap::Subcommand;
 
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
 
 /// Verbs on transactions.
@@ -16,17 +16,17 @@ use crate::failure::Result;
 pub(crate) enum Command {
     /// List transactional IDs and their transaction state
     #[command(visible_alias = "ls")]
-    List(list::List),
+    List(list::TxnListArgs),
     /// Show the latest transaction of each given transactional ID
-    Describe(describe::Describe),
+    Describe(describe::TxnDescribeArgs),
     /// Show the producers of partitions and find hanging transactions
-    Producers(producers::Producers),
+    Producers(producers::TxnProducersArgs),
     /// Abort an open or hanging transaction
-    Abort(abort::Abort),
+    Abort(abort::TxnAbortArgs),
 }
 
 /// Runs a verb.
-pub(crate) async fn run(command: Command, context: &Context) -> Result {
+pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::List(list) => list::run(list, context).await,
         Command::Describe(describe) => describe::run(describe, context).await,

@@ -3,16 +3,18 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use inspect::transactions::{self, Fate, PartitionProducer, Search, TIMEOUT_MAX};
+use inspect::transactions::{
+    self, OpenTransactionSearch, PartitionProducer, TIMEOUT_MAX, TransactionOutlook,
+};
 use types::TopicPartition;
 
-use super::words::tell_missing;
-use crate::cmd::partition::names::{self, Name};
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Cell, Page, Report, Rows, Tone, fact};
-use crate::{complete, when};
+use super::format::tell_missing;
+use crate::cmd::partition::names::{self, PartitionSelector};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact};
+use crate::{complete, time_spec};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -29,10 +31,10 @@ TRANSACTION is one of:
 /// Show the producers of partitions and find hanging transactions.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Producers {
+pub(crate) struct TxnProducersArgs {
     /// The topics or partitions to inspect [default: all]
     #[arg(value_name = "TOPIC[/N]", value_parser = names::parse, add = ArgValueCompleter::new(complete::partitions))]
-    partitions: Vec<Name>,
+    partitions: Vec<PartitionSelector>,
     /// Show only producers with an open transaction
     #[arg(long)]
     open: bool,
@@ -42,7 +44,7 @@ pub(crate) struct Producers {
 }
 
 /// Shows them.
-pub(crate) async fn run(producers: Producers, context: &Context) -> Result {
+pub(crate) async fn run(producers: TxnProducersArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let mut found = search(&admin, &producers.partitions, context).await?;
     found.all.retain(|it| !producers.open || it.open.is_some());
@@ -55,13 +57,13 @@ pub(crate) async fn run(producers: Producers, context: &Context) -> Result {
         });
     }
     let rows = rows(context.now_ms());
-    let page = Page::unless_empty(rows.table(&found.all), &context.output);
+    let page = ReportPage::unless_empty(rows.table(&found.all), &context.output);
     context
         .output
-        .print(&Report::new(&rows.objects(&found.all), page))?;
-    tell_missing(found.failed.into_iter().map(Failure::from))?;
+        .print(&CommandReport::new(&rows.objects(&found.all), page))?;
+    tell_missing(found.failed.into_iter().map(CommandFailure::from))?;
     match producers.hanging && !found.all.is_empty() {
-        true => Err(Failure::reported(Exit::Unhealthy)),
+        true => Err(CommandFailure::reported(ExitReason::Unhealthy)),
         false => Ok(()),
     }
 }
@@ -69,9 +71,9 @@ pub(crate) async fn run(producers: Producers, context: &Context) -> Result {
 /// The producers of these partitions, or of all. A partition without a leader is reported, not waited for.
 pub(super) async fn search(
     admin: &Admin,
-    names: &[Name],
-    context: &Context,
-) -> Result<transactions::Producers> {
+    names: &[PartitionSelector],
+    context: &CommandContext,
+) -> Result<transactions::PartitionProducers> {
     let (cluster, partitions) = names::resolve(admin, names).await?;
     let (partitions, leaderless): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|key| {
         let topic = cluster.topics.get(&key.topic);
@@ -79,7 +81,7 @@ pub(super) async fn search(
             .and_then(|it| it.partition(key.partition))
             .is_some_and(|it| it.has_leader())
     });
-    let search = Search {
+    let search = OpenTransactionSearch {
         partitions: &partitions,
         node_id: None,
         timeout_max: TIMEOUT_MAX,
@@ -98,8 +100,8 @@ pub(super) fn name(partition: &TopicPartition) -> String {
     format!("{}/{}", partition.topic, partition.partition)
 }
 
-fn rows<'a>(now_ms: i64) -> Rows<'a, PartitionProducer> {
-    Rows::new(|it: &PartitionProducer| name(&it.partition))
+fn rows<'a>(now_ms: i64) -> RowFields<'a, PartitionProducer> {
+    RowFields::new(|it: &PartitionProducer| name(&it.partition))
         .text("TOPIC", "topic", |it| fact(&*it.partition.topic))
         .number("PARTITION", "partition", |it| fact(it.partition.partition))
         .number("PRODUCER", "producerId", |it| fact(it.state.producer.id.0))
@@ -108,14 +110,16 @@ fn rows<'a>(now_ms: i64) -> Rows<'a, PartitionProducer> {
         })
         .number("IDLE FOR", "lastTimestampMs", move |it| {
             let last = Some(it.state.last_timestamp_ms).filter(|ms| *ms >= 0);
-            fact(last).shown(Cell::optional(last.map(|ms| when::age(ms, now_ms))))
+            fact(last).shown(TableCell::optional(
+                last.map(|ms| time_spec::age(ms, now_ms)),
+            ))
         })
         .text("TRANSACTION", "transaction", |it| {
             match it.open.as_ref().map(|it| it.fate) {
                 None => fact(()),
-                Some(Fate::Coordinated) => fact("open"),
-                Some(Fate::Hanging) => fact("hanging").toned(Tone::Bad),
-                Some(Fate::Unclaimed) => fact("unclaimed").toned(Tone::Warn),
+                Some(TransactionOutlook::Coordinated) => fact("open"),
+                Some(TransactionOutlook::Hanging) => fact("hanging").toned(ColorTone::Bad),
+                Some(TransactionOutlook::Unclaimed) => fact("unclaimed").toned(ColorTone::Warn),
             }
         })
         .number("START OFFSET", "startOffset", |it| {

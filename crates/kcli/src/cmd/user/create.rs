@@ -7,11 +7,11 @@ use security::sasl::Hash;
 use types::ErrorCode;
 
 use super::mechanism;
-use crate::ask::typed_line;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::confirmation::typed_line;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -25,7 +25,7 @@ If the brokers have an authorizer, a new user has no permissions. Grant them wit
 /// Create a SASL/SCRAM user, or change a user's password.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Create {
+pub(crate) struct UserCreateArgs {
     /// The user name
     #[arg(value_name = "USER")]
     user: String,
@@ -48,17 +48,17 @@ pub(crate) struct Create {
 }
 
 /// Creates the user.
-pub(crate) async fn run(create: Create, context: &Context) -> Result {
+pub(crate) async fn run(create: UserCreateArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let logins = create.logins(&admin).await?;
     let exists = logins.contains(&create.mechanism);
     if exists && !create.replace {
         let name = mechanism::name(create.mechanism);
         let message = format!("user {} already has credentials for {name}", create.user);
-        return Err(Failure::failed(message).hint("to set a new password, add --replace"));
+        return Err(CommandFailure::failed(message).hint("to set a new password, add --replace"));
     }
     let item = |result| {
-        Item::done(create.user.as_str(), result)
+        ItemResult::done(create.user.as_str(), result)
             .with("MECHANISM", mechanism::name(create.mechanism))
     };
     if context.is_dry_run {
@@ -88,7 +88,7 @@ pub(crate) async fn run(create: Create, context: &Context) -> Result {
     items::finish(context, "USER", &items)
 }
 
-impl Create {
+impl UserCreateArgs {
     /// The mechanisms with which the user can log in already.
     async fn logins(&self, admin: &Admin) -> Result<Vec<Hash>> {
         let described = admin.describe_users(Some(&[&self.user])).await?;
@@ -104,7 +104,7 @@ impl Create {
     }
 
     /// Deletes the passwords for other mechanisms. Returns those that could not be deleted, and still work.
-    async fn delete_others(&self, admin: &Admin) -> Vec<Item> {
+    async fn delete_others(&self, admin: &Admin) -> Vec<ItemResult> {
         let others = [Hash::Sha256, Hash::Sha512].into_iter();
         let mut failed = Vec::new();
         for other in others.filter(|hash| *hash != self.mechanism) {
@@ -113,7 +113,7 @@ impl Create {
             match deleted {
                 Err(error) if !is_unknown(&error) => {
                     let name = format!("{} with {}", self.user, mechanism::name(other));
-                    failed.push(Item::failed(name, Failure::from(error)));
+                    failed.push(ItemResult::failed(name, CommandFailure::from(error)));
                 }
                 Ok(()) | Err(_) => {}
             }
@@ -121,7 +121,7 @@ impl Create {
         failed
     }
 
-    fn remark_others(&self, logins: &[Hash], context: &Context) {
+    fn remark_others(&self, logins: &[Hash], context: &CommandContext) {
         for other in logins.iter().filter(|hash| **hash != self.mechanism) {
             let (user, other) = (&self.user, mechanism::name(*other));
             context.remark(&format!(
@@ -131,17 +131,17 @@ impl Create {
         }
     }
 
-    async fn password(&self, context: &Context) -> Result<String> {
+    async fn password(&self, context: &CommandContext) -> Result<String> {
         if self.generate {
             return Ok(format!("{:032x}", rand::random::<u128>()));
         }
         if self.password_stdin {
-            let line = typed_line(&context.interrupt)
-                .await?
-                .ok_or_else(|| Failure::new(Exit::Interrupted, "interrupted, nothing was done"))?;
+            let line = typed_line(&context.interrupt).await?.ok_or_else(|| {
+                CommandFailure::new(ExitReason::Interrupted, "interrupted, nothing was done")
+            })?;
             let password = line.trim_end_matches(['\r', '\n']);
             return match password.is_empty() {
-                true => Err(Failure::usage(
+                true => Err(CommandFailure::usage(
                     "the first line of standard input contains no password",
                 )),
                 false => Ok(password.to_owned()),
@@ -149,14 +149,16 @@ impl Create {
         }
         let what = format!("new password for {}", self.user);
         let Some(password) = context.ask_password(&what).await? else {
-            return Err(Failure::usage("no password specified").hint(
+            return Err(CommandFailure::usage("no password specified").hint(
                 "add --generate to generate one, or --password-stdin to read it from standard \
                  input",
             ));
         };
         match context.ask_password("repeat the password").await? {
             Some(again) if again == password => Ok(password),
-            _ => Err(Failure::usage("the two passwords differ, nothing was done")),
+            _ => Err(CommandFailure::usage(
+                "the two passwords differ, nothing was done",
+            )),
         }
     }
 }

@@ -6,13 +6,13 @@ use security::sasl::Hash;
 
 use super::{create, mechanism};
 use crate::complete;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
 
 /// Delete SASL/SCRAM users, so that they can no longer authenticate. Their open connections and their ACLs remain.
 #[derive(Debug, Args)]
-pub(crate) struct Delete {
+pub(crate) struct UserDeleteArgs {
     /// The users to delete
     #[arg(required = true, value_name = "USER", add = ArgValueCompleter::new(complete::users))]
     users: Vec<String>,
@@ -25,7 +25,7 @@ pub(crate) struct Delete {
 }
 
 /// Asks, and deletes them.
-pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
+pub(crate) async fn run(delete: UserDeleteArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let names: Vec<&str> = delete.users.iter().map(String::as_str).collect();
     let (mut items, mut found) = (Vec::new(), Vec::new());
@@ -38,19 +38,19 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
             }
             Err(error) if create::is_unknown(&error) => Vec::new(),
             Err(error) => {
-                items.push(Item::failed(user, Failure::from(error)));
+                items.push(ItemResult::failed(user, CommandFailure::from(error)));
                 continue;
             }
         };
         match hashes.is_empty() {
             false => found.push((user, hashes)),
-            true if delete.if_exists => items.push(Item::done(user, "absent")),
-            true => items.push(Item::failed(&user, delete.unknown(&user))),
+            true if delete.if_exists => items.push(ItemResult::done(user, "absent")),
+            true => items.push(ItemResult::failed(&user, delete.unknown(&user))),
         }
     }
     if context.is_dry_run {
         let all = found.into_iter();
-        items.extend(all.map(|(user, _)| Item::done(user, "would be deleted")));
+        items.extend(all.map(|(user, _)| ItemResult::done(user, "would be deleted")));
         return items::finish(context, "USER", &items);
     }
     if !found.is_empty() {
@@ -68,19 +68,19 @@ pub(crate) async fn run(delete: Delete, context: &Context) -> Result {
         deleted.sort_by(|a, b| (&a.0, a.1.is_ok()).cmp(&(&b.0, b.1.is_ok())));
         deleted.dedup_by(|a, b| a.0 == b.0);
         items.extend(deleted.into_iter().map(|(user, result)| match result {
-            Ok(()) => Item::done(user, "deleted"),
-            Err(error) => Item::failed(user, Failure::from(error)),
+            Ok(()) => ItemResult::done(user, "deleted"),
+            Err(error) => ItemResult::failed(user, CommandFailure::from(error)),
         }));
     }
     items::finish(context, "USER", &items)
 }
 
-impl Delete {
-    fn unknown(&self, user: &str) -> Failure {
+impl UserDeleteArgs {
+    fn unknown(&self, user: &str) -> CommandFailure {
         let message = match self.mechanism {
             None => format!("user {user} does not exist"),
             Some(hash) => format!("user {user} has no password for {}", mechanism::name(hash)),
         };
-        Failure::failed(message).hint("see `kcli user list`")
+        CommandFailure::failed(message).hint("see `kcli user list`")
     }
 }

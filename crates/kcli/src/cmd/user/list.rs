@@ -5,23 +5,23 @@ use client::admin::ScramLogin;
 use serde_json::json;
 
 use super::mechanism;
-use crate::context::Context;
+use crate::context::CommandContext;
 use crate::failure::Result;
-use crate::output::{Cell, Column, Rows, fact};
+use crate::output::{RowFields, TableCell, TableColumn, fact};
 
 /// List SASL/SCRAM users.
 #[derive(Debug, Args)]
 #[command(after_help = "SASL/PLAIN users are defined in the brokers' files and are not listed.")]
-pub(crate) struct List {}
+pub(crate) struct UserListArgs {}
 
 /// Lists them.
-pub(crate) async fn run(_list: List, context: &Context) -> Result {
+pub(crate) async fn run(_list: UserListArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
     let mut users = Vec::new();
     for (user, logins) in admin.describe_users(None).await? {
         users.push((user, logins?));
     }
-    let rows = Rows::new(|(user, _): &(String, Vec<ScramLogin>)| user.clone())
+    let rows = RowFields::new(|(user, _): &(String, Vec<ScramLogin>)| user.clone())
         .text("USER", "user", |(user, _)| fact(user))
         .json_only("logins", |(_, logins)| {
             let login = |login: &ScramLogin| {
@@ -32,15 +32,15 @@ pub(crate) async fn run(_list: List, context: &Context) -> Result {
             };
             fact(logins.iter().map(login).collect::<Vec<_>>())
         })
-        .column_only(Column::new("MECHANISMS"), |(_, logins)| {
+        .column_only(TableColumn::new("MECHANISMS"), |(_, logins)| {
             each(logins, |login| mechanism::name(login.hash).to_owned())
         })
-        .column_only(Column::wide("ITERATIONS"), |(_, logins)| {
+        .column_only(TableColumn::wide("ITERATIONS"), |(_, logins)| {
             each(logins, |login| login.iterations.to_string())
         });
     context.output.print(&rows.report(&users))
 }
 
-fn each(logins: &[ScramLogin], text: impl Fn(&ScramLogin) -> String) -> Cell {
-    Cell::from(logins.iter().map(text).collect::<Vec<_>>().join(","))
+fn each(logins: &[ScramLogin], text: impl Fn(&ScramLogin) -> String) -> TableCell {
+    TableCell::from(logins.iter().map(text).collect::<Vec<_>>().join(","))
 }

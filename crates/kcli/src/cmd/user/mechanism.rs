@@ -1,25 +1,25 @@
 //! Mechanisms whose users the cluster keeps.
 
-use security::sasl::{Hash, Mechanism};
+use security::sasl::{Hash, SaslMechanism};
 
 /// The name of the mechanism with that hash.
 pub(crate) fn name(hash: Hash) -> &'static str {
-    Mechanism::Scram(hash).name()
+    SaslMechanism::Scram(hash).name()
 }
 
 /// Parses `SCRAM-SHA-512`, in any case.
 pub(crate) fn parse(text: &str) -> Result<Hash, String> {
-    match Mechanism::named(&text.to_ascii_uppercase()) {
-        Some(Mechanism::Scram(hash)) => Ok(hash),
-        Some(Mechanism::Plain) => Err(
+    match SaslMechanism::named(&text.to_ascii_uppercase()) {
+        Some(SaslMechanism::Scram(hash)) => Ok(hash),
+        Some(SaslMechanism::Plain) => Err(
             "SASL/PLAIN users are defined in the brokers' configuration files, and kcli cannot \
              manage them"
                 .to_owned(),
         ),
-        Some(Mechanism::OAuthBearer) => {
+        Some(SaslMechanism::OAuthBearer) => {
             Err("SASL/OAUTHBEARER users are managed by the identity provider".to_owned())
         }
-        Some(Mechanism::External) | None => {
+        Some(SaslMechanism::External) | None => {
             Err("expected SCRAM-SHA-512 or SCRAM-SHA-256".to_owned())
         }
     }

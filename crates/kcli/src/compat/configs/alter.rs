@@ -5,20 +5,24 @@ use client::admin::{AlterOp, ResourceKind, ScramLogin};
 use security::quota::{Kind, Limit, Whom};
 use security::sasl::Hash;
 
-use super::change::Change;
-use super::entity::{self, Entities, Quoted, resource};
+use super::change::ConfigKeyChange;
+use super::entity::{self, CompatQuotaEntityType, ConfigEntities, resource};
 use crate::cmd::user::parse_mechanism;
 use crate::compat::message::refused;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// How often a password is hashed, if nothing else is said: as with Kafka's tool.
 const ITERATIONS: i32 = 4096;
 
 /// Carries out the changes.
-pub(super) async fn run(entities: &Entities, changes: &[Change], admin: &Admin) -> Result {
+pub(super) async fn run(
+    entities: &ConfigEntities,
+    changes: &[ConfigKeyChange],
+    admin: &Admin,
+) -> Result {
     let (word, name) = match entities {
-        Entities::Configs(kind, Some(name)) => {
+        ConfigEntities::Configs(kind, Some(name)) => {
             let altered = admin
                 .alter_configs(&resource(*kind, name), changes, false)
                 .await;
@@ -30,8 +34,8 @@ pub(super) async fn run(entities: &Entities, changes: &[Change], admin: &Admin) 
             };
             (word, name.as_str())
         }
-        Entities::Quotas(quoted) => quotas(quoted, changes, admin).await?,
-        Entities::Configs(_, None) => return Err(nameless()),
+        ConfigEntities::Quotas(quoted) => quotas(quoted, changes, admin).await?,
+        ConfigEntities::Configs(_, None) => return Err(nameless()),
     };
     let told = match name {
         "" => format!("Completed updating default config for {word}s in the cluster.\n"),
@@ -40,15 +44,15 @@ pub(super) async fn run(entities: &Entities, changes: &[Change], admin: &Admin) 
     print_text(&told)
 }
 
-fn nameless() -> Failure {
-    Failure::usage("an entity name must be specified with --alter")
+fn nameless() -> CommandFailure {
+    CommandFailure::usage("an entity name must be specified with --alter")
         .hint("specify --entity-name NAME or --entity-default")
 }
 
 /// Changes limits and passwords. Returns whom it was about.
 async fn quotas<'a>(
-    quoted: &'a [(Quoted, Option<Whom>)],
-    changes: &[Change],
+    quoted: &'a [(CompatQuotaEntityType, Option<Whom>)],
+    changes: &[ConfigKeyChange],
     admin: &Admin,
 ) -> Result<(&'static str, &'a str)> {
     let clients = entity::clients(quoted).ok_or_else(nameless)?;
@@ -58,7 +62,7 @@ async fn quotas<'a>(
             (Ok(hash), _) => passwords.push((hash, change)),
             (_, Some(kind)) => limits.push((kind, limit(key, change)?)),
             _ => {
-                return Err(Failure::usage(format!(
+                return Err(CommandFailure::usage(format!(
                     "{key}: neither a quota nor a SCRAM mechanism"
                 )));
             }
@@ -74,15 +78,17 @@ async fn quotas<'a>(
     for (hash, change) in passwords {
         let user = user.filter(|_| quoted.len() == 1);
         let user = user.ok_or_else(|| {
-            Failure::usage("SCRAM credentials apply only to users: specify --entity-type users")
+            CommandFailure::usage(
+                "SCRAM credentials apply only to users: specify --entity-type users",
+            )
         })?;
         password(user, hash, change, admin).await?;
     }
     let (of, whom) = quoted.first().ok_or_else(nameless)?;
     let word = match of {
-        Quoted::Users => "user",
-        Quoted::Clients => "client",
-        Quoted::Ips => "ip",
+        CompatQuotaEntityType::Users => "user",
+        CompatQuotaEntityType::Clients => "client",
+        CompatQuotaEntityType::Ips => "ip",
     };
     Ok((word, whom.as_ref().and_then(Whom::name).unwrap_or_default()))
 }
@@ -94,7 +100,7 @@ fn limit(key: &str, change: &AlterOp) -> Result<Option<Limit>> {
     let limit = value.parse().ok().and_then(Limit::new);
     limit
         .map(Some)
-        .ok_or_else(|| Failure::usage(format!("{key}={value}: not a number")))
+        .ok_or_else(|| CommandFailure::usage(format!("{key}={value}: not a number")))
 }
 
 async fn password(user: &str, hash: Hash, change: &AlterOp, admin: &Admin) -> Result {
@@ -118,10 +124,11 @@ async fn password(user: &str, hash: Hash, change: &AlterOp, admin: &Admin) -> Re
     let iterations = field("iterations").map_or(Ok(ITERATIONS), |text| {
         text.trim()
             .parse()
-            .map_err(|_e| Failure::usage(format!("iterations={text}: not a number")))
+            .map_err(|_e| CommandFailure::usage(format!("iterations={text}: not a number")))
     })?;
-    let missing =
-        || Failure::usage("the password is missing: specify SCRAM-SHA-512=[password=SECRET]");
+    let missing = || {
+        CommandFailure::usage("the password is missing: specify SCRAM-SHA-512=[password=SECRET]")
+    };
     let login = ScramLogin { hash, iterations };
     admin
         .set_password(user, login, field("password").ok_or_else(missing)?)

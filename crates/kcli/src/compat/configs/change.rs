@@ -6,15 +6,15 @@ use clap::Args;
 use client::admin::AlterOp;
 
 use crate::compat::client_settings;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::topics::key_value;
 
 /// A key with what becomes of its value.
-pub(super) type Change = (String, AlterOp);
+pub(super) type ConfigKeyChange = (String, AlterOp);
 
 /// The options that say what is changed.
 #[derive(Debug, Args)]
-pub(super) struct Changes {
+pub(super) struct CompatAlterConfigArgs {
     /// The configs to set: `key=value,other=[a,b]`
     #[arg(long, value_name = "CONFIGS", requires = "alter")]
     add_config: Option<String>,
@@ -31,17 +31,17 @@ pub(super) struct Changes {
     delete_config: Vec<String>,
 }
 
-impl Changes {
+impl CompatAlterConfigArgs {
     /// All changes.
     ///
     /// # Errors
     /// There are none, or one of them lacks its `=`.
-    pub(super) fn all(&self) -> Result<Vec<Change>> {
+    pub(super) fn all(&self) -> Result<Vec<ConfigKeyChange>> {
         let mut pairs = client_settings::of_file(self.add_config_file.as_deref())?;
         pairs.extend(split(self.add_config.as_deref().unwrap_or_default()));
         let set = pairs.iter().map(|pair| {
             let (key, value) = key_value(pair).map_err(|_e| {
-                Failure::usage(format!(
+                CommandFailure::usage(format!(
                     "{pair}: all configs to be added must be in the format \"key=val\"."
                 ))
             })?;
@@ -54,7 +54,7 @@ impl Changes {
                 .map(|key| (key.trim().to_owned(), AlterOp::Delete)),
         );
         match changes.is_empty() {
-            true => Err(Failure::usage(
+            true => Err(CommandFailure::usage(
                 "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter",
             )),
             false => Ok(changes),

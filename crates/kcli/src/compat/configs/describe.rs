@@ -10,16 +10,16 @@ use client::admin::{
 use security::quota::{Clients, Whom};
 use types::ErrorCode;
 
-use super::entity::{Entities, Quoted, resource};
+use super::entity::{CompatQuotaEntityType, ConfigEntities, resource};
 use crate::cmd::user::mechanism_name;
 use crate::compat::message::refused;
 use crate::failure::Result;
 use crate::output::print_text;
 
 /// Shows configs, or quotas and passwords.
-pub(super) async fn run(entities: &Entities, all: bool, admin: &Admin) -> Result {
+pub(super) async fn run(entities: &ConfigEntities, all: bool, admin: &Admin) -> Result {
     let text = match entities {
-        Entities::Configs(kind, name) => {
+        ConfigEntities::Configs(kind, name) => {
             let names = match name {
                 Some(name) => vec![name.clone()],
                 None => names(*kind, admin).await?,
@@ -30,7 +30,7 @@ pub(super) async fn run(entities: &Entities, all: bool, admin: &Admin) -> Result
             }
             text
         }
-        Entities::Quotas(quoted) => {
+        ConfigEntities::Quotas(quoted) => {
             quotas(quoted, admin).await? + &passwords(quoted, admin).await?
         }
     };
@@ -111,7 +111,7 @@ fn tell(entry: &ConfigEntry, text: &mut String) {
     .expect("a string takes all");
 }
 
-async fn quotas(quoted: &[(Quoted, Option<Whom>)], admin: &Admin) -> Result<String> {
+async fn quotas(quoted: &[(CompatQuotaEntityType, Option<Whom>)], admin: &Admin) -> Result<String> {
     let mut filter = QuotaFilter {
         is_strict: true,
         ..QuotaFilter::default()
@@ -119,9 +119,9 @@ async fn quotas(quoted: &[(Quoted, Option<Whom>)], admin: &Admin) -> Result<Stri
     for (of, whom) in quoted {
         let wanted = whom.clone().map_or(QuotaMatch::Any, QuotaMatch::Only);
         match of {
-            Quoted::Users => filter.user = Some(wanted),
-            Quoted::Clients => filter.client_id = Some(wanted),
-            Quoted::Ips => filter.ip = Some(wanted),
+            CompatQuotaEntityType::Users => filter.user = Some(wanted),
+            CompatQuotaEntityType::Clients => filter.client_id = Some(wanted),
+            CompatQuotaEntityType::Ips => filter.ip = Some(wanted),
         }
     }
     let listing = admin.describe_quotas(&filter).await.map_err(refused)?;
@@ -156,8 +156,11 @@ fn in_words(clients: &Clients) -> String {
 }
 
 /// How users can log in, if it is about users alone.
-async fn passwords(quoted: &[(Quoted, Option<Whom>)], admin: &Admin) -> Result<String> {
-    let [(Quoted::Users, whom)] = quoted else {
+async fn passwords(
+    quoted: &[(CompatQuotaEntityType, Option<Whom>)],
+    admin: &Admin,
+) -> Result<String> {
+    let [(CompatQuotaEntityType::Users, whom)] = quoted else {
         return Ok(String::new());
     };
     let name = whom.as_ref().map(Whom::name);

@@ -4,20 +4,20 @@ use clap::Args;
 use client::admin::{Resource, ResourceKind};
 use security::quota::{Clients, Whom};
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// Topics, brokers or groups, which have configs; or users, clients and addresses, which have quotas.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Entities {
+pub(super) enum ConfigEntities {
     /// One resource, or all of a kind.
     Configs(ResourceKind, Option<String>),
     /// Whom quotas are for. Where a name is `None`, all.
-    Quotas(Vec<(Quoted, Option<Whom>)>),
+    Quotas(Vec<(CompatQuotaEntityType, Option<Whom>)>),
 }
 
 /// Who can have a quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Quoted {
+pub(super) enum CompatQuotaEntityType {
     /// By user.
     Users,
     /// By client id.
@@ -26,14 +26,18 @@ pub(super) enum Quoted {
     Ips,
 }
 
-impl Entities {
+impl ConfigEntities {
     /// Types and names as typed, the first name for the first type. An empty name is the default.
     ///
     /// # Errors
     /// There is no such type, or it does not go with the others.
-    pub(super) fn new(types: &[String], names: &[String], short: &Short) -> Result<Self> {
+    pub(super) fn new(
+        types: &[String],
+        names: &[String],
+        short: &EntityShorthandArgs,
+    ) -> Result<Self> {
         if names.len() > types.len() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "more entity names than types: specify --entity-type before each --entity-name",
             ));
         }
@@ -58,19 +62,21 @@ impl Entities {
             return Ok(Self::Quotas(quoted));
         }
         match all.as_slice() {
-            [] => Err(Failure::usage("At least one entity type must be specified").hint(KNOWN)),
+            [] => {
+                Err(CommandFailure::usage("At least one entity type must be specified").hint(KNOWN))
+            }
             [(of, name)] => Ok(Self::Configs(resource_kind(of)?, name.clone())),
-            _ => Err(
-                Failure::usage("only the entity types users and clients can be combined")
-                    .hint(KNOWN),
-            ),
+            _ => Err(CommandFailure::usage(
+                "only the entity types users and clients can be combined",
+            )
+            .hint(KNOWN)),
         }
     }
 }
 
 /// Shorthand options that give an entity type and a name at once.
 #[derive(Debug, Args)]
-pub(super) struct Short {
+pub(super) struct EntityShorthandArgs {
     /// The topic name
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
@@ -110,20 +116,20 @@ fn resource_kind(of: &str) -> Result<ResourceKind> {
         "topics" => Ok(ResourceKind::Topic),
         "brokers" => Ok(ResourceKind::Broker),
         "groups" => Ok(ResourceKind::Group),
-        _ => Err(Failure::usage(format!("--entity-type {of}: not supported")).hint(KNOWN)),
+        _ => Err(CommandFailure::usage(format!("--entity-type {of}: not supported")).hint(KNOWN)),
     }
 }
 
-fn quoted(of: &str) -> Option<Quoted> {
+fn quoted(of: &str) -> Option<CompatQuotaEntityType> {
     match of {
-        "users" => Some(Quoted::Users),
-        "clients" => Some(Quoted::Clients),
-        "ips" => Some(Quoted::Ips),
+        "users" => Some(CompatQuotaEntityType::Users),
+        "clients" => Some(CompatQuotaEntityType::Clients),
+        "ips" => Some(CompatQuotaEntityType::Ips),
         _ => None,
     }
 }
 
-impl Short {
+impl EntityShorthandArgs {
     fn entities(&self) -> impl Iterator<Item = (&'static str, Option<String>)> {
         let default = |is_set: bool| is_set.then(String::new);
         let named = [
@@ -145,13 +151,13 @@ impl Short {
 }
 
 /// Whom a quota is for, if each of them is named.
-pub(super) fn clients(quoted: &[(Quoted, Option<Whom>)]) -> Option<Clients> {
+pub(super) fn clients(quoted: &[(CompatQuotaEntityType, Option<Whom>)]) -> Option<Clients> {
     let mut clients = Clients::default();
     for (of, whom) in quoted {
         let part = match of {
-            Quoted::Users => &mut clients.user,
-            Quoted::Clients => &mut clients.client_id,
-            Quoted::Ips => &mut clients.ip,
+            CompatQuotaEntityType::Users => &mut clients.user,
+            CompatQuotaEntityType::Clients => &mut clients.client_id,
+            CompatQuotaEntityType::Ips => &mut clients.ip,
         };
         *part = Some(whom.clone()?);
     }
@@ -170,8 +176,8 @@ pub(super) fn resource(kind: ResourceKind, name: &str) -> Resource {
 mod tests {
     use super::*;
 
-    fn short() -> Short {
-        Short {
+    fn short() -> EntityShorthandArgs {
+        EntityShorthandArgs {
             topic: None,
             broker: None,
             broker_defaults: false,
@@ -185,14 +191,18 @@ mod tests {
         }
     }
 
-    fn entities(types: &[&str], names: &[&str], short: &Short) -> Result<Entities> {
+    fn entities(
+        types: &[&str],
+        names: &[&str],
+        short: &EntityShorthandArgs,
+    ) -> Result<ConfigEntities> {
         let owned = |words: &[&str]| {
             words
                 .iter()
                 .map(|word| (*word).to_owned())
                 .collect::<Vec<_>>()
         };
-        Entities::new(&owned(types), &owned(names), short)
+        ConfigEntities::new(&owned(types), &owned(names), short)
     }
 
     #[test]
@@ -202,29 +212,29 @@ mod tests {
             (
                 &["topics"][..],
                 &["t"][..],
-                Entities::Configs(ResourceKind::Topic, Some("t".to_owned())),
+                ConfigEntities::Configs(ResourceKind::Topic, Some("t".to_owned())),
             ),
             (
                 &["brokers"],
                 &[""],
-                Entities::Configs(ResourceKind::Broker, Some(String::new())),
+                ConfigEntities::Configs(ResourceKind::Broker, Some(String::new())),
             ),
             (
                 &["brokers"],
                 &[],
-                Entities::Configs(ResourceKind::Broker, None),
+                ConfigEntities::Configs(ResourceKind::Broker, None),
             ),
             (
                 &["users"],
                 &["alice"],
-                Entities::Quotas(vec![(Quoted::Users, alice.clone())]),
+                ConfigEntities::Quotas(vec![(CompatQuotaEntityType::Users, alice.clone())]),
             ),
             (
                 &["clients", "users"],
                 &["", "alice"],
-                Entities::Quotas(vec![
-                    (Quoted::Users, alice.clone()),
-                    (Quoted::Clients, Some(Whom::Default)),
+                ConfigEntities::Quotas(vec![
+                    (CompatQuotaEntityType::Users, alice.clone()),
+                    (CompatQuotaEntityType::Clients, Some(Whom::Default)),
                 ]),
             ),
         ] {
@@ -234,13 +244,13 @@ mod tests {
                 "{types:?}"
             );
         }
-        let by_word = Short {
+        let by_word = EntityShorthandArgs {
             user: Some("alice".to_owned()),
             ..short()
         };
         assert_eq!(
             entities(&[], &[], &by_word).expect("known"),
-            Entities::Quotas(vec![(Quoted::Users, alice)])
+            ConfigEntities::Quotas(vec![(CompatQuotaEntityType::Users, alice)])
         );
     }
 

@@ -9,18 +9,18 @@ use std::ffi::OsString;
 
 use clap::{Args, Parser};
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::options;
 use crate::failure::Result;
-use change::Changes;
-use entity::{Entities, Short};
+use change::CompatAlterConfigArgs;
+use entity::{ConfigEntities, EntityShorthandArgs};
 
 /// Describe and alter configs, client quotas and SCRAM credentials.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-configs")]
 struct Options {
     #[command(flatten)]
-    cluster: Cluster,
+    cluster: CompatConnectionArgs,
     #[command(flatten)]
     action: Action,
     /// The entity type: topics, brokers, groups, users, clients or ips
@@ -30,12 +30,12 @@ struct Options {
     #[arg(long, value_name = "NAME")]
     entity_name: Vec<String>,
     #[command(flatten)]
-    short: Short,
+    short: EntityShorthandArgs,
     /// With --describe, include configs that have their default value
     #[arg(long, requires = "describe")]
     all: bool,
     #[command(flatten)]
-    changes: Changes,
+    changes: CompatAlterConfigArgs,
 }
 
 #[derive(Debug, Args)]
@@ -57,7 +57,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         _ => word.clone(),
     });
     let options: Options = options::parse(&named.collect::<Vec<_>>())?;
-    let entities = Entities::new(&options.entity_type, &options.entity_name, &options.short)?;
+    let entities = ConfigEntities::new(&options.entity_type, &options.entity_name, &options.short)?;
     let changes = match options.action.alter {
         true => Some(options.changes.all()?),
         false => None,

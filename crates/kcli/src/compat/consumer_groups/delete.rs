@@ -6,7 +6,7 @@ use types::{ErrorCode, TopicPartition};
 use crate::cmd::group::topic_part;
 use crate::compat::columns::{self, row};
 use crate::compat::message::{self, refused_with_class as refused};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 use crate::topics::partitions;
 
@@ -38,16 +38,18 @@ pub(super) async fn groups(groups: &[String], admin: &Admin) -> Result {
 /// Deletes what a group has committed for topics.
 pub(super) async fn offsets(groups: &[String], topics: &[String], admin: &Admin) -> Result {
     let [group] = groups else {
-        return Err(Failure::usage(
+        return Err(CommandFailure::usage(
             "--delete-offsets takes a single group: specify --group NAME once",
         ));
     };
     if topics.is_empty() {
-        return Err(Failure::usage("no topic specified: add --topic NAME"));
+        return Err(CommandFailure::usage(
+            "no topic specified: add --topic NAME",
+        ));
     }
     let (mut meant, mut rows) = (Vec::new(), Vec::new());
     for part in topics {
-        let part = topic_part(part).map_err(Failure::usage)?;
+        let part = topic_part(part).map_err(CommandFailure::usage)?;
         match admin.client().topic(&part.topic).await {
             Ok(topic) => {
                 let chosen = partitions(&topic, part.partitions.as_deref())?.into_iter();

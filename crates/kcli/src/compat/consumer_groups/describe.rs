@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client::Admin;
 use client::admin::{GroupDescription, GroupMember};
-use inspect::groups::{Progress, Standing, standings};
+use inspect::groups::{GroupLag, PartitionProgress, group_lags};
 use types::TopicPartition;
 
 use crate::compat::columns::{self, or_dash, row};
@@ -14,7 +14,7 @@ use crate::output::{note, print_text};
 
 /// How far groups have read.
 pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> Result {
-    for (_, standing) in standings(admin, groups).await? {
+    for (_, standing) in group_lags(admin, groups).await? {
         let standing = standing.map_err(refused)?;
         remark(&standing.group);
         if standing.partitions.is_empty() {
@@ -48,8 +48,8 @@ pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> 
 }
 
 /// First what members read, the busiest first, then what none of them reads.
-fn in_order(standing: &Standing) -> Vec<&Progress> {
-    let mut partitions: Vec<&Progress> = standing.partitions.iter().collect();
+fn in_order(standing: &GroupLag) -> Vec<&PartitionProgress> {
+    let mut partitions: Vec<&PartitionProgress> = standing.partitions.iter().collect();
     partitions.sort_by_key(|progress| {
         let reader = standing.reader(progress);
         let count = reader.map_or(0, |member| member.assignment.len());
@@ -61,7 +61,7 @@ fn in_order(standing: &Standing) -> Vec<&Progress> {
     partitions
 }
 
-fn of_partition(standing: &Standing, progress: &Progress) -> Vec<String> {
+fn of_partition(standing: &GroupLag, progress: &PartitionProgress) -> Vec<String> {
     let reader = standing.reader(progress);
     let committed = progress.committed.as_ref();
     vec![

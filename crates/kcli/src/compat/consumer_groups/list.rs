@@ -6,7 +6,7 @@ use client::admin::{GroupFilter, GroupType, ListedGroup};
 
 use crate::compat::columns;
 use crate::compat::message::refused_with_class as refused;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 const STATES: [&str; 7] = [
@@ -23,7 +23,7 @@ const MARGIN: usize = 10;
 
 /// What `--list` and `--describe` show.
 #[derive(Debug, Args)]
-pub(super) struct Shown {
+pub(super) struct GroupDisplayArgs {
     /// Show the group state; with --list, optionally filter by states, separated by commas
     #[arg(long, value_name = "STATES", num_args = 0..=1, default_missing_value = "")]
     pub(super) state: Option<String>,
@@ -42,7 +42,7 @@ pub(super) struct Shown {
 }
 
 /// Lists groups: names alone, or with the columns that are asked for.
-pub(super) async fn run(shown: &Shown, admin: &Admin) -> Result {
+pub(super) async fn run(shown: &GroupDisplayArgs, admin: &Admin) -> Result {
     let filter = GroupFilter {
         states: wanted(shown.state.as_deref(), |text| {
             STATES
@@ -116,7 +116,7 @@ fn wanted<T>(list: Option<&str>, parse: impl Fn(&str) -> Option<T>) -> Result<Ve
         .map(str::trim)
         .filter(|word| !word.is_empty());
     let parsed = words.map(|word| {
-        let unknown = || Failure::usage(format!("{word}: no such state or type"));
+        let unknown = || CommandFailure::usage(format!("{word}: no such state or type"));
         parse(word).ok_or_else(|| {
             unknown().hint(format!(
                 "states are {}; types are classic and consumer",

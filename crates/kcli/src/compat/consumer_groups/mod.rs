@@ -17,11 +17,11 @@ use client::Admin;
 use client::admin::GroupFilter;
 use regex::Regex;
 
-use super::cluster::Cluster;
+use super::cluster::CompatConnectionArgs;
 use super::options;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
-use list::Shown;
+use list::GroupDisplayArgs;
 
 /// List, describe and delete consumer groups, and reset their offsets.
 #[derive(Debug, Parser)]
@@ -52,9 +52,9 @@ struct Options {
     #[arg(long, value_name = "TOPIC[:N,N]", conflicts_with_all = ["list", "describe", "delete"])]
     topic: Vec<String>,
     #[command(flatten)]
-    shown: Shown,
+    shown: GroupDisplayArgs,
     #[command(flatten)]
-    reset: reset::Reset,
+    reset: reset::CompatResetOffsetsArgs,
 }
 
 #[derive(Debug, Args)]
@@ -92,11 +92,11 @@ pub(in crate::compat) fn run(words: &[OsString]) -> Result {
     }
     let needs_group = !options.action.list && !options.all_groups;
     if needs_group && options.group.is_empty() {
-        return Err(Failure::usage(
+        return Err(CommandFailure::usage(
             "no group specified: add --group NAME or --all-groups",
         ));
     }
-    let cluster = Cluster {
+    let cluster = CompatConnectionArgs {
         bootstrap_server: options.bootstrap_server.clone().unwrap_or_default(),
         command_config: options.command_config.clone(),
     };
@@ -144,18 +144,18 @@ impl Options {
         groups.sort();
         groups.dedup();
         match &self.shown {
-            Shown {
+            GroupDisplayArgs {
                 members: true,
                 verbose,
                 ..
             } => describe::members(&groups, *verbose, admin).await,
-            Shown {
+            GroupDisplayArgs {
                 state: Some(_),
                 offsets: false,
                 verbose,
                 ..
             } => describe::states(&groups, *verbose, admin).await,
-            Shown { verbose, .. } => describe::offsets(&groups, *verbose, admin).await,
+            GroupDisplayArgs { verbose, .. } => describe::offsets(&groups, *verbose, admin).await,
         }
     }
 }

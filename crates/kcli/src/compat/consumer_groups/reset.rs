@@ -7,16 +7,16 @@ use client::Admin;
 use client::admin::NewOffset;
 use types::{Clock as _, ErrorCode, SystemClock};
 
-use crate::cmd::group::{Planned, Reset as ResetOfOurs};
+use crate::cmd::group::{GroupResetArgs, PlannedOffset};
 use crate::compat::client_settings;
 use crate::compat::columns::{self, row};
 use crate::compat::message::{self, refused_with_class as refused};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};
 
 /// The options of `--reset-offsets`.
 #[derive(Debug, Args)]
-pub(super) struct Reset {
+pub(super) struct CompatResetOffsetsArgs {
     /// Apply the reset
     #[arg(long, requires = "reset_offsets")]
     execute: bool,
@@ -30,12 +30,12 @@ pub(super) struct Reset {
     #[arg(long, conflicts_with = "topic", requires = "reset_offsets")]
     all_topics: bool,
     #[command(flatten)]
-    place: Place,
+    place: CompatResetTargetArgs,
 }
 
 #[derive(Debug, Args)]
 #[group(multiple = false, requires = "reset_offsets")]
-struct Place {
+struct CompatResetTargetArgs {
     /// Reset to the earliest offset
     #[arg(long)]
     to_earliest: bool,
@@ -62,7 +62,7 @@ struct Place {
     from_file: Option<String>,
 }
 
-impl Reset {
+impl CompatResetOffsetsArgs {
     /// Plans it for each group, does it if asked to, and prints the plans.
     pub(super) async fn run(
         &self,
@@ -73,7 +73,7 @@ impl Reset {
     ) -> Result {
         let place = self.place.word()?;
         if topics.is_empty() && !self.all_topics && self.place.from_file.is_none() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "no topic specified: add --topic NAME or --all-topics",
             ));
         }
@@ -115,15 +115,15 @@ impl Reset {
         topics: &[String],
         place: &str,
         admin: &Admin,
-    ) -> Result<Vec<Planned>> {
+    ) -> Result<Vec<PlannedOffset>> {
         let mut words: Vec<OsString> = vec![place.into()];
         words.extend(topics.iter().map(|topic| format!("--topic={topic}").into()));
         words.extend(["--".into(), group.into()]);
-        let reset = client_settings::own::<ResetOfOurs>(words)?.command;
+        let reset = client_settings::own::<GroupResetArgs>(words)?.command;
         let planned = reset.planned(admin, SystemClock::new().wall_ms()).await;
         let planned =
             planned.map_err(|failure| match failure.code().and_then(message::of_code) {
-                Some(words) => Failure {
+                Some(words) => CommandFailure {
                     message: words.to_owned(),
                     ..failure
                 },
@@ -139,8 +139,8 @@ impl Reset {
         Ok(planned)
     }
 
-    fn print(&self, plans: &[(&String, Planned)], is_for_one: bool) -> Result {
-        let fields = |(group, planned): &(&String, Planned)| {
+    fn print(&self, plans: &[(&String, PlannedOffset)], is_for_one: bool) -> Result {
+        let fields = |(group, planned): &(&String, PlannedOffset)| {
             let partition = &planned.partition;
             vec![
                 (*group).clone(),
@@ -175,7 +175,7 @@ async fn busy_state(group: &str, admin: &Admin) -> Result<Option<String>> {
     }
 }
 
-impl Place {
+impl CompatResetTargetArgs {
     /// The option of `kcli group reset`, which has the same names.
     fn word(&self) -> Result<String> {
         let flags = [
@@ -198,7 +198,7 @@ impl Place {
             .into_iter()
             .find_map(|(name, value)| Some(format!("--{name}={}", value?)));
         flag.or(option).ok_or_else(|| {
-            Failure::usage("no target offset specified").hint(
+            CommandFailure::usage("no target offset specified").hint(
                 "add one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime, \
                  --by-duration, --shift-by or --from-file",
             )

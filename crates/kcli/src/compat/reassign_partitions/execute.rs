@@ -7,11 +7,11 @@ use client::admin::{LogDir, Reassignment};
 use types::TopicPartition;
 
 use super::file::{ReassignmentPlan, ReplicaAssignment, joined, plan_json, plural};
-use crate::cmd::partition::plan::Change;
-use crate::cmd::partition::throttle::{self, Throttle};
+use crate::cmd::partition::plan::PlannedReassignment;
+use crate::cmd::partition::throttle::{self, ReassignmentThrottle};
 use crate::compat::message;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// The options of `--execute`.
@@ -27,7 +27,7 @@ pub(super) struct ExecuteOptions {
 pub(super) async fn run(admin: &Admin, plan: &ReassignmentPlan, options: ExecuteOptions) -> Result {
     let active = admin.list_reassignments(None).await?;
     if !active.is_empty() && !options.is_additional {
-        return Err(Failure::failed(
+        return Err(CommandFailure::failed(
             "Cannot execute because there is an existing partition assignment.",
         )
         .hint("add --additional to start another one, or to change the throttle"));
@@ -39,7 +39,7 @@ pub(super) async fn run(admin: &Admin, plan: &ReassignmentPlan, options: Execute
         .flatten()
         .find(|id| !live.contains(id))
     {
-        return Err(Failure::failed(format!("Unknown broker id {id}")));
+        return Err(CommandFailure::failed(format!("Unknown broker id {id}")));
     }
     let current = current_assignment(admin, plan, &active).await?;
     check_log_dirs(admin, plan).await?;
@@ -49,7 +49,7 @@ pub(super) async fn run(admin: &Admin, plan: &ReassignmentPlan, options: Execute
     ))?;
     if let Some(rate) = options.throttle {
         let changes = changes(&active, &current, &plan.replicas);
-        Throttle::set(admin, &changes.iter().collect::<Vec<_>>(), rate).await?;
+        ReassignmentThrottle::set(admin, &changes.iter().collect::<Vec<_>>(), rate).await?;
         print_text(&format!(
             "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is \
              removed.\nThe inter-broker throttle limit was set to {rate} B/s\n"
@@ -89,7 +89,7 @@ pub(super) fn check_results(
         .iter()
         .map(|(partition, error)| format!("{partition}: {}\n", message::of(error)));
     print_text(&format!("{heading}\n{}", lines.collect::<String>()))?;
-    Err(Failure::reported(Exit::Failed))
+    Err(CommandFailure::reported(ExitReason::Failed))
 }
 
 /// The replicas of the plan's partitions. For one that is being reassigned, those before the reassignment.
@@ -103,7 +103,7 @@ async fn current_assignment(
         let topic = crate::topics::find(admin.client(), &name.topic).await?;
         let partition = topic.partition(name.partition);
         let partition = partition
-            .ok_or_else(|| Failure::failed(format!("Unable to find partition: {name}")))?;
+            .ok_or_else(|| CommandFailure::failed(format!("Unable to find partition: {name}")))?;
         current.insert(name.clone(), partition.replicas.clone());
     }
     for moving in active {
@@ -119,16 +119,16 @@ fn changes(
     active: &[Reassignment],
     current: &ReplicaAssignment,
     planned: &ReplicaAssignment,
-) -> Vec<Change> {
+) -> Vec<PlannedReassignment> {
     let others = active
         .iter()
         .filter(|moving| !planned.contains_key(&moving.partition));
-    let others = others.map(|moving| Change {
+    let others = others.map(|moving| PlannedReassignment {
         partition: moving.partition.clone(),
         from: moving.origin(),
         to: moving.target(),
     });
-    let own = planned.iter().map(|(partition, to)| Change {
+    let own = planned.iter().map(|(partition, to)| PlannedReassignment {
         partition: partition.clone(),
         from: current.get(partition).cloned().unwrap_or_default(),
         to: to.clone(),
@@ -174,7 +174,7 @@ async fn check_log_dirs(admin: &Admin, plan: &ReassignmentPlan) -> Result {
         let dirs = dirs.get(id).map_or(&[][..], Vec::as_slice);
         let is_only_dir = matches!(dirs, [only] if only.path == *wanted);
         if !is_only_dir && dir_of(dirs, partition, false) != Some(wanted.as_str()) {
-            return Err(Failure::failed(format!(
+            return Err(CommandFailure::failed(format!(
                 "log_dirs: moving {partition} to {wanted} on broker {id} is not supported"
             ))
             .hint(r#"specify "any" for this replica, or remove log_dirs from the file"#));

@@ -8,7 +8,7 @@ use serde_json::json;
 use types::TopicPartition;
 
 use crate::compat::partition_file::read_json;
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 
 /// The log directory of a replica whose broker chooses.
 const ANY_LOG_DIR: &str = "any";
@@ -52,7 +52,7 @@ struct TopicEntry {
 impl ReassignmentPlan {
     /// Reads and validates a plan.
     pub(super) fn read(path: &Path) -> Result<Self> {
-        Self::new(read_json(path)?).map_err(Failure::failed)
+        Self::new(read_json(path)?).map_err(CommandFailure::failed)
     }
 
     fn new(file: PlanFile) -> Result<Self, String> {
@@ -110,10 +110,10 @@ impl ReassignmentPlan {
 /// Reads `--topics-to-move-json-file`.
 pub(super) fn read_topics(path: &Path) -> Result<Vec<String>> {
     let file: TopicsFile = read_json(path)?;
-    check_version(file.version).map_err(Failure::failed)?;
+    check_version(file.version).map_err(CommandFailure::failed)?;
     let topics: Vec<_> = file.topics.into_iter().map(|entry| entry.topic).collect();
     if let Some(topic) = duplicate(&topics) {
-        return Err(Failure::failed(format!(
+        return Err(CommandFailure::failed(format!(
             "List of topics to reassign contains duplicate entries: [{topic}]"
         )));
     }

@@ -6,8 +6,8 @@ use client::Admin;
 use types::TopicPartition;
 
 use super::file::{ReplicaAssignment, duplicate, plan_json};
-use crate::cmd::partition::plan::{self, Broker, Placed, Role};
-use crate::failure::{Failure, Result};
+use crate::cmd::partition::plan::{self, PartitionPlacement, PlanBroker, PlanBrokerRole};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// Prints the assignment of the topics, and one that is balanced over the target brokers.
@@ -18,7 +18,7 @@ pub(super) async fn run(
     is_rack_aware: bool,
 ) -> Result {
     if let Some(id) = duplicate(targets) {
-        return Err(Failure::failed(format!(
+        return Err(CommandFailure::failed(format!(
             "Broker list contains duplicate entries: [{id}]"
         )));
     }
@@ -43,11 +43,12 @@ pub(super) async fn run(
             .iter()
             .filter(|described| described.is_fenced != Some(true));
         let found = live.find(|described| described.broker.id == *id);
-        let found = found.ok_or_else(|| Failure::failed(format!("Unknown broker id {id}")))?;
-        Ok(Broker {
+        let found =
+            found.ok_or_else(|| CommandFailure::failed(format!("Unknown broker id {id}")))?;
+        Ok(PlanBroker {
             id: *id,
             rack: found.broker.rack.clone().filter(|_| is_rack_aware),
-            role: Role::Open,
+            role: PlanBrokerRole::Open,
         })
     };
     let brokers = targets.iter().map(target).collect::<Result<Vec<_>>>()?;
@@ -60,18 +61,22 @@ pub(super) async fn run(
 }
 
 /// The planner moves replicas away from all brokers that are not in `brokers`.
-fn propose(current: &ReplicaAssignment, brokers: &[Broker]) -> Result<ReplicaAssignment> {
-    let has_rack = |broker: &Broker| broker.rack.is_some();
+fn propose(current: &ReplicaAssignment, brokers: &[PlanBroker]) -> Result<ReplicaAssignment> {
+    let has_rack = |broker: &PlanBroker| broker.rack.is_some();
     if brokers.iter().any(has_rack) && !brokers.iter().all(has_rack) {
-        return Err(Failure::failed("Not all brokers have rack information.")
-            .hint("add --disable-rack-aware to ignore racks"));
+        return Err(
+            CommandFailure::failed("Not all brokers have rack information.")
+                .hint("add --disable-rack-aware to ignore racks"),
+        );
     }
-    let placed = current.iter().map(|(partition, replicas)| Placed {
-        partition: partition.clone(),
-        replicas: replicas.clone(),
-    });
+    let placed = current
+        .iter()
+        .map(|(partition, replicas)| PartitionPlacement {
+            partition: partition.clone(),
+            replicas: replicas.clone(),
+        });
     let changes = plan::balance(&placed.collect::<Vec<_>>(), brokers).map_err(|lack| {
-        Failure::failed(format!(
+        CommandFailure::failed(format!(
             "{} has replication factor {}, but --broker-list names only {}",
             lack.partition, lack.replica_count, lack.broker_count
         ))
@@ -89,11 +94,11 @@ fn propose(current: &ReplicaAssignment, brokers: &[Broker]) -> Result<ReplicaAss
 mod tests {
     use super::*;
 
-    fn broker(id: i32, rack: Option<&str>) -> Broker {
-        Broker {
+    fn broker(id: i32, rack: Option<&str>) -> PlanBroker {
+        PlanBroker {
             id,
             rack: rack.map(str::to_owned),
-            role: Role::Open,
+            role: PlanBrokerRole::Open,
         }
     }
 

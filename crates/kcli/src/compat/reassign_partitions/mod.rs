@@ -11,10 +11,10 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Parser};
 use client::Admin;
 
-use super::cluster::BrokersOrControllers;
+use super::cluster::CompatBootstrapArgs;
 use super::options;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{note_hints, print_text};
 use file::{ReassignmentPlan, joined};
 
@@ -24,7 +24,7 @@ use file::{ReassignmentPlan, joined};
 #[command(group = ArgGroup::new("action").required(true).args(["generate", "execute", "verify", "cancel", "list"]))]
 struct Options {
     #[command(flatten)]
-    cluster: BrokersOrControllers,
+    cluster: CompatBootstrapArgs,
     /// Print the current assignment and propose a new one
     #[arg(long, requires_all = ["topics_to_move_json_file", "broker_list"])]
     generate: bool,
@@ -83,7 +83,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         Err(failure) if !failure.is_reported => {
             print_text(&format!("Error: {failure}\n"))?;
             note_hints(&failure);
-            Err(Failure::reported(Exit::Failed))
+            Err(CommandFailure::reported(ExitReason::Failed))
         }
         outcome => outcome,
     }
@@ -95,14 +95,14 @@ impl Options {
             .replica_alter_log_dirs_throttle
             .is_some_and(|rate| rate >= 0)
         {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "--replica-alter-log-dirs-throttle is not supported: replicas are not moved between log directories",
             ));
         }
         // Throttles and the assignments of topics are read from brokers.
         let needs_brokers = !(self.list || self.cancel && self.preserve_throttles);
         if needs_brokers && self.cluster.is_to_controllers() {
-            return Err(Failure::usage(
+            return Err(CommandFailure::usage(
                 "--bootstrap-controller works only with --list, and with --cancel --preserve-throttles",
             ));
         }

@@ -9,7 +9,7 @@ use types::{ErrorCode, TopicPartition};
 use super::execute::{check_results, dir_of, log_dirs};
 use super::file::{ReassignmentPlan, joined, plural};
 use crate::cmd::partition::throttle::{self, FOLLOWERS, LEADERS, RATES};
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 
 /// Prints the state of each partition of the plan. Throttles stay while any reassignment of the cluster is active,
@@ -50,7 +50,7 @@ pub(super) async fn cancel(
     preserves_throttles: bool,
 ) -> Result {
     if let (_, true) = log_dir_states(admin, plan).await? {
-        return Err(Failure::failed(
+        return Err(CommandFailure::failed(
             "log_dirs: cancelling a move between log directories is not supported",
         ));
     }

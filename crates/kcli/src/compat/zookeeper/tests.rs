@@ -1,6 +1,6 @@
 use std::net::TcpListener;
 
-use config::server::{ServerConfig, Surroundings};
+use config::server::{ServerConfig, StartupContext};
 
 use super::*;
 
@@ -16,7 +16,7 @@ fn configure(mut properties: Properties, translation: &ZooKeeperTranslation) -> 
     for text in &translation.overrides {
         properties.set_override(text).expect("key=value");
     }
-    let surroundings = Surroundings {
+    let surroundings = StartupContext {
         host_name: "vm1".to_owned(),
         has_file: true,
     };
@@ -29,7 +29,7 @@ fn translate_broker(more: &str) -> Result<ZooKeeperTranslation> {
     broker(&file, connect).map(|(_, translation)| translation)
 }
 
-fn text_of(failure: &Failure) -> String {
+fn text_of(failure: &CommandFailure) -> String {
     format!("{failure} {}", failure.hints.join(" "))
 }
 
@@ -69,11 +69,7 @@ fn a_file_whose_meaning_would_change_is_refused_by_key() {
             CONNECT,
             "expected host:port",
         ),
-        (
-            "zookeeper.connect=a:2181 # VM1",
-            CONNECT,
-            "separate line",
-        ),
+        ("zookeeper.connect=a:2181 # VM1", CONNECT, "separate line"),
         (
             "zookeeper.ssl.client.enable=TRUE",
             "zookeeper.ssl.client.enable",
@@ -132,19 +128,19 @@ fn a_default_that_applies_only_in_part_gets_a_warning() {
 
 #[test]
 fn another_server_and_a_closed_port_are_refused_with_the_lines_to_write() {
-    let refusal = |port: u16| {
+    let error = |port: u16| {
         let more = format!("zookeeper.connect=127.0.0.1:{port}\nzookeeper.connection.timeout.ms=0");
         let text =
             text_of(&connect_broker(&parse(&format!("{BROKER}{more}"))).expect_err("refused"));
         assert!(text.contains("\n    controller.quorum.voters="), "{text}");
         text
     };
-    let closed = lab::ports::Port::reserve();
-    assert!(refusal(closed.number()).contains("no controller responded"));
+    let closed = lab::ports::ReservedPort::reserve();
+    assert!(error(closed.number()).contains("no controller responded"));
 
     // Like ZooKeeper, this server closes a connection that begins with the HTTP/2 preface.
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let port = listener.local_addr().expect("an address").port();
     std::thread::spawn(move || listener.incoming().for_each(drop));
-    assert!(refusal(port).contains("cannot use a real ZooKeeper"));
+    assert!(error(port).contains("cannot use a real ZooKeeper"));
 }

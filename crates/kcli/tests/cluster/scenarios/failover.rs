@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::kcli::{Kcli, consume, run, timed};
-use crate::target::{Cluster, Kind, pause};
+use crate::target::{Cluster, ServerSoftware, pause};
 
 /// Events of one run, and how many a second.
 const EVENTS: usize = 6000;
@@ -80,8 +80,8 @@ pub(crate) fn writing_and_reading_go_on_through_a_killed_leader(cluster: &mut Cl
     );
     // What it takes to write them all, and what it takes until the broker is missed.
     let allowed = match cluster.kind {
-        Kind::ApacheKafka => Duration::from_secs(25),
-        Kind::Raudal => Duration::from_secs(12),
+        ServerSoftware::ApacheKafka => Duration::from_secs(25),
+        ServerSoftware::Raudal => Duration::from_secs(12),
     };
     assert!(took < allowed, "{took:?}");
     let output = reader.wait_with_output().expect("the reader ends");
@@ -155,9 +155,9 @@ fn finish(writer: Child) -> String {
 }
 
 /// Looks for half a minute.
-fn wait_for<T>(look: impl Fn() -> Option<T>) -> Option<T> {
+fn wait_for<T>(snapshot: impl Fn() -> Option<T>) -> Option<T> {
     (0..60).find_map(|_| {
-        let found = look();
+        let found = snapshot();
         if found.is_none() {
             pause();
         }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::kcli::{consume, produce, run};
-use crate::target::{Cluster, Kind};
+use crate::target::{Cluster, ServerSoftware};
 
 /// Numbers of a JSON list.
 fn ids(list: &Value) -> Vec<i64> {
@@ -167,7 +167,7 @@ pub(crate) fn a_lopsided_topic_is_spread(cluster: &mut Cluster) {
 pub(crate) fn a_drained_broker_leads_nothing(cluster: &mut Cluster) {
     run(cluster, "topic create drained -p 6 -r 3").ok();
     let drain = run(cluster, "broker drain 2 -o json");
-    if cluster.kind == Kind::ApacheKafka {
+    if cluster.kind == ServerSoftware::ApacheKafka {
         let refused = drain.fails(1);
         assert!(refused.contains("cannot drain broker 2"), "{refused}");
         return;
@@ -218,7 +218,7 @@ pub(crate) fn any_broker_describes_the_quorum(cluster: &mut Cluster) {
 }
 
 pub(crate) fn a_voter_leaves_and_returns(cluster: &mut Cluster) {
-    if cluster.kind == Kind::ApacheKafka {
+    if cluster.kind == ServerSoftware::ApacheKafka {
         let refused = run(cluster, "quorum remove-voter 3 -y").fails(1);
         assert!(refused.contains("this quorum is static"), "{refused}");
         return;

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::access::until;
 use crate::kcli::run;
-use crate::target::{Cluster, Kind};
+use crate::target::{Cluster, ServerSoftware};
 
 /// The value that holds for a limit, and whose quota it is: user and client id.
 fn held(explained: &Value, limit: &str) -> Value {
@@ -15,7 +15,7 @@ fn held(explained: &Value, limit: &str) -> Value {
 }
 
 pub(crate) fn a_limit_is_set_changed_and_lifted(cluster: &Cluster) {
-    if cluster.kind == Kind::Raudal {
+    if cluster.kind == ServerSoftware::Raudal {
         return;
     }
     let create = |more: &str| {
@@ -49,7 +49,7 @@ pub(crate) fn a_limit_is_set_changed_and_lifted(cluster: &Cluster) {
 }
 
 pub(crate) fn the_quota_that_holds_is_named(cluster: &Cluster) {
-    if cluster.kind == Kind::Raudal {
+    if cluster.kind == ServerSoftware::Raudal {
         return;
     }
     for line in [

@@ -6,7 +6,7 @@ use std::process::Child;
 use serde_json::json;
 
 use crate::kcli::{Kcli, produce, run};
-use crate::target::{Cluster, Kind, pause};
+use crate::target::{Cluster, ServerSoftware, pause};
 
 /// Runs kcli on, with these words.
 fn start(cluster: &Cluster, line: &str) -> Child {
@@ -60,7 +60,7 @@ pub(crate) fn a_broker_that_was_given_a_partition_meanwhile_is_not_forgotten(
     );
     cluster.restart(3);
     run(cluster, "cluster health --wait 60s").ok();
-    if cluster.kind == Kind::Raudal {
+    if cluster.kind == ServerSoftware::Raudal {
         run(cluster, "broker resume 3").ok();
     }
     // The next scenario that kills broker 3 would find partitions without another replica.
@@ -98,7 +98,7 @@ pub(crate) fn a_cancelled_move_has_not_arrived(cluster: &mut Cluster) {
 }
 
 pub(crate) fn a_vote_is_not_taken_if_the_majority_goes_with_it(cluster: &mut Cluster) {
-    if cluster.kind == Kind::ApacheKafka {
+    if cluster.kind == ServerSoftware::ApacheKafka {
         // Its voters are fixed in the configuration here.
         return;
     }

@@ -2,7 +2,7 @@
 
 use crate::kcli::{Outcome, run};
 use crate::scenarios::access::until;
-use crate::target::{Cluster, Kind};
+use crate::target::{Cluster, ServerSoftware};
 
 /// A user of the listener that asks for a login.
 fn user(name: &str, port: u16) -> String {
@@ -13,7 +13,7 @@ fn user(name: &str, port: u16) -> String {
 }
 
 pub(crate) fn a_token_is_made_renewed_and_ended(mut cluster: Cluster) {
-    if cluster.kind == Kind::Raudal {
+    if cluster.kind == ServerSoftware::Raudal {
         return;
     }
     let port = cluster.ask_for_logins(&["alice", "bob"]);

@@ -8,7 +8,7 @@ type Field = fn(&BatchSummary) -> i64;
 
 /// A batch that some replicas have at the first difference.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Version {
+pub struct BatchVariant {
     /// The brokers with this version.
     pub brokers: Vec<i32>,
     /// The batch; `None` if these replicas have none at this position.
@@ -17,25 +17,25 @@ pub struct Version {
 
 /// The first position at which replicas differ.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Difference {
+pub struct ReplicaDifference {
     /// The smallest base offset among the versions.
     pub offset: Offset,
     /// The different versions of the batch, the one on most brokers first.
-    pub versions: Vec<Version>,
+    pub versions: Vec<BatchVariant>,
 }
 
 /// Compares the batches of replicas, position by position. A batch with a wrong checksum is a difference even if all
 /// replicas have the same one.
 #[must_use]
-pub fn first(replicas: &[(i32, Vec<BatchSummary>)]) -> Option<Difference> {
+pub fn first(replicas: &[(i32, Vec<BatchSummary>)]) -> Option<ReplicaDifference> {
     let length = replicas.iter().map(|(_, batches)| batches.len()).max()?;
     (0..length).find_map(|place| {
-        let mut versions: Vec<Version> = Vec::new();
+        let mut versions: Vec<BatchVariant> = Vec::new();
         for (broker, batches) in replicas {
             let batch = batches.get(place).copied();
             match versions.iter_mut().find(|version| version.batch == batch) {
                 Some(version) => version.brokers.push(*broker),
-                None => versions.push(Version {
+                None => versions.push(BatchVariant {
                     brokers: vec![*broker],
                     batch,
                 }),
@@ -50,11 +50,11 @@ pub fn first(replicas: &[(i32, Vec<BatchSummary>)]) -> Option<Difference> {
         versions.sort_by_key(|version| std::cmp::Reverse(version.brokers.len()));
         let batches = versions.iter().filter_map(|version| version.batch);
         let offset = batches.map(|batch| batch.base_offset).min()?;
-        Some(Difference { offset, versions })
+        Some(ReplicaDifference { offset, versions })
     })
 }
 
-impl Difference {
+impl ReplicaDifference {
     /// The names of the fields that differ.
     #[must_use]
     pub fn fields(&self) -> Vec<&'static str> {
@@ -89,7 +89,7 @@ impl Difference {
     /// One line for each version, for people.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
-        let line = |version: &Version| {
+        let line = |version: &BatchVariant| {
             let brokers: Vec<_> = version.brokers.iter().map(ToString::to_string).collect();
             let what = match &version.batch {
                 None => "no batch here".to_owned(),

@@ -16,7 +16,7 @@ const PIECE_BYTES: i32 = 4 << 20;
 
 /// One replica of one partition.
 #[derive(Debug, Clone)]
-pub(super) struct Replica {
+pub(super) struct ReplicaFetchClient {
     pub(super) admin: Admin,
     pub(super) broker: i32,
     pub(super) topic: String,
@@ -25,16 +25,16 @@ pub(super) struct Replica {
 
 /// The replica's log start offset and high watermark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Position {
+pub(super) struct FetchedLogRange {
     pub(super) log_start_offset: Offset,
     pub(super) high_watermark: Offset,
 }
 
-impl Replica {
+impl ReplicaFetchClient {
     /// The replica's log start offset and high watermark. The request needs an offset within its log.
-    pub(super) async fn position(&self, at: Offset) -> Result<Position> {
+    pub(super) async fn position(&self, at: Offset) -> Result<FetchedLogRange> {
         let answer = self.fetch(at, 1).await?;
-        Ok(Position {
+        Ok(FetchedLogRange {
             log_start_offset: answer.log_start_offset,
             high_watermark: answer.high_watermark,
         })

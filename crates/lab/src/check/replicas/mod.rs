@@ -9,7 +9,7 @@
 //!
 //! Compared is what all replicas have below their high watermarks. Brokers that know the audit service digest their own
 //! logs; of others, Apache Kafka's among them, the batches are fetched and digested here. What one replica lacks at the
-//! beginning counts if [`Retention`] does not explain it.
+//! beginning counts if [`AuditRetention`] does not explain it.
 
 mod difference;
 mod fetch;
@@ -17,7 +17,7 @@ mod partition;
 mod retention;
 mod source;
 
-pub use difference::{Difference, Version, first};
-pub use partition::{Audited, Progress, State, audit};
-pub use retention::Retention;
-pub use source::Broker;
+pub use difference::{BatchVariant, ReplicaDifference, first};
+pub use partition::{AuditProgress, PartitionAudit, ReplicaAuditState, audit};
+pub use retention::AuditRetention;
+pub use source::AuditBroker;

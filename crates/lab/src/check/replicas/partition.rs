@@ -7,9 +7,11 @@ use futures_util::future::join_all;
 use rpc::audit::ChunkDigest;
 use types::{Offset, TopicId, TopicPartition};
 
-use super::difference::{self, Difference};
-use super::retention::Retention;
-use super::source::{Broker, Digests, Source, Span, Trouble, Which};
+use super::difference::{self, ReplicaDifference};
+use super::retention::AuditRetention;
+use super::source::{
+    AuditBroker, AuditPartition, DigestRange, DigestSource, ReplicaAuditError, ReplicaDigests,
+};
 
 /// Offsets in one chunk. All batches are listed only for the first chunk that differs.
 const CHUNK_OFFSETS: i64 = 20_000;
@@ -20,7 +22,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 const TRIES_MAX: u32 = 3;
 
 /// Is told how far a comparison has come.
-pub trait Progress {
+pub trait AuditProgress {
     /// The comparison of a partition begins, from one offset to another.
     fn begin(&self, partition: i32, from: Offset, end: Offset);
     /// This offset has been reached.
@@ -29,7 +31,7 @@ pub trait Progress {
 
 /// The result for one partition.
 #[derive(Debug)]
-pub struct Audited {
+pub struct PartitionAudit {
     /// The partition.
     pub partition: i32,
     /// Brokers whose replicas were compared, and how each was read.
@@ -47,16 +49,16 @@ pub struct Audited {
     /// Their size.
     pub bytes: u64,
     /// The result.
-    pub state: State,
+    pub state: ReplicaAuditState,
 }
 
 /// How the replicas compare.
 #[derive(Debug, PartialEq, Eq)]
-pub enum State {
+pub enum ReplicaAuditState {
     /// All replicas are the same.
     Same,
     /// Replicas differ.
-    Differs(Difference),
+    Differs(ReplicaDifference),
     /// A replica has data on its disk that cannot be read.
     Damaged,
     /// The replicas that were compared are the same, but not all were compared.
@@ -65,7 +67,7 @@ pub enum State {
     Alone,
 }
 
-impl State {
+impl ReplicaAuditState {
     /// The result as one word.
     #[must_use]
     pub fn name(&self) -> &'static str {
@@ -83,17 +85,17 @@ impl State {
 pub async fn audit(
     topic: &Topic,
     partition: &Partition,
-    brokers: &[Broker],
-    retention: &Retention<'_>,
+    brokers: &[AuditBroker],
+    retention: &AuditRetention<'_>,
     is_deep: bool,
-    bar: &dyn Progress,
-) -> Audited {
-    let which = Which {
+    bar: &dyn AuditProgress,
+) -> PartitionAudit {
+    let which = AuditPartition {
         topic: topic.name.to_string(),
         topic_id: TopicId(topic.id),
         partition: partition.index,
     };
-    let mut audited = Audited {
+    let mut audited = PartitionAudit {
         partition: partition.index,
         compared: Vec::new(),
         missing: Vec::new(),
@@ -102,13 +104,13 @@ pub async fn audit(
         end: 0,
         batches: 0,
         bytes: 0,
-        state: State::Incomplete,
+        state: ReplicaAuditState::Incomplete,
     };
     for _ in 0..TRIES_MAX {
         let sources = positions(&which, partition, brokers, &mut audited).await;
         audited.compared = sources
             .iter()
-            .map(|it| (it.broker, it.way_name()))
+            .map(|it| (it.broker, it.method_name()))
             .collect();
         warn_about_starts(&which, partition.leader, &sources, retention, &mut audited).await;
         let starts = sources.iter().map(|it| it.position.log_start_offset);
@@ -117,28 +119,28 @@ pub async fn audit(
             return audited;
         };
         (audited.from, audited.end) = (from, end.max(from));
-        let span = Span {
+        let span = DigestRange {
             from,
             end: audited.end,
             is_deep,
         };
         match compare(&sources, span, bar, &mut audited).await {
             Ok(Some(difference)) => {
-                audited.state = State::Differs(difference);
+                audited.state = ReplicaAuditState::Differs(difference);
                 return audited;
             }
             Ok(None) => {
                 audited.state = match (audited.missing.is_empty(), partition.replicas.len()) {
-                    (false, _) => State::Incomplete,
-                    (true, 1) => State::Alone,
-                    (true, _) => State::Same,
+                    (false, _) => ReplicaAuditState::Incomplete,
+                    (true, 1) => ReplicaAuditState::Alone,
+                    (true, _) => ReplicaAuditState::Same,
                 };
                 return audited;
             }
             Err((broker, trouble)) => {
                 audited.missing = vec![(broker, trouble.why)];
                 if trouble.is_damage {
-                    audited.state = State::Damaged;
+                    audited.state = ReplicaAuditState::Damaged;
                     return audited;
                 }
             }
@@ -149,17 +151,19 @@ pub async fn audit(
 
 /// The replicas that answer. Replicas in the ISR get a moment to catch up with the committed offset.
 async fn positions(
-    which: &Which,
+    which: &AuditPartition,
     partition: &Partition,
-    brokers: &[Broker],
-    audited: &mut Audited,
-) -> Vec<Source> {
+    brokers: &[AuditBroker],
+    audited: &mut PartitionAudit,
+) -> Vec<DigestSource> {
     let mut committed = None;
     for look in 1.. {
         let asked = partition.replicas.iter().map(|id| async move {
             let found = match brokers.iter().find(|broker| broker.id == *id) {
                 Some(broker) => broker.replica(which).await,
-                None => Err(Trouble::new("the broker is not in the cluster now")),
+                None => Err(ReplicaAuditError::new(
+                    "the broker is not in the cluster now",
+                )),
             };
             (*id, found)
         });
@@ -175,7 +179,7 @@ async fn positions(
         // The high watermark of the first look. It keeps growing while producers write, so later looks compare with
         // this one.
         let committed = *committed.get_or_insert(highest.unwrap_or(0));
-        let is_behind = |source: &&Source| {
+        let is_behind = |source: &&DigestSource| {
             source.position.high_watermark < committed && partition.isr.contains(&source.broker)
         };
         if look >= LOOKS_MAX || !sources.iter().any(|source| is_behind(&source)) {
@@ -200,11 +204,11 @@ async fn positions(
 /// consumers would lose if it became leader. That counts as a fault unless retention is about to delete these records
 /// everywhere.
 async fn warn_about_starts(
-    which: &Which,
+    which: &AuditPartition,
     leader: i32,
-    sources: &[Source],
-    retention: &Retention<'_>,
-    audited: &mut Audited,
+    sources: &[DigestSource],
+    retention: &AuditRetention<'_>,
+    audited: &mut PartitionAudit,
 ) {
     audited.notes.clear();
     let starts = sources
@@ -283,11 +287,11 @@ fn other_starts(starts: &[(i32, Offset)], leader: i32) -> Vec<OtherStart> {
 
 /// Compares digests chunk by chunk on all replicas, and then the batches of the first chunk that differs.
 async fn compare(
-    sources: &[Source],
-    span: Span,
-    bar: &dyn Progress,
-    audited: &mut Audited,
-) -> Result<Option<Difference>, (i32, Trouble)> {
+    sources: &[DigestSource],
+    span: DigestRange,
+    bar: &dyn AuditProgress,
+    audited: &mut PartitionAudit,
+) -> Result<Option<ReplicaDifference>, (i32, ReplicaAuditError)> {
     (audited.batches, audited.bytes) = (0, 0);
     if span.from >= span.end {
         return Ok(None);
@@ -297,7 +301,7 @@ async fn compare(
         let opened = source.digests(span, CHUNK_OFFSETS).await;
         opened.map_err(|why| (source.broker, why))
     });
-    let mut streams: Vec<Digests> = join_all(opened)
+    let mut streams: Vec<ReplicaDigests> = join_all(opened)
         .await
         .into_iter()
         .collect::<Result<_, _>>()?;
@@ -316,7 +320,7 @@ async fn compare(
             return Ok(None);
         };
         if is_different(&chunks) {
-            let chunk = Span {
+            let chunk = DigestRange {
                 from: first.from_offset,
                 end: span
                     .end
@@ -348,7 +352,10 @@ fn is_different(chunks: &[Option<ChunkDigest>]) -> bool {
     is_damaged || chunks.windows(2).any(|pair| pair[0] != pair[1])
 }
 
-async fn pinpoint(sources: &[Source], span: Span) -> Result<Option<Difference>, (i32, Trouble)> {
+async fn pinpoint(
+    sources: &[DigestSource],
+    span: DigestRange,
+) -> Result<Option<ReplicaDifference>, (i32, ReplicaAuditError)> {
     let asked = sources.iter().map(|source| async move {
         let batches = source.batches(span).await;
         batches
@@ -364,7 +371,7 @@ async fn pinpoint(sources: &[Source], span: Span) -> Result<Option<Difference>, 
     let why = || {
         (
             sources.first().map_or(-1, |it| it.broker),
-            Trouble::new("the replica changed during the audit"),
+            ReplicaAuditError::new("the replica changed during the audit"),
         )
     };
     found.map(Some).ok_or_else(why)

@@ -12,7 +12,7 @@ const CLOCKS_DIFFER_MS: i64 = 60_000;
 
 /// A topic's retention limits, and the admin client to look up its records with.
 #[derive(Debug)]
-pub struct Retention<'a> {
+pub struct AuditRetention<'a> {
     limits: Limits,
     admin: &'a Admin,
     clock: SystemClock,
@@ -25,7 +25,7 @@ struct Limits {
     bytes: Option<i64>,
 }
 
-impl<'a> Retention<'a> {
+impl<'a> AuditRetention<'a> {
     /// Reads the limits from the topic's configs.
     #[must_use]
     pub fn new(configs: &[ConfigEntry], admin: &'a Admin) -> Self {

@@ -6,28 +6,28 @@ use std::time::Duration;
 use client::{Address, Admin, OffsetSpec};
 use inspect::audit::audit_service;
 use rpc::audit::{
-    AuditClient, BatchStream, BatchSummary, ChunkDigest, DigestStream, Digester, PartitionId,
-    Range, ReplicaState,
+    AuditClient, AuditRange, BatchStream, BatchSummary, ChunkDigest, ChunkDigester, DigestStream,
+    PartitionId, ReplicaState,
 };
 use types::{ErrorCode, Offset, TopicId, TopicPartition};
 
-use super::fetch::Replica;
+use super::fetch::ReplicaFetchClient;
 
 /// How long the audit service may take to answer. After that the broker is read with Fetch requests.
-const SERVICE_PATIENCE: Duration = Duration::from_secs(3);
+const SERVICE_TIMEOUT: Duration = Duration::from_secs(3);
 /// At most so many batches are listed for one chunk.
 const BATCHES_MAX: usize = 1_000_000;
 
 /// Why a replica was not compared.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Trouble {
+pub(super) struct ReplicaAuditError {
     /// The reason, as a sentence.
     pub(super) why: String,
     /// Whether the replica's data on disk cannot be read.
     pub(super) is_damage: bool,
 }
 
-impl Trouble {
+impl ReplicaAuditError {
     pub(super) fn new(why: impl Into<String>) -> Self {
         Self {
             why: why.into(),
@@ -36,17 +36,17 @@ impl Trouble {
     }
 }
 
-impl From<rpc::audit::Error> for Trouble {
+impl From<rpc::audit::Error> for ReplicaAuditError {
     fn from(error: rpc::audit::Error) -> Self {
-        use rpc::audit::{Error, Refusal};
+        use rpc::audit::{AuditError, Error};
         Self {
-            is_damage: matches!(error, Error::Refused(Refusal::Unreadable(_))),
+            is_damage: matches!(error, Error::Refused(AuditError::Unreadable(_))),
             why: error.to_string(),
         }
     }
 }
 
-impl From<client::Error> for Trouble {
+impl From<client::Error> for ReplicaAuditError {
     fn from(error: client::Error) -> Self {
         Self {
             is_damage: error.code() == Some(ErrorCode::CorruptMessage),
@@ -55,11 +55,11 @@ impl From<client::Error> for Trouble {
     }
 }
 
-type Result<T, E = Trouble> = std::result::Result<T, E>;
+type Result<T, E = ReplicaAuditError> = std::result::Result<T, E>;
 
 /// A broker that may have replicas.
 #[derive(Debug, Clone)]
-pub struct Broker {
+pub struct AuditBroker {
     /// Its node id.
     pub id: i32,
     service: Option<AuditClient>,
@@ -68,13 +68,13 @@ pub struct Broker {
 
 /// A partition by topic name, topic id and index.
 #[derive(Debug, Clone)]
-pub(super) struct Which {
+pub(super) struct AuditPartition {
     pub(super) topic: String,
     pub(super) topic_id: TopicId,
     pub(super) partition: i32,
 }
 
-impl Which {
+impl AuditPartition {
     fn id(&self) -> PartitionId {
         PartitionId {
             topic_id: self.topic_id,
@@ -85,26 +85,26 @@ impl Which {
 
 /// A replica's log start offset and high watermark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Position {
+pub(super) struct ReplicaLogRange {
     pub(super) log_start_offset: Offset,
     pub(super) high_watermark: Offset,
 }
 
 /// A replica that can be compared.
 #[derive(Debug, Clone)]
-pub(super) struct Source {
+pub(super) struct DigestSource {
     pub(super) broker: i32,
-    pub(super) position: Position,
-    way: Way,
+    pub(super) position: ReplicaLogRange,
+    method: DigestMethod,
 }
 
 #[derive(Debug, Clone)]
-enum Way {
+enum DigestMethod {
     Service(AuditClient, PartitionId),
-    Fetch(Replica),
+    Fetch(ReplicaFetchClient),
 }
 
-impl Broker {
+impl AuditBroker {
     /// With an address, the broker's audit service is tried first.
     #[must_use]
     pub fn new(id: i32, address: Option<&Address>, admin: &Admin) -> Self {
@@ -120,36 +120,36 @@ impl Broker {
     ///
     /// # Errors
     /// A sentence on why the replica cannot be compared.
-    pub(super) async fn replica(&self, which: &Which) -> Result<Source> {
+    pub(super) async fn replica(&self, which: &AuditPartition) -> Result<DigestSource> {
         if let Some(service) = &self.service {
-            match service.positions(&[which.id()], SERVICE_PATIENCE).await {
+            match service.positions(&[which.id()], SERVICE_TIMEOUT).await {
                 Ok(replicas) => {
                     let replica = replicas
                         .first()
-                        .ok_or_else(|| Trouble::new("no response"))?;
+                        .ok_or_else(|| ReplicaAuditError::new("no response"))?;
                     return match replica.state {
-                        ReplicaState::Leader | ReplicaState::Follower => Ok(Source {
+                        ReplicaState::Leader | ReplicaState::Follower => Ok(DigestSource {
                             broker: self.id,
-                            position: Position {
+                            position: ReplicaLogRange {
                                 log_start_offset: replica.log_start_offset,
                                 high_watermark: replica.high_watermark,
                             },
-                            way: Way::Service(service.clone(), which.id()),
+                            method: DigestMethod::Service(service.clone(), which.id()),
                         }),
-                        ReplicaState::Absent => Err(Trouble::new(
+                        ReplicaState::Absent => Err(ReplicaAuditError::new(
                             "the broker has no replica of the partition (yet)",
                         )),
-                        ReplicaState::Offline => {
-                            Err(Trouble::new("the replica's log directory is offline"))
-                        }
+                        ReplicaState::Offline => Err(ReplicaAuditError::new(
+                            "the replica's log directory is offline",
+                        )),
                     };
                 }
                 Err(error) => {
-                    tracing::debug!(broker = self.id, %error, "the audit service is unavailable")
+                    tracing::debug!(broker = self.id, %error, "the audit service is unavailable");
                 }
             }
         }
-        let replica = Replica {
+        let replica = ReplicaFetchClient {
             admin: self.admin.clone(),
             broker: self.id,
             topic: which.topic.clone(),
@@ -157,25 +157,25 @@ impl Broker {
         };
         let first = self.first_offset(which).await?;
         let position = replica.position(first).await?;
-        Ok(Source {
+        Ok(DigestSource {
             broker: self.id,
-            position: Position {
+            position: ReplicaLogRange {
                 log_start_offset: position.log_start_offset,
                 high_watermark: position.high_watermark,
             },
-            way: Way::Fetch(replica),
+            method: DigestMethod::Fetch(replica),
         })
     }
 
     /// Asks the leader for the log start offset: followers do not answer `ListOffsets`.
-    async fn first_offset(&self, which: &Which) -> Result<Offset> {
+    async fn first_offset(&self, which: &AuditPartition) -> Result<Offset> {
         let key = TopicPartition::new(which.topic.as_str(), which.partition);
         let asked = [(key.clone(), OffsetSpec::Earliest)];
         let level = client::IsolationLevel::ReadUncommitted;
         let mut found = self.admin.list_offsets(&asked, level).await?;
         match found.remove(&key) {
             Some(found) => Ok(found?.offset),
-            None => Err(Trouble::new(
+            None => Err(ReplicaAuditError::new(
                 "the leader did not report the log start offset",
             )),
         }
@@ -184,34 +184,38 @@ impl Broker {
 
 /// A range of offsets to read.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Span {
+pub(super) struct DigestRange {
     pub(super) from: Offset,
     /// Exclusive.
     pub(super) end: Offset,
     pub(super) is_deep: bool,
 }
 
-impl Source {
+impl DigestSource {
     /// How the replica is read, as one word.
-    pub(super) fn way_name(&self) -> &'static str {
-        match self.way {
-            Way::Service(..) => "audit",
-            Way::Fetch(_) => "fetch",
+    pub(super) fn method_name(&self) -> &'static str {
+        match self.method {
+            DigestMethod::Service(..) => "audit",
+            DigestMethod::Fetch(_) => "fetch",
         }
     }
 
     /// Digests of chunks, in order.
-    pub(super) async fn digests(&self, span: Span, chunk_offsets: i64) -> Result<Digests> {
-        match &self.way {
-            Way::Service(service, id) => {
+    pub(super) async fn digests(
+        &self,
+        span: DigestRange,
+        chunk_offsets: i64,
+    ) -> Result<ReplicaDigests> {
+        match &self.method {
+            DigestMethod::Service(service, id) => {
                 let opened = service.digests(&range(*id, span), chunk_offsets).await;
-                Ok(Digests::Service(Box::new(opened?)))
+                Ok(ReplicaDigests::Service(Box::new(opened?)))
             }
-            Way::Fetch(replica) => Ok(Digests::Fetch(Box::new(Fetched {
+            DigestMethod::Fetch(replica) => Ok(ReplicaDigests::Fetch(Box::new(FetchedDigests {
                 replica: replica.clone(),
                 next: span.from,
                 end: span.end,
-                digester: Digester::new(span.from, chunk_offsets),
+                digester: ChunkDigester::new(span.from, chunk_offsets),
                 ready: Vec::new().into(),
                 is_over: false,
             }))),
@@ -219,10 +223,10 @@ impl Source {
     }
 
     /// All batches of a span, in order.
-    pub(super) async fn batches(&self, span: Span) -> Result<Vec<BatchSummary>> {
+    pub(super) async fn batches(&self, span: DigestRange) -> Result<Vec<BatchSummary>> {
         let mut all = Vec::new();
-        match &self.way {
-            Way::Service(service, id) => {
+        match &self.method {
+            DigestMethod::Service(service, id) => {
                 let opened = service.batches(&range(*id, span)).await;
                 let mut stream: BatchStream = opened?;
                 while let Some(batch) = stream.next().await? {
@@ -232,7 +236,7 @@ impl Source {
                     }
                 }
             }
-            Way::Fetch(replica) => {
+            DigestMethod::Fetch(replica) => {
                 let mut next = span.from;
                 while next < span.end && all.len() < BATCHES_MAX {
                     let found = replica.batches(next).await?;
@@ -246,8 +250,8 @@ impl Source {
     }
 }
 
-fn range(partition: PartitionId, span: Span) -> Range {
-    Range {
+fn range(partition: PartitionId, span: DigestRange) -> AuditRange {
+    AuditRange {
         partition,
         from_offset: span.from,
         end_offset: span.end,
@@ -257,23 +261,23 @@ fn range(partition: PartitionId, span: Span) -> Range {
 
 /// Digests of one replica, in order of offset.
 #[derive(Debug)]
-pub(super) enum Digests {
+pub(super) enum ReplicaDigests {
     Service(Box<DigestStream>),
-    Fetch(Box<Fetched>),
+    Fetch(Box<FetchedDigests>),
 }
 
 /// Digests that are computed here from fetched batches.
 #[derive(Debug)]
-pub(super) struct Fetched {
-    replica: Replica,
+pub(super) struct FetchedDigests {
+    replica: ReplicaFetchClient,
     next: Offset,
     end: Offset,
-    digester: Digester,
+    digester: ChunkDigester,
     ready: std::collections::VecDeque<ChunkDigest>,
     is_over: bool,
 }
 
-impl Digests {
+impl ReplicaDigests {
     /// The next digest; `None` at the end.
     pub(super) async fn next(&mut self) -> Result<Option<ChunkDigest>> {
         match self {
@@ -283,7 +287,7 @@ impl Digests {
     }
 }
 
-impl Fetched {
+impl FetchedDigests {
     async fn next(&mut self) -> client::Result<Option<ChunkDigest>> {
         while self.ready.is_empty() && !self.is_over {
             let found = match self.next < self.end {

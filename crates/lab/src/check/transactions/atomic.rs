@@ -3,16 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use super::super::finding::{Anomaly, Finding};
-use super::super::log::{Log, Logs};
-use super::views::Views;
-use super::writes::{Outcome, Transaction, Writes};
+use super::super::finding::{AnomalyFinding, AnomalyKind};
+use super::super::log::{PartitionHistories, PartitionHistory};
+use super::views::CommittedReads;
+use super::writes::{RecordedTransaction, RecordedTxnOutcome, TransactionHistory};
 
 pub(super) fn check(
-    writes: &Writes<'_>,
-    views: &Views<'_>,
-    logs: &Logs,
-    findings: &mut Vec<Finding>,
+    writes: &TransactionHistory<'_>,
+    views: &CommittedReads<'_>,
+    logs: &PartitionHistories,
+    findings: &mut Vec<AnomalyFinding>,
 ) {
     for transaction in &writes.transactions {
         only_after_the_commit(transaction, views, findings);
@@ -25,27 +25,38 @@ pub(super) fn check(
 }
 
 fn only_after_the_commit(
-    transaction: &Transaction<'_>,
-    views: &Views<'_>,
-    findings: &mut Vec<Finding>,
+    transaction: &RecordedTransaction<'_>,
+    views: &CommittedReads<'_>,
+    findings: &mut Vec<AnomalyFinding>,
 ) {
     for record in &transaction.records {
         let Some(read_ns) = views.first_read_ns.get(&record.value) else {
             continue;
         };
         let (anomaly, when) = match (transaction.outcome, transaction.commit_ns) {
-            (Outcome::Aborted, _) => (Anomaly::AbortedRead, "although it was never committed"),
+            (RecordedTxnOutcome::Aborted, _) => {
+                (AnomalyKind::AbortedRead, "although it was never committed")
+            }
             (_, Some(commit_ns)) if *read_ns < commit_ns => {
-                (Anomaly::OpenRead, "before its commit was invoked")
+                (AnomalyKind::OpenRead, "before its commit was invoked")
             }
             _ => continue,
         };
         let detail = format!("{:x} of {transaction} was read {when}", record.value);
-        findings.push(Finding::new(anomaly, record.tp, record.value, detail));
+        findings.push(AnomalyFinding::new(
+            anomaly,
+            record.tp,
+            record.value,
+            detail,
+        ));
     }
 }
 
-fn all_or_nothing(transaction: &Transaction<'_>, views: &Views<'_>, findings: &mut Vec<Finding>) {
+fn all_or_nothing(
+    transaction: &RecordedTransaction<'_>,
+    views: &CommittedReads<'_>,
+    findings: &mut Vec<AnomalyFinding>,
+) {
     let mut records = transaction.records.iter();
     let shown = records.find(|record| views.was_read(record.value));
     for record in &transaction.records {
@@ -55,25 +66,30 @@ fn all_or_nothing(transaction: &Transaction<'_>, views: &Views<'_>, findings: &m
         }
         let lack = format!("replicas {replicas:?} do not show {:x}", record.value);
         let mut find = |anomaly, detail| {
-            findings.push(Finding::new(anomaly, record.tp, record.value, detail));
+            findings.push(AnomalyFinding::new(
+                anomaly,
+                record.tp,
+                record.value,
+                detail,
+            ));
         };
-        if transaction.outcome == Outcome::Committed {
+        if transaction.outcome == RecordedTxnOutcome::Committed {
             let detail = format!("{transaction} was committed, but {lack}");
-            find(Anomaly::TransactionLost, detail);
+            find(AnomalyKind::TransactionLost, detail);
         }
-        if let Some(shown) = shown.filter(|_| transaction.outcome != Outcome::Aborted) {
+        if let Some(shown) = shown.filter(|_| transaction.outcome != RecordedTxnOutcome::Aborted) {
             let (value, tp) = (shown.value, shown.tp);
             let detail = format!("{value:x} of {transaction} was read in {tp}, but {lack}");
-            find(Anomaly::Torn, detail);
+            find(AnomalyKind::Torn, detail);
         }
     }
 }
 
 fn plain_records_are_shown(
-    log: &Log,
-    writes: &Writes<'_>,
-    views: &Views<'_>,
-    findings: &mut Vec<Finding>,
+    log: &PartitionHistory,
+    writes: &TransactionHistory<'_>,
+    views: &CommittedReads<'_>,
+    findings: &mut Vec<AnomalyFinding>,
 ) {
     let acked = log.sends.iter().filter(|send| send.is_ok());
     for send in acked.filter(|send| writes.of(send.value).is_none()) {
@@ -82,20 +98,25 @@ fn plain_records_are_shown(
         if !replicas.is_empty() {
             let detail =
                 format!("replicas {replicas:?} hide {value:x}, which is in no transaction");
-            findings.push(Finding::new(Anomaly::Lost, &log.tp, value, detail));
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::Lost,
+                &log.tp,
+                value,
+                detail,
+            ));
         }
     }
 }
 
 fn readers_skip_only_what_is_aborted(
-    log: &Log,
-    writes: &Writes<'_>,
-    views: &Views<'_>,
-    findings: &mut Vec<Finding>,
+    log: &PartitionHistory,
+    writes: &TransactionHistory<'_>,
+    views: &CommittedReads<'_>,
+    findings: &mut Vec<AnomalyFinding>,
 ) {
     let is_due = |value: &u64| {
         let outcome = writes.of(*value).map(|transaction| transaction.outcome);
-        outcome != Some(Outcome::Aborted) && views.was_read(*value)
+        outcome != Some(RecordedTxnOutcome::Aborted) && views.was_read(*value)
     };
     let placed = log.placed.iter();
     let due = placed.filter(|(_, values)| values.iter().any(is_due));
@@ -107,7 +128,12 @@ fn readers_skip_only_what_is_aborted(
             if let Some(between) = due.range(next..offset.max(next)).next() {
                 let subject = format!("{client} at {offset}");
                 let detail = format!("reader {client} went to {offset} past {between}");
-                findings.push(Finding::new(Anomaly::Skipped, &log.tp, subject, detail));
+                findings.push(AnomalyFinding::new(
+                    AnomalyKind::Skipped,
+                    &log.tp,
+                    subject,
+                    detail,
+                ));
             }
             next = offset + 1;
         }

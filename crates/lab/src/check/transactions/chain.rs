@@ -3,20 +3,26 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::super::finding::{Anomaly, Finding};
-use super::views::Views;
-use crate::history::{Event, Tp, Txn, Value, What};
+use super::super::finding::{AnomalyFinding, AnomalyKind};
+use super::views::CommittedReads;
+use crate::history::{
+    HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, TransactionEvent,
+};
 
-pub(super) fn check(history: &[Event], views: &Views<'_>, findings: &mut Vec<Finding>) {
-    let mut outputs: HashMap<Value, Vec<Value>> = HashMap::new();
-    let mut drained: HashSet<&Tp> = HashSet::new();
-    let shown = |output: &Value| views.scans.iter().any(|scan| scan.values.contains(output));
+pub(super) fn check(
+    history: &[HistoryEvent],
+    views: &CommittedReads<'_>,
+    findings: &mut Vec<AnomalyFinding>,
+) {
+    let mut outputs: HashMap<HistoryValue, Vec<HistoryValue>> = HashMap::new();
+    let mut drained: HashSet<&HistoryPartition> = HashSet::new();
+    let shown = |output: &HistoryValue| views.scans.iter().any(|scan| scan.values.contains(output));
     for event in history {
         match &event.what {
-            What::Txn(Txn::Derived { input, output }) if shown(output) => {
+            HistoryEventKind::Txn(TransactionEvent::Derived { input, output }) if shown(output) => {
                 outputs.entry(*input).or_default().push(*output);
             }
-            What::Txn(Txn::Drained { inputs }) => drained.extend(inputs),
+            HistoryEventKind::Txn(TransactionEvent::Drained { inputs }) => drained.extend(inputs),
             _ => {}
         }
     }
@@ -26,13 +32,13 @@ pub(super) fn check(history: &[Event], views: &Views<'_>, findings: &mut Vec<Fin
                 [_one] => continue,
                 // An output may wait behind a hanging transaction, which is a finding of its own.
                 [] if !views.hangs.is_empty() => continue,
-                [] => (Anomaly::InputLost, format!("{input:x} has no output")),
+                [] => (AnomalyKind::InputLost, format!("{input:x} has no output")),
                 many => (
-                    Anomaly::InputDoubled,
+                    AnomalyKind::InputDoubled,
                     format!("{input:x} has the outputs {many:x?}"),
                 ),
             };
-            findings.push(Finding::new(anomaly, scan.tp, input, detail));
+            findings.push(AnomalyFinding::new(anomaly, scan.tp, input, detail));
         }
     }
 }

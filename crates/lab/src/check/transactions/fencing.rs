@@ -2,11 +2,15 @@
 //!
 //! What was under way at that moment may go either way, and so may two inits that overlap.
 
-use super::super::finding::{Anomaly, Finding};
-use super::views::Views;
-use super::writes::{Outcome, Session, Writes};
+use super::super::finding::{AnomalyFinding, AnomalyKind};
+use super::views::CommittedReads;
+use super::writes::{RecordedTxnOutcome, TransactionHistory, TransactionalIdSession};
 
-pub(super) fn check(writes: &Writes<'_>, views: &Views<'_>, findings: &mut Vec<Finding>) {
+pub(super) fn check(
+    writes: &TransactionHistory<'_>,
+    views: &CommittedReads<'_>,
+    findings: &mut Vec<AnomalyFinding>,
+) {
     let sessions = &writes.sessions;
     let fenced: Vec<_> = sessions.iter().map(|it| fenced_ns(it, sessions)).collect();
     for transaction in &writes.transactions {
@@ -19,7 +23,12 @@ pub(super) fn check(writes: &Writes<'_>, views: &Views<'_>, findings: &mut Vec<F
         let records = &transaction.records;
         let mut find = |did: String| {
             let detail = format!("{transaction} {did} after a successor had the id");
-            findings.push(Finding::new(Anomaly::Unfenced, id, &detail, &detail));
+            findings.push(AnomalyFinding::new(
+                AnomalyKind::Unfenced,
+                id,
+                &detail,
+                &detail,
+            ));
         };
         for record in records {
             if record.is_acked && record.invoked_ns > fenced_ns {
@@ -27,7 +36,8 @@ pub(super) fn check(writes: &Writes<'_>, views: &Views<'_>, findings: &mut Vec<F
             }
         }
         // A producer commits an empty transaction without a request.
-        let took_effect = (transaction.outcome == Outcome::Committed && !records.is_empty())
+        let took_effect = (transaction.outcome == RecordedTxnOutcome::Committed
+            && !records.is_empty())
             || records.iter().any(|record| views.was_read(record.value));
         if took_effect && transaction.commit_ns.is_some_and(|ns| ns > fenced_ns) {
             find("was committed".to_owned());
@@ -36,7 +46,10 @@ pub(super) fn check(writes: &Writes<'_>, views: &Views<'_>, findings: &mut Vec<F
 }
 
 /// When a session was fenced at the latest.
-fn fenced_ns(session: &Session<'_>, all: &[Session<'_>]) -> Option<u64> {
+fn fenced_ns(
+    session: &TransactionalIdSession<'_>,
+    all: &[TransactionalIdSession<'_>],
+) -> Option<u64> {
     let same_id = all.iter().filter(|other| other.id == session.id);
     let successors = same_id.filter(|other| other.invoked_ns > session.granted_ns);
     successors.map(|successor| successor.granted_ns).min()

@@ -1,12 +1,12 @@
 //! At least one history for each anomaly of transactions, and correct ones that look similar.
 
-use super::super::Anomaly::{
+use super::super::AnomalyKind::{
     AbortedRead, Duplicated, Hanging, InputDoubled, InputLost, Invented, Lost, OpenRead, Skipped,
     Torn, TransactionLost, Unfenced,
 };
 use super::super::histories::finds;
 use super::super::script::history;
-use super::TransactionFigures;
+use super::TransactionStatistics;
 
 /// Producer 1 has an open transaction with `a` in partition `p` and `b` in `q`. Reader 9 reads what is committed.
 const OPEN: &str = "init 1 x; inited 1 x; begin 1; send 1 p a; ok a 0; send 1 q b; ok b 0
@@ -176,7 +176,7 @@ fn times_count_and_not_the_order_in_which_events_arrive() {
 fn transactions_are_counted_by_their_outcome() {
     let script =
         "finish 1 commit; finished 1 commit ok; begin 1; finish 1 abort; begin 1; finish 1 commit";
-    let expected = TransactionFigures {
+    let expected = TransactionStatistics {
         committed: 1,
         aborted: 1,
         unknown: 1,

@@ -17,25 +17,37 @@ mod histories;
 mod views;
 mod writes;
 
-use super::finding::{Anomaly, Finding};
-use super::log::Logs;
-use crate::history::Event;
-use views::Views;
-pub use writes::TransactionFigures;
-use writes::Writes;
+use super::finding::{AnomalyFinding, AnomalyKind};
+use super::log::PartitionHistories;
+use crate::history::HistoryEvent;
+use views::CommittedReads;
+use writes::TransactionHistory;
+pub use writes::TransactionStatistics;
 
-pub(super) fn check(history: &[Event], logs: &Logs, findings: &mut Vec<Finding>) {
-    let (writes, views) = (Writes::new(history), Views::new(history));
+pub(super) fn check(
+    history: &[HistoryEvent],
+    logs: &PartitionHistories,
+    findings: &mut Vec<AnomalyFinding>,
+) {
+    let (writes, views) = (
+        TransactionHistory::new(history),
+        CommittedReads::new(history),
+    );
     for hang in &views.hangs {
         let (replica, stable, end) = (hang.replica, hang.last_stable_offset, hang.high_watermark);
         let detail = format!("replica {replica} is stable below {stable}, and ends at {end}");
-        findings.push(Finding::new(Anomaly::Hanging, hang.tp, replica, detail));
+        findings.push(AnomalyFinding::new(
+            AnomalyKind::Hanging,
+            hang.tp,
+            replica,
+            detail,
+        ));
     }
     atomic::check(&writes, &views, logs, findings);
     fencing::check(&writes, &views, findings);
     chain::check(history, &views, findings);
 }
 
-pub(super) fn figures(history: &[Event]) -> TransactionFigures {
-    Writes::new(history).figures()
+pub(super) fn figures(history: &[HistoryEvent]) -> TransactionStatistics {
+    TransactionHistory::new(history).figures()
 }

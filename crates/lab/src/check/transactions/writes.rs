@@ -3,40 +3,43 @@
 use std::collections::HashMap;
 use std::fmt;
 
-use crate::history::{Event, Phase, Tp, Txn, Value, What};
+use crate::history::{
+    HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, OperationPhase,
+    TransactionEvent,
+};
 
 /// The transactions of a history.
 #[derive(Debug, Default)]
-pub(super) struct Writes<'a> {
-    pub(super) transactions: Vec<Transaction<'a>>,
-    pub(super) sessions: Vec<Session<'a>>,
+pub(super) struct TransactionHistory<'a> {
+    pub(super) transactions: Vec<RecordedTransaction<'a>>,
+    pub(super) sessions: Vec<TransactionalIdSession<'a>>,
     /// For each value, the index of its transaction and its index there.
-    places: HashMap<Value, (usize, usize)>,
+    places: HashMap<HistoryValue, (usize, usize)>,
     clients: HashMap<u32, Client>,
 }
 
 /// The time in which a client had a transactional id, which begins with a successful init.
 #[derive(Debug)]
-pub(super) struct Session<'a> {
-    pub(super) id: &'a Tp,
+pub(super) struct TransactionalIdSession<'a> {
+    pub(super) id: &'a HistoryPartition,
     pub(super) invoked_ns: u64,
     pub(super) granted_ns: u64,
 }
 
 #[derive(Debug)]
-pub(super) struct Transaction<'a> {
+pub(super) struct RecordedTransaction<'a> {
     client: u32,
     began_ns: u64,
     /// The index of its producer's session.
     pub(super) session: Option<usize>,
-    pub(super) records: Vec<Written<'a>>,
+    pub(super) records: Vec<TransactionalWrite<'a>>,
     /// When its commit was first invoked.
     pub(super) commit_ns: Option<u64>,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: RecordedTxnOutcome,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum RecordedTxnOutcome {
     Committed,
     Aborted,
     Unknown,
@@ -44,9 +47,9 @@ pub(super) enum Outcome {
 
 /// A record of a transaction.
 #[derive(Debug)]
-pub(super) struct Written<'a> {
-    pub(super) tp: &'a Tp,
-    pub(super) value: Value,
+pub(super) struct TransactionalWrite<'a> {
+    pub(super) tp: &'a HistoryPartition,
+    pub(super) value: HistoryValue,
     pub(super) invoked_ns: u64,
     pub(super) is_acked: bool,
     pub(super) offset: Option<i64>,
@@ -62,7 +65,7 @@ struct Client {
 
 /// How many transactions there were.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct TransactionFigures {
+pub struct TransactionStatistics {
     /// Those whose commit was acknowledged.
     pub committed: usize,
     /// Those that were aborted, refused, or left open by their producers.
@@ -73,7 +76,7 @@ pub struct TransactionFigures {
     pub inits: usize,
 }
 
-impl std::ops::AddAssign for TransactionFigures {
+impl std::ops::AddAssign for TransactionStatistics {
     fn add_assign(&mut self, other: Self) {
         self.committed += other.committed;
         self.aborted += other.aborted;
@@ -82,7 +85,7 @@ impl std::ops::AddAssign for TransactionFigures {
     }
 }
 
-impl fmt::Display for TransactionFigures {
+impl fmt::Display for TransactionStatistics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -92,20 +95,20 @@ impl fmt::Display for TransactionFigures {
     }
 }
 
-impl<'a> Writes<'a> {
-    pub(super) fn new(history: &'a [Event]) -> Self {
+impl<'a> TransactionHistory<'a> {
+    pub(super) fn new(history: &'a [HistoryEvent]) -> Self {
         let mut writes = Self::default();
         for event in history {
             match &event.what {
-                What::Txn(txn) => writes.on_txn(event, txn),
-                What::Send {
-                    phase: Phase::Invoke,
+                HistoryEventKind::Txn(txn) => writes.on_txn(event, txn),
+                HistoryEventKind::Send {
+                    phase: OperationPhase::Invoke,
                     tp,
                     value,
                     ..
                 } => writes.on_send(event, tp, *value),
-                What::Send {
-                    phase: Phase::Ok,
+                HistoryEventKind::Send {
+                    phase: OperationPhase::Ok,
                     value,
                     offset,
                     ..
@@ -117,52 +120,52 @@ impl<'a> Writes<'a> {
     }
 
     /// The transaction that a value was sent in.
-    pub(super) fn of(&self, value: Value) -> Option<&Transaction<'a>> {
+    pub(super) fn of(&self, value: HistoryValue) -> Option<&RecordedTransaction<'a>> {
         let (transaction, _) = self.places.get(&value)?;
         self.transactions.get(*transaction)
     }
 
-    pub(super) fn figures(&self) -> TransactionFigures {
+    pub(super) fn figures(&self) -> TransactionStatistics {
         let all = || self.transactions.iter();
         let count = |outcome| all().filter(|one| one.outcome == outcome).count();
-        TransactionFigures {
-            committed: count(Outcome::Committed),
-            aborted: count(Outcome::Aborted),
-            unknown: count(Outcome::Unknown),
+        TransactionStatistics {
+            committed: count(RecordedTxnOutcome::Committed),
+            aborted: count(RecordedTxnOutcome::Aborted),
+            unknown: count(RecordedTxnOutcome::Unknown),
             inits: self.sessions.len(),
         }
     }
 
-    fn on_txn(&mut self, event: &Event, txn: &'a Txn) {
+    fn on_txn(&mut self, event: &HistoryEvent, txn: &'a TransactionEvent) {
         let client = self.clients.entry(event.client).or_default();
         match txn {
-            Txn::Init {
-                phase: Phase::Invoke,
+            TransactionEvent::Init {
+                phase: OperationPhase::Invoke,
                 ..
             } => client.init_invoked_ns = event.t_ns,
-            Txn::Init {
-                phase: Phase::Ok,
+            TransactionEvent::Init {
+                phase: OperationPhase::Ok,
                 id,
             } => {
                 client.session = Some(self.sessions.len());
-                self.sessions.push(Session {
+                self.sessions.push(TransactionalIdSession {
                     id,
                     invoked_ns: client.init_invoked_ns,
                     granted_ns: event.t_ns,
                 });
             }
-            Txn::Begin => {
+            TransactionEvent::Begin => {
                 client.transaction = Some(self.transactions.len());
-                self.transactions.push(Transaction {
+                self.transactions.push(RecordedTransaction {
                     client: event.client,
                     began_ns: event.t_ns,
                     session: client.session,
                     records: Vec::new(),
                     commit_ns: None,
-                    outcome: Outcome::Aborted,
+                    outcome: RecordedTxnOutcome::Aborted,
                 });
             }
-            Txn::End {
+            TransactionEvent::End {
                 phase,
                 is_commit: true,
             } => {
@@ -170,23 +173,23 @@ impl<'a> Writes<'a> {
                 let transaction = &mut self.transactions[at];
                 transaction.commit_ns.get_or_insert(event.t_ns);
                 transaction.outcome = match phase {
-                    Phase::Invoke | Phase::Info => Outcome::Unknown,
-                    Phase::Ok => Outcome::Committed,
-                    Phase::Fail => Outcome::Aborted,
+                    OperationPhase::Invoke | OperationPhase::Info => RecordedTxnOutcome::Unknown,
+                    OperationPhase::Ok => RecordedTxnOutcome::Committed,
+                    OperationPhase::Fail => RecordedTxnOutcome::Aborted,
                 };
             }
             _ => {}
         }
     }
 
-    fn on_send(&mut self, event: &Event, tp: &'a Tp, value: Value) {
+    fn on_send(&mut self, event: &HistoryEvent, tp: &'a HistoryPartition, value: HistoryValue) {
         let client = self.clients.get(&event.client);
         let Some(at) = client.and_then(|client| client.transaction) else {
             return;
         };
         let records = &mut self.transactions[at].records;
         self.places.insert(value, (at, records.len()));
-        records.push(Written {
+        records.push(TransactionalWrite {
             tp,
             value,
             invoked_ns: event.t_ns,
@@ -195,7 +198,7 @@ impl<'a> Writes<'a> {
         });
     }
 
-    fn on_ack(&mut self, value: Value, offset: Option<i64>) {
+    fn on_ack(&mut self, value: HistoryValue, offset: Option<i64>) {
         if let Some((transaction, record)) = self.places.get(&value) {
             let written = &mut self.transactions[*transaction].records[*record];
             written.is_acked = true;
@@ -204,7 +207,7 @@ impl<'a> Writes<'a> {
     }
 }
 
-impl fmt::Display for Transaction<'_> {
+impl fmt::Display for RecordedTransaction<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (client, began_ns) = (self.client, self.began_ns);
         write!(f, "the transaction of client {client} at {began_ns} ns")

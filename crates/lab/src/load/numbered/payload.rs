@@ -9,7 +9,7 @@ const SIZE_MAX: usize = 1 << 20;
 
 /// The content of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Payload {
+pub struct NumberedPayload {
     /// The id of the drill, as several drills may use one topic.
     pub run: u64,
     /// The number of the record within its partition, from 0.
@@ -18,7 +18,7 @@ pub struct Payload {
     pub sent_us: u64,
 }
 
-impl Payload {
+impl NumberedPayload {
     /// Encodes it as a record's value, padded to `size`.
     #[must_use]
     pub fn to_bytes(self, size: usize) -> Bytes {
@@ -54,15 +54,15 @@ mod tests {
 
     #[test]
     fn what_is_written_is_read() {
-        let payload = Payload {
+        let payload = NumberedPayload {
             run: 0xabc,
             sequence: 42,
             sent_us: 1_234_567,
         };
         let bytes = payload.to_bytes(100);
         assert_eq!(bytes.len(), 100);
-        assert_eq!(Payload::parse(&bytes), Some(payload));
-        assert_eq!(Payload::parse(&payload.to_bytes(0)), Some(payload));
+        assert_eq!(NumberedPayload::parse(&bytes), Some(payload));
+        assert_eq!(NumberedPayload::parse(&payload.to_bytes(0)), Some(payload));
     }
 
     #[test]
@@ -74,7 +74,7 @@ mod tests {
             b"raudal-drill x 1 2 ",
             b"\xff\xfe ",
         ] {
-            assert_eq!(Payload::parse(other), None);
+            assert_eq!(NumberedPayload::parse(other), None);
         }
     }
 }

@@ -8,8 +8,8 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use types::{Offset, PartitionIndex, TopicPartition};
 
-use super::payload::Payload;
-use crate::check::claims::Numbered;
+use super::payload::NumberedPayload;
+use crate::check::claims::NumberedRecord;
 
 const POLL: Duration = Duration::from_millis(100);
 /// How long the reader goes on after it was stopped, for records that are still arriving.
@@ -23,9 +23,9 @@ const ERRORS_MAX: usize = 100;
 
 /// A record that the reader received, with its time.
 #[derive(Debug, Clone, Copy)]
-pub struct Delivered {
+pub struct DeliveredRecord {
     /// Its offset and number.
-    pub seen: Numbered,
+    pub seen: NumberedRecord,
     /// When it was sent.
     pub sent: Duration,
     /// When it arrived.
@@ -34,16 +34,16 @@ pub struct Delivered {
 
 /// Everything that the reader received while records were written.
 #[derive(Debug, Default)]
-pub struct Live {
+pub struct LiveReads {
     /// The records.
-    pub by_partition: BTreeMap<PartitionIndex, Vec<Delivered>>,
+    pub by_partition: BTreeMap<PartitionIndex, Vec<DeliveredRecord>>,
     /// Errors that the reader does not retry by itself, with their times.
     pub errors: Vec<(Duration, String)>,
 }
 
 /// What to read, and from which offsets.
 #[derive(Debug, Clone)]
-pub struct Reader {
+pub struct NumberedReader {
     /// Whose login the reader's connections have.
     pub client: Client,
     /// How brokers are reached.
@@ -60,7 +60,7 @@ pub struct Reader {
 
 /// Why the records cannot be read back. Then nothing is proved.
 #[derive(Debug, thiserror::Error)]
-pub enum Unread {
+pub enum ReadBackError {
     /// The log begins later than the records.
     #[error(
         "partition {partition} now starts at offset {first}, but the drill started at {start}: \
@@ -85,12 +85,12 @@ pub enum Unread {
     Client(#[from] client::Error),
 }
 
-type Result<T, E = Unread> = std::result::Result<T, E>;
+type Result<T, E = ReadBackError> = std::result::Result<T, E>;
 
-impl Reader {
+impl NumberedReader {
     /// Reads until stopped, and a little longer.
-    pub async fn live(self, stop: CancellationToken) -> Live {
-        let mut live = Live::default();
+    pub async fn live(self, stop: CancellationToken) -> LiveReads {
+        let mut live = LiveReads::default();
         let mut positions = self.starts.clone();
         let mut last_words: Option<Instant> = None;
         let mut consumer: Option<Consumer> = None;
@@ -116,11 +116,11 @@ impl Reader {
                     let at = self.zero.elapsed();
                     for record in &records {
                         positions.insert(record.partition, record.offset + 1);
-                        let payload = record.value.as_deref().and_then(Payload::parse);
+                        let payload = record.value.as_deref().and_then(NumberedPayload::parse);
                         let Some(payload) = payload.filter(|it| it.run == self.run) else {
                             continue;
                         };
-                        let delivered = Delivered {
+                        let delivered = DeliveredRecord {
                             seen: (record.offset, payload.sequence),
                             sent: Duration::from_micros(payload.sent_us),
                             at,
@@ -137,7 +137,7 @@ impl Reader {
         }
     }
 
-    async fn on_error(&self, live: &mut Live, text: String) {
+    async fn on_error(&self, live: &mut LiveReads, text: String) {
         if live.errors.len() < ERRORS_MAX {
             live.errors.push((self.zero.elapsed(), text));
         }
@@ -173,14 +173,14 @@ impl Reader {
     pub async fn all(
         &self,
         progress: impl Fn(u64, u64),
-    ) -> Result<BTreeMap<PartitionIndex, Vec<Numbered>>> {
+    ) -> Result<BTreeMap<PartitionIndex, Vec<NumberedRecord>>> {
         let ends = self.offsets(OffsetSpec::Latest).await?;
         let firsts = self.offsets(OffsetSpec::Earliest).await?;
         let mut positions = self.starts.clone();
         for (partition, start) in &self.starts {
             let first = firsts.get(partition).copied().unwrap_or(0);
             if first > *start {
-                return Err(Unread::Deleted {
+                return Err(ReadBackError::Deleted {
                     partition: *partition,
                     first,
                     start: *start,
@@ -195,7 +195,7 @@ impl Reader {
             left.sum()
         };
         let total = behind(&positions);
-        let mut found: BTreeMap<PartitionIndex, Vec<Numbered>> = BTreeMap::new();
+        let mut found: BTreeMap<PartitionIndex, Vec<NumberedRecord>> = BTreeMap::new();
         let mut consumer = self.consumer(&positions).await?;
         let mut last_progress = Instant::now();
         while behind(&positions) > 0 {
@@ -205,7 +205,7 @@ impl Reader {
                 progress(total - behind(&positions), total);
             }
             for record in records {
-                let payload = record.value.as_deref().and_then(Payload::parse);
+                let payload = record.value.as_deref().and_then(NumberedPayload::parse);
                 if let Some(payload) = payload.filter(|payload| payload.run == self.run) {
                     let seen = found.entry(record.partition).or_default();
                     seen.push((record.offset, payload.sequence));
@@ -218,7 +218,7 @@ impl Reader {
             }
             if last_progress.elapsed() > STALLED {
                 let why = consumer.trouble().map(|(_, error)| error.to_string());
-                return Err(Unread::Stalled { why });
+                return Err(ReadBackError::Stalled { why });
             }
         }
         Ok(found)

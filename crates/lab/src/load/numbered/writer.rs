@@ -10,10 +10,10 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use types::{Offset, PartitionIndex};
 
-use super::payload::Payload;
-use crate::history::{Answer, Entry, Ledger, PartitionLedger, RECORDS_MAX};
-use crate::load::answers::Answers;
-use crate::load::pace::Pace;
+use super::payload::NumberedPayload;
+use crate::history::{PartitionSendLedger, RECORDS_MAX, SendLedger, SendLedgerEntry, SendOutcome};
+use crate::load::pace::SendPacer;
+use crate::load::pending_sends::PendingSends;
 
 const COLLECT_EVERY: Duration = Duration::from_millis(5);
 /// The producer's pause between retries. It is short, since the cluster is measured and not the producer.
@@ -25,7 +25,7 @@ const TROUBLES_MAX: usize = 10_000;
 
 /// What to write.
 #[derive(Debug, Clone)]
-pub struct Writer {
+pub struct NumberedWriter {
     /// Whose login the producer's connection has.
     pub client: Client,
     /// The topic.
@@ -45,14 +45,14 @@ pub struct Writer {
     /// Cancelled to stop sending. Answers are still awaited.
     pub stop: CancellationToken,
     /// How long to wait for answers after the last record.
-    pub patience: Duration,
+    pub flush_timeout: Duration,
 }
 
 /// What came of it.
 #[derive(Debug, Default)]
-pub struct Written {
+pub struct NumberedWriteResult {
     /// All records with their answers.
-    pub ledger: Ledger,
+    pub ledger: SendLedger,
     /// Errors that the producer retried, with their times.
     pub troubles: Vec<(Duration, String)>,
     /// Brokers whose connection broke or could not be made, with the times.
@@ -61,12 +61,12 @@ pub struct Written {
     pub ended: Duration,
 }
 
-impl Writer {
+impl NumberedWriter {
     /// Sends records until stopped, then waits for their answers.
     ///
     /// # Errors
     /// No broker answers, or the topic cannot be written to.
-    pub async fn run(self, settings: Settings) -> Result<Written> {
+    pub async fn run(self, settings: Settings) -> Result<NumberedWriteResult> {
         let mut config = settings.producer.clone();
         config.acks = self.acks;
         config.is_idempotent = true;
@@ -81,7 +81,7 @@ impl Writer {
         let mut books = Books::new(&self);
         send_until_stopped(&self, &producer, &mut books).await?;
         books.written.ended = self.zero.elapsed();
-        let flushed = timeout(self.patience, producer.flush());
+        let flushed = timeout(self.flush_timeout, producer.flush());
         tokio::pin!(flushed);
         loop {
             let is_over = timeout(COLLECT_EVERY, &mut flushed).await.is_ok();
@@ -93,8 +93,12 @@ impl Writer {
     }
 }
 
-async fn send_until_stopped(load: &Writer, producer: &Producer, books: &mut Books) -> Result<()> {
-    let mut pace = Pace::new(Some(load.rate));
+async fn send_until_stopped(
+    load: &NumberedWriter,
+    producer: &Producer,
+    books: &mut Books,
+) -> Result<()> {
+    let mut pace = SendPacer::new(Some(load.rate));
     let mut ticks = interval(COLLECT_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let partitions: Vec<PartitionIndex> = load.starts.keys().copied().collect();
@@ -109,7 +113,7 @@ async fn send_until_stopped(load: &Writer, producer: &Producer, books: &mut Book
         }
         let sent = load.zero.elapsed();
         let sequence = books.next_sequence(*partition);
-        let payload = Payload {
+        let payload = NumberedPayload {
             run: load.run,
             sequence,
             sent_us: u64::try_from(sent.as_micros()).unwrap_or(u64::MAX),
@@ -136,39 +140,39 @@ async fn send_until_stopped(load: &Writer, producer: &Producer, books: &mut Book
 struct Books {
     zero: Instant,
     /// Each record's partition and number.
-    answers: Answers<(PartitionIndex, u64)>,
-    written: Written,
+    answers: PendingSends<(PartitionIndex, u64)>,
+    written: NumberedWriteResult,
 }
 
 impl Books {
-    fn new(load: &Writer) -> Self {
+    fn new(load: &NumberedWriter) -> Self {
         let ledger = load.starts.iter().map(|(partition, start_offset)| {
-            let ledger = PartitionLedger {
+            let ledger = PartitionSendLedger {
                 start_offset: *start_offset,
-                ..PartitionLedger::default()
+                ..PartitionSendLedger::default()
             };
             (*partition, ledger)
         });
         Self {
             zero: load.zero,
-            answers: Answers::default(),
-            written: Written {
+            answers: PendingSends::default(),
+            written: NumberedWriteResult {
                 ledger: ledger.collect(),
-                ..Written::default()
+                ..NumberedWriteResult::default()
             },
         }
     }
 
     fn next_sequence(&self, partition: PartitionIndex) -> u64 {
         let ledger = self.written.ledger.get(&partition);
-        ledger.map_or(0, PartitionLedger::next_sequence)
+        ledger.map_or(0, PartitionSendLedger::next_sequence)
     }
 
     fn on_sent(&mut self, partition: PartitionIndex, sent: Duration) {
         let ledger = self.written.ledger.entry(partition).or_default();
-        ledger.entries.push(Entry {
+        ledger.entries.push(SendLedgerEntry {
             sent,
-            answer: Answer::None,
+            answer: SendOutcome::None,
         });
     }
 
@@ -181,14 +185,14 @@ impl Books {
         } = self;
         answers.take_ready(|(partition, sequence), answer| {
             let answer = match answer {
-                Ok(receipt) => Answer::Acked {
+                Ok(receipt) => SendOutcome::Acked {
                     offset: receipt.offset,
                     at: receipt.acked_at.saturating_duration_since(*zero),
                 },
                 Err(error) => {
                     let at = zero.elapsed();
                     push_bounded(&mut written.troubles, (at, error.to_string()));
-                    Answer::Failed { at }
+                    SendOutcome::Failed { at }
                 }
             };
             let ledger = written.ledger.get_mut(&partition);

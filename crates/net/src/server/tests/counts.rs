@@ -13,7 +13,11 @@ async fn counts_change_while_connections_are_served() {
     });
     let listener = bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("bound");
     let address = listener.local_addr().expect("bound");
-    let server = Server::new("TEST", Limits::default(), Arc::new(TestService::default()));
+    let server = SocketServer::new(
+        "TEST",
+        ListenerLimits::default(),
+        Arc::new(TestService::default()),
+    );
     let stop = CancellationToken::new();
     let serving = server.with_connection_counts(counts);
     let task = tokio::spawn(serving.serve(listener, stop.clone()));
@@ -49,12 +53,12 @@ fn start_slow(all: bool) -> Running {
         saved_seconds: 1000.0,
         ..ConnectionRates::default()
     };
-    start(Limits {
+    start(ListenerLimits {
         connections: ConnectionCounts {
             rates,
             ..ConnectionCounts::default()
         },
-        ..Limits::default()
+        ..ListenerLimits::default()
     })
 }
 

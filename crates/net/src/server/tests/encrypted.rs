@@ -1,17 +1,17 @@
 //! Listeners with TLS, and clients that come with and without it.
 
 use super::*;
-use crate::client::{self, Connection, Options};
+use crate::client::{self, ClientConnection, ClientConnectionOptions};
 use crate::tls::testing::{Authority, settings};
-use crate::tls::{Acceptor, Connector};
+use crate::tls::{ReloadingTlsAcceptor, ReloadingTlsConnector};
 
-fn start_encrypted(limits: Limits, keys: &[(&str, &str)]) -> Running {
-    let acceptor = Acceptor::new(settings(keys)).expect("valid certificates");
+fn start_encrypted(limits: ListenerLimits, keys: &[(&str, &str)]) -> Running {
+    let acceptor = ReloadingTlsAcceptor::new(settings(keys)).expect("valid certificates");
     start_server(limits, |server| server.with_tls(Arc::new(acceptor)))
 }
 
 /// A listener with a certificate for `localhost`, and clients that trust its issuer.
-fn start_trusted(limits: Limits) -> (Running, Connector) {
+fn start_trusted(limits: ListenerLimits) -> (Running, ReloadingTlsConnector) {
     let authority = Authority::new("ca");
     let (certificate, key) = authority.issue("localhost");
     let keys = [
@@ -21,19 +21,22 @@ fn start_trusted(limits: Limits) -> (Running, Connector) {
     (start_encrypted(limits, &keys), trusting(&authority, &[]))
 }
 
-fn trusting(authority: &Authority, more: &[(&str, &str)]) -> Connector {
+fn trusting(authority: &Authority, more: &[(&str, &str)]) -> ReloadingTlsConnector {
     let issuer = authority.pem();
     let keys = [&[("ssl.truststore.certificates", &*issuer)], more].concat();
-    Connector::new(&settings(&keys)).expect("valid certificates")
+    ReloadingTlsConnector::new(&settings(&keys)).expect("valid certificates")
 }
 
-async fn connect(server: &Running, tls: &Connector) -> Result<Connection, client::Error> {
-    let options = Options::default();
-    Connection::connect_encrypted("localhost", server.address.port(), tls, options).await
+async fn connect(
+    server: &Running,
+    tls: &ReloadingTlsConnector,
+) -> Result<ClientConnection, client::Error> {
+    let options = ClientConnectionOptions::default();
+    ClientConnection::connect_encrypted("localhost", server.address.port(), tls, options).await
 }
 
 /// Sends a frame and returns the response. The frame's first four bytes are its correlation id.
-async fn ask(connection: &Connection, frame: &[u8; 5]) -> Result<Bytes, client::Error> {
+async fn ask(connection: &ClientConnection, frame: &[u8; 5]) -> Result<Bytes, client::Error> {
     let id = match frame[0] {
         // The test service answers with zeros.
         b'b' => 0,
@@ -44,7 +47,7 @@ async fn ask(connection: &Connection, frame: &[u8; 5]) -> Result<Bytes, client::
 
 #[tokio::test]
 async fn requests_are_answered_over_tls_however_large_the_responses_are() {
-    let (server, tls) = start_trusted(Limits::default());
+    let (server, tls) = start_trusted(ListenerLimits::default());
     let connection = connect(&server, &tls).await.expect("connected");
     assert_eq!(
         &ask(&connection, b"hello").await.expect("a response")[..],
@@ -65,7 +68,7 @@ async fn a_client_learns_why_it_is_refused() {
             ("ssl.keystore.certificate.chain", &*certificate),
             ("ssl.keystore.key", &*key),
         ];
-        start_encrypted(Limits::default(), &keys)
+        start_encrypted(ListenerLimits::default(), &keys)
     };
     let good = || issue(authority.issue("localhost"));
     let client = |keys: &[(&str, &str)]| trusting(&authority, keys);
@@ -86,7 +89,7 @@ async fn a_client_learns_why_it_is_refused() {
             "its issuer is unknown: set ssl.truststore",
         ),
         (
-            start(Limits::default()),
+            start(ListenerLimits::default()),
             client(&[]),
             "set security.protocol=PLAINTEXT",
         ),
@@ -117,14 +120,14 @@ async fn only_clients_with_a_certificate_are_served_where_one_is_required() {
         ("ssl.truststore.certificates", &*issuer),
         ("ssl.client.auth", "required"),
     ];
-    let server = start_encrypted(Limits::default(), &keys);
+    let server = start_encrypted(ListenerLimits::default(), &keys);
     let known = trusting(&authority, &keys[..2]);
     let connection = connect(&server, &known).await.expect("connected");
     ask(&connection, b"hello").await.expect("a response");
 
     let unknown = trusting(&authority, &[]);
     let requested = [&keys[..3], &[("ssl.client.auth", "requested")]].concat();
-    let lenient = start_encrypted(Limits::default(), &requested);
+    let lenient = start_encrypted(ListenerLimits::default(), &requested);
     let connection = connect(&lenient, &unknown).await.expect("connected");
     ask(&connection, b"hello").await.expect("a response");
 
@@ -162,7 +165,7 @@ async fn only_clients_with_a_certificate_are_served_where_one_is_required() {
 
 #[tokio::test]
 async fn a_thousand_silent_connections_hold_up_no_other_client() {
-    let (server, tls) = start_trusted(Limits::default());
+    let (server, tls) = start_trusted(ListenerLimits::default());
     let mut silent = Vec::new();
     for _ in 0..1000 {
         silent.push(Peer::connect(&server).await);
@@ -174,13 +177,13 @@ async fn a_thousand_silent_connections_hold_up_no_other_client() {
 
 #[tokio::test]
 async fn a_client_without_a_handshake_counts_until_its_time_is_over() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         handshake: Duration::from_millis(300),
         connections: ConnectionCounts {
             max: 2,
             ..ConnectionCounts::default()
         },
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let (server, tls) = start_trusted(limits);
     let mut silent = Peer::connect(&server).await;
@@ -196,7 +199,7 @@ async fn a_client_without_a_handshake_counts_until_its_time_is_over() {
 
 #[tokio::test]
 async fn a_client_that_does_not_speak_tls_sees_the_end_of_the_connection() {
-    let (server, _tls) = start_trusted(Limits::default());
+    let (server, _tls) = start_trusted(ListenerLimits::default());
     for request in [
         &b"\0\0\0\x0a\0\x12\0\x03\0\0\0\x01\xff\xff"[..],
         b"GET / HTTP/1.1\r\n\r\n",
@@ -210,10 +213,10 @@ async fn a_client_that_does_not_speak_tls_sees_the_end_of_the_connection() {
 
 #[tokio::test]
 async fn an_encrypted_connection_keeps_its_task_until_it_is_idle_for_too_long() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         idle: Duration::from_millis(300),
         rest: Duration::from_millis(1),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let (server, tls) = start_trusted(limits);
     let connection = connect(&server, &tls).await.expect("connected");

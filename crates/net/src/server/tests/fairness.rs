@@ -4,10 +4,10 @@ use super::*;
 
 #[tokio::test]
 async fn requests_that_wait_leave_the_budget_to_others_and_still_count_for_their_connection() {
-    let server = start(Limits {
+    let server = start(ListenerLimits {
         max_listener_bytes: 4000,
         max_in_flight_bytes: 2500,
-        ..Limits::default()
+        ..ListenerLimits::default()
     });
     let waiting: &[u8] = &[b'w'; 1000];
     let mut busy = Vec::new();
@@ -27,7 +27,7 @@ async fn requests_that_wait_leave_the_budget_to_others_and_still_count_for_their
 
 #[tokio::test]
 async fn responses_behind_one_that_waits_count_as_unsent() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"l1", b"b", b"b", b"b"]).await;
     server.orders.wait_for_dispatched(2).await;
@@ -41,9 +41,9 @@ async fn responses_behind_one_that_waits_count_as_unsent() {
 
 #[tokio::test]
 async fn a_client_that_reads_late_is_not_taken_for_one_that_stalls_in_a_frame() {
-    let server = start(Limits {
+    let server = start(ListenerLimits {
         stall: Duration::from_millis(50),
-        ..Limits::default()
+        ..ListenerLimits::default()
     });
     let mut peer = Peer::connect(&server).await;
     peer.send(&[b"b".as_slice(); 32]).await;
@@ -55,7 +55,7 @@ async fn a_client_that_reads_late_is_not_taken_for_one_that_stalls_in_a_frame() 
 
 #[tokio::test]
 async fn a_connection_does_not_rest_while_frames_wait_for_their_turn() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut peer = Peer::connect(&server).await;
     // The first two turns take longer than a new connection has to be silent.
     let mut frames = vec![b"s".as_slice(); 64];
@@ -68,7 +68,7 @@ async fn a_connection_does_not_rest_while_frames_wait_for_their_turn() {
 
 #[tokio::test]
 async fn large_responses_of_a_crowd_arrive_whole_and_in_order() {
-    let server = start(Limits::default());
+    let server = start(ListenerLimits::default());
     let mut reading = tokio::task::JoinSet::new();
     for number in 0..30 {
         let mut peer = Peer::connect(&server).await;

@@ -6,9 +6,9 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ApiKey, Request};
-use security::sasl::bearer::Identity;
-use security::sasl::scram::{Credential, ITERATIONS_MIN};
-use security::sasl::{Accounts, ClientLogin, Hash, Mechanism, Refused};
+use security::sasl::bearer::BearerIdentity;
+use security::sasl::scram::{ITERATIONS_MIN, StoredScramCredential};
+use security::sasl::{CredentialProvider, Hash, SaslClient, SaslError, SaslMechanism};
 use types::{Clock as _, SystemClock};
 
 use super::handed_over::TestHandler;
@@ -17,34 +17,34 @@ use super::*;
 /// The password of each user is their name backwards. A token is a name, and for how many milliseconds it is valid.
 struct Backwards;
 
-impl Accounts for Backwards {
+impl CredentialProvider for Backwards {
     fn has_password(&self, user: &str, password: &str) -> bool {
         user.chars().rev().eq(password.chars())
     }
 
-    fn credential(&self, hash: Hash, user: &str) -> Credential {
+    fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential {
         let password: String = user.chars().rev().collect();
-        Credential::new(hash, &password, b"salt".to_vec(), ITERATIONS_MIN)
+        StoredScramCredential::new(hash, &password, b"salt".to_vec(), ITERATIONS_MIN)
     }
 
-    fn bearer(&self, token: &str) -> Result<Identity, Refused> {
+    fn bearer(&self, token: &str) -> Result<BearerIdentity, SaslError> {
         match token.split_once('.') {
-            Some((user, ms)) => Ok(Identity {
+            Some((user, ms)) => Ok(BearerIdentity {
                 user: user.to_owned(),
                 expires_ms: SystemClock::new().wall_ms() + ms.parse::<i64>().expect("a number"),
             }),
-            None if token == "new" => Err(Refused::NotYet("wait")),
-            None => Err(Refused::Token("too secret".to_owned())),
+            None if token == "new" => Err(SaslError::NotYet("wait")),
+            None => Err(SaslError::Token("too secret".to_owned())),
         }
     }
 }
 
-fn gate() -> Gate {
-    Gate {
+fn gate() -> SaslAuthenticator {
+    SaslAuthenticator {
         mechanisms: vec![
-            Mechanism::Plain,
-            Mechanism::Scram(Hash::Sha256),
-            Mechanism::OAuthBearer,
+            SaslMechanism::Plain,
+            SaslMechanism::Scram(Hash::Sha256),
+            SaslMechanism::OAuthBearer,
         ],
         accounts: Arc::new(Backwards),
         failure_delay: Duration::from_millis(1),
@@ -52,8 +52,8 @@ fn gate() -> Gate {
     }
 }
 
-fn start_guarded(limits: Limits, gate: Gate) -> Running {
-    start_server(limits, |server| server.with_gate(gate))
+fn start_guarded(limits: ListenerLimits, gate: SaslAuthenticator) -> Running {
+    start_server(limits, |server| server.with_authenticator(gate))
 }
 
 impl Peer {
@@ -89,9 +89,9 @@ impl Peer {
         self.ask(2, request).await.expect("a response")
     }
 
-    async fn log_in(&mut self, mechanism: Mechanism, user: &str, password: &str) -> i16 {
+    async fn log_in(&mut self, mechanism: SaslMechanism, user: &str, password: &str) -> i16 {
         assert_eq!(self.shake_hands(1, mechanism.name()).await.error_code, 0);
-        let (mut login, mut message) = ClientLogin::new(mechanism, user, password, "nonce");
+        let (mut login, mut message) = SaslClient::new(mechanism, user, password, "nonce");
         loop {
             let response = self.show(message).await;
             if response.error_code != 0 {
@@ -110,8 +110,8 @@ impl Peer {
 
 #[tokio::test]
 async fn a_client_is_served_after_its_login_and_not_before() {
-    let server = start_guarded(Limits::default(), gate());
-    for mechanism in [Mechanism::Plain, Mechanism::Scram(Hash::Sha256)] {
+    let server = start_guarded(ListenerLimits::default(), gate());
+    for mechanism in [SaslMechanism::Plain, SaslMechanism::Scram(Hash::Sha256)] {
         let mut peer = Peer::connect(&server).await;
         assert_eq!(peer.log_in(mechanism, "ana", "ana").await, 0);
         peer.send(&[b"hello"]).await;
@@ -129,7 +129,7 @@ async fn a_client_is_served_after_its_login_and_not_before() {
 
 #[tokio::test]
 async fn api_versions_is_rejected_after_the_sasl_handshake() {
-    let server = start_guarded(Limits::default(), gate());
+    let server = start_guarded(ListenerLimits::default(), gate());
     let mut peer = Peer::connect(&server).await;
     assert_eq!(peer.shake_hands(1, "PLAIN").await.error_code, 0);
     let response = peer.ask(0, ApiVersionsRequest::default()).await;
@@ -139,7 +139,7 @@ async fn api_versions_is_rejected_after_the_sasl_handshake() {
 
 #[tokio::test]
 async fn versions_are_told_to_all_and_mechanisms_that_are_missing_are_named() {
-    let server = start_guarded(Limits::default(), gate());
+    let server = start_guarded(ListenerLimits::default(), gate());
     let mut peer = Peer::connect(&server).await;
     let versions = ApiKey::ApiVersions.to_wire().to_be_bytes();
     peer.send(&[&versions]).await;
@@ -155,7 +155,7 @@ async fn versions_are_told_to_all_and_mechanisms_that_are_missing_are_named() {
 
 #[tokio::test]
 async fn old_clients_send_bare_messages() {
-    let server = start_guarded(Limits::default(), gate());
+    let server = start_guarded(ListenerLimits::default(), gate());
     let mut peer = Peer::connect(&server).await;
     assert_eq!(peer.shake_hands(0, "PLAIN").await.error_code, 0);
     peer.send(&[b"\0ana\0ana"]).await;
@@ -171,9 +171,9 @@ async fn old_clients_send_bare_messages() {
 
 #[tokio::test]
 async fn strangers_have_little_time_and_little_room() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         handshake: Duration::from_millis(200),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start_guarded(limits, gate());
     let (mut silent, mut slow) = (Peer::connect(&server).await, Peer::connect(&server).await);
@@ -186,9 +186,9 @@ async fn strangers_have_little_time_and_little_room() {
         .expect("written");
     assert!(large.is_closed().await && silent.is_closed().await && slow.is_closed().await);
 
-    let server = start_guarded(Limits::default(), gate());
+    let server = start_guarded(ListenerLimits::default(), gate());
     let mut known = Peer::connect(&server).await;
-    assert_eq!(known.log_in(Mechanism::Plain, "ana", "ana").await, 0);
+    assert_eq!(known.log_in(SaslMechanism::Plain, "ana", "ana").await, 0);
     let large = vec![b'x'; 70_000];
     known.send(&[&large]).await;
     assert_eq!(known.receive().await.expect("a reply"), large);
@@ -196,30 +196,30 @@ async fn strangers_have_little_time_and_little_room() {
 
 #[tokio::test]
 async fn a_client_stays_who_it_is_when_it_rests_and_when_it_logs_in_again() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         rest: Duration::from_millis(1),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start_guarded(limits, gate());
     let mut peer = Peer::connect(&server).await;
-    assert_eq!(peer.log_in(Mechanism::Plain, "ana", "ana").await, 0);
+    assert_eq!(peer.log_in(SaslMechanism::Plain, "ana", "ana").await, 0);
     while server.counters.resting.load(Ordering::Relaxed) == 0 {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     peer.send(&[b"hello"]).await;
     assert_eq!(peer.receive().await.expect("a reply"), b"hello");
-    assert_eq!(peer.log_in(Mechanism::Plain, "ana", "ana").await, 0);
-    assert_eq!(peer.log_in(Mechanism::Plain, "bob", "bob").await, 58);
+    assert_eq!(peer.log_in(SaslMechanism::Plain, "ana", "ana").await, 0);
+    assert_eq!(peer.log_in(SaslMechanism::Plain, "bob", "bob").await, 58);
     assert!(peer.is_closed().await);
 }
 
 #[tokio::test]
 async fn a_session_ends_unless_the_client_logs_in_again() {
-    let gate = Gate {
+    let gate = SaslAuthenticator {
         session_max: Some(Duration::from_millis(100)),
         ..gate()
     };
-    let server = start_guarded(Limits::default(), gate);
+    let server = start_guarded(ListenerLimits::default(), gate);
     let mut peer = Peer::connect(&server).await;
     peer.shake_hands(1, "PLAIN").await;
     assert_eq!(
@@ -227,7 +227,7 @@ async fn a_session_ends_unless_the_client_logs_in_again() {
         100
     );
     tokio::time::sleep(Duration::from_millis(110)).await;
-    assert_eq!(peer.log_in(Mechanism::Plain, "ana", "ana").await, 0);
+    assert_eq!(peer.log_in(SaslMechanism::Plain, "ana", "ana").await, 0);
     peer.send(&[b"hello"]).await;
     peer.receive().await.expect("a reply");
     tokio::time::sleep(Duration::from_millis(110)).await;
@@ -239,8 +239,8 @@ async fn a_session_ends_unless_the_client_logs_in_again() {
 async fn http2_is_handed_over_after_a_login_only() {
     let (sender, receiver) = oneshot::channel();
     let handler = Arc::new(TestHandler(Mutex::new(Some(sender))));
-    let server = start_server(Limits::default(), |server| {
-        server.with_preface(handler).with_gate(gate())
+    let server = start_server(ListenerLimits::default(), |server| {
+        server.with_preface(handler).with_authenticator(gate())
     });
     let mut stranger = Peer::connect(&server).await;
     stranger
@@ -250,7 +250,7 @@ async fn http2_is_handed_over_after_a_login_only() {
         .expect("written");
     assert!(stranger.is_closed().await);
     let mut peer = Peer::connect(&server).await;
-    assert_eq!(peer.log_in(Mechanism::Plain, "ana", "ana").await, 0);
+    assert_eq!(peer.log_in(SaslMechanism::Plain, "ana", "ana").await, 0);
     peer.0.write_all(b"PRI * HTTP/2.0").await.expect("written");
     let (mut socket, _place) = receiver.await.expect("handed over");
     let mut read = [0; 14];
@@ -262,15 +262,15 @@ async fn http2_is_handed_over_after_a_login_only() {
 async fn what_was_handed_over_ends_with_the_token_of_the_client() {
     let (sender, receiver) = oneshot::channel();
     let handler = Arc::new(TestHandler(Mutex::new(Some(sender))));
-    let gate = Gate {
+    let gate = SaslAuthenticator {
         session_max: Some(Duration::MAX),
         ..gate()
     };
-    let server = start_server(Limits::default(), |server| {
-        server.with_preface(handler).with_gate(gate)
+    let server = start_server(ListenerLimits::default(), |server| {
+        server.with_preface(handler).with_authenticator(gate)
     });
     let mut peer = Peer::connect(&server).await;
-    let login = peer.log_in(Mechanism::OAuthBearer, "", "ana.300").await;
+    let login = peer.log_in(SaslMechanism::OAuthBearer, "", "ana.300").await;
     assert_eq!(login, 0);
     peer.0.write_all(b"PRI * HTTP/2.0").await.expect("written");
     let (_socket, _place) = receiver.await.expect("handed over");
@@ -280,11 +280,11 @@ async fn what_was_handed_over_ends_with_the_token_of_the_client() {
 
 /// How long the session of a client lasts that shows this token.
 async fn lifetime(session_max: Duration, token: &str) -> i64 {
-    let gate = Gate {
+    let gate = SaslAuthenticator {
         session_max: Some(session_max),
         ..gate()
     };
-    let server = start_guarded(Limits::default(), gate);
+    let server = start_guarded(ListenerLimits::default(), gate);
     let mut peer = Peer::connect(&server).await;
     peer.shake_hands(1, "OAUTHBEARER").await;
     let message = format!("n,,\x01auth=Bearer {token}\x01\x01");
@@ -299,13 +299,16 @@ async fn a_session_ends_with_its_token_or_before() {
         let lifetime = lifetime(max, "ana.60000").await;
         assert!((1..=60_000).contains(&lifetime), "{lifetime}");
     }
-    let gate = Gate {
+    let gate = SaslAuthenticator {
         session_max: Some(Duration::MAX),
         ..gate()
     };
-    let server = start_guarded(Limits::default(), gate);
+    let server = start_guarded(ListenerLimits::default(), gate);
     let mut peer = Peer::connect(&server).await;
-    assert_eq!(peer.log_in(Mechanism::OAuthBearer, "", "ana.-1").await, 0);
+    assert_eq!(
+        peer.log_in(SaslMechanism::OAuthBearer, "", "ana.-1").await,
+        0
+    );
     peer.send(&[b"hello"]).await;
     assert!(peer.is_closed().await);
     // A password does not expire.
@@ -319,7 +322,7 @@ async fn a_session_ends_with_its_token_or_before() {
 
 #[tokio::test]
 async fn a_refused_token_is_answered_without_the_reason_and_one_that_may_be_good_is_not() {
-    let server = start_guarded(Limits::default(), gate());
+    let server = start_guarded(ListenerLimits::default(), gate());
     let mut peer = Peer::connect(&server).await;
     peer.shake_hands(1, "OAUTHBEARER").await;
     let shown = peer.show(b"n,,\x01auth=Bearer x\x01\x01".to_vec()).await;

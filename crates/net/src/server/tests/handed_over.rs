@@ -2,13 +2,18 @@
 
 use super::*;
 
-type HandedOver = (Prefixed<Socket>, Place);
+type HandedOver = (PrefixedStream<ServerSocket>, ConnectionPermit);
 
 #[derive(Debug)]
 pub(super) struct TestHandler(pub(super) Mutex<Option<oneshot::Sender<HandedOver>>>);
 
 impl PrefaceHandler for TestHandler {
-    fn take_over(&self, socket: Prefixed<Socket>, _connection: ConnectionContext, place: Place) {
+    fn take_over(
+        &self,
+        socket: PrefixedStream<ServerSocket>,
+        _connection: ConnectionContext,
+        place: ConnectionPermit,
+    ) {
         let sender = self.0.lock().take().expect("one connection");
         sender.send((socket, place)).expect("the test waits");
     }
@@ -18,7 +23,7 @@ impl PrefaceHandler for TestHandler {
 async fn http2_is_handed_over_with_every_byte_that_was_read() {
     let (sender, receiver) = oneshot::channel();
     let server = start_with(
-        Limits::default(),
+        ListenerLimits::default(),
         Some(Arc::new(TestHandler(Mutex::new(Some(sender))))),
     );
     let mut kafka = Peer::connect(&server).await;
@@ -43,12 +48,12 @@ async fn http2_is_handed_over_with_every_byte_that_was_read() {
 #[tokio::test]
 async fn a_connection_that_was_handed_over_counts_until_it_ends() {
     let (sender, receiver) = oneshot::channel();
-    let limits = Limits {
+    let limits = ListenerLimits {
         connections: ConnectionCounts {
             max_per_ip: 1,
             ..ConnectionCounts::default()
         },
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let handler = Arc::new(TestHandler(Mutex::new(Some(sender))));
     let server = start_with(limits, Some(handler));
@@ -70,9 +75,9 @@ async fn a_connection_that_was_handed_over_counts_until_it_ends() {
 async fn stopping_does_not_wait_for_connections_that_were_handed_over() {
     let (sender, receiver) = oneshot::channel();
     let handler = Arc::new(TestHandler(Mutex::new(Some(sender))));
-    let limits = Limits {
+    let limits = ListenerLimits {
         drain: Duration::from_hours(1),
-        ..Limits::default()
+        ..ListenerLimits::default()
     };
     let server = start_with(limits, Some(handler));
     let mut peer = Peer::connect(&server).await;

@@ -4,10 +4,10 @@ use super::handed_over::TestHandler;
 use super::*;
 
 /// Connections rest as early as possible.
-fn resting_early() -> Limits {
-    Limits {
+fn resting_early() -> ListenerLimits {
+    ListenerLimits {
         rest: Duration::from_millis(5),
-        ..Limits::default()
+        ..ListenerLimits::default()
     }
 }
 
@@ -90,7 +90,7 @@ async fn a_resting_connection_that_the_peer_closes_is_removed() {
 
 #[tokio::test]
 async fn rest_ends_when_the_connection_has_been_idle_for_too_long() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         idle: Duration::from_millis(60),
         ..resting_early()
     };
@@ -104,7 +104,7 @@ async fn rest_ends_when_the_connection_has_been_idle_for_too_long() {
 
 #[tokio::test]
 async fn resting_connections_count_for_their_address_and_for_the_maximum() {
-    let limits = Limits {
+    let limits = ListenerLimits {
         connections: ConnectionCounts {
             max: 2,
             max_per_ip: 1,

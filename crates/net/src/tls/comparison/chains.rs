@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::certificates::{CertificateDraft, TestCertificate, ca, leaf};
 use super::{KafkaPeer, Keys, settings_of};
-use crate::tls::{Acceptor, Connector};
+use crate::tls::{ReloadingTlsAcceptor, ReloadingTlsConnector};
 
 const HOST: &str = "kafka.example.com";
 
@@ -219,10 +219,14 @@ impl Trial {
         socket.set_nodelay(true).unwrap();
         let (settings, rest) = (settings_of(&self.presenter), &mut Vec::new());
         if self.host.is_some() {
-            if let Ok(mut stream) = Acceptor::new(settings).unwrap().accept_any(socket).await {
+            if let Ok(mut stream) = ReloadingTlsAcceptor::new(settings)
+                .unwrap()
+                .accept_any(socket)
+                .await
+            {
                 drop(stream.read_to_end(rest).await);
             }
-        } else if let Ok(mut stream) = Connector::new(&settings)
+        } else if let Ok(mut stream) = ReloadingTlsConnector::new(&settings)
             .unwrap()
             .connect(HOST, socket)
             .await
@@ -236,12 +240,12 @@ impl Trial {
         let mut keys = self.judge.clone();
         keys.push(("ssl.client.auth", "required".to_owned()));
         let verdict = match self.host {
-            Some(host) => Connector::new(&settings_of(&keys))
+            Some(host) => ReloadingTlsConnector::new(&settings_of(&keys))
                 .unwrap()
                 .connect(host, socket)
                 .await
                 .map(drop),
-            None => Acceptor::new(settings_of(&keys))
+            None => ReloadingTlsAcceptor::new(settings_of(&keys))
                 .unwrap()
                 .accept_any(socket)
                 .await
@@ -309,7 +313,7 @@ async fn a_client_that_no_mapping_rule_matches_is_rejected_unless_it_logs_in() {
             "ssl.principal.mapping.rules",
             format!("RULE:^CN=({rule})$/$1/"),
         ));
-        let acceptor = Acceptor::new(settings_of(&keys).with_sasl(has_sasl)).unwrap();
+        let acceptor = ReloadingTlsAcceptor::new(settings_of(&keys).with_sasl(has_sasl)).unwrap();
         let socket = TcpStream::connect(listener.local_addr().unwrap())
             .await
             .unwrap();

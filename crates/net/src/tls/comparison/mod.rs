@@ -11,7 +11,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 
 type Keys = Vec<(&'static str, String)>;
 
-fn settings_of(keys: &Keys) -> super::Settings {
+fn settings_of(keys: &Keys) -> super::TlsSettings {
     let pairs: Vec<(&str, &str)> = keys.iter().map(|(key, value)| (*key, &**value)).collect();
     super::testing::settings(&pairs)
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::{KafkaPeer, Keys, settings_of};
-use crate::tls::{Acceptor, Connector, jks};
+use crate::tls::{ReloadingTlsAcceptor, ReloadingTlsConnector, jks};
 
 const SCHEMES: [&str; 9] = [
     "-v1 PBE-SHA1-3DES",
@@ -67,7 +67,7 @@ async fn stores_open_as_in_kafka() {
     };
     let opens = |keys: &Keys| {
         let all = [keys.clone(), truststore("trust.jks", None)].concat();
-        Connector::new(&settings_of(&all)).map(drop)
+        ReloadingTlsConnector::new(&settings_of(&all)).map(drop)
     };
     for (keys, is_opened) in [
         (keystore("node.jks", "secret12", "other123"), true),
@@ -109,8 +109,10 @@ async fn stores_open_as_in_kafka() {
 
     // The certificate is of version 1, and signed with SHA-1.
     let acceptor =
-        Acceptor::new(settings_of(&keystore("node.jks", "secret12", "other123"))).unwrap();
-    let connector = Connector::new(&settings_of(&truststore("trust.jks", None))).unwrap();
+        ReloadingTlsAcceptor::new(settings_of(&keystore("node.jks", "secret12", "other123")))
+            .unwrap();
+    let connector =
+        ReloadingTlsConnector::new(&settings_of(&truststore("trust.jks", None))).unwrap();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let socket = tokio::net::TcpStream::connect(listener.local_addr().unwrap())
         .await

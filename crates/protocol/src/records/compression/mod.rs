@@ -8,7 +8,7 @@
 //! | 3 | lz4 | one frame, independent 64 KiB blocks | linked blocks, checksums |
 //! | 4 | zstd | one frame | several |
 
-mod capped;
+mod limited_reader;
 mod snappy;
 
 use std::fmt;
@@ -20,7 +20,7 @@ use flate2::write::GzEncoder;
 use lz4_flex::frame::{BlockMode, BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
 
 use super::error::BatchError;
-use capped::{Capped, LimitExceeded};
+use limited_reader::{DecompressionLimitError, LimitedReader};
 
 /// How many bytes are decompressed at a time when only the records' outlines are read.
 const WALK_BUFFER_BYTES: usize = 16 * 1024;
@@ -198,7 +198,7 @@ pub(super) fn stream(
 
 /// Converts the error of a decompressing reader.
 pub(super) fn into_batch_error(compression: Compression, error: &io::Error) -> BatchError {
-    match LimitExceeded::find(error) {
+    match DecompressionLimitError::find(error) {
         Some(limit_bytes) => BatchError::DecompressedTooLarge { limit_bytes },
         None => BatchError::Decompress {
             compression,
@@ -211,15 +211,15 @@ fn open(
     compression: Compression,
     input: &[u8],
     limit_bytes: usize,
-) -> io::Result<Capped<Box<dyn Read + '_>>> {
+) -> io::Result<LimitedReader<Box<dyn Read + '_>>> {
     let reader: Box<dyn Read + '_> = match compression {
         Compression::None => Box::new(input),
         Compression::Gzip => Box::new(MultiGzDecoder::new(input)),
-        Compression::Snappy => Box::new(snappy::Reader::new(input, limit_bytes)),
+        Compression::Snappy => Box::new(snappy::SnappyReader::new(input, limit_bytes)),
         Compression::Lz4 => Box::new(FrameDecoder::new(input)),
         Compression::Zstd => Box::new(zstd::Decoder::with_buffer(input)?),
     };
-    Ok(Capped::new(reader, limit_bytes))
+    Ok(LimitedReader::new(reader, limit_bytes))
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use std::io::{self, Read};
 
 use snap::raw::{Decoder, Encoder, decompress_len};
 
-use super::capped::LimitExceeded;
+use super::limited_reader::DecompressionLimitError;
 
 const MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const VERSION: u32 = 1;
@@ -35,7 +35,7 @@ pub(super) fn compress(input: &[u8]) -> io::Result<Vec<u8>> {
 }
 
 /// Decompresses one block at a time.
-pub(super) struct Reader<'a> {
+pub(super) struct SnappyReader<'a> {
     /// The blocks that were not decompressed yet.
     input: &'a [u8],
     is_framed: bool,
@@ -47,7 +47,7 @@ pub(super) struct Reader<'a> {
     limit_bytes: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> SnappyReader<'a> {
     /// Blocks that announce more than the rest of `limit_bytes` are refused before memory is allocated for them.
     pub(super) fn new(input: &'a [u8], limit_bytes: usize) -> Self {
         let is_framed = input.len() >= HEADER_LEN && input.starts_with(&MAGIC);
@@ -73,7 +73,7 @@ impl<'a> Reader<'a> {
         };
         let len = decompress_len(compressed)?;
         if len > self.left_bytes {
-            return Err(LimitExceeded(self.limit_bytes).into());
+            return Err(DecompressionLimitError(self.limit_bytes).into());
         }
         if len > compressed.len().saturating_mul(EXPANSION_MAX) {
             return Err(invalid("a block declares an impossible uncompressed size"));
@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-impl Read for Reader<'_> {
+impl Read for SnappyReader<'_> {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         while self.position == self.block.len() && !self.input.is_empty() {
             self.next_block()?;

@@ -2,7 +2,7 @@
 
 use types::TimestampMs;
 
-use super::{Invalid, RECORD_ERRORS_MAX, RecordError, Rules};
+use super::{BatchValidationError, BatchValidationRules, RECORD_ERRORS_MAX, RecordValidationError};
 use crate::records::batch::Batch;
 use crate::records::compression;
 use crate::records::error::BatchError;
@@ -14,8 +14,8 @@ use crate::records::walk::RecordShape;
 /// and other requests wait meanwhile. If the topic's rules need the records, they are read in constant memory.
 const SCANNED_BYTES_MAX: usize = 16 << 20;
 
-pub(super) struct Findings {
-    errors: Vec<RecordError>,
+pub(super) struct RecordCheckResults {
+    errors: Vec<RecordValidationError>,
     has_bad_timestamp: bool,
     /// The largest timestamp of the records, which may differ from the header's.
     pub(super) max_timestamp: TimestampMs,
@@ -24,9 +24,12 @@ pub(super) struct Findings {
     largest_record_bytes: usize,
 }
 
-impl Findings {
+impl RecordCheckResults {
     /// Checks all records, because clients expect a list of all invalid ones.
-    pub(super) fn collect(batch: &Batch, rules: &Rules) -> Result<Self, Invalid> {
+    pub(super) fn collect(
+        batch: &Batch,
+        rules: &BatchValidationRules,
+    ) -> Result<Self, BatchValidationError> {
         let mut findings = Self {
             errors: Vec::new(),
             has_bad_timestamp: false,
@@ -35,7 +38,9 @@ impl Findings {
             largest_record_bytes: 0,
         };
         let header = &batch.header;
-        let codec = header.compression().map_err(Invalid::Records)?;
+        let codec = header
+            .compression()
+            .map_err(BatchValidationError::Records)?;
         let limit_bytes = rules.unpacked_bytes_max(batch).min(SCANNED_BYTES_MAX);
         match compression::decompress(codec, &batch.payload(), limit_bytes) {
             Ok(records) => scan(&records, header.record_count, |shape| {
@@ -51,10 +56,10 @@ impl Findings {
             }
             Err(error) => Err(error),
         }
-        .map_err(Invalid::Records)?;
+        .map_err(BatchValidationError::Records)?;
         let size_bytes = findings.largest_record_bytes;
         if rules.limits_records(header) && size_bytes > rules.record_bytes_max {
-            return Err(Invalid::RecordTooLarge {
+            return Err(BatchValidationError::RecordTooLarge {
                 size_bytes,
                 max_bytes: rules.record_bytes_max,
             });
@@ -63,44 +68,44 @@ impl Findings {
     }
 
     /// Checks the records in constant memory.
-    fn walk(&mut self, batch: &Batch, rules: &Rules) -> Result<(), BatchError> {
+    fn walk(&mut self, batch: &Batch, rules: &BatchValidationRules) -> Result<(), BatchError> {
         for shape in batch.walk(rules.unpacked_bytes_max(batch))? {
             self.add(&shape?, &batch.header, rules);
         }
         Ok(())
     }
 
-    fn add(&mut self, shape: &RecordShape, header: &BatchHeader, rules: &Rules) {
+    fn add(&mut self, shape: &RecordShape, header: &BatchHeader, rules: &BatchValidationRules) {
         let index = shape.index;
         self.is_counted &= shape.offset_delta == index;
         self.largest_record_bytes = self.largest_record_bytes.max(shape.size_bytes);
         let timestamp = header.timestamp_at(shape.timestamp_delta);
         self.max_timestamp = self.max_timestamp.max(timestamp);
         if rules.is_compacted && !shape.has_key {
-            self.add_error(|| RecordError::null_key(index));
+            self.add_error(|| RecordValidationError::null_key(index));
         } else if rules.timestamp_type == TimestampType::CreateTime
             && !rules.is_in_window(timestamp)
         {
             self.has_bad_timestamp = true;
-            self.add_error(|| RecordError::timestamp(index, timestamp));
+            self.add_error(|| RecordValidationError::timestamp(index, timestamp));
         }
     }
 
-    fn add_error(&mut self, error: impl FnOnce() -> RecordError) {
+    fn add_error(&mut self, error: impl FnOnce() -> RecordValidationError) {
         if self.errors.len() < RECORD_ERRORS_MAX {
             self.errors.push(error());
         }
     }
 
     /// Returns an error if a record is invalid.
-    fn into_result(self) -> Result<Self, Invalid> {
+    fn into_result(self) -> Result<Self, BatchValidationError> {
         if self.errors.is_empty() {
             return Ok(self);
         }
         let records = self.errors;
         Err(match self.has_bad_timestamp {
-            true => Invalid::Timestamps { records },
-            false => Invalid::NullKeys { records },
+            true => BatchValidationError::Timestamps { records },
+            false => BatchValidationError::NullKeys { records },
         })
     }
 }

@@ -9,15 +9,15 @@
 //! from Kafka 4.3.1:
 //!
 //! - Compressed records are not checked if the topic's rules do not need their contents, and
-//!   [`Rules::checks_compressed`] is off or they take more than 16 MiB.
+//!   [`BatchValidationRules::checks_compressed`] is off or they take more than 16 MiB.
 //! - Bytes after the batch are refused, not ignored.
 //! - Stored records always have offsets that count up from 0, also without compression.
 //! - An unknown codec is an invalid record, not an unknown server error.
 
 mod findings;
-mod invalid;
 #[cfg(test)]
 mod tests;
+mod validation_error;
 
 use bytes::Bytes;
 use types::TimestampMs;
@@ -27,8 +27,8 @@ use super::compression::{Compression, CompressionLevels};
 use super::error::BatchError;
 use super::header::{BatchHeader, TimestampType};
 use super::rewrite::{self, RecompressError};
-use findings::Findings;
-pub use invalid::{Invalid, RECORD_ERRORS_MAX, RecordError};
+use findings::RecordCheckResults;
+pub use validation_error::{BatchValidationError, RECORD_ERRORS_MAX, RecordValidationError};
 
 /// The codec with which a topic stores its batches.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -49,7 +49,7 @@ const UNPACKED_BYTES_MAX: usize = 512 << 20;
 
 /// A topic's rules for batches, and the current time.
 #[derive(Clone, Debug)]
-pub struct Rules {
+pub struct BatchValidationRules {
     /// `max.message.bytes`: the largest batch, compressed, header included.
     pub message_bytes_max: usize,
     /// `segment.bytes`: a batch must fit into a segment.
@@ -79,7 +79,7 @@ pub struct Rules {
     pub now_ms: TimestampMs,
 }
 
-impl Rules {
+impl BatchValidationRules {
     /// How many bytes this batch's records may have after decompression: ten times the batch's size, if that is more.
     fn unpacked_bytes_max(&self, batch: &Batch) -> usize {
         let most = UNPACKED_BYTES_MAX.max(self.decompressed_bytes_max);
@@ -132,7 +132,7 @@ impl Rules {
 /// A batch that may be appended: write [`patched_prefix`](super::patched_prefix), then the batch's bytes after the
 /// first 16.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Validated {
+pub struct AcceptedBatch {
     /// The batch as it has to be stored. It is a slice of the request, unless something was changed.
     pub batch: Batch,
     /// The timestamp of all records, with `LogAppendTime`.
@@ -143,68 +143,74 @@ pub struct Validated {
 ///
 /// This reads all bytes for the CRC, and then each record. For that, compressed records are decompressed into memory up
 /// to 16 MiB; up to `unpacked_bytes_max` if they get another codec or new offsets.
-pub fn validate_for_append(records: &Bytes, rules: &Rules) -> Result<Validated, Invalid> {
+pub fn validate_for_append(
+    records: &Bytes,
+    rules: &BatchValidationRules,
+) -> Result<AcceptedBatch, BatchValidationError> {
     let batch = only_batch(records)?;
     check_header(&batch.header, rules)?;
-    batch.check_crc().map_err(Invalid::Corrupt)?;
+    batch.check_crc().map_err(BatchValidationError::Corrupt)?;
     check_claims(&batch.header)?;
     let batch = check_records(as_create_time(batch), rules)?;
     if rules.timestamp_type == TimestampType::LogAppendTime {
-        return Ok(Validated {
+        return Ok(AcceptedBatch {
             batch: rewrite::with_log_append_time(&batch, rules.now_ms),
             log_append_time_ms: Some(rules.now_ms),
         });
     }
-    Ok(Validated {
+    Ok(AcceptedBatch {
         batch,
         log_append_time_ms: None,
     })
 }
 
-fn only_batch(records: &Bytes) -> Result<Batch, Invalid> {
+fn only_batch(records: &Bytes) -> Result<Batch, BatchValidationError> {
     let mut batches = split_batches(records.clone());
     let batch = match batches.next() {
-        None => return Err(Invalid::NoBatch),
+        None => return Err(BatchValidationError::NoBatch),
         // As in Kafka, an incomplete batch counts as none. Clients would retry a corrupt batch, and cut it in the same
         // way again.
-        Some(Err(BatchError::Incomplete { .. })) => return Err(Invalid::NoBatch),
+        Some(Err(BatchError::Incomplete { .. })) => return Err(BatchValidationError::NoBatch),
         Some(Err(BatchError::Magic {
             magic: magic @ 0..=1,
         })) => {
-            return Err(Invalid::OldMagic { magic });
+            return Err(BatchValidationError::OldMagic { magic });
         }
-        Some(Err(error)) => return Err(Invalid::Corrupt(error)),
+        Some(Err(error)) => return Err(BatchValidationError::Corrupt(error)),
         Some(Ok(batch)) => batch,
     };
     match batches.next() {
         None => Ok(batch),
-        Some(_) => Err(Invalid::MoreThanOneBatch),
+        Some(_) => Err(BatchValidationError::MoreThanOneBatch),
     }
 }
 
 /// Checks that are done before the CRC.
-fn check_header(header: &BatchHeader, rules: &Rules) -> Result<(), Invalid> {
+fn check_header(
+    header: &BatchHeader,
+    rules: &BatchValidationRules,
+) -> Result<(), BatchValidationError> {
     let is_zstd = header.compression() == Ok(Compression::Zstd);
     if is_zstd && !rules.is_zstd_allowed {
-        return Err(Invalid::ZstdNotAllowed);
+        return Err(BatchValidationError::ZstdNotAllowed);
     }
     if header.base_offset != 0 {
-        return Err(Invalid::BaseOffset {
+        return Err(BatchValidationError::BaseOffset {
             base_offset: header.base_offset,
         });
     }
     check_size(header.size_in_bytes(), rules)
 }
 
-fn check_size(size_bytes: usize, rules: &Rules) -> Result<(), Invalid> {
+fn check_size(size_bytes: usize, rules: &BatchValidationRules) -> Result<(), BatchValidationError> {
     if size_bytes > rules.message_bytes_max {
-        return Err(Invalid::TooLarge {
+        return Err(BatchValidationError::TooLarge {
             size_bytes,
             max_bytes: rules.message_bytes_max,
         });
     }
     if size_bytes > rules.segment_bytes {
-        return Err(Invalid::LargerThanSegment {
+        return Err(BatchValidationError::LargerThanSegment {
             size_bytes,
             segment_bytes: rules.segment_bytes,
         });
@@ -213,7 +219,7 @@ fn check_size(size_bytes: usize, rules: &Rules) -> Result<(), Invalid> {
 }
 
 /// Checks the header's counts, flags and producer, once its CRC is known to be right.
-fn check_claims(header: &BatchHeader) -> Result<(), Invalid> {
+fn check_claims(header: &BatchHeader) -> Result<(), BatchValidationError> {
     let BatchHeader {
         record_count,
         last_offset_delta,
@@ -221,21 +227,23 @@ fn check_claims(header: &BatchHeader) -> Result<(), Invalid> {
         ..
     } = *header;
     if record_count <= 0 || last_offset_delta != record_count - 1 {
-        return Err(Invalid::Count {
+        return Err(BatchValidationError::Count {
             record_count,
             last_offset_delta,
         });
     }
     if header.is_control() {
-        return Err(Invalid::Control);
+        return Err(BatchValidationError::Control);
     }
     if header.has_producer() && base_sequence < 0 {
-        return Err(Invalid::Sequence { base_sequence });
+        return Err(BatchValidationError::Sequence { base_sequence });
     }
     if header.is_transactional() && !header.has_producer() {
-        return Err(Invalid::TransactionWithoutProducer);
+        return Err(BatchValidationError::TransactionWithoutProducer);
     }
-    header.compression().map_err(Invalid::Records)?;
+    header
+        .compression()
+        .map_err(BatchValidationError::Records)?;
     Ok(())
 }
 
@@ -248,14 +256,17 @@ fn as_create_time(batch: Batch) -> Batch {
 }
 
 /// Checks the records, and rewrites the batch if necessary.
-fn check_records(batch: Batch, rules: &Rules) -> Result<Batch, Invalid> {
+fn check_records(
+    batch: Batch,
+    rules: &BatchValidationRules,
+) -> Result<Batch, BatchValidationError> {
     let is_compressed = batch.header.compression() != Ok(Compression::None);
     if is_compressed && !rules.checks_compressed && !rules.needs_record_contents(&batch.header) {
         return Ok(batch);
     }
     let limit_bytes = rules.unpacked_bytes_max(&batch);
     let levels = rules.compression_levels;
-    let findings = Findings::collect(&batch, rules)?;
+    let findings = RecordCheckResults::collect(&batch, rules)?;
     let batch = match findings.is_counted {
         true => batch,
         false => resized(
@@ -277,10 +288,13 @@ fn check_records(batch: Batch, rules: &Rules) -> Result<Batch, Invalid> {
 }
 
 /// Checks the size of a batch that was rewritten.
-fn resized(batch: Result<Batch, RecompressError>, rules: &Rules) -> Result<Batch, Invalid> {
+fn resized(
+    batch: Result<Batch, RecompressError>,
+    rules: &BatchValidationRules,
+) -> Result<Batch, BatchValidationError> {
     let batch = batch.map_err(|error| match error {
-        RecompressError::Read(error) => Invalid::Records(error),
-        RecompressError::Write(error) => Invalid::Recompress {
+        RecompressError::Read(error) => BatchValidationError::Records(error),
+        RecompressError::Write(error) => BatchValidationError::Recompress {
             reason: error.to_string(),
         },
     })?;

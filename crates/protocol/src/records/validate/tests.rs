@@ -10,8 +10,8 @@ use crate::records::{BatchBuilder, RecordIter, crc, patched_prefix, verify_crc};
 const NOW: i64 = 1_700_000_000_000;
 const HOUR: i64 = 3_600_000;
 
-fn rules() -> Rules {
-    Rules {
+fn rules() -> BatchValidationRules {
+    BatchValidationRules {
         message_bytes_max: 1_048_588,
         segment_bytes: 1 << 30,
         is_compacted: false,
@@ -50,7 +50,7 @@ fn with(batch: &Batch, change: impl FnOnce(&mut BatchHeader)) -> Bytes {
     [&header.encode()[..], &batch.payload()].concat().into()
 }
 
-fn check(records: &Bytes) -> Result<Validated, Invalid> {
+fn check(records: &Bytes) -> Result<AcceptedBatch, BatchValidationError> {
     validate_for_append(records, &rules())
 }
 
@@ -67,22 +67,22 @@ fn a_good_batch_passes_as_a_slice_of_the_request() {
 
 #[test]
 fn there_must_be_exactly_one_batch() {
-    assert_eq!(check(&Bytes::new()), Err(Invalid::NoBatch));
+    assert_eq!(check(&Bytes::new()), Err(BatchValidationError::NoBatch));
     let two = [batch().bytes, batch().bytes].concat().into();
-    assert_eq!(check(&two), Err(Invalid::MoreThanOneBatch));
+    assert_eq!(check(&two), Err(BatchValidationError::MoreThanOneBatch));
     let tail = [&batch().bytes[..], b"x"].concat().into();
-    assert_eq!(check(&tail), Err(Invalid::MoreThanOneBatch));
+    assert_eq!(check(&tail), Err(BatchValidationError::MoreThanOneBatch));
 }
 
 #[test]
 fn old_magic_is_refused() {
     for magic in [0, 1] {
         let old = with(&batch(), |header| header.magic = magic);
-        assert_eq!(check(&old), Err(Invalid::OldMagic { magic }));
+        assert_eq!(check(&old), Err(BatchValidationError::OldMagic { magic }));
     }
     let future = with(&batch(), |header| header.magic = 3);
     let error = BatchError::Magic { magic: 3 };
-    assert_eq!(check(&future), Err(Invalid::Corrupt(error)));
+    assert_eq!(check(&future), Err(BatchValidationError::Corrupt(error)));
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn a_cut_batch_is_no_batch() {
     let good = batch().bytes;
     for end in 1..good.len() {
         let result = check(&good.slice(..end));
-        assert_eq!(result, Err(Invalid::NoBatch), "cut at {end}");
+        assert_eq!(result, Err(BatchValidationError::NoBatch), "cut at {end}");
     }
 }
 
@@ -119,12 +119,12 @@ fn sizes_are_those_of_the_compressed_batch() {
     rules.segment_bytes = size_bytes - 1;
     assert!(matches!(
         validate_for_append(&batch, &rules),
-        Err(Invalid::LargerThanSegment { .. })
+        Err(BatchValidationError::LargerThanSegment { .. })
     ));
     rules.message_bytes_max = size_bytes - 1;
     assert_eq!(
         validate_for_append(&batch, &rules),
-        Err(Invalid::TooLarge {
+        Err(BatchValidationError::TooLarge {
             size_bytes,
             max_bytes: size_bytes - 1
         })
@@ -134,7 +134,10 @@ fn sizes_are_those_of_the_compressed_batch() {
 #[test]
 fn the_header_must_make_sense() {
     let offset = with(&batch(), |header| header.base_offset = 3);
-    assert_eq!(check(&offset), Err(Invalid::BaseOffset { base_offset: 3 }));
+    assert_eq!(
+        check(&offset),
+        Err(BatchValidationError::BaseOffset { base_offset: 3 })
+    );
     for (record_count, last_offset_delta) in [(0, -1), (2, 2), (3, 1), (-1, -2), (i32::MIN, 1)] {
         let damaged = with(&batch(), |header| {
             header.record_count = record_count;
@@ -142,23 +145,29 @@ fn the_header_must_make_sense() {
         });
         assert_eq!(
             check(&damaged),
-            Err(Invalid::Count {
+            Err(BatchValidationError::Count {
                 record_count,
                 last_offset_delta
             })
         );
     }
     let control = with(&batch(), |header| header.set_control(true));
-    assert_eq!(check(&control), Err(Invalid::Control));
+    assert_eq!(check(&control), Err(BatchValidationError::Control));
     let sequence = with(&batch(), |header| header.producer_id = ProducerId(1));
     assert_eq!(
         check(&sequence),
-        Err(Invalid::Sequence { base_sequence: -1 })
+        Err(BatchValidationError::Sequence { base_sequence: -1 })
     );
     let orphan = with(&batch(), |header| header.set_transactional(true));
-    assert_eq!(check(&orphan), Err(Invalid::TransactionWithoutProducer));
+    assert_eq!(
+        check(&orphan),
+        Err(BatchValidationError::TransactionWithoutProducer)
+    );
     let unknown = with(&batch(), |header| header.attributes |= 7);
-    assert!(matches!(check(&unknown), Err(Invalid::Records(_))));
+    assert!(matches!(
+        check(&unknown),
+        Err(BatchValidationError::Records(_))
+    ));
 }
 
 #[test]
@@ -179,7 +188,7 @@ fn zstd_needs_a_produce_version_that_allows_it() {
     let zstd = batch_at(Compression::Zstd, &[NOW]).bytes;
     assert_eq!(
         validate_for_append(&zstd, &rules),
-        Err(Invalid::ZstdNotAllowed)
+        Err(BatchValidationError::ZstdNotAllowed)
     );
 }
 
@@ -188,9 +197,9 @@ fn timestamps_out_of_the_window_are_named() {
     let late = [NOW, NOW + HOUR, NOW + HOUR + 1, NOW - 50 * HOUR];
     for compression in Compression::ALL {
         let batch = batch_at(compression, &late).bytes;
-        let indexes = |rules: &Rules| -> Vec<i32> {
+        let indexes = |rules: &BatchValidationRules| -> Vec<i32> {
             let error = validate_for_append(&batch, rules).unwrap_err();
-            assert!(matches!(error, Invalid::Timestamps { .. }));
+            assert!(matches!(error, BatchValidationError::Timestamps { .. }));
             error
                 .record_errors()
                 .iter()
@@ -226,7 +235,7 @@ fn a_timestamp_out_of_the_window_decides_the_error() {
     let mut rules = rules();
     rules.is_compacted = true;
     let error = validate_for_append(&builder.build().unwrap().bytes, &rules).unwrap_err();
-    assert!(matches!(error, Invalid::Timestamps { .. }));
+    assert!(matches!(error, BatchValidationError::Timestamps { .. }));
     let indexes: Vec<i32> = error.record_errors().iter().map(|e| e.index).collect();
     assert_eq!(indexes, [0, 1]);
 }
@@ -251,7 +260,7 @@ fn compacted_topics_name_the_records_without_key() {
         let mut rules = rules();
         rules.is_compacted = true;
         let error = validate_for_append(&batch, &rules).unwrap_err();
-        assert!(matches!(error, Invalid::NullKeys { .. }));
+        assert!(matches!(error, BatchValidationError::NullKeys { .. }));
         let indexes: Vec<i32> = error.record_errors().iter().map(|e| e.index).collect();
         assert_eq!(indexes, [1, 3], "{compression}");
     }
@@ -277,7 +286,10 @@ fn a_wrong_count_or_max_timestamp_in_the_header_is_noticed() {
             header.record_count = 3;
             header.last_offset_delta = 2;
         });
-        assert!(matches!(check(&count), Err(Invalid::Records(_))));
+        assert!(matches!(
+            check(&count),
+            Err(BatchValidationError::Records(_))
+        ));
         for wrong in [-1, 0, NOW + 7] {
             let timestamp = with(&good, |header| header.max_timestamp = wrong);
             let valid = check(&timestamp).unwrap().batch;
@@ -319,7 +331,7 @@ fn malformed_records_are_refused() {
         for (at, byte, damage) in damages {
             let result = checked(&payload(at, byte));
             assert!(
-                matches!(result, Err(Invalid::Records(_))),
+                matches!(result, Err(BatchValidationError::Records(_))),
                 "{compression}: {damage}"
             );
         }
@@ -434,7 +446,7 @@ fn size_is_checked_again_after_recompression() {
     rules.compression = TopicCompression::Fixed(Compression::None);
     assert!(matches!(
         validate_for_append(&builder.build().unwrap().bytes, &rules),
-        Err(Invalid::TooLarge {
+        Err(BatchValidationError::TooLarge {
             size_bytes: 5070,
             ..
         })

@@ -8,12 +8,12 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 use client::{Address, Client, Config, Consumer, ConsumerConfig};
-use lab::cluster::{Kind, Target, java_libs};
-use lab::ports::Port;
+use lab::cluster::{ServerInstallation, ServerSoftware, java_libs};
+use lab::ports::ReservedPort;
 use types::TopicPartition;
 
 use super::{CLUSTER_ID, adopt, assert_says, files};
-use crate::support::{PATIENCE, Server, run, write};
+use crate::support::{Server, TIMEOUT, run, write};
 
 const WITNESS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/e2e/adopt/Witness.java");
 /// 800 in old formats and 100 in v2.
@@ -50,7 +50,7 @@ metadata.log.max.record.bytes.between.snapshots=4096
 struct Java(Child);
 
 impl Java {
-    fn kafka(target: &Target, dir: &Path) -> Self {
+    fn kafka(target: &ServerInstallation, dir: &Path) -> Self {
         let mut command = target.start(Path::new("server.properties"));
         let started = command.current_dir(dir).stdout(Stdio::null()).spawn();
         Self(started.expect("java starts"))
@@ -83,7 +83,7 @@ impl Drop for Java {
 struct Witness(Java, BufReader<ChildStdout>);
 
 impl Witness {
-    fn start(libs: &Path, plain: &Port, with_scram: &Port) -> Self {
+    fn start(libs: &Path, plain: &ReservedPort, with_scram: &ReservedPort) -> Self {
         let mut command = Command::new("java");
         command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"]);
         command.arg(libs.join("*")).arg(WITNESS);
@@ -112,7 +112,7 @@ impl Witness {
 }
 
 /// Offsets, timestamps, keys and values as our own client reads them, in fetches that end within messages.
-fn read_ancient(port: &Port) -> Vec<String> {
+fn read_ancient(port: &ReservedPort) -> Vec<String> {
     let reading = async {
         let address = Address::new("127.0.0.1", port.number());
         let client = Client::connect(Config::new(vec![address])).await;
@@ -135,7 +135,7 @@ fn read_ancient(port: &Port) -> Vec<String> {
         lines
     };
     let runtime = tokio::runtime::Runtime::new().expect("threads");
-    let read = runtime.block_on(async { tokio::time::timeout(PATIENCE, reading).await });
+    let read = runtime.block_on(async { tokio::time::timeout(TIMEOUT, reading).await });
     read.expect("in time")
 }
 
@@ -149,14 +149,17 @@ fn after_adoption(kafkas: &str) -> String {
 
 #[test]
 fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
-    let (Ok(target), Some(libs)) = (Target::find(Kind::ApacheKafka), java_libs()) else {
+    let (Ok(target), Some(libs)) = (
+        ServerInstallation::find(ServerSoftware::ApacheKafka),
+        java_libs(),
+    ) else {
         eprintln!("SKIPPED: set KAFKA_LIBS to the folder with the jars of Apache Kafka 4.4");
         return;
     };
     let dir = tempfile::tempdir().expect("a folder");
     let dir = dir.path();
-    let ports = [(); 3].map(|()| Port::reserve());
-    let [plain, with_scram, controller] = ports.each_ref().map(Port::address);
+    let ports = [(); 3].map(|()| ReservedPort::reserve());
+    let [plain, with_scram, controller] = ports.each_ref().map(ReservedPort::address);
     let listeners = format!(
         "listeners=PLAINTEXT://{plain},SASL_PLAINTEXT://{with_scram},CONTROLLER://{controller}\n\
          controller.quorum.voters=1@{controller}"

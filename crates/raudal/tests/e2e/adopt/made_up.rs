@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use client::{Address, Client, Config};
-use lab::ports::Port;
+use lab::ports::ReservedPort;
 use protocol::Message;
 use protocol::data::kraft_cluster::{ConfigRecord, FeatureLevelRecord};
 use protocol::data::kraft_topic::{PartitionRecord, TopicRecord};
@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use types::{LeaderEpoch, Uuid};
 
 use super::{CLUSTER_ID, adopt, assert_says, files};
-use crate::support::{self, PATIENCE, Server, run, write};
+use crate::support::{self, Server, TIMEOUT, run, write};
 
 const SEGMENT: &str = "00000000000000000000.log";
 const LONE: &str = "node.id=1\nlog.dirs=data\n";
@@ -96,7 +96,7 @@ fn node(id: usize, config: &str, metadata: &[(i32, &[Vec<u8>])]) -> TempDir {
 /// Node 1 has died early. Node 3 has led before node 2, and has more records, which were never committed.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_voters_choose_the_metadata_that_kafka_had_committed() {
-    let ports = [(); 3].map(|()| Port::reserve());
+    let ports = [(); 3].map(|()| ReservedPort::reserve());
     let voters = (1..)
         .zip(&ports)
         .map(|(id, it)| format!("{id}@{}", it.address()));
@@ -126,7 +126,7 @@ async fn the_voters_choose_the_metadata_that_kafka_had_committed() {
     servers.push(start(&dirs[2]));
     for server in &servers {
         let config = Config {
-            api_timeout: PATIENCE,
+            api_timeout: TIMEOUT,
             retry_backoff: Duration::from_millis(20),
             ..Config::new(vec![Address::new("127.0.0.1", server.port())])
         };
@@ -282,7 +282,7 @@ fn an_adoption_that_has_not_come_to_its_last_step_is_made_again_and_no_server_st
 
 #[test]
 fn a_node_that_is_only_a_broker_refuses_kafkas_directory_as_well() {
-    let controller = Port::reserve();
+    let controller = ReservedPort::reserve();
     let config = format!(
         "{LONE}process.roles=broker\nlisteners=PLAINTEXT://127.0.0.1:0\ncontroller.listener.names=CONTROLLER\n\
          controller.quorum.voters=2@{}",

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::support::Http;
-use crate::support::PATIENCE;
+use crate::support::TIMEOUT;
 
 /// An open stream.
 pub(super) struct Stream {
@@ -28,7 +28,7 @@ impl Stream {
     pub(super) async fn next(&mut self) -> Option<(String, Value)> {
         loop {
             let Some(end) = self.unread.windows(2).position(|it| it == b"\n\n") else {
-                let frame = timeout(PATIENCE, self.body.frame())
+                let frame = timeout(TIMEOUT, self.body.frame())
                     .await
                     .expect("an event")?;
                 self.unread

@@ -5,12 +5,12 @@ use std::fs;
 use client::admin::NewTopic;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
-use lab::cluster::{Cluster, Layout, Target};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::support::{Answer, Http};
-use crate::support::PATIENCE;
+use crate::support::TIMEOUT;
 
 /// A stream of `/events/live`.
 struct Live {
@@ -44,7 +44,7 @@ impl Live {
                 self.read().await;
             }
         };
-        let found = timeout(PATIENCE, reading).await;
+        let found = timeout(TIMEOUT, reading).await;
         found.unwrap_or_else(|_| panic!("no {code} of {about} in {:#?}", self.events))
     }
 
@@ -66,7 +66,7 @@ impl Live {
 }
 
 /// The ids of the events about the topic that one broker has, from itself.
-async fn ids_at(cluster: &Cluster, broker: i32) -> Vec<Value> {
+async fn ids_at(cluster: &LabCluster, broker: i32) -> Vec<Value> {
     let admin = cluster.admin().await.expect("connected");
     let codes = ["topicCreated", "leaderElected", "isrShrunk"];
     let question = json!({ "about": "topic/t", "codes": codes, "limit": 100 });
@@ -80,11 +80,11 @@ async fn ids_at(cluster: &Cluster, broker: i32) -> Vec<Value> {
 
 #[tokio::test]
 async fn a_killed_leader_is_a_failover_that_every_broker_tells_once() {
-    let target = Target::raudal(env!("CARGO_BIN_EXE_raudal").into());
-    let layout = Layout::default()
+    let target = ServerInstallation::raudal(env!("CARGO_BIN_EXE_raudal").into());
+    let layout = ClusterLayout::default()
         .with_http()
         .with("auto.leader.rebalance.enable", "false");
-    let mut cluster = Cluster::start(&target, layout).await.expect("a cluster");
+    let mut cluster = LabCluster::start(&target, layout).await.expect("a cluster");
     let http = Http::at(cluster.http_address(1));
     http.until("/healthz/cluster", |it| it.status == 200).await;
     let mut live = Live::open(&http).await;
@@ -133,7 +133,7 @@ async fn a_killed_leader_is_a_failover_that_every_broker_tells_once() {
     let resuming = http.with("last-event-id", &live.last_id);
     drop(live);
     cluster.start_node(2).expect("started");
-    cluster.wait_for(&["t"], PATIENCE).await.expect("in sync");
+    cluster.wait_for(&["t"], TIMEOUT).await.expect("in sync");
     let mut live = Live::open(&resuming).await;
     live.find("brokerInSync", "broker/2").await;
     assert_eq!(live.find("logsRecovered", "broker/2").await["node"], 2);
@@ -145,7 +145,7 @@ async fn a_killed_leader_is_a_failover_that_every_broker_tells_once() {
     fs::write(cluster.data_dir(2).join("events/1/db"), vec![0x5a; 300_000])
         .expect("it has a store");
     cluster.start_node(2).expect("started");
-    cluster.wait_for(&["t"], PATIENCE).await.expect("in sync");
+    cluster.wait_for(&["t"], TIMEOUT).await.expect("in sync");
     assert_eq!(
         live.find("historyBegun", "broker/2").await["severity"],
         "warning"

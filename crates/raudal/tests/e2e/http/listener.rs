@@ -2,14 +2,14 @@
 
 use std::process::Stdio;
 
-use lab::cluster::{Cluster, Layout, Target};
-use lab::ports::Port;
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
+use lab::ports::ReservedPort;
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt as _;
 
 use super::support::{Http, lone};
-use crate::support::{PATIENCE, Server, raudal, run, write};
+use crate::support::{Server, TIMEOUT, raudal, run, write};
 
 #[tokio::test]
 async fn a_node_is_alive_ready_and_healthy_and_serves_its_pages() {
@@ -133,7 +133,7 @@ async fn one_address_gets_half_of_the_connections_and_only_records_a_large_body(
 #[test]
 fn a_port_in_use_is_a_warning_unless_the_operator_chose_it() {
     let dir = TempDir::new().expect("a folder");
-    let own = Port::reserve();
+    let own = ReservedPort::reserve();
     let _taken = std::net::TcpListener::bind(own.address()).expect("reserved");
     let file = format!(
         "listeners=PLAINTEXT://localhost:0\nlog.dirs=data\nhttp.listeners=HTTP://{}",
@@ -166,7 +166,7 @@ fn a_port_in_use_is_a_warning_unless_the_operator_chose_it() {
 #[tokio::test]
 async fn a_node_that_waits_for_the_others_is_alive_and_says_why_it_is_not_ready() {
     let dir = TempDir::new().expect("a folder");
-    let [http, controller] = [(); 2].map(|()| Port::reserve());
+    let [http, controller] = [(); 2].map(|()| ReservedPort::reserve());
     let file = format!(
         "process.roles=broker\nnode.id=2\nlog.dirs=data\nlisteners=PLAINTEXT://localhost:0\n\
          controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@{}\nhttp.listeners=HTTP://{}",
@@ -184,10 +184,10 @@ async fn a_node_that_waits_for_the_others_is_alive_and_says_why_it_is_not_ready(
             .await
             .is_err()
         {
-            tokio::time::sleep(PATIENCE / 1000).await;
+            tokio::time::sleep(TIMEOUT / 1000).await;
         }
     };
-    tokio::time::timeout(PATIENCE, listening)
+    tokio::time::timeout(TIMEOUT, listening)
         .await
         .expect("it listens");
     let http = Http::at(http.address());
@@ -207,9 +207,9 @@ async fn a_node_that_waits_for_the_others_is_alive_and_says_why_it_is_not_ready(
 
 #[tokio::test]
 async fn any_broker_answers_while_another_is_dead_and_names_it() {
-    let target = Target::raudal(env!("CARGO_BIN_EXE_raudal").into());
-    let layout = Layout::default().with_http();
-    let mut cluster = Cluster::start(&target, layout).await.expect("a cluster");
+    let target = ServerInstallation::raudal(env!("CARGO_BIN_EXE_raudal").into());
+    let layout = ClusterLayout::default().with_http();
+    let mut cluster = LabCluster::start(&target, layout).await.expect("a cluster");
     let http = Http::at(cluster.http_address(1));
     http.until("/healthz/cluster", |it| it.status == 200).await;
     let quorum = http.get("/api/v1/quorum").await.json();

@@ -5,14 +5,14 @@ use base64::engine::general_purpose::STANDARD;
 use client::Admin;
 use client::admin::ScramLogin;
 use http_body_util::BodyExt as _;
-use net::tls::{Connector, Settings};
+use net::tls::{ReloadingTlsConnector, TlsSettings};
 use security::acl::{Acl, CLUSTER, Host, Operation, ResourceKind};
 use security::sasl::Hash;
 use serde_json::json;
 
 use super::support::{Http, lone};
 use crate::locked::{FILE, allow, connect, create};
-use crate::support::{Issuer, PATIENCE, Server};
+use crate::support::{Issuer, Server, TIMEOUT};
 
 /// Topics `pagos` and `secretos`, and ana, who may describe the first.
 pub(super) async fn furnish(server: &Server) -> Admin {
@@ -131,7 +131,7 @@ async fn a_live_view_ends_with_its_session() {
         .await;
     assert_eq!(live.status(), 200);
     admin.send("DELETE", "/api/v1/session", None).await;
-    let ended = tokio::time::timeout(PATIENCE, live.into_body().collect()).await;
+    let ended = tokio::time::timeout(TIMEOUT, live.into_body().collect()).await;
     assert!(ended.is_ok());
 }
 
@@ -217,13 +217,13 @@ async fn a_client_certificate_names_the_user_over_https_and_gets_only_that_users
             ("ssl.truststore.location", &*ca),
             ("ssl.keystore.location", keystore),
         ];
-        let settings = Settings::read(|key| {
+        let settings = TlsSettings::read(|key| {
             keys.iter()
                 .find(|(name, _)| *name == key)
                 .map(|(_, value)| *value)
         });
         http.clone()
-            .encrypted(Connector::new(&settings.unwrap()).unwrap())
+            .encrypted(ReloadingTlsConnector::new(&settings.unwrap()).unwrap())
     };
     assert_eq!(
         https(&ana).get("/api/v1/session").await.json()["user"],
@@ -255,8 +255,9 @@ async fn https_has_the_nodes_certificate_and_keys_make_metrics_public_and_refuse
     ));
     let trusted = issuer.pem();
     let settings =
-        Settings::read(|key| (key == "ssl.truststore.certificates").then_some(&*trusted));
-    let https = http.encrypted(Connector::new(&settings.expect("valid")).expect("valid"));
+        TlsSettings::read(|key| (key == "ssl.truststore.certificates").then_some(&*trusted));
+    let https =
+        http.encrypted(ReloadingTlsConnector::new(&settings.expect("valid")).expect("valid"));
     assert_eq!(https.get("/metrics").await.status, 200);
     assert_eq!(https.get("/api/v1/cluster").await.status, 401);
     let login = json!({ "user": "admin", "password": "admin's" });

@@ -8,7 +8,7 @@ use client::admin::NewTopic;
 use client::producer::{Producer, Record};
 use client::{Admin, Client, ProducerConfig};
 use futures_util::future::join_all;
-use lab::cluster::{Cluster, Layout, Target};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use security::acl::{Acl, Operation, ResourceKind};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -17,7 +17,7 @@ use types::{Clock as _, SystemClock, TopicPartition};
 use super::logins::{basic, furnish, grant};
 use super::support::{Answer, Http, lone};
 use crate::locked::{FILE, allow, connect};
-use crate::support::{Issuer, PATIENCE};
+use crate::support::{Issuer, TIMEOUT};
 
 /// The pages of some nodes.
 struct Pages(Vec<String>);
@@ -30,7 +30,7 @@ impl Pages {
 
     /// Scrapes until the sums over the nodes are these.
     async fn until<N: Copy + Debug + Into<f64>>(nodes: &[Http], expected: &[(&str, N)]) -> Self {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let pages = Self::of(nodes).await;
             let differs = |(part, sum): &&(&str, N)| pages.sum(part) != Some((*sum).into());
@@ -88,11 +88,11 @@ async fn commit(admin: &Admin, topic: &str, partition_count: i32) {
 }
 
 /// Three brokers; each leads a partition of "t", of which the group "g" has 3 records left to read.
-async fn cluster(layout: Layout) -> (Cluster, Admin, Vec<Http>) {
-    let target = Target::raudal(env!("CARGO_BIN_EXE_raudal").into());
+async fn cluster(layout: ClusterLayout) -> (LabCluster, Admin, Vec<Http>) {
+    let target = ServerInstallation::raudal(env!("CARGO_BIN_EXE_raudal").into());
     let layout = layout.with_http().with("offsets.topic.num.partitions", "1");
     let ids = layout.node_ids();
-    let cluster = Cluster::start(&target, layout).await.expect("a cluster");
+    let cluster = LabCluster::start(&target, layout).await.expect("a cluster");
     let admin = cluster.admin().await.expect("connected");
     let topic = NewTopic {
         name: "t".to_owned(),
@@ -119,7 +119,8 @@ fn newest_lag(answer: &Answer) -> Value {
 
 #[tokio::test]
 async fn sums_over_all_nodes_count_once_and_a_failover_shows() {
-    let (mut cluster, admin, mut nodes) = cluster(Layout::default().with_controllers()).await;
+    let (mut cluster, admin, mut nodes) =
+        cluster(ClusterLayout::default().with_controllers()).await;
     let healthy = [
         ("activecontrollercount ", 1),
         ("activebrokercount ", 3),
@@ -227,7 +228,7 @@ async fn sums_over_all_nodes_count_once_and_a_failover_shows() {
 #[tokio::test]
 async fn a_leader_that_hangs_costs_the_lag_of_its_own_partitions_alone() {
     // It stays the leader.
-    let layout = Layout::default().with("broker.session.timeout.ms", "300000");
+    let layout = ClusterLayout::default().with("broker.session.timeout.ms", "300000");
     let (mut cluster, _admin, mut nodes) = cluster(layout).await;
     let pages = Pages::until(&nodes, &[("kafka_consumergroup_lag{", 9)]).await;
     let coordinator = pages

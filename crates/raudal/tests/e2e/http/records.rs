@@ -7,7 +7,7 @@ use client::{Address, Client, Config, Producer, ProducerConfig};
 use serde_json::{Value, json};
 
 use super::support::lone;
-use crate::support::{PATIENCE, Server};
+use crate::support::{Server, TIMEOUT};
 
 const BEGIN_MS: i64 = 1_700_000_000_000;
 
@@ -137,7 +137,7 @@ async fn a_compacted_log_is_read_across_its_gaps() {
             http.produce("t", json!({ "key": "z", "value": "z" })).await;
         }
     };
-    tokio::time::timeout(PATIENCE, compacted)
+    tokio::time::timeout(TIMEOUT, compacted)
         .await
         .expect("compacted");
     for limit in ["limit=1", "limit=50"] {
@@ -256,7 +256,7 @@ async fn live_views_follow_the_end_are_bounded_and_end_with_their_pages() {
     others.clear();
     let path = "/api/v1/topics/t/records?from=live";
     let admitted = async { while http.open("GET", path, None).await.status() != 200 {} };
-    tokio::time::timeout(PATIENCE, admitted)
+    tokio::time::timeout(TIMEOUT, admitted)
         .await
         .expect("a free seat");
 

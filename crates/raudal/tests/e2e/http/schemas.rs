@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use client::producer::{Compression, Record};
 use client::{Producer, ProducerConfig};
-use lab::cluster::{Cluster, Layout, Target};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use security::acl::Operation;
 use serde_json::{Value, json};
 use types::ErrorCode;
@@ -12,7 +12,7 @@ use types::ErrorCode;
 use super::logins::{basic, furnish, grant};
 use super::support::{Http, SERVICES, lone};
 use crate::locked::{FILE, allow};
-use crate::support::PATIENCE;
+use crate::support::TIMEOUT;
 
 fn fixed(size: usize) -> Value {
     json!({ "schema": json!({ "type": "fixed", "name": "F", "size": size }).to_string() })
@@ -24,14 +24,17 @@ async fn register(http: &Http, subject: &str, body: Value) -> Value {
         .json()
 }
 
-async fn three() -> (Cluster, Vec<Http>) {
-    let layout = Layout {
+async fn three() -> (LabCluster, Vec<Http>) {
+    let layout = ClusterLayout {
         has_registry: true,
-        ..Layout::default()
+        ..ClusterLayout::default()
     };
-    let cluster = Cluster::start(&Target::raudal(env!("CARGO_BIN_EXE_raudal").into()), layout)
-        .await
-        .expect("it starts");
+    let cluster = LabCluster::start(
+        &ServerInstallation::raudal(env!("CARGO_BIN_EXE_raudal").into()),
+        layout,
+    )
+    .await
+    .expect("it starts");
     let nodes = (1..=3)
         .map(|id| Http::at(cluster.registry_address(id).expect("a registry")))
         .collect();
@@ -44,7 +47,7 @@ async fn no_schema_is_lost_and_no_id_given_twice_while_leaders_die() {
     let admin = cluster.admin().await.unwrap();
     let mut given = vec![(register(&nodes[0], "s1", fixed(1)).await["id"].clone(), 1)];
     for round in 1..=2 {
-        cluster.wait_for(&["_schemas"], PATIENCE).await.unwrap();
+        cluster.wait_for(&["_schemas"], TIMEOUT).await.unwrap();
         let leader = admin
             .client()
             .fresh_topic("_schemas")
@@ -76,7 +79,7 @@ async fn no_schema_is_lost_and_no_id_given_twice_while_leaders_die() {
     }
     cluster.kill_all().await.unwrap();
     (1..=3).for_each(|id| cluster.start_node(id).unwrap());
-    cluster.wait_for(&["_schemas"], PATIENCE).await.unwrap();
+    cluster.wait_for(&["_schemas"], TIMEOUT).await.unwrap();
     for (at, (id, size)) in given.iter().enumerate() {
         let found = nodes[at % 3]
             .until(&format!("/schemas/ids/{id}"), |it| it.status < 500)
@@ -197,15 +200,15 @@ async fn a_subject_has_the_access_rules_of_its_topic() {
     assert_eq!(register(&ana, "pagos-key", fixed(3)).await["id"], 4);
     let mut encoded = fixed(3);
     encoded["ruleSet"] = json!({ "encodingRules": [{ "name": "x", "type": "ENCRYPT_PAYLOAD" }] });
-    let refusal = register(&ana, "pagos-key", encoded.clone()).await;
-    assert_eq!(refusal["error_code"], 40301, "it would end validation");
+    let error = register(&ana, "pagos-key", encoded.clone()).await;
+    assert_eq!(error["error_code"], 40301, "it would end validation");
     assert_eq!(register(&root, "pagos-key", encoded).await["id"], 5);
     let import = Some(json!({ "mode": "IMPORT" }));
     root.send("PUT", "/mode/pagos-key?force=true", import).await;
     let mut imported = fixed(4);
     imported["id"] = json!(i32::MAX);
-    let refusal = register(&ana, "pagos-key", imported).await;
-    assert_eq!(refusal["error_code"], 40301, "it would use up the ids");
+    let error = register(&ana, "pagos-key", imported).await;
+    assert_eq!(error["error_code"], 40301, "it would use up the ids");
     for (method, path) in [
         ("DELETE", "/subjects/pagos-key"),
         ("PUT", "/config/pagos-key"),

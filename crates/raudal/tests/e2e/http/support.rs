@@ -8,14 +8,14 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper::{HeaderMap, Request, Response};
 use hyper_util::rt::TokioIo;
-use net::tls::Connector;
+use net::tls::ReloadingTlsConnector;
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use crate::support::{PATIENCE, Server, write};
+use crate::support::{Server, TIMEOUT, write};
 
 /// The lines that switch the schema registry and the REST proxy on.
 pub(crate) const SERVICES: &str =
@@ -37,7 +37,7 @@ pub(crate) fn lone(lines: &str) -> (TempDir, Server, Http) {
 pub(crate) struct Http {
     pub(crate) address: SocketAddr,
     headers: Vec<(&'static str, String)>,
-    tls: Option<Connector>,
+    tls: Option<ReloadingTlsConnector>,
 }
 
 /// A whole answer.
@@ -96,7 +96,7 @@ impl Http {
         other
     }
 
-    pub(crate) fn encrypted(self, tls: Connector) -> Self {
+    pub(crate) fn encrypted(self, tls: ReloadingTlsConnector) -> Self {
         let tls = Some(tls);
         Self { tls, ..self }
     }
@@ -118,7 +118,7 @@ impl Http {
                 sleep(Duration::from_millis(100)).await;
             }
         };
-        let answer = timeout(PATIENCE, asking).await;
+        let answer = timeout(TIMEOUT, asking).await;
         answer.unwrap_or_else(|_| panic!("{path} stays {last:?}"))
     }
 
@@ -130,7 +130,7 @@ impl Http {
     /// For a body that a `Value` would change.
     pub(crate) async fn send_text(&self, method: &str, path: &str, body: Option<String>) -> Answer {
         let (head, body) = self.open_text(method, path, body).await.into_parts();
-        let body = timeout(PATIENCE, body.collect()).await.expect("an end");
+        let body = timeout(TIMEOUT, body.collect()).await.expect("an end");
         Answer {
             status: head.status.as_u16(),
             headers: head.headers,
@@ -190,6 +190,6 @@ async fn exchange(
     let shaken = hyper::client::conn::http1::handshake(TokioIo::new(io)).await;
     let (mut sender, connection) = shaken.expect("HTTP");
     tokio::spawn(connection);
-    let answer = timeout(PATIENCE, sender.send_request(request)).await;
+    let answer = timeout(TIMEOUT, sender.send_request(request)).await;
     answer.expect("in time").expect("an answer")
 }

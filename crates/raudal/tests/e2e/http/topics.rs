@@ -1,6 +1,6 @@
 //! Topics are listed, described and changed, by those who may, also while a broker hangs.
 
-use lab::cluster::{Cluster, Layout, Target};
+use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use security::acl::Operation;
 use serde_json::{Value, json};
 
@@ -161,11 +161,11 @@ async fn a_user_reads_and_changes_no_more_than_the_rules_allow() {
 
 #[tokio::test]
 async fn what_is_known_is_told_while_a_broker_hangs_and_after_it_has_died() {
-    let target = Target::raudal(env!("CARGO_BIN_EXE_raudal").into());
-    let layout = Layout::default()
+    let target = ServerInstallation::raudal(env!("CARGO_BIN_EXE_raudal").into());
+    let layout = ClusterLayout::default()
         .with_http()
         .with("broker.session.timeout.ms", "60000");
-    let mut cluster = Cluster::start(&target, layout).await.expect("a cluster");
+    let mut cluster = LabCluster::start(&target, layout).await.expect("a cluster");
     let http = Http::at(cluster.http_address(1));
     http.until("/healthz/cluster", |it| it.status == 200).await;
     let new = json!({ "name": "t", "partitions": 3, "replicationFactor": 1, "configs": { "min.insync.replicas": "1" } });

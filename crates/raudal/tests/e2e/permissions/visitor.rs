@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use net::client::{Connection, Options};
-use net::login::Account;
+use net::client::{ClientConnection, ClientConnectionOptions};
+use net::login::SaslAccount;
 use protocol::Request;
-use security::sasl::Mechanism;
+use security::sasl::SaslMechanism;
 use tokio::time::{sleep, timeout};
 use types::ErrorCode;
 
-use crate::support::PATIENCE;
+use crate::support::TIMEOUT;
 
 /// A server that has just started says these for a while.
 const BUSY: [ErrorCode; 3] = [
@@ -45,7 +45,7 @@ pub(super) use each;
 
 pub(super) struct Visitor {
     pub(super) user: String,
-    connection: Connection,
+    connection: ClientConnection,
     asked: usize,
     /// The number of the request, its name with what the code is about, and the code.
     pub(super) answers: Vec<((usize, String), i32)>,
@@ -53,14 +53,19 @@ pub(super) struct Visitor {
 
 impl Visitor {
     pub(super) async fn new(port: u16, user: &str, password: &str) -> Self {
-        let account = Account {
-            mechanism: Mechanism::Plain,
+        let account = SaslAccount {
+            mechanism: SaslMechanism::Plain,
             user: user.to_owned(),
             password: password.to_owned(),
             is_delegation: false,
         };
-        let connected =
-            Connection::connect_as("localhost", port, None, &account, Options::default());
+        let connected = ClientConnection::connect_as(
+            "localhost",
+            port,
+            None,
+            &account,
+            ClientConnectionOptions::default(),
+        );
         let (connection, _session) = connected.await.expect("logged in");
         Self {
             user: user.to_owned(),
@@ -87,7 +92,7 @@ impl Visitor {
         codes: impl Fn(&R::Response) -> Codes,
     ) -> R::Response {
         let (response, codes) = loop {
-            let asked = timeout(PATIENCE, self.connection.request(&request, version));
+            let asked = timeout(TIMEOUT, self.connection.request(&request, version));
             let response = asked.await.expect("in time").expect("answered");
             let codes = codes(&response);
             let is_busy = |code: i32| BUSY.iter().any(|busy| i32::from(busy.to_wire()) == code);

@@ -102,8 +102,8 @@ fn with_an_authorizer_controllers_serve_only_super_users() {
         assert_eq!(denied.code(), Some(ErrorCode::ClusterAuthorizationFailed));
         // A client that skips DescribeCluster gets no further.
         let port = nodes.0[0].ports.1.address().port();
-        let options = net::client::Options::default();
-        let connection = net::client::Connection::connect("127.0.0.1", port, options).await;
+        let options = net::client::ClientConnectionOptions::default();
+        let connection = net::client::ClientConnection::connect("127.0.0.1", port, options).await;
         let request = IncrementalAlterConfigsRequest::default();
         let response = connection.expect("connected").request(&request, 1).await;
         response.expect_err("closed");

@@ -56,7 +56,7 @@ impl Node {
     }
 
     /// The exit code and the output of a start that fails.
-    fn refusal(&self, args: &[&str]) -> (Option<i32>, String) {
+    fn error(&self, args: &[&str]) -> (Option<i32>, String) {
         let output = run(self.dir.path(), &[&["server.properties"], args].concat());
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
         (output.status.code(), text)
@@ -82,7 +82,7 @@ fn nodes_that_ran_alone_warn_or_refuse_and_become_one_cluster_as_the_message_say
     ];
     assert!(expected.iter().all(|part| log.contains(part)), "{log}");
 
-    let (code, said) = second.refusal(&[]);
+    let (code, said) = second.error(&[]);
     assert_eq!(code, Some(6), "{said}");
     assert!(
         said.contains("controller 1 belongs to another cluster"),
@@ -136,7 +136,7 @@ fn a_lone_voter_keeps_its_log_beside_another_cluster_with_the_same_id() {
             .map(|node| scope.spawn(|| node.start_with_cluster_id(cluster_id)));
         starts.map(|start| start.join().expect("started")).into()
     });
-    let (code, said) = lone.refusal(&[]);
+    let (code, said) = lone.error(&[]);
     assert_eq!(code, Some(6), "{said}");
 
     // With a file that does not list them, the node serves, and the other leader's entries do not reach its log.
@@ -220,7 +220,7 @@ fn the_key_keeps_a_lone_node_off_an_empty_disk_and_not_off_its_own() {
                     .success()
             );
         }
-        let (code, said) = node.refusal(&["--override", FORBID]);
+        let (code, said) = node.error(&["--override", FORBID]);
         assert_eq!(code, Some(5), "{said}");
         assert!(said.contains("raudal format --restore"), "{said}");
     }

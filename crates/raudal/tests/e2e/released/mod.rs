@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 use types::{Offset, TopicPartition};
 
-use crate::support::{PATIENCE, Server};
+use crate::support::{Server, TIMEOUT};
 
 fn unpack(version: &str) -> TempDir {
     let dir = TempDir::new().expect("a folder");
@@ -69,9 +69,7 @@ async fn read(admin: &Admin, topic: &str, index: i32) -> Vec<String> {
             }
         }
     };
-    timeout(PATIENCE, reading)
-        .await
-        .expect("the end is reached");
+    timeout(TIMEOUT, reading).await.expect("the end is reached");
     lines
 }
 
@@ -109,7 +107,7 @@ fn get_from_registry(server: &Server, path: &str) -> String {
     let url = server.started["schema_registry"].as_str().expect("a URL");
     let (_scheme, address) = url.split_once("://").expect("a URL");
     let mut socket = TcpStream::connect(address).expect("connects");
-    socket.set_read_timeout(Some(PATIENCE)).expect("a socket");
+    socket.set_read_timeout(Some(TIMEOUT)).expect("a socket");
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     socket.write_all(request.as_bytes()).expect("is sent");
     let mut response = String::new();

@@ -1,6 +1,6 @@
 //! A client for tests: one connection, one request at a time.
 
-use net::client::{Connection, Options};
+use net::client::{ClientConnection, ClientConnectionOptions};
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
@@ -14,7 +14,7 @@ use tokio::runtime::Runtime;
 /// A connection and its runtime.
 pub(crate) struct Client {
     runtime: Runtime,
-    connection: Connection,
+    connection: ClientConnection,
 }
 
 impl Client {
@@ -25,7 +25,8 @@ impl Client {
             .enable_all()
             .build()
             .expect("a runtime");
-        let connecting = Connection::connect("localhost", port, Options::default());
+        let connecting =
+            ClientConnection::connect("localhost", port, ClientConnectionOptions::default());
         let connection = runtime.block_on(connecting).expect("connects");
         Self {
             runtime,

@@ -17,7 +17,7 @@ pub(crate) use certificates::Issuer;
 pub(crate) use client::Client;
 
 /// Far longer than any step takes, even on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Variables that configure the binary and have neither of the two prefixes.
 const OTHERS: [&str; 2] = ["CLUSTER_ID", "RUST_LOG"];
@@ -108,7 +108,7 @@ impl Server {
     /// Reads log lines until one with that message.
     pub(crate) fn wait_for(&mut self, message: &str) -> serde_json::Value {
         loop {
-            match self.lines.recv_timeout(PATIENCE) {
+            match self.lines.recv_timeout(TIMEOUT) {
                 Ok(line) => {
                     let value: serde_json::Value =
                         serde_json::from_str(&line).unwrap_or(serde_json::Value::Null);

@@ -5,7 +5,10 @@ use proptest::prelude::*;
 use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 
 use crate::follower::tests::Epochs;
-use crate::{Follower, Leader, Position, Reconcile, Registration, Session, SessionId, Start};
+use crate::{
+    CommittedPartition, FollowerState, LeaderStart, LeaderState, LogExtent, ReconcileAction,
+    ReplicationSession, SessionId,
+};
 
 const EPOCH: LeaderEpoch = LeaderEpoch(5);
 
@@ -29,8 +32,8 @@ enum Unsynced {
 /// Node 1 leads 2 and 3.
 struct Topic {
     logs: [Log; 3],
-    leader: Leader,
-    followers: [Follower; 2],
+    leader: LeaderState,
+    followers: [FollowerState; 2],
     sessions: u64,
     mistake: Option<Unsynced>,
 }
@@ -59,13 +62,13 @@ fn step() -> impl Strategy<Value = Step> {
 impl Topic {
     fn new() -> Self {
         let nodes = [NodeId(1), NodeId(2), NodeId(3)];
-        let registration = Registration {
+        let registration = CommittedPartition {
             partition_epoch: PartitionEpoch(0),
             replicas: nodes.to_vec(),
             isr: nodes.to_vec(),
             min_isr: 2,
         };
-        let leader = Leader::new(Start {
+        let leader = LeaderState::new(LeaderStart {
             local: nodes[0],
             leader_epoch: EPOCH,
             registration,
@@ -73,7 +76,7 @@ impl Topic {
             high_watermark: 0,
             durable_offset: Some(0),
         });
-        let follower = || Follower::new(EPOCH, Some(nodes[0]), 0);
+        let follower = || FollowerState::new(EPOCH, Some(nodes[0]), 0);
         let mut topic = Self {
             logs: [Log::default(); 3],
             leader,
@@ -111,12 +114,12 @@ impl Topic {
         self.sessions += 1;
         let (node, id) = (node(follower), SessionId(self.sessions));
         let broker_epoch = BrokerEpoch(1);
-        let session = Session { id, broker_epoch };
+        let session = ReplicationSession { id, broker_epoch };
         self.leader.on_open(node, session).expect("a replica");
         let machine = &mut self.followers[follower];
         machine.on_open(id, EPOCH).expect("its epoch");
         let end = self.logs[follower + 1].end;
-        let position = Position {
+        let position = LogExtent {
             log_start_offset: 0,
             log_end_offset: end,
             last_epoch: EPOCH,
@@ -124,7 +127,7 @@ impl Topic {
         let history = Epochs(vec![(EPOCH.0, 0)], self.logs[0].end);
         let answer = self.leader.on_position(node, id, &position, 0, &history);
         let (answer, _) = answer.expect("its session");
-        assert!(matches!(answer, Reconcile::Follow { offset, .. } if offset == end));
+        assert!(matches!(answer, ReconcileAction::Follow { offset, .. } if offset == end));
         machine.on_follow(id, end, end).expect("at the end");
         if self.mistake == Some(Unsynced::PositionCounts) {
             self.leader.on_ack(node, id, end).expect("its session");

@@ -4,7 +4,7 @@ use super::*;
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 
-fn look(leader: &mut Leader, now: Duration) -> Option<Proposal> {
+fn look(leader: &mut LeaderState, now: Duration) -> Option<IsrProposal> {
     let proposal = leader.propose(now, LIMITS, &|_, _| true);
     leader.rest(now);
     proposal
@@ -103,7 +103,7 @@ fn step() -> impl Strategy<Value = Step> {
 
 /// A leader, and how it is looked at.
 struct Run {
-    leader: Leader,
+    leader: LeaderState,
     is_eligible: bool,
     /// Looks at a leader that rests are left out.
     may_rest: bool,
@@ -122,7 +122,7 @@ impl Run {
         }
     }
 
-    fn look(&mut self, now: Duration) -> Option<Proposal> {
+    fn look(&mut self, now: Duration) -> Option<IsrProposal> {
         if self.leader.rests() {
             self.rested_count += 1;
             return None;
@@ -182,7 +182,8 @@ impl Run {
             }
             Step::Refused => {
                 if let Some(proposal) = self.leader.in_flight().cloned() {
-                    self.leader.on_answer(&proposal, Answer::NotApplied);
+                    self.leader
+                        .on_answer(&proposal, IsrProposalFailure::NotApplied);
                 }
             }
             Step::Eligible(is_eligible) => self.is_eligible = *is_eligible,

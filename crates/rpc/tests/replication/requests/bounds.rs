@@ -23,10 +23,10 @@ async fn the_largest_bodies_pass_in_both_directions_and_larger_ones_fail_alone()
 
     let too_large = Bytes::from(vec![0; BODY_BYTES_MAX + 1]);
     let refused = caller.call(request(ECHO, too_large.clone())).await;
-    assert_eq!(refused, Err(Failed::TooLarge(BODY_BYTES_MAX + 1)));
+    assert_eq!(refused, Err(InterBrokerError::TooLarge(BODY_BYTES_MAX + 1)));
     let call = caller.call(request(HELD, ""));
     broker.next().await.1.send(too_large).expect("awaited");
-    assert_eq!(soon(call).await, Err(Failed::NotServed));
+    assert_eq!(soon(call).await, Err(InterBrokerError::NotServed));
     assert_eq!(echo(&caller).await, Ok(()));
 }
 
@@ -39,7 +39,10 @@ async fn queued_bytes_are_bounded_and_a_forgotten_call_is_not_sent() {
     let queued: Vec<_> = (1..QUEUED_BYTES_MAX / BODY_BYTES_MAX)
         .map(|_| call())
         .collect();
-    assert_eq!(call().now_or_never(), Some(Err(Failed::TooManyInFlight)));
+    assert_eq!(
+        call().now_or_never(),
+        Some(Err(InterBrokerError::TooManyInFlight))
+    );
     drop(queued);
     assert_eq!(call().now_or_never(), None);
     assert_eq!(echo(&caller).await, Ok(()));
@@ -56,12 +59,15 @@ async fn requests_in_flight_are_bounded_at_both_ends() {
     for _ in 0..IN_FLIGHT_MAX {
         replies.push(broker.next().await);
     }
-    assert_eq!(call().now_or_never(), Some(Err(Failed::TooManyInFlight)));
+    assert_eq!(
+        call().now_or_never(),
+        Some(Err(InterBrokerError::TooManyInFlight))
+    );
     // The caller has room again, but the callee has not.
     drop(calls);
     let mut refused = pin!(call());
     assert_eq!(refused.as_mut().now_or_never(), None);
-    assert_eq!(soon(refused).await, Err(Failed::TooManyInFlight));
+    assert_eq!(soon(refused).await, Err(InterBrokerError::TooManyInFlight));
     assert!(broker.held.is_empty());
     replies.pop();
     assert_eq!(echo(&caller).await, Ok(()));
@@ -76,7 +82,7 @@ async fn the_bytes_of_requests_in_progress_are_bounded() {
         let _call = caller.call(request(HELD, body.clone()));
         replies.push(broker.next().await.1);
     }
-    assert_eq!(echo(&caller).await, Err(Failed::TooManyInFlight));
+    assert_eq!(echo(&caller).await, Err(InterBrokerError::TooManyInFlight));
     replies.pop();
     assert_eq!(echo(&caller).await, Ok(()));
 }

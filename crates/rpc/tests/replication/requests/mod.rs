@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use rpc::requests::{Caller, Failed, Handler, Origin, Request, Response};
+use rpc::requests::{
+    CallOrigin, InterBrokerClient, InterBrokerError, InterBrokerHandler, InterBrokerRequest,
+    InterBrokerResponse,
+};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -19,22 +22,22 @@ mod foreign;
 const ECHO: i16 = 24;
 const HELD: i16 = 27;
 
-const ORIGIN: Origin = Origin {
+const ORIGIN: CallOrigin = CallOrigin {
     node: NodeId(1),
     broker_epoch: BrokerEpoch(10),
 };
-const TOKEN: Token = Token::of(Uuid::ONE);
+const TOKEN: IncarnationToken = IncarnationToken::of(Uuid::ONE);
 
-type Held = (Request, oneshot::Sender<Bytes>);
+type Held = (InterBrokerRequest, oneshot::Sender<Bytes>);
 
 struct Desk(mpsc::Sender<Held>);
 
-impl Handler for Desk {
-    fn admits(&self, token: Token) -> bool {
+impl InterBrokerHandler for Desk {
+    fn admits(&self, token: IncarnationToken) -> bool {
         token == TOKEN
     }
 
-    fn handle(&self, request: Request) -> Response {
+    fn handle(&self, request: InterBrokerRequest) -> InterBrokerResponse {
         if request.api_key == ECHO {
             return Box::pin(async { Some(request.body) });
         }
@@ -45,7 +48,7 @@ impl Handler for Desk {
 }
 
 struct Broker {
-    connector: Connector,
+    connector: PeerConnector,
     held: mpsc::Receiver<Held>,
     stop: CancellationToken,
     listener: JoinHandle<()>,
@@ -57,7 +60,7 @@ impl Broker {
         Self::on(connector, incoming)
     }
 
-    fn on(connector: Connector, incoming: transport::Incoming) -> Self {
+    fn on(connector: PeerConnector, incoming: transport::IncomingConnections) -> Self {
         let (desk, held) = mpsc::channel(1 << 17);
         let (listener, _sessions, _others) = listen(&TransportConfig::bulk(), incoming);
         let listener = listener.serving(Arc::new(Desk(desk)));
@@ -71,8 +74,8 @@ impl Broker {
         }
     }
 
-    fn caller(&self) -> Caller {
-        Caller::new(self.connector.clone(), ORIGIN, TOKEN)
+    fn caller(&self) -> InterBrokerClient {
+        InterBrokerClient::new(self.connector.clone(), ORIGIN, TOKEN)
     }
 
     async fn next(&mut self) -> Held {
@@ -80,7 +83,7 @@ impl Broker {
     }
 
     /// A caller whose connections pass through wires that the test holds.
-    fn wired_caller(&self) -> (Caller, mpsc::Receiver<Wire>) {
+    fn wired_caller(&self) -> (InterBrokerClient, mpsc::Receiver<Wire>) {
         let (connector, mut connections) = in_process();
         let (sender, wires) = mpsc::channel(16);
         let to = self.connector.clone();
@@ -98,7 +101,7 @@ impl Broker {
                 sender.send(Wire { task, freeze }).await.expect("kept");
             }
         });
-        (Caller::new(connector, ORIGIN, TOKEN), wires)
+        (InterBrokerClient::new(connector, ORIGIN, TOKEN), wires)
     }
 }
 
@@ -108,8 +111,8 @@ struct Wire {
     freeze: CancellationToken,
 }
 
-fn request(api_key: i16, body: impl Into<Bytes>) -> Request {
-    Request {
+fn request(api_key: i16, body: impl Into<Bytes>) -> InterBrokerRequest {
+    InterBrokerRequest {
         api_key,
         version: 5,
         body: body.into(),
@@ -117,10 +120,10 @@ fn request(api_key: i16, body: impl Into<Bytes>) -> Request {
 }
 
 async fn soon<T>(future: impl Future<Output = T>) -> T {
-    timeout(PATIENCE, future).await.expect("in time")
+    timeout(TIMEOUT, future).await.expect("in time")
 }
 
-async fn echo(caller: &Caller) -> Result<(), Failed> {
+async fn echo(caller: &InterBrokerClient) -> Result<(), InterBrokerError> {
     assert_eq!(soon(caller.call(request(ECHO, "echo"))).await?, "echo");
     Ok(())
 }
@@ -152,7 +155,10 @@ async fn requests_are_handled_in_order_and_answered_in_any_order() {
 async fn many_tasks_get_their_own_answers_over_tcp() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound").to_string();
-    let broker = Broker::on(Connector::tcp(address), transport::Incoming::tcp(listener));
+    let broker = Broker::on(
+        PeerConnector::tcp(address),
+        transport::IncomingConnections::tcp(listener),
+    );
     let caller = broker.caller();
     let tasks = (0..20).map(|task| {
         let caller = caller.clone();
@@ -174,7 +180,7 @@ async fn a_request_without_a_response_fails_alone() {
     let caller = broker.caller();
     let call = caller.call(request(HELD, ""));
     drop(broker.next().await);
-    assert_eq!(soon(call).await, Err(Failed::NotServed));
+    assert_eq!(soon(call).await, Err(InterBrokerError::NotServed));
     assert_eq!(echo(&caller).await, Ok(()));
 }
 
@@ -184,9 +190,16 @@ async fn a_wrong_token_is_refused_and_ends_no_stream() {
     let caller = broker.caller();
     let call = caller.call(request(HELD, ""));
     let (_, reply) = broker.next().await;
-    let stranger = Caller::new(broker.connector.clone(), ORIGIN, Token::of(Uuid::ZERO));
+    let stranger = InterBrokerClient::new(
+        broker.connector.clone(),
+        ORIGIN,
+        IncarnationToken::of(Uuid::ZERO),
+    );
     let refused = soon(stranger.call(request(HELD, ""))).await;
-    assert!(matches!(refused, Err(Failed::Refused(_))), "{refused:?}");
+    assert!(
+        matches!(refused, Err(InterBrokerError::Refused(_))),
+        "{refused:?}"
+    );
     assert!(broker.held.is_empty());
     reply.send("still".into()).expect("awaited");
     assert_eq!(soon(call).await, Ok("still".into()));
@@ -202,15 +215,18 @@ async fn a_listener_without_a_handler_refuses_and_so_does_one_that_has_only_toni
         serve(Routes::default(), incoming, &config, std::future::pending()).await
     });
     for connector in [without_handler, only_tonic] {
-        let refused = echo(&Caller::new(connector, ORIGIN, TOKEN)).await;
-        assert!(matches!(refused, Err(Failed::Refused(_))), "{refused:?}");
+        let refused = echo(&InterBrokerClient::new(connector, ORIGIN, TOKEN)).await;
+        assert!(
+            matches!(refused, Err(InterBrokerError::Refused(_))),
+            "{refused:?}"
+        );
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_connection_that_carries_only_replication_carries_requests_too() {
     let (connector, mut connections) = in_process();
-    let (sender, incoming) = transport::Incoming::queue(1);
+    let (sender, incoming) = transport::IncomingConnections::queue(1);
     tokio::spawn(async move {
         let connection = connections.next().await.expect("one").expect("sound");
         sender
@@ -235,7 +251,10 @@ async fn a_cut_or_frozen_connection_fails_its_calls_and_none_is_sent_again() {
         let (_, mut reply) = broker.next().await;
         fault(&wires.recv().await.expect("a connection"));
         let broke = soon(call).await;
-        assert!(matches!(broke, Err(Failed::Broke(_))), "{broke:?}");
+        assert!(
+            matches!(broke, Err(InterBrokerError::Broke(_))),
+            "{broke:?}"
+        );
         soon(reply.closed()).await;
     }
     assert_eq!(echo(&caller).await, Ok(()));
@@ -246,12 +265,15 @@ async fn a_cut_or_frozen_connection_fails_its_calls_and_none_is_sent_again() {
 async fn attempts_to_connect_are_paced_and_fail_all_waiting_calls() {
     let (connector, incoming) = in_process();
     drop(incoming);
-    let caller = Caller::new(connector, ORIGIN, TOKEN);
+    let caller = InterBrokerClient::new(connector, ORIGIN, TOKEN);
     let mut waits_ms = Vec::new();
     for _ in 0..9 {
         let began = Instant::now();
         let (one, other) = tokio::join!(echo(&caller), echo(&caller));
-        assert!(matches!(one, Err(Failed::NotReached(_))), "{one:?}");
+        assert!(
+            matches!(one, Err(InterBrokerError::NotReached(_))),
+            "{one:?}"
+        );
         assert_eq!(one, other);
         waits_ms.push(began.elapsed().as_millis());
     }
@@ -291,10 +313,13 @@ async fn dropping_the_last_caller_ends_its_stream_and_its_calls() {
     let (_, mut reply) = broker.next().await;
     assert!(call.as_mut().now_or_never().is_none());
     drop(caller);
-    assert!(matches!(soon(call).await, Err(Failed::Broke(_))));
+    assert!(matches!(soon(call).await, Err(InterBrokerError::Broke(_))));
     soon(reply.closed()).await;
     let never_run = broker.caller().call(request(HELD, ""));
-    assert!(matches!(soon(never_run).await, Err(Failed::Broke(_))));
+    assert!(matches!(
+        soon(never_run).await,
+        Err(InterBrokerError::Broke(_))
+    ));
 }
 
 #[tokio::test(start_paused = true)]
@@ -306,7 +331,7 @@ async fn the_stop_signal_ends_the_streams() {
     broker.stop.cancel();
     soon(broker.listener).await.expect("ended");
     assert!(reply.is_closed());
-    assert!(matches!(soon(call).await, Err(Failed::Broke(_))));
+    assert!(matches!(soon(call).await, Err(InterBrokerError::Broke(_))));
 }
 
 #[tokio::test(start_paused = true)]
@@ -316,16 +341,19 @@ async fn a_new_caller_of_the_process_replaces_the_old_one_unless_its_epoch_is_lo
     let call = old.call(request(HELD, ""));
     let (_, reply) = broker.next().await;
     let with = |node, broker_epoch| {
-        let origin = Origin {
+        let origin = CallOrigin {
             node: NodeId(node),
             broker_epoch: BrokerEpoch(broker_epoch),
         };
-        Caller::new(broker.connector.clone(), origin, TOKEN)
+        InterBrokerClient::new(broker.connector.clone(), origin, TOKEN)
     };
     assert_eq!(echo(&with(2, 99)).await, Ok(()));
-    assert!(matches!(echo(&with(1, 9)).await, Err(Failed::Refused(_))));
+    assert!(matches!(
+        echo(&with(1, 9)).await,
+        Err(InterBrokerError::Refused(_))
+    ));
     assert!(!reply.is_closed());
     assert_eq!(echo(&with(1, 10)).await, Ok(()));
     assert!(reply.is_closed());
-    assert!(matches!(soon(call).await, Err(Failed::Broke(_))));
+    assert!(matches!(soon(call).await, Err(InterBrokerError::Broke(_))));
 }

@@ -10,11 +10,11 @@ use jsonwebtoken::{Algorithm, Validation};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::KeySet;
+use super::JsonWebKeySet;
 
 /// What a server expects of tokens, besides a signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Expected {
+pub struct ExpectedClaims {
     /// Who must have made it; `None`: anyone whose keys are known.
     pub issuer: Option<String>,
     /// For whom it must be: one of these. Empty: for anyone.
@@ -29,7 +29,7 @@ pub struct Expected {
 
 /// Whom a token names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Identity {
+pub struct BearerIdentity {
     /// The user's name.
     pub user: String,
     /// Until when the token counts, in milliseconds since 1970.
@@ -38,7 +38,7 @@ pub struct Identity {
 
 /// Why a token is refused: for the server's log, and never for the client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Fault {
+pub enum BearerTokenError {
     /// The issuer may have a new key.
     #[error("the token is signed with an unknown key")]
     UnknownKey,
@@ -54,12 +54,17 @@ struct Header {
     kid: Option<String>,
 }
 
-impl Expected {
+impl ExpectedClaims {
     /// Checks a token, and tells whom it names.
     ///
     /// # Errors
     /// The token is refused. The message has nothing of the token that is secret.
-    pub fn check(&self, token: &str, keys: &KeySet, now_ms: i64) -> Result<Identity, Fault> {
+    pub fn check(
+        &self,
+        token: &str,
+        keys: &JsonWebKeySet,
+        now_ms: i64,
+    ) -> Result<BearerIdentity, BearerTokenError> {
         let header = header(token)?;
         let algorithm = match header.alg.parse() {
             Ok(Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512) => None,
@@ -73,7 +78,7 @@ impl Expected {
         };
         let mut named = keys.called(header.kid.as_deref()).peekable();
         if named.peek().is_none() {
-            return Err(Fault::UnknownKey);
+            return Err(BearerTokenError::UnknownKey);
         }
         let mut fault = wrong(format!(
             "its signing key cannot be used with {}",
@@ -97,7 +102,7 @@ impl Expected {
 
     /// The user that a token names. The signature is not checked, so call it only after a broker has accepted the token.
     #[must_use]
-    pub fn identity_of_accepted(&self, token: &str, now_ms: i64) -> Option<Identity> {
+    pub fn identity_of_accepted(&self, token: &str, now_ms: i64) -> Option<BearerIdentity> {
         let claims = URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
         self.identity(&serde_json::from_slice(&claims).ok()?, now_ms)
             .ok()
@@ -141,7 +146,11 @@ impl Expected {
         }
     }
 
-    fn identity(&self, claims: &Map<String, Value>, now_ms: i64) -> Result<Identity, Fault> {
+    fn identity(
+        &self,
+        claims: &Map<String, Value>,
+        now_ms: i64,
+    ) -> Result<BearerIdentity, BearerTokenError> {
         let skew_ms = i64::try_from(self.skew.as_millis()).unwrap_or(i64::MAX);
         let expires_ms = time(claims, "exp")?.ok_or_else(|| wrong("it has no exp claim"))?;
         let latest_ms = expires_ms.saturating_add(skew_ms);
@@ -166,7 +175,7 @@ impl Expected {
                 self.scope_claim
             )));
         }
-        Ok(Identity {
+        Ok(BearerIdentity {
             user: user.to_owned(),
             // A token that has expired by this machine's clock alone counts until it has by both.
             expires_ms: match expires_ms > now_ms {
@@ -177,8 +186,8 @@ impl Expected {
     }
 }
 
-fn wrong(reason: impl Into<String>) -> Fault {
-    Fault::Wrong(reason.into())
+fn wrong(reason: impl Into<String>) -> BearerTokenError {
+    BearerTokenError::Wrong(reason.into())
 }
 
 fn other_reason(error: &ErrorKind) -> String {
@@ -193,7 +202,7 @@ fn other_reason(error: &ErrorKind) -> String {
     )
 }
 
-fn header(token: &str) -> Result<Header, Fault> {
+fn header(token: &str) -> Result<Header, BearerTokenError> {
     let read = || {
         let (header, rest) = token.split_once('.')?;
         let (_claims, signature) = rest.split_once('.')?;
@@ -207,7 +216,7 @@ fn header(token: &str) -> Result<Header, Fault> {
 }
 
 /// A time in seconds since 1970, which may have a fraction.
-fn time(claims: &Map<String, Value>, name: &str) -> Result<Option<i64>, Fault> {
+fn time(claims: &Map<String, Value>, name: &str) -> Result<Option<i64>, BearerTokenError> {
     let Some(value) = claims.get(name) else {
         return Ok(None);
     };

@@ -15,13 +15,13 @@ const KEYS_MAX: usize = 100;
 
 /// The keys of an identity provider at some time.
 #[derive(Clone, Default)]
-pub struct KeySet {
-    keys: Vec<Key>,
+pub struct JsonWebKeySet {
+    keys: Vec<JsonWebKey>,
 }
 
 /// Why a text has no keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoKeys {
+pub enum JwksError {
     /// It is something else.
     #[error("it is not a JSON Web Key Set (JWKS): expected {{\"keys\":[…]}}")]
     Foreign,
@@ -31,7 +31,7 @@ pub enum NoKeys {
 }
 
 #[derive(Clone)]
-pub(super) struct Key {
+pub(super) struct JsonWebKey {
     /// `kid`.
     pub(super) id: Option<String>,
     pub(super) algorithms: Vec<Algorithm>,
@@ -53,24 +53,24 @@ struct Described {
     y: Option<String>,
 }
 
-impl KeySet {
+impl JsonWebKeySet {
     /// Reads a set of keys. Those that are not for signatures are passed over.
     ///
     /// # Errors
     /// No key is left.
-    pub fn parse(text: &[u8]) -> Result<Self, NoKeys> {
+    pub fn parse(text: &[u8]) -> Result<Self, JwksError> {
         #[derive(Deserialize)]
         struct Set {
             keys: Vec<Value>,
         }
         signatures::install();
         let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
-        let set: Set = serde_json::from_slice(text).map_err(|_error| NoKeys::Foreign)?;
+        let set: Set = serde_json::from_slice(text).map_err(|_error| JwksError::Foreign)?;
         let described = set.keys.into_iter().take(KEYS_MAX);
         let described = described.filter_map(|key| serde_json::from_value(key).ok());
-        let keys: Vec<Key> = described.filter_map(Key::read).collect();
+        let keys: Vec<JsonWebKey> = described.filter_map(JsonWebKey::read).collect();
         match keys.is_empty() {
-            true => Err(NoKeys::NoneFits),
+            true => Err(JwksError::NoneFits),
             false => Ok(Self { keys }),
         }
     }
@@ -82,13 +82,16 @@ impl KeySet {
     }
 
     /// The keys that a token with this name of a key may be signed with.
-    pub(super) fn called<'a>(&'a self, id: Option<&'a str>) -> impl Iterator<Item = &'a Key> {
-        let is_meant = move |key: &&Key| id.is_none() || key.id.as_deref() == id;
+    pub(super) fn called<'a>(
+        &'a self,
+        id: Option<&'a str>,
+    ) -> impl Iterator<Item = &'a JsonWebKey> {
+        let is_meant = move |key: &&JsonWebKey| id.is_none() || key.id.as_deref() == id;
         self.keys.iter().filter(is_meant)
     }
 }
 
-impl Key {
+impl JsonWebKey {
     fn read(described: Described) -> Option<Self> {
         if described.purpose.is_some_and(|purpose| purpose != "sig") {
             return None;
@@ -131,7 +134,7 @@ fn number(text: &str) -> Option<Vec<u8>> {
     bytes.get(zeros..).map(<[u8]>::to_vec)
 }
 
-impl fmt::Debug for KeySet {
+impl fmt::Debug for JsonWebKeySet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ids = self.keys.iter().map(|key| &key.id);
         f.debug_list().entries(ids).finish()

@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 
 /// An address in the configuration: a file, or a resource on a web server.
 #[derive(Clone, PartialEq, Eq)]
-pub enum Location {
+pub enum OAuthEndpoint {
     /// `file:/etc/raudal/keys.json`.
     File(PathBuf),
     /// `https://id.example.com/keys`, or the same with `http` for this machine.
@@ -18,7 +18,7 @@ pub enum Location {
 
 /// Why an address cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoLocation {
+pub enum OAuthEndpointError {
     /// It has another form.
     #[error("it is neither an https:// URL nor a file URL such as file:/etc/keys.json")]
     Unknown,
@@ -33,41 +33,43 @@ pub enum NoLocation {
     Secret,
 }
 
-impl Location {
+impl OAuthEndpoint {
     /// Reads an address.
     ///
     /// # Errors
-    /// See [`NoLocation`].
-    pub fn parse(text: &str) -> Result<Self, NoLocation> {
+    /// See [`OAuthEndpointError`].
+    pub fn parse(text: &str) -> Result<Self, OAuthEndpointError> {
         let text = text.trim();
-        let (scheme, rest) = text.split_once(':').ok_or(NoLocation::Unknown)?;
+        let (scheme, rest) = text.split_once(':').ok_or(OAuthEndpointError::Unknown)?;
         if scheme.eq_ignore_ascii_case("file") {
-            return file(rest).map(Self::File).ok_or(NoLocation::Unknown);
+            return file(rest)
+                .map(Self::File)
+                .ok_or(OAuthEndpointError::Unknown);
         }
-        let uri: Uri = text.parse().map_err(|_error| NoLocation::Unknown)?;
+        let uri: Uri = text.parse().map_err(|_error| OAuthEndpointError::Unknown)?;
         let (Some(scheme), Some(authority)) = (uri.scheme_str(), uri.authority()) else {
-            return Err(NoLocation::Unknown);
+            return Err(OAuthEndpointError::Unknown);
         };
         if authority.as_str().contains('@') {
-            return Err(NoLocation::Secret);
+            return Err(OAuthEndpointError::Secret);
         }
         match scheme {
             "https" => Ok(Self::Web(uri)),
             "http" if is_this_machine(authority.host()) => Ok(Self::Web(uri)),
-            "http" => Err(NoLocation::Open),
-            _ => Err(NoLocation::Unknown),
+            "http" => Err(OAuthEndpointError::Open),
+            _ => Err(OAuthEndpointError::Unknown),
         }
     }
 }
 
-impl fmt::Debug for Location {
+impl fmt::Debug for OAuthEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self}")
     }
 }
 
 /// Prints no query, which may have a key.
-impl fmt::Display for Location {
+impl fmt::Display for OAuthEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(path) => write!(f, "{}", path.display()),
@@ -114,8 +116,8 @@ mod tests {
             ("file:keys/a.json", "keys/a.json"),
         ] {
             assert_eq!(
-                Location::parse(text),
-                Ok(Location::File(path.into())),
+                OAuthEndpoint::parse(text),
+                Ok(OAuthEndpoint::File(path.into())),
                 "{text}"
             );
         }
@@ -130,24 +132,30 @@ mod tests {
             "http://[::1]:80/keys",
         ] {
             assert!(
-                matches!(Location::parse(text), Ok(Location::Web(_))),
+                matches!(OAuthEndpoint::parse(text), Ok(OAuthEndpoint::Web(_))),
                 "{text}"
             );
         }
         for (text, expected) in [
-            ("http://id.example.com/keys", NoLocation::Open),
-            ("http://localhost.example.com/keys", NoLocation::Open),
-            ("https://ana:secret@id.example.com/keys", NoLocation::Secret),
-            ("ftp://id.example.com/keys", NoLocation::Unknown),
-            ("/etc/keys.json", NoLocation::Unknown),
-            ("file:", NoLocation::Unknown),
-            ("file://server/keys.json", NoLocation::Unknown),
-            ("https://", NoLocation::Unknown),
-            ("", NoLocation::Unknown),
+            ("http://id.example.com/keys", OAuthEndpointError::Open),
+            (
+                "http://localhost.example.com/keys",
+                OAuthEndpointError::Open,
+            ),
+            (
+                "https://ana:secret@id.example.com/keys",
+                OAuthEndpointError::Secret,
+            ),
+            ("ftp://id.example.com/keys", OAuthEndpointError::Unknown),
+            ("/etc/keys.json", OAuthEndpointError::Unknown),
+            ("file:", OAuthEndpointError::Unknown),
+            ("file://server/keys.json", OAuthEndpointError::Unknown),
+            ("https://", OAuthEndpointError::Unknown),
+            ("", OAuthEndpointError::Unknown),
         ] {
-            assert_eq!(Location::parse(text), Err(expected), "{text}");
+            assert_eq!(OAuthEndpoint::parse(text), Err(expected), "{text}");
         }
-        let location = Location::parse("https://id.example.com:8443/keys?code=secret");
+        let location = OAuthEndpoint::parse("https://id.example.com:8443/keys?code=secret");
         let shown = location.expect("an address").to_string();
         assert_eq!(shown, "https://id.example.com:8443/keys");
     }

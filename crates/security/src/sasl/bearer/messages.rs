@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::sasl::Refused;
+use crate::sasl::SaslError;
 
 /// Stands between the parts of a message, and is the client's whole answer to the news that it has failed.
 const SEPARATOR: char = '\u{1}';
@@ -12,21 +12,21 @@ pub(in crate::sasl) const FAILED: &[u8] = br#"{"status":"invalid_token"}"#;
 
 /// What a client says of itself: `n,[a=USER],^Aauth=Bearer TOKEN^A[key=value^A…]^A`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::sasl) struct Claim<'m> {
+pub(in crate::sasl) struct BearerInitialResponse<'m> {
     /// Whom the client wants to act as; empty for the one whom the token names.
     pub(in crate::sasl) acts_as: &'m str,
     pub(in crate::sasl) token: &'m str,
 }
 
-impl<'m> Claim<'m> {
-    pub(in crate::sasl) fn read(message: &'m [u8]) -> Result<Self, Refused> {
-        const WRONG: Refused = Refused::Malformed("OAUTHBEARER: the message is malformed");
+impl<'m> BearerInitialResponse<'m> {
+    pub(in crate::sasl) fn read(message: &'m [u8]) -> Result<Self, SaslError> {
+        const WRONG: SaslError = SaslError::Malformed("OAUTHBEARER: the message is malformed");
         let text = std::str::from_utf8(message).map_err(|_error| WRONG)?;
         let mut parts = text.split(SEPARATOR);
         let header = parts.next().and_then(|it| it.strip_suffix(','));
         let (binding, acts_as) = header.and_then(|it| it.split_once(',')).ok_or(WRONG)?;
         if !matches!(binding, "n" | "y") {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "OAUTHBEARER: channel binding is not supported",
             ));
         }
@@ -52,14 +52,15 @@ impl<'m> Claim<'m> {
 }
 
 /// The reason that a server gives for refusing a token.
-pub(in crate::sasl) fn read_failure(answer: &[u8]) -> Result<String, Refused> {
+pub(in crate::sasl) fn read_failure(answer: &[u8]) -> Result<String, SaslError> {
     #[derive(Deserialize)]
     struct Failure {
         status: String,
     }
     let failure: Result<Failure, _> = serde_json::from_slice(answer);
-    let failure = failure
-        .map_err(|_error| Refused::Malformed("OAUTHBEARER: the server's response is malformed"))?;
+    let failure = failure.map_err(|_error| {
+        SaslError::Malformed("OAUTHBEARER: the server's response is malformed")
+    })?;
     Ok(failure
         .status
         .chars()
@@ -78,16 +79,17 @@ mod tests {
             "n,,\u{1}auth=Bearer a.b.c\u{1}\u{1}",
             "y,,\u{1}host=h\u{1}port=1\u{1}auth=bearer  a.b.c\u{1}traceId=1\u{1}\u{1}",
         ] {
-            let claim = Claim::read(message.as_bytes()).expect(message);
+            let claim = BearerInitialResponse::read(message.as_bytes()).expect(message);
             assert_eq!((claim.acts_as, claim.token), ("", "a.b.c"));
         }
-        let claim = Claim::read(b"n,a=ana,\x01auth=Bearer a.b.c\x01\x01").expect("a claim");
+        let claim =
+            BearerInitialResponse::read(b"n,a=ana,\x01auth=Bearer a.b.c\x01\x01").expect("a claim");
         assert_eq!((claim.acts_as, claim.token), ("ana", "a.b.c"));
-        let own = Claim {
+        let own = BearerInitialResponse {
             acts_as: "",
             token: "x",
         };
-        assert!(Claim::read(&own.write()).is_ok_and(|read| read == own));
+        assert!(BearerInitialResponse::read(&own.write()).is_ok_and(|read| read == own));
     }
 
     #[test]
@@ -104,8 +106,8 @@ mod tests {
             b"p=tls-unique,,\x01auth=Bearer x\x01\x01",
             b"n,,\x01auth=Bearer \xff\x01\x01",
         ] {
-            let read = Claim::read(wrong);
-            assert!(matches!(read, Err(Refused::Malformed(_))), "{wrong:?}");
+            let read = BearerInitialResponse::read(wrong);
+            assert!(matches!(read, Err(SaslError::Malformed(_))), "{wrong:?}");
         }
         assert_eq!(read_failure(FAILED).as_deref(), Ok("invalid_token"));
         assert!(read_failure(b"no").is_err());

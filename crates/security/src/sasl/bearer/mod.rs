@@ -20,8 +20,8 @@ mod testing;
 #[cfg(test)]
 mod tests;
 
-pub use check::{Expected, Fault, Identity};
-pub use keys::{KeySet, NoKeys};
-pub use location::{Location, NoLocation};
+pub use check::{BearerIdentity, BearerTokenError, ExpectedClaims};
+pub use keys::{JsonWebKeySet, JwksError};
+pub use location::{OAuthEndpoint, OAuthEndpointError};
 
-pub(super) use messages::{ACKNOWLEDGED, Claim, FAILED, read_failure};
+pub(super) use messages::{ACKNOWLEDGED, BearerInitialResponse, FAILED, read_failure};

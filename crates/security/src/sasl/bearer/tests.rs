@@ -10,8 +10,8 @@ use super::*;
 const NOW_S: i64 = 1_800_000_000;
 const ISSUER: &str = "https://id.example.com";
 
-fn expected() -> Expected {
-    Expected {
+fn expected() -> ExpectedClaims {
+    ExpectedClaims {
         issuer: Some(ISSUER.to_owned()),
         audience: vec!["kafka".to_owned(), "raudal".to_owned()],
         skew: Duration::from_secs(30),
@@ -33,17 +33,17 @@ fn claims(changes: &Value) -> Value {
     claims
 }
 
-fn keys(keys: &[Value]) -> KeySet {
+fn keys(keys: &[Value]) -> JsonWebKeySet {
     let text = json!({ "keys": keys }).to_string();
-    KeySet::parse(text.as_bytes()).expect("keys")
+    JsonWebKeySet::parse(text.as_bytes()).expect("keys")
 }
 
-fn check(token: &str, keys: &KeySet) -> Result<Identity, Fault> {
+fn check(token: &str, keys: &JsonWebKeySet) -> Result<BearerIdentity, BearerTokenError> {
     expected().check(token, keys, NOW_S * 1000)
 }
 
-fn ana(expires_s: i64) -> Result<Identity, Fault> {
-    Ok(Identity {
+fn ana(expires_s: i64) -> Result<BearerIdentity, BearerTokenError> {
+    Ok(BearerIdentity {
         user: "ana".to_owned(),
         expires_ms: expires_s * 1000,
     })
@@ -58,8 +58,11 @@ fn a_token_names_its_user_until_it_expires() {
         let nameless = provider.sign_as(&json!({"alg": provider.algorithm()}), &claims(&json!({})));
         assert_eq!(check(&nameless, &keys), ana(NOW_S + 60));
         let other = provider.sign("two", &claims(&json!({})));
-        assert_eq!(check(&other, &keys), Err(Fault::UnknownKey));
-        assert_eq!(check(&token, &KeySet::default()), Err(Fault::UnknownKey));
+        assert_eq!(check(&other, &keys), Err(BearerTokenError::UnknownKey));
+        assert_eq!(
+            check(&token, &JsonWebKeySet::default()),
+            Err(BearerTokenError::UnknownKey)
+        );
     }
 }
 
@@ -98,7 +101,7 @@ fn each_claim_is_checked_and_the_reason_is_for_the_log() {
         let token = provider.sign("one", &claims(&changes));
         assert_eq!(
             check(&token, &keys),
-            Err(Fault::Wrong(reason.to_owned())),
+            Err(BearerTokenError::Wrong(reason.to_owned())),
             "{changes}"
         );
     }
@@ -122,7 +125,7 @@ fn clocks_may_differ_a_little() {
 fn issuer_and_audience_may_be_left_open_and_the_user_may_be_another_claim() {
     let provider = Provider::curve();
     let keys = keys(&[provider.key("one")]);
-    let open = Expected {
+    let open = ExpectedClaims {
         issuer: None,
         audience: Vec::new(),
         user_claim: "email".to_owned(),
@@ -140,7 +143,7 @@ fn only_signatures_with_the_private_key_count() {
     let rsa = Provider::rsa();
     let set = keys(&[right.key("one"), rsa.key("two")]);
     let refused = |token: &str| match check(token, &set) {
-        Err(Fault::Wrong(reason)) => reason,
+        Err(BearerTokenError::Wrong(reason)) => reason,
         other => panic!("{other:?}"),
     };
     let claims = claims(&json!({}));
@@ -189,7 +192,10 @@ fn what_is_no_token_is_refused_whatever_its_size() {
         &long,
         &format!("{long}.{long}.{long}"),
     ] {
-        assert!(matches!(check(token, &keys), Err(Fault::Wrong(_))));
+        assert!(matches!(
+            check(token, &keys),
+            Err(BearerTokenError::Wrong(_))
+        ));
     }
     let large = provider.sign("one", &claims(&json!({"groups": vec!["g"; 100_000]})));
     assert_eq!(check(&large, &keys), ana(NOW_S + 60));
@@ -202,20 +208,20 @@ fn a_set_of_keys_has_those_that_sign() {
     other["use"] = json!("enc");
     let text = json!({"keys": [other, {"kty": "RSA"}, "x", provider.key("one")]});
     let marked = format!("\u{feff}{text}");
-    let keys = KeySet::parse(marked.as_bytes()).expect("keys");
+    let keys = JsonWebKeySet::parse(marked.as_bytes()).expect("keys");
     assert_eq!(format!("{keys:?}"), "[Some(\"one\")]");
     for (text, expected) in [
-        ("", NoKeys::Foreign),
-        ("<html>", NoKeys::Foreign),
-        ("{}", NoKeys::Foreign),
-        ("{\"keys\":[]}", NoKeys::NoneFits),
+        ("", JwksError::Foreign),
+        ("<html>", JwksError::Foreign),
+        ("{}", JwksError::Foreign),
+        ("{\"keys\":[]}", JwksError::NoneFits),
         (
             "{\"keys\":[{\"kty\":\"oct\",\"k\":\"AAAA\"}]}",
-            NoKeys::NoneFits,
+            JwksError::NoneFits,
         ),
     ] {
         assert_eq!(
-            KeySet::parse(text.as_bytes()).err(),
+            JsonWebKeySet::parse(text.as_bytes()).err(),
             Some(expected),
             "{text}"
         );

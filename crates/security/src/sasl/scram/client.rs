@@ -3,9 +3,9 @@
 use subtle::ConstantTimeEq as _;
 
 use super::ITERATIONS_MIN;
-use super::messages::{Challenge, TOKEN, decode, encode, escape, text};
+use super::messages::{ServerFirstMessage, TOKEN, decode, encode, escape, text};
 use super::server::xor;
-use crate::sasl::{Hash, Refused};
+use crate::sasl::{Hash, SaslError};
 
 /// More iterations than this would keep a client busy for a second, so a server that asks for them is refused.
 const ITERATIONS_MAX: u32 = 1_000_000;
@@ -13,21 +13,21 @@ const ITERATIONS_MAX: u32 = 1_000_000;
 const HEADER: &str = "n,,";
 
 /// Has sent its first message.
-pub(crate) struct ClientFirst {
+pub(crate) struct ScramClientFirst {
     hash: Hash,
     password: String,
     nonce: String,
     bare: String,
 }
 
-impl ClientFirst {
+impl ScramClientFirst {
     /// Begins a login. The nonce is random, and has no comma.
     pub(crate) fn new(hash: Hash, user: &str, password: &str, nonce: &str) -> (Self, Vec<u8>) {
         let bare = format!("n={},r={nonce}", escape(user));
         Self::begin(hash, password, nonce, bare)
     }
 
-    /// As [`ClientFirst::new`], with the delegation token of that id.
+    /// As [`ScramClientFirst::new`], with the delegation token of that id.
     pub(crate) fn with_token(hash: Hash, id: &str, password: &str, nonce: &str) -> (Self, Vec<u8>) {
         let bare = format!("n={},r={nonce},{TOKEN}", escape(id));
         Self::begin(hash, password, nonce, bare)
@@ -45,17 +45,17 @@ impl ClientFirst {
     }
 
     /// Proves the password.
-    pub(crate) fn answer(self, message: &[u8]) -> Result<(ClientFinal, Vec<u8>), Refused> {
-        let challenge = Challenge::read(message)?;
+    pub(crate) fn answer(self, message: &[u8]) -> Result<(ScramClientFinal, Vec<u8>), SaslError> {
+        let challenge = ServerFirstMessage::read(message)?;
         let own = challenge.nonce.strip_prefix(&*self.nonce);
         if own.is_none_or(str::is_empty) {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "SCRAM: the server's nonce does not match the client's",
             ));
         }
         // With fewer, an impostor could guess the password from the proof.
         if !(ITERATIONS_MIN..=ITERATIONS_MAX).contains(&challenge.iterations) {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "SCRAM: the server's iteration count is outside the allowed range",
             ));
         }
@@ -68,7 +68,7 @@ impl ClientFirst {
         let signature = hash.hmac(&hash.digest(&client_key), exchanged.as_bytes());
         let proof = encode(&xor(&client_key, &signature));
         let server_key = hash.hmac(&salted, b"Server Key");
-        let state = ClientFinal {
+        let state = ScramClientFinal {
             expected: hash.hmac(&server_key, exchanged.as_bytes()),
         };
         Ok((state, format!("{without_proof},p={proof}").into_bytes()))
@@ -76,26 +76,26 @@ impl ClientFirst {
 }
 
 /// Has proved the password, and waits for the server's proof.
-pub(crate) struct ClientFinal {
+pub(crate) struct ScramClientFinal {
     expected: Vec<u8>,
 }
 
-impl ClientFinal {
+impl ScramClientFinal {
     /// Checks that the server knows the user, too.
-    pub(crate) fn check(&self, message: &[u8]) -> Result<(), Refused> {
+    pub(crate) fn check(&self, message: &[u8]) -> Result<(), SaslError> {
         let text = text(message)?;
         if text.starts_with("e=") {
-            return Err(Refused::Invalid);
+            return Err(SaslError::Invalid);
         }
         let signature = text.strip_prefix("v=");
         // Extensions may follow.
         let signature = signature.and_then(|it| decode(it.split(',').next()?));
-        let signature = signature.ok_or(Refused::Malformed(
+        let signature = signature.ok_or(SaslError::Malformed(
             "SCRAM: the server's final message is malformed",
         ))?;
         match bool::from(signature.ct_eq(&self.expected)) {
             true => Ok(()),
-            false => Err(Refused::Impostor),
+            false => Err(SaslError::Impostor),
         }
     }
 }

@@ -15,7 +15,7 @@ pub const ITERATIONS_MAX: u32 = 16384;
 
 /// The keys that follow from a password. None of them lets a client log in.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Credential {
+pub struct StoredScramCredential {
     /// Random bytes that went into the keys.
     pub salt: Vec<u8>,
     /// How often the password was hashed.
@@ -26,7 +26,7 @@ pub struct Credential {
     pub server_key: Vec<u8>,
 }
 
-impl Credential {
+impl StoredScramCredential {
     /// The keys of a password.
     #[must_use]
     pub fn new(hash: Hash, password: &str, salt: Vec<u8>, iterations: u32) -> Self {
@@ -54,7 +54,7 @@ impl Credential {
     /// Keys that no password has, for a user that does not exist: their login goes on and fails as with a wrong
     /// password. The same user has the same salt as long as `secret` stays.
     #[must_use]
-    pub fn made_up(hash: Hash, user: &str, secret: &[u8]) -> Self {
+    pub fn decoy(hash: Hash, user: &str, secret: &[u8]) -> Self {
         let seed = hash.hmac(secret, user.as_bytes());
         let stored_key = hash.hmac(secret, &seed);
         Self {
@@ -87,7 +87,7 @@ pub fn salt(seed: &[u8]) -> Vec<u8> {
 const SALT_BYTES: usize = 26;
 
 /// Prints no keys.
-impl fmt::Debug for Credential {
+impl fmt::Debug for StoredScramCredential {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Credential({} iterations)", self.iterations)
     }

@@ -3,13 +3,13 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::sasl::Refused;
+use crate::sasl::SaslError;
 
 /// What a client adds to its first message that logs in with a delegation token.
 pub(super) const TOKEN: &str = "tokenauth=true";
 
 /// The first message of a client: `n,[a=USER],n=USER,r=NONCE[,extension=…]`.
-pub(super) struct First<'m> {
+pub(super) struct ClientFirstMessage<'m> {
     /// Everything before the bare message. The client repeats it in its final message.
     pub(super) header: &'m str,
     pub(super) bare: &'m str,
@@ -19,15 +19,15 @@ pub(super) struct First<'m> {
     pub(super) is_token: bool,
 }
 
-impl<'m> First<'m> {
-    pub(super) fn read(message: &'m [u8]) -> Result<Self, Refused> {
-        const WRONG: Refused = Refused::Malformed("SCRAM: the first message is malformed");
+impl<'m> ClientFirstMessage<'m> {
+    pub(super) fn read(message: &'m [u8]) -> Result<Self, SaslError> {
+        const WRONG: SaslError = SaslError::Malformed("SCRAM: the first message is malformed");
         let text = text(message)?;
         let (binding, rest) = text.split_once(',').ok_or(WRONG)?;
         let (acts_as, bare) = rest.split_once(',').ok_or(WRONG)?;
         // `y`: the client could bind the login to TLS, if this server could.
         if !matches!(binding, "n" | "y") {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "SCRAM: channel binding is not supported",
             ));
         }
@@ -43,7 +43,7 @@ impl<'m> First<'m> {
         if !acts_as.is_empty() {
             let acts_as = attribute(Some(acts_as), "a=").and_then(unescape);
             if acts_as.ok_or(WRONG)? != user {
-                return Err(Refused::Malformed(
+                return Err(SaslError::Malformed(
                     "SCRAM: the authorization ID must match the user name",
                 ));
             }
@@ -59,16 +59,17 @@ impl<'m> First<'m> {
 }
 
 /// The first message of a server: `r=NONCE,s=SALT,i=ITERATIONS`.
-pub(super) struct Challenge<'m> {
+pub(super) struct ServerFirstMessage<'m> {
     pub(super) text: &'m str,
     pub(super) nonce: &'m str,
     pub(super) salt: Vec<u8>,
     pub(super) iterations: u32,
 }
 
-impl<'m> Challenge<'m> {
-    pub(super) fn read(message: &'m [u8]) -> Result<Self, Refused> {
-        const WRONG: Refused = Refused::Malformed("SCRAM: the server's first message is malformed");
+impl<'m> ServerFirstMessage<'m> {
+    pub(super) fn read(message: &'m [u8]) -> Result<Self, SaslError> {
+        const WRONG: SaslError =
+            SaslError::Malformed("SCRAM: the server's first message is malformed");
         let text = text(message)?;
         let mut attributes = text.split(',');
         let nonce = attribute(attributes.next(), "r=").ok_or(WRONG)?;
@@ -86,16 +87,16 @@ impl<'m> Challenge<'m> {
 }
 
 /// The final message of a client: `c=HEADER,r=NONCE[,extension=…],p=PROOF`.
-pub(super) struct Final<'m> {
+pub(super) struct ClientFinalMessage<'m> {
     pub(super) without_proof: &'m str,
     pub(super) header: Vec<u8>,
     pub(super) nonce: &'m str,
     pub(super) proof: Vec<u8>,
 }
 
-impl<'m> Final<'m> {
-    pub(super) fn read(message: &'m [u8]) -> Result<Self, Refused> {
-        const WRONG: Refused = Refused::Malformed("SCRAM: the final message is malformed");
+impl<'m> ClientFinalMessage<'m> {
+    pub(super) fn read(message: &'m [u8]) -> Result<Self, SaslError> {
+        const WRONG: SaslError = SaslError::Malformed("SCRAM: the final message is malformed");
         let text = text(message)?;
         let (without_proof, proof) = text.rsplit_once(",p=").ok_or(WRONG)?;
         let mut attributes = without_proof.split(',');
@@ -110,8 +111,8 @@ impl<'m> Final<'m> {
     }
 }
 
-pub(super) fn text(message: &[u8]) -> Result<&str, Refused> {
-    std::str::from_utf8(message).map_err(|_error| Refused::Malformed("SCRAM: not UTF-8"))
+pub(super) fn text(message: &[u8]) -> Result<&str, SaslError> {
+    std::str::from_utf8(message).map_err(|_error| SaslError::Malformed("SCRAM: not UTF-8"))
 }
 
 fn attribute<'m>(text: Option<&'m str>, name: &str) -> Option<&'m str> {
@@ -176,12 +177,15 @@ mod tests {
             "n,,m=x,n=a,r=x",
             "n,x,n=a,r=x",
         ] {
-            assert!(First::read(wrong.as_bytes()).is_err(), "{wrong}");
+            assert!(
+                ClientFirstMessage::read(wrong.as_bytes()).is_err(),
+                "{wrong}"
+            );
         }
-        let is_token = |text: &str| First::read(text.as_bytes()).map(|it| it.is_token);
+        let is_token = |text: &str| ClientFirstMessage::read(text.as_bytes()).map(|it| it.is_token);
         assert_eq!(is_token("n,a=a,n=a,r=x,tokenauth=true"), Ok(true));
         assert_eq!(is_token("n,,n=tokenauth=3Dtrue,r=x"), Ok(false));
-        assert!(First::read(&[0xff]).is_err());
+        assert!(ClientFirstMessage::read(&[0xff]).is_err());
         for wrong in [
             "",
             "r=a",
@@ -189,7 +193,10 @@ mod tests {
             "r=a,s=QQ==,i=-1",
             "r=a,s=QQ==,i=99999999999",
         ] {
-            assert!(Challenge::read(wrong.as_bytes()).is_err(), "{wrong}");
+            assert!(
+                ServerFirstMessage::read(wrong.as_bytes()).is_err(),
+                "{wrong}"
+            );
         }
         for wrong in [
             "",
@@ -198,7 +205,10 @@ mod tests {
             "r=x,c=biws,p=QQ==",
             "c=biws,r=x,p=!",
         ] {
-            assert!(Final::read(wrong.as_bytes()).is_err(), "{wrong}");
+            assert!(
+                ClientFinalMessage::read(wrong.as_bytes()).is_err(),
+                "{wrong}"
+            );
         }
     }
 }

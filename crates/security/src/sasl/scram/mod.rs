@@ -13,10 +13,10 @@ mod credential;
 mod messages;
 mod server;
 
-pub use credential::{Credential, ITERATIONS_MAX, ITERATIONS_MIN, salt};
+pub use credential::{ITERATIONS_MAX, ITERATIONS_MIN, StoredScramCredential, salt};
 
-pub(super) use client::{ClientFinal, ClientFirst};
-pub(super) use server::{ServerFinal, ServerFirst};
+pub(super) use client::{ScramClientFinal, ScramClientFirst};
+pub(super) use server::{ScramServerFinal, ScramServerFirst};
 
 #[cfg(test)]
 mod tests;

@@ -2,31 +2,31 @@
 
 use subtle::ConstantTimeEq as _;
 
-use super::Credential;
-use super::messages::{Final, First, encode};
-use crate::sasl::{Hash, Refused};
+use super::StoredScramCredential;
+use super::messages::{ClientFinalMessage, ClientFirstMessage, encode};
+use crate::sasl::{Hash, SaslError};
 
 /// Waits for a client's first message.
 #[derive(Debug)]
-pub(crate) struct ServerFirst {
+pub(crate) struct ScramServerFirst {
     pub(crate) hash: Hash,
     /// Random, and never used twice. Without a comma.
     pub(crate) nonce: String,
 }
 
-impl ServerFirst {
+impl ScramServerFirst {
     /// Answers with the salt of a password: that of the user, or of the delegation token, of that name.
     pub(crate) fn answer(
         self,
         message: &[u8],
-        credential: impl FnOnce(&str, bool) -> Credential,
-    ) -> Result<(ServerFinal, Vec<u8>), Refused> {
-        let first = First::read(message)?;
+        credential: impl FnOnce(&str, bool) -> StoredScramCredential,
+    ) -> Result<(ScramServerFinal, Vec<u8>), SaslError> {
+        let first = ClientFirstMessage::read(message)?;
         let credential = credential(&first.user, first.is_token);
         let nonce = format!("{}{}", first.nonce, self.nonce);
         let (salt, iterations) = (encode(&credential.salt), credential.iterations);
         let answer = format!("r={nonce},s={salt},i={iterations}");
-        let state = ServerFinal {
+        let state = ScramServerFinal {
             hash: self.hash,
             exchanged: format!("{},{answer}", first.bare),
             header: first.header.as_bytes().to_vec(),
@@ -40,22 +40,22 @@ impl ServerFirst {
 
 /// Waits for a client's proof.
 #[derive(Debug)]
-pub(crate) struct ServerFinal {
+pub(crate) struct ScramServerFinal {
     hash: Hash,
     user: String,
     nonce: String,
     header: Vec<u8>,
     /// The first messages of both ends.
     exchanged: String,
-    credential: Credential,
+    credential: StoredScramCredential,
 }
 
-impl ServerFinal {
+impl ScramServerFinal {
     /// Checks the proof. Returns the user, and the proof that this server knows them.
-    pub(crate) fn answer(self, message: &[u8]) -> Result<(String, Vec<u8>), Refused> {
-        let last = Final::read(message)?;
+    pub(crate) fn answer(self, message: &[u8]) -> Result<(String, Vec<u8>), SaslError> {
+        let last = ClientFinalMessage::read(message)?;
         if last.header != self.header || last.nonce != self.nonce {
-            return Err(Refused::Malformed(
+            return Err(SaslError::Malformed(
                 "SCRAM: the final message has an invalid nonce; librdkafka before 2.6.1 sends an \
                  invalid nonce and must be upgraded",
             ));
@@ -64,12 +64,12 @@ impl ServerFinal {
         let hash = self.hash;
         let signature = hash.hmac(&self.credential.stored_key, exchanged.as_bytes());
         if last.proof.len() != signature.len() {
-            return Err(Refused::Invalid);
+            return Err(SaslError::Invalid);
         }
         let client_key = xor(&last.proof, &signature);
         let is_right = hash.digest(&client_key).ct_eq(&self.credential.stored_key);
         if !bool::from(is_right) {
-            return Err(Refused::Invalid);
+            return Err(SaslError::Invalid);
         }
         let own = hash.hmac(&self.credential.server_key, exchanged.as_bytes());
         Ok((self.user, format!("v={}", encode(&own)).into_bytes()))

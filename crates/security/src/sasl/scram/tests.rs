@@ -1,18 +1,19 @@
 use super::*;
-use crate::sasl::{Hash, Refused};
+use crate::sasl::{Hash, SaslError};
 
-fn credential(hash: Hash) -> Credential {
-    Credential::new(hash, "pencil", b"salt".to_vec(), ITERATIONS_MIN)
+fn credential(hash: Hash) -> StoredScramCredential {
+    StoredScramCredential::new(hash, "pencil", b"salt".to_vec(), ITERATIONS_MIN)
 }
 
 /// The example of RFC 7677.
 #[test]
 fn the_example_of_the_standard_is_reproduced() {
     let salt = messages::decode("W22ZaJ0SNY7soEsUEjb6gQ==").expect("base64");
-    let known = Credential::new(Hash::Sha256, "pencil", salt, 4096);
-    let (client, first) = ClientFirst::new(Hash::Sha256, "user", "pencil", "rOprNGfwEbeRWgbNEkqO");
+    let known = StoredScramCredential::new(Hash::Sha256, "pencil", salt, 4096);
+    let (client, first) =
+        ScramClientFirst::new(Hash::Sha256, "user", "pencil", "rOprNGfwEbeRWgbNEkqO");
     assert_eq!(first, b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
-    let server = ServerFirst {
+    let server = ScramServerFirst {
         hash: Hash::Sha256,
         nonce: "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0".to_owned(),
     };
@@ -32,10 +33,10 @@ fn the_example_of_the_standard_is_reproduced() {
     assert_eq!(client.check(&signature), Ok(()));
 }
 
-fn log_in(password: &str, known: Credential) -> Result<String, Refused> {
+fn log_in(password: &str, known: StoredScramCredential) -> Result<String, SaslError> {
     let hash = Hash::Sha512;
-    let (client, first) = ClientFirst::new(hash, "a,b=c", password, "one");
-    let server = ServerFirst {
+    let (client, first) = ScramClientFirst::new(hash, "a,b=c", password, "one");
+    let server = ScramServerFirst {
         hash,
         nonce: "two".to_owned(),
     };
@@ -53,13 +54,13 @@ fn a_wrong_password_and_an_unknown_user_fail_alike() {
     );
     assert_eq!(
         log_in("pen", credential(Hash::Sha512)),
-        Err(Refused::Invalid)
+        Err(SaslError::Invalid)
     );
-    let unknown = Credential::made_up(Hash::Sha512, "a,b=c", b"secret");
-    assert_eq!(log_in("pencil", unknown.clone()), Err(Refused::Invalid));
+    let unknown = StoredScramCredential::decoy(Hash::Sha512, "a,b=c", b"secret");
+    assert_eq!(log_in("pencil", unknown.clone()), Err(SaslError::Invalid));
     assert_eq!(
         unknown,
-        Credential::made_up(Hash::Sha512, "a,b=c", b"secret")
+        StoredScramCredential::decoy(Hash::Sha512, "a,b=c", b"secret")
     );
     assert!(credential(Hash::Sha512).is_of(Hash::Sha512, "pencil"));
     assert!(!credential(Hash::Sha512).is_of(Hash::Sha512, "pen"));
@@ -67,14 +68,14 @@ fn a_wrong_password_and_an_unknown_user_fail_alike() {
 
 #[test]
 fn a_server_that_does_not_know_the_password_is_found_out() {
-    let (client, _) = ClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
+    let (client, _) = ScramClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
     let (client, _) = client.answer(b"r=onetwo,s=QQ==,i=4096").expect("answered");
-    assert_eq!(client.check(b"v=QQ=="), Err(Refused::Impostor));
-    assert_eq!(client.check(b"e=other-error"), Err(Refused::Invalid));
-    let (client, _) = ClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
+    assert_eq!(client.check(b"v=QQ=="), Err(SaslError::Impostor));
+    assert_eq!(client.check(b"e=other-error"), Err(SaslError::Invalid));
+    let (client, _) = ScramClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
     assert!(client.answer(b"r=onetwo,s=QQ==,i=4000000000").is_err());
-    let (client, _) = ClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
+    let (client, _) = ScramClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
     assert!(client.answer(b"r=onetwo,s=QQ==,i=4095").is_err());
-    let (client, _) = ClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
+    let (client, _) = ScramClientFirst::new(Hash::Sha256, "alice", "pencil", "one");
     assert!(client.answer(b"r=one,s=QQ==,i=4096").is_err());
 }

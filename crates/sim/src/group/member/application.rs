@@ -9,9 +9,9 @@ use types::PartitionIndex;
 use crate::client::node_of;
 use crate::group::{classic, modern};
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// The application comes for records, and follows what the group says. Whether it has asked something.
     pub(super) fn application(&mut self, number: u32) -> bool {
         let now = self.now;

@@ -7,27 +7,27 @@ use client::group::member::{Interest, Step};
 use types::PartitionIndex;
 
 use super::talk::question;
-use super::{Member, PATIENCE, What};
+use super::{GroupRequestKind, REQUEST_TIMEOUT, SimGroupMember};
 use crate::client::node_of;
-use crate::draw::ms;
-use crate::event::Event;
+use crate::event::SimEvent;
 use crate::group::{FIRST_MEMBER, READ, READ_PARTITIONS, classic, coordinator, group_name, modern};
 use crate::plan::{FAULTS_END, MemberPlan, topic_name};
+use crate::random::ms;
 use crate::say;
-use crate::world::World;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// All members begin.
     pub fn start_members(&mut self) {
         let plans = self.plan.groups.as_ref().map(|it| it.members.clone());
         for (number, plan) in (FIRST_MEMBER..).zip(plans.unwrap_or_default()) {
             let member = self.new_member(number, plan, 0);
             self.groups.members.insert(number, member);
-            self.queue.push(ms(1700), Event::Client(number));
+            self.queue.push(ms(1700), SimEvent::Client(number));
         }
     }
 
-    fn new_member(&self, number: u32, plan: MemberPlan, life: u32) -> Member {
+    fn new_member(&self, number: u32, plan: MemberPlan, life: u32) -> SimGroupMember {
         let id = match plan.is_modern {
             true => format!("m{number}-{life}"),
             false => String::new(),
@@ -52,14 +52,14 @@ impl World {
         };
         let topics = BTreeSet::from([topic_name(READ).into()]);
         machine.on_interest(self.now, Interest::Names(topics));
-        Member {
+        SimGroupMember {
             life,
-            ..Member::new(plan, machine, id)
+            ..SimGroupMember::new(plan, machine, id)
         }
     }
 
     /// The member of that number.
-    pub fn member(&mut self, number: u32) -> &mut Member {
+    pub fn member(&mut self, number: u32) -> &mut SimGroupMember {
         self.groups
             .members
             .get_mut(&number)
@@ -69,7 +69,7 @@ impl World {
     /// A member looks around.
     pub fn on_member(&mut self, number: u32) {
         let pause = self.draw.duration(ms(10), ms(100));
-        self.queue.push(self.now + pause, Event::Client(number));
+        self.queue.push(self.now + pause, SimEvent::Client(number));
         self.trouble(number);
         let now = self.now;
         let member = self.member(number);
@@ -77,10 +77,10 @@ impl World {
             return;
         }
         if let Some(asked) = &member.asked {
-            if now.saturating_sub(asked.sent_at) < asked.patience {
+            if now.saturating_sub(asked.sent_at) < asked.timeout {
                 return;
             }
-            let is_about_membership = matches!(asked.what, What::Membership);
+            let is_about_membership = matches!(asked.what, GroupRequestKind::Membership);
             member.asked = None;
             member.coordinator = None;
             if is_about_membership {
@@ -150,7 +150,13 @@ impl World {
         member.machine.leave("its process ends");
         if let Step::Send(said) = member.machine.step(now) {
             let (version, request) = question(*said);
-            self.ask_group(number, version, request, What::Membership, PATIENCE);
+            self.ask_group(
+                number,
+                version,
+                request,
+                GroupRequestKind::Membership,
+                REQUEST_TIMEOUT,
+            );
         }
     }
 
@@ -159,7 +165,7 @@ impl World {
         let (plan, life) = (member.plan, member.life + 1);
         let (silent_until, newest_question) = (member.silent_until, member.newest_question);
         let fresh = self.new_member(number, plan, life);
-        *self.member(number) = Member {
+        *self.member(number) = SimGroupMember {
             silent_until,
             newest_question,
             ..fresh
@@ -193,7 +199,7 @@ impl World {
             if !owned.iter().copied().eq(0..READ_PARTITIONS) {
                 return Some(format!("group {group}: {owned:?} are owned"));
             }
-            let idle = |(_, member): &(&u32, &Member)| {
+            let idle = |(_, member): &(&u32, &SimGroupMember)| {
                 !member.owned.is_empty() && !member.has_committed_after
             };
             if let Some((number, member)) = members().find(idle) {

@@ -6,18 +6,18 @@ use std::time::Duration;
 use client::group::member::{
     Request as Said, Response, Step, TopicFacts, Topics, is_about_coordinator,
 };
-use coordinator::{GroupResponse, Request};
+use coordinator::{GroupRequest, GroupResponse};
 use types::{ErrorCode, NodeId, Uuid};
 
-use super::{Asked, PATIENCE, PATIENCE_WITH_OTHERS, What};
+use super::{Asked, GroupRequestKind, REBALANCE_TIMEOUT, REQUEST_TIMEOUT};
 use crate::client::node_of;
 use crate::group::{READ, READ_PARTITIONS, coordinator};
-use crate::message::Question;
-use crate::message::{Key, Message};
+use crate::message::SimGroupRequest;
+use crate::message::{SimMessage, SimPartitionKey};
 use crate::plan::topic_name;
-use crate::world::World;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// The member says what it has to say. Whether there was anything.
     pub(super) fn speak(&mut self, number: u32) -> bool {
         self.tell_topics(number);
@@ -26,12 +26,18 @@ impl World {
         let Step::Send(said) = member.machine.step(now) else {
             return false;
         };
-        let patience = match &*said {
-            Said::Join(_) | Said::Sync(_) => PATIENCE_WITH_OTHERS,
-            _ => PATIENCE,
+        let timeout = match &*said {
+            Said::Join(_) | Said::Sync(_) => REBALANCE_TIMEOUT,
+            _ => REQUEST_TIMEOUT,
         };
         let (version, request) = question(*said);
-        self.ask_group(number, version, request, What::Membership, patience);
+        self.ask_group(
+            number,
+            version,
+            request,
+            GroupRequestKind::Membership,
+            timeout,
+        );
         let member = self.member(number);
         if member.asked.is_none() {
             // The coordinator is not known.
@@ -67,9 +73,9 @@ impl World {
         &mut self,
         number: u32,
         version: i16,
-        request: Request,
-        what: What,
-        patience: Duration,
+        request: GroupRequest,
+        what: GroupRequestKind,
+        timeout: Duration,
     ) {
         let Some((key, leader)) = self.find_coordinator(number) else {
             return;
@@ -82,25 +88,30 @@ impl World {
         let asked = Asked {
             number: question,
             sent_at,
-            patience,
+            timeout,
             what,
             identity: member.identity(),
             group_life,
         };
         member.asked = Some(asked);
         member.newest_question = question;
-        let question = Question {
+        let question = SimGroupRequest {
             number: question,
             key,
             client_id: format!("c{number}"),
             version,
             request: Box::new(request),
         };
-        self.send(node_of(number), leader, None, Message::AskGroup(question));
+        self.send(
+            node_of(number),
+            leader,
+            None,
+            SimMessage::AskGroup(question),
+        );
     }
 
     /// As some broker says; never back to an older leader.
-    fn find_coordinator(&mut self, number: u32) -> Option<(Key, NodeId)> {
+    fn find_coordinator(&mut self, number: u32) -> Option<(SimPartitionKey, NodeId)> {
         if let Some(known) = self.member(number).coordinator {
             return Some(known);
         }
@@ -121,7 +132,7 @@ impl World {
 
     /// The partition of the log that a member's group belongs to.
     #[must_use]
-    pub fn key_of(&self, group: u8) -> Option<Key> {
+    pub fn key_of(&self, group: u8) -> Option<SimPartitionKey> {
         coordinator(&self.truth.newest, group).map(|(key, _)| key)
     }
 
@@ -144,7 +155,7 @@ impl World {
         }
         match (asked.what, answer) {
             (
-                What::Commit {
+                GroupRequestKind::Commit {
                     partition,
                     offset,
                     epoch,
@@ -162,7 +173,7 @@ impl World {
                     member.machine.on_disowned(now, &asked.identity);
                 }
             }
-            (What::Fetch { partition, floor }, GroupResponse::OffsetFetch(answer)) => {
+            (GroupRequestKind::Fetch { partition, floor }, GroupResponse::OffsetFetch(answer)) => {
                 let topic = answer.topics.first();
                 let found = topic.and_then(|topic| topic.partitions.first());
                 if let Some(found) = found.filter(|_| answer.error_code == 0) {
@@ -171,7 +182,7 @@ impl World {
                     self.check_fetched(group, partition, offset, floor);
                 }
             }
-            (What::Membership, answer) => {
+            (GroupRequestKind::Membership, answer) => {
                 self.member(member_number).group_life = asked.group_life;
                 let (code, is_sync) = (code_of(&answer), matches!(answer, GroupResponse::Sync(_)));
                 if let GroupResponse::ConsumerHeartbeat(answer) = &answer
@@ -195,7 +206,7 @@ impl World {
                     self.note_given(member_number, generation, given);
                 }
             }
-            (What::Commit { .. } | What::Fetch { .. }, _) => {}
+            (GroupRequestKind::Commit { .. } | GroupRequestKind::Fetch { .. }, _) => {}
         }
     }
 }
@@ -228,17 +239,17 @@ fn code_of(answer: &GroupResponse) -> i16 {
 }
 
 /// What a member says, as the group hears it, and in which version.
-pub(super) fn question(said: Said) -> (i16, Request) {
+pub(super) fn question(said: Said) -> (i16, GroupRequest) {
     match said {
-        Said::Join(request) => (9, Request::Join(request)),
-        Said::Sync(request) => (5, Request::Sync(request)),
-        Said::Heartbeat(request) => (4, Request::Heartbeat(request)),
+        Said::Join(request) => (9, GroupRequest::Join(request)),
+        Said::Sync(request) => (5, GroupRequest::Sync(request)),
+        Said::Heartbeat(request) => (4, GroupRequest::Heartbeat(request)),
         Said::Leave(mut request) => {
             // This version names members in a list.
             request.member_id = protocol::Str::new();
-            (5, Request::Leave(request))
+            (5, GroupRequest::Leave(request))
         }
-        Said::Modern(request) => (1, Request::ConsumerHeartbeat(request)),
+        Said::Modern(request) => (1, GroupRequest::ConsumerHeartbeat(request)),
     }
 }
 

@@ -5,19 +5,19 @@
 use coordinator::transaction::TransactionVersion;
 use types::NodeId;
 
-use crate::invariants::ledger::Written;
-use crate::mutant::{self, Glue};
-use crate::transaction::call::{Content, Write};
-use crate::world::World;
+use crate::invariants::ledger::LedgerWrite;
+use crate::mutant::{self, ModelMutant};
+use crate::transaction::call::{SimTxnContent, SimTxnWrite};
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// Whether an `EndTxn` of that transaction arrives after the next one has begun.
     #[must_use]
     pub fn is_late_end(&self, number: usize) -> bool {
         let transaction = &self.truth.ledger.transactions[number];
         transaction.protocol == TransactionVersion::V1
             && transaction.has_successor
-            && !mutant::is(Glue::LateEndOfFirstProtocol)
+            && !mutant::is(ModelMutant::LateEndOfFirstProtocol)
     }
 
     /// Whether a `TxnOffsetCommit` would be appended after its producer has asked to end that transaction.
@@ -26,19 +26,19 @@ impl World {
         let transaction = &self.truth.ledger.transactions[number];
         transaction.protocol == TransactionVersion::V1
             && transaction.asked.is_some()
-            && !mutant::is(Glue::LateOffsetsOfFirstProtocol)
+            && !mutant::is(ModelMutant::LateOffsetsOfFirstProtocol)
     }
 
     /// Whether this is a copy of a record whose transaction has ended, and the leader has forgotten the producer's
     /// sequences: they have expired, or it copied the log after their records were deleted.
-    pub fn is_forgotten_repeat(&mut self, id: NodeId, write: &Write) -> bool {
-        let Content::Record(value, _) = write.content else {
+    pub fn is_forgotten_repeat(&mut self, id: NodeId, write: &SimTxnWrite) -> bool {
+        let SimTxnContent::Record(value, _) = write.content else {
             return false;
         };
         let decided = &self.truth.ledger.transactions[write.transaction].decided;
         if write.protocol != TransactionVersion::V1
-            || !decided.contains(&(write.key, Written::Record(value)))
-            || mutant::is(Glue::LateRecordOfFirstProtocol)
+            || !decided.contains(&(write.key, LedgerWrite::Record(value)))
+            || mutant::is(ModelMutant::LateRecordOfFirstProtocol)
         {
             return false;
         }

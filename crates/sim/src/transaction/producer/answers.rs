@@ -1,23 +1,23 @@
 //! What a producer makes of the answers to its calls.
 
-use coordinator::transaction::{Request, TransactionResponse, TransactionVersion};
+use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
 use protocol::records::Outcome;
 use types::{ErrorCode, ProducerIdAndEpoch};
 
 use crate::client::{LAST_RECORD, node_of};
-use crate::draw::ms;
+use crate::random::ms;
 use crate::say;
-use crate::transaction::call::{Call, Reply};
-use crate::transaction::state::Stage;
-use crate::world::World;
+use crate::transaction::call::{SimTxnRequest, SimTxnResponse};
+use crate::transaction::state::SimProducerStage;
+use crate::world::SimWorld;
 
-impl World {
+impl SimWorld {
     /// The answer to the copy of that number arrives. Only the newest copy's connection is still open.
     pub(in crate::transaction) fn on_producer_reply(
         &mut self,
         number: u32,
         copy: u64,
-        reply: Reply,
+        reply: SimTxnResponse,
     ) {
         let now = self.now;
         let producer = self.producer(number);
@@ -29,8 +29,8 @@ impl World {
             return;
         };
         let code = match &reply {
-            Reply::Codes(codes) => codes[0],
-            Reply::Coordinated(TransactionResponse::Refused(code)) => *code,
+            SimTxnResponse::Codes(codes) => codes[0],
+            SimTxnResponse::Coordinated(TransactionResponse::Refused(code)) => *code,
             _ => ErrorCode::None,
         };
         // By then every broker knows every topic, so this one was deleted.
@@ -43,29 +43,31 @@ impl World {
         say!(self, node_of(number), "hears {reply:?} to {call:?}");
         match (call, reply) {
             (
-                Call::Coordinate { request, .. },
-                Reply::Coordinated(TransactionResponse::Producer(next)),
+                SimTxnRequest::Coordinate { request, .. },
+                SimTxnResponse::Coordinated(TransactionResponse::Producer(next)),
             ) => match request {
-                Request::End { outcome, .. } => self.on_ended(number, outcome, next),
+                TransactionRequest::End { outcome, .. } => self.on_ended(number, outcome, next),
                 _ => self.on_initialised(number, next),
             },
-            (Call::Position { .. }, Reply::Position(offset)) => {
+            (SimTxnRequest::Position { .. }, SimTxnResponse::Position(offset)) => {
                 self.producer(number).position = Some(offset.max(0));
             }
-            (Call::Write(write), _) if code == ErrorCode::None => {
+            (SimTxnRequest::Write(write), _) if code == ErrorCode::None => {
                 self.truth.ledger.on_acked(&write);
             }
             _ if code == ErrorCode::None => {}
-            (Call::Coordinate { request, .. }, _) => match request {
-                Request::Init { .. } => self.end_producer(number),
+            (SimTxnRequest::Coordinate { request, .. }, _) => match request {
+                TransactionRequest::Init { .. } => self.end_producer(number),
                 // It asks for a new epoch, which it gets unless it was replaced.
-                Request::End { .. } => self.producer(number).stage = Stage::New,
+                TransactionRequest::End { .. } => {
+                    self.producer(number).stage = SimProducerStage::New;
+                }
                 _ => self.give_up(number),
             },
             _ => self.give_up(number),
         }
         // Some begin the next transaction at once, which meets the markers of this one.
-        if matches!(self.producer(number).stage, Stage::Open(_)) || self.draw.one_in(3) {
+        if matches!(self.producer(number).stage, SimProducerStage::Open(_)) || self.draw.one_in(3) {
             self.advance(number);
         }
     }
@@ -75,7 +77,7 @@ impl World {
         producer.current = Some(next);
         producer.sequences.clear();
         producer.position = None;
-        producer.stage = Stage::Idle;
+        producer.stage = SimProducerStage::Idle;
         let id = producer.id;
         self.truth.on_initialised(id, number, next);
     }
@@ -84,7 +86,9 @@ impl World {
         // As after a rebalance.
         let forgets_position = self.draw.one_in(3);
         let producer = self.producer(number);
-        let Stage::Open(open) = std::mem::replace(&mut producer.stage, Stage::Idle) else {
+        let SimProducerStage::Open(open) =
+            std::mem::replace(&mut producer.stage, SimProducerStage::Idle)
+        else {
             return;
         };
         if producer.protocol == Some(TransactionVersion::V2) {
@@ -92,7 +96,7 @@ impl World {
             producer.sequences.clear();
         } else if open.has_failed {
             // It does not know which sequences were used (KIP-360).
-            producer.stage = Stage::New;
+            producer.stage = SimProducerStage::New;
         }
         let is_known = outcome == Outcome::Commit && !forgets_position;
         producer.position = open.position.filter(|_| is_known);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use coordinator::transaction::{Request, TransactionVersion};
+use coordinator::transaction::{TransactionRequest, TransactionVersion};
 use metadata::TopicImage;
 use protocol::records::Outcome;
 use types::{Offset, TopicPartition};
@@ -11,19 +11,19 @@ use types::{Offset, TopicPartition};
 use super::coordinate;
 use crate::client::node_of;
 use crate::group::{OFFSETS, READ};
-use crate::message::Key;
-use crate::mutant::{self, Glue};
+use crate::message::SimPartitionKey;
+use crate::mutant::{self, ModelMutant};
 use crate::plan::topic_number;
 use crate::say;
-use crate::transaction::call::{Call, Content, Write};
-use crate::transaction::state::{Open, Stage};
+use crate::transaction::call::{SimTxnContent, SimTxnRequest, SimTxnWrite};
+use crate::transaction::state::{SimOpenTransaction, SimProducerStage};
 use crate::transaction::{OUTPUT, TRANSACTIONS, key_in};
-use crate::world::World;
+use crate::world::SimWorld;
 
 /// Records have so many different keys.
 const KEYS: u8 = 6;
 
-impl World {
+impl SimWorld {
     pub(super) fn begin(&mut self, number: u32) -> Option<()> {
         let image = self.truth.newest.clone();
         let producer = self.producer(number);
@@ -38,7 +38,7 @@ impl World {
             .filter(|it| is_target(topic_number(it.name())));
         let topics = topics.filter(|it| from.is_some() || self.is_worth_writing(it));
         let keys = topics.flat_map(|it| it.partitions().map(|(index, _)| (it.id(), index)));
-        let keys: Vec<Key> = keys.collect();
+        let keys: Vec<SimPartitionKey> = keys.collect();
         let count = self.draw.between(1, 4);
         let mut todo = Vec::new();
         for _ in 0..count {
@@ -55,7 +55,7 @@ impl World {
             node_of(number),
             "begins transaction {transaction} as x{id} {current}, {protocol:?}, from {from:?}"
         );
-        self.producer(number).stage = Stage::Open(Open {
+        self.producer(number).stage = SimProducerStage::Open(SimOpenTransaction {
             number: transaction,
             todo,
             added: BTreeSet::new(),
@@ -74,7 +74,7 @@ impl World {
         let mut known = serving.map(|(_, it)| it.image.topic(topic.name()).map(TopicImage::id));
         known.clone().all(|id| id == Some(topic.id()))
             || known.any(|id| id.is_some_and(|id| id != topic.id()))
-            || mutant::is(Glue::TopicNameTakenOver)
+            || mutant::is(ModelMutant::TopicNameTakenOver)
     }
 
     /// All calls are answered: the next writes go to different partitions at once, or the transaction ends.
@@ -83,7 +83,7 @@ impl World {
         let producer = self.producer(number);
         let (id, current) = (producer.id, producer.current?);
         let protocol = producer.protocol?;
-        let Stage::Open(open) = &mut producer.stage else {
+        let SimProducerStage::Open(open) = &mut producer.stage else {
             return None;
         };
         let mut round = BTreeSet::new();
@@ -91,16 +91,16 @@ impl World {
         if count == 0 {
             return self.end(number);
         }
-        let new: Vec<Key> = round.difference(&open.added).copied().collect();
+        let new: Vec<SimPartitionKey> = round.difference(&open.added).copied().collect();
         if protocol == TransactionVersion::V1 && !new.is_empty() {
             open.added.extend(&new);
-            let name = |key: &Key| {
+            let name = |key: &SimPartitionKey| {
                 Some(TopicPartition::new(
                     &**image.topic_by_id(key.0)?.name(),
                     key.1,
                 ))
             };
-            let request = Request::Add {
+            let request = TransactionRequest::Add {
                 producer: current,
                 partitions: new.iter().filter_map(name).collect(),
                 protocol,
@@ -113,10 +113,10 @@ impl World {
         let (transaction, position) = (open.number, open.position);
         for key in round {
             let content = match position.filter(|_| key_in(&image, OFFSETS, id) == Some(key)) {
-                Some(position) => Content::Position(position),
+                Some(position) => SimTxnContent::Position(position),
                 None => self.new_record(number, key, transaction),
             };
-            let write = Write {
+            let write = SimTxnWrite {
                 key,
                 id,
                 producer: current,
@@ -124,12 +124,17 @@ impl World {
                 transaction,
                 content,
             };
-            self.producer(number).push(key, Call::Write(write));
+            self.producer(number).push(key, SimTxnRequest::Write(write));
         }
         Some(())
     }
 
-    fn new_record(&mut self, number: u32, key: Key, transaction: usize) -> Content {
+    fn new_record(
+        &mut self,
+        number: u32,
+        key: SimPartitionKey,
+        transaction: usize,
+    ) -> SimTxnContent {
         let value = self.clients.fresh_value();
         let name = u8::try_from(self.draw.below(KEYS.into())).unwrap_or(0);
         let entry = (Bytes::from(vec![name]), Some(Bytes::new()));
@@ -137,7 +142,7 @@ impl World {
         self.truth.ledger.on_record(value, transaction);
         let next = self.producer(number).sequences.entry(key).or_insert(0);
         *next += 1;
-        Content::Record(value, *next - 1)
+        SimTxnContent::Record(value, *next - 1)
     }
 
     fn end(&mut self, number: u32) -> Option<()> {
@@ -150,7 +155,7 @@ impl World {
         let key = key_in(&self.truth.newest, TRANSACTIONS, id)?;
         let aborts = self.draw.one_in(4);
         let producer = self.producer(number);
-        let Stage::Open(open) = &mut producer.stage else {
+        let SimProducerStage::Open(open) = &mut producer.stage else {
             return None;
         };
         open.is_ending = true;
@@ -158,7 +163,7 @@ impl World {
             true => Outcome::Abort,
             false => Outcome::Commit,
         };
-        let request = Request::End {
+        let request = TransactionRequest::End {
             producer: producer.current?,
             outcome,
             protocol: producer.protocol?,
@@ -172,7 +177,7 @@ impl World {
     /// The producer does not wait for its writes any more, and will abort. They may still arrive.
     pub(super) fn give_up(&mut self, number: u32) {
         let producer = self.producer(number);
-        if let Stage::Open(open) = &mut producer.stage
+        if let SimProducerStage::Open(open) = &mut producer.stage
             && !open.is_ending
         {
             open.has_failed = true;

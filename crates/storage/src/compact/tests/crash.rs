@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 
 use super::*;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 /// Two segments of records, and what is left of them after compaction.
 fn dirty() -> Bench {
@@ -29,7 +29,7 @@ fn no_leftovers(bench: &Bench) {
 }
 
 /// Lets call number `at` of a round fail. Returns whether there was such a call.
-fn fail_call(bench: &Bench, at: u64, fault: Fault) -> bool {
+fn fail_call(bench: &Bench, at: u64, fault: DiskFault) -> bool {
     bench.disk.plan(None, at, u64::MAX, fault);
     let result = bench.try_clean();
     let was_hit = bench.disk.planned_count() > 0 && result.is_err();
@@ -43,9 +43,9 @@ fn a_round_that_is_killed_at_any_call_leaves_the_old_log_or_the_new_one() {
     for at in 0.. {
         let mut bench = dirty();
         // Every later call fails too, because the process is gone.
-        let was_hit = fail_call(&bench, at, Fault::Killed);
+        let was_hit = fail_call(&bench, at, DiskFault::Killed);
         bench.disk.kill();
-        bench.reopen(Shutdown::Unclean);
+        bench.reopen(LastShutdown::Unclean);
         let rows = short(&bench.rows());
         assert!(rows == BEFORE || rows == AFTER, "call {at}: {rows}");
         no_leftovers(&bench);
@@ -66,9 +66,9 @@ fn a_power_cut_at_any_call_leaves_the_old_log_or_the_new_one() {
         let mut was_hit = false;
         for seed in [None, Some(1), Some(2), Some(3)] {
             let mut bench = dirty();
-            was_hit |= fail_call(&bench, at, Fault::Killed);
+            was_hit |= fail_call(&bench, at, DiskFault::Killed);
             bench.disk.crash(seed);
-            bench.reopen(Shutdown::PowerLoss);
+            bench.reopen(LastShutdown::PowerLoss);
             let rows = short(&bench.rows());
             assert!(rows == BEFORE || rows == AFTER, "call {at}: {rows}");
             no_leftovers(&bench);
@@ -88,16 +88,16 @@ fn a_killed_recovery_is_repeated() {
         // Killed with the new segment in `.swap` and half of the old ones removed.
         bench
             .disk
-            .plan(Some(Op::Names), 10, u64::MAX, Fault::Killed);
+            .plan(Some(DiskOperation::Names), 10, u64::MAX, DiskFault::Killed);
         assert!(bench.try_clean().is_err());
         bench.disk.kill();
         let point = bench.log.lock().recovery_point();
-        bench.disk.plan(None, at, u64::MAX, Fault::Killed);
+        bench.disk.plan(None, at, u64::MAX, DiskFault::Killed);
         let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
-        let opened = open(disk, clock, config, point, Shutdown::Unclean);
+        let opened = open(disk, clock, config, point, LastShutdown::Unclean);
         let is_done = opened.is_ok();
         bench.disk.kill();
-        bench.reopen(Shutdown::Unclean);
+        bench.reopen(LastShutdown::Unclean);
         let rows = short(&bench.rows());
         assert!(rows == BEFORE || rows == AFTER, "call {at}: {rows}");
         no_leftovers(&bench);
@@ -113,14 +113,14 @@ fn one_failing_call_is_survived_without_a_restart_or_takes_the_log_offline() {
         let mut bench = dirty();
         bench
             .disk
-            .plan(None, at, 1, Fault::Error(ErrorKind::StorageFull));
+            .plan(None, at, 1, DiskFault::Error(ErrorKind::StorageFull));
         let result = bench.try_clean();
         if bench.disk.planned_count() > 0 {
             break;
         }
         if bench.log.lock().is_offline() {
             bench.disk.kill();
-            bench.reopen(Shutdown::Unclean);
+            bench.reopen(LastShutdown::Unclean);
         } else if result.is_err() {
             assert_eq!(short(&bench.rows()), BEFORE, "call {at}");
             no_leftovers(&bench);
@@ -138,7 +138,7 @@ fn a_full_disk_stops_a_round_until_there_is_room() {
     let bench = dirty();
     bench.disk.set_capacity(Some(40));
     let error = bench.try_clean().unwrap_err();
-    assert!(matches!(&error, Stopped::Storage(error) if error.is_disk_full()));
+    assert!(matches!(&error, CleaningAborted::Storage(error) if error.is_disk_full()));
     no_leftovers(&bench);
     assert_eq!(short(&bench.rows()), BEFORE);
     bench.disk.set_capacity(None);
@@ -154,7 +154,7 @@ fn compaction_makes_room_where_records_find_none_but_leaves_half_of_that() {
     bench.disk.set_capacity(Some(CAPACITY_BYTES));
     bench.disk.leave_free(KEPT_BYTES / 2 + 10);
     let error = bench.try_clean().unwrap_err();
-    assert!(matches!(&error, Stopped::Storage(error) if error.is_disk_full()));
+    assert!(matches!(&error, CleaningAborted::Storage(error) if error.is_disk_full()));
     let space = bench.disk.space(Path::new(DIR)).unwrap();
     assert_eq!(space.usable_bytes, KEPT_BYTES / 2 + 10);
     no_leftovers(&bench);
@@ -173,14 +173,14 @@ fn a_damaged_batch_makes_the_log_uncleanable_until_it_is_opened_again() {
     bench.disk.overwrite(&path, &damaged);
     let error = bench.try_clean().unwrap_err();
     assert!(
-        matches!(error, Stopped::Storage(Error::Corrupt { .. })),
+        matches!(error, CleaningAborted::Storage(Error::Corrupt { .. })),
         "{error}"
     );
     assert!(bench.log.lock().uncleanable().is_some());
     assert!(bench.try_clean().unwrap().is_none());
     no_leftovers(&bench);
     bench.disk.overwrite(&path, &sound);
-    bench.reopen(Shutdown::Clean);
+    bench.reopen(LastShutdown::Clean);
     bench.try_clean().unwrap().unwrap();
 }
 
@@ -201,17 +201,23 @@ fn changes_to_the_log_during_compaction_take_precedence() {
         (|log| log.close().unwrap(), ""),
     ];
     for (change, expected) in changes {
-        for op in [Op::Open, Op::Read, Op::Write, Op::Sync, Op::SyncDir] {
+        for op in [
+            DiskOperation::Open,
+            DiskOperation::Read,
+            DiskOperation::Write,
+            DiskOperation::Sync,
+            DiskOperation::SyncDir,
+        ] {
             let mut bench = dirty();
             let other = Arc::clone(&bench.log);
             bench.disk.meanwhile(op, move || {
                 change(&mut other.try_lock().expect("the log's lock is free"));
             });
             if let Err(error) = bench.try_clean() {
-                assert!(matches!(error, Stopped::Changed), "{op:?}: {error}");
+                assert!(matches!(error, CleaningAborted::Changed), "{op:?}: {error}");
             }
             let is_closed = bench.log.lock().is_offline();
-            bench.reopen(Shutdown::Unclean);
+            bench.reopen(LastShutdown::Unclean);
             let rows = short(&bench.rows());
             if is_closed {
                 assert!(rows == BEFORE || rows == AFTER, "{op:?}: {rows}");
@@ -248,10 +254,16 @@ fn compaction_stops_at_once_if_asked_to() {
             }
         };
         let options = CleanOptions::default();
-        let result = clean(&bench.log, 9, NOW_MS, &options, &mut Pace::new(&mut spend));
+        let result = clean(
+            &bench.log,
+            9,
+            NOW_MS,
+            &options,
+            &mut CleanerThrottler::new(&mut spend),
+        );
         no_leftovers(&bench);
         match result {
-            Err(Stopped::Asked) => assert_eq!(short(&bench.rows()), BEFORE),
+            Err(CleaningAborted::Asked) => assert_eq!(short(&bench.rows()), BEFORE),
             result => {
                 result.unwrap().unwrap();
                 break;
@@ -269,7 +281,7 @@ fn truncation_lowers_the_clean_offset() {
     assert_eq!(bench.log.lock().clean_offset(), Some(5));
     bench.produce("x1 x2 x3");
     // The checkpoint may be older than the truncation.
-    bench.reopen(Shutdown::Unclean);
+    bench.reopen(LastShutdown::Unclean);
     bench.log.lock().restore_clean_offset(8);
     assert_eq!(bench.log.lock().clean_offset(), Some(5));
 }
@@ -296,7 +308,7 @@ fn a_truncation_into_a_gap_ends_where_the_last_batch_does() {
         let end = bench.log.lock().log_end_offset();
         assert!(end <= to);
         assert_eq!(bench.headers().last().map_or(0, |h| h.next_offset()), end);
-        bench.reopen(Shutdown::Unclean);
+        bench.reopen(LastShutdown::Unclean);
         assert_eq!(bench.log.lock().log_end_offset(), end);
         let kept: Vec<_> = before
             .into_iter()

@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use proptest::prelude::*;
 
 use super::*;
-use crate::disk::fault::Fault;
+use crate::disk::fault::DiskFault;
 
 #[derive(Debug, Clone)]
 enum Step {
@@ -116,31 +116,31 @@ impl Pair {
             Step::Checkpoint => self.checkpoint(),
             Step::Reopen => {
                 let shutdown = match self.bench.log.lock().close() {
-                    Ok(()) => Shutdown::Clean,
-                    Err(_) => Shutdown::Unclean,
+                    Ok(()) => LastShutdown::Clean,
+                    Err(_) => LastShutdown::Unclean,
                 };
-                if shutdown == Shutdown::Clean {
+                if shutdown == LastShutdown::Clean {
                     self.checkpoint();
                 }
                 self.open(shutdown);
             }
             Step::Kill => {
                 self.bench.disk.kill();
-                self.open(Shutdown::Unclean);
+                self.open(LastShutdown::Unclean);
             }
             Step::PowerLoss { seed } => {
                 self.bench.disk.crash(Some(*seed));
-                self.open(Shutdown::PowerLoss);
+                self.open(LastShutdown::PowerLoss);
             }
             Step::Fault { after, times } => {
-                let fault = Fault::Error(ErrorKind::StorageFull);
+                let fault = DiskFault::Error(ErrorKind::StorageFull);
                 self.bench.disk.plan(None, *after, *times, fault);
             }
             Step::Heal => self.bench.disk.heal(),
         }
         if self.bench.log.lock().is_offline() {
             self.bench.disk.kill();
-            self.open(Shutdown::Unclean);
+            self.open(LastShutdown::Unclean);
         }
         // Forgets the records that were truncated or lost, by the log's end.
         let end = self.bench.log.lock().log_end_offset();
@@ -212,12 +212,12 @@ impl Pair {
         }
     }
 
-    fn open(&mut self, shutdown: Shutdown) {
+    fn open(&mut self, shutdown: LastShutdown) {
         self.bench.disk.heal();
         let has_failed = self.bench.log.lock().dir_state().check().is_err();
         let shutdown = match shutdown {
             // What a directory passes to the next start.
-            Shutdown::Clean | Shutdown::Unclean if has_failed => Shutdown::FailedSync,
+            LastShutdown::Clean | LastShutdown::Unclean if has_failed => LastShutdown::FailedSync,
             shutdown => shutdown,
         };
         let bench = &self.bench;
@@ -281,7 +281,7 @@ proptest! {
             pair.apply(step);
             pair.check();
         }
-        pair.open(Shutdown::Unclean);
+        pair.open(LastShutdown::Unclean);
         pair.check();
         pair.bench.seal();
         pair.clean(1000);

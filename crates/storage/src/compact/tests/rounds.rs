@@ -218,7 +218,7 @@ fn an_empty_batch_keeps_the_sequence_of_its_producer() {
     {
         bench.disk.remove(&Path::new(DIR).join(name)).unwrap();
     }
-    bench.reopen(Shutdown::Unclean);
+    bench.reopen(LastShutdown::Unclean);
     let mut log = bench.log.lock();
     let sequences = |id| {
         let producers = log.producers();

@@ -8,8 +8,8 @@ use std::collections::HashSet;
 use protocol::records::{ControlRecord, EndTxnMarker, Outcome};
 
 use super::*;
-use crate::disk::fault::Fault;
-use crate::{AbortedTransaction, Admission, Origin, ReadError, ReadResult};
+use crate::disk::fault::DiskFault;
+use crate::{AbortedTransaction, AppendOrigin, ReadError, ReadResult, TxnVerification};
 
 impl Bench {
     /// Appends a batch of this producer's transaction.
@@ -85,7 +85,7 @@ fn transactional(id: i64, items: &str) -> ValidatedBatch {
             .set_producer(ProducerId(id), ProducerEpoch(0), 0)
             .set_transactional(true);
     });
-    batch.with_origin(Origin::Groups(Admission::Unchecked))
+    batch.with_origin(AppendOrigin::Groups(TxnVerification::Unchecked))
 }
 
 fn marker(id: i64, outcome: Outcome) -> ValidatedBatch {
@@ -259,7 +259,7 @@ fn a_snapshot_never_keeps_a_transaction_open_whose_marker_was_removed() {
     for path in newer.filter(|path| !path.ends_with("00000000000000000002.snapshot")) {
         bench.disk.remove(&path).unwrap();
     }
-    bench.reopen(Shutdown::Killed);
+    bench.reopen(LastShutdown::Killed);
     let log = bench.log.lock();
     let end = log.log_end_offset();
     assert_eq!(log.last_stable_offset(end), end);
@@ -292,7 +292,7 @@ fn a_crash_at_any_call_of_a_round_shows_no_aborted_record_and_hides_no_committed
         for crash in [None, Some(Some(at))] {
             let mut bench = in_every_stage();
             let calls = bench.disk.calls();
-            bench.disk.plan(None, at, u64::MAX, Fault::Killed);
+            bench.disk.plan(None, at, u64::MAX, DiskFault::Killed);
             let result = bench.try_clean();
             is_done = result.is_ok() && bench.disk.calls() - calls <= at;
             bench.disk.heal();
@@ -300,7 +300,7 @@ fn a_crash_at_any_call_of_a_round_shows_no_aborted_record_and_hides_no_committed
                 None => bench.disk.kill(),
                 Some(seed) => bench.disk.crash(seed),
             }
-            bench.reopen(crash.map_or(Shutdown::Killed, |_| Shutdown::PowerLoss));
+            bench.reopen(crash.map_or(LastShutdown::Killed, |_| LastShutdown::PowerLoss));
             assert_eq!(bench.committed(), COMMITTED, "call {at}, {crash:?}");
             for _ in 0..4 {
                 bench.clean_again();

@@ -484,7 +484,9 @@ fn log_starts_do_not_count_as_durable_on_a_failed_disk() {
         .lock()
         .increment_log_start(2)
         .unwrap();
-    bench.disk.plan(Some(Op::Sync), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Sync), 0, 1, DiskFault::Errno(5));
     dirs.housekeep(NOW_MS, &no_high_watermark);
     assert!(dirs.status()[0].offline.is_some());
     let error = dirs.checkpoint_log_starts(&[tp(1), tp(0)]).unwrap_err();
@@ -583,8 +585,8 @@ fn a_file_that_cannot_be_removed_is_retried_and_does_not_block_others() {
         names.filter(|name| name.ends_with(".deleted")).count()
     };
     assert!(deleted() > 2);
-    let refused = Fault::Error(ErrorKind::PermissionDenied);
-    bench.disk.plan(Some(Op::Names), 0, 1, refused);
+    let refused = DiskFault::Error(ErrorKind::PermissionDenied);
+    bench.disk.plan(Some(DiskOperation::Names), 0, 1, refused);
     dirs.housekeep(NOW_MS + 360_000, &|_| Some(30));
     assert_eq!(deleted(), 1);
     dirs.housekeep(NOW_MS + 360_001, &|_| Some(30));

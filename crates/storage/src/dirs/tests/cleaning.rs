@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use super::*;
-use crate::compact::{CleanOptions, Pace, Stopped};
+use crate::compact::{CleanOptions, CleanerThrottler, CleaningAborted};
 
 const CHECKPOINT: &str = "/d/a/cleaner-offset-checkpoint";
 
@@ -46,10 +46,15 @@ fn clean(dirs: &LogDirs) -> usize {
     dirty.len()
 }
 
-fn try_clean(dirs: &LogDirs, log: &Dirty) -> Result<(), Stopped> {
+fn try_clean(dirs: &LogDirs, log: &LogToClean) -> Result<(), CleaningAborted> {
     let mut spend = |_| ControlFlow::Continue(());
     let options = CleanOptions::default();
-    dirs.clean(log, NOW_MS, &options, &mut Pace::new(&mut spend))?;
+    dirs.clean(
+        log,
+        NOW_MS,
+        &options,
+        &mut CleanerThrottler::new(&mut spend),
+    )?;
     Ok(())
 }
 
@@ -109,7 +114,13 @@ fn a_recreated_topic_has_no_clean_offset() {
 
 #[test]
 fn compacting_a_deleted_log_does_not_change_its_successor() {
-    for op in [Op::Open, Op::Read, Op::Write, Op::Sync, Op::SyncDir] {
+    for op in [
+        DiskOperation::Open,
+        DiskOperation::Read,
+        DiskOperation::Write,
+        DiskOperation::Sync,
+        DiskOperation::SyncDir,
+    ] {
         let bench = Bench::new();
         let dirs = Arc::new(open(&bench));
         fill(&dirs);
@@ -121,7 +132,7 @@ fn compacting_a_deleted_log_does_not_change_its_successor() {
         });
         let result = try_clean(&dirs, &dirty);
         assert!(
-            matches!(result, Err(Stopped::Changed)),
+            matches!(result, Err(CleaningAborted::Changed)),
             "{op:?}: {result:?}"
         );
         let successor = dirs.log(&tp(0)).unwrap();

@@ -36,8 +36,10 @@ fn start_that_opens_no_log(bench: &Bench) -> LogDirs {
     bytes[in_the_second] ^= 1;
     bench.disk.overwrite(&path, &bytes);
     let dirs = bench.try_open(options(&["/d/a"])).unwrap();
-    let no_descriptors = Fault::Errno(24);
-    bench.disk.plan(Some(Op::Open), 0, 1, no_descriptors);
+    let no_descriptors = DiskFault::Errno(24);
+    bench
+        .disk
+        .plan(Some(DiskOperation::Open), 0, 1, no_descriptors);
     let report = dirs.load(&|_, _| LoadDecision::Open(config()));
     assert_eq!(report.failed.len(), 1, "{report:?}");
     dirs
@@ -49,7 +51,7 @@ fn a_power_cut_still_counts_at_the_next_start_if_a_log_could_not_be_opened() {
     drop(start_that_opens_no_log(&bench));
     bench.disk.kill();
     let dirs = one(&bench);
-    assert_eq!(dirs.restart(), Restart::MachineCrash);
+    assert_eq!(dirs.restart(), RestartKind::MachineCrash);
     assert_eq!(dirs.log(&tp(0)).unwrap().lock().log_end_offset(), 1);
 }
 
@@ -61,7 +63,7 @@ fn a_power_cut_no_longer_counts_once_every_log_was_opened() {
     dirs.housekeep(NOW_MS + 120_000, &no_high_watermark);
     drop(dirs);
     bench.disk.kill();
-    assert_eq!(one(&bench).restart(), Restart::ProcessCrash);
+    assert_eq!(one(&bench).restart(), RestartKind::ProcessCrash);
 }
 
 fn produce(dirs: &LogDirs, sequence: i32) -> crate::AppendInfo {
@@ -94,7 +96,7 @@ fn a_killed_start_does_not_restore_producers_of_lost_records() {
         bench.disk.crash(None);
         bench.disk.overwrite(snapshot_file, &snapshot);
         let calls = bench.disk.calls();
-        bench.disk.plan(None, at, u64::MAX, Fault::Killed);
+        bench.disk.plan(None, at, u64::MAX, DiskFault::Killed);
         if let Ok(dirs) = bench.try_open(options(&["/d/a"])) {
             dirs.load(&|_, _| LoadDecision::Open(config()));
         }

@@ -10,7 +10,9 @@ fn begin_anew_elsewhere(bench: &Bench) -> [DirectoryId; 2] {
     let create = |directory| dirs.create_log(&tp(0), topic_id(9), config(), directory);
     let log = create(Some(ids[0])).unwrap();
     append(&log, 3);
-    bench.disk.plan(Some(Op::Read), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Read), 0, 1, DiskFault::Errno(5));
     log.lock()
         .reader()
         .read(0, 1, Offset::MAX, true)
@@ -100,7 +102,9 @@ fn a_log_in_a_directory_that_is_offline_is_deleted_without_a_call_to_its_disk() 
     append(&a, 1);
     dirs.housekeep(NOW_MS, &no_high_watermark);
     append(&a, 1);
-    bench.disk.plan(Some(Op::Sync), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Sync), 0, 1, DiskFault::Errno(5));
     dirs.housekeep(NOW_MS, &no_high_watermark);
     let calls = bench.disk.calls();
     // Another thread holds its lock, and waits for the disk.

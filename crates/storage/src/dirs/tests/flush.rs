@@ -1,7 +1,7 @@
 //! When housekeeping syncs logs, and which ones.
 
 use super::*;
-use crate::dirs::dir::Checkpoint;
+use crate::dirs::dir::CheckpointKind;
 
 fn recovery_point(log: &SharedLog) -> Offset {
     log.lock().recovery_point()
@@ -15,7 +15,9 @@ fn the_next_round_repeats_a_failed_flush() {
     append(&log, 1);
     log.lock().close_unused_files();
     log.lock().close_unused_files();
-    bench.disk.plan(Some(Op::Open), 0, 1, Fault::Errno(24));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Open), 0, 1, DiskFault::Errno(24));
     assert_eq!(dirs.housekeep(NOW_MS, &no_high_watermark).flushed_logs, 0);
     assert_eq!(bench.disk.planned_count(), 0);
     let report = dirs.housekeep(NOW_MS + 1, &no_high_watermark);
@@ -30,7 +32,8 @@ fn a_busy_directory_writes_its_recovery_points_early() {
     let log = create(&dirs, 0);
     append(&log, 3);
     dirs.housekeep(NOW_MS, &no_high_watermark);
-    let recorded = |offset| dirs.dirs[0].offset(Checkpoint::RecoveryPoint, &tp(0)) == Some(offset);
+    let recorded =
+        |offset| dirs.dirs[0].offset(CheckpointKind::RecoveryPoint, &tp(0)) == Some(offset);
     assert!(!recorded(3), "little to read, and no minute has passed");
     // Sets the counter as if the records had been large.
     dirs.dirs[0].state().note_synced(64 << 20);
@@ -74,10 +77,12 @@ fn housekeeping_visits_exactly_the_logs_that_have_changed() {
 
 /// Many logs with their first records, and optionally a fault in the sync of the file system. Runs one round of
 /// housekeeping, and returns how many logs it has flushed.
-fn first_round(bench: &Bench, dirs: &LogDirs, count: i32, fault: Option<Fault>) -> usize {
+fn first_round(bench: &Bench, dirs: &LogDirs, count: i32, fault: Option<DiskFault>) -> usize {
     (0..count).for_each(|i| append(&create(dirs, i), 2));
     if let Some(fault) = fault {
-        bench.disk.plan(Some(Op::SyncFileSystem), 0, 1, fault);
+        bench
+            .disk
+            .plan(Some(DiskOperation::SyncFileSystem), 0, 1, fault);
     }
     let report = dirs.housekeep(NOW_MS, &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 0, "the fault was met");
@@ -89,10 +94,10 @@ fn many_logs_with_their_first_records_are_durable_with_one_sync() {
     for seed in [None, Some(1), Some(2)] {
         let bench = Bench::new();
         let dirs = one(&bench);
-        let failing = Fault::Error(ErrorKind::Other);
+        let failing = DiskFault::Error(ErrorKind::Other);
         (0..100).for_each(|i| append(&create(&dirs, i), 2));
-        bench.disk.plan(Some(Op::Sync), 0, 1, failing);
-        bench.disk.plan(Some(Op::SyncDir), 1, 1, failing);
+        bench.disk.plan(Some(DiskOperation::Sync), 0, 1, failing);
+        bench.disk.plan(Some(DiskOperation::SyncDir), 1, 1, failing);
         let report = dirs.housekeep(NOW_MS, &no_high_watermark);
         assert_eq!(report.flushed_logs, 100);
         assert_eq!(
@@ -119,7 +124,7 @@ fn logs_are_synced_one_by_one_if_syncfs_is_unreliable_or_failed() {
         let bench = Bench::new();
         let dirs = one(&bench);
         assert_eq!(
-            first_round(&bench, &dirs, 100, Some(Fault::Error(kind))),
+            first_round(&bench, &dirs, 100, Some(DiskFault::Error(kind))),
             100
         );
         drop(dirs);
@@ -137,7 +142,10 @@ fn a_device_that_fails_in_a_sync_of_the_file_system_takes_the_directory_offline(
     const EIO: i32 = 5;
     let bench = Bench::new();
     let dirs = one(&bench);
-    assert_eq!(first_round(&bench, &dirs, 100, Some(Fault::Errno(EIO))), 0);
+    assert_eq!(
+        first_round(&bench, &dirs, 100, Some(DiskFault::Errno(EIO))),
+        0
+    );
     assert!(dirs.status()[0].offline.is_some());
     assert_eq!(recovery_point(&dirs.log(&tp(0)).unwrap()), 0);
     let again = dirs.housekeep(NOW_MS + 1000, &no_high_watermark);
@@ -148,13 +156,17 @@ fn a_device_that_fails_in_a_sync_of_the_file_system_takes_the_directory_offline(
 fn few_logs_or_recently_synced_ones_are_synced_one_by_one() {
     let bench = Bench::new();
     let dirs = one(&bench);
-    let failing = Fault::Errno(5);
-    bench.disk.plan(Some(Op::SyncFileSystem), 0, 1, failing);
+    let failing = DiskFault::Errno(5);
+    bench
+        .disk
+        .plan(Some(DiskOperation::SyncFileSystem), 0, 1, failing);
     (0..10).for_each(|i| append(&create(&dirs, i), 2));
     assert_eq!(dirs.housekeep(NOW_MS, &no_high_watermark).flushed_logs, 10);
     bench.disk.heal();
     first_round(&bench, &dirs, 100, None);
-    bench.disk.plan(Some(Op::SyncFileSystem), 0, 1, failing);
+    bench
+        .disk
+        .plan(Some(DiskOperation::SyncFileSystem), 0, 1, failing);
     (0..100).for_each(|i| append(&create(&dirs, i), 2));
     let report = dirs.housekeep(NOW_MS + 1000, &no_high_watermark);
     assert_eq!(report.flushed_logs, 100);
@@ -174,8 +186,8 @@ fn a_log_that_was_created_again_elsewhere_is_not_synced_by_its_former_directory(
     let log = dirs.create_log(&tp(0), topic_id(8), config(), Some(ids[1]));
     let log = log.unwrap();
     append(&log, 1);
-    let fault = Fault::Error(ErrorKind::Other);
-    bench.disk.plan(Some(Op::Sync), 0, 1, fault);
+    let fault = DiskFault::Error(ErrorKind::Other);
+    bench.disk.plan(Some(DiskOperation::Sync), 0, 1, fault);
     dirs.housekeep_directory(0, NOW_MS, &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 1);
     assert_eq!(log.lock().recovery_point(), 0, "its own disk was not asked");

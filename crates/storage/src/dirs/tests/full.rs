@@ -38,9 +38,9 @@ fn a_start_on_a_full_disk_leaves_directories_and_logs_online_and_retention_makes
         assert!(report.deleted_segments > 4 && are_online(&dirs));
         bench.disk.set_capacity(None);
         let expected = if is_power_cut {
-            Restart::MachineCrash
+            RestartKind::MachineCrash
         } else {
-            Restart::ProcessCrash
+            RestartKind::ProcessCrash
         };
         assert_eq!(dirs.restart(), expected);
         // Once there is space, the missing files are written.
@@ -54,7 +54,7 @@ fn a_start_on_a_full_disk_leaves_directories_and_logs_online_and_retention_makes
         drop((dirs, log));
         bench.disk.kill();
         let dirs = bench.open_and_load();
-        assert_eq!(dirs.restart(), Restart::ProcessCrash);
+        assert_eq!(dirs.restart(), RestartKind::ProcessCrash);
         let log = dirs.log(&tp(0)).unwrap();
         let log = log.lock();
         assert_eq!((log.log_start_offset(), log.log_end_offset()), (start, end));

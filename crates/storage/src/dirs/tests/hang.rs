@@ -29,7 +29,7 @@ fn a_hanging_disk_does_not_delay_others_and_goes_offline() {
     append(&b, 1);
     let (release, held) = mpsc::channel::<()>();
     let (hangs, has_begun) = mpsc::channel::<()>();
-    bench.disk.meanwhile(Op::Sync, move || {
+    bench.disk.meanwhile(DiskOperation::Sync, move || {
         hangs.send(()).unwrap();
         held.recv().unwrap_err();
     });
@@ -52,7 +52,7 @@ fn a_hanging_disk_does_not_delay_others_and_goes_offline() {
     bench.disk.kill();
     assert_eq!(
         bench.open().restart(),
-        Restart::ProcessCrash,
+        RestartKind::ProcessCrash,
         "nothing is lost"
     );
 }
@@ -79,7 +79,7 @@ fn the_last_online_directory_does_not_go_offline_because_it_hangs() {
     let clock = Arc::clone(&bench.clock);
     bench
         .disk
-        .meanwhile(Op::Sync, move || clock.advance(10 * HANGS_AFTER));
+        .meanwhile(DiskOperation::Sync, move || clock.advance(10 * HANGS_AFTER));
     let report = dirs.housekeep(NOW_MS, &no_high_watermark);
     assert_eq!((report.flushed_logs, report.newly_offline.len()), (1, 0));
 }
@@ -95,8 +95,10 @@ fn a_disk_that_fails_and_then_hangs_does_not_delay_others() {
     append(&a, 1);
     let (release, held) = mpsc::channel::<()>();
     let (hangs, has_begun) = mpsc::channel::<()>();
-    bench.disk.plan(Some(Op::Sync), 0, 1, Fault::Errno(5));
-    bench.disk.meanwhile(Op::Names, move || {
+    bench
+        .disk
+        .plan(Some(DiskOperation::Sync), 0, 1, DiskFault::Errno(5));
+    bench.disk.meanwhile(DiskOperation::Names, move || {
         hangs.send(()).unwrap();
         held.recv().unwrap_err();
     });

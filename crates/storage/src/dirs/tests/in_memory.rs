@@ -71,8 +71,8 @@ fn epochs_that_are_in_no_file_yet_are_read_from_the_records() {
             append_in(&log, LeaderEpoch(3));
             append_in(&log, LeaderEpoch(3));
             if is_full {
-                let full = Fault::Error(ErrorKind::StorageFull);
-                bench.disk.plan(Some(Op::Names), 0, 1, full);
+                let full = DiskFault::Error(ErrorKind::StorageFull);
+                bench.disk.plan(Some(DiskOperation::Names), 0, 1, full);
             }
             if is_flushed {
                 dirs.housekeep(NOW_MS, &no_high_watermark);
@@ -103,8 +103,8 @@ fn epochs_that_did_not_fit_on_the_disk_are_written_with_the_next_records() {
     let dirs = one(&bench);
     let log = create(&dirs, 0);
     append(&log, 1);
-    let full = Fault::Error(ErrorKind::StorageFull);
-    bench.disk.plan(Some(Op::Names), 0, 1, full);
+    let full = DiskFault::Error(ErrorKind::StorageFull);
+    bench.disk.plan(Some(DiskOperation::Names), 0, 1, full);
     dirs.housekeep(NOW_MS, &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 0);
     assert!(!bench.names("/d/a/t-0").contains(&EPOCHS.to_owned()));
@@ -158,7 +158,7 @@ fn a_first_write_that_fails_anywhere_leaves_a_log_that_the_next_one_begins() {
         let dirs = one(&bench);
         let log = create(&dirs, 0);
         log.lock().assign_epoch_start(LeaderEpoch(0), 0).unwrap();
-        let full = Fault::Error(ErrorKind::StorageFull);
+        let full = DiskFault::Error(ErrorKind::StorageFull);
         bench.disk.plan(None, k, 1, full);
         let first = log
             .lock()
@@ -186,9 +186,11 @@ fn a_topic_id_that_does_not_fit_on_the_disk_leaves_no_file() {
     let bench = Bench::new();
     let dirs = one(&bench);
     let log = create(&dirs, 0);
-    bench.disk.plan(Some(Op::Write), 0, 1, Fault::Short(10));
-    let full = Fault::Error(ErrorKind::StorageFull);
-    bench.disk.plan(Some(Op::Write), 0, 1, full);
+    bench
+        .disk
+        .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Short(10));
+    let full = DiskFault::Error(ErrorKind::StorageFull);
+    bench.disk.plan(Some(DiskOperation::Write), 0, 1, full);
     assert!(log.lock().truncate_fully_and_start_at(0).is_err());
     assert_eq!(bench.disk.planned_count(), 0);
     assert!(bench.names("/d/a/t-0").is_empty());
@@ -204,8 +206,12 @@ fn a_topic_id_that_does_not_fit_on_the_disk_leaves_no_file() {
 fn deleting_and_setting_aside_an_empty_log_costs_the_disk_nothing_but_leaves_no_half_made_folder() {
     let bench = Bench::new();
     let dirs = one(&bench);
-    for op in [Op::Sync, Op::SyncDir, Op::Names] {
-        let failing = Fault::Error(ErrorKind::Other);
+    for op in [
+        DiskOperation::Sync,
+        DiskOperation::SyncDir,
+        DiskOperation::Names,
+    ] {
+        let failing = DiskFault::Error(ErrorKind::Other);
         bench.disk.plan(Some(op), 0, 1, failing);
     }
     create(&dirs, 0);

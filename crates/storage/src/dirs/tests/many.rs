@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use super::*;
 
 const COUNT: i32 = 300;
-const BROKEN: Fault = Fault::Error(ErrorKind::Other);
+const BROKEN: DiskFault = DiskFault::Error(ErrorKind::Other);
 
 /// One directory with many logs, each with two durable records.
 fn many(bench: &Bench) -> LogDirs {
@@ -27,7 +27,7 @@ fn further_records_of_many_logs_are_durable_with_one_sync() {
     let bench = Bench::new();
     let dirs = many(&bench);
     (0..COUNT).for_each(|i| append(&create(&dirs, i), 1));
-    bench.disk.plan(Some(Op::Sync), 0, 1, BROKEN);
+    bench.disk.plan(Some(DiskOperation::Sync), 0, 1, BROKEN);
     dirs.housekeep(NOW_MS + 60_001, &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 1, "no file was synced");
     drop(dirs);
@@ -41,11 +41,15 @@ fn further_records_of_many_logs_are_durable_with_one_sync() {
 fn after_a_sync_of_the_file_system_has_failed_the_next_one_vouches_for_nothing() {
     let bench = Bench::new();
     let dirs = many(&bench);
-    let full = Fault::Error(ErrorKind::StorageFull);
-    bench.disk.plan(Some(Op::SyncFileSystem), 0, 1, full);
+    let full = DiskFault::Error(ErrorKind::StorageFull);
+    bench
+        .disk
+        .plan(Some(DiskOperation::SyncFileSystem), 0, 1, full);
     (0..COUNT).for_each(|i| append(&create(&dirs, i), 1));
     dirs.housekeep(NOW_MS + 60_001, &no_high_watermark);
-    bench.disk.plan(Some(Op::SyncFileSystem), 0, 1, BROKEN);
+    bench
+        .disk
+        .plan(Some(DiskOperation::SyncFileSystem), 0, 1, BROKEN);
     (0..COUNT).for_each(|i| append(&create(&dirs, i), 1));
     let report = dirs.housekeep(NOW_MS + 60_002, &no_high_watermark);
     assert_eq!((report.flushed_logs, bench.disk.planned_count()), (300, 1));
@@ -56,7 +60,7 @@ fn many_logs_are_closed_cleanly_with_few_syncs() {
     let bench = Bench::new();
     let dirs = many(&bench);
     (0..COUNT).for_each(|i| append(&create(&dirs, i), 1));
-    for op in [Op::Sync, Op::SyncDir] {
+    for op in [DiskOperation::Sync, DiskOperation::SyncDir] {
         bench.disk.plan(Some(op), 10, 1, BROKEN);
     }
     close(&dirs, 7);
@@ -64,7 +68,7 @@ fn many_logs_are_closed_cleanly_with_few_syncs() {
     bench.disk.heal();
     bench.disk.crash(None);
     let dirs = one(&bench);
-    assert_eq!(dirs.restart(), Restart::Clean { broker_epoch: 7 });
+    assert_eq!(dirs.restart(), RestartKind::Clean { broker_epoch: 7 });
     assert!(
         dirs.logs()
             .iter()
@@ -80,7 +84,7 @@ fn many_logs_are_deleted_without_the_disk_and_renamed_with_one_sync() {
     (0..COUNT).for_each(|i| dirs.begin_deletion(&tp(i)).unwrap());
     dirs.finish_few_deletions();
     assert_eq!(bench.disk.calls(), calls);
-    bench.disk.plan(Some(Op::SyncDir), 1, 1, BROKEN);
+    bench.disk.plan(Some(DiskOperation::SyncDir), 1, 1, BROKEN);
     dirs.housekeep(NOW_MS + 60_001, &no_high_watermark);
     assert_eq!(bench.disk.planned_count(), 1);
     bench.disk.heal();
@@ -114,7 +118,7 @@ fn a_new_log_writes_no_checkpoint_because_another_one_was_deleted() {
     let bench = Bench::new();
     let dirs = many(&bench);
     dirs.delete_log(&tp(0)).unwrap();
-    bench.disk.plan(Some(Op::Write), 0, 1, BROKEN);
+    bench.disk.plan(Some(DiskOperation::Write), 0, 1, BROKEN);
     create(&dirs, COUNT);
     assert_eq!(bench.disk.planned_count(), 1);
 }

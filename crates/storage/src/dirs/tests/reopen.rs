@@ -3,7 +3,7 @@
 use super::*;
 use crate::Log;
 
-const FULL: Fault = Fault::Error(ErrorKind::StorageFull);
+const FULL: DiskFault = DiskFault::Error(ErrorKind::StorageFull);
 
 /// A log whose truncation failed before it changed anything.
 fn offline_alone(bench: &Bench) -> (LogDirs, SharedLog) {
@@ -11,7 +11,7 @@ fn offline_alone(bench: &Bench) -> (LogDirs, SharedLog) {
     let log = create(&dirs, 0);
     append(&log, 9);
     log.lock().increment_log_start(1).unwrap();
-    bench.disk.plan(Some(Op::SetLen), 0, 1, FULL);
+    bench.disk.plan(Some(DiskOperation::SetLen), 0, 1, FULL);
     let error = log.lock().truncate_to(8).unwrap_err();
     assert!(error.is_offline() && dirs.status()[0].offline.is_none());
     (dirs, log)
@@ -24,7 +24,9 @@ fn a_log_that_is_offline_alone_is_opened_again_by_housekeeping() {
     let reader = log.lock().reader();
     let flush = |ms: i64| dirs.housekeep(NOW_MS + ms, &no_high_watermark).flushed_logs;
     // At first there are no file descriptors.
-    bench.disk.plan(Some(Op::Open), 0, 1, Fault::Errno(24));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Open), 0, 1, DiskFault::Errno(24));
     flush(1);
     assert!(log.lock().is_offline());
     flush(2);
@@ -46,7 +48,9 @@ fn a_log_that_is_offline_alone_is_opened_again_by_housekeeping() {
 fn a_log_that_stays_offline_is_named_until_it_is_opened() {
     let bench = Bench::new();
     let (dirs, _log) = offline_alone(&bench);
-    bench.disk.plan(Some(Op::Open), 0, 1, Fault::Errno(24));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Open), 0, 1, DiskFault::Errno(24));
     let offline = |ms: i64| {
         let report = dirs.housekeep(NOW_MS + ms, &no_high_watermark);
         report.offline_logs
@@ -61,8 +65,8 @@ fn a_probe_finds_out_whether_the_log_can_be_written() {
     let dirs = one(&bench);
     let log = create(&dirs, 0);
     append(&log, 1);
-    for op in [Op::Names, Op::Write] {
-        bench.disk.plan(Some(op), 0, 1, Fault::Errno(122));
+    for op in [DiskOperation::Names, DiskOperation::Write] {
+        bench.disk.plan(Some(op), 0, 1, DiskFault::Errno(122));
         log.lock().probe().unwrap_err();
         log.lock().probe().unwrap();
     }
@@ -155,7 +159,9 @@ fn a_log_that_is_opened_again_keeps_its_configuration_and_its_running_flushes() 
     log.finish_flush(first, Ok(())).unwrap();
     assert_eq!(log.recovery_point(), 0);
     let third = log.begin_flush().unwrap().unwrap();
-    bench.disk.plan(Some(Op::SyncDir), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::SyncDir), 0, 1, DiskFault::Errno(5));
     third.run().unwrap_err();
     drop(second);
 }
@@ -167,7 +173,9 @@ fn a_follower_whose_truncation_failed_is_reopened_without_a_restart() {
     let log = create(&dirs, 0);
     append(&log, 3);
     dirs.housekeep(NOW_MS, &no_high_watermark);
-    bench.disk.plan(Some(Op::Names), 3, 1, Fault::Errno(24));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Names), 3, 1, DiskFault::Errno(24));
     assert!(log.lock().truncate_to(2).unwrap_err().is_offline());
     for ms in 1..4 {
         dirs.housekeep(NOW_MS + ms, &no_high_watermark);

@@ -126,7 +126,12 @@ fn count_opened_unread(bench: &Bench) -> usize {
 fn count_opened_unread_on(copy: &Bench) -> usize {
     let dirs = copy.try_open(options(&["/d/a"])).unwrap();
     // The first read is that of the summaries.
-    (copy.disk).plan(Some(Op::Read), 1, u64::MAX, Fault::Error(ErrorKind::Other));
+    (copy.disk).plan(
+        Some(DiskOperation::Read),
+        1,
+        u64::MAX,
+        DiskFault::Error(ErrorKind::Other),
+    );
     dirs.load(&|_, _| LoadDecision::Open(indexed()))
         .opened
         .len()
@@ -310,8 +315,10 @@ fn a_log_with_a_transaction_gets_its_snapshot_and_no_summary() {
 fn summaries_that_found_no_room_are_written_when_there_is() {
     let bench = Bench::new();
     let dirs = written(&bench);
-    let full = Fault::Error(ErrorKind::StorageFull);
-    bench.disk.plan(Some(Op::Write), 0, u64::MAX, full);
+    let full = DiskFault::Error(ErrorKind::StorageFull);
+    bench
+        .disk
+        .plan(Some(DiskOperation::Write), 0, u64::MAX, full);
     round(&bench, &dirs, 60_000);
     assert_eq!(bench.disk.contents(Path::new(FILE)), None);
     bench.disk.heal();

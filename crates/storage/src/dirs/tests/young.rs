@@ -6,8 +6,8 @@ use super::*;
 fn an_empty_log_is_never_synced() {
     let bench = Bench::new();
     let dirs = one(&bench);
-    for op in [Op::Sync, Op::SyncDir] {
-        let failing = Fault::Error(ErrorKind::Other);
+    for op in [DiskOperation::Sync, DiskOperation::SyncDir] {
+        let failing = DiskFault::Error(ErrorKind::Other);
         bench.disk.plan(Some(op), 0, 1, failing);
     }
     let log = create(&dirs, 0);
@@ -75,9 +75,9 @@ fn logs_created_together_share_the_sync_of_their_directory() {
     let dirs = one(&bench);
     let logs: Vec<_> = (0..5).map(|i| create(&dirs, i)).collect();
     logs.iter().for_each(|log| append(log, 1));
-    let failing = Fault::Error(ErrorKind::Other);
+    let failing = DiskFault::Error(ErrorKind::Other);
     // One sync of the directory, and one of each folder.
-    bench.disk.plan(Some(Op::SyncDir), 6, 1, failing);
+    bench.disk.plan(Some(DiskOperation::SyncDir), 6, 1, failing);
     logs.iter().for_each(|log| log.lock().flush().unwrap());
     assert_eq!(bench.disk.planned_count(), 1);
 }

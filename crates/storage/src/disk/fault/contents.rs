@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Contents {
+pub(super) struct FaultFileContents {
     pub(super) current: Vec<u8>,
     pub(super) durable: Vec<u8>,
     /// Writes since the last sync.
@@ -19,18 +19,18 @@ pub(super) struct Contents {
 }
 
 #[derive(Debug, Clone)]
-pub(super) enum Node {
-    File(Arc<Mutex<Contents>>),
-    Dir(Arc<Mutex<Names>>),
+pub(super) enum FaultInode {
+    File(Arc<Mutex<FaultFileContents>>),
+    Dir(Arc<Mutex<FaultDirEntries>>),
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Names {
-    pub(super) current: BTreeMap<String, Node>,
-    pub(super) durable: BTreeMap<String, Node>,
+pub(super) struct FaultDirEntries {
+    pub(super) current: BTreeMap<String, FaultInode>,
+    pub(super) durable: BTreeMap<String, FaultInode>,
 }
 
-impl Contents {
+impl FaultFileContents {
     pub(super) fn sync(&mut self) {
         let mut durable = self.current.clone();
         self.put_back_lost(&mut durable);

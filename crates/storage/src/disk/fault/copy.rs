@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::contents::{Contents, Names, Node};
+use super::contents::{FaultDirEntries, FaultFileContents, FaultInode};
 
 /// Copies a directory with all below it.
-pub(super) fn copy_dir(dir: &Arc<Mutex<Names>>) -> Arc<Mutex<Names>> {
+pub(super) fn copy_dir(dir: &Arc<Mutex<FaultDirEntries>>) -> Arc<Mutex<FaultDirEntries>> {
     Copied::default().dir(dir)
 }
 
@@ -16,17 +16,17 @@ pub(super) fn copy_dir(dir: &Arc<Mutex<Names>>) -> Arc<Mutex<Names>> {
 /// one on the disk, and stays one file.
 #[derive(Default)]
 struct Copied {
-    files: BTreeMap<*const Mutex<Contents>, Arc<Mutex<Contents>>>,
-    dirs: BTreeMap<*const Mutex<Names>, Arc<Mutex<Names>>>,
+    files: BTreeMap<*const Mutex<FaultFileContents>, Arc<Mutex<FaultFileContents>>>,
+    dirs: BTreeMap<*const Mutex<FaultDirEntries>, Arc<Mutex<FaultDirEntries>>>,
 }
 
 impl Copied {
-    fn dir(&mut self, dir: &Arc<Mutex<Names>>) -> Arc<Mutex<Names>> {
+    fn dir(&mut self, dir: &Arc<Mutex<FaultDirEntries>>) -> Arc<Mutex<FaultDirEntries>> {
         if let Some(copy) = self.dirs.get(&Arc::as_ptr(dir)) {
             return Arc::clone(copy);
         }
         let original = dir.lock();
-        let copy = Arc::new(Mutex::new(Names {
+        let copy = Arc::new(Mutex::new(FaultDirEntries {
             current: self.names(&original.current),
             durable: self.names(&original.durable),
         }));
@@ -34,18 +34,18 @@ impl Copied {
         copy
     }
 
-    fn names(&mut self, names: &BTreeMap<String, Node>) -> BTreeMap<String, Node> {
+    fn names(&mut self, names: &BTreeMap<String, FaultInode>) -> BTreeMap<String, FaultInode> {
         let copies = names.iter().map(|(name, node)| {
             let copy = match node {
-                Node::File(file) => Node::File(self.file(file)),
-                Node::Dir(dir) => Node::Dir(self.dir(dir)),
+                FaultInode::File(file) => FaultInode::File(self.file(file)),
+                FaultInode::Dir(dir) => FaultInode::Dir(self.dir(dir)),
             };
             (name.clone(), copy)
         });
         copies.collect()
     }
 
-    fn file(&mut self, file: &Arc<Mutex<Contents>>) -> Arc<Mutex<Contents>> {
+    fn file(&mut self, file: &Arc<Mutex<FaultFileContents>>) -> Arc<Mutex<FaultFileContents>> {
         let copy = || Arc::new(Mutex::new(file.lock().clone()));
         Arc::clone(self.files.entry(Arc::as_ptr(file)).or_insert_with(copy))
     }

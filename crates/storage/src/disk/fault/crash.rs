@@ -4,49 +4,52 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::contents::{Contents, Names, Node, write_into};
+use super::contents::{FaultDirEntries, FaultFileContents, FaultInode, write_into};
 
-pub(super) fn crash_dir(dir: &Arc<Mutex<Names>>, random: &mut Option<Random>) {
+pub(super) fn crash_dir(dir: &Arc<Mutex<FaultDirEntries>>, random: &mut Option<SplitMix64>) {
     let mut dir = dir.lock();
-    if random.as_mut().is_none_or(Random::flip) {
+    if random.as_mut().is_none_or(SplitMix64::flip) {
         dir.current = dir.durable.clone();
     } else {
         dir.durable = dir.current.clone();
     }
     for node in dir.current.values() {
         match node {
-            Node::Dir(dir) => crash_dir(dir, random),
-            Node::File(file) => crash_file(&mut file.lock(), random),
+            FaultInode::Dir(dir) => crash_dir(dir, random),
+            FaultInode::File(file) => crash_file(&mut file.lock(), random),
         }
     }
 }
 
 /// Makes everything below the directory durable.
-pub(super) fn sync_below(dir: &Arc<Mutex<Names>>) {
-    for_each_file(dir, &Contents::sync);
+pub(super) fn sync_below(dir: &Arc<Mutex<FaultDirEntries>>) {
+    for_each_file(dir, &FaultFileContents::sync);
     sync_names_below(dir);
 }
 
-fn sync_names_below(dir: &Arc<Mutex<Names>>) {
+fn sync_names_below(dir: &Arc<Mutex<FaultDirEntries>>) {
     let mut dir = dir.lock();
     dir.durable = dir.current.clone();
     for node in dir.current.values() {
-        if let Node::Dir(dir) = node {
+        if let FaultInode::Dir(dir) = node {
             sync_names_below(dir);
         }
     }
 }
 
-pub(super) fn for_each_file(dir: &Arc<Mutex<Names>>, action: &dyn Fn(&mut Contents)) {
+pub(super) fn for_each_file(
+    dir: &Arc<Mutex<FaultDirEntries>>,
+    action: &dyn Fn(&mut FaultFileContents),
+) {
     for node in dir.lock().current.values() {
         match node {
-            Node::Dir(dir) => for_each_file(dir, action),
-            Node::File(file) => action(&mut file.lock()),
+            FaultInode::Dir(dir) => for_each_file(dir, action),
+            FaultInode::File(file) => action(&mut file.lock()),
         }
     }
 }
 
-fn crash_file(file: &mut Contents, random: &mut Option<Random>) {
+fn crash_file(file: &mut FaultFileContents, random: &mut Option<SplitMix64>) {
     let mut survived = file.durable.clone();
     if let Some(random) = random {
         // A truncation that was not synced may be lost too. Each write is kept or lost by itself.
@@ -68,9 +71,9 @@ fn crash_file(file: &mut Contents, random: &mut Option<Random>) {
 
 /// `SplitMix64`, a small random number generator.
 #[derive(Debug)]
-pub(super) struct Random(pub(super) u64);
+pub(super) struct SplitMix64(pub(super) u64);
 
-impl Random {
+impl SplitMix64 {
     fn flip(&mut self) -> bool {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::contents::{Contents, write_into};
-use super::{FaultDisk, Op};
+use super::contents::{FaultFileContents, write_into};
+use super::{DiskOperation, FaultDisk};
 use crate::disk::{DiskFile, fsync_failed};
 
 #[derive(Debug)]
 pub(super) struct FaultFile {
     pub(super) disk: FaultDisk,
-    pub(super) contents: Arc<Mutex<Contents>>,
+    pub(super) contents: Arc<Mutex<FaultFileContents>>,
 }
 
 fn index(position: u64) -> io::Result<usize> {
@@ -21,7 +21,7 @@ fn index(position: u64) -> io::Result<usize> {
 
 impl FaultFile {
     /// How many of `wanted` more bytes fit on the disk.
-    fn room_for(&self, wanted: usize) -> usize {
+    fn free_space_for(&self, wanted: usize) -> usize {
         let mut faults = self.disk.state.faults.lock();
         let room = faults.capacity_bytes.map_or(u64::MAX, |capacity| {
             capacity.saturating_sub(faults.used_bytes)
@@ -34,13 +34,13 @@ impl FaultFile {
 
 impl DiskFile for FaultFile {
     fn write_at(&self, parts: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
-        let short = self.disk.before(Op::Write)?;
+        let short = self.disk.before(DiskOperation::Write)?;
         let position = index(position)?;
         let mut bytes: Vec<u8> = parts.iter().flat_map(|part| part.iter().copied()).collect();
         bytes.truncate(short.unwrap_or(usize::MAX));
         let mut file = self.contents.lock();
         let growth = (position + bytes.len()).saturating_sub(file.blocks_end());
-        let granted = self.room_for(growth);
+        let granted = self.free_space_for(growth);
         if granted < growth {
             bytes.truncate(bytes.len().saturating_sub(growth - granted));
             if bytes.is_empty() {
@@ -57,7 +57,7 @@ impl DiskFile for FaultFile {
     }
 
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        self.disk.before(Op::Read)?;
+        self.disk.before(DiskOperation::Read)?;
         let file = self.contents.lock();
         let rest = file.current.get(index(position)?..).unwrap_or_default();
         let read = rest.len().min(buffer.len());
@@ -73,11 +73,11 @@ impl DiskFile for FaultFile {
     }
 
     fn reserve(&self, position: u64, size_bytes: u64) -> io::Result<()> {
-        self.disk.before(Op::Reserve)?;
+        self.disk.before(DiskOperation::Reserve)?;
         let end = index(position + size_bytes)?;
         let mut file = self.contents.lock();
         let growth = end.saturating_sub(file.blocks_end());
-        let granted = self.room_for(growth);
+        let granted = self.free_space_for(growth);
         if granted > 0 {
             file.reserved_end = end - (growth - granted);
         }
@@ -88,7 +88,7 @@ impl DiskFile for FaultFile {
     }
 
     fn set_len(&self, size_bytes: u64) -> io::Result<()> {
-        self.disk.before(Op::SetLen)?;
+        self.disk.before(DiskOperation::SetLen)?;
         let size = index(size_bytes)?;
         let mut file = self.contents.lock();
         file.reserved_end = 0;
@@ -111,7 +111,7 @@ impl DiskFile for FaultFile {
     }
 
     fn sync(&self) -> io::Result<()> {
-        if let Err(error) = self.disk.before(Op::Sync) {
+        if let Err(error) = self.disk.before(DiskOperation::Sync) {
             let mut file = self.contents.lock();
             self.disk.on_failed_sync(&mut file, &error);
             return Err(fsync_failed(error));

@@ -4,7 +4,7 @@ use std::io;
 
 /// The kind of call that fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Op {
+pub enum DiskOperation {
     /// Opening an existing file, or a directory in order to sync it.
     Open,
     /// `DiskFile::write_at`.
@@ -27,7 +27,7 @@ pub enum Op {
 
 /// What happens instead of the call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fault {
+pub enum DiskFault {
     /// The call fails and changes nothing. Only a sync loses what it should have written.
     Error(io::ErrorKind),
     /// The same with an error number of the operating system that has no `ErrorKind`.
@@ -41,14 +41,14 @@ pub enum Fault {
 /// The error of every call after the process was killed.
 #[derive(Debug, thiserror::Error)]
 #[error("the process was killed")]
-pub(super) struct Killed;
+pub(super) struct ProcessKilledError;
 
 #[derive(Debug)]
-pub(super) struct Planned {
-    pub(super) op: Option<Op>,
+pub(super) struct PlannedFault {
+    pub(super) op: Option<DiskOperation>,
     /// Calls of that kind that succeed first.
     pub(super) skip: u64,
     /// Calls that fail after that.
     pub(super) times: u64,
-    pub(super) fault: Fault,
+    pub(super) fault: DiskFault,
 }

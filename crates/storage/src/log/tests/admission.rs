@@ -4,22 +4,22 @@ use protocol::records::{EndTxnMarker, Outcome};
 use types::ProducerIdAndEpoch;
 
 use super::*;
-use crate::{Admission, Origin, Standing};
+use crate::{AppendOrigin, ProducerStatus, TxnVerification};
 
 const fn producer(epoch: i16) -> ProducerIdAndEpoch {
     ProducerIdAndEpoch::new(7, epoch)
 }
 
-const fn verified(asked_at: Offset, bumps_epoch: bool) -> Origin {
-    Origin::Producer(Admission::Verified {
+const fn verified(asked_at: Offset, bumps_epoch: bool) -> AppendOrigin {
+    AppendOrigin::Producer(TxnVerification::Verified {
         asked_at,
         bumps_epoch,
     })
 }
 
-const UNASKED: Origin = Origin::Producer(Admission::Unasked);
+const UNASKED: AppendOrigin = AppendOrigin::Producer(TxnVerification::Unasked);
 
-fn write(log: &mut Log, epoch: i16, sequence: i32, origin: Origin) -> &'static str {
+fn write(log: &mut Log, epoch: i16, sequence: i32, origin: AppendOrigin) -> &'static str {
     let mut builder = builder(1, NOW_MS);
     builder
         .set_producer(ProducerId(7), ProducerEpoch(epoch), sequence)
@@ -35,7 +35,7 @@ fn end(log: &mut Log, epoch: i16, coordinator_epoch: i32, bumps_epoch: bool) -> 
     };
     let batch = marker.to_batch(ProducerId(7), ProducerEpoch(epoch), NOW_MS);
     let batch = ValidatedBatch::new(&batch.unwrap().bytes).unwrap();
-    outcome(log, batch.with_origin(Origin::Marker { bumps_epoch }))
+    outcome(log, batch.with_origin(AppendOrigin::Marker { bumps_epoch }))
 }
 
 fn outcome(log: &mut Log, batch: ValidatedBatch) -> &'static str {
@@ -56,20 +56,25 @@ fn only_the_first_batch_of_a_transaction_needs_the_coordinator() {
     let log = &mut Bench::new().create();
     assert_eq!(write(log, 0, 0, UNASKED), "outside");
     assert_eq!(write(log, 0, 0, verified(0, false)), "appended");
-    assert_eq!(log.standing(producer(0)), Standing::Open);
+    assert_eq!(log.producer_status(producer(0)), ProducerStatus::Open);
     assert_eq!(write(log, 0, 1, UNASKED), "appended");
     assert_eq!(write(log, 1, 0, UNASKED), "outside");
     assert_eq!(outcome(log, producer_batch(7, 0, 2, 1)), "inside");
     assert_eq!(end(log, 0, 3, false), "appended");
     let coordinator_epoch = 3;
     assert_eq!(
-        log.standing(producer(0)),
-        Standing::Outside { coordinator_epoch }
+        log.producer_status(producer(0)),
+        ProducerStatus::Outside { coordinator_epoch }
     );
     assert_eq!(write(log, 0, 1, UNASKED), "retry");
     assert_eq!(write(log, 0, 2, UNASKED), "outside");
     assert_eq!(
-        write(log, 0, 2, Origin::Producer(Admission::Unchecked)),
+        write(
+            log,
+            0,
+            2,
+            AppendOrigin::Producer(TxnVerification::Unchecked)
+        ),
         "appended"
     );
 }
@@ -95,11 +100,11 @@ fn where_epochs_are_bumped_the_marker_before_voids_nothing_and_a_late_one_ends_n
     assert_eq!(write(log, 0, 0, verified(0, true)), "appended");
     assert_eq!(end(log, 1, 0, true), "appended");
     assert_eq!(end(log, 1, 0, true), "appended");
-    assert_eq!(log.standing(producer(0)), Standing::Fenced);
+    assert_eq!(log.producer_status(producer(0)), ProducerStatus::Fenced);
     assert_eq!(write(log, 0, 1, verified(0, true)), "fenced");
     assert_eq!(write(log, 1, 0, verified(1, true)), "appended");
     assert_eq!(end(log, 1, 0, true), "fenced");
-    assert_eq!(log.standing(producer(1)), Standing::Open);
+    assert_eq!(log.producer_status(producer(1)), ProducerStatus::Open);
 }
 
 #[test]
@@ -114,10 +119,10 @@ fn markers_of_old_producers_and_old_coordinators_are_refused() {
 #[test]
 fn offsets_of_a_transaction_have_no_sequence() {
     let log = &mut Bench::new().create();
-    let unasked = Origin::Groups(Admission::Unasked);
+    let unasked = AppendOrigin::Groups(TxnVerification::Unasked);
     assert_eq!(write(log, 1, 0, unasked), "outside");
     assert_eq!(
-        write(log, 1, 0, Origin::Groups(Admission::Unchecked)),
+        write(log, 1, 0, AppendOrigin::Groups(TxnVerification::Unchecked)),
         "appended"
     );
     assert_eq!(write(log, 1, 0, unasked), "appended");

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 
 use super::*;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 #[test]
 fn batches_get_the_next_offsets_and_come_back_whole() {
@@ -323,18 +323,26 @@ fn a_failed_or_short_write_leaves_the_log_as_it_was() {
     let mut log = bench.create();
     append(&mut log, 2);
     let before = bench.disk.contents(&bench.path("00000000000000000000.log"));
-    bench
-        .disk
-        .plan(Some(Op::Write), 0, 1, Fault::Error(ErrorKind::StorageFull));
+    bench.disk.plan(
+        Some(DiskOperation::Write),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::StorageFull),
+    );
     let error = log.append_as_leader(&[batch(1)], EPOCH).unwrap_err();
     let AppendError::Storage(error) = error else {
         panic!("{error}")
     };
     assert!(error.is_disk_full() && !error.is_offline());
-    bench.disk.plan(Some(Op::Write), 0, 1, Fault::Short(20));
     bench
         .disk
-        .plan(Some(Op::Write), 0, 1, Fault::Error(ErrorKind::StorageFull));
+        .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Short(20));
+    bench.disk.plan(
+        Some(DiskOperation::Write),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::StorageFull),
+    );
     log.append_as_leader(&[batch(1)], EPOCH).unwrap_err();
     assert_eq!(
         bench.disk.contents(&bench.path("00000000000000000000.log")),
@@ -348,7 +356,9 @@ fn a_failed_or_short_write_leaves_the_log_as_it_was() {
 fn a_short_write_alone_is_completed() {
     let bench = Bench::new();
     let mut log = bench.create();
-    bench.disk.plan(Some(Op::Write), 0, 3, Fault::Short(7));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Write), 0, 3, DiskFault::Short(7));
     append(&mut log, 2);
     assert_eq!(offsets(&log), [(0, 1)]);
 }
@@ -358,13 +368,21 @@ fn a_failed_write_that_cannot_be_undone_is_not_part_of_the_log() {
     let bench = Bench::new();
     let mut log = bench.create();
     append(&mut log, 2);
-    bench.disk.plan(Some(Op::Write), 0, 1, Fault::Short(20));
     bench
         .disk
-        .plan(Some(Op::Write), 0, 1, Fault::Error(ErrorKind::Other));
-    bench
-        .disk
-        .plan(Some(Op::SetLen), 0, 1, Fault::Error(ErrorKind::Other));
+        .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Short(20));
+    bench.disk.plan(
+        Some(DiskOperation::Write),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
+    bench.disk.plan(
+        Some(DiskOperation::SetLen),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
     let error = log.append_as_leader(&[batch(1)], EPOCH).unwrap_err();
     assert!(
         matches!(error, AppendError::Storage(Error::Io { .. })),
@@ -372,7 +390,7 @@ fn a_failed_write_that_cannot_be_undone_is_not_part_of_the_log() {
     );
     assert_eq!(offsets(&log), [(0, 1)]);
     // Opening the log again truncates the incomplete batch.
-    let (log, report) = bench.try_open(0, Shutdown::Unclean).unwrap();
+    let (log, report) = bench.try_open(0, LastShutdown::Unclean).unwrap();
     assert_eq!(report.cut_bytes, 20);
     assert_eq!(offsets(&log), [(0, 1)]);
 }
@@ -383,9 +401,12 @@ fn a_failed_fsync_takes_the_directory_offline_for_good() {
     bench.disk.set_keeps_lost(true);
     let mut log = bench.create();
     append(&mut log, 2);
-    bench
-        .disk
-        .plan(Some(Op::Sync), 0, 1, Fault::Error(ErrorKind::Other));
+    bench.disk.plan(
+        Some(DiskOperation::Sync),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
     assert!(log.flush().unwrap_err().is_offline());
     assert!(log.flush().unwrap_err().is_offline());
     assert_eq!(log.recovery_point(), 0);

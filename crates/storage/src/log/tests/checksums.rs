@@ -4,7 +4,7 @@ use protocol::records::verify_crc;
 
 use super::*;
 use crate::Error;
-use crate::disk::fault::Op;
+use crate::disk::fault::DiskOperation;
 
 const FIRST: &str = "00000000000000000000.log";
 const BATCHES: i64 = 5;
@@ -107,7 +107,7 @@ fn records_read_from_the_disk_during_a_verification_are_verified_again() {
     let bench = Bench::new();
     let log = bench.reopen(filled(&bench));
     let (reader, disk) = (log.reader(), bench.disk.clone());
-    bench.disk.meanwhile(Op::Read, move || {
+    bench.disk.meanwhile(DiskOperation::Read, move || {
         disk.set_cold(true);
         let cold = reader.try_read_cached(0, 1, Offset::MAX, true);
         assert!(matches!(cold, Err(ReadError::WouldBlock)));

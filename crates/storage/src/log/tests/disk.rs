@@ -1,7 +1,7 @@
 //! Disks that are full or failing, missing file descriptors, and logs whose name belongs to another log.
 
 use super::*;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 /// `EIO`, `EMFILE` and `ENOSPC` on Linux.
 const FAILING: i32 = 5;
@@ -17,7 +17,7 @@ fn append_error(log: &mut Log) -> Error {
 
 #[test]
 fn a_disk_that_fails_to_write_goes_offline_as_a_whole() {
-    for op in [Op::Write, Op::Names] {
+    for op in [DiskOperation::Write, DiskOperation::Names] {
         let bench = Bench::new();
         let mut log = bench.create();
         append(&mut log, 3);
@@ -25,11 +25,11 @@ fn a_disk_that_fails_to_write_goes_offline_as_a_whole() {
             disk: Arc::new(bench.disk.clone()),
             clock: Arc::clone(&bench.clock) as _,
         };
-        let mut options = bench.options(0, Shutdown::Clean);
+        let mut options = bench.options(0, LastShutdown::Clean);
         options.dir = PathBuf::from("/data/t-1");
         let (mut other, _) = Log::open_in(options, other, log.dir_state.clone()).unwrap();
         append(&mut other, 1);
-        bench.disk.plan(Some(op), 0, 1, Fault::Errno(FAILING));
+        bench.disk.plan(Some(op), 0, 1, DiskFault::Errno(FAILING));
         // The second kind of failure needs a new segment.
         let error = (0..60)
             .find_map(|_| log.append_as_leader(&[batch(1)], EPOCH).err())
@@ -50,7 +50,9 @@ fn a_disk_that_fails_to_read_goes_offline_as_a_whole() {
     let bench = Bench::new();
     let mut log = bench.create();
     append(&mut log, 3);
-    bench.disk.plan(Some(Op::Read), 0, 1, Fault::Errno(FAILING));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Read), 0, 1, DiskFault::Errno(FAILING));
     let read = log.reader().read(0, 1000, Offset::MAX, true);
     let Err(ReadError::Storage(error)) = read else {
         panic!("{read:?}");
@@ -64,7 +66,9 @@ fn a_full_disk_is_a_refusal() {
     let bench = Bench::new();
     let mut log = bench.create();
     append(&mut log, 1);
-    bench.disk.plan(Some(Op::Write), 0, 1, Fault::Errno(FULL));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Errno(FULL));
     let error = append_error(&mut log);
     assert!(error.is_disk_full() && !error.is_offline(), "{error}");
     assert_eq!(append(&mut log, 1).base_offset, 1);
@@ -77,8 +81,10 @@ fn a_lack_of_file_descriptors_only_refuses_the_append() {
         let mut log = bench.create();
         append(&mut log, 1);
         log.close_files();
-        let no_descriptors = Fault::Errno(NO_DESCRIPTORS);
-        bench.disk.plan(Some(Op::Open), 0, times, no_descriptors);
+        let no_descriptors = DiskFault::Errno(NO_DESCRIPTORS);
+        bench
+            .disk
+            .plan(Some(DiskOperation::Open), 0, times, no_descriptors);
         let error = append_error(&mut log);
         assert!(!error.is_offline(), "{error}");
         bench.disk.heal();
@@ -93,9 +99,15 @@ fn a_failed_write_is_undone_before_the_next_one_at_the_latest() {
         let mut log = bench.create();
         append(&mut log, 1);
         // A part of the batch is written before the disk is full, and truncating it fails too.
-        bench.disk.plan(Some(Op::Write), 0, 1, Fault::Short(70));
-        bench.disk.plan(Some(Op::Write), 0, 1, Fault::Errno(FULL));
-        bench.disk.plan(Some(Op::SetLen), 0, 2, Fault::Errno(FULL));
+        bench
+            .disk
+            .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Short(70));
+        bench
+            .disk
+            .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Errno(FULL));
+        bench
+            .disk
+            .plan(Some(DiskOperation::SetLen), 0, 2, DiskFault::Errno(FULL));
         assert!(append_error(&mut log).is_disk_full());
         assert!(append_error(&mut log).is_disk_full());
         assert_eq!(bench.disk.planned_count(), 0);
@@ -121,9 +133,11 @@ fn a_disk_that_fails_to_undo_a_write_goes_offline_as_a_whole() {
     let bench = Bench::new();
     let mut log = bench.create();
     append(&mut log, 1);
-    bench.disk.plan(Some(Op::Write), 0, 1, Fault::Errno(FULL));
-    let failing = Fault::Errno(FAILING);
-    bench.disk.plan(Some(Op::SetLen), 0, 1, failing);
+    bench
+        .disk
+        .plan(Some(DiskOperation::Write), 0, 1, DiskFault::Errno(FULL));
+    let failing = DiskFault::Errno(FAILING);
+    bench.disk.plan(Some(DiskOperation::SetLen), 0, 1, failing);
     assert!(append_error(&mut log).is_offline());
     assert!(log.dir_state.check().is_err(), "others have to lead");
 }
@@ -137,8 +151,10 @@ fn a_lack_of_file_descriptors_never_takes_a_directory_offline() {
             append(&mut log, 1);
         }
         log.flush().unwrap();
-        let no_descriptors = Fault::Errno(NO_DESCRIPTORS);
-        bench.disk.plan(Some(Op::Open), k, 1, no_descriptors);
+        let no_descriptors = DiskFault::Errno(NO_DESCRIPTORS);
+        bench
+            .disk
+            .plan(Some(DiskOperation::Open), k, 1, no_descriptors);
         let result = log.truncate_to(13);
         assert!(log.dir_state.check().is_ok(), "call {k}");
         if bench.disk.planned_count() > 0 {
@@ -151,7 +167,7 @@ fn a_lack_of_file_descriptors_never_takes_a_directory_offline() {
         }
         let (log, _) = {
             drop(log);
-            bench.try_open(30, Shutdown::Unclean).unwrap()
+            bench.try_open(30, LastShutdown::Unclean).unwrap()
         };
         let end = log.log_end_offset();
         assert!((13..=30).contains(&end), "call {k}: {end}");
@@ -167,9 +183,12 @@ fn a_truncation_that_cannot_begin_changes_nothing() {
         append(&mut log, 1);
     }
     let (log_end, before) = (log.log_end_offset(), offsets(&log));
-    bench
-        .disk
-        .plan(Some(Op::Read), 0, 1, Fault::Errno(NO_DESCRIPTORS));
+    bench.disk.plan(
+        Some(DiskOperation::Read),
+        0,
+        1,
+        DiskFault::Errno(NO_DESCRIPTORS),
+    );
     log.truncate_to(3).unwrap_err();
     assert_eq!((log.log_end_offset(), offsets(&log)), (log_end, before));
     log.truncate_to(3).unwrap();
@@ -184,11 +203,11 @@ fn a_truncation_that_finds_the_disk_full_may_be_tried_again() {
         append(&mut log, 1);
     }
     log.flush().unwrap();
-    let full = |op| bench.disk.plan(Some(op), 0, 1, Fault::Errno(FULL));
-    full(Op::Write);
+    let full = |op| bench.disk.plan(Some(op), 0, 1, DiskFault::Errno(FULL));
+    full(DiskOperation::Write);
     let error = log.truncate_to(3).unwrap_err();
     assert!(error.is_disk_full() && !error.is_offline(), "{error}");
-    full(Op::Write);
+    full(DiskOperation::Write);
     let error = log.truncate_fully_and_start_at(9).unwrap_err();
     assert!(error.is_disk_full() && !error.is_offline(), "{error}");
     assert_eq!(offsets(&log).len(), 5);
@@ -222,7 +241,17 @@ fn a_log_that_was_deleted_leaves_the_files_of_its_successor_alone() {
     new.flush().unwrap();
     new.truncate_to(2).unwrap();
     old.on_cut_recorded(old_cut);
-    assert!(bench.names().iter().any(|name| name == lowered::NAME));
+    assert!(
+        bench
+            .names()
+            .iter()
+            .any(|name| name == lowered_offsets::NAME)
+    );
     new.on_cut_recorded(new.unrecorded_cut().unwrap());
-    assert!(!bench.names().iter().any(|name| name == lowered::NAME));
+    assert!(
+        !bench
+            .names()
+            .iter()
+            .any(|name| name == lowered_offsets::NAME)
+    );
 }

@@ -3,11 +3,11 @@
 use std::io::ErrorKind;
 
 use super::*;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::fault::{DiskFault, DiskOperation};
 
-const EMFILE: Fault = Fault::Errno(24);
-const ENFILE: Fault = Fault::Errno(23);
-const ENOMEM: Fault = Fault::Error(ErrorKind::OutOfMemory);
+const EMFILE: DiskFault = DiskFault::Errno(24);
+const ENFILE: DiskFault = DiskFault::Errno(23);
+const ENOMEM: DiskFault = DiskFault::Error(ErrorKind::OutOfMemory);
 
 /// Several segments, all of them closed.
 fn filled(bench: &Bench) -> Log {
@@ -26,7 +26,7 @@ fn a_flush_without_a_free_file_descriptor_is_repeated_in_full() {
         for k in 0.. {
             let bench = Bench::new();
             let mut log = filled(&bench);
-            bench.disk.plan(Some(Op::Open), k, 1, fault);
+            bench.disk.plan(Some(DiskOperation::Open), k, 1, fault);
             let result = log.flush();
             let is_hit = bench.disk.planned_count() == 0;
             if let Err(error) = result {
@@ -38,7 +38,7 @@ fn a_flush_without_a_free_file_descriptor_is_repeated_in_full() {
             let expected = offsets(&log);
             drop(log);
             bench.disk.crash(None);
-            let log = bench.open(20, Shutdown::PowerLoss);
+            let log = bench.open(20, LastShutdown::PowerLoss);
             assert_eq!(offsets(&log), expected, "{fault:?} {k}");
             if !is_hit {
                 assert!(k > 5, "segments, indexes, epochs and folder: {k}");
@@ -50,8 +50,8 @@ fn a_flush_without_a_free_file_descriptor_is_repeated_in_full() {
 
 #[test]
 fn a_failed_fsync_is_never_tried_again_whatever_its_error() {
-    for op in [Op::Sync, Op::SyncDir] {
-        for fault in [Fault::Error(ErrorKind::Other), EMFILE, ENFILE, ENOMEM] {
+    for op in [DiskOperation::Sync, DiskOperation::SyncDir] {
+        for fault in [DiskFault::Error(ErrorKind::Other), EMFILE, ENFILE, ENOMEM] {
             let bench = Bench::new();
             let mut log = filled(&bench);
             bench.disk.plan(Some(op), 0, 1, fault);
@@ -69,7 +69,7 @@ fn a_sync_does_not_count_if_a_concurrent_one_failed() {
     append(&mut log, 1);
     let job = log.begin_flush().unwrap().unwrap();
     let directory = log.dir_state.clone();
-    bench.disk.meanwhile(Op::Sync, move || {
+    bench.disk.meanwhile(DiskOperation::Sync, move || {
         directory.fail("another log's sync has failed".to_owned());
     });
     let result = job.run();
@@ -82,7 +82,9 @@ fn a_lost_write_is_reported_to_every_sync_of_the_segment() {
     let bench = Bench::new();
     let mut log = bench.create();
     append(&mut log, 1);
-    bench.disk.plan(Some(Op::Sync), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::Sync), 0, 1, DiskFault::Errno(5));
     for _ in 0..3 {
         let error = log.active_segment().sync().unwrap_err();
         assert!(error.is_failed_sync(), "{error}");
@@ -97,7 +99,7 @@ fn a_segment_deleted_just_before_it_is_opened_is_not_reported_missing() {
     log.increment_log_start(20).unwrap();
     let job = log.begin_flush().unwrap().unwrap();
     log.close_files();
-    bench.disk.meanwhile(Op::Open, move || {
+    bench.disk.meanwhile(DiskOperation::Open, move || {
         let retired = log.delete_old_segments(20, NOW_MS).unwrap();
         assert!(!retired.is_empty());
         log.remove_retired(retired, NOW_MS).unwrap();
@@ -123,7 +125,7 @@ fn a_flush_also_syncs_what_a_concurrent_flush_has_not_synced_yet() {
     let expected = offsets(&log);
     bench.disk.crash(None);
     drop((log, slow));
-    let log = bench.open(21, Shutdown::PowerLoss);
+    let log = bench.open(21, LastShutdown::PowerLoss);
     assert_eq!(offsets(&log), expected);
 }
 
@@ -139,9 +141,12 @@ fn bytes_synced_by_concurrent_flushes_are_not_synced_again() {
     }
     assert!(log.begin_flush().unwrap().is_none());
     append(&mut log, 1);
-    bench
-        .disk
-        .plan(Some(Op::SyncDir), 0, 1, Fault::Error(ErrorKind::Other));
+    bench.disk.plan(
+        Some(DiskOperation::SyncDir),
+        0,
+        1,
+        DiskFault::Error(ErrorKind::Other),
+    );
     log.flush().unwrap();
     assert_eq!(
         bench.disk.planned_count(),

@@ -147,7 +147,7 @@ impl Cluster {
         drop(before);
         let bench = &self.benches[replica];
         bench.disk.crash(seed.is_multiple_of(2).then_some(seed));
-        let after = bench.open(durable, Shutdown::PowerLoss);
+        let after = bench.open(durable, LastShutdown::PowerLoss);
         assert!(
             after.log_end_offset() >= durable,
             "durable records are lost"
@@ -191,7 +191,7 @@ fn everything(log: &Log) -> LogContents {
     (bytes.into(), with_records(&log.epochs, end), producers)
 }
 
-fn with_records(epochs: &Epochs, end: Offset) -> Vec<(LeaderEpoch, Offset)> {
+fn with_records(epochs: &LeaderEpochCache, end: Offset) -> Vec<(LeaderEpoch, Offset)> {
     let entries = epochs.entries().iter();
     entries.filter(|(_, start)| *start < end).copied().collect()
 }

@@ -38,7 +38,7 @@ fn lost_epochs_are_found_by_the_first_batch_of_each_segment() {
         let end = log.log_end_offset();
         let open = || {
             let calls = bench.disk.calls();
-            let log = bench.open(end, Shutdown::Clean);
+            let log = bench.open(end, LastShutdown::Clean);
             let known = (log.epoch_at(29), log.epoch_at(30), log.latest_epoch());
             assert_eq!(known, (LeaderEpoch(0), LeaderEpoch(1), LeaderEpoch(1)));
             bench.disk.calls() - calls
@@ -65,7 +65,7 @@ fn the_largest_timestamp_is_found_in_one_segment() {
     for (timestamp, expected) in kinds {
         let calls = |segment_count| {
             let (bench, end) = closed(segment_count, timestamp);
-            let log = bench.open(end, Shutdown::Clean);
+            let log = bench.open(end, LastShutdown::Clean);
             let calls = bench.disk.calls();
             let found = log.max_timestamp_offset(end).unwrap().unwrap();
             assert_eq!(found.offset, expected(end));

@@ -7,7 +7,7 @@
 
 use super::super::known_segments::NAME;
 use super::*;
-use crate::disk::fault::Fault;
+use crate::disk::fault::DiskFault;
 use crate::files::SMALL_FILE_BYTES_MAX;
 
 /// About eight segments of one batch each.
@@ -46,7 +46,7 @@ fn put_back(bench: &Bench, files: Vec<(PathBuf, Vec<u8>)>) {
 /// Opens the log as after a clean shutdown, and as after `kill -9`.
 fn both_ways(bench: &Bench, log: &mut Log, check: impl Fn(&Log)) {
     log.close().unwrap();
-    for shutdown in [Shutdown::Clean, Shutdown::Killed] {
+    for shutdown in [LastShutdown::Clean, LastShutdown::Killed] {
         for recovery_point in [log.recovery_point(), 0] {
             check(&bench.open(recovery_point, shutdown));
         }
@@ -65,7 +65,7 @@ fn a_missing_segment_in_the_middle_is_reported_until_it_is_back() {
     both_ways(&bench, &mut bench.create_again(&log), |log| {
         assert_eq!(log.missing(), std::slice::from_ref(&expected));
     });
-    let mut log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     for _ in 0..8 {
         append(&mut log, 20);
     }
@@ -94,7 +94,7 @@ fn missing_first_segments_are_reported_and_do_not_move_the_log_start() {
     });
     // Only half of the files are back.
     put_back(&bench, files.split_off(files.len() / 2));
-    let mut log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     assert_eq!(log.missing(), [0..bases[1]]);
     // By now retention would have deleted the records.
     log.increment_log_start(bases[1]).unwrap();
@@ -114,13 +114,13 @@ fn deleted_or_truncated_segments_are_not_reported_missing() {
     both_ways(&bench, &mut log, |log| {
         assert_eq!((log.missing(), log.log_start_offset()), (vec![], bases[2]));
     });
-    let mut log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     log.truncate_to(bases[3] + 1).unwrap();
     for _ in 0..8 {
         append(&mut log, 17);
     }
     both_ways(&bench, &mut log, |log| assert_eq!(log.missing(), []));
-    let mut log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     log.truncate_fully_and_start_at(10_000).unwrap();
     both_ways(&bench, &mut log, |log| {
         assert_eq!((log.missing(), log.log_start_offset()), (vec![], 10_000));
@@ -136,7 +136,7 @@ fn without_a_segment_list_no_segments_are_reported_missing() {
     // As an older version or Kafka leaves it, with a gap from compaction.
     bench.disk.remove(&bench.path(NAME)).unwrap();
     lose(&bench, bases[2]);
-    let log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let log = bench.open(log.recovery_point(), LastShutdown::Clean);
     assert_eq!(log.missing(), []);
 }
 
@@ -154,7 +154,7 @@ fn an_old_or_damaged_segment_list_reports_no_missing_segments() {
     let too_long = vec![b'0'; usize::try_from(SMALL_FILE_BYTES_MAX).unwrap() + 1];
     for list in [&old[..], b"", b"0\n9\n1\n", b"\0\0\0", &too_long] {
         bench.disk.replace(&bench.path(NAME), list, true).unwrap();
-        let log = bench.open(log.recovery_point(), Shutdown::Clean);
+        let log = bench.open(log.recovery_point(), LastShutdown::Clean);
         assert_eq!(log.missing(), []);
     }
 }
@@ -168,13 +168,15 @@ fn truncation_below_lost_segments_ends_the_loss_whenever_the_process_is_killed()
         let end = log.log_end_offset();
         log.close().unwrap();
         lose(&bench, bases[2]);
-        let mut log = bench.open(log.recovery_point(), Shutdown::Clean);
+        let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
         let recovery_point = log.recovery_point();
-        bench.disk.plan(None, kept_ops, 1_000_000, Fault::Killed);
+        bench
+            .disk
+            .plan(None, kept_ops, 1_000_000, DiskFault::Killed);
         let result = log.truncate_to(bases[2]);
         drop(log);
         bench.disk.heal();
-        let log = bench.open(recovery_point, Shutdown::Killed);
+        let log = bench.open(recovery_point, LastShutdown::Killed);
         if log.missing().is_empty() {
             assert_eq!(log.log_end_offset(), bases[2], "{kept_ops}");
         } else {
@@ -239,7 +241,7 @@ fn files_that_return_after_a_truncation_do_not_take_the_log_offline() {
     let bases = bases(&log);
     log.close().unwrap();
     let files = lose(&bench, bases[2]);
-    let mut log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     let missing = log.missing_files().unwrap();
     put_back(&bench, files);
     assert!(missing.are_back());
@@ -255,14 +257,14 @@ fn files_removed_while_the_log_is_in_use_are_noticed_by_take_stock() {
     let bases = bases(&log);
     log.close_files();
     let log = parking_lot::Mutex::new(log);
-    assert!(take_stock(&log));
+    assert!(verify_segment_files(&log));
     for lost in [0, 2] {
         lose(&bench, bases[lost]);
-        assert!(!take_stock(&log), "some records are missing");
+        assert!(!verify_segment_files(&log), "some records are missing");
     }
     let missing = [0..bases[1], bases[2]..bases[3]];
     assert_eq!(log.lock().missing(), missing);
-    assert!(take_stock(&log), "the others are there");
+    assert!(verify_segment_files(&log), "the others are there");
     let mut log = log.into_inner();
     let read = log.reader().read(0, 1, Offset::MAX, true).unwrap();
     assert_eq!(read.first_offset, bases[1]);
@@ -278,7 +280,7 @@ fn a_log_without_its_last_file_does_not_change_while_it_is_in_use() {
     lose(&bench, bases[1]);
     lose(&bench, *bases.last().unwrap());
     let log = parking_lot::Mutex::new(log);
-    assert!(!take_stock(&log));
+    assert!(!verify_segment_files(&log));
     assert_eq!(self::bases(&log.lock()), bases);
 }
 
@@ -291,14 +293,14 @@ fn take_stock_is_not_certain_if_there_is_an_unexplained_gap() {
     // A former version lists no segments.
     bench.disk.remove(&bench.path(NAME)).unwrap();
     lose(&bench, bases[2]);
-    let log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let log = bench.open(log.recovery_point(), LastShutdown::Clean);
     assert_eq!(log.missing(), []);
-    assert!(!take_stock(&parking_lot::Mutex::new(log)));
+    assert!(!verify_segment_files(&parking_lot::Mutex::new(log)));
 }
 
 impl Bench {
     /// Opens the log again after it was closed.
     fn create_again(&self, closed: &Log) -> Log {
-        self.open(closed.recovery_point(), Shutdown::Clean)
+        self.open(closed.recovery_point(), LastShutdown::Clean)
     }
 }

@@ -17,7 +17,7 @@ fn records_are_found_by_time_after_a_power_cut() {
         let end = log.log_end_offset();
         drop(log);
         bench.disk.crash(Some(seed));
-        let log = bench.open(end, Shutdown::PowerLoss);
+        let log = bench.open(end, LastShutdown::PowerLoss);
         assert_eq!(log.missing(), [], "seed {seed}");
         for i in 0..count {
             let found = log.offset_for_timestamp(NOW_MS + i * 1000, end).unwrap();
@@ -38,12 +38,12 @@ fn indexes_that_were_built_anew_survive_a_power_cut() {
         log.close().unwrap();
         let expected = bench.disk.contents(&bench.path(name)).unwrap();
         let mut log = if is_read {
-            let log = bench.open(40, Shutdown::Clean);
+            let log = bench.open(40, LastShutdown::Clean);
             log.segments[0].rebuild_indexes(150).unwrap();
             log
         } else {
             bench.disk.remove(&bench.path(name)).unwrap();
-            bench.open(40, Shutdown::Clean)
+            bench.open(40, LastShutdown::Clean)
         };
         log.flush().unwrap();
         drop(log);
@@ -72,9 +72,9 @@ fn a_copied_log_with_gaps_from_compaction_survives_a_crash() {
         [0, 5, 3 * far],
     ] {
         for (is_compacted, shutdown) in [
-            (true, Shutdown::PowerLoss),
-            (true, Shutdown::Killed),
-            (false, Shutdown::Killed),
+            (true, LastShutdown::PowerLoss),
+            (true, LastShutdown::Killed),
+            (false, LastShutdown::Killed),
         ] {
             let mut bench = Bench::new();
             bench.config.compact = true;

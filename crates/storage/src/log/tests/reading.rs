@@ -32,7 +32,7 @@ fn a_reader_continues_after_a_segment_whose_files_are_gone() {
         .disk
         .remove(&bench.path("00000000000000000003.log"))
         .unwrap();
-    let log = bench.open(9, Shutdown::Clean);
+    let log = bench.open(9, LastShutdown::Clean);
     let read = log.reader().read(3, 1, Offset::MAX, true).unwrap();
     assert_eq!((read.first_offset, read.next_offset), (6, 9));
 }

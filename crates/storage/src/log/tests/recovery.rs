@@ -20,7 +20,7 @@ fn a_log_closed_cleanly_opens_without_a_scan() {
     log.close().unwrap();
     assert!(log.append_as_leader(&[batch(1)], EPOCH).is_err());
     let (log, report) = bench
-        .try_open(log.recovery_point(), Shutdown::Clean)
+        .try_open(log.recovery_point(), LastShutdown::Clean)
         .unwrap();
     assert_eq!(report, RecoveryReport::default());
     assert_eq!(offsets(&log), expected);
@@ -38,7 +38,7 @@ fn a_killed_log_is_scanned_from_its_recovery_point_only() {
     }
     let expected = offsets(&log);
     let (log, report) = bench
-        .try_open(log.recovery_point(), Shutdown::Unclean)
+        .try_open(log.recovery_point(), LastShutdown::Unclean)
         .unwrap();
     assert_eq!(report.scanned_bytes, 20 * size);
     assert_eq!((report.cut_bytes, report.cut_at_offset), (0, None));
@@ -55,7 +55,9 @@ fn recovery_truncates_an_incomplete_batch_at_the_end() {
     let size = batch(2).bytes().len();
     for length in 0..=whole.len() {
         bench.disk.overwrite(&bench.path(SEGMENT), &whole[..length]);
-        let (log, report) = bench.try_open(recovery_point, Shutdown::Unclean).unwrap();
+        let (log, report) = bench
+            .try_open(recovery_point, LastShutdown::Unclean)
+            .unwrap();
         let batches = length / size;
         assert_eq!(
             log.log_end_offset(),
@@ -74,10 +76,10 @@ fn a_kill_may_damage_only_the_last_batch_and_a_power_cut_any_batch() {
     let whole = bench.disk.contents(&bench.path(SEGMENT)).unwrap();
     let size = batch(2).bytes().len();
     for (damaged, shutdown, end) in [
-        (4, Shutdown::Killed, 8),
-        (2, Shutdown::Killed, 10),
-        (2, Shutdown::Unclean, 4),
-        (2, Shutdown::PowerLoss, 4),
+        (4, LastShutdown::Killed, 8),
+        (2, LastShutdown::Killed, 10),
+        (2, LastShutdown::Unclean, 4),
+        (2, LastShutdown::PowerLoss, 4),
     ] {
         let mut bytes = whole.clone();
         bytes[size * (damaged + 1) - 1] ^= 1;
@@ -100,7 +102,7 @@ fn recovery_truncates_zeros_or_garbage_at_the_end() {
         bytes.extend(&tail);
         bench.disk.overwrite(&bench.path(SEGMENT), &bytes);
         let (mut log, report) = bench
-            .try_open(log.recovery_point(), Shutdown::Unclean)
+            .try_open(log.recovery_point(), LastShutdown::Unclean)
             .unwrap();
         assert_eq!(report.cut_bytes, tail.len() as u64);
         assert_eq!(append(&mut log, 1).base_offset, 10);
@@ -116,7 +118,11 @@ fn damage_below_the_recovery_point_is_refused_and_nothing_is_changed() {
     let whole = bench.disk.contents(&bench.path(SEGMENT)).unwrap();
     let path = bench.path(SEGMENT);
     bench.disk.overwrite(&path, &whole[..whole.len() - 1]);
-    for shutdown in [Shutdown::Clean, Shutdown::Unclean, Shutdown::PowerLoss] {
+    for shutdown in [
+        LastShutdown::Clean,
+        LastShutdown::Unclean,
+        LastShutdown::PowerLoss,
+    ] {
         let error = bench.try_open(log.recovery_point(), shutdown).unwrap_err();
         assert!(matches!(error, Error::Corrupt { offset: 8, .. }), "{error}");
         assert_eq!(bench.disk.contents(&path).unwrap().len(), whole.len() - 1);
@@ -124,7 +130,7 @@ fn damage_below_the_recovery_point_is_refused_and_nothing_is_changed() {
     // Truncated at a batch boundary: every batch is sound, but durable ones are missing.
     bench.disk.overwrite(&path, &whole[..whole.len() / 5 * 4]);
     let error = bench
-        .try_open(log.recovery_point(), Shutdown::Unclean)
+        .try_open(log.recovery_point(), LastShutdown::Unclean)
         .unwrap_err();
     assert!(
         error.to_string().contains("durable up to offset 10"),
@@ -141,10 +147,10 @@ fn damage_in_a_sealed_segment_is_refused_unless_the_machine_lost_power() {
     let last = bytes.len() - 1;
     bytes[last] ^= 0x10;
     bench.disk.overwrite(&path, &bytes);
-    let error = bench.try_open(0, Shutdown::Unclean).unwrap_err();
+    let error = bench.try_open(0, LastShutdown::Unclean).unwrap_err();
     assert!(matches!(error, Error::Corrupt { .. }), "{error}");
     let before = log.log_end_offset();
-    let (log, report) = bench.try_open(0, Shutdown::PowerLoss).unwrap();
+    let (log, report) = bench.try_open(0, LastShutdown::PowerLoss).unwrap();
     assert_eq!(report.cut_at_offset, Some(log.log_end_offset()));
     assert!(log.log_end_offset() < before);
     assert_eq!(log.segment_count(), 1);
@@ -167,13 +173,13 @@ fn a_shortened_sealed_segment_is_noticed() {
     bench
         .disk
         .overwrite(&path, &bytes[..bytes.len() - batch(2).bytes().len()]);
-    let error = bench.try_open(0, Shutdown::Unclean).unwrap_err();
+    let error = bench.try_open(0, LastShutdown::Unclean).unwrap_err();
     assert!(
         error.to_string().contains("the next one begins at"),
         "{error}"
     );
     drop(log);
-    let (_, report) = bench.try_open(0, Shutdown::PowerLoss).unwrap();
+    let (_, report) = bench.try_open(0, LastShutdown::PowerLoss).unwrap();
     assert!(report.cut_bytes > 0);
 }
 
@@ -201,7 +207,7 @@ fn indexes_are_built_anew_when_they_are_missing_or_absurd() {
                 Some(bytes) => bench.disk.overwrite(&bench.path(name), bytes),
                 None => bench.disk.remove(&bench.path(name)).unwrap(),
             }
-            let log = bench.open(log.recovery_point(), Shutdown::Clean);
+            let log = bench.open(log.recovery_point(), LastShutdown::Clean);
             assert_eq!(offsets(&log), expected);
             for offset in (0..80).rev() {
                 let read = log.reader().read(offset, 1, Offset::MAX, true).unwrap();
@@ -227,7 +233,7 @@ fn closed_files_are_sane_and_a_second_close_changes_nothing() {
     };
     let before = files(&bench);
     let calls = bench.disk.calls();
-    let mut log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let mut log = bench.open(log.recovery_point(), LastShutdown::Clean);
     log.close().unwrap();
     assert_eq!(files(&bench), before);
     let reads_only = bench.disk.calls() - calls;
@@ -296,7 +302,7 @@ fn epochs_are_read_from_the_log_if_their_file_is_lost_or_wrong() {
             Some(text) => bench.disk.overwrite(&path, text),
             None => bench.disk.remove(&path).unwrap(),
         }
-        let log = bench.open(log.recovery_point(), Shutdown::Clean);
+        let log = bench.open(log.recovery_point(), LastShutdown::Clean);
         let expected = &b"0\n3\n0 0\n2 2\n5 3\n"[..];
         assert_eq!(bench.disk.contents(&path).unwrap(), expected, "{text:?}");
         assert_eq!(
@@ -318,7 +324,7 @@ fn a_crash_after_a_flush_loses_nothing_that_was_flushed() {
     let recovery_point = log.recovery_point();
     drop(log);
     bench.disk.crash(None);
-    let log = bench.open(recovery_point, Shutdown::PowerLoss);
+    let log = bench.open(recovery_point, LastShutdown::PowerLoss);
     assert_eq!(offsets(&log), expected);
 }
 
@@ -334,7 +340,9 @@ fn a_crash_that_keeps_some_unsynced_writes_leaves_a_prefix_of_the_log() {
         let (all, recovery_point) = (offsets(&log), log.recovery_point());
         drop(log);
         bench.disk.crash(Some(seed));
-        let (mut log, _) = bench.try_open(recovery_point, Shutdown::PowerLoss).unwrap();
+        let (mut log, _) = bench
+            .try_open(recovery_point, LastShutdown::PowerLoss)
+            .unwrap();
         let found = offsets(&log);
         assert!(
             found.len() >= 9 && all.starts_with(&found),
@@ -351,9 +359,9 @@ fn the_folder_of_another_topic_id_is_refused() {
     let bench = Bench::new();
     let id = |text: &str| Some(TopicId(text.parse().unwrap()));
     let open = |topic_id| {
-        let options = OpenOptions {
+        let options = LogOpenOptions {
             topic_id,
-            ..bench.options(0, Shutdown::Clean)
+            ..bench.options(0, LastShutdown::Clean)
         };
         let clock = Arc::clone(&bench.clock) as _;
         Log::open(
@@ -387,13 +395,13 @@ fn leftover_files_are_removed_but_not_those_of_a_damaged_compaction() {
     ] {
         bench.disk.overwrite(&bench.path(name), b"x");
     }
-    bench.open(log.recovery_point(), Shutdown::Clean);
+    bench.open(log.recovery_point(), LastShutdown::Clean);
     assert_eq!(bench.names().len(), 5, "{:?}", bench.names());
     bench
         .disk
         .overwrite(&bench.path("00000000000000000000.log.swap"), b"x");
     let error = bench
-        .try_open(log.recovery_point(), Shutdown::Clean)
+        .try_open(log.recovery_point(), LastShutdown::Clean)
         .unwrap_err();
     assert!(matches!(error, Error::Corrupt { .. }), "{error}");
     assert_eq!(bench.names().len(), 6, "{:?}", bench.names());
@@ -405,8 +413,8 @@ fn a_log_start_beyond_the_log_end_deletes_nothing() {
     let mut log = filled(&bench, 20);
     log.close().unwrap();
     let before = bench.names();
-    for shutdown in [Shutdown::Clean, Shutdown::Unclean] {
-        let options = OpenOptions {
+    for shutdown in [LastShutdown::Clean, LastShutdown::Unclean] {
+        let options = LogOpenOptions {
             log_start_offset: 999,
             ..bench.options(log.recovery_point(), shutdown)
         };
@@ -425,7 +433,11 @@ fn a_log_start_beyond_the_log_end_deletes_nothing() {
 
 #[test]
 fn the_loss_of_all_segments_is_noticed() {
-    for shutdown in [Shutdown::Clean, Shutdown::Unclean, Shutdown::PowerLoss] {
+    for shutdown in [
+        LastShutdown::Clean,
+        LastShutdown::Unclean,
+        LastShutdown::PowerLoss,
+    ] {
         let bench = Bench::new();
         let mut log = filled(&bench, 5);
         log.close().unwrap();
@@ -447,12 +459,12 @@ fn nothing_panics_at_the_last_offset() {
     bench
         .disk
         .overwrite(&bench.path("09223372036854775807.log"), b"");
-    let log = bench.open(log.recovery_point(), Shutdown::Clean);
+    let log = bench.open(log.recovery_point(), LastShutdown::Clean);
     assert_eq!(log.log_end_offset(), 10);
     let bench = Bench::new();
-    let options = OpenOptions {
+    let options = LogOpenOptions {
         log_start_offset: Offset::MAX,
-        ..bench.options(0, Shutdown::Clean)
+        ..bench.options(0, LastShutdown::Clean)
     };
     let clock = Arc::clone(&bench.clock) as _;
     let disk = Arc::new(bench.disk.clone());

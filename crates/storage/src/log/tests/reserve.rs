@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 
 use super::*;
 use crate::disk::RealDisk;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 const MIB: u64 = 1 << 20;
 const FIRST: &str = "00000000000000000000.log";
@@ -85,11 +85,13 @@ fn rolling_and_closing_free_the_reserved_blocks() {
     assert_eq!(reserved(&bench), 0);
 
     fill(&mut log, 5);
-    let second = log.active_segment().path(crate::files::names::Kind::Log);
+    let second = log
+        .active_segment()
+        .path(crate::files::names::LogFileKind::Log);
     assert!(bench.disk.reserved_bytes(&second) > 0);
     log.close().unwrap();
     assert_eq!(bench.disk.reserved_bytes(&second), 0);
-    assert_eq!(bench.open(40, Shutdown::Clean).log_end_offset(), 40);
+    assert_eq!(bench.open(40, LastShutdown::Clean).log_end_offset(), 40);
 }
 
 #[test]
@@ -98,7 +100,9 @@ fn an_interrupted_roll_leaves_no_reserved_blocks_in_a_sealed_segment() {
         let bench = bench();
         let mut log = bench.create();
         fill(&mut log, 5);
-        bench.disk.plan(Some(Op::Names), k, 1, Fault::Errno(28));
+        bench
+            .disk
+            .plan(Some(DiskOperation::Names), k, 1, DiskFault::Errno(28));
         let result = log.roll(log.log_end_offset());
         bench.disk.heal();
         let mut log = bench.kill(log);
@@ -124,10 +128,10 @@ fn recovery_frees_the_blocks_that_a_killed_process_had_reserved() {
         drop(log);
         let shutdown = if power_cut {
             bench.disk.crash(None);
-            Shutdown::PowerLoss
+            LastShutdown::PowerLoss
         } else {
             bench.disk.kill();
-            Shutdown::Unclean
+            LastShutdown::Unclean
         };
         assert!(reserved(&bench) > 0);
         bench.clock.set_wall_ms(NOW_MS + HOUR_MS);
@@ -184,13 +188,15 @@ fn a_refused_reservation_fails_no_append_and_is_not_repeated_in_the_segment() {
         let mut log = bench.create();
         bench
             .disk
-            .plan(Some(Op::Reserve), 0, 1, Fault::Errno(errno));
+            .plan(Some(DiskOperation::Reserve), 0, 1, DiskFault::Errno(errno));
         fill(&mut log, 10);
         assert_eq!(bench.disk.planned_count(), 0);
         assert_eq!(reserved(&bench), 0);
         log.roll(log.log_end_offset()).unwrap();
         fill(&mut log, 5);
-        let second = log.active_segment().path(crate::files::names::Kind::Log);
+        let second = log
+            .active_segment()
+            .path(crate::files::names::LogFileKind::Log);
         assert!(bench.disk.reserved_bytes(&second) > 0);
     }
 }
@@ -214,7 +220,9 @@ fn a_failure_to_free_reserved_blocks_does_not_fail_a_roll() {
     let bench = bench();
     let mut log = bench.create();
     fill(&mut log, 5);
-    bench.disk.plan(Some(Op::SetLen), 0, 1, Fault::Errno(5));
+    bench
+        .disk
+        .plan(Some(DiskOperation::SetLen), 0, 1, DiskFault::Errno(5));
     log.roll(log.log_end_offset()).unwrap();
     assert_eq!(log.segment_count(), 2);
     assert!(!log.is_offline());
@@ -245,8 +253,10 @@ fn on_a_real_disk_the_blocks_are_free_after_a_roll_a_close_and_a_recovery() {
         options.dir = dir.path().join("t-0");
         Log::open(options, deps).unwrap().0
     };
-    let mut log = open(0, Shutdown::Clean);
-    let path = log.active_segment().path(crate::files::names::Kind::Log);
+    let mut log = open(0, LastShutdown::Clean);
+    let path = log
+        .active_segment()
+        .path(crate::files::names::LogFileKind::Log);
     let is_supported = Disk::create(&RealDisk, &dir.path().join("probe"))
         .and_then(|file| file.reserve(0, 1))
         .is_ok();
@@ -257,11 +267,13 @@ fn on_a_real_disk_the_blocks_are_free_after_a_roll_a_close_and_a_recovery() {
     assert_eq!(surplus(&path).1, NOW_MS / 1000);
 
     fill(&mut log, 5);
-    let path = log.active_segment().path(crate::files::names::Kind::Log);
+    let path = log
+        .active_segment()
+        .path(crate::files::names::LogFileKind::Log);
     drop(log);
     assert_eq!(is_little(surplus(&path)), !is_supported);
     let written = surplus(&path).1;
-    let mut log = open(0, Shutdown::Unclean);
+    let mut log = open(0, LastShutdown::Unclean);
     assert!(is_little(surplus(&path)), "{:?}", surplus(&path));
     assert_eq!(surplus(&path).1, written);
     assert_eq!(log.log_end_offset(), 40);
@@ -275,7 +287,7 @@ fn on_a_real_disk_the_blocks_are_free_after_a_roll_a_close_and_a_recovery() {
         log.active_segment().size_bytes()
     );
     assert_eq!(
-        open(log.recovery_point(), Shutdown::Clean).log_end_offset(),
+        open(log.recovery_point(), LastShutdown::Clean).log_end_offset(),
         44
     );
 }

@@ -186,9 +186,9 @@ fn segments_below_the_persisted_log_start_do_not_come_back() {
     let log = filled(&bench);
     let all = bases(&bench);
     drop(log);
-    let options = OpenOptions {
+    let options = LogOpenOptions {
         log_start_offset: all[2] + 1,
-        ..bench.options(0, Shutdown::Unclean)
+        ..bench.options(0, LastShutdown::Unclean)
     };
     let clock = Arc::clone(&bench.clock) as _;
     let deps = LogDeps {

@@ -1,8 +1,8 @@
 //! The last of the disk, which records leave to other files.
 
 use super::*;
-use crate::disk::Space;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::FileSystemSpace;
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 const MIB: u64 = 1 << 20;
 /// `EOPNOTSUPP` on Linux.
@@ -23,7 +23,7 @@ fn batch_of(bytes: usize) -> ValidatedBatch {
     ValidatedBatch::new(&builder.build().unwrap().bytes).unwrap()
 }
 
-fn space(bench: &Bench) -> Space {
+fn space(bench: &Bench) -> FileSystemSpace {
     bench.disk.space(Path::new("/data")).unwrap()
 }
 
@@ -43,9 +43,9 @@ fn records_find_a_full_disk_while_a_hundredth_of_it_is_free() {
     for (batch_bytes, reserves) in [(1000, true), (256 << 10, true), (256 << 10, false)] {
         let bench = bench(40 * MIB);
         if !reserves {
-            let unsupported = Fault::Errno(UNSUPPORTED);
+            let unsupported = DiskFault::Errno(UNSUPPORTED);
             let disk = &bench.disk;
-            disk.plan(Some(Op::Reserve), 0, u64::MAX, unsupported);
+            disk.plan(Some(DiskOperation::Reserve), 0, u64::MAX, unsupported);
         }
         let mut log = bench.create();
         let error = fill(&mut log, &batch_of(batch_bytes));

@@ -1,7 +1,7 @@
 //! Truncating a log.
 
 use super::*;
-use crate::disk::fault::{Fault, Op};
+use crate::disk::fault::{DiskFault, DiskOperation};
 
 fn filled(bench: &Bench) -> Log {
     let mut log = bench.create();
@@ -76,11 +76,16 @@ fn truncation_is_durable_and_an_old_recovery_point_does_not_make_it_damage() {
     log.truncate_to(13).unwrap();
     drop(log);
     bench.disk.crash(None);
-    let (mut log, report) = bench.try_open(stale, Shutdown::PowerLoss).unwrap();
+    let (mut log, report) = bench.try_open(stale, LastShutdown::PowerLoss).unwrap();
     assert_eq!((log.log_end_offset(), report.cut_bytes), (13, 0));
     log.flush().unwrap();
     log.on_cut_recorded(log.unrecorded_cut().unwrap());
-    assert!(!bench.names().iter().any(|name| name == lowered::NAME));
+    assert!(
+        !bench
+            .names()
+            .iter()
+            .any(|name| name == lowered_offsets::NAME)
+    );
 }
 
 #[test]
@@ -92,17 +97,23 @@ fn records_removed_by_a_killed_truncation_stay_removed_after_a_power_cut() {
             log.flush().unwrap();
             drop(log);
             // The disk may have more than the checkpoint says.
-            let mut log = bench.try_open(recovery_point, Shutdown::Unclean).unwrap().0;
-            bench.disk.plan(None, fail_at, u64::MAX, Fault::Killed);
+            let mut log = bench
+                .try_open(recovery_point, LastShutdown::Unclean)
+                .unwrap()
+                .0;
+            bench.disk.plan(None, fail_at, u64::MAX, DiskFault::Killed);
             let result = log.truncate_to(13);
             bench.disk.heal();
             drop(log);
-            let log = bench.try_open(recovery_point, Shutdown::Unclean).unwrap().0;
+            let log = bench
+                .try_open(recovery_point, LastShutdown::Unclean)
+                .unwrap()
+                .0;
             let end = log.log_end_offset();
             drop(log);
             bench.disk.crash(None);
             let log = bench
-                .try_open(recovery_point, Shutdown::PowerLoss)
+                .try_open(recovery_point, LastShutdown::PowerLoss)
                 .unwrap()
                 .0;
             assert_eq!(
@@ -125,11 +136,13 @@ fn a_second_truncation_does_not_mark_records_durable_that_follow_the_first() {
         append(&mut log, 1);
     }
     // The power is cut as soon as the file about the second truncation is on the disk.
-    bench.disk.plan(Some(Op::SetLen), 0, 1, Fault::Killed);
+    bench
+        .disk
+        .plan(Some(DiskOperation::SetLen), 0, 1, DiskFault::Killed);
     log.truncate_to(5).unwrap_err();
     drop(log);
     bench.disk.crash(None);
-    let log = bench.open(checkpointed, Shutdown::PowerLoss);
+    let log = bench.open(checkpointed, LastShutdown::PowerLoss);
     assert_eq!(log.log_end_offset(), 2);
 }
 
@@ -141,7 +154,7 @@ fn a_crash_at_any_call_of_a_truncation_leaves_a_log_between_old_and_new() {
         log.flush().unwrap();
         let before = bench.disk.calls();
         if let Some(k) = fail_at {
-            bench.disk.plan(None, k, u64::MAX, Fault::Killed);
+            bench.disk.plan(None, k, u64::MAX, DiskFault::Killed);
         }
         let result = log.truncate_to(13);
         let calls = bench.disk.calls() - before;
@@ -156,10 +169,10 @@ fn a_crash_at_any_call_of_a_truncation_leaves_a_log_between_old_and_new() {
             drop(log);
             let shutdown = if power_loss {
                 bench.disk.crash(None);
-                Shutdown::PowerLoss
+                LastShutdown::PowerLoss
             } else {
                 bench.disk.kill();
-                Shutdown::Unclean
+                LastShutdown::Unclean
             };
             let (log, _) = bench.try_open(stale, shutdown).unwrap();
             let end = log.log_end_offset();
@@ -240,12 +253,12 @@ fn a_crash_at_any_call_of_the_first_start_is_not_reported_as_damage() {
             let mut log = filled(&bench);
             log.flush().unwrap();
             let before = bench.disk.calls();
-            bench.disk.plan(None, k, u64::MAX, Fault::Killed);
+            bench.disk.plan(None, k, u64::MAX, DiskFault::Killed);
             let is_done = log.truncate_fully_and_start_at(target).is_ok();
             let calls = bench.disk.calls() - before;
             drop(log);
             bench.disk.crash((k % 2 == 0).then_some(k));
-            let (log, _) = bench.try_open(40, Shutdown::PowerLoss).unwrap();
+            let (log, _) = bench.try_open(40, LastShutdown::PowerLoss).unwrap();
             let found = offsets(&log);
             if is_done {
                 assert_eq!((log.log_end_offset(), found.len()), (target, 0));

@@ -7,9 +7,9 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use client::admin::NewOffset;
 use client::{Error, IsolationLevel, OffsetSpec};
-use inspect::groups::{Change, ResetFacts, Standing, Target};
+use inspect::groups::{GroupLag, OffsetChange, ResetFacts, ResetTarget};
 use inspect::offsets::known;
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use serde::{Deserialize, Serialize};
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
@@ -20,12 +20,13 @@ use crate::api::group_name::{GroupName, GroupNameParams};
 use crate::changes::{carry_out, only, refuse_if_all_failed};
 use crate::json_body::{BODY_BYTES_MAX, read_json};
 use crate::service::excerpt;
-use crate::{ApiError, App, Result, Viewer};
+use crate::{ApiError, AppState, RequestUser, Result};
 
 /// A request to reset a group's offsets.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct Reset {
+#[schema(as = Reset)]
+pub(super) struct ResetOffsetsRequest {
     /// The target, as in `kcli group reset --to`: `start`, `end`, `current`, an offset, `+10` or `-10` relative to the
     /// committed offset, `@` followed by a time, or `group:` followed by another group.
     to: String,
@@ -49,7 +50,8 @@ struct ResetTopic {
 /// The offsets that were reset or, in a dry run, would be reset.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ResetDone {
+#[schema(as = ResetDone)]
+pub(super) struct ResetOffsetsResponse {
     partitions: Vec<ResetPartition>,
     is_applied: bool,
     /// Whether the group has members, in which case only a dry run is possible.
@@ -76,19 +78,20 @@ struct ResetPartition {
 
 /// Resets the committed offsets of a group that has no members.
 #[utoipa::path(
-    post, path = "/groups/{group}/reset", params(("group" = String, Path), GroupNameParams), request_body = Reset,
-    responses((status = OK, body = ResetDone))
+    post, path = "/groups/{group}/reset", params(("group" = String, Path), GroupNameParams), request_body = ResetOffsetsRequest,
+    responses((status = OK, body = ResetOffsetsResponse))
 )]
 pub(super) async fn reset_offsets(
-    State(app): State<App>,
-    viewer: Viewer,
+    State(app): State<AppState>,
+    user: RequestUser,
     GroupName(name): GroupName,
     request: Request,
-) -> Result<Json<ResetDone>> {
+) -> Result<Json<ResetOffsetsResponse>> {
     // Finding the group first rejects a user who may not describe it before the body is parsed.
-    let survey = Survey::of_cluster(viewer.admin()).await?;
-    let (_, standing) = Box::pin(find::standing(&survey, &name)).await?;
-    let (reset, _reservation) = read_json::<Reset>(&viewer, request, BODY_BYTES_MAX).await?;
+    let survey = ClusterSurvey::of_cluster(user.admin()).await?;
+    let (_, standing) = Box::pin(find::group_lag(&survey, &name)).await?;
+    let (reset, _reservation) =
+        read_json::<ResetOffsetsRequest>(&user, request, BODY_BYTES_MAX).await?;
     let target = target(&reset.to, app.clock().wall_ms())?;
     let has_members = !standing.group.members.is_empty();
     if has_members && !reset.dry_run {
@@ -101,7 +104,7 @@ pub(super) async fn reset_offsets(
         .map(|key| (key.clone(), facts.plan(&key, &target)));
     let mut planned: BTreeMap<_, _> = planned.collect();
     if !reset.dry_run {
-        commit(&viewer, &name, &mut planned).await?;
+        commit(&user, &name, &mut planned).await?;
     }
     let partitions = planned.into_iter().map(|(key, change)| ResetPartition {
         topic: key.topic.to_string(),
@@ -111,7 +114,7 @@ pub(super) async fn reset_offsets(
         log_end: known(&facts.ends, &key),
         error: change.err(),
     });
-    Ok(Json(ResetDone {
+    Ok(Json(ResetOffsetsResponse {
         partitions: partitions.collect(),
         is_applied: !reset.dry_run,
         has_members,
@@ -123,10 +126,13 @@ pub(super) async fn reset_offsets(
     delete, path = "/groups/{group}", params(("group" = String, Path), GroupNameParams),
     responses((status = NO_CONTENT))
 )]
-pub(super) async fn delete_group(viewer: Viewer, GroupName(name): GroupName) -> Result<StatusCode> {
-    find::listed(&Survey::of_cluster(viewer.admin()).await?, &name).await?;
+pub(super) async fn delete_group(
+    user: RequestUser,
+    GroupName(name): GroupName,
+) -> Result<StatusCode> {
+    find::listed(&ClusterSurvey::of_cluster(user.admin()).await?, &name).await?;
     let name = name.as_str();
-    carry_out(&viewer, |admin| async move {
+    carry_out(&user, |admin| async move {
         only(admin.delete_groups(&[name]).await?)
     })
     .await?;
@@ -134,12 +140,12 @@ pub(super) async fn delete_group(viewer: Viewer, GroupName(name): GroupName) -> 
 }
 
 /// Files are kcli's alone: here they would be the server's.
-fn target(text: &str, now_ms: TimestampMs) -> Result<Target> {
-    match Target::parse(text, now_ms) {
-        Ok(Target::File(_)) | Err(_) => {
-            let refusal =
+fn target(text: &str, now_ms: TimestampMs) -> Result<ResetTarget> {
+    match ResetTarget::parse(text, now_ms) {
+        Ok(ResetTarget::File(_)) | Err(_) => {
+            let error =
                 ApiError::bad_input(excerpt(format_args!("a group cannot be reset to {text:?}")));
-            Err(refusal.hint("use start, end, current, 42, +10, -10, @TIME or group:OTHER"))
+            Err(error.hint("use start, end, current, 42, +10, -10, @TIME or group:OTHER"))
         }
         Ok(target) => Ok(target),
     }
@@ -153,14 +159,14 @@ fn is_active(name: &str) -> ApiError {
 
 /// The partitions to reset, and what is known of them.
 async fn facts(
-    survey: &Survey,
-    standing: &Standing,
-    target: &Target,
+    survey: &ClusterSurvey,
+    standing: &GroupLag,
+    target: &ResetTarget,
     topics: Option<&[ResetTopic]>,
 ) -> Result<(BTreeSet<TopicPartition>, ResetFacts)> {
     let before = committed(standing);
     let elsewhere = match target {
-        Target::Group(other) => Some(committed(&find::standing(survey, other).await?.1)),
+        ResetTarget::Group(other) => Some(committed(&find::group_lag(survey, other).await?.1)),
         _ => None,
     };
     let keys = match topics {
@@ -173,13 +179,13 @@ async fn facts(
             .collect(),
     };
     if keys.is_empty() {
-        let refusal = ApiError::bad_input("there are no offsets to reset");
-        return Err(refusal.hint("specify the topics whose offsets to reset"));
+        let error = ApiError::bad_input("there are no offsets to reset");
+        return Err(error.hint("specify the topics whose offsets to reset"));
     }
     let (starts, ends) = survey.bounds(&keys).await;
     let any = IsolationLevel::ReadUncommitted;
     let by_time = match target {
-        Target::Time(ms) => Some(survey.offsets(&keys, OffsetSpec::Timestamp(*ms), any).await),
+        ResetTarget::Time(ms) => Some(survey.offsets(&keys, OffsetSpec::Timestamp(*ms), any).await),
         _ => None,
     };
     let facts = ResetFacts {
@@ -192,13 +198,13 @@ async fn facts(
     Ok((keys, facts))
 }
 
-fn committed(standing: &Standing) -> BTreeMap<TopicPartition, Offset> {
+fn committed(standing: &GroupLag) -> BTreeMap<TopicPartition, Offset> {
     let all = standing.partitions.iter();
     let all = all.filter_map(|it| Some((it.partition.clone(), it.committed.as_ref()?.offset)));
     all.collect()
 }
 
-fn named(survey: &Survey, topics: &[ResetTopic]) -> Result<BTreeSet<TopicPartition>> {
+fn named(survey: &ClusterSurvey, topics: &[ResetTopic]) -> Result<BTreeSet<TopicPartition>> {
     let (mut all, mut whole) = (BTreeSet::new(), BTreeSet::new());
     for ResetTopic { topic, partitions } in topics {
         let missing = || ApiError::not_found(format!("there is no topic {topic}"));
@@ -213,9 +219,9 @@ fn named(survey: &Survey, topics: &[ResetTopic]) -> Result<BTreeSet<TopicPartiti
 
 /// Commits the changes, and replaces those that are refused with the reason.
 async fn commit(
-    viewer: &Viewer,
+    user: &RequestUser,
     name: &str,
-    planned: &mut BTreeMap<TopicPartition, Result<Change, String>>,
+    planned: &mut BTreeMap<TopicPartition, Result<OffsetChange, String>>,
 ) -> Result<()> {
     let moved = planned.values().flatten().filter(|it| it.is_change());
     let orders = moved.map(|it| (it.partition.clone(), NewOffset::from(it.after)));
@@ -224,7 +230,7 @@ async fn commit(
         return Ok(());
     }
     let alter = |admin: client::Admin| async move { admin.alter_offsets(name, orders).await };
-    let results = carry_out(viewer, alter).await?;
+    let results = carry_out(user, alter).await?;
     let has_joined = |error: &Error| error.code() == Some(ErrorCode::UnknownMemberId);
     if results
         .values()

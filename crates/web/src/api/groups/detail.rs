@@ -7,19 +7,19 @@ use axum::Json;
 use axum::extract::State;
 use client::admin;
 use client::{IsolationLevel, OffsetSpec};
-use inspect::groups::{Progress, Standing, host};
+use inspect::groups::{GroupLag, PartitionProgress, host};
 use inspect::offsets::known;
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use serde::Serialize;
 use types::{TimestampMs, TopicPartition};
 use utoipa::ToSchema;
 
 use super::find;
 use super::list::GroupFacts;
-use crate::api::Unreached;
+use crate::api::UnreachedBroker;
 use crate::api::group_name::{GroupName, GroupNameParams};
 use crate::records::timestamps;
-use crate::{App, Result, Viewer};
+use crate::{AppState, RequestUser, Result};
 
 /// Lag in seconds takes a record of each partition. It is told of so many, those with the most lag.
 const AGED_COUNT_MAX: usize = 1000;
@@ -41,15 +41,16 @@ pub(super) struct GroupDetail {
     /// The largest known time lag of any partition. Null rather than 0 if a partition has lag of unknown age.
     #[schema(required)]
     lag_seconds: Option<f64>,
-    members: Vec<GroupMember>,
+    members: Vec<GroupMemberView>,
     partitions: Vec<GroupPartition>,
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A member of a group.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct GroupMember {
+#[schema(as = GroupMember)]
+struct GroupMemberView {
     member_id: String,
     client_id: String,
     host: String,
@@ -101,12 +102,12 @@ struct GroupPartition {
     responses((status = OK, body = GroupDetail))
 )]
 pub(super) async fn group(
-    State(app): State<App>,
-    viewer: Viewer,
+    State(app): State<AppState>,
+    user: RequestUser,
     GroupName(name): GroupName,
 ) -> Result<Json<GroupDetail>> {
-    let survey = Survey::of_cluster(viewer.admin()).await?;
-    let (listed, standing) = Box::pin(find::standing(&survey, &name)).await?;
+    let survey = ClusterSurvey::of_cluster(user.admin()).await?;
+    let (listed, standing) = Box::pin(find::group_lag(&survey, &name)).await?;
     let unread = oldest_unread(&survey, &standing).await;
     let now_ms = app.clock().wall_ms();
     let partitions = standing.partitions.iter().map(|progress| {
@@ -132,14 +133,14 @@ pub(super) async fn group(
         group_epoch: standing.group.group_epoch,
         assignment_epoch: standing.group.assignment_epoch,
         partitions,
-        unreachable: Unreached::all(survey.unreached()),
+        unreachable: UnreachedBroker::all(survey.unreached()),
     }))
 }
 
 /// The timestamp of the oldest record that the group has not read, in partitions with lag.
 async fn oldest_unread(
-    survey: &Survey,
-    standing: &Standing,
+    survey: &ClusterSurvey,
+    standing: &GroupLag,
 ) -> HashMap<TopicPartition, TimestampMs> {
     let all = standing.partitions.iter();
     let mut behind: Vec<_> = all.filter(|it| it.lag() > Some(0)).collect();
@@ -163,7 +164,7 @@ async fn oldest_unread(
 }
 
 fn partition(
-    progress: &Progress,
+    progress: &PartitionProgress,
     reader: Option<&admin::GroupMember>,
     age_ms: Option<i64>,
 ) -> GroupPartition {
@@ -186,12 +187,12 @@ fn partition(
     }
 }
 
-fn member(member: &admin::GroupMember) -> GroupMember {
+fn member(member: &admin::GroupMember) -> GroupMemberView {
     let partitions = member.assignment.iter().map(|key| AssignedPartition {
         topic: key.topic.to_string(),
         partition: key.partition,
     });
-    GroupMember {
+    GroupMemberView {
         member_id: member.member_id.clone(),
         client_id: member.client_id.clone(),
         host: host(&member.client_host).to_owned(),

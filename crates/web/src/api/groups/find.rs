@@ -2,14 +2,14 @@
 
 use axum::http::StatusCode;
 use client::admin::ListedGroup;
-use inspect::groups::Standing;
-use inspect::survey::Survey;
+use inspect::groups::GroupLag;
+use inspect::survey::ClusterSurvey;
 
 use crate::{ApiError, Result};
 
 /// Finds a group in the brokers' lists, which also tell its coordinator. Unlike `FindCoordinator`, that never creates
 /// `__consumer_offsets`.
-pub(super) async fn listed(survey: &Survey, name: &str) -> Result<ListedGroup> {
+pub(super) async fn listed(survey: &ClusterSurvey, name: &str) -> Result<ListedGroup> {
     let mut all = survey.groups().await.into_iter();
     if let Some(group) = all.find(|group| group.group_id == name) {
         return Ok(group);
@@ -27,10 +27,13 @@ fn missing(name: &str) -> ApiError {
     ApiError::not_found(format!("there is no group {name}"))
 }
 
-pub(crate) async fn standing(survey: &Survey, name: &str) -> Result<(ListedGroup, Standing)> {
+pub(crate) async fn group_lag(
+    survey: &ClusterSurvey,
+    name: &str,
+) -> Result<(ListedGroup, GroupLag)> {
     let group = listed(survey, name).await?;
     let found = survey
-        .standings(std::slice::from_ref(&group))
+        .group_lags(std::slice::from_ref(&group))
         .await
         .remove(name);
     Ok((group, found.ok_or_else(|| missing(name))??))

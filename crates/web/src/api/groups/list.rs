@@ -4,25 +4,27 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use client::admin::ListedGroup;
-use inspect::groups::Standing;
-use inspect::survey::Survey;
+use inspect::groups::GroupLag;
+use inspect::survey::ClusterSurvey;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::api::Unreached;
-use crate::{Result, Viewer};
+use crate::api::UnreachedBroker;
+use crate::{RequestUser, Result};
 
 /// Groups, sorted by ID.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Groups {
-    groups: Vec<GroupSummary>,
+#[schema(as = Groups)]
+pub(super) struct GroupListView {
+    groups: Vec<GroupSummaryView>,
     /// Brokers that did not respond. Their groups are missing, as is the lag of the partitions that they lead.
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A group in the list.
 #[derive(Debug, Serialize, ToSchema)]
-struct GroupSummary {
+#[schema(as = GroupSummary)]
+struct GroupSummaryView {
     #[serde(flatten)]
     facts: GroupFacts,
     /// The number of members; null if the group could not be described.
@@ -54,27 +56,27 @@ pub(super) struct GroupFacts {
 }
 
 /// Lists groups with their lag.
-#[utoipa::path(get, path = "/groups", responses((status = OK, body = Groups)))]
-pub(super) async fn groups(viewer: Viewer) -> Result<Json<Groups>> {
-    let survey = Survey::of_cluster(viewer.admin()).await?;
+#[utoipa::path(get, path = "/groups", responses((status = OK, body = GroupListView)))]
+pub(super) async fn groups(user: RequestUser) -> Result<Json<GroupListView>> {
+    let survey = ClusterSurvey::of_cluster(user.admin()).await?;
     let listed = survey.groups().await;
-    let mut standings = Box::pin(survey.standings(&listed)).await;
+    let mut standings = Box::pin(survey.group_lags(&listed)).await;
     let groups = listed.into_iter().map(|group| {
         let standing = standings.remove(&group.group_id).and_then(|it| it.ok());
-        GroupSummary {
+        GroupSummaryView {
             members: standing.as_ref().map(|it| it.group.members.len()),
             facts: GroupFacts::new(group, standing.as_ref()),
         }
     });
-    Ok(Json(Groups {
+    Ok(Json(GroupListView {
         groups: groups.collect(),
-        unreachable: Unreached::all(survey.unreached()),
+        unreachable: UnreachedBroker::all(survey.unreached()),
     }))
 }
 
 impl GroupFacts {
-    pub(super) fn new(listed: ListedGroup, standing: Option<&Standing>) -> Self {
-        let lag = standing.map(Standing::total_lag).unwrap_or_default();
+    pub(super) fn new(listed: ListedGroup, standing: Option<&GroupLag>) -> Self {
+        let lag = standing.map(GroupLag::total_lag).unwrap_or_default();
         let partitions = standing.into_iter().flat_map(|it| &it.partitions);
         let topics: BTreeSet<_> = partitions.map(|it| &*it.partition.topic).collect();
         Self {

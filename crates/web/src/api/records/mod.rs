@@ -2,21 +2,21 @@
 
 mod one;
 mod payload;
+mod permits;
 mod produce;
 mod query;
 mod search;
-mod seats;
 
 use axum::Extension;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::App;
+use crate::AppState;
 
-pub(super) fn routes() -> OpenApiRouter<App> {
+pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(search::search_records, produce::produce_records))
         .routes(routes!(one::record))
         .routes(routes!(one::download_record))
-        .layer(Extension(seats::Seats::default()))
+        .layer(Extension(permits::RecordReadPermits::default()))
 }

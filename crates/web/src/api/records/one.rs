@@ -6,18 +6,18 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use client::consumer::ConsumerRecord;
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
-use super::seats::{Seats, seated};
-use crate::records::{Length, ShownRecord, read_one};
-use crate::{ApiError, Result, Viewer};
+use super::permits::{RecordReadPermits, with_permit};
+use crate::records::{DisplayLimits, RecordView, read_one};
+use crate::{ApiError, RequestUser, Result};
 
 /// Where a record is.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Path)]
-pub(super) struct Place {
+pub(super) struct RecordPathParams {
     topic: String,
     partition: i32,
     offset: i64,
@@ -26,57 +26,58 @@ pub(super) struct Place {
 /// What to download.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Download {
+pub(super) struct DownloadParams {
     /// The part of the record to download. The default is the value.
     #[param(inline)]
-    part: Option<Part>,
+    part: Option<RecordPartParam>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-enum Part {
+#[schema(as = Part)]
+enum RecordPartParam {
     Key,
     Value,
 }
 
 /// Returns one complete record. Text is truncated only above 16 MB, and binary data above 1 MB.
 #[utoipa::path(
-    get, path = "/topics/{topic}/records/{partition}/{offset}", params(Place),
-    responses((status = OK, body = ShownRecord))
+    get, path = "/topics/{topic}/records/{partition}/{offset}", params(RecordPathParams),
+    responses((status = OK, body = RecordView))
 )]
 pub(super) async fn record(
-    viewer: Viewer,
-    Extension(seats): Extension<Seats>,
-    Path(place): Path<Place>,
+    user: RequestUser,
+    Extension(permits): Extension<RecordReadPermits>,
+    Path(place): Path<RecordPathParams>,
 ) -> Result<Response> {
-    let seat = seats.brief().await?;
-    let shown = ShownRecord::new(&read(&viewer, &place).await?, Length::WHOLE);
+    let permit = permits.brief().await?;
+    let shown = RecordView::new(&read(&user, &place).await?, DisplayLimits::WHOLE);
     tokio::task::yield_now().await;
     let json = serde_json::to_vec(&shown)
         .map_err(|error| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
     Ok((
         [(CONTENT_TYPE, "application/json")],
-        seated(json.into(), seat),
+        with_permit(json.into(), permit),
     )
         .into_response())
 }
 
 /// Downloads the bytes of a record's value or key.
 #[utoipa::path(
-    get, path = "/topics/{topic}/records/{partition}/{offset}/raw", params(Place, Download),
+    get, path = "/topics/{topic}/records/{partition}/{offset}/raw", params(RecordPathParams, DownloadParams),
     responses((status = OK, content_type = "application/octet-stream", description = "The raw bytes."))
 )]
 pub(super) async fn download_record(
-    viewer: Viewer,
-    Extension(seats): Extension<Seats>,
-    Path(place): Path<Place>,
-    Query(download): Query<Download>,
+    user: RequestUser,
+    Extension(permits): Extension<RecordReadPermits>,
+    Path(place): Path<RecordPathParams>,
+    Query(download): Query<DownloadParams>,
 ) -> Result<Response> {
-    let seat = seats.brief().await?;
-    let record = read(&viewer, &place).await?;
+    let permit = permits.brief().await?;
+    let record = read(&user, &place).await?;
     let (part, bytes) = match download.part {
-        Some(Part::Key) => ("key", record.key),
-        Some(Part::Value) | None => ("value", record.value),
+        Some(RecordPartParam::Key) => ("key", record.key),
+        Some(RecordPartParam::Value) | None => ("value", record.value),
     };
     let bytes = bytes.ok_or_else(|| ApiError::not_found(format!("the record's {part} is null")))?;
     // The name of a topic that exists has only letters, digits, dots, dashes and underscores.
@@ -91,10 +92,10 @@ pub(super) async fn download_record(
             format!("attachment; filename=\"{name}\""),
         ),
     ];
-    Ok((headers, seated(bytes, seat)).into_response())
+    Ok((headers, with_permit(bytes, permit)).into_response())
 }
 
-async fn read(viewer: &Viewer, place: &Place) -> Result<ConsumerRecord> {
-    let (survey, topic) = Survey::of_topic(viewer.admin(), &place.topic).await?;
+async fn read(user: &RequestUser, place: &RecordPathParams) -> Result<ConsumerRecord> {
+    let (survey, topic) = ClusterSurvey::of_topic(user.admin(), &place.topic).await?;
     read_one(&survey, &topic, place.partition, place.offset).await
 }

@@ -11,13 +11,14 @@ use utoipa::ToSchema;
 /// Bytes: text in UTF-8, base64 with padding, or hexadecimal digits.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
-pub(super) enum Payload {
+#[schema(as = Payload)]
+pub(super) enum RecordPayload {
     Text(String),
     Base64 { base64: String },
     Hex { hex: String },
 }
 
-impl<'de> Deserialize<'de> for Payload {
+impl<'de> Deserialize<'de> for RecordPayload {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(PayloadVisitor)
     }
@@ -26,21 +27,23 @@ impl<'de> Deserialize<'de> for Payload {
 struct PayloadVisitor;
 
 impl<'de> Visitor<'de> for PayloadVisitor {
-    type Value = Payload;
+    type Value = RecordPayload;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a string, {\"base64\": …}, {\"hex\": …} or null")
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<Payload, E> {
-        Ok(Payload::Text(text.to_owned()))
+    fn visit_str<E: Error>(self, text: &str) -> Result<RecordPayload, E> {
+        Ok(RecordPayload::Text(text.to_owned()))
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Payload, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<RecordPayload, A::Error> {
         const FIELDS: &[&str] = &["base64", "hex"];
         let payload = match map.next_key::<String>()?.as_deref() {
-            Some("base64") => map.next_value().map(|base64| Payload::Base64 { base64 })?,
-            Some("hex") => map.next_value().map(|hex| Payload::Hex { hex })?,
+            Some("base64") => map
+                .next_value()
+                .map(|base64| RecordPayload::Base64 { base64 })?,
+            Some("hex") => map.next_value().map(|hex| RecordPayload::Hex { hex })?,
             Some(other) => return Err(Error::unknown_field(other, FIELDS)),
             None => return Err(Error::invalid_length(0, &self)),
         };
@@ -57,13 +60,13 @@ mod tests {
 
     #[test]
     fn what_is_too_much_is_refused_before_its_end_is_read() {
-        let refusal = serde_json::from_str::<Payload>("[0,0,").expect_err("a list");
+        let refusal = serde_json::from_str::<RecordPayload>("[0,0,").expect_err("a list");
         assert!(
             refusal.to_string().contains("expected a string"),
             "{refusal}"
         );
         for body in [r#"{"text":[0,"#, r#"{"hex":"00","text":[0,"#] {
-            let error = serde_json::from_str::<Payload>(body).expect_err("an unknown field");
+            let error = serde_json::from_str::<RecordPayload>(body).expect_err("an unknown field");
             assert!(error.to_string().contains("field `text`"), "{error}");
         }
     }

@@ -11,7 +11,7 @@ use client::metadata::Topic;
 use client::producer::{Receipt, Record, RecordHeader};
 use client::{Admin, IsolationLevel, OffsetSpec, Producer, ProducerConfig, partitioner};
 use inspect::bytes_text::from_hex;
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use rand::seq::IteratorRandom as _;
 use security::acl::{Operation, ResourceKind};
@@ -20,12 +20,12 @@ use tokio::task::spawn_blocking;
 use types::PartitionIndex;
 use utoipa::ToSchema;
 
-use super::payload::Payload;
-use super::seats::Seats;
+use super::payload::RecordPayload;
+use super::permits::RecordReadPermits;
 use crate::changes::{CHANGE_WITHIN, carry_out, refuse_if_all_failed};
 use crate::json_body::{at_most, read_json};
 use crate::records::{offsets, size_bytes};
-use crate::{ApiError, App, Result, Viewer};
+use crate::{ApiError, AppState, RequestUser, Result};
 
 const REPEAT_MAX: usize = 10_000;
 const HEADER_COUNT_MAX: usize = 1000;
@@ -39,13 +39,14 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// A record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Produce {
-    key: Option<Payload>,
+#[schema(as = Produce)]
+pub(super) struct ProduceRecordRequest {
+    key: Option<RecordPayload>,
     /// Null produces a tombstone, which deletes the key in a compacted topic.
-    value: Option<Payload>,
+    value: Option<RecordPayload>,
     /// At most 1000 headers.
     #[serde(default, deserialize_with = "at_most::<_, _, HEADER_COUNT_MAX>")]
-    headers: Vec<NewHeader>,
+    headers: Vec<ProduceRecordHeader>,
     /// By default the key determines the partition, as in the Java producer. Without a key, any partition whose leader
     /// responds is used.
     partition: Option<i32>,
@@ -56,14 +57,16 @@ pub(super) struct Produce {
 /// A header of a record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct NewHeader {
+#[schema(as = NewHeader)]
+struct ProduceRecordHeader {
     name: String,
-    value: Option<Payload>,
+    value: Option<RecordPayload>,
 }
 
 /// The last record that was produced. All in-sync replicas have acknowledged it.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Produced {
+#[schema(as = Produced)]
+pub(super) struct ProduceRecordResponse {
     partition: i32,
     offset: i64,
     timestamp: i64,
@@ -73,29 +76,30 @@ pub(super) struct Produced {
 
 /// Produces a record, once or several times.
 #[utoipa::path(
-    post, path = "/topics/{topic}/records", params(("topic" = String, Path)), request_body = Produce,
-    responses((status = OK, body = Produced))
+    post, path = "/topics/{topic}/records", params(("topic" = String, Path)), request_body = ProduceRecordRequest,
+    responses((status = OK, body = ProduceRecordResponse))
 )]
 pub(super) async fn produce_records(
-    State(app): State<App>,
-    viewer: Viewer,
-    Extension(seats): Extension<Seats>,
+    State(app): State<AppState>,
+    user: RequestUser,
+    Extension(permits): Extension<RecordReadPermits>,
     Path(name): Path<String>,
     request: Request,
-) -> Result<Json<Produced>> {
-    let rights = viewer.rights()?;
+) -> Result<Json<ProduceRecordResponse>> {
+    let rights = user.rights()?;
     rights.authorize(Operation::Write, ResourceKind::Topic, &name)?;
-    let (produce, _reservation) = read_json::<Produce>(&viewer, request, BYTES_MAX).await?;
+    let (produce, _reservation) =
+        read_json::<ProduceRecordRequest>(&user, request, BYTES_MAX).await?;
     // The seat is taken after the upload, so that slow uploads keep no other request for records out.
-    let _seat = seats.brief().await?;
+    let _permit = permits.brief().await?;
     let topic_name = name.clone();
     let (mut record, count) = spawn_blocking(move || produce.into_record(&topic_name)).await??;
-    let (mut survey, topic) = Survey::of_topic(viewer.admin(), &name).await?;
+    let (mut survey, topic) = ClusterSurvey::of_topic(user.admin(), &name).await?;
     let now_ms = app.clock().wall_ms();
     record.partition = Some(partition(&mut survey, &topic, &record).await?);
     record.timestamp_ms = Some(now_ms);
-    let receipt = carry_out(&viewer, |admin| write(admin, record, count)).await?;
-    Ok(Json(Produced {
+    let receipt = carry_out(&user, |admin| write(admin, record, count)).await?;
+    Ok(Json(ProduceRecordResponse {
         partition: receipt.partition,
         offset: receipt.offset,
         timestamp: Some(receipt.append_time_ms)
@@ -105,7 +109,7 @@ pub(super) async fn produce_records(
     }))
 }
 
-impl Produce {
+impl ProduceRecordRequest {
     /// The record, and how often to write it.
     fn into_record(self, topic: &str) -> Result<(Record, usize)> {
         let count = self.repeat.unwrap_or(1);
@@ -133,19 +137,23 @@ impl Produce {
     }
 }
 
-fn bytes(payload: Option<Payload>) -> Result<Option<Bytes>> {
+fn bytes(payload: Option<RecordPayload>) -> Result<Option<Bytes>> {
     let (bytes, form) = match payload {
         None => return Ok(None),
-        Some(Payload::Text(text)) => return Ok(Some(text.into())),
-        Some(Payload::Base64 { base64 }) => (STANDARD.decode(base64).ok(), "base64"),
-        Some(Payload::Hex { hex }) => (from_hex(&hex), "pairs of hexadecimal digits"),
+        Some(RecordPayload::Text(text)) => return Ok(Some(text.into())),
+        Some(RecordPayload::Base64 { base64 }) => (STANDARD.decode(base64).ok(), "base64"),
+        Some(RecordPayload::Hex { hex }) => (from_hex(&hex), "pairs of hexadecimal digits"),
     };
     let bytes = bytes.ok_or_else(|| ApiError::bad_input(format!("the bytes are not {form}")))?;
     Ok(Some(bytes.into()))
 }
 
 /// The record's partition. Its leader has just answered, so a leader that hangs is refused before anything is sent.
-async fn partition(survey: &mut Survey, topic: &Topic, record: &Record) -> Result<PartitionIndex> {
+async fn partition(
+    survey: &mut ClusterSurvey,
+    topic: &Topic,
+    record: &Record,
+) -> Result<PartitionIndex> {
     let by_key = |key| partitioner::for_key(key, topic.partitions.len());
     let fixed = record.partition.or(record.key.as_deref().map(by_key));
     let candidates = keys(
@@ -191,7 +199,8 @@ mod tests {
     use super::*;
 
     fn record(body: Value) -> Result<(Record, usize), String> {
-        let produce: Produce = serde_json::from_value(body).map_err(|it| it.to_string())?;
+        let produce: ProduceRecordRequest =
+            serde_json::from_value(body).map_err(|it| it.to_string())?;
         produce.into_record("t").map_err(|it| it.detail.message)
     }
 

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use client::IsolationLevel;
 use inspect::numbers::natural;
-use inspect::offsets::Point;
+use inspect::offsets::LogPoint;
 use utoipa::IntoParams;
 
-use crate::records::{Direction, Filter, Start, Terms, Token};
+use crate::records::{PageToken, RecordSearchFilter, SearchDirection, SearchStart, SearchTerms};
 use crate::{ApiError, Result};
 
 const LIMIT_DEFAULT: usize = 50;
@@ -20,7 +20,7 @@ const TIME_MAX: Duration = Duration::from_mins(1);
 /// What is looked for.
 #[derive(Debug, Default, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct SearchQuery {
+pub(super) struct SearchParams {
     /// `newest` (the default) searches backward. `earliest`, `offset:N` and `@MILLISECONDS` search forward. `live`
     /// follows new records. A page token from an `end` event keeps its direction, and must be sent with the same other
     /// parameters.
@@ -46,7 +46,7 @@ pub(super) struct SearchQuery {
     scan: Option<u64>,
 }
 
-impl SearchQuery {
+impl SearchParams {
     /// Reads the pairs of a query, in which `header` may repeat.
     pub(super) fn parse(pairs: Vec<(String, String)>) -> Result<Self> {
         let mut query = Self::default();
@@ -69,16 +69,16 @@ impl SearchQuery {
     }
 
     /// `None` for a live view.
-    pub(super) fn start(&self) -> Result<Option<Start>> {
-        let forward = |point| Start::At(point, Direction::Forward);
+    pub(super) fn start(&self) -> Result<Option<SearchStart>> {
+        let forward = |point| SearchStart::At(point, SearchDirection::Forward);
         let start = match self.from.as_deref().unwrap_or("newest") {
             "live" => return Ok(None),
-            "newest" => Some(Start::At(Point::End, Direction::Backward)),
-            "earliest" => Some(forward(Point::Start)),
+            "newest" => Some(SearchStart::At(LogPoint::End, SearchDirection::Backward)),
+            "earliest" => Some(forward(LogPoint::Start)),
             text => match (text.strip_prefix("offset:"), text.strip_prefix('@')) {
-                (Some(offset), _) => natural(offset).map(Point::At).map(forward),
-                (_, Some(ms)) => natural(ms).map(Point::Time).map(forward),
-                _ => Token::parse(text).map(Start::Token),
+                (Some(offset), _) => natural(offset).map(LogPoint::At).map(forward),
+                (_, Some(ms)) => natural(ms).map(LogPoint::Time).map(forward),
+                _ => PageToken::parse(text).map(SearchStart::Token),
             },
         };
         let wrong = "from must be newest, earliest, live, offset:N, @MILLISECONDS or a page token";
@@ -95,7 +95,7 @@ impl SearchQuery {
         all.map(Some).ok_or_else(wrong)
     }
 
-    pub(super) fn terms(&self) -> Result<Terms> {
+    pub(super) fn terms(&self) -> Result<SearchTerms> {
         let (limit, scan) = (
             self.limit.unwrap_or(LIMIT_DEFAULT),
             self.scan.unwrap_or(SCAN_DEFAULT),
@@ -117,8 +117,8 @@ impl SearchQuery {
         };
         let (text, key) = (self.text.as_deref(), self.key.as_deref());
         let (text, key) = (text.unwrap_or_default(), key.unwrap_or_default());
-        Ok(Terms {
-            filter: Filter::new(text, key, &self.header, self.until)?,
+        Ok(SearchTerms {
+            filter: RecordSearchFilter::new(text, key, &self.header, self.until)?,
             isolation_level,
             limit,
             scanned_max: scan,

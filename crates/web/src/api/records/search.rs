@@ -11,17 +11,17 @@ use axum::extract::{Path, Query};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::{StreamExt as _, stream};
-use inspect::survey::Survey;
+use inspect::survey::ClusterSurvey;
 use inspect::topics::chosen;
 use serde::Serialize;
 use tokio::time::Instant;
 use utoipa::ToSchema;
 
-use super::query::SearchQuery;
-use super::seats::{Seat, Seats};
-use crate::api::Unreached;
-use crate::records::{Scan, ShownRecord, Tail};
-use crate::{ErrorDetail, Result, Viewer};
+use super::permits::{RecordReadPermit, RecordReadPermits};
+use super::query::SearchParams;
+use crate::api::UnreachedBroker;
+use crate::records::{RecordScan, RecordView, TopicTail};
+use crate::{ErrorDetail, RequestUser, Result};
 
 const PROGRESS_EVERY: Duration = Duration::from_millis(200);
 
@@ -29,7 +29,7 @@ const PROGRESS_EVERY: Duration = Duration::from_millis(200);
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 enum SearchEvent {
-    Record(ShownRecord),
+    Record(RecordView),
     Progress(SearchProgress),
     End(SearchEnd),
     Failure(ErrorDetail),
@@ -47,7 +47,7 @@ struct SearchProgress {
     remaining: Option<u64>,
     /// The number of offsets that a live view skipped to keep up. It shows at most 200 records a second.
     skipped: u64,
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
     /// Partitions that are not searched because they have no leader, or the leader does not respond or did not respond
     /// for the first page.
     missing_partitions: Vec<i32>,
@@ -81,37 +81,37 @@ enum EndReason {
 /// Records of one partition are ordered by offset, and records of different partitions by timestamp. Keys and values
 /// are truncated at 4 KB.
 #[utoipa::path(
-    get, path = "/topics/{topic}/records", params(("topic" = String, Path), SearchQuery),
+    get, path = "/topics/{topic}/records", params(("topic" = String, Path), SearchParams),
     responses((status = OK, content_type = "text/event-stream", body = SearchEvent))
 )]
 pub(super) async fn search_records(
-    viewer: Viewer,
-    Extension(seats): Extension<Seats>,
+    user: RequestUser,
+    Extension(permits): Extension<RecordReadPermits>,
     Path(name): Path<String>,
     Query(pairs): Query<Vec<(String, String)>>,
 ) -> Result<Response> {
-    let query = SearchQuery::parse(pairs)?;
+    let query = SearchParams::parse(pairs)?;
     let (start, wanted, terms) = (query.start()?, query.partitions()?, query.terms()?);
-    let seat = match start {
-        Some(_) => seats.brief().await?,
-        None => seats.live().await?,
+    let permit = match start {
+        Some(_) => permits.brief().await?,
+        None => permits.live().await?,
     };
-    let (survey, topic) = Survey::of_topic(viewer.admin(), &name).await?;
+    let (survey, topic) = ClusterSurvey::of_topic(user.admin(), &name).await?;
     let partitions = chosen(&topic, wanted.as_deref())?;
     let source = match start {
         Some(start) => {
-            let scan = Scan::begin(survey, (Arc::clone(&topic), &partitions), &start, terms);
+            let scan = RecordScan::begin(survey, (Arc::clone(&topic), &partitions), &start, terms);
             Source::Page(Box::new(Box::pin(scan).await?))
         }
         None => Source::Live(Box::new(
-            Box::pin(Tail::begin(survey, topic, wanted, terms)).await?,
+            Box::pin(TopicTail::begin(survey, topic, wanted, terms)).await?,
         )),
     };
     let mut search = Search {
         told: source.progress(),
         told_at: Instant::now(),
         source,
-        _seat: seat,
+        _permit: permit,
     };
     let mut first = vec![SearchEvent::Progress(search.told.clone())];
     // The first fetch tells whether the user may read: that is better said with a status.
@@ -139,12 +139,12 @@ struct Search {
     source: Source,
     told: SearchProgress,
     told_at: Instant,
-    _seat: Seat,
+    _permit: RecordReadPermit,
 }
 
 enum Source {
-    Page(Box<Scan>),
-    Live(Box<Tail>),
+    Page(Box<RecordScan>),
+    Live(Box<TopicTail>),
     Over,
 }
 
@@ -204,13 +204,13 @@ impl Source {
             scanned_bytes: scanned.bytes,
             remaining,
             skipped,
-            unreachable: Unreached::all(unreached),
+            unreachable: UnreachedBroker::all(unreached),
             missing_partitions: missing,
         }
     }
 }
 
-fn end(scan: &Scan) -> Option<SearchEnd> {
+fn end(scan: &RecordScan) -> Option<SearchEnd> {
     if !scan.is_over() {
         return None;
     }

@@ -20,15 +20,16 @@ use utoipa::ToSchema;
 use super::detail::{configs, resource};
 use crate::changes::{carry_out, only};
 use crate::json_body::{BODY_BYTES_MAX, CONFIG_COUNT_MAX, at_most, entries_at_most, read_json};
-use crate::{Result, Viewer};
+use crate::{RequestUser, Result};
 
 const SHOWN_WITHIN: Duration = Duration::from_secs(1);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A topic to create. Omitted fields take the broker's defaults.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct NewTopic {
+#[schema(as = NewTopic)]
+pub(super) struct CreateTopicRequest {
     name: String,
     partitions: Option<i32>,
     replication_factor: Option<i16>,
@@ -45,7 +46,8 @@ pub(super) struct NewTopic {
 /// A topic that was created or, in a dry run, would be created.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Created {
+#[schema(as = Created)]
+pub(super) struct CreateTopicResponse {
     name: String,
     partitions: i32,
     replication_factor: i16,
@@ -54,7 +56,8 @@ pub(super) struct Created {
 /// Changes to a topic's configs, which are applied atomically.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct ConfigChanges {
+#[schema(as = ConfigChanges)]
+pub(super) struct AlterTopicConfigsRequest {
     #[serde(
         default,
         deserialize_with = "entries_at_most::<_, _, _, CONFIG_COUNT_MAX>"
@@ -71,7 +74,8 @@ pub(super) struct ConfigChanges {
 /// A request to add partitions to a topic.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct MorePartitions {
+#[schema(as = MorePartitions)]
+pub(super) struct AddPartitionsRequest {
     /// The new total number of partitions.
     to: i32,
     /// Validates the request without applying it.
@@ -80,16 +84,17 @@ pub(super) struct MorePartitions {
 }
 
 /// Creates a topic.
-#[utoipa::path(post, path = "/topics", request_body = NewTopic, responses(
-    (status = CREATED, body = Created),
-    (status = OK, body = Created, description = "The dry run succeeded."),
+#[utoipa::path(post, path = "/topics", request_body = CreateTopicRequest, responses(
+    (status = CREATED, body = CreateTopicResponse),
+    (status = OK, body = CreateTopicResponse, description = "The dry run succeeded."),
 ))]
 pub(super) async fn create_topic(
-    viewer: Viewer,
+    user: RequestUser,
     request: Request,
-) -> Result<(StatusCode, Json<Created>)> {
-    viewer.rights()?.authorize_topic_creation()?;
-    let (new, _reservation) = read_json::<NewTopic>(&viewer, request, BODY_BYTES_MAX).await?;
+) -> Result<(StatusCode, Json<CreateTopicResponse>)> {
+    user.rights()?.authorize_topic_creation()?;
+    let (new, _reservation) =
+        read_json::<CreateTopicRequest>(&user, request, BODY_BYTES_MAX).await?;
     let wanted = [admin::NewTopic {
         name: new.name,
         partition_count: new.partitions,
@@ -100,13 +105,13 @@ pub(super) async fn create_topic(
     let (wanted, is_dry) = (&wanted, new.dry_run);
     let create =
         |admin: client::Admin| async move { only(admin.create_topics(wanted, is_dry).await?) };
-    let made = carry_out(&viewer, create).await?;
+    let made = carry_out(&user, create).await?;
     let mut status = StatusCode::OK;
     if !is_dry {
-        until_shown(&viewer, &made.name, |topic| topic.is_some()).await;
+        until_shown(&user, &made.name, |topic| topic.is_some()).await;
         status = StatusCode::CREATED;
     }
-    let created = Created {
+    let created = CreateTopicResponse {
         name: made.name,
         partitions: made.partition_count,
         replication_factor: made.replication_factor,
@@ -116,30 +121,33 @@ pub(super) async fn create_topic(
 
 /// Deletes a topic with all its records.
 #[utoipa::path(delete, path = "/topics/{topic}", params(("topic" = String, Path)), responses((status = NO_CONTENT)))]
-pub(super) async fn delete_topic(viewer: Viewer, Path(name): Path<String>) -> Result<StatusCode> {
+pub(super) async fn delete_topic(
+    user: RequestUser,
+    Path(name): Path<String>,
+) -> Result<StatusCode> {
     let names = std::slice::from_ref(&name);
-    carry_out(&viewer, |admin| async move {
+    carry_out(&user, |admin| async move {
         only(admin.delete_topics(names).await?)
     })
     .await?;
-    until_shown(&viewer, &name, |topic| topic.is_none()).await;
+    until_shown(&user, &name, |topic| topic.is_none()).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Sets configs of a topic, or resets them to their defaults.
 #[utoipa::path(
-    patch, path = "/topics/{topic}/configs", params(("topic" = String, Path)), request_body = ConfigChanges,
+    patch, path = "/topics/{topic}/configs", params(("topic" = String, Path)), request_body = AlterTopicConfigsRequest,
     responses((status = NO_CONTENT))
 )]
 pub(super) async fn change_topic_configs(
-    viewer: Viewer,
+    user: RequestUser,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<StatusCode> {
-    let rights = viewer.rights()?;
+    let rights = user.rights()?;
     rights.authorize(Operation::AlterConfigs, ResourceKind::Topic, &name)?;
     let (asked, _reservation) =
-        read_json::<ConfigChanges>(&viewer, request, BODY_BYTES_MAX).await?;
+        read_json::<AlterTopicConfigsRequest>(&user, request, BODY_BYTES_MAX).await?;
     let set = asked
         .set
         .into_iter()
@@ -149,10 +157,10 @@ pub(super) async fn change_topic_configs(
     let (resource, changes, is_dry) = (resource(&name), &changes, asked.dry_run);
     let alter =
         |admin: client::Admin| async move { admin.alter_configs(&resource, changes, is_dry).await };
-    carry_out(&viewer, alter).await?;
+    carry_out(&user, alter).await?;
     let shown = async {
-        while !is_dry && !shows(&configs(viewer.admin(), &name).await, changes) {
-            sleep(LOOK_EVERY).await;
+        while !is_dry && !shows(&configs(user.admin(), &name).await, changes) {
+            sleep(POLL_INTERVAL).await;
         }
     };
     let _is_shown = timeout(SHOWN_WITHIN, shown).await;
@@ -161,32 +169,32 @@ pub(super) async fn change_topic_configs(
 
 /// Adds partitions to a topic. This changes the mapping of keys to partitions.
 #[utoipa::path(
-    post, path = "/topics/{topic}/partitions", params(("topic" = String, Path)), request_body = MorePartitions,
+    post, path = "/topics/{topic}/partitions", params(("topic" = String, Path)), request_body = AddPartitionsRequest,
     responses((status = NO_CONTENT))
 )]
 pub(super) async fn add_partitions(
-    viewer: Viewer,
+    user: RequestUser,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<StatusCode> {
-    let rights = viewer.rights()?;
+    let rights = user.rights()?;
     rights.authorize(Operation::Alter, ResourceKind::Topic, &name)?;
     let (more, _reservation) =
-        read_json::<MorePartitions>(&viewer, request, BODY_BYTES_MAX).await?;
-    let (name, MorePartitions { to, dry_run }) = (name.as_str(), more);
+        read_json::<AddPartitionsRequest>(&user, request, BODY_BYTES_MAX).await?;
+    let (name, AddPartitionsRequest { to, dry_run }) = (name.as_str(), more);
     let add =
         |admin: client::Admin| async move { admin.create_partitions(name, to, dry_run).await };
-    carry_out(&viewer, add).await?;
+    carry_out(&user, add).await?;
     if !dry_run {
         let has_last =
             |topic: Option<&Topic>| topic.is_some_and(|it| it.partition(to - 1).is_some());
-        until_shown(&viewer, name, has_last).await;
+        until_shown(&user, name, has_last).await;
     }
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn until_shown(viewer: &Viewer, name: &str, is_so: impl Fn(Option<&Topic>) -> bool) {
-    let shown = wait_until(viewer.admin().client(), name, is_so);
+async fn until_shown(user: &RequestUser, name: &str, is_so: impl Fn(Option<&Topic>) -> bool) {
+    let shown = wait_until(user.admin().client(), name, is_so);
     let _is_shown = timeout(SHOWN_WITHIN, shown).await;
 }
 

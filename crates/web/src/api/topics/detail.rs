@@ -5,39 +5,41 @@ use axum::extract::Path;
 use client::Admin;
 use client::admin::{ConfigEntry, ConfigSource, Resource, ResourceKind};
 use futures_util::future::join4;
-use inspect::State;
+use inspect::PartitionHealth;
 use inspect::groups::TotalLag;
 use inspect::offsets::known;
-use inspect::survey::{ANSWER_WITHIN, Survey, within};
+use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use serde::Serialize;
 use types::TopicPartition as Key;
 use utoipa::ToSchema;
 
-use super::list::{Logs, TopicFacts, min_isr_of, state};
-use crate::api::{Config, Unreached};
+use super::list::{TopicFactsView, TopicLogReports, min_isr_of, state};
+use crate::api::{Config, UnreachedBroker};
 use crate::changes::only;
-use crate::{Result, Viewer};
+use crate::{RequestUser, Result};
 
 /// A topic with its partitions, configs and consumer groups.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct TopicDetail {
+#[schema(as = TopicDetail)]
+pub(super) struct TopicDetailView {
     #[serde(flatten)]
-    facts: TopicFacts,
+    facts: TopicFactsView,
     #[schema(required)]
     min_in_sync_replicas: Option<usize>,
-    partitions: Vec<TopicPartition>,
+    partitions: Vec<TopicPartitionView>,
     /// Sorted by name. Empty if the user is not authorized to describe the topic's configs.
-    configs: Vec<TopicConfig>,
+    configs: Vec<TopicConfigView>,
     /// The groups that have committed offsets or assigned partitions in the topic.
     groups: Vec<TopicReader>,
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A partition of a topic.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct TopicPartition {
+#[schema(as = TopicPartition)]
+struct TopicPartitionView {
     partition: i32,
     /// The ID of the leader; -1 if there is none.
     leader: i32,
@@ -46,7 +48,7 @@ struct TopicPartition {
     in_sync_replicas: Vec<i32>,
     eligible_leader_replicas: Vec<i32>,
     offline_replicas: Vec<i32>,
-    state: State,
+    state: PartitionHealth,
     /// The log start offset.
     #[schema(required)]
     earliest: Option<i64>,
@@ -61,7 +63,8 @@ struct TopicPartition {
 /// A config of a topic.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct TopicConfig {
+#[schema(as = TopicConfig)]
+struct TopicConfigView {
     #[serde(flatten)]
     config: Config,
     /// The value that applies if the topic does not override it.
@@ -81,14 +84,17 @@ struct TopicReader {
 
 /// Describes a topic with its partitions, its configs and the groups that read it.
 #[utoipa::path(
-    get, path = "/topics/{topic}", params(("topic" = String, Path)), responses((status = OK, body = TopicDetail))
+    get, path = "/topics/{topic}", params(("topic" = String, Path)), responses((status = OK, body = TopicDetailView))
 )]
-pub(super) async fn topic(viewer: Viewer, Path(name): Path<String>) -> Result<Json<TopicDetail>> {
-    let admin = viewer.admin();
-    let (survey, topic) = Survey::of_topic(admin, &name).await?;
+pub(super) async fn topic(
+    user: RequestUser,
+    Path(name): Path<String>,
+) -> Result<Json<TopicDetailView>> {
+    let admin = user.admin();
+    let (survey, topic) = ClusterSurvey::of_topic(admin, &name).await?;
     let names = std::slice::from_ref(&name);
     let (logs, configs, described, groups) = Box::pin(join4(
-        Logs::of(&survey, &[&topic]),
+        TopicLogReports::of(&survey, &[&topic]),
         configs(admin, &name),
         within(
             ANSWER_WITHIN,
@@ -103,7 +109,7 @@ pub(super) async fn topic(viewer: Viewer, Path(name): Path<String>) -> Result<Js
     let min_isr = min_isr_of(&configs);
     let partitions = topic.partitions.iter().map(|it| {
         let key = Key::new(topic.name.clone(), it.index);
-        TopicPartition {
+        TopicPartitionView {
             partition: it.index,
             leader: it.leader,
             leader_epoch: it.leader_epoch,
@@ -117,17 +123,17 @@ pub(super) async fn topic(viewer: Viewer, Path(name): Path<String>) -> Result<Js
             size_bytes: logs.size_bytes(&key),
         }
     });
-    let with_default = |entry| TopicConfig {
+    let with_default = |entry| TopicConfigView {
         default_value: default_value(&entry),
         config: entry.into(),
     };
-    Ok(Json(TopicDetail {
-        facts: TopicFacts::new(&topic, &logs, &configs),
+    Ok(Json(TopicDetailView {
+        facts: TopicFactsView::new(&topic, &logs, &configs),
         min_in_sync_replicas: min_isr,
         partitions: partitions.collect(),
         configs: configs.into_iter().map(with_default).collect(),
         groups,
-        unreachable: Unreached::all(survey.unreached()),
+        unreachable: UnreachedBroker::all(survey.unreached()),
     }))
 }
 
@@ -146,8 +152,8 @@ pub(super) async fn configs(admin: &Admin, name: &str) -> Vec<ConfigEntry> {
     described.unwrap_or_default()
 }
 
-async fn readers(survey: &Survey, topic: &str) -> Vec<TopicReader> {
-    let standings = survey.standings(&survey.groups().await).await;
+async fn readers(survey: &ClusterSurvey, topic: &str) -> Vec<TopicReader> {
+    let standings = survey.group_lags(&survey.groups().await).await;
     let readers = standings.into_values().flatten().filter_map(|standing| {
         let read = Some(standing.in_topic(topic)).filter(|it| !it.is_empty())?;
         Some(TopicReader {
@@ -167,7 +173,7 @@ fn default_value(entry: &ConfigEntry) -> Option<String> {
     let mut synonyms = entry.synonyms.iter();
     let Some(below) = synonyms.find(|it| it.source != ConfigSource::Topic) else {
         // Brokers list no synonym for a key like `log.retention.ms`, which has no default of its own.
-        let key = config::key(config::Scope::Topic, &entry.name)?;
+        let key = config::key(config::ConfigKeyScope::Topic, &entry.name)?;
         return key.default_text().map(str::to_owned);
     };
     let value = below.value.as_ref()?;

@@ -7,16 +7,16 @@ use axum::extract::Query;
 use client::admin::ConfigEntry;
 use client::metadata::{Partition, Topic};
 use futures_util::future::join;
-use inspect::offsets::{Offsets, known};
-use inspect::survey::{ANSWER_WITHIN, Survey, within};
+use inspect::offsets::{OffsetLookupResults, known};
+use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 use inspect::topics::{leaderless, replication_factor, under_replicated};
-use inspect::{State, min_isr};
+use inspect::{PartitionHealth, min_isr};
 use serde::{Deserialize, Serialize};
 use types::TopicPartition;
 use utoipa::{IntoParams, ToSchema};
 
-use crate::api::Unreached;
-use crate::{Result, Viewer};
+use crate::api::UnreachedBroker;
+use crate::{RequestUser, Result};
 
 /// The config that says whether old records are deleted or compacted.
 pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
@@ -24,23 +24,24 @@ pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
 /// Which topics are wanted.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Wanted {
+pub(super) struct TopicListParams {
     /// Includes internal topics.
     internal: Option<bool>,
 }
 
 /// Topics, sorted by name.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Topics {
+#[schema(as = Topics)]
+pub(super) struct TopicListView {
     topics: Vec<TopicSummary>,
-    unreachable: Vec<Unreached>,
+    unreachable: Vec<UnreachedBroker>,
 }
 
 /// A topic in the list.
 #[derive(Debug, Serialize, ToSchema)]
 struct TopicSummary {
     #[serde(flatten)]
-    facts: TopicFacts,
+    facts: TopicFactsView,
     /// The number of partitions.
     partitions: usize,
 }
@@ -48,7 +49,8 @@ struct TopicSummary {
 /// The fields that a topic's summary and its details have in common.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct TopicFacts {
+#[schema(as = TopicFacts)]
+pub(super) struct TopicFactsView {
     name: String,
     id: String,
     replication_factor: usize,
@@ -58,7 +60,7 @@ pub(super) struct TopicFacts {
     under_replicated: usize,
     is_internal: bool,
     /// The state of the topic's worst partition.
-    state: State,
+    state: PartitionHealth,
     /// The number of offsets between the start and the end of all partitions; a compacted topic has fewer records. Null
     /// if a leader did not report its offsets.
     #[schema(required)]
@@ -74,42 +76,45 @@ pub(super) struct TopicFacts {
 
 /// What brokers have told of the logs of some topics.
 #[derive(Debug)]
-pub(super) struct Logs {
-    pub starts: Offsets,
-    pub ends: Offsets,
+pub(super) struct TopicLogReports {
+    pub starts: OffsetLookupResults,
+    pub ends: OffsetLookupResults,
     sizes: Option<HashMap<TopicPartition, i64>>,
 }
 
 /// Lists topics with their sizes and states.
-#[utoipa::path(get, path = "/topics", params(Wanted), responses((status = OK, body = Topics)))]
-pub(super) async fn topics(viewer: Viewer, Query(wanted): Query<Wanted>) -> Result<Json<Topics>> {
-    let survey = Survey::of_cluster(viewer.admin()).await?;
+#[utoipa::path(get, path = "/topics", params(TopicListParams), responses((status = OK, body = TopicListView)))]
+pub(super) async fn topics(
+    user: RequestUser,
+    Query(wanted): Query<TopicListParams>,
+) -> Result<Json<TopicListView>> {
+    let survey = ClusterSurvey::of_cluster(user.admin()).await?;
     let all = survey.cluster().topics.values().map(AsRef::as_ref);
     let mut all: Vec<&Topic> = all.collect();
     all.retain(|topic| wanted.internal == Some(true) || !topic.is_internal);
     all.sort_by(|a, b| a.name.cmp(&b.name));
     let names: Vec<_> = all.iter().map(|topic| topic.name.to_string()).collect();
-    let configs = viewer
+    let configs = user
         .admin()
         .topic_configs(&names, &[CLEANUP_POLICY, min_isr::KEY]);
     let configs = within(ANSWER_WITHIN, "describe configs", configs);
-    let (logs, configs) = Box::pin(join(Logs::of(&survey, &all), configs)).await;
+    let (logs, configs) = Box::pin(join(TopicLogReports::of(&survey, &all), configs)).await;
     let configs: HashMap<_, _> = configs.unwrap_or_default().into_iter().collect();
     let topics = all.iter().map(|topic| {
         let configs = configs.get(&*topic.name).and_then(|it| it.as_deref().ok());
         TopicSummary {
-            facts: TopicFacts::new(topic, &logs, configs.unwrap_or_default()),
+            facts: TopicFactsView::new(topic, &logs, configs.unwrap_or_default()),
             partitions: topic.partitions.len(),
         }
     });
-    Ok(Json(Topics {
+    Ok(Json(TopicListView {
         topics: topics.collect(),
-        unreachable: Unreached::all(survey.unreached()),
+        unreachable: UnreachedBroker::all(survey.unreached()),
     }))
 }
 
-impl Logs {
-    pub(super) async fn of(survey: &Survey, topics: &[&Topic]) -> Self {
+impl TopicLogReports {
+    pub(super) async fn of(survey: &ClusterSurvey, topics: &[&Topic]) -> Self {
         let keys: BTreeSet<_> = topics.iter().copied().flat_map(keys).collect();
         let ((starts, ends), sizes) = join(survey.bounds(&keys), survey.sizes()).await;
         Self {
@@ -130,8 +135,8 @@ impl Logs {
     }
 }
 
-impl TopicFacts {
-    pub(super) fn new(topic: &Topic, logs: &Logs, configs: &[ConfigEntry]) -> Self {
+impl TopicFactsView {
+    pub(super) fn new(topic: &Topic, logs: &TopicLogReports, configs: &[ConfigEntry]) -> Self {
         let min_isr = min_isr_of(configs);
         let states = topic.partitions.iter().map(|it| state(it, min_isr));
         Self {
@@ -141,7 +146,7 @@ impl TopicFacts {
             leaderless: leaderless(topic),
             under_replicated: under_replicated(topic),
             is_internal: topic.is_internal,
-            state: states.min().unwrap_or(State::Ok),
+            state: states.min().unwrap_or(PartitionHealth::Ok),
             records: keys(topic).map(|key| logs.records(&key)).sum(),
             size_bytes: keys(topic).map(|key| logs.size_bytes(&key)).sum(),
             cleanup_policy: value(configs, CLEANUP_POLICY).map(str::to_owned),
@@ -154,8 +159,8 @@ fn keys(topic: &Topic) -> impl Iterator<Item = TopicPartition> {
     partitions.map(|it| TopicPartition::new(topic.name.clone(), it.index))
 }
 
-pub(super) fn state(partition: &Partition, min_isr: Option<usize>) -> State {
-    State::of(
+pub(super) fn state(partition: &Partition, min_isr: Option<usize>) -> PartitionHealth {
+    PartitionHealth::of(
         partition.leader,
         &partition.replicas,
         &partition.isr,

@@ -6,8 +6,8 @@ use axum::Json;
 use axum::extract::{Path, Request};
 use client::{Error, IsolationLevel, OffsetSpec};
 use inspect::numbers::natural;
-use inspect::offsets::{Offsets, Point};
-use inspect::survey::Survey;
+use inspect::offsets::{LogPoint, OffsetLookupResults};
+use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use security::acl::{Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
@@ -18,12 +18,13 @@ use super::detail::configs;
 use super::list::{CLEANUP_POLICY, value};
 use crate::changes::{carry_out, refuse_if_all_failed};
 use crate::json_body::{BODY_BYTES_MAX, read_json};
-use crate::{ApiError, Result, Viewer};
+use crate::{ApiError, RequestUser, Result};
 
 /// The records to delete.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct Purge {
+#[schema(as = Purge)]
+pub(super) struct PurgeTopicRequest {
     /// The partitions to purge. The default is all partitions.
     partitions: Option<Vec<i32>>,
     /// The first record to keep: an offset, `@` followed by milliseconds since the Unix epoch, or `end` (the default)
@@ -37,7 +38,8 @@ pub(super) struct Purge {
 /// The records that were deleted or, in a dry run, would be deleted.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Purged {
+#[schema(as = Purged)]
+pub(super) struct PurgeTopicResponse {
     partitions: Vec<PurgedPartition>,
     is_applied: bool,
 }
@@ -57,22 +59,23 @@ struct PurgedPartition {
 
 /// Deletes the records of a topic before an offset or a time, or all of them.
 #[utoipa::path(
-    post, path = "/topics/{topic}/purge", params(("topic" = String, Path)), request_body = Purge,
-    responses((status = OK, body = Purged))
+    post, path = "/topics/{topic}/purge", params(("topic" = String, Path)), request_body = PurgeTopicRequest,
+    responses((status = OK, body = PurgeTopicResponse))
 )]
 pub(super) async fn purge_records(
-    viewer: Viewer,
+    user: RequestUser,
     Path(name): Path<String>,
     request: Request,
-) -> Result<Json<Purged>> {
+) -> Result<Json<PurgeTopicResponse>> {
     // A dry run needs no more than `Describe`.
-    let rights = viewer.rights()?;
+    let rights = user.rights()?;
     rights.authorize(Operation::Describe, ResourceKind::Topic, &name)?;
-    let (purge, _reservation) = read_json::<Purge>(&viewer, request, BODY_BYTES_MAX).await?;
+    let (purge, _reservation) =
+        read_json::<PurgeTopicRequest>(&user, request, BODY_BYTES_MAX).await?;
     let point = first_kept(purge.before.as_deref().unwrap_or("end"))?;
-    let (survey, topic) = Survey::of_topic(viewer.admin(), &name).await?;
+    let (survey, topic) = ClusterSurvey::of_topic(user.admin(), &name).await?;
     let keys = keys(&topic, &chosen(&topic, purge.partitions.as_deref())?);
-    let configs = configs(viewer.admin(), &name).await;
+    let configs = configs(user.admin(), &name).await;
     if value(&configs, CLEANUP_POLICY).is_some_and(|policy| !policy.contains("delete")) {
         let refusal = ApiError::bad_input(format!("topic {name} has cleanup.policy=compact"));
         return Err(refusal.hint("records can be purged only if cleanup.policy contains delete"));
@@ -86,9 +89,10 @@ pub(super) async fn purge_records(
     let orders: Vec<_> = orders.filter(|(_, offset)| *offset > 0).collect();
     if !purge.dry_run && !orders.is_empty() {
         let orders = &orders;
-        let done = carry_out(&viewer, |admin| async move {
-            admin.delete_records(orders).await
-        });
+        let done = carry_out(
+            &user,
+            |admin| async move { admin.delete_records(orders).await },
+        );
         let done = done.await?;
         refuse_if_all_failed(done.values())?;
         after.extend(done);
@@ -99,45 +103,45 @@ pub(super) async fn purge_records(
         error: after.as_ref().err().map(Error::to_string),
         after: after.ok(),
     });
-    Ok(Json(Purged {
+    Ok(Json(PurgeTopicResponse {
         partitions: partitions.collect(),
         is_applied: !purge.dry_run,
     }))
 }
 
-fn first_kept(text: &str) -> Result<Point> {
+fn first_kept(text: &str) -> Result<LogPoint> {
     let point = match text.strip_prefix('@') {
-        Some(ms) => natural(ms).map(Point::Time),
-        None if text == "end" => Some(Point::End),
-        None => natural(text).map(Point::At),
+        Some(ms) => natural(ms).map(LogPoint::Time),
+        None if text == "end" => Some(LogPoint::End),
+        None => natural(text).map(LogPoint::At),
     };
     point.ok_or_else(|| ApiError::bad_input("before must be an offset, @MILLISECONDS or end"))
 }
 
 /// The log start offsets now, and after the purge.
 async fn plan(
-    survey: &Survey,
+    survey: &ClusterSurvey,
     keys: &BTreeSet<TopicPartition>,
-    point: Point,
-) -> Result<(Offsets, Offsets)> {
+    point: LogPoint,
+) -> Result<(OffsetLookupResults, OffsetLookupResults)> {
     let (starts, ends) = survey.bounds(keys).await;
     // A slip of the finger must not delete everything.
-    if let (Point::At(offset), Some(last)) = (point, ends.values().flatten().max())
+    if let (LogPoint::At(offset), Some(last)) = (point, ends.values().flatten().max())
         && offset > *last
     {
-        let refusal = ApiError::bad_input(format!(
+        let error = ApiError::bad_input(format!(
             "offset {offset} is beyond the end of every partition: the last offset is {last}"
         ));
-        return Err(refusal.hint("to delete all records, set before to end"));
+        return Err(error.hint("to delete all records, set before to end"));
     }
     let by_time = match point {
-        Point::Time(ms) => {
+        LogPoint::Time(ms) => {
             let place = OffsetSpec::Timestamp(ms);
             survey
                 .offsets(keys, place, IsolationLevel::ReadUncommitted)
                 .await
         }
-        _ => Offsets::new(),
+        _ => OffsetLookupResults::new(),
     };
     let planned = starts
         .iter()

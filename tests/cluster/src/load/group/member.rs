@@ -8,7 +8,9 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use client::Address;
-use lab::history::{Phase, Recorder, Seen, Tp, What};
+use lab::history::{
+    HistoryEventKind, HistoryPartition, HistoryRecorder, ObservedRecord, OperationPhase,
+};
 use lab::load::{LoadSpec, from_bytes};
 use parking_lot::Mutex;
 use serde::Deserialize;
@@ -46,18 +48,18 @@ impl Member {
         spec: &GroupSpec,
         load: &LoadSpec,
         bootstrap: &[Address],
-        recorder: &Recorder,
+        recorder: &HistoryRecorder,
     ) -> Result<Self> {
         let request = json!({
             "group": spec.name, "topic": load.topic, "protocol": spec.protocol.name(),
             "assignor": spec.protocol.assignor(), "session_ms": u64::try_from(SESSION.as_millis())?,
         });
         let id = recorder.new_client();
-        let group: Tp = spec.name.as_str().into();
+        let group: HistoryPartition = spec.name.as_str().into();
         recorder.record(
             id,
-            What::Member {
-                group: Tp::clone(&group),
+            HistoryEventKind::Member {
+                group: HistoryPartition::clone(&group),
             },
         );
         let owned = Arc::new(Mutex::new(BTreeSet::new()));
@@ -104,9 +106,9 @@ impl fmt::Display for Member {
 }
 
 struct Listener {
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     load: LoadSpec,
-    group: Tp,
+    group: HistoryPartition,
     id: u32,
     owned: Arc<Mutex<BTreeSet<i32>>>,
     /// The partitions from which the member has read since its last assignment.
@@ -132,11 +134,11 @@ impl Listener {
         }
         for (index, offset) in line.committed {
             self.open.remove(&index);
-            self.commit(Phase::Ok, index, offset);
+            self.commit(OperationPhase::Ok, index, offset);
         }
         if line.uncommitted.is_some() {
             for (index, offset) in std::mem::take(&mut self.open) {
-                self.commit(Phase::Info, index, offset);
+                self.commit(OperationPhase::Info, index, offset);
             }
         }
         if let Some(error) = line.error {
@@ -147,8 +149,8 @@ impl Listener {
     fn on_owns(&mut self, owned: Vec<i32>, generation: Option<i32>) {
         self.begun.clear();
         let tps = owned.iter().map(|index| self.load.tp(*index)).collect();
-        let group = Tp::clone(&self.group);
-        let what = What::Owns {
+        let group = HistoryPartition::clone(&self.group);
+        let what = HistoryEventKind::Owns {
             group,
             generation,
             tps,
@@ -159,12 +161,12 @@ impl Listener {
 
     /// Each record is committed right after it was read, so a commit starts here.
     fn on_read(&mut self, records: Vec<(i32, i64, String)>) {
-        let mut by_partition: BTreeMap<i32, Vec<Seen>> = BTreeMap::new();
+        let mut by_partition: BTreeMap<i32, Vec<ObservedRecord>> = BTreeMap::new();
         for (index, offset, value) in records {
             let value = from_bytes(Some(value.as_bytes()));
             // Members do not report the leader epoch of records.
             let epoch = -1;
-            by_partition.entry(index).or_default().push(Seen {
+            by_partition.entry(index).or_default().push(ObservedRecord {
                 offset,
                 epoch,
                 value,
@@ -177,20 +179,21 @@ impl Listener {
             };
             let (first, next) = (first.offset, last.offset + 1);
             if self.begun.insert(index) {
-                let tp = Tp::clone(&tp);
+                let tp = HistoryPartition::clone(&tp);
                 self.recorder
-                    .record(self.id, What::Assign { tp, offset: first });
+                    .record(self.id, HistoryEventKind::Assign { tp, offset: first });
             }
-            self.recorder.record(self.id, What::Poll { tp, records });
+            self.recorder
+                .record(self.id, HistoryEventKind::Poll { tp, records });
             self.open.insert(index, next);
-            self.commit(Phase::Invoke, index, next);
+            self.commit(OperationPhase::Invoke, index, next);
         }
     }
 
-    fn commit(&self, phase: Phase, index: i32, offset: i64) {
-        let what = What::Commit {
+    fn commit(&self, phase: OperationPhase, index: i32, offset: i64) {
+        let what = HistoryEventKind::Commit {
             phase,
-            group: Tp::clone(&self.group),
+            group: HistoryPartition::clone(&self.group),
             tp: self.load.tp(index),
             offset,
         };
@@ -199,6 +202,7 @@ impl Listener {
 
     fn on_error(&self, text: &str) {
         let text = format!("a member of {}: {text}", self.group).into();
-        self.recorder.record(self.id, What::Error { text });
+        self.recorder
+            .record(self.id, HistoryEventKind::Error { text });
     }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 use client::Address;
 use lab::clients::admin;
-use lab::history::{Recorder, Tp};
+use lab::history::{HistoryPartition, HistoryRecorder};
 use lab::load::LoadSpec;
 use member::Member;
 pub use program::{Program, Protocol, librdkafka};
@@ -41,7 +41,7 @@ pub struct Group {
     spec: GroupSpec,
     load: LoadSpec,
     bootstrap: Vec<Address>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     dir: PathBuf,
     members: Vec<Member>,
     sampler: JoinHandle<()>,
@@ -55,7 +55,7 @@ impl Group {
         spec: GroupSpec,
         load: &LoadSpec,
         bootstrap: &[Address],
-        recorder: &Recorder,
+        recorder: &HistoryRecorder,
         dir: &Path,
     ) -> Self {
         let stop = CancellationToken::new();
@@ -233,7 +233,7 @@ impl Group {
         Ok(())
     }
 
-    fn name(&self) -> Tp {
+    fn name(&self) -> HistoryPartition {
         self.spec.name.as_str().into()
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::{Address, Admin};
 use lab::clients::admin;
-use lab::history::{Phase, Recorder, Tp, What};
+use lab::history::{HistoryEventKind, HistoryPartition, HistoryRecorder, OperationPhase};
 use lab::load::LoadSpec;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -16,13 +16,13 @@ const EVERY: Duration = Duration::from_millis(200);
 /// machine a response could otherwise precede the commits that led to it, which would then seem to go backwards.
 const MEMBER_OUTPUT_DELAY: Duration = Duration::from_millis(50);
 /// Short, because no broker answers while a coordinator is being replaced.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) struct Sampler {
     group: String,
     load: LoadSpec,
     bootstrap: Vec<Address>,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     id: u32,
     admin: Option<Admin>,
 }
@@ -32,7 +32,7 @@ impl Sampler {
         group: &str,
         load: &LoadSpec,
         bootstrap: &[Address],
-        recorder: &Recorder,
+        recorder: &HistoryRecorder,
     ) -> Self {
         Self {
             group: group.to_owned(),
@@ -69,7 +69,7 @@ impl Sampler {
 
     async fn fetch(&mut self, partitions: &[i32]) -> BTreeMap<i32, i64> {
         for index in partitions {
-            self.record(Phase::Invoke, *index, None);
+            self.record(OperationPhase::Invoke, *index, None);
         }
         let keys: Vec<TopicPartition> =
             partitions.iter().map(|i| self.load.partition(*i)).collect();
@@ -82,10 +82,10 @@ impl Sampler {
                 Some(found) if !matches!(found.get(key), Some(Err(_))) => {
                     let offset = found.get(key).and_then(|one| one.as_ref().ok());
                     let offset = offset.map(|one| one.offset);
-                    self.record(Phase::Ok, *index, offset);
+                    self.record(OperationPhase::Ok, *index, offset);
                     all.extend(offset.map(|offset| (*index, offset)));
                 }
-                _ => self.record(Phase::Info, *index, None),
+                _ => self.record(OperationPhase::Info, *index, None),
             }
         }
         all
@@ -98,7 +98,7 @@ impl Sampler {
         let group = self.group.clone();
         let asked = [(group.as_str(), Some(keys))];
         let admin = self.admin().await?;
-        match timeout(PATIENCE, admin.committed_offsets(&asked)).await {
+        match timeout(TIMEOUT, admin.committed_offsets(&asked)).await {
             Ok(Ok(mut answer)) => answer.remove(&group)?.ok(),
             _ => {
                 self.admin = None;
@@ -112,7 +112,7 @@ impl Sampler {
         let Some(admin) = self.admin().await else {
             return;
         };
-        let answer = timeout(PATIENCE, admin.describe_groups(&[name.as_str()])).await;
+        let answer = timeout(TIMEOUT, admin.describe_groups(&[name.as_str()])).await;
         let Some(Ok(group)) = answer.ok().and_then(|answer| answer.ok()?.remove(&name)) else {
             return;
         };
@@ -124,7 +124,7 @@ impl Sampler {
                 tps.map(|tp| self.load.tp(tp.partition)).collect(),
             )
         });
-        let what = What::Owners {
+        let what = HistoryEventKind::Owners {
             group: name.as_str().into(),
             members: members.collect(),
         };
@@ -133,7 +133,7 @@ impl Sampler {
 
     async fn admin(&mut self) -> Option<&Admin> {
         if self.admin.is_none() {
-            self.admin = timeout(PATIENCE, admin(self.bootstrap.clone()))
+            self.admin = timeout(TIMEOUT, admin(self.bootstrap.clone()))
                 .await
                 .ok()?
                 .ok();
@@ -141,10 +141,10 @@ impl Sampler {
         self.admin.as_ref()
     }
 
-    fn record(&self, phase: Phase, index: i32, offset: Option<i64>) {
-        let what = What::Committed {
+    fn record(&self, phase: OperationPhase, index: i32, offset: Option<i64>) {
+        let what = HistoryEventKind::Committed {
             phase,
-            group: Tp::from(self.group.as_str()),
+            group: HistoryPartition::from(self.group.as_str()),
             tp: self.load.tp(index),
             offset,
         };

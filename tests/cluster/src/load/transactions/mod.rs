@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use client::{Address, Admin};
-use lab::cluster::Layout;
-use lab::history::{Recorder, Txn, What};
+use lab::cluster::ClusterLayout;
+use lab::history::{HistoryEventKind, HistoryRecorder, TransactionEvent};
 use lab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
 use types::TopicPartition;
@@ -54,7 +54,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// The same layout, with sessions as short as [`TIMEOUT`] and with few partitions for coordinators.
 #[must_use]
-pub fn brisk(layout: Layout) -> Layout {
+pub fn brisk(layout: ClusterLayout) -> ClusterLayout {
     let session = TIMEOUT.as_millis().to_string();
     layout
         .with("group.initial.rebalance.delay.ms", "100")
@@ -91,7 +91,7 @@ impl Transactions {
     pub(crate) async fn start(
         protocol: Protocol,
         bootstrap: &[Address],
-        recorder: &Recorder,
+        recorder: &HistoryRecorder,
         dir: &Path,
     ) -> Result<Self> {
         let stage = Stage {
@@ -168,7 +168,10 @@ impl Transactions {
         let ends = stable::scan(admin, &input, Instant::now() + ENDED_WITHIN, recorder).await?;
         drain(admin, &ends).await?;
         let inputs = input.tps();
-        recorder.record(0, What::Txn(Txn::Drained { inputs }));
+        recorder.record(
+            0,
+            HistoryEventKind::Txn(TransactionEvent::Drained { inputs }),
+        );
         for seat in chain {
             seat.leave().await?;
         }

@@ -1,6 +1,6 @@
 //! What a producer's process is told, and the clock that it shares with the history.
 
-use lab::history::Recorder;
+use lab::history::HistoryRecorder;
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ pub(super) struct Clock {
 }
 
 impl Clock {
-    pub(super) fn of(recorder: &Recorder) -> Self {
+    pub(super) fn of(recorder: &HistoryRecorder) -> Self {
         // An interruption between the two readings makes the difference larger.
         let origin_ns = |_| {
             let since_ns = recorder.now_ns();

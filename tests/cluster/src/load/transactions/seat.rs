@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::{Context as _, Result, ensure};
 use client::Address;
 use lab::cluster::beside_us;
-use lab::history::{Event, Phase, Recorder, Txn, What};
+use lab::history::{
+    HistoryEvent, HistoryEventKind, HistoryRecorder, OperationPhase, TransactionEvent,
+};
 use rustix::process::Signal;
 use tokio::process::Command;
 
@@ -51,7 +53,7 @@ impl Blow {
 pub(super) struct Stage {
     pub(super) protocol: Protocol,
     pub(super) bootstrap: Vec<Address>,
-    pub(super) recorder: Recorder,
+    pub(super) recorder: HistoryRecorder,
     pub(super) clock: Clock,
     pub(super) dir: PathBuf,
 }
@@ -87,15 +89,17 @@ impl Seat {
         };
         let committed_ns = Arc::new(AtomicU64::new(0));
         let (recorder, committed) = (stage.recorder.clone(), Arc::clone(&committed_ns));
-        let on_line = move |line: &str| match serde_json::from_str::<Event>(line) {
+        let on_line = move |line: &str| match serde_json::from_str::<HistoryEvent>(line) {
             Ok(event) => {
-                let (phase, is_commit) = (Phase::Ok, true);
-                if event.what == What::Txn(Txn::End { phase, is_commit }) {
+                let (phase, is_commit) = (OperationPhase::Ok, true);
+                if event.what == HistoryEventKind::Txn(TransactionEvent::End { phase, is_commit }) {
                     committed.store(event.t_ns, Ordering::Relaxed);
                 }
                 recorder.record_at(event.t_ns, client, event.what);
             }
-            Err(_no_event) => recorder.record(client, What::Error { text: line.into() }),
+            Err(_no_event) => {
+                recorder.record(client, HistoryEventKind::Error { text: line.into() });
+            }
         };
         let mut command = Command::new(beside_us("member").context("needs the program `member`")?);
         command.arg("transact");

@@ -13,7 +13,10 @@ use client::{
     Client, Config, ConsumerConfig, GroupConfig, GroupConsumer, GroupProtocol, IsolationLevel,
     ProducerConfig, Reset,
 };
-use lab::history::{Event, Phase, Tp, Txn, Value, What};
+use lab::history::{
+    HistoryEvent, HistoryEventKind, HistoryPartition, HistoryValue, OperationPhase,
+    TransactionEvent,
+};
 use lab::load::{LoadSpec, from_bytes, to_bytes};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -72,7 +75,7 @@ struct Worker {
     random: StdRng,
     count: u32,
     /// The records of the open transaction whose results are not in the history yet.
-    sent: Vec<(Tp, Value, Delivery)>,
+    sent: Vec<(HistoryPartition, HistoryValue, Delivery)>,
 }
 
 impl Worker {
@@ -107,14 +110,18 @@ impl Worker {
             ..ProducerConfig::default()
         };
         let init = |phase| {
-            What::Txn(Txn::Init {
+            HistoryEventKind::Txn(TransactionEvent::Init {
                 phase,
                 id: id.into(),
             })
         };
-        self.say(init(Phase::Invoke));
+        self.say(init(OperationPhase::Invoke));
         let producer = TransactionalProducer::init(self.client.clone(), producer, config).await;
-        self.say(init(producer.as_ref().map_or(Phase::Info, |_| Phase::Ok)));
+        self.say(init(
+            producer
+                .as_ref()
+                .map_or(OperationPhase::Info, |_| OperationPhase::Ok),
+        ));
         producer.map_err(|error| self.complain(&error)).ok()
     }
 
@@ -135,7 +142,7 @@ impl Worker {
     }
 
     /// For each record that is to be sent, the value that it is derived from. A writer's are derived from none.
-    async fn inputs(&mut self) -> Vec<Option<Value>> {
+    async fn inputs(&mut self) -> Vec<Option<HistoryValue>> {
         let Some(consumer) = &mut self.consumer else {
             return vec![None; self.random.random_range(1..=WRITTEN_MAX)];
         };
@@ -158,9 +165,9 @@ impl Worker {
     async fn transact(
         &mut self,
         producer: &mut TransactionalProducer,
-        inputs: Vec<Option<Value>>,
+        inputs: Vec<Option<HistoryValue>>,
     ) -> Result<bool, TransactionError> {
-        self.say(What::Txn(Txn::Begin));
+        self.say(HistoryEventKind::Txn(TransactionEvent::Begin));
         producer.begin()?;
         let committed = match self.fill(producer, inputs).await {
             Ok(()) if self.random.random_bool(ABORTED_SHARE) => Ok(false),
@@ -173,22 +180,30 @@ impl Worker {
             Err(error @ TransactionError::MustAbort(_)) => self.complain(&error),
             Err(error) => return Err(error),
         }
-        self.say_end(Phase::Invoke, false);
+        self.say_end(OperationPhase::Invoke, false);
         let aborted = producer.abort().await;
-        self.say_end(aborted.as_ref().map_or(Phase::Info, |()| Phase::Ok), false);
+        self.say_end(
+            aborted
+                .as_ref()
+                .map_or(OperationPhase::Info, |()| OperationPhase::Ok),
+            false,
+        );
         aborted.map(|()| false)
     }
 
     async fn fill(
         &mut self,
         producer: &mut TransactionalProducer,
-        inputs: Vec<Option<Value>>,
+        inputs: Vec<Option<HistoryValue>>,
     ) -> Result<(), TransactionError> {
         for input in inputs {
             self.count += 1;
             let output = u64::from(self.request.client) << 32 | u64::from(self.count);
             if let Some(input) = input {
-                self.say(What::Txn(Txn::Derived { input, output }));
+                self.say(HistoryEventKind::Txn(TransactionEvent::Derived {
+                    input,
+                    output,
+                }));
             }
             self.send(producer, output).await?;
             if input.is_none() {
@@ -205,7 +220,7 @@ impl Worker {
     async fn send(
         &mut self,
         producer: &TransactionalProducer,
-        value: Value,
+        value: HistoryValue,
     ) -> Result<(), TransactionError> {
         let partition = self.random.random_range(0..self.topic.partition_count);
         let record = Record {
@@ -215,9 +230,10 @@ impl Worker {
             ..Record::default()
         };
         let tp = self.topic.tp(partition);
-        self.say_send(Phase::Invoke, &tp, value, None);
+        self.say_send(OperationPhase::Invoke, &tp, value, None);
         let queued = producer.send(&record).await;
-        let delivery = queued.inspect_err(|_| self.say_send(Phase::Fail, &tp, value, None))?;
+        let delivery =
+            queued.inspect_err(|_| self.say_send(OperationPhase::Fail, &tp, value, None))?;
         self.sent.push((tp, value, delivery));
         Ok(())
     }
@@ -230,14 +246,14 @@ impl Worker {
         producer.flush().await?;
         self.settle().await;
         loop {
-            self.say_end(Phase::Invoke, true);
+            self.say_end(OperationPhase::Invoke, true);
             let committed = producer.commit().await;
             let phase = match committed {
-                Ok(()) => Phase::Ok,
+                Ok(()) => OperationPhase::Ok,
                 Err(TransactionError::CommitUnknown(_) | TransactionError::OutcomeLost(_)) => {
-                    Phase::Info
+                    OperationPhase::Info
                 }
-                Err(_) => Phase::Fail,
+                Err(_) => OperationPhase::Fail,
             };
             self.say_end(phase, true);
             if !matches!(committed, Err(TransactionError::CommitUnknown(_))) {
@@ -253,9 +269,9 @@ impl Worker {
             match delivery.wait().await {
                 Ok(receipt) => {
                     let offset = (receipt.offset >= 0).then_some(receipt.offset);
-                    self.say_send(Phase::Ok, &tp, value, offset);
+                    self.say_send(OperationPhase::Ok, &tp, value, offset);
                 }
-                Err(_unknown) => self.say_send(Phase::Info, &tp, value, None),
+                Err(_unknown) => self.say_send(OperationPhase::Info, &tp, value, None),
             }
         }
     }
@@ -264,9 +280,15 @@ impl Worker {
         sleep(Duration::from_millis(self.random.random_range(HOLD_MS))).await;
     }
 
-    fn say_send(&self, phase: Phase, tp: &Tp, value: Value, offset: Option<i64>) {
-        let tp = Tp::clone(tp);
-        self.say(What::Send {
+    fn say_send(
+        &self,
+        phase: OperationPhase,
+        tp: &HistoryPartition,
+        value: HistoryValue,
+        offset: Option<i64>,
+    ) {
+        let tp = HistoryPartition::clone(tp);
+        self.say(HistoryEventKind::Send {
             phase,
             tp,
             value,
@@ -274,19 +296,22 @@ impl Worker {
         });
     }
 
-    fn say_end(&self, phase: Phase, is_commit: bool) {
-        self.say(What::Txn(Txn::End { phase, is_commit }));
+    fn say_end(&self, phase: OperationPhase, is_commit: bool) {
+        self.say(HistoryEventKind::Txn(TransactionEvent::End {
+            phase,
+            is_commit,
+        }));
     }
 
     fn complain(&self, error: &dyn std::error::Error) {
         let text = error.to_string().into();
-        self.say(What::Error { text });
+        self.say(HistoryEventKind::Error { text });
     }
 
     #[expect(clippy::print_stdout, reason = "its one way to speak")]
-    fn say(&self, what: What) {
+    fn say(&self, what: HistoryEventKind) {
         let (t_ns, client) = (self.request.clock.now_ns(), self.request.client);
-        let line = serde_json::to_string(&Event { t_ns, client, what });
+        let line = serde_json::to_string(&HistoryEvent { t_ns, client, what });
         println!("{}", line.expect("an event has a form in JSON"));
     }
 }

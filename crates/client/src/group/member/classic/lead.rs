@@ -11,8 +11,8 @@ use protocol::messages::sync_group::SyncGroupRequestAssignment;
 use super::super::{Moment, Step};
 use super::Classic;
 use crate::Result;
-use crate::group::assignor::{Candidate, PartitionCounts};
-use crate::group::protocol::{self as wire, Subscription};
+use crate::group::assignor::{AssignorMember, PartitionCounts};
+use crate::group::protocol::{self as wire, ClassicSubscription};
 
 impl Classic {
     /// Whether the leader knows all topics that members subscribe to. A topic that does not exist counts as known,
@@ -81,16 +81,16 @@ impl Classic {
 }
 
 /// A member's subscription. One that cannot be decoded counts as empty.
-fn subscription(metadata: &Bytes) -> Subscription {
-    Subscription::decode(metadata).unwrap_or_else(|error| {
+fn subscription(metadata: &Bytes) -> ClassicSubscription {
+    ClassicSubscription::decode(metadata).unwrap_or_else(|error| {
         tracing::warn!(%error, "a member's subscription cannot be decoded");
-        Subscription::default()
+        ClassicSubscription::default()
     })
 }
 
-fn candidate(member: &JoinGroupResponseMember) -> Candidate {
+fn candidate(member: &JoinGroupResponseMember) -> AssignorMember {
     let subscription = subscription(&member.metadata);
-    Candidate {
+    AssignorMember {
         member_id: member.member_id.to_string(),
         instance_id: member.group_instance_id.as_ref().map(ToString::to_string),
         topics: subscription.topics.into_iter().collect(),

@@ -59,7 +59,7 @@ pub struct Classic {
     /// The member joins again as soon as it can.
     wants_rejoin: bool,
     is_leaving: Option<String>,
-    patience: Patience,
+    backoff: Patience,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -90,7 +90,7 @@ enum Phase {
 impl Classic {
     /// A member that has not joined yet.
     #[must_use]
-    pub fn new(config: GroupConfig, rack: String, patience: Patience) -> Self {
+    pub fn new(config: GroupConfig, rack: String, backoff: Patience) -> Self {
         Self {
             config,
             rack: (!rack.is_empty()).then_some(rack),
@@ -109,7 +109,7 @@ impl Classic {
             rejoins_when_applied: false,
             wants_rejoin: false,
             is_leaving: None,
-            patience,
+            backoff,
         }
     }
 
@@ -195,7 +195,7 @@ impl Classic {
             Some(E::RebalanceInProgress | E::MemberIdRequired) => return self.on_trouble(now),
             _ => return self.fail(response.error_code, "join"),
         }
-        self.patience.reset();
+        self.backoff.reset();
         self.member_id = response.member_id.to_string();
         self.generation = response.generation_id;
         let name = response.protocol_name.as_deref().unwrap_or_default();
@@ -237,7 +237,7 @@ impl Classic {
                 return;
             }
         };
-        self.patience.reset();
+        self.backoff.reset();
         self.phase = Phase::Stable(now + self.config.heartbeat_interval);
         self.view.identity = Identity {
             member_id: self.member_id.clone(),
@@ -256,7 +256,7 @@ impl Classic {
         use ErrorCode as E;
         self.phase = Phase::Stable(now + self.config.heartbeat_interval);
         match ErrorCode::from_wire(code) {
-            Some(E::None) => self.patience.reset(),
+            Some(E::None) => self.backoff.reset(),
             Some(E::RebalanceInProgress) => self.wants_rejoin = true,
             Some(E::UnknownMemberId | E::IllegalGeneration) => {
                 self.forget_membership(now, code == E::IllegalGeneration.to_wire());
@@ -266,7 +266,7 @@ impl Classic {
     }
 
     pub(super) fn on_trouble(&mut self, now: Moment) {
-        let again_at = now + self.patience.next_pause();
+        let again_at = now + self.backoff.next_pause();
         match &self.phase {
             Phase::Joining | Phase::Syncing => self.phase = Phase::Join(Some(again_at)),
             Phase::HeartbeatSent => self.phase = Phase::Stable(again_at),
@@ -284,7 +284,7 @@ impl Classic {
             self.member_id = String::new();
         }
         self.lose_all();
-        self.phase = Phase::Join(Some(now + self.patience.next_pause()));
+        self.phase = Phase::Join(Some(now + self.backoff.next_pause()));
     }
 
     fn lose_all(&mut self) {

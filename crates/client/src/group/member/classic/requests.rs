@@ -8,7 +8,7 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignmen
 
 use super::super::step::{Request, Step, millis};
 use super::{Classic, Phase};
-use crate::group::protocol::{self as wire, Subscription};
+use crate::group::protocol::{self as wire, ClassicSubscription};
 
 impl Classic {
     pub(super) fn join(&mut self) -> Step {
@@ -37,8 +37,8 @@ impl Classic {
         })))
     }
 
-    pub(super) fn subscription(&self) -> Subscription {
-        Subscription {
+    pub(super) fn subscription(&self) -> ClassicSubscription {
+        ClassicSubscription {
             topics: self.topics.iter().cloned().collect(),
             owned: self.view.partitions.iter().cloned().collect(),
             generation: self.generation,

@@ -9,7 +9,7 @@ use protocol::messages::sync_group::SyncGroupRequest;
 
 use super::super::{Request, TopicFacts};
 use super::*;
-use crate::group::protocol::Subscription;
+use crate::group::protocol::ClassicSubscription;
 
 const T: &str = "t";
 
@@ -228,7 +228,8 @@ fn an_eager_member_joins_only_after_the_application_has_given_everything_up() {
     assert!(script.waits());
     script.apply();
     let join = script.join();
-    let subscription = Subscription::decode(&join.protocols[0].metadata).expect("well-formed");
+    let subscription =
+        ClassicSubscription::decode(&join.protocols[0].metadata).expect("well-formed");
     assert!(subscription.owned.is_empty());
 }
 
@@ -240,7 +241,8 @@ fn a_cooperative_member_goes_on_reading_gives_up_what_it_lacks_and_joins_again()
     script.beaten(ErrorCode::RebalanceInProgress);
     let join = script.join();
     assert_eq!(script.reads(), [0, 1]);
-    let subscription = Subscription::decode(&join.protocols[0].metadata).expect("well-formed");
+    let subscription =
+        ClassicSubscription::decode(&join.protocols[0].metadata).expect("well-formed");
     assert_eq!((subscription.owned.len(), subscription.generation), (2, 1));
     script.joined(2, "other", "cooperative-sticky");
     script.sync();
@@ -249,7 +251,8 @@ fn a_cooperative_member_goes_on_reading_gives_up_what_it_lacks_and_joins_again()
     assert!(script.waits(), "until partition 1 is given up");
     script.apply();
     let join = script.join();
-    let subscription = Subscription::decode(&join.protocols[0].metadata).expect("well-formed");
+    let subscription =
+        ClassicSubscription::decode(&join.protocols[0].metadata).expect("well-formed");
     assert_eq!((subscription.owned.len(), subscription.generation), (1, 2));
 }
 
@@ -422,7 +425,7 @@ fn a_leader_that_held_partitions_back_joins_again_if_no_other_member_does() {
     script.join();
     let member = |id: &'static str, owned: Vec<TopicPartition>| JoinGroupResponseMember {
         member_id: id.into(),
-        metadata: Subscription {
+        metadata: ClassicSubscription {
             topics: vec![T.into()],
             owned,
             generation: 1,

@@ -13,11 +13,12 @@ use types::{BrokerEpoch, DirectoryId, NodeId, TopicId};
 
 use crate::decide::testing::{CONTROLLER, Cluster, registration};
 use crate::decide::{
-    Edit, EditKind, Election, LogReports, Resource, Sender, Target, activate,
-    allocate_producer_ids, alter_configs, alter_partition, alter_partition_reassignments,
-    assign_directories, balance_leaders, create_partitions, create_topics, delete_topics,
-    elect_leaders, elect_unclean, fence, grow_internal_topics, heartbeat,
-    incremental_alter_configs, register_broker, relieve_draining, unregister_broker,
+    ConfigEdit, ConfigEditKind, ConfigResourceEdits, LeaderElectionType, LogReports,
+    ProposingBroker, TopicToDelete, activate, allocate_producer_ids, alter_configs,
+    alter_partition, alter_partition_reassignments, assign_directories, balance_leaders,
+    create_partitions, create_topics, delete_topics, elect_leaders, elect_unclean, fence,
+    grow_internal_topics, heartbeat, incremental_alter_configs, register_broker, relieve_draining,
+    unregister_broker,
 };
 
 #[derive(Clone, Debug)]
@@ -154,8 +155,8 @@ impl Cluster {
                     .topic(&name)
                     .map_or(TopicId::ZERO, metadata::TopicImage::id);
                 let target = match by_id {
-                    true => Target { name: None, id },
-                    false => Target {
+                    true => TopicToDelete { name: None, id },
+                    false => TopicToDelete {
                         name: Some(name),
                         id: TopicId::ZERO,
                     },
@@ -229,9 +230,9 @@ impl Cluster {
             } => propose(image, *name, *index, *members),
             AnyRequest::Elect { unclean } => {
                 let election = if *unclean {
-                    Election::Unclean
+                    LeaderElectionType::Unclean
                 } else {
-                    Election::Preferred
+                    LeaderElectionType::Preferred
                 };
                 elect_leaders(image, &LogReports::default(), election, None).records
             }
@@ -318,17 +319,21 @@ fn assign(
         directory: *directory,
     };
     let epoch = registered.epoch;
-    let sender = Sender { broker, epoch };
+    let sender = ProposingBroker { broker, epoch };
     assign_directories(image, sender, &[assignment]).map_or(vec![], |decision| decision.records)
 }
 
-fn drain(broker: u8, on: bool) -> Resource {
-    Resource {
+fn drain(broker: u8, on: bool) -> ConfigResourceEdits {
+    ConfigResourceEdits {
         kind: 4,
         name: Str::from(broker.to_string()),
-        edits: vec![Edit {
+        edits: vec![ConfigEdit {
             key: Str::from(metadata::BROKER_DRAIN),
-            kind: if on { EditKind::Set } else { EditKind::Delete },
+            kind: if on {
+                ConfigEditKind::Set
+            } else {
+                ConfigEditKind::Delete
+            },
             value: on.then(|| Str::from("true")),
         }],
     }
@@ -367,17 +372,17 @@ fn grow(image: &MetadataImage, name: u8, by: i32) -> CreatePartitionsRequest {
     }
 }
 
-fn configure(name: u8, min_isr: u8) -> Resource {
+fn configure(name: u8, min_isr: u8) -> ConfigResourceEdits {
     let (kind, name) = match name {
         0 => (4, Str::new()),
         name => (2, topic_name(name)),
     };
-    Resource {
+    ConfigResourceEdits {
         kind,
         name,
-        edits: vec![Edit {
+        edits: vec![ConfigEdit {
             key: Str::from("min.insync.replicas"),
-            kind: EditKind::Set,
+            kind: ConfigEditKind::Set,
             value: Some(Str::from(min_isr.to_string())),
         }],
     }
@@ -416,7 +421,7 @@ fn propose(
             .collect(),
         incomplete: gives_up.then_some(broker).into_iter().collect(),
     };
-    let sender = Sender {
+    let sender = ProposingBroker {
         broker,
         epoch: epoch(broker),
     };

@@ -20,11 +20,11 @@ use bytes::{Buf as _, Bytes};
 use prost::Message;
 use storage::disk::Disk;
 
-use super::log_file::{self, Contents, Records};
-use super::vote_file::{self, Mark};
-use super::{Identity, OpenError, Recovered, files};
+use super::log_file::{self, LogFileContents, LogFileRecords};
+use super::vote_file::{self, StoreMark};
+use super::{OpenStoreError, RecoveredStore, VoterIdentity, files};
 use crate::quorum::raft_types::Entry;
-use crate::quorum::wire::{WireError, decode_entry, log_id_from_wire, vote_from_wire};
+use crate::quorum::wire::{QuorumDecodeError, decode_entry, log_id_from_wire, vote_from_wire};
 
 const STORE_DIR: &str = "store";
 /// The file in which sled keeps everything.
@@ -45,7 +45,11 @@ const HEADER_BYTES: usize = 8;
 ///
 /// # Errors
 /// The store is damaged, not all there, or another node's. It is left as it is.
-pub(super) fn convert(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<(), OpenError> {
+pub(super) fn convert(
+    disk: &dyn Disk,
+    dir: &Path,
+    identity: &VoterIdentity,
+) -> Result<(), OpenStoreError> {
     let store = dir.join(STORE_DIR);
     if !disk.exists(&store)? {
         return Ok(());
@@ -54,13 +58,13 @@ pub(super) fn convert(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Resul
     let log = dir.join(log_file::FILE_NAME);
     if !disk.exists(&log)? {
         let recovered = read(disk, dir, identity)?;
-        let contents = Contents {
+        let contents = LogFileContents {
             purged: recovered.purged,
             entries: recovered.entries.clone(),
         };
-        let vote = vote_file::whole(&Mark::of(&recovered));
+        let vote = vote_file::whole(&StoreMark::of(&recovered));
         files::replace(disk, &dir.join(vote_file::FILE_NAME), &[&vote])?;
-        files::replace(disk, &log, &[Records::whole(&contents).bytes()])?;
+        files::replace(disk, &log, &[LogFileRecords::whole(&contents).bytes()])?;
         tracing::info!(
             entries = contents.entries.len(),
             "the metadata quorum's store was migrated to the current format"
@@ -71,27 +75,31 @@ pub(super) fn convert(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Resul
     Ok(disk.sync_dir(dir)?)
 }
 
-fn read(disk: &dyn Disk, dir: &Path, identity: &Identity) -> Result<Recovered, OpenError> {
+fn read(
+    disk: &dyn Disk,
+    dir: &Path,
+    identity: &VoterIdentity,
+) -> Result<RecoveredStore, OpenStoreError> {
     let store = dir.join(STORE_DIR);
     let data = store.join(DATA_FILE);
-    let missing = |name: &str| OpenError::Missing(name.to_owned());
+    let missing = |name: &str| OpenStoreError::Missing(name.to_owned());
     if !disk.exists(&data)? {
         return Err(missing("store/db"));
     }
     // sled's own lock.
     let _lock = disk.lock(&data).map_err(|error| match error.kind() {
-        io::ErrorKind::WouldBlock => OpenError::Locked,
+        io::ErrorKind::WouldBlock => OpenStoreError::Locked,
         _ => error.into(),
     })?;
     let witness = vote_file::read_former(disk, &dir.join(WITNESS_FILE))?;
     let witness = witness.ok_or_else(|| missing(WITNESS_FILE))?;
     let copy = files::unfinished(&store);
     disk.remove_dir(&copy)?;
-    let copied = copy_database(&store, &copy).map_err(OpenError::from);
+    let copied = copy_database(&store, &copy).map_err(OpenStoreError::from);
     let recovered = copied.and_then(|()| guarded(|| read_database(&copy, identity)));
     disk.remove_dir(&copy)?;
     let recovered = recovered?;
-    witness.check(&Mark::of(&recovered))?;
+    witness.check(&StoreMark::of(&recovered))?;
     Ok(recovered)
 }
 
@@ -111,14 +119,14 @@ fn copy_database(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn read_database(dir: &Path, identity: &Identity) -> Result<Recovered, OpenError> {
+fn read_database(dir: &Path, identity: &VoterIdentity) -> Result<RecoveredStore, OpenStoreError> {
     let config = sled::Config::new().path(dir).flush_every_ms(None);
     let database = config.open().map_err(|error| unreadable(&error))?;
     let get = |key| database.get(key).map_err(|error| unreadable(&error));
     // sled opens an emptied file as a new database.
-    let owner = get(IDENTITY)?.ok_or_else(|| OpenError::Lost("it is empty".to_owned()))?;
-    Identity::parse(&owner)
-        .ok_or_else(|| OpenError::Unreadable("its identity is malformed".to_owned()))?
+    let owner = get(IDENTITY)?.ok_or_else(|| OpenStoreError::Lost("it is empty".to_owned()))?;
+    VoterIdentity::parse(&owner)
+        .ok_or_else(|| OpenStoreError::Unreadable("its identity is malformed".to_owned()))?
         .check(identity)?;
     let purged = decode(PURGED, get(PURGED)?, log_id_from_wire)?;
     let mut entries = Entries::default();
@@ -126,16 +134,16 @@ fn read_database(dir: &Path, identity: &Identity) -> Result<Recovered, OpenError
         let (key, piece) = pair.map_err(|error| unreadable(&error))?;
         entries
             .add_piece(&key, &piece)
-            .map_err(OpenError::Unreadable)?;
+            .map_err(OpenStoreError::Unreadable)?;
     }
-    let entries = entries.finish().map_err(OpenError::Unreadable)?;
-    Ok(Recovered {
+    let entries = entries.finish().map_err(OpenStoreError::Unreadable)?;
+    Ok(RecoveredStore {
         vote: decode(VOTE, get(VOTE)?, vote_from_wire)?,
         committed: decode(COMMITTED, get(COMMITTED)?, log_id_from_wire)?,
         purged,
         // A purge that was interrupted has left some that it covers.
-        entries: Contents::new(purged, entries)
-            .map_err(OpenError::Unreadable)?
+        entries: LogFileContents::new(purged, entries)
+            .map_err(OpenStoreError::Unreadable)?
             .entries,
         snapshot: None,
     })
@@ -144,12 +152,12 @@ fn read_database(dir: &Path, identity: &Identity) -> Result<Recovered, OpenError
 fn decode<M: Message + Default, T>(
     key: &[u8],
     value: Option<sled::IVec>,
-    from_wire: fn(M) -> Result<T, WireError>,
-) -> Result<Option<T>, OpenError> {
+    from_wire: fn(M) -> Result<T, QuorumDecodeError>,
+) -> Result<Option<T>, OpenStoreError> {
     let value = value.map(|value| from_wire(M::decode(&*value)?));
-    value.transpose().map_err(|error: WireError| {
+    value.transpose().map_err(|error: QuorumDecodeError| {
         let name = String::from_utf8_lossy(key);
-        OpenError::Unreadable(format!("its {name} is malformed: {error}"))
+        OpenStoreError::Unreadable(format!("its {name} is malformed: {error}"))
     })
 }
 
@@ -216,17 +224,17 @@ fn parse_key(key: &[u8]) -> Option<(u64, u32)> {
 
 /// sled asserts where other libraries return errors. A damaged database must not take down the process without a word
 /// of what to do.
-fn guarded<T>(run: impl FnOnce() -> Result<T, OpenError>) -> Result<T, OpenError> {
+fn guarded<T>(run: impl FnOnce() -> Result<T, OpenStoreError>) -> Result<T, OpenStoreError> {
     catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
         let said = panic
             .downcast_ref::<String>()
             .map(String::as_str)
             .or_else(|| panic.downcast_ref::<&str>().copied());
         let said = said.unwrap_or("an assertion failed");
-        Err(OpenError::Unreadable(said.to_owned()))
+        Err(OpenStoreError::Unreadable(said.to_owned()))
     })
 }
 
-fn unreadable(error: &sled::Error) -> OpenError {
-    OpenError::Unreadable(error.to_string())
+fn unreadable(error: &sled::Error) -> OpenStoreError {
+    OpenStoreError::Unreadable(error.to_string())
 }

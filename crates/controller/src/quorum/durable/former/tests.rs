@@ -45,16 +45,16 @@ fn released() -> tempfile::TempDir {
     dir
 }
 
-fn owner() -> Identity {
+fn owner() -> VoterIdentity {
     let directory_id = "3GCv0WUdRXCW_bdm0rsQIA".parse();
-    Identity {
+    VoterIdentity {
         node_id: NodeId(1),
         directory_id: DirectoryId(directory_id.expect("an id")),
     }
 }
 
 /// Opens the store and returns the names in its records, sorted.
-fn open(dir: &tempfile::TempDir) -> Result<Vec<String>, OpenError> {
+fn open(dir: &tempfile::TempDir) -> Result<Vec<String>, OpenStoreError> {
     let (store, recovered) = FileStore::open(Arc::new(RealDisk), dir.path(), &owner())?;
     store.close();
     assert!(recovered.vote.is_some() && recovered.committed.is_some());
@@ -105,7 +105,10 @@ fn a_damaged_store_of_the_released_version_is_refused_and_left_as_it_is() {
     fs::write(&data, &contents).expect("written");
     let error = open(&dir).expect_err("half of it is gone");
     assert!(
-        matches!(error, OpenError::Lost(_) | OpenError::Unreadable(_)),
+        matches!(
+            error,
+            OpenStoreError::Lost(_) | OpenStoreError::Unreadable(_)
+        ),
         "{error:?}"
     );
     assert_eq!(fs::read(&data).expect("there"), contents);

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use client::Admin;
 use futures_util::future::join_all;
-use inspect::Look;
+use inspect::ClusterSnapshot;
 
-use super::finding::{Finding, some};
+use super::finding::{DoctorFinding, some};
 
 /// How long connecting to a broker may take.
 const REACHED_WITHIN: Duration = Duration::from_secs(3);
 
 /// Whether this machine can connect to the addresses that brokers advertise.
-pub(super) async fn listeners(admin: &Admin, look: &Look) -> Vec<Finding> {
+pub(super) async fn listeners(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "advertised listeners";
-    let up = look.topics.brokers.values();
+    let up = snapshot.topics.brokers.values();
     let tried = up.map(|broker| async {
         let probe = admin.client().probe(&broker.address);
         let why = match tokio::time::timeout(REACHED_WITHIN, probe).await {
@@ -27,11 +27,11 @@ pub(super) async fn listeners(admin: &Admin, look: &Look) -> Vec<Finding> {
     });
     let broken: Vec<String> = join_all(tried).await.into_iter().flatten().collect();
     let mut findings = match broken.is_empty() {
-        true => vec![Finding::ok(
+        true => vec![DoctorFinding::ok(
             CHECK,
             "every broker is reachable from this machine",
         )],
-        false => vec![Finding::bad(
+        false => vec![DoctorFinding::bad(
             CHECK,
             some(&broken),
             "start the broker if it is down; otherwise set advertised.listeners to addresses that \
@@ -39,7 +39,7 @@ pub(super) async fn listeners(admin: &Admin, look: &Look) -> Vec<Finding> {
         )],
     };
     let is_public = |host: &str| host.parse::<IpAddr>().is_ok_and(is_public);
-    let public = look
+    let public = snapshot
         .topics
         .brokers
         .values()
@@ -48,7 +48,7 @@ pub(super) async fn listeners(admin: &Admin, look: &Look) -> Vec<Finding> {
         .map(|b| format!("broker {} at {}", b.id, b.address))
         .collect();
     if !public.is_empty() {
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             "plain text",
             format!(
                 "unencrypted listeners on public addresses: {}",
@@ -70,9 +70,9 @@ fn is_public(address: IpAddr) -> bool {
 }
 
 /// Whether all brokers run the same software, judged by the API versions they support.
-pub(super) async fn versions(admin: &Admin, look: &Look) -> Vec<Finding> {
+pub(super) async fn versions(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "versions";
-    let asked = look.up().into_iter().map(|id| async move {
+    let asked = snapshot.up().into_iter().map(|id| async move {
         let versions = tokio::time::timeout(REACHED_WITHIN, admin.api_versions(Some(id))).await;
         let versions = versions.ok()?.ok()?;
         Some((
@@ -82,24 +82,24 @@ pub(super) async fn versions(admin: &Admin, look: &Look) -> Vec<Finding> {
     });
     let said: Vec<(i32, String)> = join_all(asked).await.into_iter().flatten().collect();
     let Some((first, example)) = said.first() else {
-        return vec![Finding::unknown(
+        return vec![DoctorFinding::unknown(
             CHECK,
             "no broker reported its API versions",
         )];
     };
     let others = said.iter().filter(|(_, versions)| versions != example);
     let others: Vec<String> = others.map(|(id, _)| id.to_string()).collect();
-    let silent_count = look.up().len() - said.len();
+    let silent_count = snapshot.up().len() - said.len();
     vec![match others.is_empty() {
         true if silent_count == 1 => {
-            Finding::unknown(CHECK, "one broker did not report its API versions")
+            DoctorFinding::unknown(CHECK, "one broker did not report its API versions")
         }
-        true if silent_count > 1 => Finding::unknown(
+        true if silent_count > 1 => DoctorFinding::unknown(
             CHECK,
             format!("{silent_count} brokers did not report their API versions"),
         ),
-        true => Finding::ok(CHECK, "all brokers support the same API versions"),
-        false => Finding::warn(
+        true => DoctorFinding::ok(CHECK, "all brokers support the same API versions"),
+        false => DoctorFinding::warn(
             CHECK,
             format!(
                 "brokers {} support different API versions than broker {first}",
@@ -111,15 +111,15 @@ pub(super) async fn versions(admin: &Admin, look: &Look) -> Vec<Finding> {
 }
 
 /// Whether all brokers have `broker.rack` set.
-pub(super) fn racks(look: &Look) -> Vec<Finding> {
+pub(super) fn racks(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "racks";
-    let all = &look.cluster.brokers;
+    let all = &snapshot.cluster.brokers;
     let without = all.iter().filter(|b| b.broker.rack.is_none());
     let without: Vec<String> = without.map(|b| b.broker.id.to_string()).collect();
     vec![match without.len() {
-        0 => Finding::ok(CHECK, "every broker has a rack"),
-        n if n == all.len() => Finding::ok(CHECK, "no broker has a rack"),
-        _ => Finding::warn(
+        0 => DoctorFinding::ok(CHECK, "every broker has a rack"),
+        n if n == all.len() => DoctorFinding::ok(CHECK, "no broker has a rack"),
+        _ => DoctorFinding::warn(
             CHECK,
             format!("brokers {} have no rack, but the others do", some(&without)),
             "set broker.rack on every broker, or replicas are not spread across racks",
@@ -128,13 +128,13 @@ pub(super) fn racks(look: &Look) -> Vec<Finding> {
 }
 
 /// Whether the disks have free space.
-pub(super) fn disks(look: &Look) -> Vec<Finding> {
+pub(super) fn disks(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "disk space";
     /// Percentage of a disk that should be free.
     const FREE_MIN: i64 = 15;
     let mut tight = Vec::new();
     let mut is_known = false;
-    for (id, dirs) in &look.log_dirs {
+    for (id, dirs) in &snapshot.log_dirs {
         for dir in dirs.iter().flatten() {
             let (Some(total), Some(free)) = (dir.total_bytes, dir.usable_bytes) else {
                 continue;
@@ -148,9 +148,9 @@ pub(super) fn disks(look: &Look) -> Vec<Finding> {
         }
     }
     vec![match (is_known, tight.is_empty()) {
-        (false, _) => Finding::unknown(CHECK, "no broker reported the size of its disks"),
-        (true, true) => Finding::ok(CHECK, "all disks have enough free space"),
-        (true, false) => Finding::warn(
+        (false, _) => DoctorFinding::unknown(CHECK, "no broker reported the size of its disks"),
+        (true, true) => DoctorFinding::ok(CHECK, "all disks have enough free space"),
+        (true, false) => DoctorFinding::warn(
             CHECK,
             some(&tight),
             "reduce retention.ms or retention.bytes, or add brokers and run `kcli partition \
@@ -160,14 +160,14 @@ pub(super) fn disks(look: &Look) -> Vec<Finding> {
 }
 
 /// Whether a broker still drains, perhaps forgotten after maintenance.
-pub(super) async fn draining(admin: &Admin, look: &Look) -> Vec<Finding> {
+pub(super) async fn draining(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "drained brokers";
-    let drains = inspect::brokers::draining(admin, &look.cluster).await;
+    let drains = inspect::brokers::draining(admin, &snapshot.cluster).await;
     let drains = drains.iter().filter(|(_, drains)| **drains);
     let drains: Vec<String> = drains.map(|(id, _)| id.to_string()).collect();
     vec![match drains.first() {
-        None => Finding::ok(CHECK, "no broker is draining"),
-        Some(first) => Finding::warn(
+        None => DoctorFinding::ok(CHECK, "no broker is draining"),
+        Some(first) => DoctorFinding::warn(
             CHECK,
             match drains.len() {
                 1 => format!("broker {first} is draining, so it leads no partitions"),

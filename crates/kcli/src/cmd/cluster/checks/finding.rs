@@ -2,7 +2,7 @@
 
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum DoctorSeverity {
     /// As it should be.
     Ok,
     /// Will cause trouble later.
@@ -15,22 +15,22 @@ pub(crate) enum Verdict {
 
 /// What a check found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Finding {
+pub(crate) struct DoctorFinding {
     /// The name of the check, for people and programs.
     pub(crate) check: &'static str,
     /// How bad it is.
-    pub(crate) verdict: Verdict,
+    pub(crate) verdict: DoctorSeverity,
     /// What was found.
     pub(crate) text: String,
     /// What to do.
     pub(crate) remedy: Option<String>,
 }
 
-impl Finding {
+impl DoctorFinding {
     pub(super) fn ok(check: &'static str, text: impl Into<String>) -> Self {
         Self {
             check,
-            verdict: Verdict::Ok,
+            verdict: DoctorSeverity::Ok,
             text: text.into(),
             remedy: None,
         }
@@ -42,7 +42,7 @@ impl Finding {
         remedy: impl Into<String>,
     ) -> Self {
         Self {
-            verdict: Verdict::Warn,
+            verdict: DoctorSeverity::Warn,
             remedy: Some(remedy.into()),
             ..Self::ok(check, text)
         }
@@ -54,14 +54,14 @@ impl Finding {
         remedy: impl Into<String>,
     ) -> Self {
         Self {
-            verdict: Verdict::Bad,
+            verdict: DoctorSeverity::Bad,
             ..Self::warn(check, text, remedy)
         }
     }
 
     pub(super) fn unknown(check: &'static str, text: impl Into<String>) -> Self {
         Self {
-            verdict: Verdict::Unknown,
+            verdict: DoctorSeverity::Unknown,
             ..Self::ok(check, text)
         }
     }

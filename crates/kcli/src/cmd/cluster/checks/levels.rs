@@ -3,23 +3,26 @@
 use client::Admin;
 use inspect::RAUDAL_VERSION;
 
-use super::finding::Finding;
+use super::finding::DoctorFinding;
 use crate::cmd::cluster::upgrade;
 
 /// Switching feature levels is the last step of an upgrade, and easily forgotten.
-pub(super) async fn switched(admin: &Admin) -> Vec<Finding> {
+pub(super) async fn switched(admin: &Admin) -> Vec<DoctorFinding> {
     const CHECK: &str = "upgrade";
     let steps = match upgrade::steps(admin).await {
         Ok(steps) => steps,
-        Err(failure) => return vec![Finding::unknown(CHECK, failure.message)],
+        Err(failure) => return vec![DoctorFinding::unknown(CHECK, failure.message)],
     };
     // On other servers than Raudal the level is the operator's choice.
     let Some(step) = steps.iter().find(|step| step.feature == RAUDAL_VERSION) else {
-        return vec![Finding::ok(CHECK, "no upgrade is waiting to be finalized")];
+        return vec![DoctorFinding::ok(
+            CHECK,
+            "no upgrade is waiting to be finalized",
+        )];
     };
     let from = step.from;
     vec![match upgrade::order(admin, &steps, true).await {
-        Ok(()) => Finding::warn(
+        Ok(()) => DoctorFinding::warn(
             CHECK,
             format!(
                 "all nodes run a newer version, but the upgrade is not finalized \
@@ -27,11 +30,11 @@ pub(super) async fn switched(admin: &Admin) -> Vec<Finding> {
             ),
             "finalize it: kcli cluster upgrade",
         ),
-        Err(error) if !upgrade::is_too_early(&error) => Finding::unknown(
+        Err(error) if !upgrade::is_too_early(&error) => DoctorFinding::unknown(
             CHECK,
             format!("cannot check with the controller whether all nodes are ready: {error}"),
         ),
-        Err(error) => Finding::warn(
+        Err(error) => DoctorFinding::warn(
             CHECK,
             format!("the upgrade cannot be finalized yet: {error}"),
             "upgrade or repair the nodes named in the error, then run: kcli cluster upgrade",

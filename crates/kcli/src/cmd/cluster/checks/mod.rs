@@ -9,47 +9,51 @@ mod replicas;
 mod transactions;
 
 use client::Admin;
-use inspect::{Health, Look};
+use inspect::{ClusterHealth, ClusterSnapshot};
 
-use crate::context::Context;
+use crate::context::CommandContext;
 
-pub(crate) use finding::{Finding, Verdict};
+pub(crate) use finding::{DoctorFinding, DoctorSeverity};
 
 /// All checks.
-pub(crate) async fn all(admin: &Admin, look: &Look, context: &Context) -> Vec<Finding> {
+pub(crate) async fn all(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+    context: &CommandContext,
+) -> Vec<DoctorFinding> {
     let now_ms = context.now_ms();
-    let mut findings = health(look, now_ms);
-    findings.extend(brokers::listeners(admin, look).await);
-    findings.extend(brokers::versions(admin, look).await);
+    let mut findings = health(snapshot, now_ms);
+    findings.extend(brokers::listeners(admin, snapshot).await);
+    findings.extend(brokers::versions(admin, snapshot).await);
     findings.extend(levels::switched(admin).await);
-    findings.extend(brokers::racks(look));
-    findings.extend(brokers::disks(look));
-    findings.extend(brokers::draining(admin, look).await);
-    findings.extend(quorum::voters(look, now_ms));
-    findings.extend(quorum::configured_voters(look));
-    findings.extend(quorum::clock(admin, look, context).await);
-    findings.extend(replicas::factors(look));
-    findings.extend(replicas::min_isr(look));
-    findings.extend(replicas::unclean(admin, look).await);
-    findings.extend(replicas::racks(look));
-    findings.extend(replicas::leaders(look));
-    findings.extend(replicas::spread(look));
+    findings.extend(brokers::racks(snapshot));
+    findings.extend(brokers::disks(snapshot));
+    findings.extend(brokers::draining(admin, snapshot).await);
+    findings.extend(quorum::voters(snapshot, now_ms));
+    findings.extend(quorum::configured_voters(snapshot));
+    findings.extend(quorum::clock(admin, snapshot, context).await);
+    findings.extend(replicas::factors(snapshot));
+    findings.extend(replicas::min_isr(snapshot));
+    findings.extend(replicas::unclean(admin, snapshot).await);
+    findings.extend(replicas::racks(snapshot));
+    findings.extend(replicas::leaders(snapshot));
+    findings.extend(replicas::spread(snapshot));
     findings.extend(replicas::moves(admin).await);
-    findings.extend(transactions::hanging(admin, look, now_ms).await);
+    findings.extend(transactions::hanging(admin, snapshot, now_ms).await);
     findings
 }
 
 /// The reasons that `cluster health` would give.
-fn health(look: &Look, now_ms: i64) -> Vec<Finding> {
+fn health(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<DoctorFinding> {
     const CHECK: &str = "health";
-    let reasons = Health::of(look, now_ms).reasons;
+    let reasons = ClusterHealth::of(snapshot, now_ms).reasons;
     let first = reasons.first().map(|reason| reason.message.clone());
     let finding = match (first, reasons.len()) {
-        (None, _) => Finding::ok(CHECK, "all brokers are up, all replicas in sync"),
-        (Some(first), 1) => Finding::bad(CHECK, first, "see `kcli cluster health`"),
+        (None, _) => DoctorFinding::ok(CHECK, "all brokers are up, all replicas in sync"),
+        (Some(first), 1) => DoctorFinding::bad(CHECK, first, "see `kcli cluster health`"),
         (Some(first), count) => {
             let text = format!("{first}, and {} more", count - 1);
-            Finding::bad(CHECK, text, "see `kcli cluster health`")
+            DoctorFinding::bad(CHECK, text, "see `kcli cluster health`")
         }
     };
     vec![finding]

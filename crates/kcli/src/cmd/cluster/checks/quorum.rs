@@ -1,35 +1,35 @@
 //! Checks of the quorum: how many voters may fail, whether brokers are configured with them, and its leader's clock.
 
 use client::Admin;
-use inspect::Look;
+use inspect::ClusterSnapshot;
 use inspect::controllers::{LOSS, PREVENTION, REMEDY};
-use inspect::reasons::{self, Reason};
+use inspect::reasons::{self, HealthReason};
 use types::TimestampMs;
 
-use super::finding::{Finding, some};
-use crate::context::Context;
+use super::finding::{DoctorFinding, some};
+use crate::context::CommandContext;
 
 /// A larger difference between clocks disturbs retention and lookups by time.
 const SKEW_MAX_MS: i64 = 2_000;
 
 /// Whether the number of voters makes sense.
-pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
+pub(super) fn voters(snapshot: &ClusterSnapshot, now_ms: TimestampMs) -> Vec<DoctorFinding> {
     const CHECK: &str = "voters";
-    let quorum = match &look.quorum {
-        None => return vec![Finding::ok(CHECK, "the cluster has no KRaft quorum")],
+    let quorum = match &snapshot.quorum {
+        None => return vec![DoctorFinding::ok(CHECK, "the cluster has no KRaft quorum")],
         Some(Err(untold)) if !untold.is_silent => {
-            return vec![Finding::unknown(CHECK, untold.why.clone())];
+            return vec![DoctorFinding::unknown(CHECK, untold.why.clone())];
         }
         Some(Err(untold)) => {
             let text = format!("the controllers do not respond ({}): {LOSS}", untold.why);
             let remedy = format!("{REMEDY}; {PREVENTION}");
-            return vec![Finding::bad(CHECK, text, remedy)];
+            return vec![DoctorFinding::bad(CHECK, text, remedy)];
         }
         Some(Ok(quorum)) => quorum,
     };
     let count = quorum.voters.len();
     let may_fail = count.saturating_sub(1) / 2;
-    let brokers = look.cluster.brokers.len();
+    let brokers = snapshot.cluster.brokers.len();
     let ids: Vec<String> = quorum
         .voters
         .iter()
@@ -38,7 +38,7 @@ pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
     let lagging = reasons::lagging(quorum, now_ms);
     if let Some((id, why)) = lagging.first() {
         let margin = reasons::margin(quorum, now_ms);
-        return vec![Finding::bad(
+        return vec![DoctorFinding::bad(
             CHECK,
             format!("{margin} of {count} voters may fail now: voter {id} {why}"),
             format!(
@@ -48,7 +48,7 @@ pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
         )];
     }
     vec![match count {
-        1 if brokers > 1 => Finding::warn(
+        1 if brokers > 1 => DoctorFinding::warn(
             CHECK,
             format!(
                 "one voter ({}) for {brokers} brokers: if it fails, no leader can be elected",
@@ -56,7 +56,7 @@ pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
             ),
             "add two more controllers as voters: kcli quorum add-voter",
         ),
-        2 => Finding::bad(
+        2 => DoctorFinding::bad(
             CHECK,
             format!(
                 "two voters ({}): a majority needs both, so no leader can be elected if either \
@@ -65,7 +65,7 @@ pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
             ),
             "add a third voter, which can be a small dedicated controller: kcli quorum add-voter",
         ),
-        n if n.is_multiple_of(2) => Finding::warn(
+        n if n.is_multiple_of(2) => DoctorFinding::warn(
             CHECK,
             format!(
                 "{n} voters tolerate {may_fail} failures, no more than {} do",
@@ -73,26 +73,26 @@ pub(super) fn voters(look: &Look, now_ms: TimestampMs) -> Vec<Finding> {
             ),
             "use an odd number of voters: kcli quorum add-voter or remove-voter",
         ),
-        n => Finding::ok(CHECK, format!("{n} voters, {may_fail} may fail")),
+        n => DoctorFinding::ok(CHECK, format!("{n} voters, {may_fail} may fail")),
     }]
 }
 
 /// Whether the brokers' configurations agree with the stored voters. There is no finding for Apache Kafka, or for a user
 /// who may not describe configs.
-pub(super) fn configured_voters(look: &Look) -> Vec<Finding> {
+pub(super) fn configured_voters(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "configured voters";
-    let Some(mismatches) = look.voter_mismatches() else {
+    let Some(mismatches) = snapshot.voter_mismatches() else {
         return Vec::new();
     };
-    let mut unread = look.up();
-    unread.retain(|id| !look.quorum_configs.contains_key(id));
+    let mut unread = snapshot.up();
+    unread.retain(|id| !snapshot.quorum_configs.contains_key(id));
     if mismatches.is_empty() && !unread.is_empty() {
         let ids: Vec<String> = unread.iter().map(ToString::to_string).collect();
         let text = format!(
             "the configuration could not be read on these brokers: {}",
             ids.join(", ")
         );
-        return vec![Finding::warn(
+        return vec![DoctorFinding::warn(
             CHECK,
             text,
             "run kcli cluster doctor again when they respond",
@@ -100,24 +100,28 @@ pub(super) fn configured_voters(look: &Look) -> Vec<Finding> {
     }
     if mismatches.is_empty() {
         let text = "the brokers' configurations agree with the quorum";
-        return vec![Finding::ok(CHECK, text)];
+        return vec![DoctorFinding::ok(CHECK, text)];
     }
     let findings = mismatches.iter().map(|(mismatch, brokers)| {
-        let text = Reason::of_voter_mismatch(mismatch, brokers).message;
+        let text = HealthReason::of_voter_mismatch(mismatch, brokers).message;
         if mismatch.is_critical() {
-            Finding::bad(CHECK, text, mismatch.remedy())
+            DoctorFinding::bad(CHECK, text, mismatch.remedy())
         } else {
-            Finding::warn(CHECK, text, mismatch.remedy())
+            DoctorFinding::warn(CHECK, text, mismatch.remedy())
         }
     });
     findings.collect()
 }
 
 /// Whether the active controller's clock agrees with this machine's.
-pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<Finding> {
+pub(super) async fn clock(
+    admin: &Admin,
+    snapshot: &ClusterSnapshot,
+    context: &CommandContext,
+) -> Vec<DoctorFinding> {
     const CHECK: &str = "clock";
-    if matches!(look.quorum, Some(Err(_))) {
-        return vec![Finding::unknown(
+    if matches!(snapshot.quorum, Some(Err(_))) {
+        return vec![DoctorFinding::unknown(
             CHECK,
             "the controller quorum could not be described",
         )];
@@ -126,7 +130,7 @@ pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<
     let Ok(Ok(quorum)) =
         tokio::time::timeout(std::time::Duration::from_secs(3), admin.describe_quorum()).await
     else {
-        return vec![Finding::unknown(
+        return vec![DoctorFinding::unknown(
             CHECK,
             "the active controller did not report its time",
         )];
@@ -134,7 +138,7 @@ pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<
     let after_ms = context.now_ms();
     let leader = quorum.voters.iter().find(|v| v.node_id == quorum.leader_id);
     let Some(theirs) = leader.map(|l| l.last_fetch_ms).filter(|at| *at > 0) else {
-        return vec![Finding::unknown(
+        return vec![DoctorFinding::unknown(
             CHECK,
             "the active controller did not report its time",
         )];
@@ -146,11 +150,11 @@ pub(super) async fn clock(admin: &Admin, look: &Look, context: &Context) -> Vec<
         _ => 0,
     };
     vec![match skew_ms.abs() > SKEW_MAX_MS {
-        false => Finding::ok(
+        false => DoctorFinding::ok(
             CHECK,
             "the active controller's clock agrees with this machine's",
         ),
-        true => Finding::warn(
+        true => DoctorFinding::warn(
             CHECK,
             format!(
                 "the clock of node {} differs from this machine's by {skew_ms} ms",

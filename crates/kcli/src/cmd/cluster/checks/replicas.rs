@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use client::Admin;
 use client::metadata::Topic;
-use inspect::Look;
-use inspect::State;
+use inspect::ClusterSnapshot;
+use inspect::PartitionHealth;
 use tokio::time::timeout;
 
-use super::finding::{Finding, some};
+use super::finding::{DoctorFinding, some};
 use crate::cmd::partition::unthrottle;
 
 /// How long the controllers may take to list moves.
@@ -20,28 +20,28 @@ fn factor(topic: &Topic) -> usize {
     counts.min().unwrap_or(0)
 }
 
-fn topics(look: &Look) -> impl Iterator<Item = &Topic> {
-    look.ordered_topics().into_iter()
+fn topics(snapshot: &ClusterSnapshot) -> impl Iterator<Item = &Topic> {
+    snapshot.ordered_topics().into_iter()
 }
 
 /// Whether topics lose events with a single broker.
-pub(super) fn factors(look: &Look) -> Vec<Finding> {
+pub(super) fn factors(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "replication factor";
-    let brokers = look.cluster.brokers.len();
+    let brokers = snapshot.cluster.brokers.len();
     if brokers < 2 {
-        return vec![Finding::ok(
+        return vec![DoctorFinding::ok(
             CHECK,
             "the cluster has one broker, so the replication factor is 1",
         )];
     }
-    let single = topics(look).filter(|t| !t.is_internal && factor(t) == 1);
+    let single = topics(snapshot).filter(|t| !t.is_internal && factor(t) == 1);
     let single: Vec<String> = single.map(|topic| topic.name.to_string()).collect();
     let enough = brokers.min(3);
-    let thin = topics(look).filter(|t| t.is_internal && factor(t) < enough);
+    let thin = topics(snapshot).filter(|t| t.is_internal && factor(t) < enough);
     let thin: Vec<String> = thin.map(|topic| topic.name.to_string()).collect();
     let mut findings = Vec::new();
     if let Some(first) = single.first() {
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             CHECK,
             match single.len() {
                 1 => format!(
@@ -58,7 +58,7 @@ pub(super) fn factors(look: &Look) -> Vec<Finding> {
         ));
     }
     if let Some(first) = thin.first() {
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             CHECK,
             format!(
                 "{} {} fewer than {enough} replicas: a broker failure can stop consumer groups",
@@ -71,7 +71,7 @@ pub(super) fn factors(look: &Look) -> Vec<Finding> {
         ));
     }
     if findings.is_empty() {
-        findings.push(Finding::ok(
+        findings.push(DoctorFinding::ok(
             CHECK,
             "every topic survives the loss of a broker",
         ));
@@ -80,12 +80,12 @@ pub(super) fn factors(look: &Look) -> Vec<Finding> {
 }
 
 /// Whether min.insync.replicas fits the number of replicas.
-pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
+pub(super) fn min_isr(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "min.insync.replicas";
-    let of = |topic: &Topic| Some((look.min_isrs.get(&*topic.name).copied()?, factor(topic)));
+    let of = |topic: &Topic| Some((snapshot.min_isrs.get(&*topic.name).copied()?, factor(topic)));
     let named = |is_meant: &dyn Fn(usize, usize) -> bool| {
         let meant =
-            topics(look).filter(|t| of(t).is_some_and(|(min, factor)| is_meant(min, factor)));
+            topics(snapshot).filter(|t| of(t).is_some_and(|(min, factor)| is_meant(min, factor)));
         meant
             .map(|topic| topic.name.to_string())
             .collect::<Vec<_>>()
@@ -94,9 +94,9 @@ pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
     let loose = named(&|min, factor| factor >= 3 && min == 1);
     let mut findings = Vec::new();
     if let Some(first) = stiff.first() {
-        let topic = look.topics.topics.get(first.as_str());
+        let topic = snapshot.topics.topics.get(first.as_str());
         let replicas = topic.map_or(0, |topic| factor(topic));
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             CHECK,
             format!(
                 "{} need all their replicas in the ISR: while one is down, writes with acks=all \
@@ -107,7 +107,7 @@ pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
         ));
     }
     if let Some(first) = loose.first() {
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             CHECK,
             format!(
                 "{} have min.insync.replicas=1: an acknowledged record may exist on only one disk",
@@ -118,9 +118,9 @@ pub(super) fn min_isr(look: &Look) -> Vec<Finding> {
     }
     if findings.is_empty() {
         findings.push(
-            match look.min_isrs.is_empty() && !look.topics.topics.is_empty() {
-                true => Finding::unknown(CHECK, "the topic configs could not be read"),
-                false => Finding::ok(
+            match snapshot.min_isrs.is_empty() && !snapshot.topics.topics.is_empty() {
+                true => DoctorFinding::unknown(CHECK, "the topic configs could not be read"),
+                false => DoctorFinding::ok(
                     CHECK,
                     "min.insync.replicas suits the replication factor of every topic",
                 ),
@@ -145,12 +145,14 @@ fn remedy_of_stiff(topic: &str, factor: usize) -> String {
 }
 
 /// Whether unclean leader election is allowed, which may lose events.
-pub(super) async fn unclean(admin: &Admin, look: &Look) -> Vec<Finding> {
+pub(super) async fn unclean(admin: &Admin, snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "unclean elections";
     const KEY: &str = "unclean.leader.election.enable";
-    let names: Vec<String> = topics(look).map(|topic| topic.name.to_string()).collect();
+    let names: Vec<String> = topics(snapshot)
+        .map(|topic| topic.name.to_string())
+        .collect();
     let Ok(configs) = admin.topic_configs(&names, &[KEY]).await else {
-        return vec![Finding::unknown(
+        return vec![DoctorFinding::unknown(
             CHECK,
             "the topic configs could not be read",
         )];
@@ -169,12 +171,12 @@ pub(super) async fn unclean(admin: &Admin, look: &Look) -> Vec<Finding> {
         .filter_map(|(name, configs)| is_on(configs.ok()?).then_some(name));
     let on: Vec<String> = on.collect();
     vec![match on.first() {
-        None if unseen_count > 0 => Finding::unknown(
+        None if unseen_count > 0 => DoctorFinding::unknown(
             CHECK,
             format!("the configs of {unseen_count} topics could not be read"),
         ),
-        None => Finding::ok(CHECK, "unclean leader election is disabled for all topics"),
-        Some(first) => Finding::warn(
+        None => DoctorFinding::ok(CHECK, "unclean leader election is disabled for all topics"),
+        Some(first) => DoctorFinding::warn(
             CHECK,
             format!(
                 "unclean leader election is enabled for {}: acknowledged records can be lost",
@@ -186,21 +188,21 @@ pub(super) async fn unclean(admin: &Admin, look: &Look) -> Vec<Finding> {
 }
 
 /// Whether a partition has all its replicas on one rack.
-pub(super) fn racks(look: &Look) -> Vec<Finding> {
+pub(super) fn racks(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "rack spread";
-    let brokers = look.cluster.brokers.iter();
+    let brokers = snapshot.cluster.brokers.iter();
     let racks: BTreeMap<i32, &str> = brokers
         .filter_map(|b| Some((b.broker.id, b.broker.rack.as_deref()?)))
         .collect();
     let all: BTreeSet<&str> = racks.values().copied().collect();
     if all.len() < 2 {
-        return vec![Finding::ok(CHECK, "the cluster has at most one rack")];
+        return vec![DoctorFinding::ok(CHECK, "the cluster has at most one rack")];
     }
     let is_crowded = |replicas: &[i32]| {
         let used: BTreeSet<_> = replicas.iter().map(|id| racks.get(id)).collect();
         replicas.len() > 1 && used.len() == 1 && !used.contains(&None)
     };
-    let partitions = look.partitions();
+    let partitions = snapshot.partitions();
     let crowded = partitions
         .iter()
         .filter(|(_, p, _)| is_crowded(&p.replicas));
@@ -208,8 +210,8 @@ pub(super) fn racks(look: &Look) -> Vec<Finding> {
         .map(|(topic, p, _)| format!("{topic}/{}", p.index))
         .collect();
     vec![match crowded.is_empty() {
-        true => Finding::ok(CHECK, "no rack holds all replicas of a partition"),
-        false => Finding::warn(
+        true => DoctorFinding::ok(CHECK, "no rack holds all replicas of a partition"),
+        false => DoctorFinding::warn(
             CHECK,
             format!("all replicas of {} are on one rack", some(&crowded)),
             "kcli partition rebalance",
@@ -218,25 +220,25 @@ pub(super) fn racks(look: &Look) -> Vec<Finding> {
 }
 
 /// Whether partitions are led by their preferred leaders.
-pub(super) fn leaders(look: &Look) -> Vec<Finding> {
+pub(super) fn leaders(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "preferred leaders";
     /// The default of Kafka's leader.imbalance.per.broker.percentage.
     const PERCENT_MAX: usize = 10;
-    let partitions = look.partitions();
+    let partitions = snapshot.partitions();
     let led: Vec<_> = partitions
         .iter()
-        .filter(|(_, _, state)| *state != State::Offline)
+        .filter(|(_, _, state)| *state != PartitionHealth::Offline)
         .collect();
     let strayed = led
         .iter()
         .filter(|(_, p, _)| p.replicas.first() != Some(&p.leader))
         .count();
     vec![match strayed * 100 > led.len() * PERCENT_MAX {
-        false => Finding::ok(
+        false => DoctorFinding::ok(
             CHECK,
             format!("{} of {} partitions", led.len() - strayed, led.len()),
         ),
-        true => Finding::warn(
+        true => DoctorFinding::warn(
             CHECK,
             format!(
                 "{strayed} of {} partitions are not led by their preferred replica",
@@ -248,10 +250,10 @@ pub(super) fn leaders(look: &Look) -> Vec<Finding> {
 }
 
 /// Whether brokers have about the same number of replicas.
-pub(super) fn spread(look: &Look) -> Vec<Finding> {
+pub(super) fn spread(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
     const CHECK: &str = "replica spread";
-    let mut counts: BTreeMap<i32, usize> = look.up().into_iter().map(|id| (id, 0)).collect();
-    for (_, partition, _) in look.partitions() {
+    let mut counts: BTreeMap<i32, usize> = snapshot.up().into_iter().map(|id| (id, 0)).collect();
+    for (_, partition, _) in snapshot.partitions() {
         for id in &partition.replicas {
             counts.entry(*id).and_modify(|count| *count += 1);
         }
@@ -259,13 +261,13 @@ pub(super) fn spread(look: &Look) -> Vec<Finding> {
     let most = counts.iter().max_by_key(|(_, count)| **count);
     let least = counts.iter().min_by_key(|(_, count)| **count);
     let (Some((full, most)), Some((empty, least))) = (most, least) else {
-        return vec![Finding::unknown(CHECK, "no broker is up")];
+        return vec![DoctorFinding::unknown(CHECK, "no broker is up")];
     };
     // Uneven: a third more than the broker with the fewest, and by more than a few.
     let is_uneven = most.saturating_sub(*least) > (*most / 3).max(2);
     vec![match is_uneven {
-        false => Finding::ok(CHECK, format!("{least} to {most} replicas on each broker")),
-        true => Finding::warn(
+        false => DoctorFinding::ok(CHECK, format!("{least} to {most} replicas on each broker")),
+        true => DoctorFinding::warn(
             CHECK,
             format!("broker {full} has {most} replicas, broker {empty} has {least}"),
             "kcli partition rebalance --plan",
@@ -274,29 +276,36 @@ pub(super) fn spread(look: &Look) -> Vec<Finding> {
 }
 
 /// Whether moves are unfinished or have left throttles behind.
-pub(super) async fn moves(admin: &Admin) -> Vec<Finding> {
+pub(super) async fn moves(admin: &Admin) -> Vec<DoctorFinding> {
     const CHECK: &str = "moves";
     const THROTTLES: &str = "throttles";
     let moving = match timeout(ANSWER_WITHIN, admin.list_reassignments(None)).await {
         Ok(Ok(moving)) => moving,
-        Ok(Err(error)) => return vec![Finding::unknown(CHECK, error.to_string())],
-        Err(_elapsed) => return vec![Finding::unknown(CHECK, "the controllers do not respond")],
+        Ok(Err(error)) => return vec![DoctorFinding::unknown(CHECK, error.to_string())],
+        Err(_elapsed) => {
+            return vec![DoctorFinding::unknown(
+                CHECK,
+                "the controllers do not respond",
+            )];
+        }
     };
     let names = moving
         .iter()
         .map(|m| format!("{}/{}", m.partition.topic, m.partition.partition));
     let names: Vec<String> = names.collect();
     let mut findings = vec![match names.is_empty() {
-        true => Finding::ok(CHECK, "no reassignment is in progress"),
-        false => Finding::warn(
+        true => DoctorFinding::ok(CHECK, "no reassignment is in progress"),
+        false => DoctorFinding::warn(
             CHECK,
             format!("reassignment in progress: {}", some(&names)),
             "kcli partition status; to stop them: kcli partition cancel --all",
         ),
     }];
-    findings.push(match unthrottle::Found::look(admin).await {
-        Err(failure) => Finding::unknown(THROTTLES, failure.message),
-        Ok(found) if found.is_empty() => Finding::ok(THROTTLES, "no replication throttle is set"),
+    findings.push(match unthrottle::ActiveThrottles::snapshot(admin).await {
+        Err(failure) => DoctorFinding::unknown(THROTTLES, failure.message),
+        Ok(found) if found.is_empty() => {
+            DoctorFinding::ok(THROTTLES, "no replication throttle is set")
+        }
         Ok(found) => {
             let what = format!(
                 "{} brokers and {} topics throttle replication",
@@ -304,12 +313,12 @@ pub(super) async fn moves(admin: &Admin) -> Vec<Finding> {
                 found.topics.len()
             );
             match names.is_empty() {
-                true => Finding::warn(
+                true => DoctorFinding::warn(
                     THROTTLES,
                     format!("{what}, although no reassignment is in progress"),
                     "kcli partition unthrottle",
                 ),
-                false => Finding::ok(
+                false => DoctorFinding::ok(
                     THROTTLES,
                     format!("{what}, for the reassignments in progress"),
                 ),

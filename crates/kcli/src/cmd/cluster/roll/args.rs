@@ -7,17 +7,17 @@ use clap::Args;
 use protocol::records::crc32c;
 use storage::disk::{Disk as _, RealDisk};
 
-use crate::cmd::cluster::control::Reach;
-use crate::cmd::cluster::members::Member;
-use crate::failure::{Failure, Result};
-use crate::when;
+use crate::cmd::cluster::control::NodeControlArgs;
+use crate::cmd::cluster::members::ClusterMember;
+use crate::failure::{CommandFailure, Result};
+use crate::time_spec;
 
 /// The largest file that is looked at to tell one upgrade from another.
 const FILE_BYTES_MAX: u64 = 4 << 30;
 
 /// Perform a rolling restart or rolling upgrade of all nodes, without downtime.
 #[derive(Debug, Clone, Args)]
-pub(crate) struct Roll {
+pub(crate) struct ClusterRollArgs {
     /// The command that installs the new version on each machine while its node is stopped; {id} and {host} are substituted
     #[arg(long, value_name = "COMMAND")]
     pub(super) upgrade: Option<String>,
@@ -31,16 +31,16 @@ pub(crate) struct Roll {
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     pub(super) only: Vec<i32>,
     /// The timeout for each step on a node, and for the node to get back in sync
-    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = when::duration)]
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = time_spec::duration)]
     pub(super) wait: Duration,
     #[command(flatten)]
-    pub(super) reach: Reach,
+    pub(super) reach: NodeControlArgs,
 }
 
-impl Roll {
+impl ClusterRollArgs {
     /// A number that stands for what is done to which nodes: an earlier roll only goes on if it was to do the same. A node
     /// that has joined since would count as done otherwise.
-    pub(super) fn fingerprint(&self, members: &[Member]) -> Result<u32> {
+    pub(super) fn fingerprint(&self, members: &[ClusterMember]) -> Result<u32> {
         let mut all = self.upgrade.clone().unwrap_or_default().into_bytes();
         let mut nodes = match self.only.is_empty() {
             true => members.iter().map(|member| member.id).collect(),
@@ -50,7 +50,7 @@ impl Roll {
         all.extend(nodes.iter().flat_map(|id| id.to_be_bytes()));
         for file in self.copies.iter().chain(&self.raudal) {
             let bytes = RealDisk.read(file, FILE_BYTES_MAX).map_err(|error| {
-                Failure::usage(format!("{} cannot be read: {error}", file.display()))
+                CommandFailure::usage(format!("{} cannot be read: {error}", file.display()))
             })?;
             all.extend(crc32c(&bytes).to_be_bytes());
         }

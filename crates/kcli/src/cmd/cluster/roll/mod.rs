@@ -10,7 +10,7 @@
 //! What decides is in members and plan. The record is kept by the cluster, control reaches the machines.
 
 mod args;
-mod hold;
+mod lock;
 mod plan;
 mod record;
 mod step;
@@ -18,22 +18,22 @@ mod step;
 use client::Admin;
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::args::Roll;
-use self::hold::Hold;
-use self::plan::Plan;
-use self::record::{Record, Stage};
-use self::step::{Stepper, Turn};
-use super::control::{Control, Upgrade};
-use super::members::{self, Member};
-use super::whole::{LOOK_EVERY, PASSING, Whole};
+pub(crate) use self::args::ClusterRollArgs;
+use self::lock::RollLock;
+use self::plan::RollPlan;
+use self::record::{RollProgress, RollStage};
+use self::step::{NodeRollOutcome, NodeRoller};
+use super::control::{NodeControl, NodeUpgrade};
+use super::members::{self, ClusterMember};
+use super::recovery::{LOOK_EVERY, NodeRecoveryWaiter, PASSING};
 use crate::cmd::dev;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::items::{self, Item};
-use crate::machines::words;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::items::{self, ItemResult};
+use crate::machines::remote_command;
 use crate::output::note;
-use inspect::Look;
+use inspect::ClusterSnapshot;
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -47,16 +47,16 @@ The roll stops if it detects a problem. On Ctrl-C, it stops after the current no
 same command again, from any machine. --dry-run shows the plan.";
 
 /// Shows the plan and asks, then takes node after node.
-pub(super) async fn run(roll: Roll, context: &Context) -> Result {
+pub(super) async fn run(roll: ClusterRollArgs, context: &CommandContext) -> Result {
     let bootstrap = &context.settings.client.bootstrap;
-    if let Some(login) = dev::login_for(&roll.reach.machines.place, bootstrap)? {
+    if let Some(login) = dev::login_for(&roll.reach.machines.node_host, bootstrap)? {
         context.log_in_by(login);
     }
     let admin = context.admin().await?;
-    let look = look_at_all(&admin).await?;
-    let members = members::all(&look);
+    let snapshot = look_at_all(&admin).await?;
+    let members = members::all(&snapshot);
     let what = roll.fingerprint(&members)?;
-    let upgrade = Upgrade {
+    let upgrade = NodeUpgrade {
         command: roll.upgrade.clone(),
         copies: roll.copies.clone(),
         binary: match &roll.raudal {
@@ -65,16 +65,16 @@ pub(super) async fn run(roll: Roll, context: &Context) -> Result {
         },
     };
     let reach = members::with_zones(&roll.reach, &members).await;
-    let control = Control::new(&reach, upgrade, &look.cluster.cluster_id, &members)?;
-    let drained = inspect::brokers::draining(&admin, &look.cluster).await;
+    let control = NodeControl::new(&reach, upgrade, &snapshot.cluster.cluster_id, &members)?;
+    let drained = inspect::brokers::draining(&admin, &snapshot.cluster).await;
     let drained = drained.into_iter().filter(|(_, drains)| *drains);
     let drained: Vec<i32> = drained.map(|(id, _)| id).collect();
-    let former = Record::load(&admin).await?;
+    let former = RollProgress::load(&admin).await?;
     let now = (what, context.now_ms());
     let planned = former.clone();
-    let Plan { record, done } = Plan::new(&members, &roll.only, &drained, planned, now)?;
-    let due = in_order(&members, &record, members::active_controller(&look));
-    tell_plan(&look, &due, &done, context);
+    let RollPlan { record, done } = RollPlan::new(&members, &roll.only, &drained, planned, now)?;
+    let due = in_order(&members, &record, members::active_controller(&snapshot));
+    tell_plan(&snapshot, &due, &done, context);
     for member in &due {
         control.check(member.id).await?;
     }
@@ -84,7 +84,8 @@ pub(super) async fn run(roll: Roll, context: &Context) -> Result {
             false => "would be restarted",
         };
         let items = due.iter().map(|member| {
-            let item = Item::done(member.id.to_string(), result).with("ROLES", member.roles());
+            let item =
+                ItemResult::done(member.id.to_string(), result).with("ROLES", member.roles());
             item.with("HOW", control.plan(member.id))
         });
         return items::finish(context, "NODE", &items.collect::<Vec<_>>());
@@ -100,19 +101,21 @@ pub(super) async fn run(roll: Roll, context: &Context) -> Result {
         all => format!("{verb} nodes {}, one at a time", all.join(", ")),
     };
     context.confirm(&question).await?;
-    let hold = Hold::take(&admin).await?;
-    if Record::load(&admin).await? != former {
+    let hold = RollLock::take(&admin).await?;
+    if RollProgress::load(&admin).await? != former {
         hold.release().await;
         let message = "another kcli has restarted nodes since this plan was made";
-        return Err(Failure::failed(message).hint("run the same command again to make a new plan"));
+        return Err(
+            CommandFailure::failed(message).hint("run the same command again to make a new plan")
+        );
     }
     record.save(&admin).await?;
-    let stepper = Stepper {
-        whole: Whole {
+    let stepper = NodeRoller {
+        whole: NodeRecoveryWaiter {
             admin: &admin,
             control: &control,
             context,
-            patience: roll.wait,
+            max_wait: roll.wait,
             gives_up_lost: false,
         },
         record,
@@ -124,30 +127,30 @@ pub(super) async fn run(roll: Roll, context: &Context) -> Result {
 }
 
 /// A look at the cluster that has its controllers, too: those without a broker would be left out, and nothing would say so.
-async fn look_at_all(admin: &Admin) -> Result<Look> {
+async fn look_at_all(admin: &Admin) -> Result<ClusterSnapshot> {
     let until = Instant::now() + PASSING;
     loop {
-        let look = Look::take(admin).await?;
-        match &look.quorum {
+        let snapshot = ClusterSnapshot::take(admin).await?;
+        match &snapshot.quorum {
             Some(Err(untold)) if Instant::now() >= until => {
                 let message = format!("cannot list the controllers: {}", untold.why);
-                return Err(Failure::new(Exit::Unhealthy, message)
+                return Err(CommandFailure::new(ExitReason::Unhealthy, message)
                     .hint("see `kcli quorum status`; start any node that is down manually"));
             }
             Some(Err(_)) => sleep(LOOK_EVERY).await,
-            Some(Ok(_)) | None => return Ok(look),
+            Some(Ok(_)) | None => return Ok(snapshot),
         }
     }
 }
 
 /// Takes node after node, and prints what came of it.
-async fn carry_out(mut stepper: Stepper<'_>, members: &[Member], done: &[i32]) -> Result {
+async fn carry_out(mut stepper: NodeRoller<'_>, members: &[ClusterMember], done: &[i32]) -> Result {
     let context = stepper.whole.context;
     let result = match stepper.whole.control.upgrades() {
         true => "upgraded",
         false => "restarted",
     };
-    let mut items: Vec<Item> = members
+    let mut items: Vec<ItemResult> = members
         .iter()
         .filter(|member| done.contains(&member.id))
         .map(|member| item(member, "done before"))
@@ -156,8 +159,8 @@ async fn carry_out(mut stepper: Stepper<'_>, members: &[Member], done: &[i32]) -
     let _warning = Warning::new(context);
     let mut is_well = true;
     while is_well && !context.interrupt.is_cancelled() {
-        let active = match Look::take(stepper.whole.admin).await {
-            Ok(look) => members::active_controller(&look),
+        let active = match ClusterSnapshot::take(stepper.whole.admin).await {
+            Ok(snapshot) => members::active_controller(&snapshot),
             Err(_no_answer) => None,
         };
         let Some(member) = plan::next(members, &stepper.record, active) else {
@@ -166,22 +169,22 @@ async fn carry_out(mut stepper: Stepper<'_>, members: &[Member], done: &[i32]) -
         last_word.is_at = Some(member.id);
         let begun = Instant::now();
         match Box::pin(stepper.take(member)).await {
-            Ok(Turn::Done) => {
+            Ok(NodeRollOutcome::Done) => {
                 let seconds = begun.elapsed().as_secs();
                 items.push(item(member, result).with("SECONDS", seconds));
             }
-            Ok(Turn::NotBegun) => is_well = false,
+            Ok(NodeRollOutcome::NotBegun) => is_well = false,
             Err(failure) => {
                 let failure = failure.hint(standing(&stepper.record, member.id));
                 let failure = failure.hint(format!("resume with: {}", again()));
-                items.push(Item::failed(member.id.to_string(), failure));
+                items.push(ItemResult::failed(member.id.to_string(), failure));
                 is_well = false;
             }
         }
     }
     last_word.is_at = None;
     let is_known = |id: i32| items.iter().any(|item| item.name == id.to_string());
-    let left: Vec<&Member> = members
+    let left: Vec<&ClusterMember> = members
         .iter()
         .filter(|it| stepper.record.nodes.contains_key(&it.id) && !is_known(it.id))
         .collect();
@@ -191,15 +194,19 @@ async fn carry_out(mut stepper: Stepper<'_>, members: &[Member], done: &[i32]) -
         return Ok(());
     }
     note(&format!("interrupted; resume with: {}", again()));
-    Err(Failure::reported(Exit::Interrupted))
+    Err(CommandFailure::reported(ExitReason::Interrupted))
 }
 
-fn item(member: &Member, result: &'static str) -> Item {
-    Item::done(member.id.to_string(), result).with("ROLES", member.roles())
+fn item(member: &ClusterMember, result: &'static str) -> ItemResult {
+    ItemResult::done(member.id.to_string(), result).with("ROLES", member.roles())
 }
 
 /// The nodes that are due, in their order.
-fn in_order<'m>(members: &'m [Member], record: &Record, active: Option<i32>) -> Vec<&'m Member> {
+fn in_order<'m>(
+    members: &'m [ClusterMember],
+    record: &RollProgress,
+    active: Option<i32>,
+) -> Vec<&'m ClusterMember> {
     let mut left = record.clone();
     let mut order = Vec::new();
     while let Some(member) = plan::next(members, &left, active) {
@@ -209,24 +216,29 @@ fn in_order<'m>(members: &'m [Member], record: &Record, active: Option<i32>) -> 
     order
 }
 
-fn tell_plan(look: &Look, due: &[&Member], done: &[i32], context: &Context) {
+fn tell_plan(
+    snapshot: &ClusterSnapshot,
+    due: &[&ClusterMember],
+    done: &[i32],
+    context: &CommandContext,
+) {
     if !done.is_empty() {
         let done: Vec<String> = done.iter().map(ToString::to_string).collect();
         context.remark(&format!("resuming; already done: {}", done.join(", ")));
     }
-    let due: Vec<Member> = due.iter().map(|member| (*member).clone()).collect();
-    for cost in members::costs(look, &due) {
+    let due: Vec<ClusterMember> = due.iter().map(|member| (*member).clone()).collect();
+    for cost in members::costs(snapshot, &due) {
         context.remark(&format!("note: {cost}"));
     }
 }
 
 /// The state of the node at which a roll has stopped, in a sentence.
-fn standing(record: &Record, id: i32) -> String {
+fn standing(record: &RollProgress, id: i32) -> String {
     let others = record.nodes.len().saturating_sub(1);
     let state = match record.nodes.get(&id).map(|entry| entry.stage) {
-        Some(Stage::Waits) | None => "has not been restarted",
-        Some(Stage::Taken) => "may be drained or stopped",
-        Some(Stage::Ready) => "has been restarted, but has not fully recovered",
+        Some(RollStage::Waits) | None => "has not been restarted",
+        Some(RollStage::Taken) => "may be drained or stopped",
+        Some(RollStage::Ready) => "has been restarted, but has not fully recovered",
     };
     match others {
         0 => format!("node {id} {state}"),
@@ -246,7 +258,7 @@ fn again() -> String {
         }
     });
     let all: Vec<String> = std::iter::once("kcli".to_owned()).chain(words).collect();
-    words::shown(&all)
+    remote_command::shown(&all)
 }
 
 /// Says where things stand if the second Ctrl-C ends kcli in the middle.
@@ -271,7 +283,7 @@ impl Drop for LastWord {
 struct Warning(tokio::task::JoinHandle<()>);
 
 impl Warning {
-    fn new(context: &Context) -> Self {
+    fn new(context: &CommandContext) -> Self {
         let interrupt = context.interrupt.clone();
         Self(tokio::spawn(async move {
             interrupt.cancelled().await;

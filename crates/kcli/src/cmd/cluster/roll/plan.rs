@@ -4,40 +4,40 @@ use std::collections::BTreeMap;
 
 use types::TimestampMs;
 
-use super::record::{Entry, Record, Stage};
-use crate::cmd::cluster::members::Member;
-use crate::failure::{Failure, Result};
+use super::record::{PendingRollNode, RollProgress, RollStage};
+use crate::cmd::cluster::members::ClusterMember;
+use crate::failure::{CommandFailure, Result};
 
 /// A roll that was left for longer than this has been given up: the next one begins anew.
 const FORGOTTEN_AFTER_MS: TimestampMs = 24 * 60 * 60 * 1000;
 
 /// What a call of `kcli cluster roll` is to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Plan {
+pub(super) struct RollPlan {
     /// The nodes that are left, and how far they are.
-    pub(super) record: Record,
+    pub(super) record: RollProgress,
     /// The nodes that an earlier call has done.
     pub(super) done: Vec<i32>,
 }
 
-impl Plan {
+impl RollPlan {
     /// Goes on with the earlier roll if it was to do the same. Else all nodes are due, beginning with those that the
     /// earlier one left half way. `only` are the wanted nodes, or none for all; `drained` are the brokers that drain.
     ///
     /// # Errors
     /// A wanted node is not there.
     pub(super) fn new(
-        members: &[Member],
+        members: &[ClusterMember],
         only: &[i32],
         drained: &[i32],
-        former: Option<Record>,
+        former: Option<RollProgress>,
         (what, now_ms): (u32, TimestampMs),
     ) -> Result<Self> {
         let ids: Vec<i32> = members.iter().map(|member| member.id).collect();
         if let Some(unknown) = only.iter().find(|id| !ids.contains(id)) {
             let known: Vec<String> = ids.iter().map(ToString::to_string).collect();
             return Err(
-                Failure::usage(format!("--only {unknown}: there is no such node"))
+                CommandFailure::usage(format!("--only {unknown}: there is no such node"))
                     .hint(format!("the nodes are {}", known.join(", "))),
             );
         }
@@ -59,22 +59,22 @@ impl Plan {
                 record: former.clone(),
             });
         }
-        let mut nodes: BTreeMap<i32, Entry> = wanted
+        let mut nodes: BTreeMap<i32, PendingRollNode> = wanted
             .map(|id| {
-                let entry = Entry {
-                    stage: Stage::Waits,
+                let entry = PendingRollNode {
+                    stage: RollStage::Waits,
                     stays_drained: drained.contains(&id),
                 };
                 (id, entry)
             })
             .collect();
         let left = former.into_iter().flat_map(|former| former.nodes);
-        for (id, entry) in left.filter(|(_, entry)| entry.stage != Stage::Waits) {
+        for (id, entry) in left.filter(|(_, entry)| entry.stage != RollStage::Waits) {
             // What it was upgraded to is not what it is to be upgraded to now.
-            let stage = Stage::Taken;
-            nodes.insert(id, Entry { stage, ..entry });
+            let stage = RollStage::Taken;
+            nodes.insert(id, PendingRollNode { stage, ..entry });
         }
-        let record = Record {
+        let record = RollProgress {
             begun_ms: now_ms,
             what,
             nodes,
@@ -88,10 +88,10 @@ impl Plan {
 
 /// The next node: first those that were left half way, the active controller last, so that it moves only once.
 pub(super) fn next<'m>(
-    members: &'m [Member],
-    record: &Record,
+    members: &'m [ClusterMember],
+    record: &RollProgress,
     active_controller: Option<i32>,
-) -> Option<&'m Member> {
+) -> Option<&'m ClusterMember> {
     let left = members
         .iter()
         .filter_map(|member| Some((member, record.nodes.get(&member.id)?)));
@@ -108,8 +108,8 @@ mod tests {
 
     const HOUR_MS: TimestampMs = 60 * 60 * 1000;
 
-    fn members(ids: &[i32]) -> Vec<Member> {
-        let member = |id: &i32| Member {
+    fn members(ids: &[i32]) -> Vec<ClusterMember> {
+        let member = |id: &i32| ClusterMember {
             id: *id,
             address: None,
             rack: None,
@@ -119,25 +119,25 @@ mod tests {
         ids.iter().map(member).collect()
     }
 
-    fn record(nodes: &[(i32, Stage)], what: u32) -> Record {
+    fn record(nodes: &[(i32, RollStage)], what: u32) -> RollProgress {
         let nodes = nodes.iter().map(|(id, stage)| {
             let stays_drained = false;
             (
                 *id,
-                Entry {
+                PendingRollNode {
                     stage: *stage,
                     stays_drained,
                 },
             )
         });
-        Record {
+        RollProgress {
             begun_ms: 0,
             what,
             nodes: nodes.collect(),
         }
     }
 
-    fn order(members: &[Member], record: &Record, active: i32) -> Vec<i32> {
+    fn order(members: &[ClusterMember], record: &RollProgress, active: i32) -> Vec<i32> {
         let mut record = record.clone();
         let mut order = Vec::new();
         while let Some(member) = next(members, &record, Some(active)) {
@@ -150,10 +150,14 @@ mod tests {
     #[test]
     fn the_active_controller_is_last_and_what_was_left_half_way_first() {
         let members = members(&[1, 2, 3, 101]);
-        let plan = Plan::new(&members, &[], &[], None, (7, 0)).expect("a plan");
+        let plan = RollPlan::new(&members, &[], &[], None, (7, 0)).expect("a plan");
         assert_eq!(order(&members, &plan.record, 1), [2, 3, 101, 1]);
         let half = record(
-            &[(1, Stage::Waits), (2, Stage::Taken), (3, Stage::Ready)],
+            &[
+                (1, RollStage::Waits),
+                (2, RollStage::Taken),
+                (3, RollStage::Ready),
+            ],
             7,
         );
         assert_eq!(order(&members, &half, 3), [3, 2, 1]);
@@ -162,9 +166,9 @@ mod tests {
     #[test]
     fn the_same_roll_goes_on_and_another_one_begins_anew() {
         let members = members(&[1, 2, 3]);
-        let former = || Some(record(&[(2, Stage::Ready), (3, Stage::Waits)], 7));
+        let former = || Some(record(&[(2, RollStage::Ready), (3, RollStage::Waits)], 7));
         let plan = |what, now_ms, only: &[i32]| {
-            Plan::new(&members, only, &[3], former(), (what, now_ms)).expect("a plan")
+            RollPlan::new(&members, only, &[3], former(), (what, now_ms)).expect("a plan")
         };
         let same = plan(7, HOUR_MS, &[]);
         assert_eq!(
@@ -175,7 +179,10 @@ mod tests {
             let other = plan(what, now_ms, &[]);
             assert!(other.done.is_empty());
             let stages: Vec<_> = other.record.nodes.values().map(|it| it.stage).collect();
-            assert_eq!(stages, [Stage::Waits, Stage::Taken, Stage::Waits]);
+            assert_eq!(
+                stages,
+                [RollStage::Waits, RollStage::Taken, RollStage::Waits]
+            );
             assert!(other.record.nodes[&3].stays_drained && !other.record.nodes[&2].stays_drained);
         }
         // A node that was left half way is seen to, whatever is wanted now.
@@ -185,7 +192,7 @@ mod tests {
 
     #[test]
     fn a_node_that_is_not_there_is_refused() {
-        let refused = Plan::new(&members(&[1, 2]), &[9], &[], None, (0, 0));
+        let refused = RollPlan::new(&members(&[1, 2]), &[9], &[], None, (0, 0));
         assert_eq!(refused.expect_err("refused").hints, ["nodes are 1, 2"]);
     }
 }

@@ -24,7 +24,7 @@ const STAYS_DRAINED: &str = ".drained";
 
 /// How far a node is that is not done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Stage {
+pub(super) enum RollStage {
     /// Upgraded and stopped. If it runs, it was started after that.
     Ready,
     /// Being drained, stopped or upgraded.
@@ -33,7 +33,7 @@ pub(super) enum Stage {
     Waits,
 }
 
-impl Stage {
+impl RollStage {
     const ALL: [Self; 3] = [Self::Ready, Self::Taken, Self::Waits];
 
     fn name(self) -> &'static str {
@@ -47,22 +47,22 @@ impl Stage {
 
 /// A node that is not done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Entry {
-    pub(super) stage: Stage,
+pub(super) struct PendingRollNode {
+    pub(super) stage: RollStage,
     /// Whether it drained before the roll, so that it does afterwards.
     pub(super) stays_drained: bool,
 }
 
 /// The record of a roll that has not ended.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Record {
+pub(super) struct RollProgress {
     pub(super) begun_ms: TimestampMs,
     /// Stands for the options that say what is done to the nodes.
     pub(super) what: u32,
-    pub(super) nodes: BTreeMap<i32, Entry>,
+    pub(super) nodes: BTreeMap<i32, PendingRollNode>,
 }
 
-impl Record {
+impl RollProgress {
     /// What the cluster keeps of an earlier roll.
     ///
     /// # Errors
@@ -140,14 +140,14 @@ fn begun(text: &str) -> Option<(TimestampMs, u32)> {
     Some((begun_ms.parse().ok()?, u32::from_str_radix(what, 16).ok()?))
 }
 
-fn node(text: &str) -> Option<(i32, Entry)> {
+fn node(text: &str) -> Option<(i32, PendingRollNode)> {
     let (text, stays_drained) = match text.strip_suffix(STAYS_DRAINED) {
         Some(text) => (text, true),
         None => (text, false),
     };
     let (id, stage) = text.split_once('.')?;
-    let stage = Stage::ALL.into_iter().find(|it| it.name() == stage)?;
-    let entry = Entry {
+    let stage = RollStage::ALL.into_iter().find(|it| it.name() == stage)?;
+    let entry = PendingRollNode {
         stage,
         stays_drained,
     };
@@ -160,16 +160,16 @@ mod tests {
 
     #[test]
     fn a_record_is_read_from_the_names_that_it_writes() {
-        let entry = |stage, stays_drained| Entry {
+        let entry = |stage, stays_drained| PendingRollNode {
             stage,
             stays_drained,
         };
         let nodes = [
-            (1, entry(Stage::Ready, false)),
-            (2, entry(Stage::Taken, true)),
-            (103, entry(Stage::Waits, false)),
+            (1, entry(RollStage::Ready, false)),
+            (2, entry(RollStage::Taken, true)),
+            (103, entry(RollStage::Waits, false)),
         ];
-        let record = Record {
+        let record = RollProgress {
             begun_ms: 1_766_473_802_000,
             what: 0x9f,
             nodes: nodes.into(),
@@ -183,12 +183,12 @@ mod tests {
             "kcli.roll.by.me",
         ];
         let all = names.iter().map(String::as_str).chain(others);
-        assert_eq!(Record::parse(all), Some(record));
+        assert_eq!(RollProgress::parse(all), Some(record));
     }
 
     #[test]
     fn a_roll_without_nodes_leaves_nothing() {
-        assert!(Record::default().names().is_empty());
-        assert_eq!(Record::parse(["log.retention.ms"].into_iter()), None);
+        assert!(RollProgress::default().names().is_empty());
+        assert_eq!(RollProgress::parse(["log.retention.ms"].into_iter()), None);
     }
 }

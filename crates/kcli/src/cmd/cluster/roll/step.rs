@@ -2,60 +2,60 @@
 
 use std::time::Duration;
 
-use inspect::reasons::{self, Reason};
+use inspect::reasons::{self, HealthReason};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::hold::Hold;
-use super::record::{Record, Stage};
+use super::lock::RollLock;
+use super::record::{RollProgress, RollStage};
 use crate::cmd::broker::{drain, draining};
-use crate::cmd::cluster::members::{Member, decides_without};
-use crate::cmd::cluster::whole::{LOOK_EVERY, LOOK_MAX, PASSING, Whole};
-use crate::cmd::quorum::listening::Listening;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
+use crate::cmd::cluster::members::{ClusterMember, decides_without};
+use crate::cmd::cluster::recovery::{LOOK_EVERY, LOOK_MAX, NodeRecoveryWaiter, PASSING};
+use crate::cmd::quorum::voter_observation::VoterObservation;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 
 /// How long the cluster may take to notice that a node has stopped.
 const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 
 /// Takes nodes through a roll, and keeps the record.
 #[derive(Debug)]
-pub(super) struct Stepper<'a> {
-    pub(super) whole: Whole<'a>,
-    pub(super) record: Record,
-    pub(super) hold: &'a Hold,
+pub(super) struct NodeRoller<'a> {
+    pub(super) whole: NodeRecoveryWaiter<'a>,
+    pub(super) record: RollProgress,
+    pub(super) hold: &'a RollLock,
 }
 
 /// How a node's turn ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum NodeRollOutcome {
     Done,
     /// Ctrl-C came before it was stopped.
     NotBegun,
 }
 
-impl Stepper<'_> {
+impl NodeRoller<'_> {
     /// Restarts a node, and returns when it is whole.
     ///
     /// # Errors
     /// Something is wrong. The record says how far the node is.
-    pub(super) async fn take(&mut self, member: &Member) -> Result<Turn> {
+    pub(super) async fn take(&mut self, member: &ClusterMember) -> Result<NodeRollOutcome> {
         let id = member.id;
         self.hold.check().await?;
         let stage = self.record.nodes.get(&id).map(|entry| entry.stage);
         let is_up = self.is_up(member).await?;
-        if !(is_up && stage == Some(Stage::Ready)) {
+        if !(is_up && stage == Some(RollStage::Ready)) {
             // First, since it may take minutes in which another node dies.
-            self.whole.control.copy(id, self.whole.patience).await?;
+            self.whole.control.copy(id, self.whole.max_wait).await?;
             if is_up {
                 self.wait_for_others(id).await?;
             }
-            self.mark(id, Stage::Taken).await?;
+            self.mark(id, RollStage::Taken).await?;
             if is_up && member.is_broker {
                 let drained = self.drain(id).await;
                 let is_ended = self.whole.context.interrupt.is_cancelled();
                 if drained.is_err() || is_ended {
                     self.undo(id).await;
-                    return drained.map(|()| Turn::NotBegun);
+                    return drained.map(|()| NodeRollOutcome::NotBegun);
                 }
             }
             Box::pin(self.restart(member)).await?;
@@ -65,13 +65,13 @@ impl Stepper<'_> {
             .await?;
         self.record.nodes.remove(&id);
         self.save().await?;
-        Ok(Turn::Done)
+        Ok(NodeRollOutcome::Done)
     }
 
     /// Whether the node runs and takes part.
-    async fn is_up(&self, member: &Member) -> Result<bool> {
+    async fn is_up(&self, member: &ClusterMember) -> Result<bool> {
         let is_registered = match member.is_broker {
-            true => self.whole.look().await?.up().contains(&member.id),
+            true => self.whole.snapshot().await?.up().contains(&member.id),
             false => true,
         };
         let process = self.whole.control.process(member.id).await;
@@ -85,15 +85,15 @@ impl Stepper<'_> {
     async fn wait_for_others(&self, id: i32) -> Result {
         let until = Instant::now() + PASSING;
         // A voter that died a moment ago is not missed yet, and the majority may hang on it.
-        let mut listening = Listening::default();
+        let mut listening = VoterObservation::default();
         loop {
-            let look = self.whole.look().await?;
+            let snapshot = self.whole.snapshot().await?;
             let now_ms = self.whole.context.now_ms();
-            let silent = match &look.quorum {
+            let silent = match &snapshot.quorum {
                 Some(Ok(quorum)) => listening.silent(quorum, now_ms),
                 _ => Vec::new(),
             };
-            let reasons = reasons::all(&look, now_ms);
+            let reasons = reasons::all(&snapshot, now_ms);
             let other = reasons.iter().find(|reason| !reason.is_about(id));
             let silent = silent.iter().find(|voter| **voter != id);
             let (what, hint) = match (other, silent) {
@@ -106,7 +106,7 @@ impl Stepper<'_> {
             };
             if Instant::now() >= until {
                 let message = format!("node {id} was not stopped: {what}");
-                let failure = Failure::new(Exit::Unhealthy, message)
+                let failure = CommandFailure::new(ExitReason::Unhealthy, message)
                     .hint("see `kcli cluster health` and `kcli cluster doctor` for details");
                 return Err(failure.hint_if(hint));
             }
@@ -124,7 +124,7 @@ impl Stepper<'_> {
         }
         let leads = drain::leads(&*self.whole.admin.client().all_topics().await?, id).len();
         draining::set(self.whole.admin, id, true).await?;
-        let left = drain::drained(self.whole.admin, id, self.whole.patience).await?;
+        let left = drain::drained(self.whole.admin, id, self.whole.max_wait).await?;
         self.whole.tell(
             id,
             &format!(
@@ -139,7 +139,7 @@ impl Stepper<'_> {
     async fn undo(&mut self, id: i32) {
         if self.resume(id).await {
             // If that fails, the next call drains it once more.
-            drop(self.mark(id, Stage::Waits).await);
+            drop(self.mark(id, RollStage::Waits).await);
         }
     }
 
@@ -157,7 +157,7 @@ impl Stepper<'_> {
         entry.is_some_and(|entry| entry.stays_drained)
     }
 
-    async fn mark(&mut self, id: i32, stage: Stage) -> Result {
+    async fn mark(&mut self, id: i32, stage: RollStage) -> Result {
         if let Some(entry) = self.record.nodes.get_mut(&id) {
             entry.stage = stage;
         }
@@ -170,7 +170,7 @@ impl Stepper<'_> {
         self.record.save(self.whole.admin).await
     }
 
-    async fn restart(&mut self, member: &Member) -> Result {
+    async fn restart(&mut self, member: &ClusterMember) -> Result {
         let id = member.id;
         let decides = match self.stop(member).await {
             Ok(decides) => decides,
@@ -181,7 +181,7 @@ impl Stepper<'_> {
             }
         };
         self.whole.tell(id, "stopped");
-        if let Err(failure) = self.whole.control.upgrade(id, self.whole.patience).await {
+        if let Err(failure) = self.whole.control.upgrade(id, self.whole.max_wait).await {
             return Err(self.without_upgrade(member, failure).await);
         }
         if self.whole.control.upgrades() {
@@ -189,7 +189,7 @@ impl Stepper<'_> {
         }
         if decides {
             // If that fails, the next call restarts it once more. It must not stay down for that.
-            drop(self.mark(id, Stage::Ready).await);
+            drop(self.mark(id, RollStage::Ready).await);
         }
         self.whole.control.start(id).await?;
         self.whole.tell(id, "started");
@@ -197,12 +197,12 @@ impl Stepper<'_> {
     }
 
     /// Stops a node, and sees that the right one is gone. Returns whether the controllers decide without it.
-    async fn stop(&self, member: &Member) -> Result<bool> {
+    async fn stop(&self, member: &ClusterMember) -> Result<bool> {
         let id = member.id;
-        let decides = decides_without(&self.whole.look().await?, id);
+        let decides = decides_without(&self.whole.snapshot().await?, id);
         // The machine of this kcli may have slept since the node's turn began.
         self.hold.check().await?;
-        self.whole.control.stop(id, self.whole.patience).await?;
+        self.whole.control.stop(id, self.whole.max_wait).await?;
         if !(member.is_broker && decides) {
             return Ok(decides);
         }
@@ -215,7 +215,11 @@ impl Stepper<'_> {
     }
 
     /// Starts a node again whose upgrade has failed: the cluster needs it more than the new version.
-    async fn without_upgrade(&mut self, member: &Member, failure: Failure) -> Failure {
+    async fn without_upgrade(
+        &mut self,
+        member: &ClusterMember,
+        failure: CommandFailure,
+    ) -> CommandFailure {
         let id = member.id;
         let failure = failure.at(&format!("node {id} was not upgraded"));
         let restored = match self.whole.control.start(id).await {
@@ -224,7 +228,7 @@ impl Stepper<'_> {
         };
         match restored {
             Ok(()) => {
-                drop(self.mark(id, Stage::Waits).await);
+                drop(self.mark(id, RollStage::Waits).await);
                 failure.hint("the node is running again, with the previously installed version")
             }
             Err(second) => failure.hint(format!(
@@ -250,7 +254,7 @@ impl Stepper<'_> {
                 let message = format!(
                     "node {id} was stopped but is still serving; it may be run by another service"
                 );
-                return Err(Failure::failed(message)
+                return Err(CommandFailure::failed(message)
                     .hint("several nodes on a machine need --service raudal-{id}"));
             }
             sleep(LOOK_EVERY).await;
@@ -259,7 +263,7 @@ impl Stepper<'_> {
 }
 
 /// How to begin with the node that is to blame.
-fn cure(reason: &Reason) -> Option<String> {
+fn cure(reason: &HealthReason) -> Option<String> {
     match reason.nodes.as_slice() {
         [id] => Some(format!("to restart that node first: --only {id}")),
         _ => None,

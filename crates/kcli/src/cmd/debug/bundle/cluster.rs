@@ -7,10 +7,10 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::stream;
 
-use super::item::{Item, tool};
+use super::item::{BundleItem, tool};
 use super::secrets;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
 
 /// Each command, with the file that its answer goes into.
 const QUESTIONS: &[(&str, &str)] = &[
@@ -37,26 +37,27 @@ const QUESTIONS_TO_BROKERS: &[(&str, &str)] = &[
 ];
 
 /// How long an answer may take.
-const PATIENCE: Duration = Duration::from_secs(15);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(15);
 /// Commands that run at once.
 const AT_ONCE: usize = 8;
 
 /// Asks all of it.
-pub(super) async fn ask(context: &Context) -> Result<Vec<Item>> {
+pub(super) async fn ask(context: &CommandContext) -> Result<Vec<BundleItem>> {
     let brokers: Vec<i32> = match context.client().await {
         Ok(client) => client.cluster().brokers.keys().copied().collect(),
         // Each of the questions would wait for it in vain.
-        Err(failure) => return Ok(vec![Item::new("cluster", Err(failure.message))]),
+        Err(failure) => return Ok(vec![BundleItem::new("cluster", Err(failure.message))]),
     };
-    let program = std::env::current_exe()
-        .map_err(|error| Failure::failed(format!("cannot locate the kcli executable: {error}")))?;
+    let program = std::env::current_exe().map_err(|error| {
+        CommandFailure::failed(format!("cannot locate the kcli executable: {error}"))
+    })?;
     let ask = |name: String, words: String| {
         let (program, mut arguments) = (program.clone(), context.connection_arguments.clone());
         arguments.extend(["-o", "json", "--timeout", "10s", "--quiet"].map(OsString::from));
         arguments.extend(words.split(' ').map(OsString::from));
         async move {
-            let answer = tool(program.as_ref(), arguments, PATIENCE).await;
-            Item::new(name, answer.map(|text| secrets::hide(&text)))
+            let answer = tool(program.as_ref(), arguments, COMMAND_TIMEOUT).await;
+            BundleItem::new(name, answer.map(|text| secrets::hide(&text)))
         }
     };
     let questions = QUESTIONS.iter();

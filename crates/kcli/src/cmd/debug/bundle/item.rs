@@ -14,12 +14,12 @@ const TOOL_BYTES_MAX: u64 = 16 << 20;
 
 /// A file in the bundle, or why it is missing.
 #[derive(Debug)]
-pub(super) struct Item {
+pub(super) struct BundleItem {
     pub(super) name: String,
     pub(super) contents: Result<String, String>,
 }
 
-impl Item {
+impl BundleItem {
     pub(super) fn new(name: impl Into<String>, contents: Result<String, String>) -> Self {
         let name = name.into();
         Self { name, contents }

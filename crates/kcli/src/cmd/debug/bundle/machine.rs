@@ -6,9 +6,9 @@ use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::item::{Item, tool};
+use super::item::{BundleItem, tool};
 use super::secrets;
-use crate::cmd::dev::Place;
+use crate::cmd::dev::DevClusterDir;
 
 /// Of each log, its end.
 const LOG_BYTES_MAX: u64 = 8 << 20;
@@ -58,18 +58,18 @@ const TOOLS: &[(&str, &str, &[&str])] = &[
     ("clock-sources", "chronyc", &["-n", "tracking"]),
 ];
 
-const TOOL_PATIENCE: Duration = Duration::from_secs(5);
-const JOURNAL_PATIENCE: Duration = Duration::from_secs(20);
+const TOOL_TIMEOUT: Duration = Duration::from_secs(5);
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The kernel, processors, memory, disks, limits and the clock.
-pub(super) async fn facts() -> Vec<Item> {
+pub(super) async fn facts() -> Vec<BundleItem> {
     let text = contents(FACTS.iter().map(PathBuf::from));
-    let mut items = vec![Item::text("machine/facts.txt", secrets::hide(&text))];
+    let mut items = vec![BundleItem::text("machine/facts.txt", secrets::hide(&text))];
     for (name, program, arguments) in TOOLS {
         let arguments = arguments.iter().map(OsString::from).collect();
         // A tool that is not installed is no finding.
-        if let Ok(output) = tool(program.as_ref(), arguments, TOOL_PATIENCE).await {
-            items.push(Item::text(format!("machine/{name}.txt"), output));
+        if let Ok(output) = tool(program.as_ref(), arguments, TOOL_TIMEOUT).await {
+            items.push(BundleItem::text(format!("machine/{name}.txt"), output));
         }
     }
     let known = [
@@ -91,7 +91,7 @@ pub(super) async fn facts() -> Vec<Item> {
         .iter()
         .map(|(name, value)| (name.as_str(), value.as_str()));
     items.extend(processes());
-    items.push(Item::text(
+    items.push(BundleItem::text(
         "machine/environment.txt",
         secrets::pairs(variables),
     ));
@@ -99,7 +99,7 @@ pub(super) async fn facts() -> Vec<Item> {
 }
 
 /// Limits and memory of the servers that run here, their own and their control groups'.
-fn processes() -> Vec<Item> {
+fn processes() -> Vec<BundleItem> {
     let Ok(all) = std::fs::read_dir("/proc") else {
         return Vec::new();
     };
@@ -128,7 +128,7 @@ fn processes() -> Vec<Item> {
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
-        Item::text(format!("machine/process-{id}.txt"), contents(files))
+        BundleItem::text(format!("machine/process-{id}.txt"), contents(files))
     });
     items.collect()
 }
@@ -146,7 +146,7 @@ fn contents(files: impl Iterator<Item = PathBuf>) -> String {
 }
 
 /// The files and logs of the servers on this machine: the installed one, that of `--config`, and a dev cluster's.
-pub(super) async fn servers(configs: &[PathBuf]) -> Vec<Item> {
+pub(super) async fn servers(configs: &[PathBuf]) -> Vec<BundleItem> {
     let mut items = Vec::new();
     for path in configs {
         items.push(config("server/given", path));
@@ -155,7 +155,7 @@ pub(super) async fn servers(configs: &[PathBuf]) -> Vec<Item> {
         items.push(config("server/installed", Path::new(INSTALLED)));
         items.push(journal().await);
     }
-    if let Ok(Some(cluster)) = Place::default().load() {
+    if let Ok(Some(cluster)) = DevClusterDir::default().load() {
         for node in &cluster.nodes {
             let folder = format!("dev/node-{}", node.id);
             items.push(config(&folder, &node.config));
@@ -166,11 +166,11 @@ pub(super) async fn servers(configs: &[PathBuf]) -> Vec<Item> {
 }
 
 /// kcli's own settings in files.
-pub(super) fn own_settings(command_config: Option<&Path>) -> Vec<Item> {
+pub(super) fn own_settings(command_config: Option<&Path>) -> Vec<BundleItem> {
     let mut items = Vec::new();
     if let Some(path) = crate::sources::project_file() {
         let text = read_text(&path).map(|text| secrets::toml(&text));
-        items.push(Item::new("kcli/kcli.toml", text));
+        items.push(BundleItem::new("kcli/kcli.toml", text));
     }
     if let Some(path) = command_config {
         items.push(config("kcli/command-config", path));
@@ -178,11 +178,11 @@ pub(super) fn own_settings(command_config: Option<&Path>) -> Vec<Item> {
     items
 }
 
-fn config(folder: &str, path: &Path) -> Item {
+fn config(folder: &str, path: &Path) -> BundleItem {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let text =
         read_text(path).map(|text| format!("# {}\n{}", path.display(), secrets::properties(&text)));
-    Item::new(format!("{folder}/{name}"), text)
+    BundleItem::new(format!("{folder}/{name}"), text)
 }
 
 fn read_text(path: &Path) -> Result<String, String> {
@@ -190,15 +190,15 @@ fn read_text(path: &Path) -> Result<String, String> {
     config::text::decode(&bytes).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-fn log(name: &str, path: &Path) -> Item {
+fn log(name: &str, path: &Path) -> BundleItem {
     let text = end_of(path, LOG_BYTES_MAX);
-    Item::new(
+    BundleItem::new(
         name,
         text.map(|bytes| secrets::hide(&String::from_utf8_lossy(&bytes))),
     )
 }
 
-async fn journal() -> Item {
+async fn journal() -> BundleItem {
     let arguments = [
         "-u",
         "raudal",
@@ -210,7 +210,7 @@ async fn journal() -> Item {
         "--quiet",
     ];
     let arguments = arguments.iter().map(OsString::from).collect();
-    let output = tool("journalctl".as_ref(), arguments, JOURNAL_PATIENCE).await;
+    let output = tool("journalctl".as_ref(), arguments, JOURNAL_TIMEOUT).await;
     let text = output.and_then(|text| match text.is_empty() {
         true => Err(
             "the systemd journal of raudal is empty or not readable by this user; run kcli with \
@@ -219,7 +219,7 @@ async fn journal() -> Item {
         ),
         false => Ok(secrets::hide(&text)),
     });
-    Item::new("server/journal.txt", text)
+    BundleItem::new("server/journal.txt", text)
 }
 
 /// The last bytes of a file. Files of the system have no size that tells.

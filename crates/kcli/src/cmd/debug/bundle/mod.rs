@@ -17,10 +17,10 @@ use zip::result::ZipResult;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, DateTime, ZipWriter};
 
-use self::item::Item;
-use crate::context::Context;
-use crate::failure::{Failure, Result};
-use crate::output::{Rows, fact};
+use self::item::BundleItem;
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{RowFields, fact};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -29,7 +29,7 @@ Examples:
 
 /// Collect a support bundle: cluster state, system information, configs and logs, without secrets.
 #[derive(Debug, Args)]
-pub(crate) struct Bundle {
+pub(crate) struct DebugBundleArgs {
     /// The file to create [default: a name with a timestamp]
     #[arg(value_name = "FILE.zip")]
     file: Option<PathBuf>,
@@ -39,13 +39,13 @@ pub(crate) struct Bundle {
 }
 
 /// Collects, writes the file, and says what is in it.
-pub(crate) async fn run(bundle: &Bundle, context: &Context) -> Result {
+pub(crate) async fn run(bundle: &DebugBundleArgs, context: &CommandContext) -> Result {
     let path = bundle.file.clone().unwrap_or_else(|| {
         let time = jiff::Timestamp::from_millisecond(context.now_ms()).unwrap_or_default();
         format!("raudal-debug-{}.zip", time.strftime("%Y%m%dT%H%M%SZ")).into()
     });
     let file = create(&path)?;
-    let mut items = vec![Item::text(
+    let mut items = vec![BundleItem::text(
         "kcli/version.txt",
         format!("kcli {}\n", env!("CARGO_PKG_VERSION")),
     )];
@@ -55,11 +55,11 @@ pub(crate) async fn run(bundle: &Bundle, context: &Context) -> Result {
     context.remark("collecting information about this machine …");
     items.extend(machine::facts().await);
     items.extend(machine::servers(&bundle.config).await);
-    items.push(Item::text("missing.txt", missing(&items)));
+    items.push(BundleItem::text("missing.txt", missing(&items)));
     let written = write(file, &items, context.now_ms());
     written.map_err(|error| {
         drop(std::fs::remove_file(&path));
-        Failure::failed(format!("{}: {error}", path.display()))
+        CommandFailure::failed(format!("{}: {error}", path.display()))
     })?;
     context.output.print(&report(&items))?;
     context.remark(&format!(
@@ -81,10 +81,10 @@ fn create(path: &Path) -> Result<File> {
         .create_new(true)
         .mode(0o600)
         .open(path);
-    created.map_err(|error| Failure::failed(format!("{}: {error}", path.display())))
+    created.map_err(|error| CommandFailure::failed(format!("{}: {error}", path.display())))
 }
 
-fn missing(items: &[Item]) -> String {
+fn missing(items: &[BundleItem]) -> String {
     let lines = items.iter().filter_map(|item| {
         let reason = item.contents.as_ref().err()?;
         Some(format!("{}: {}\n", item.name, secrets::hide(reason)))
@@ -92,7 +92,7 @@ fn missing(items: &[Item]) -> String {
     lines.collect()
 }
 
-fn write(file: File, items: &[Item], now_ms: TimestampMs) -> ZipResult<()> {
+fn write(file: File, items: &[BundleItem], now_ms: TimestampMs) -> ZipResult<()> {
     let now = jiff::Timestamp::from_millisecond(now_ms).unwrap_or_default();
     let now = DateTime::try_from(now.to_zoned(TimeZone::UTC).datetime()).unwrap_or_default();
     let mut archive = ZipWriter::new(file);
@@ -110,9 +110,9 @@ fn write(file: File, items: &[Item], now_ms: TimestampMs) -> ZipResult<()> {
     Ok(())
 }
 
-fn report(items: &[Item]) -> crate::output::Report {
-    let items: Vec<&Item> = items.iter().collect();
-    Rows::new(|item: &&Item| item.name.clone())
+fn report(items: &[BundleItem]) -> crate::output::CommandReport {
+    let items: Vec<&BundleItem> = items.iter().collect();
+    RowFields::new(|item: &&BundleItem| item.name.clone())
         .text("FILE", "file", |item| fact(&item.name))
         .number("BYTES", "bytes", |item| {
             fact(item.contents.as_ref().ok().map(String::len))

@@ -4,7 +4,7 @@
 
 use std::sync::LazyLock;
 
-use config::{Properties, Scope};
+use config::{ConfigKeyScope, Properties};
 use regex::{Captures, Regex};
 
 /// What stands in the place of a secret.
@@ -48,7 +48,7 @@ pub(super) fn is_secret(name: &str) -> bool {
     let name = name.to_lowercase();
     let dotted = name.replace('_', ".");
     // `user_NAME` is an option of a JAAS line, with that user's password.
-    if known_keys(&dotted).any(config::Key::is_sensitive)
+    if known_keys(&dotted).any(config::ConfigKey::is_sensitive)
         || name.starts_with("user_")
         || dotted.ends_with("key.pem")
     {
@@ -60,11 +60,11 @@ pub(super) fn is_secret(name: &str) -> bool {
 }
 
 /// The broker's keys that this name ends with, as `listener.name.internal.ssl.key.password` ends with `ssl.key.password`.
-fn known_keys(name: &str) -> impl Iterator<Item = &'static config::Key> {
+fn known_keys(name: &str) -> impl Iterator<Item = &'static config::ConfigKey> {
     let starts = name.match_indices('.').map(|(at, _)| at + 1);
     [0].into_iter()
         .chain(starts)
-        .filter_map(|at| config::key(Scope::Broker, &name[at..]))
+        .filter_map(|at| config::key(ConfigKeyScope::Broker, &name[at..]))
 }
 
 /// A properties file without its secrets and its comments, which may have some, too. The rest of a line that was cut
@@ -84,7 +84,7 @@ fn property((name, value): (&str, &str)) -> String {
     let is_of_client =
         client::Settings::KEYS.contains(&name) || client::Security::KEYS.contains(&name);
     let is_known = is_of_client
-        || config::key(Scope::Broker, name).is_some()
+        || config::key(ConfigKeyScope::Broker, name).is_some()
         || (KEY_SHAPE.is_match(name) && known_keys(name).next().is_some());
     if !is_known && (value.is_empty() || !KEY_SHAPE.is_match(name)) {
         return "# a line with an unknown key is not shown\n".to_owned();

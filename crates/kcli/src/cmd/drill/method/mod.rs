@@ -1,29 +1,29 @@
 //! How a node is struck and restored: through the dev cluster, by a signal on this machine, by a command on another
 //! machine, or by the user.
 
-mod words;
+mod remote_command;
 
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use lab::cluster::{Life, Process, SavedCluster};
+use lab::cluster::{ProcessIdentity, ProcessState, SavedCluster};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tokio_util::sync::CancellationToken;
 
-pub(super) use words::Mode;
+pub(super) use remote_command::FaultMode;
 
-use super::scene::Scene;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::machines::words::{filled, shown};
-use crate::machines::{Carrier, MachineArgs, Machines, SERVICE, ask_person, run};
+use super::cluster_state::DrillClusterState;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::machines::remote_command::{filled, shown};
+use crate::machines::{MachineArgs, NodeMachines, SERVICE, SshTransport, ask_person, run};
 
 /// How long a command on another machine may take.
 const COMMAND_MAX: Duration = Duration::from_secs(120);
 
 /// `--method`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Kind {
+pub(super) enum FaultMethod {
     /// Control the local cluster created by `kcli dev start`
     Dev,
     /// Signal the local process given by --pid
@@ -41,7 +41,7 @@ pub(super) enum Kind {
 pub(super) struct MethodArgs {
     /// How to reach the node [default: dev, if the cluster was created by `kcli dev start`]
     #[arg(long, value_enum, value_name = "METHOD")]
-    method: Option<Kind>,
+    method: Option<FaultMethod>,
     #[command(flatten)]
     pub(super) machines: MachineArgs,
     /// The process to signal (for --method signal)
@@ -57,32 +57,32 @@ pub(super) struct MethodArgs {
 
 /// Strikes and restores nodes with the chosen method.
 #[derive(Debug)]
-pub(super) struct Striker {
-    kind: Kind,
+pub(super) struct FaultInjector {
+    kind: FaultMethod,
     args: MethodArgs,
-    machines: Machines,
+    machines: NodeMachines,
     cluster: Option<SavedCluster>,
     /// The process that `--pid` named when the drill began.
-    process: Option<Process>,
+    process: Option<ProcessIdentity>,
     /// Whether the user strikes nodes of the `kcli dev start` cluster by hand.
     is_dev_by_hand: bool,
 }
 
-impl Striker {
+impl FaultInjector {
     /// Chooses the method, before the drill begins.
     ///
     /// # Errors
     /// No method fits, or it lacks an option.
-    pub(super) fn new(args: MethodArgs, scene: &Scene) -> Result<Self> {
-        let found = args.machines.place.load()?;
+    pub(super) fn new(args: MethodArgs, scene: &DrillClusterState) -> Result<Self> {
+        let found = args.machines.node_host.load()?;
         let is_ours = found
             .as_ref()
             .is_some_and(|cluster| cluster.cluster_id == scene.cluster_id);
         let kind = match args.method {
             Some(kind) => kind,
-            None if is_ours => Kind::Dev,
+            None if is_ours => FaultMethod::Dev,
             None => {
-                return Err(Failure::usage(
+                return Err(CommandFailure::usage(
                     "--method is required: it selects how the fault is injected",
                 )
                 .hint(
@@ -95,82 +95,85 @@ impl Striker {
                 ));
             }
         };
-        if kind == Kind::Dev && !is_ours {
+        if kind == FaultMethod::Dev && !is_ours {
             let message = "this is not the cluster that `kcli dev start` created";
-            return Err(Failure::usage(message)
+            return Err(CommandFailure::usage(message)
                 .hint("give that cluster's directory with --dir, or choose another --method"));
         }
         let needs = |is_there: bool, flag: &str| match is_there {
             true => Ok(()),
-            false => Err(Failure::usage(format!("this --method needs {flag}"))),
+            false => Err(CommandFailure::usage(format!("this --method needs {flag}"))),
         };
         match kind {
-            Kind::Signal => needs(args.pid.is_some_and(|pid| pid > 1), "--pid")?,
-            Kind::Gcloud => needs(
+            FaultMethod::Signal => needs(args.pid.is_some_and(|pid| pid > 1), "--pid")?,
+            FaultMethod::Gcloud => needs(
                 args.machines.instance.is_some(),
                 "--instance, for example raudal-{id}",
             )?,
-            Kind::Dev | Kind::Ssh | Kind::Manual => {}
+            FaultMethod::Dev | FaultMethod::Ssh | FaultMethod::Manual => {}
         }
         Ok(Self {
             kind,
-            machines: Machines::new(args.machines.clone(), &scene.addresses(), &scene.racks)?,
-            is_dev_by_hand: is_ours && kind == Kind::Manual,
-            cluster: found.filter(|_| kind == Kind::Dev),
+            machines: NodeMachines::new(args.machines.clone(), &scene.addresses(), &scene.racks)?,
+            is_dev_by_hand: is_ours && kind == FaultMethod::Manual,
+            cluster: found.filter(|_| kind == FaultMethod::Dev),
             process: args
                 .pid
-                .and_then(|pid| Process::identify(pid.try_into().ok()?)),
+                .and_then(|pid| ProcessIdentity::identify(pid.try_into().ok()?)),
             args,
         })
     }
 
     /// Whether the time of a strike is only known from its effects.
     pub(super) fn is_slow(&self) -> bool {
-        matches!(self.kind, Kind::Ssh | Kind::Gcloud | Kind::Manual)
+        matches!(
+            self.kind,
+            FaultMethod::Ssh | FaultMethod::Gcloud | FaultMethod::Manual
+        )
     }
 
     /// Whether the struck process is known to be the intended node.
     pub(super) fn is_certain(&self) -> bool {
-        self.kind == Kind::Dev
+        self.kind == FaultMethod::Dev
     }
 
     /// Checks, before any node is struck, that the node can be restored.
     ///
     /// # Errors
     /// No command is known that starts the node.
-    pub(super) fn check_restore(&self, id: i32, mode: Mode) -> Result {
+    pub(super) fn check_restore(&self, id: i32, mode: FaultMode) -> Result {
         let is_known = match self.kind {
-            Kind::Dev | Kind::Manual => true,
-            Kind::Signal => mode == Mode::Pause,
-            Kind::Ssh | Kind::Gcloud => self.node(id).restore(mode).is_some(),
+            FaultMethod::Dev | FaultMethod::Manual => true,
+            FaultMethod::Signal => mode == FaultMode::Pause,
+            FaultMethod::Ssh | FaultMethod::Gcloud => self.node(id).restore(mode).is_some(),
         };
         if is_known || self.args.restore_command.is_some() {
             return Ok(());
         }
         let message = match self.kind {
-            Kind::Signal => "--method signal cannot restart a killed process".to_owned(),
+            FaultMethod::Signal => "--method signal cannot restart a killed process".to_owned(),
             _ => format!(
                 "node {id} shares its machine with another node, so its service name is unknown"
             ),
         };
         let service = "or name its service: --service raudal-{id}";
-        let has_service = self.kind != Kind::Signal;
-        Err(Failure::usage(message)
+        let has_service = self.kind != FaultMethod::Signal;
+        Err(CommandFailure::usage(message)
             .hint("give the command that starts it with --restore-command")
             .hint_if(has_service.then(|| service.to_owned())))
     }
 
     /// Describes the strike, for the plan.
-    pub(super) fn plan(&self, id: i32, mode: Mode) -> String {
+    pub(super) fn plan(&self, id: i32, mode: FaultMode) -> String {
         match self.kind {
-            Kind::Dev => format!("kcli dev {} {id}", dev_verb(mode)),
-            Kind::Signal => {
+            FaultMethod::Dev => format!("kcli dev {} {id}", dev_verb(mode)),
+            FaultMethod::Signal => {
                 let pid = self.args.pid.unwrap_or_default();
                 format!("kill -{} {pid}", signal_of(mode).0)
             }
-            Kind::Manual => format!("you run {}", self.strike_command(id, mode)),
-            Kind::Ssh | Kind::Gcloud => {
-                let command = self.strike_command(id, mode);
+            FaultMethod::Manual => format!("you run {}", self.inject_command(id, mode)),
+            FaultMethod::Ssh | FaultMethod::Gcloud => {
+                let command = self.inject_command(id, mode);
                 shown(&self.machines.words(self.carrier(), id, &command))
             }
         }
@@ -180,21 +183,23 @@ impl Striker {
     ///
     /// # Errors
     /// The strike failed. Then no node is known to be down.
-    pub(super) async fn strike(
+    pub(super) async fn inject(
         &self,
         id: i32,
-        mode: Mode,
+        mode: FaultMode,
         interrupt: &CancellationToken,
     ) -> Result {
         match (self.kind, &self.cluster) {
-            (Kind::Dev, Some(cluster)) => Ok(cluster.node(id)?.send(signal_of(mode).1).await?),
-            (Kind::Signal, _) => self.send(signal_of(mode).1),
-            (Kind::Manual, _) => {
-                let command = self.strike_command(id, mode);
-                match ask_person(&self.told(id, &command), interrupt).await? {
+            (FaultMethod::Dev, Some(cluster)) => {
+                Ok(cluster.node(id)?.send(signal_of(mode).1).await?)
+            }
+            (FaultMethod::Signal, _) => self.send(signal_of(mode).1),
+            (FaultMethod::Manual, _) => {
+                let command = self.inject_command(id, mode);
+                match ask_person(&self.instructions(id, &command), interrupt).await? {
                     true => Ok(()),
-                    false => Err(Failure::new(
-                        Exit::Interrupted,
+                    false => Err(CommandFailure::new(
+                        ExitReason::Interrupted,
                         format!(
                             "interrupted: it is unknown whether the fault was injected on node \
                              {id}"
@@ -202,7 +207,7 @@ impl Striker {
                     )),
                 }
             }
-            _ => self.run_remotely(id, &self.strike_command(id, mode)).await,
+            _ => self.run_remotely(id, &self.inject_command(id, mode)).await,
         }
     }
 
@@ -213,42 +218,42 @@ impl Striker {
     pub(super) async fn restore(
         &mut self,
         id: i32,
-        mode: Mode,
+        mode: FaultMode,
         interrupt: &CancellationToken,
     ) -> Result {
         if let Some(cluster) = &mut self.cluster {
             // A node that was asked to stop may still be stopping.
-            if matches!(mode, Mode::Term | Mode::Stop) {
+            if matches!(mode, FaultMode::Term | FaultMode::Stop) {
                 let node = cluster.node(id)?;
-                if !node.wait_for(Life::Gone, COMMAND_MAX).await {
-                    return Err(Failure::failed(format!("node {id} did not stop")));
+                if !node.wait_for(ProcessState::Gone, COMMAND_MAX).await {
+                    return Err(CommandFailure::failed(format!("node {id} did not stop")));
                 }
             }
             return Ok(cluster.restore(id).await?);
         }
         let command = self.restore_command(id, mode);
         match self.kind {
-            Kind::Signal if self.args.restore_command.is_none() => self.send(Signal::CONT),
-            Kind::Signal => {
+            FaultMethod::Signal if self.args.restore_command.is_none() => self.send(Signal::CONT),
+            FaultMethod::Signal => {
                 // A new process cannot start while the struck one holds its ports. After the timeout the command runs
                 // anyway, because it may be able to end that process.
-                if let Some(process) = self.process.as_ref().filter(|_| mode != Mode::Pause) {
+                if let Some(process) = self.process.as_ref().filter(|_| mode != FaultMode::Pause) {
                     process.wait_for_exit(COMMAND_MAX).await;
                 }
                 let words = ["sh".to_owned(), "-c".to_owned(), command];
                 run(&words, COMMAND_MAX).await.map(drop)
             }
             // The instructions are printed even after Ctrl-C, since the node is still down.
-            Kind::Manual => ask_person(&self.told(id, &command), interrupt)
+            FaultMethod::Manual => ask_person(&self.instructions(id, &command), interrupt)
                 .await
                 .map(drop),
             _ => self.run_remotely(id, &command).await,
         }
     }
 
-    fn node(&self, id: i32) -> words::Node<'_> {
-        let place = self.machines.place(id);
-        words::Node {
+    fn node(&self, id: i32) -> remote_command::NodeProcessSelector<'_> {
+        let place = self.machines.node_host(id);
+        remote_command::NodeProcessSelector {
             port: place.map(|place| place.port),
             service: place.map_or(SERVICE, |place| &place.service),
             has_neighbours: place.is_some_and(|place| place.has_neighbours),
@@ -257,25 +262,27 @@ impl Striker {
     }
 
     /// The instructions for the user.
-    fn told(&self, id: i32, command: &str) -> String {
+    fn instructions(&self, id: i32, command: &str) -> String {
         format!(
             "on node {id} ({}), run:\n    {command}",
             self.machines.host(id)
         )
     }
 
-    fn strike_command(&self, id: i32, mode: Mode) -> String {
+    fn inject_command(&self, id: i32, mode: FaultMode) -> String {
         match &self.args.command {
             Some(own) => filled(own, id, &self.machines.host(id)),
             None if self.is_dev_by_hand => self.dev_command(dev_verb(mode), id),
-            None => self.node(id).strike(mode),
+            None => self.node(id).inject(mode),
         }
     }
 
-    fn restore_command(&self, id: i32, mode: Mode) -> String {
+    fn restore_command(&self, id: i32, mode: FaultMode) -> String {
         match &self.args.restore_command {
             Some(own) => filled(own, id, &self.machines.host(id)),
-            None if self.is_dev_by_hand && mode == Mode::Pause => self.dev_command("resume", id),
+            None if self.is_dev_by_hand && mode == FaultMode::Pause => {
+                self.dev_command("resume", id)
+            }
             None if self.is_dev_by_hand => self.dev_command("restart", id),
             None => {
                 let usual = self.node(id).restore(mode);
@@ -288,7 +295,7 @@ impl Striker {
         let mut words = ["kcli", "dev", verb, &id.to_string()]
             .map(str::to_owned)
             .to_vec();
-        if let Some(dir) = &self.args.machines.place.dir {
+        if let Some(dir) = &self.args.machines.node_host.dir {
             words.extend(["--dir".to_owned(), dir.display().to_string()]);
         }
         shown(&words)
@@ -297,8 +304,8 @@ impl Striker {
     async fn run_remotely(&self, id: i32, command: &str) -> Result {
         let carrier = self.carrier();
         let words = match carrier {
-            Carrier::Ssh => self.machines.words(carrier, id, command),
-            Carrier::Gcloud => {
+            SshTransport::Ssh => self.machines.words(carrier, id, command),
+            SshTransport::Gcloud => {
                 let machines = self.machines.with_zone_of(id).await;
                 machines.words(carrier, id, command)
             }
@@ -306,34 +313,35 @@ impl Striker {
         run(&words, COMMAND_MAX).await.map(drop)
     }
 
-    fn carrier(&self) -> Carrier {
+    fn carrier(&self) -> SshTransport {
         match self.kind {
-            Kind::Gcloud => Carrier::Gcloud,
-            _ => Carrier::Ssh,
+            FaultMethod::Gcloud => SshTransport::Gcloud,
+            _ => SshTransport::Ssh,
         }
     }
 
     fn send(&self, signal: Signal) -> Result {
         let pid = self.args.pid.filter(|pid| *pid > 1).and_then(Pid::from_raw);
-        let pid = pid.ok_or_else(|| Failure::usage("--pid is not a valid process ID"))?;
-        let failure = |error| Failure::failed(format!("cannot send a signal to {pid:?}: {error}"));
+        let pid = pid.ok_or_else(|| CommandFailure::usage("--pid is not a valid process ID"))?;
+        let failure =
+            |error| CommandFailure::failed(format!("cannot send a signal to {pid:?}: {error}"));
         test_kill_process(pid).map_err(failure)?;
         kill_process(pid, signal).map_err(failure)
     }
 }
 
-fn dev_verb(mode: Mode) -> &'static str {
+fn dev_verb(mode: FaultMode) -> &'static str {
     match mode {
-        Mode::Kill9 => "kill",
-        Mode::Term | Mode::Stop => "stop",
-        Mode::Pause => "pause",
+        FaultMode::Kill9 => "kill",
+        FaultMode::Term | FaultMode::Stop => "stop",
+        FaultMode::Pause => "pause",
     }
 }
 
-fn signal_of(mode: Mode) -> (&'static str, Signal) {
+fn signal_of(mode: FaultMode) -> (&'static str, Signal) {
     match mode {
-        Mode::Kill9 => ("KILL", Signal::KILL),
-        Mode::Term | Mode::Stop => ("TERM", Signal::TERM),
-        Mode::Pause => ("STOP", Signal::STOP),
+        FaultMode::Kill9 => ("KILL", Signal::KILL),
+        FaultMode::Term | FaultMode::Stop => ("TERM", Signal::TERM),
+        FaultMode::Pause => ("STOP", Signal::STOP),
     }
 }

@@ -1,8 +1,8 @@
 //! Selects and sorts what is shown of a drill, both on the terminal and on the HTML page.
 
-use lab::drill::{Event, Latency, PartitionFigures, What};
+use lab::drill::{DrillEvent, DrillEventKind, LatencyPercentiles, PartitionStatistics};
 
-use crate::cmd::drill::outcome::Outcome;
+use crate::cmd::drill::outcome::DrillOutcome;
 
 /// The largest number of partitions shown to people. JSON has all of them.
 const PARTITIONS_SHOWN: usize = 20;
@@ -10,19 +10,19 @@ const PARTITIONS_SHOWN: usize = 20;
 const EVENTS_SHOWN: usize = 60;
 
 /// The events to show. If there are too many, changes of the ISR are left out.
-pub(super) fn shown_events(outcome: &Outcome) -> Vec<&Event> {
+pub(super) fn shown_events(outcome: &DrillOutcome) -> Vec<&DrillEvent> {
     let all = &outcome.analysis.timeline;
     if all.len() <= EVENTS_SHOWN {
         return all.iter().collect();
     }
     let without_isr = all
         .iter()
-        .filter(|event| !matches!(event.what, What::Isr { .. }));
+        .filter(|event| !matches!(event.what, DrillEventKind::Isr { .. }));
     without_isr.take(EVENTS_SHOWN).collect()
 }
 
 /// Partitions, those with the longest gap caused by a strike first.
-pub(super) fn by_gap(outcome: &Outcome) -> Vec<&PartitionFigures> {
+pub(super) fn by_gap(outcome: &DrillOutcome) -> Vec<&PartitionStatistics> {
     let mut all: Vec<_> = outcome.analysis.partitions.iter().collect();
     all.sort_by_key(|it| {
         let gap = it.failover_gap.or(it.longest_gap);
@@ -33,7 +33,9 @@ pub(super) fn by_gap(outcome: &Outcome) -> Vec<&PartitionFigures> {
 }
 
 /// Latencies of acknowledgements and reads, before, during and after the failure.
-pub(super) fn all_latencies(outcome: &Outcome) -> Vec<(&'static str, &'static str, &Latency)> {
+pub(super) fn all_latencies(
+    outcome: &DrillOutcome,
+) -> Vec<(&'static str, &'static str, &LatencyPercentiles)> {
     let (acks, reads) = (&outcome.analysis.acks, &outcome.analysis.reads);
     vec![
         ("acknowledgement", "before", &acks.before),

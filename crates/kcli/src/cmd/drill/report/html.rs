@@ -2,14 +2,14 @@
 
 use std::fmt::Write as _;
 
-use lab::drill::{What, ms};
+use lab::drill::{DrillEventKind, ms};
 
 use super::super::fields::{shown, since_strike};
-use super::super::outcome::Outcome;
-use super::super::preflight::Weight;
+use super::super::outcome::DrillOutcome;
+use super::super::preflight::PreflightSeverity;
 use super::figures::{all_latencies, by_gap, escaped, shown_events};
 use super::svg;
-use crate::exit::Exit;
+use crate::exit::ExitReason;
 
 const STYLE: &str = "
 :root{color-scheme:light dark;--bg:#fbfaf8;--card:#fff;--ink:#1d2126;--soft:#646c76;--line:#e2e0db;
@@ -46,7 +46,7 @@ svg .label.warn{fill:var(--warn)}svg .label.accent{fill:var(--accent)}
 ";
 
 /// Renders the page.
-pub(super) fn page(outcome: &Outcome) -> String {
+pub(super) fn page(outcome: &DrillOutcome) -> String {
     let title = escaped(&format!("kcli drill {}: {}", outcome.drill, outcome.topic));
     let mut out = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
@@ -69,10 +69,10 @@ fn push(out: &mut String, text: std::fmt::Arguments<'_>) {
     out.write_fmt(text).unwrap_or_default();
 }
 
-fn head(outcome: &Outcome, out: &mut String) {
+fn head(outcome: &DrillOutcome, out: &mut String) {
     let color = match outcome.exit() {
-        Exit::Ok => "good",
-        Exit::Broken => "bad",
+        ExitReason::Ok => "good",
+        ExitReason::Broken => "bad",
         _ => "warn",
     };
     push(
@@ -126,7 +126,7 @@ fn head(outcome: &Outcome, out: &mut String) {
     out.push_str("</div>\n");
 }
 
-fn figures(outcome: &Outcome, out: &mut String) {
+fn figures(outcome: &DrillOutcome, out: &mut String) {
     if let Some(close) = svg::close_look(outcome) {
         push(
             out,
@@ -143,15 +143,17 @@ fn figures(outcome: &Outcome, out: &mut String) {
     );
 }
 
-fn timeline(outcome: &Outcome, out: &mut String) {
+fn timeline(outcome: &DrillOutcome, out: &mut String) {
     out.push_str(
         "<h2>Timeline</h2>\n<div class=\"wide\"><table><tr><th class=\"n\">seconds</th>\
          <th class=\"n\">since the fault</th><th>event</th></tr>\n",
     );
     for event in shown_events(outcome) {
         let class = match event.what {
-            What::Struck { .. } | What::FirstError { .. } | What::Reader { .. } => "bad",
-            What::FirstAck { .. } | What::Whole => "good",
+            DrillEventKind::Struck { .. }
+            | DrillEventKind::FirstError { .. }
+            | DrillEventKind::Reader { .. } => "bad",
+            DrillEventKind::FirstAck { .. } | DrillEventKind::Whole => "good",
             _ => "",
         };
         let since =
@@ -169,7 +171,7 @@ fn timeline(outcome: &Outcome, out: &mut String) {
     out.push_str("</table></div>\n");
 }
 
-fn partitions(outcome: &Outcome, out: &mut String) {
+fn partitions(outcome: &DrillOutcome, out: &mut String) {
     out.push_str(
         "<h2>Partitions</h2>\n<div class=\"wide\"><table><tr><th class=\"n\">partition</th>\
          <th class=\"n\">leader</th><th class=\"n\">then</th><th class=\"n\">sent</th>\
@@ -178,7 +180,7 @@ fn partitions(outcome: &Outcome, out: &mut String) {
          <th class=\"n\">longest gap</th><th class=\"n\">longest consumer gap</th></tr>\n",
     );
     for it in by_gap(outcome) {
-        let gap = |gap: Option<lab::drill::Gap>| match gap {
+        let gap = |gap: Option<lab::drill::DrillGap>| match gap {
             None => String::new(),
             Some(gap) if gap.is_open => format!("{}, ongoing", shown(gap.length())),
             Some(gap) => shown(gap.length()),
@@ -206,7 +208,7 @@ fn partitions(outcome: &Outcome, out: &mut String) {
     out.push_str("</table></div>\n");
 }
 
-fn latencies(outcome: &Outcome, out: &mut String) {
+fn latencies(outcome: &DrillOutcome, out: &mut String) {
     out.push_str(
         "<h2>Latency in ms from sending a record</h2>\n<div class=\"wide\"><table><tr><th>to</th>\
          <th>when</th><th class=\"n\">records</th><th class=\"n\">p50</th><th class=\"n\">p99</th>\
@@ -225,7 +227,7 @@ fn latencies(outcome: &Outcome, out: &mut String) {
     out.push_str("</table></div>\n");
 }
 
-fn proof(outcome: &Outcome, out: &mut String) {
+fn proof(outcome: &DrillOutcome, out: &mut String) {
     let Ok(verdict) = &outcome.verdict else {
         return;
     };
@@ -255,7 +257,7 @@ fn proof(outcome: &Outcome, out: &mut String) {
     }
 }
 
-fn plan(outcome: &Outcome, out: &mut String) {
+fn plan(outcome: &DrillOutcome, out: &mut String) {
     out.push_str("<h2>Plan and expected outcome</h2>\n<div class=\"wide\"><table>\n");
     for (label, text) in &outcome.plan {
         push(
@@ -265,10 +267,10 @@ fn plan(outcome: &Outcome, out: &mut String) {
     }
     for finding in &outcome.preflight.findings {
         let (class, word) = match finding.weight {
-            Weight::Good => ("good", "expected"),
-            Weight::Note => ("", "note"),
-            Weight::Stops => ("warn", "stops"),
-            Weight::MayLose => ("bad", "may lose"),
+            PreflightSeverity::Good => ("good", "expected"),
+            PreflightSeverity::Note => ("", "note"),
+            PreflightSeverity::Stops => ("warn", "stops"),
+            PreflightSeverity::MayLose => ("bad", "may lose"),
         };
         push(
             out,

@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use lab::check::claims::Verdict;
-use lab::drill::{Event, Gap, Recorded, Strike};
-use lab::history::{Answer, Entry, Ledger, PartitionLedger};
-use lab::load::numbered::Live;
+use lab::check::claims::ClaimsVerdict;
+use lab::drill::{DrillEvent, DrillGap, DrillRecording, InjectedFault};
+use lab::history::{PartitionSendLedger, SendLedger, SendLedgerEntry, SendOutcome};
+use lab::load::numbered::LiveReads;
 
 use super::*;
-use crate::cmd::drill::outcome::Claimed;
-use crate::cmd::drill::preflight::Preflight;
+use crate::cmd::drill::outcome::ReportedClaims;
+use crate::cmd::drill::preflight::PreflightReport;
 
-fn outcome() -> Outcome {
+fn outcome() -> DrillOutcome {
     let ms = Duration::from_millis;
-    let entries = (0..300u64).map(|i| Entry {
+    let entries = (0..300u64).map(|i| SendLedgerEntry {
         sent: ms(i * 10),
-        answer: Answer::Acked {
+        answer: SendOutcome::Acked {
             offset: i64::try_from(i).expect("small"),
             at: ms(if (100..150).contains(&i) {
                 1500
@@ -25,25 +25,25 @@ fn outcome() -> Outcome {
             }),
         },
     });
-    let ledger = PartitionLedger {
+    let ledger = PartitionSendLedger {
         start_offset: 0,
         entries: entries.collect(),
     };
-    let ledger = Ledger::from([(0, ledger)]);
-    let strikes = vec![Strike {
+    let ledger = SendLedger::from([(0, ledger)]);
+    let strikes = vec![InjectedFault {
         node: 2,
         how: "killed (SIGKILL)",
         at: ms(1000),
         restored_at: None,
     }];
-    let struck = What::Struck {
+    let struck = DrillEventKind::Struck {
         node: 2,
         how: "killed (SIGKILL)",
     };
-    let recorded = Recorded {
+    let recorded = DrillRecording {
         ledger: &ledger,
-        live: &Live::default(),
-        events: vec![Event {
+        live: &LiveReads::default(),
+        events: vec![DrillEvent {
             at: ms(1000),
             what: struck,
         }],
@@ -53,15 +53,15 @@ fn outcome() -> Outcome {
         ended: ms(3000),
     };
     let analysis = recorded.analyse();
-    Outcome {
+    DrillOutcome {
         drill: "kill",
         cluster_id: "id".to_owned(),
         topic: "cities".to_owned(),
         run: 0xab,
         began: "today".to_owned(),
         plan: vec![("strike", "node 2".to_owned())],
-        preflight: Preflight {
-            weight: Weight::Good,
+        preflight: PreflightReport {
+            weight: PreflightSeverity::Good,
             findings: vec![],
         },
         strikes,
@@ -71,10 +71,10 @@ fn outcome() -> Outcome {
         not_healed: None,
         not_struck: vec![],
         is_topic_deleted: false,
-        verdict: Ok(Verdict {
+        verdict: Ok(ClaimsVerdict {
             acknowledged: 300,
             found: 300,
-            ..Verdict::default()
+            ..ClaimsVerdict::default()
         }),
     }
 }
@@ -123,42 +123,42 @@ fn every_element_that_is_opened_is_closed() {
 #[test]
 fn a_report_is_read_again_for_verifying() {
     let json = outcome().to_json().to_string();
-    let (claimed, run) = Claimed::parse(json.as_bytes()).expect("a report");
+    let (claimed, run) = ReportedClaims::parse(json.as_bytes()).expect("a report");
     assert_eq!(run, 0xab);
     assert_eq!(claimed.topic, "cities");
     assert_eq!(claimed.partitions[0].acknowledged, [(0, 299)]);
-    assert!(Claimed::parse(b"{}").is_err());
+    assert!(ReportedClaims::parse(b"{}").is_err());
 }
 
 #[test]
 fn the_exit_code_tells_the_verdict() {
     let mut outcome = outcome();
-    assert_eq!(outcome.exit(), Exit::Ok);
-    outcome.verdict = Ok(Verdict {
+    assert_eq!(outcome.exit(), ExitReason::Ok);
+    outcome.verdict = Ok(ClaimsVerdict {
         lost: 1,
-        ..Verdict::default()
+        ..ClaimsVerdict::default()
     });
-    assert_eq!(outcome.exit(), Exit::Broken);
+    assert_eq!(outcome.exit(), ExitReason::Broken);
     outcome.verdict = Err("no leader".to_owned());
-    assert_eq!(outcome.exit(), Exit::Unreachable);
+    assert_eq!(outcome.exit(), ExitReason::Unreachable);
 }
 
 #[test]
 fn a_drill_that_struck_no_node_does_not_pass() {
     let mut outcome = outcome();
     outcome.not_struck = vec![2];
-    assert_eq!(outcome.exit(), Exit::NothingStruck);
+    assert_eq!(outcome.exit(), ExitReason::NothingStruck);
     let sentence = outcome.sentence();
     assert!(
         sentence.starts_with("NO FAULT: there is no sign that node 2 went down"),
         "{sentence}"
     );
     // A lost record is worse than a node that was not struck.
-    outcome.verdict = Ok(Verdict {
+    outcome.verdict = Ok(ClaimsVerdict {
         lost: 1,
-        ..Verdict::default()
+        ..ClaimsVerdict::default()
     });
-    assert_eq!(outcome.exit(), Exit::Broken);
+    assert_eq!(outcome.exit(), ExitReason::Broken);
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn the_pause_at_the_blow_comes_first_and_a_longer_one_says_where_it_was() {
         said.ends_with("Writing paused for 509 ms at the fault"),
         "{said}"
     );
-    outcome.analysis.partitions[0].longest_gap = Some(Gap {
+    outcome.analysis.partitions[0].longest_gap = Some(DrillGap {
         start: Duration::from_millis(2000),
         end: Duration::from_millis(2900),
         is_open: false,
@@ -195,20 +195,20 @@ fn the_lines_over_the_whole_drill_have_words() {
 #[test]
 fn nothing_acknowledged_is_nothing_proved() {
     let mut outcome = outcome();
-    outcome.verdict = Ok(Verdict::default());
+    outcome.verdict = Ok(ClaimsVerdict::default());
     outcome.analysis.partitions[0].acked = 0;
     outcome.analysis.partitions[0].longest_gap = None;
-    assert_eq!(outcome.exit(), Exit::Unhealthy);
+    assert_eq!(outcome.exit(), ExitReason::Unhealthy);
     assert!(outcome.sentence().starts_with("Nothing was proved"));
     // One partition without acknowledgements is enough.
     let mut other = outcome.analysis.partitions[0].clone();
     (other.partition, other.acked) = (1, 300);
     outcome.analysis.partitions.push(other);
-    outcome.verdict = Ok(Verdict {
+    outcome.verdict = Ok(ClaimsVerdict {
         acknowledged: 300,
-        ..Verdict::default()
+        ..ClaimsVerdict::default()
     });
-    assert_eq!(outcome.exit(), Exit::Unhealthy);
+    assert_eq!(outcome.exit(), ExitReason::Unhealthy);
     let sentence = outcome.sentence();
     assert!(
         sentence.contains("partition 0 acknowledged nothing"),
@@ -220,7 +220,7 @@ fn nothing_acknowledged_is_nothing_proved() {
 fn a_node_that_has_not_come_back_is_in_verdict_and_exit_code() {
     let mut outcome = outcome();
     outcome.not_healed = Some("node 2 has not come back in sync".to_owned());
-    assert_eq!(outcome.exit(), Exit::Unhealthy);
+    assert_eq!(outcome.exit(), ExitReason::Unhealthy);
     let sentence = outcome.sentence();
     assert!(sentence.starts_with("NOT RECOVERED: node 2"), "{sentence}");
     assert_eq!(

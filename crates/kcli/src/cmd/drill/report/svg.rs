@@ -4,11 +4,11 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use lab::drill::{Gap, What, ms};
-use lab::history::{Entry, Ledger};
+use lab::drill::{DrillEventKind, DrillGap, ms};
+use lab::history::{SendLedger, SendLedgerEntry};
 
 use super::super::fields::shown;
-use super::super::outcome::Outcome;
+use super::super::outcome::DrillOutcome;
 use super::figures::{by_gap, escaped};
 
 const WIDTH: f64 = 1000.0;
@@ -107,26 +107,28 @@ impl Mark {
     }
 }
 
-fn marks(outcome: &Outcome) -> Vec<Mark> {
+fn marks(outcome: &DrillOutcome) -> Vec<Mark> {
     let marks = outcome.analysis.timeline.iter().filter_map(|event| {
         let (class, label) = match &event.what {
-            What::Struck { node, .. } => ("bad", format!("fault on node {node}")),
-            What::Restored { node } => ("good", format!("node {node} restored")),
-            What::FirstError { .. } => ("warn", "first error".to_owned()),
-            What::LastAck { .. } => ("plain", "last ack".to_owned()),
-            What::FirstAck { .. } => ("good", "first ack".to_owned()),
-            What::Fenced { node } => ("plain", format!("{node} fenced")),
-            What::Unfenced { node } => ("plain", format!("{node} back")),
-            What::Leader { partition, to, .. } if *to >= 0 => {
+            DrillEventKind::Struck { node, .. } => ("bad", format!("fault on node {node}")),
+            DrillEventKind::Restored { node } => ("good", format!("node {node} restored")),
+            DrillEventKind::FirstError { .. } => ("warn", "first error".to_owned()),
+            DrillEventKind::LastAck { .. } => ("plain", "last ack".to_owned()),
+            DrillEventKind::FirstAck { .. } => ("good", "first ack".to_owned()),
+            DrillEventKind::Fenced { node } => ("plain", format!("{node} fenced")),
+            DrillEventKind::Unfenced { node } => ("plain", format!("{node} back")),
+            DrillEventKind::Leader { partition, to, .. } if *to >= 0 => {
                 ("accent", format!("p{partition}: leader {to}"))
             }
-            What::Controller { node, .. } => ("accent", format!("controller {node}")),
-            What::Whole => ("good", "in sync".to_owned()),
-            What::Leader { .. } | What::Isr { .. } | What::Reader { .. } => return None,
+            DrillEventKind::Controller { node, .. } => ("accent", format!("controller {node}")),
+            DrillEventKind::Whole => ("good", "in sync".to_owned()),
+            DrillEventKind::Leader { .. }
+            | DrillEventKind::Isr { .. }
+            | DrillEventKind::Reader { .. } => return None,
         };
         let is_landmark = matches!(
             event.what,
-            What::Struck { .. } | What::Restored { .. } | What::Whole
+            DrillEventKind::Struck { .. } | DrillEventKind::Restored { .. } | DrillEventKind::Whole
         );
         Some(Mark {
             at_ms: ms(event.at),
@@ -139,7 +141,7 @@ fn marks(outcome: &Outcome) -> Vec<Mark> {
 }
 
 /// The chart of acknowledgements over the whole drill.
-pub(super) fn overview(outcome: &Outcome) -> String {
+pub(super) fn overview(outcome: &DrillOutcome) -> String {
     let buckets = &outcome.analysis.buckets;
     let width_ms = buckets.get(1).map_or(100.0, |second| second.at_ms);
     let until = buckets.last().map_or(1.0, |last| last.at_ms + width_ms);
@@ -208,7 +210,7 @@ pub(super) fn overview(outcome: &Outcome) -> String {
 }
 
 /// The detailed view of the first outage, with labels and a lane for each partition.
-pub(super) fn close_look(outcome: &Outcome) -> Option<String> {
+pub(super) fn close_look(outcome: &DrillOutcome) -> Option<String> {
     let blow = outcome.strikes.first()?.at;
     let recovered = outcome.analysis.recovered_at.unwrap_or(blow).max(blow);
     let length = recovered
@@ -235,7 +237,7 @@ pub(super) fn close_look(outcome: &Outcome) -> Option<String> {
                 figures.partition
             ),
         );
-        let is_in_sight = |gap: &Gap| scale.holds(ms(gap.start)) || scale.holds(ms(gap.end));
+        let is_in_sight = |gap: &DrillGap| scale.holds(ms(gap.start)) || scale.holds(ms(gap.end));
         if let Some(gap) = figures.failover_gap.filter(is_in_sight) {
             let (x, end) = (scale.x(ms(gap.start)), scale.x(ms(gap.end)));
             push(
@@ -276,13 +278,13 @@ pub(super) fn close_look(outcome: &Outcome) -> Option<String> {
 }
 
 /// Draws a tick for each acknowledgement.
-fn ticks(ledger: &Ledger, partition: i32, scale: Scale, y: f64) -> String {
+fn ticks(ledger: &SendLedger, partition: i32, scale: Scale, y: f64) -> String {
     let mut path = String::new();
     let entries = ledger.get(&partition).map(|it| it.entries.as_slice());
     let times = entries
         .unwrap_or_default()
         .iter()
-        .filter_map(Entry::acked_at);
+        .filter_map(SendLedgerEntry::acked_at);
     let inside: Vec<f64> = times.map(ms).filter(|at| scale.holds(*at)).collect();
     let every = inside.len().div_ceil(TICKS_MAX).max(1);
     for at in inside.iter().step_by(every) {

@@ -5,21 +5,22 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::str::FromStr;
 
-use inspect::groups::Change;
+use inspect::groups::OffsetChange;
 use types::{Offset, TopicPartition};
 
-use crate::failure::{Failure, Result};
+use crate::failure::{CommandFailure, Result};
 use crate::numbers;
-use crate::text_file::table::{Row, rows};
-use crate::text_file::{self, NotUnicode};
+use crate::text_file::table::{InputTableRow, rows};
+use crate::text_file::{self, NonUnicodePolicy};
 
 /// Names of the offset column: ours, those of Kafka's tool, and those in kcli's own tables.
 const OFFSET_NAMES: [&str; 4] = ["offset", "new-offset", "current-offset", "committed"];
 
 /// The offsets in a file, for one group.
 pub(super) fn read(path: &Path, group: &str) -> Result<BTreeMap<TopicPartition, Offset>> {
-    let text = text_file::read(path, NotUnicode::Refuse).map_err(Failure::failed)?;
-    parse(&text, group).map_err(|error| Failure::failed(format!("{}: {error}", path.display())))
+    let text = text_file::read(path, NonUnicodePolicy::Refuse).map_err(CommandFailure::failed)?;
+    parse(&text, group)
+        .map_err(|error| CommandFailure::failed(format!("{}: {error}", path.display())))
 }
 
 fn parse(text: &str, group: &str) -> Result<BTreeMap<TopicPartition, Offset>, String> {
@@ -54,7 +55,7 @@ fn whole<T: FromStr>(text: &str) -> Option<T> {
     numbers::natural(text.strip_suffix(".0").unwrap_or(text))
 }
 
-fn refused(row: &Row, offset: &str) -> String {
+fn refused(row: &InputTableRow, offset: &str) -> String {
     let (number, shown) = (row.line, row.fields.join(","));
     let is_rounded = offset.contains(['e', 'E']) && offset.parse::<f64>().is_ok();
     match is_rounded {
@@ -70,7 +71,7 @@ fn refused(row: &Row, offset: &str) -> String {
 }
 
 /// Whether the first line is a header: its partition is not a number.
-fn is_header(row: &Row) -> bool {
+fn is_header(row: &InputTableRow) -> bool {
     let has = |name: &str| {
         row.fields
             .iter()
@@ -103,7 +104,7 @@ impl Columns {
         }
     }
 
-    fn of(header: &Row) -> Result<Self, String> {
+    fn of(header: &InputTableRow) -> Result<Self, String> {
         let find = |name: &str| {
             header
                 .fields
@@ -128,7 +129,7 @@ impl Columns {
 }
 
 /// A plan in the format of Kafka's tool.
-pub(super) fn export(changes: &[Change]) -> String {
+pub(super) fn export(changes: &[OffsetChange]) -> String {
     let lines = changes.iter().map(|change| {
         let key = &change.partition;
         format!("{},{},{}\n", key.topic, key.partition, change.after)

@@ -11,19 +11,19 @@ use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::{GroupDescription, NewOffset};
 use client::{Admin, Error, OffsetSpec};
-use inspect::groups::{Change, ResetFacts, Target, committed};
+use inspect::groups::{OffsetChange, ResetFacts, ResetTarget, committed};
 use inspect::offsets::offsets_at;
 use serde_json::Value;
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
 
-use self::scope::{TopicPart, topic_part};
-use self::target::Place;
+use self::scope::{TopicPartitionSelection, topic_part};
+use self::target::ResetTargetArgs;
 use super::names;
-use crate::context::Context;
-use crate::exit::Exit;
-use crate::failure::{Failure, Result};
-use crate::output::{Format, Report, note, write_stdout};
-use crate::{complete, when};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{CommandReport, OutputFormat, note, write_stdout};
+use crate::{complete, time_spec};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -40,7 +40,7 @@ also accepted: --to-earliest, --to-latest, --to-current, --to-datetime, --by-dur
 /// Reset a group's committed offsets, after a preview and a confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Reset {
+pub(crate) struct GroupResetArgs {
     /// The group ID
     #[arg(value_name = "GROUP", add = ArgValueCompleter::new(complete::groups))]
     group: Option<String>,
@@ -48,7 +48,7 @@ pub(crate) struct Reset {
     #[arg(long = "group", value_name = "GROUP", hide = true)]
     kafkas: Option<String>,
     #[command(flatten)]
-    place: Place,
+    place: ResetTargetArgs,
     /// Reset only these topics or partitions; may be repeated [default: all with committed offsets]
     #[arg(
         long,
@@ -58,7 +58,7 @@ pub(crate) struct Reset {
         conflicts_with = "all_topics",
         add = ArgValueCompleter::new(complete::topics)
     )]
-    topics: Vec<TopicPart>,
+    topics: Vec<TopicPartitionSelection>,
     /// Reset all topics with committed offsets (the default)
     #[arg(long, hide = true)]
     all_topics: bool,
@@ -74,7 +74,7 @@ type Offsets = BTreeMap<TopicPartition, Offset>;
 
 /// The new offset of a partition, for tools that show it and ask in their own way.
 #[derive(Debug, Clone)]
-pub(crate) struct Planned {
+pub(crate) struct PlannedOffset {
     pub(crate) partition: TopicPartition,
     pub(crate) offset: Offset,
     /// Whether a time was asked for after which there are no events, so that it is the log end offset.
@@ -82,19 +82,19 @@ pub(crate) struct Planned {
 }
 
 /// Plans the new offsets, shows them, asks, and commits them.
-pub(crate) async fn run(reset: Reset, context: &Context) -> Result {
+pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Result {
     let group = names::one(reset.group.as_ref(), reset.kafkas.as_ref())?;
     let target = reset.place.target(context.now_ms())?;
     let admin = context.admin().await?;
     let may_be_new =
-        !reset.topics.is_empty() || matches!(target, Target::File(_) | Target::Group(_));
+        !reset.topics.is_empty() || matches!(target, ResetTarget::File(_) | ResetTarget::Group(_));
     let is_new = !is_there_without_members(&admin, &group, may_be_new).await?;
     let (changes, failures) = reset.plan(&admin, &group, &target).await?;
     let is_asked_for = context.is_confirmed || reset.execute;
     if reset.export {
         write_stdout(file::export(&changes).as_bytes())?;
     }
-    let moved: Vec<Change> = changes.iter().filter(|c| c.is_change()).cloned().collect();
+    let moved: Vec<OffsetChange> = changes.iter().filter(|c| c.is_change()).cloned().collect();
     if moved.is_empty() || context.is_dry_run || (reset.export && !is_asked_for) {
         if !reset.export {
             print(&changes, "would change", context)?;
@@ -110,7 +110,7 @@ pub(crate) async fn run(reset: Reset, context: &Context) -> Result {
             "partitions"
         };
         let time = match target {
-            Target::Time(ms) => format!(" to {}", when::display(ms)),
+            ResetTarget::Time(ms) => format!(" to {}", time_spec::display(ms)),
             _ => String::new(),
         };
         context
@@ -155,13 +155,13 @@ async fn is_there_without_members(admin: &Admin, group: &str, may_be_new: bool) 
     }
 }
 
-fn active(group: &GroupDescription) -> Failure {
+fn active(group: &GroupDescription) -> CommandFailure {
     let (name, state) = (&group.group_id, &group.state);
     let members = match group.members.len() {
         1 => "an active member".to_owned(),
         n => format!("{n} active members"),
     };
-    Failure::failed(format!(
+    CommandFailure::failed(format!(
         "group {name} has {members} (state {state}): nothing was changed"
     ))
     .hint(
@@ -172,20 +172,24 @@ fn active(group: &GroupDescription) -> Failure {
     ))
 }
 
-impl Reset {
+impl GroupResetArgs {
     /// The offsets that it would commit.
     ///
     /// # Errors
     /// The offset of a partition is unknown.
-    pub(crate) async fn planned(&self, admin: &Admin, now_ms: TimestampMs) -> Result<Vec<Planned>> {
+    pub(crate) async fn planned(
+        &self,
+        admin: &Admin,
+        now_ms: TimestampMs,
+    ) -> Result<Vec<PlannedOffset>> {
         let group = names::one(self.group.as_ref(), self.kafkas.as_ref())?;
         let target = self.place.target(now_ms)?;
         let (changes, failures) = self.plan(admin, &group, &target).await?;
         if let Some(failure) = failures.into_iter().next() {
             return Err(failure);
         }
-        let is_time = matches!(target, Target::Time(_));
-        let planned = changes.into_iter().map(|change| Planned {
+        let is_time = matches!(target, ResetTarget::Time(_));
+        let planned = changes.into_iter().map(|change| PlannedOffset {
             is_after_all_events: is_time && change.after == change.log.1,
             partition: change.partition,
             offset: change.after,
@@ -197,12 +201,12 @@ impl Reset {
         &self,
         admin: &Admin,
         group: &str,
-        target: &Target,
-    ) -> Result<(Vec<Change>, Vec<Failure>)> {
+        target: &ResetTarget,
+    ) -> Result<(Vec<OffsetChange>, Vec<CommandFailure>)> {
         let before = offsets_of(admin, group).await?;
         let elsewhere = match target {
-            Target::Group(other) => Some(offsets_of(admin, other).await?),
-            Target::File(path) => Some(file::read(path, group)?),
+            ResetTarget::Group(other) => Some(offsets_of(admin, other).await?),
+            ResetTarget::File(path) => Some(file::read(path, group)?),
             _ => None,
         };
         let partitions = match &elsewhere {
@@ -216,7 +220,7 @@ impl Reset {
         let starts = offsets_at(admin, &partitions, OffsetSpec::Earliest).await?;
         let ends = offsets_at(admin, &partitions, OffsetSpec::Latest).await?;
         let by_time = match target {
-            Target::Time(ms) => {
+            ResetTarget::Time(ms) => {
                 Some(offsets_at(admin, &partitions, OffsetSpec::Timestamp(*ms)).await?)
             }
             _ => None,
@@ -232,7 +236,7 @@ impl Reset {
         for partition in &partitions {
             match facts.plan(partition, target) {
                 Ok(change) => changes.push(change),
-                Err(text) => failures.push(Failure::failed(text)),
+                Err(text) => failures.push(CommandFailure::failed(text)),
             }
         }
         Ok((changes, failures))
@@ -260,15 +264,16 @@ async fn offsets_of(admin: &Admin, group: &str) -> Result<Offsets> {
     }
 }
 
-fn nothing_to_go_from(group: &str, target: &Target) -> Failure {
+fn nothing_to_go_from(group: &str, target: &ResetTarget) -> CommandFailure {
     match target {
-        Target::Group(other) => {
-            Failure::failed(format!("group {other} has no offsets")).hint("see `kcli group list`")
+        ResetTarget::Group(other) => {
+            CommandFailure::failed(format!("group {other} has no offsets"))
+                .hint("see `kcli group list`")
         }
-        Target::File(path) => {
-            Failure::failed(format!("{}: no offsets of group {group}", path.display()))
+        ResetTarget::File(path) => {
+            CommandFailure::failed(format!("{}: no offsets of group {group}", path.display()))
         }
-        _ => Failure::failed(format!("group {group} has no offsets yet"))
+        _ => CommandFailure::failed(format!("group {group} has no offsets yet"))
             .hint("specify the topics with --topics TOPIC"),
     }
 }
@@ -277,11 +282,11 @@ fn nothing_to_go_from(group: &str, target: &Target) -> Failure {
 async fn carry_out(
     admin: &Admin,
     group: &str,
-    changes: &[Change],
-    moved: &[Change],
-    mut failures: Vec<Failure>,
+    changes: &[OffsetChange],
+    moved: &[OffsetChange],
+    mut failures: Vec<CommandFailure>,
     is_silent: bool,
-    context: &Context,
+    context: &CommandContext,
 ) -> Result {
     let orders: Vec<_> = moved
         .iter()
@@ -303,13 +308,13 @@ async fn carry_out(
 
 /// Refuses the reset if the committed offsets have changed since the plan was shown: a consumer may have joined, read
 /// and left.
-fn refuse_if_moved(now: &Offsets, shown: &[Change], group: &str) -> Result {
-    let now_at = |change: &Change| now.get(&change.partition).copied();
+fn refuse_if_moved(now: &Offsets, shown: &[OffsetChange], group: &str) -> Result {
+    let now_at = |change: &OffsetChange| now.get(&change.partition).copied();
     let Some(change) = shown.iter().find(|change| now_at(change) != change.before) else {
         return Ok(());
     };
     let at = |offset: Option<Offset>| offset.map_or("nothing".to_owned(), |at| at.to_string());
-    Err(Failure::failed(format!(
+    Err(CommandFailure::failed(format!(
         "group {group} has committed offset {} of {} in the meantime, instead of {}: nothing was \
          changed",
         at(now_at(change)),
@@ -319,9 +324,9 @@ fn refuse_if_moved(now: &Offsets, shown: &[Change], group: &str) -> Result {
     .hint("run the command again to see the group's current offsets"))
 }
 
-fn refused(group: &str, error: Error) -> Failure {
+fn refused(group: &str, error: Error) -> CommandFailure {
     let has_members = error.code() == Some(ErrorCode::UnknownMemberId);
-    let failure = Failure::from(error);
+    let failure = CommandFailure::from(error);
     match has_members {
         true => failure.hint(format!(
             "a member joined {group} in the meantime: stop it and try again"
@@ -331,25 +336,25 @@ fn refused(group: &str, error: Error) -> Failure {
 }
 
 /// Prints the plan to standard error, before the question.
-fn show(changes: &[Change], context: &Context) -> Result {
+fn show(changes: &[OffsetChange], context: &CommandContext) -> Result {
     let mut output = context.output.clone();
-    output.format = Format::Table;
+    output.format = OutputFormat::Table;
     note(plan::table(changes).text(&output)?.trim_end());
     Ok(())
 }
 
-fn print(changes: &[Change], result: &str, context: &Context) -> Result {
-    let one = |change: &Change| match change.is_change() {
+fn print(changes: &[OffsetChange], result: &str, context: &CommandContext) -> Result {
+    let one = |change: &OffsetChange| match change.is_change() {
         true => plan::json(change, result),
         false => plan::json(change, "no change"),
     };
     let json: Vec<Value> = changes.iter().map(one).collect();
     context
         .output
-        .print(&Report::new(&json, plan::table(changes)))
+        .print(&CommandReport::new(&json, plan::table(changes)))
 }
 
-fn finish(failures: &[Failure]) -> Result {
+fn finish(failures: &[CommandFailure]) -> Result {
     for failure in failures {
         note(&format!("error: {failure}"));
         failure
@@ -359,7 +364,7 @@ fn finish(failures: &[Failure]) -> Result {
     }
     match failures.is_empty() {
         true => Ok(()),
-        false => Err(Failure::reported(Exit::Failed)),
+        false => Err(CommandFailure::reported(ExitReason::Failed)),
     }
 }
 
@@ -370,7 +375,7 @@ mod tests {
     #[test]
     fn a_group_that_has_read_on_since_it_was_shown_is_left_alone() {
         let partition = TopicPartition::new("t", 0);
-        let shown = |before| Change {
+        let shown = |before| OffsetChange {
             partition: partition.clone(),
             before,
             after: 0,

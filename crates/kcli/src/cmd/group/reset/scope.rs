@@ -10,14 +10,14 @@ use crate::topics;
 
 /// A topic, or some of its partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct TopicPart {
+pub(crate) struct TopicPartitionSelection {
     pub(crate) topic: String,
     /// `None` for all.
     pub(crate) partitions: Option<Vec<i32>>,
 }
 
 /// Reads `TOPIC` or `TOPIC:0,1`.
-pub(crate) fn topic_part(text: &str) -> Result<TopicPart, String> {
+pub(crate) fn topic_part(text: &str) -> Result<TopicPartitionSelection, String> {
     let (topic, indexes) = match text.split_once(':') {
         Some((topic, indexes)) => (topic, Some(indexes)),
         None => (text, None),
@@ -30,13 +30,13 @@ pub(crate) fn topic_part(text: &str) -> Result<TopicPart, String> {
         parsed.ok_or_else(|| format!("{index:?} is not a partition number: expected TOPIC:0,1"))
     };
     let partitions = indexes.map(|all| all.split(',').map(number).collect());
-    Ok(TopicPart {
+    Ok(TopicPartitionSelection {
         topic: topic.to_owned(),
         partitions: partitions.transpose()?,
     })
 }
 
-impl TopicPart {
+impl TopicPartitionSelection {
     /// Whether it includes a partition.
     pub(super) fn contains(&self, key: &TopicPartition) -> bool {
         let is_meant = |indexes: &Vec<i32>| indexes.contains(&key.partition);
@@ -50,7 +50,7 @@ impl TopicPart {
 /// One of them does not exist.
 pub(super) async fn partitions(
     admin: &Admin,
-    parts: &[TopicPart],
+    parts: &[TopicPartitionSelection],
 ) -> Result<BTreeSet<TopicPartition>> {
     let mut all = BTreeSet::new();
     for part in parts {

@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use inspect::groups::Target;
+use inspect::groups::ResetTarget;
 use types::TimestampMs;
 
-use crate::failure::{Failure, Result};
-use crate::when;
+use crate::failure::{CommandFailure, Result};
+use crate::time_spec;
 
 /// The options for the new position, of which one is needed. All but the first are Kafka's.
 #[derive(Debug, Args)]
 #[group(multiple = false)]
-pub(super) struct Place {
+pub(super) struct ResetTargetArgs {
     #[arg(
         long,
         value_name = "PLACE",
@@ -38,36 +38,36 @@ pub(super) struct Place {
     from_file: Option<PathBuf>,
 }
 
-impl Place {
+impl ResetTargetArgs {
     /// The position, from whichever option was given.
-    pub(super) fn target(&self, now_ms: TimestampMs) -> Result<Target> {
+    pub(super) fn target(&self, now_ms: TimestampMs) -> Result<ResetTarget> {
         let read = match &self.to {
-            Some(text) => Target::parse(text, now_ms),
+            Some(text) => ResetTarget::parse(text, now_ms),
             None => self.kafkas(now_ms),
         };
-        read.map_err(Failure::usage)
+        read.map_err(CommandFailure::usage)
     }
 
-    fn kafkas(&self, now_ms: TimestampMs) -> Result<Target, String> {
+    fn kafkas(&self, now_ms: TimestampMs) -> Result<ResetTarget, String> {
         let simple = [
-            (self.to_earliest, Target::Start),
-            (self.to_latest, Target::End),
-            (self.to_current, Target::Current),
+            (self.to_earliest, ResetTarget::Start),
+            (self.to_latest, ResetTarget::End),
+            (self.to_current, ResetTarget::Current),
         ];
         if let Some((_, target)) = simple.into_iter().find(|(is_set, _)| *is_set) {
             return Ok(target);
         }
         if let Some(text) = &self.to_datetime {
-            return when::parse(&in_utc(text), now_ms).map(Target::Time);
+            return time_spec::parse(&in_utc(text), now_ms).map(ResetTarget::Time);
         }
         if let Some(text) = &self.by_duration {
-            return when::parse(&format!("-{text}"), now_ms).map(Target::Time);
+            return time_spec::parse(&format!("-{text}"), now_ms).map(ResetTarget::Time);
         }
         if let Some(path) = &self.from_file {
-            return Ok(Target::File(path.clone()));
+            return Ok(ResetTarget::File(path.clone()));
         }
-        let shift = self.shift_by.map(Target::Shift);
-        let offset = self.to_offset.map(Target::Offset);
+        let shift = self.shift_by.map(ResetTarget::Shift);
+        let offset = self.to_offset.map(ResetTarget::Offset);
         shift.or(offset).ok_or_else(|| {
             "no target offset specified: add --to start, end, @TIME, +N, -N, N, group:OTHER or \
              file:FILE"
@@ -99,8 +99,8 @@ mod tests {
             ("2023-11-14T23:13:20+01:00", "2023-11-14T23:13:20+01:00"),
         ] {
             assert_eq!(in_utc(text), read);
-            assert_eq!(when::parse(&in_utc(text), NOW), Ok(NOW));
+            assert_eq!(time_spec::parse(&in_utc(text), NOW), Ok(NOW));
         }
-        assert_eq!(when::parse("-PT1H30M", NOW), Ok(NOW - 90 * 60_000));
+        assert_eq!(time_spec::parse("-PT1H30M", NOW), Ok(NOW - 90 * 60_000));
     }
 }

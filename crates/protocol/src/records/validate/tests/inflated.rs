@@ -14,9 +14,11 @@ fn a_decompression_bomb_is_refused_if_its_records_are_checked() {
     rules.is_compacted = true;
     assert_eq!(
         validate_for_append(&bomb, &rules),
-        Err(Invalid::Records(BatchError::DecompressedTooLarge {
-            limit_bytes: 1 << 20
-        }))
+        Err(BatchValidationError::Records(
+            BatchError::DecompressedTooLarge {
+                limit_bytes: 1 << 20
+            }
+        ))
     );
 }
 
@@ -40,11 +42,13 @@ fn large_batches_may_exceed_the_limit_unless_the_topic_is_compacted() {
         builder.build().unwrap().bytes
     };
     let mut rules = rules();
-    let too_large = |records: &Bytes, rules: &Rules| {
+    let too_large = |records: &Bytes, rules: &BatchValidationRules| {
         let result = validate_for_append(records, rules);
         matches!(
             result,
-            Err(Invalid::Records(BatchError::DecompressedTooLarge { .. }))
+            Err(BatchValidationError::Records(
+                BatchError::DecompressedTooLarge { .. }
+            ))
         )
     };
     rules.compression = TopicCompression::Fixed(Compression::Lz4);
@@ -77,7 +81,7 @@ fn a_record_of_a_compressed_batch_is_no_larger_than_the_topic_allows() {
             Compression::None => assert!(result.is_ok(), "max.message.bytes limits it"),
             _ => assert_eq!(
                 result,
-                Err(Invalid::RecordTooLarge {
+                Err(BatchValidationError::RecordTooLarge {
                     size_bytes,
                     max_bytes
                 })
@@ -97,5 +101,8 @@ fn a_large_record_is_found_where_the_records_do_not_fit_memory() {
     assert!(validate_for_append(&batch, &rules).is_ok());
     rules.record_bytes_max = 16 << 20;
     let result = validate_for_append(&batch, &rules);
-    assert!(matches!(result, Err(Invalid::RecordTooLarge { .. })));
+    assert!(matches!(
+        result,
+        Err(BatchValidationError::RecordTooLarge { .. })
+    ));
 }

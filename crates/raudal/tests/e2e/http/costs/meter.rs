@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::process::Stdio;
 use std::time::Duration;
 
-use net::client::{Connection, Options};
+use net::client::{ClientConnection, ClientConnectionOptions};
 use protocol::Request;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use serde_json::Value;
@@ -142,8 +142,12 @@ impl CostMeter {
             .expect(label)
     }
 
-    async fn connect(&self) -> Connection {
-        let connecting = Connection::connect("localhost", self.server.port(), Options::default());
+    async fn connect(&self) -> ClientConnection {
+        let connecting = ClientConnection::connect(
+            "localhost",
+            self.server.port(),
+            ClientConnectionOptions::default(),
+        );
         connecting.await.expect("a connection")
     }
 
@@ -190,7 +194,7 @@ impl CostMeter {
 
 /// Sends cheap requests to the Kafka listener, and to the HTTP port if there is one, at least once and until `done`.
 async fn longest_wait(
-    connection: Connection,
+    connection: ClientConnection,
     probe: Option<(Http, &'static str)>,
     done: CancellationToken,
 ) -> Duration {

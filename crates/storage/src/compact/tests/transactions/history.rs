@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use proptest::prelude::*;
 
 use super::*;
-use crate::disk::fault::Op;
+use crate::disk::fault::DiskOperation;
 
 #[derive(Debug, Clone)]
 enum Step {
@@ -20,7 +20,7 @@ enum Step {
     /// Cuts so many offsets, but none that was replicated.
     Truncate(i64),
     /// With a checkpoint of the high watermark that lags by so much.
-    Restart(Shutdown, u64, i64),
+    Restart(LastShutdown, u64, i64),
     /// Removes a file of the index while the log is in use.
     Lose(usize),
     /// One write of the next step, so many from now, finds the disk full.
@@ -31,7 +31,11 @@ enum Step {
 
 fn step() -> impl Strategy<Value = Step> {
     let outcome = prop::sample::select(vec![Outcome::Abort, Outcome::Commit]);
-    let shutdown = vec![Shutdown::Clean, Shutdown::Killed, Shutdown::PowerLoss];
+    let shutdown = vec![
+        LastShutdown::Clean,
+        LastShutdown::Killed,
+        LastShutdown::PowerLoss,
+    ];
     let restart = (prop::sample::select(shutdown), any::<u64>(), 0..6i64);
     prop_oneof![
         14 => (0..4i64, prop::char::range('a', 'd')).prop_map(|(id, key)| Step::Write(id, key)),
@@ -75,8 +79,10 @@ impl World {
     fn run(&mut self, step: &Step) {
         let is_restart = matches!(step, Step::Restart(..));
         if let Some(skip) = self.fails_in.take().filter(|_| !is_restart) {
-            let full = Fault::Error(ErrorKind::StorageFull);
-            self.bench.disk.plan(Some(Op::Write), skip, 1, full);
+            let full = DiskFault::Error(ErrorKind::StorageFull);
+            self.bench
+                .disk
+                .plan(Some(DiskOperation::Write), skip, 1, full);
         }
         match *step {
             Step::Write(id, key) => self.append(Written::Record(id, key)),
@@ -93,7 +99,7 @@ impl World {
                 drop(self.bench.log.lock().truncate_to(offset));
             }
             Step::Restart(shutdown, seed, lag) => {
-                if shutdown == Shutdown::PowerLoss {
+                if shutdown == LastShutdown::PowerLoss {
                     self.bench.disk.crash(Some(seed));
                 }
                 self.bench.reopen(shutdown);
@@ -147,7 +153,7 @@ impl World {
     /// Takes over what the log has lost, as a broker does.
     fn settle(&mut self) {
         if self.bench.log.lock().is_offline() {
-            self.bench.reopen(Shutdown::Killed);
+            self.bench.reopen(LastShutdown::Killed);
         }
         let mut log = self.bench.log.lock();
         let (start, end) = (log.log_start_offset(), log.log_end_offset());

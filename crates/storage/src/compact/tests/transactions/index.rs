@@ -1,7 +1,7 @@
 //! The index of aborted transactions: what it costs, and what happens when its files are not what they should be.
 
 use super::*;
-use crate::disk::fault::Op;
+use crate::disk::fault::DiskOperation;
 
 /// A log with one large segment at a time.
 fn roomy() -> Bench {
@@ -46,7 +46,7 @@ fn a_log_without_transactions_has_none_of_these_files_and_is_never_scanned() {
     let mut bench = roomy();
     bench.produce_as(1, 0, "a1");
     bench.seal();
-    bench.reopen(Shutdown::Clean);
+    bench.reopen(LastShutdown::Clean);
     let reader = bench.log.lock().reader();
     let read = reader.read(0, 1000, 1, true).unwrap();
     assert_eq!(reader.try_aborted_cached(&read).unwrap(), []);
@@ -67,9 +67,13 @@ fn an_abort_makes_no_more_calls_to_the_disk_than_a_commit() {
 
 #[test]
 fn a_sound_index_is_believed_after_any_kind_of_stop() {
-    for shutdown in [Shutdown::Clean, Shutdown::Killed, Shutdown::PowerLoss] {
+    for shutdown in [
+        LastShutdown::Clean,
+        LastShutdown::Killed,
+        LastShutdown::PowerLoss,
+    ] {
         let mut bench = with_aborts();
-        if shutdown == Shutdown::PowerLoss {
+        if shutdown == LastShutdown::PowerLoss {
             bench.log.lock().flush().unwrap();
             bench.disk.crash(None);
         }
@@ -105,9 +109,9 @@ fn files_that_are_lost_short_or_damaged_are_made_anew() {
                 }
             }
             // The doubt outlives a start in which nothing is read.
-            bench.reopen(Shutdown::Killed);
+            bench.reopen(LastShutdown::Killed);
             bench.produce("d1");
-            bench.reopen(Shutdown::Clean);
+            bench.reopen(LastShutdown::Clean);
             let expected = format!("{COMMITTED} d1@20");
             assert_eq!(bench.committed(), expected, "{i} {file}");
             assert_eq!(bench.indexed(), MARKERS, "{i} {file}");
@@ -125,10 +129,10 @@ fn markers_that_were_copied_without_an_index_are_found_even_after_their_producer
             bench.disk.remove(&path).unwrap();
         }
         bench.config.compact = true;
-        bench.reopen(Shutdown::Killed);
+        bench.reopen(LastShutdown::Killed);
         // A new transaction does not make the old records trusted.
         bench.abort(3, "e1");
-        bench.reopen(Shutdown::Clean);
+        bench.reopen(LastShutdown::Clean);
         if is_compacted {
             bench.clean();
         }
@@ -140,15 +144,17 @@ fn markers_that_were_copied_without_an_index_are_found_even_after_their_producer
 #[test]
 fn entries_wait_in_memory_while_the_disk_is_full() {
     let mut bench = with_aborts();
-    let full = Fault::Error(std::io::ErrorKind::StorageFull);
-    bench.disk.plan(Some(Op::Write), 0, u64::MAX, full);
+    let full = DiskFault::Error(std::io::ErrorKind::StorageFull);
+    bench
+        .disk
+        .plan(Some(DiskOperation::Write), 0, u64::MAX, full);
     bench.log.lock().flush().unwrap();
     assert_eq!(bench.indexed(), MARKERS[..4]);
     assert_eq!(bench.committed(), COMMITTED);
-    bench.reopen(Shutdown::Clean);
+    bench.reopen(LastShutdown::Clean);
     assert_eq!(bench.committed(), COMMITTED);
     bench.disk.heal();
-    bench.reopen(Shutdown::Clean);
+    bench.reopen(LastShutdown::Clean);
     assert_eq!(bench.committed(), COMMITTED);
     assert_eq!(bench.indexed(), MARKERS);
 }
@@ -202,7 +208,7 @@ fn a_truncation_cuts_the_index_and_opens_transactions_again() {
             assert_eq!(short(&consume(&bench.log, 0, end, 50_000)), expected);
             let count = usize::try_from(end / 2).unwrap().min(2000);
             assert_eq!(bench.indexed().len(), count, "{end}");
-            bench.reopen(Shutdown::Clean);
+            bench.reopen(LastShutdown::Clean);
         }
     }
 }
@@ -215,7 +221,7 @@ fn a_marker_between_the_high_watermark_and_the_snapshot_still_holds_consumers_ba
     bench.seal();
     bench.produce("c1");
     bench.end(1, Outcome::Commit);
-    bench.reopen(Shutdown::Clean);
+    bench.reopen(LastShutdown::Clean);
     let mut log = bench.log.lock();
     log.recall_markers(3);
     assert_eq!([3, 4].map(|it| log.last_stable_offset(it)), [1, 4]);
@@ -238,7 +244,7 @@ fn deleting_records_ends_no_transaction_and_keeps_the_aborts_of_those_that_stay(
     }
     bench.end(1, Outcome::Abort);
     assert_eq!(bench.committed(), "c1@5");
-    bench.reopen(Shutdown::Clean);
+    bench.reopen(LastShutdown::Clean);
     assert_eq!(
         (bench.committed(), bench.indexed()),
         ("c1@5".into(), vec![6])
@@ -249,7 +255,7 @@ fn deleting_records_ends_no_transaction_and_keeps_the_aborts_of_those_that_stay(
 fn new_transactions_behind_old_plain_records_need_no_scan() {
     let mut bench = roomy();
     bench.produce("a1");
-    bench.reopen(Shutdown::Clean);
+    bench.reopen(LastShutdown::Clean);
     bench.abort(1, "b1");
     let reader = bench.log.lock().reader();
     let read = reader.read(0, 1000, 3, true).unwrap();
@@ -260,9 +266,9 @@ fn new_transactions_behind_old_plain_records_need_no_scan() {
 fn a_stop_on_a_full_disk_casts_no_doubt_on_what_was_vouched_for() {
     for written_count in 0..6 {
         let mut bench = with_aborts();
-        let full = Fault::Error(std::io::ErrorKind::StorageFull);
-        (bench.disk).plan(Some(Op::Write), written_count, u64::MAX, full);
-        bench.reopen(Shutdown::Clean);
+        let full = DiskFault::Error(std::io::ErrorKind::StorageFull);
+        (bench.disk).plan(Some(DiskOperation::Write), written_count, u64::MAX, full);
+        bench.reopen(LastShutdown::Clean);
         let reader = bench.log.lock().reader();
         let read = reader.read(0, 1 << 20, 20, true).unwrap();
         assert_eq!(reader.try_aborted_cached(&read).unwrap().len(), 3);
@@ -280,10 +286,10 @@ fn nothing_is_compacted_while_a_segment_is_missing_that_may_have_an_abort() {
     let path = &bench.paths("00000000000000000002.log")[0];
     let bytes = bench.disk.contents(path).unwrap();
     bench.disk.remove(path).unwrap();
-    assert!(!crate::take_stock(&bench.log));
+    assert!(!crate::verify_segment_files(&bench.log));
     assert_eq!(bench.try_clean().unwrap(), None);
     bench.disk.replace(path, &bytes, true).unwrap();
-    bench.reopen(Shutdown::Killed);
+    bench.reopen(LastShutdown::Killed);
     bench.clean();
     assert_eq!(bench.committed(), "k1@0");
 }
@@ -303,7 +309,7 @@ fn a_damaged_marker_is_reported_instead_of_replayed() {
     bench.disk.overwrite(path, &bytes);
     let end = bench.log.lock().recovery_point();
     let (disk, clock, config) = (&bench.disk, &bench.clock, &bench.config);
-    let opened = open(disk, clock, config, end, Shutdown::Killed);
+    let opened = open(disk, clock, config, end, LastShutdown::Killed);
     assert!(matches!(opened, Err(Error::Corrupt { offset: 1, .. })));
 }
 
@@ -318,7 +324,7 @@ fn an_abort_without_a_coordinator_epoch_is_found_after_a_kill() {
     let batch = marker.to_batch(ProducerId(1), ProducerEpoch(0), NOW_MS);
     let batch = ValidatedBatch::new(&batch.unwrap().bytes).unwrap();
     bench.log.lock().append_as_leader(&[batch], EPOCH).unwrap();
-    bench.reopen(Shutdown::Killed);
+    bench.reopen(LastShutdown::Killed);
     assert_eq!(bench.committed(), "");
 }
 
@@ -339,7 +345,7 @@ fn a_segment_that_swallowed_another_without_its_index_is_doubted() {
     for path in bench.paths("known-segments") {
         bench.disk.remove(&path).unwrap();
     }
-    bench.reopen(Shutdown::Killed);
+    bench.reopen(LastShutdown::Killed);
     assert_eq!(bench.committed(), "");
 }
 
@@ -350,7 +356,7 @@ fn a_scan_that_has_failed_is_not_repeated_for_a_minute() {
     bench.disk.remove(&bench.paths("known-aborts")[0]).unwrap();
     let path = &bench.paths(".log")[1];
     let sound = bench.disk.contents(path).unwrap();
-    bench.reopen(Shutdown::Killed);
+    bench.reopen(LastShutdown::Killed);
     let mut damaged = sound.clone();
     damaged[16] = 9;
     bench.disk.overwrite(path, &damaged);

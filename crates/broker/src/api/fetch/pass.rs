@@ -1,0 +1,415 @@
+//! One look at all partitions of a fetch, in the order of its plan.
+
+use std::sync::Arc;
+
+use protocol::messages::fetch::{
+    AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData,
+};
+use protocol::{ApiKey, RecordSet, Str};
+use security::acl::{Operation, ResourceKind};
+use storage::{LogReader, ReadError};
+use tracing::warn;
+use types::{ErrorCode, LeaderEpoch, NodeId, Offset};
+
+use super::nearest;
+use super::read::{FetchReadMode, FetchReadParams};
+use crate::access::ClientIdentity;
+use crate::api::leader_hints::ResponseLeaderHints;
+use crate::api::lookup::{self, TopicRef};
+use crate::api::view::ListenerMetadataView;
+use crate::fetch_session::{FetchPartitionParams, FetchTopicKey};
+use crate::partition::{Partition, PartitionReadView};
+use crate::state::BrokerState;
+
+/// Since which version an answer may name the leader.
+const FIRST_VERSION_WITH_LEADER: i16 = 12;
+/// Since which version clients know what a failed disk is.
+const FIRST_VERSION_WITH_STORAGE_ERROR: i16 = 6;
+const UNKNOWN_OFFSET: Offset = -1;
+/// A log that changes under a reader is looked at again, so many times in all. Compaction changes one now
+/// and then.
+const LOOKS_MAX: usize = 3;
+
+/// What a request asks of all its partitions.
+#[derive(Clone, Debug)]
+pub(super) struct FetchParams {
+    pub(super) version: i16,
+    /// `read_committed`.
+    pub(super) is_committed_only: bool,
+    /// Soft bound on the bytes of the response.
+    pub(super) max_bytes: usize,
+    /// From any replica, not from the leader alone.
+    pub(super) may_follow: bool,
+    /// Where the consumer stands, if the nearest replica is to be found for it.
+    pub(super) rack: Option<Str>,
+    /// Who asks, if there is an authorizer.
+    pub(super) identity: Option<ClientIdentity>,
+}
+
+/// Something was not in memory: look again where waiting is allowed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct PageCacheMiss;
+
+/// A partition as the round saw it, so that a wait can begin where the round left off.
+#[derive(Clone, Debug)]
+pub(super) struct FetchPartitionStatus {
+    pub(super) partition: Arc<Partition>,
+    pub(super) leader_epoch: LeaderEpoch,
+    /// End (exclusive) of what the reader may see.
+    pub(super) up_to: Offset,
+    pub(super) is_leader: bool,
+    /// More can be read than the limits, or the end of a segment, let it return.
+    pub(super) has_more: bool,
+    pub(super) record_bytes: usize,
+}
+
+/// What a round found.
+#[derive(Debug, Default)]
+pub(super) struct FetchPass {
+    /// One for each interest of the plan, in its order.
+    pub(super) answers: Vec<PartitionData>,
+    pub(super) seen: Vec<FetchPartitionStatus>,
+    pub(super) record_bytes: usize,
+    /// Must be answered at once: an error, a diverging epoch, a better replica, or a backlog, which does
+    /// not become more by waiting. Kafka waits if a backlog in the newest segment is held back by the
+    /// partition's limit alone.
+    pub(super) is_urgent: bool,
+    /// There is more to read, and the budget for responses has allowed less than the request.
+    pub(super) is_cut_short: bool,
+}
+
+impl FetchPass {
+    /// Looks at every interest once. Those marked in `led` must be led here.
+    ///
+    /// # Errors
+    /// [`PageCacheMiss`], with [`FetchReadMode::Cached`] alone.
+    pub(super) fn run(
+        state: &BrokerState,
+        hints: &mut ResponseLeaderHints<'_>,
+        interests: &[FetchPartitionParams],
+        led: &[bool],
+        terms: &FetchParams,
+        reading: FetchReadMode,
+    ) -> Result<Self, PageCacheMiss> {
+        let mut round = Self {
+            answers: Vec::with_capacity(interests.len()),
+            seen: Vec::with_capacity(interests.len()),
+            ..Self::default()
+        };
+        let look = Look {
+            state,
+            view: hints.view(),
+            terms,
+            reading,
+            max_bytes: terms.max_bytes.min(state.response_budget.allowed_bytes()),
+        };
+        for (i, interest) in interests.iter().enumerate() {
+            let must_lead = !terms.may_follow || led.get(i).is_some_and(|led| *led);
+            round.visit(look, hints, interest, must_lead)?;
+        }
+        round.is_cut_short =
+            look.max_bytes < terms.max_bytes && round.seen.iter().any(|seen| seen.has_more);
+        Ok(round)
+    }
+
+    fn visit(
+        &mut self,
+        look: Look<'_>,
+        hints: &mut ResponseLeaderHints<'_>,
+        interest: &FetchPartitionParams,
+        must_lead: bool,
+    ) -> Result<(), PageCacheMiss> {
+        let max_bytes = look.max_bytes.saturating_sub(self.record_bytes);
+        let is_first = self.record_bytes == 0;
+        let mut looks_left = LOOKS_MAX;
+        let mut answer = loop {
+            looks_left -= 1;
+            match look.at(interest, must_lead, max_bytes, is_first) {
+                Ok((answer, seen)) => {
+                    self.is_urgent |= seen.has_more;
+                    self.seen.push(seen);
+                    break answer;
+                }
+                Err(Refusal::Cold) => return Err(PageCacheMiss),
+                Err(Refusal::Changed) if looks_left > 0 => {}
+                Err(Refusal::Changed) => {
+                    let code = ErrorCode::NotLeaderOrFollower;
+                    break failed(look.terms, hints, interest, code);
+                }
+                Err(Refusal::Code(code)) => break failed(look.terms, hints, interest, code),
+            }
+        };
+        answer.partition_index = interest.partition;
+        self.record_bytes += answer.records.as_ref().map_or(0, RecordSet::len);
+        self.is_urgent |= answer.error_code != 0
+            || answer.diverging_epoch.epoch >= 0
+            || answer.preferred_read_replica >= 0;
+        self.answers.push(answer);
+        Ok(())
+    }
+}
+
+enum Refusal {
+    Cold,
+    /// The log was compacted, truncated or deleted under the reader.
+    Changed,
+    Code(ErrorCode),
+}
+
+impl From<ErrorCode> for Refusal {
+    fn from(code: ErrorCode) -> Self {
+        Self::Code(code)
+    }
+}
+
+/// What a look at one partition needs besides the interest.
+#[derive(Clone, Copy)]
+struct Look<'a> {
+    state: &'a BrokerState,
+    view: ListenerMetadataView<'a>,
+    terms: &'a FetchParams,
+    reading: FetchReadMode,
+    /// Soft bound on the bytes of the round: what the request allows, and the broker's budget now.
+    max_bytes: usize,
+}
+
+impl Look<'_> {
+    fn at(
+        self,
+        interest: &FetchPartitionParams,
+        must_lead: bool,
+        max_bytes: usize,
+        is_first: bool,
+    ) -> Result<(PartitionData, FetchPartitionStatus), Refusal> {
+        let topic = topic_ref(&interest.topic);
+        self.check_access(topic)?;
+        let partition = lookup::find(self.state, self.view.image, topic, interest.partition)?;
+        let current = interest.current_leader_epoch;
+        let readable = if must_lead {
+            partition.readable(current)
+        } else {
+            partition.readable_anywhere(current)
+        };
+        let readable = readable.map_err(lookup::code_of)?;
+        let mut seen = FetchPartitionStatus {
+            leader_epoch: readable.leader_epoch,
+            up_to: self.up_to(&readable),
+            is_leader: readable.is_leader,
+            has_more: false,
+            record_bytes: 0,
+            partition,
+        };
+        let mut answer = PartitionData {
+            high_watermark: readable.high_watermark,
+            last_stable_offset: readable.last_stable_offset,
+            log_start_offset: readable.log_start_offset,
+            aborted_transactions: None,
+            records: Some(RecordSet::new()),
+            preferred_read_replica: -1,
+            ..PartitionData::default()
+        };
+        if let Some(replica) = self.nearest(interest, &seen.partition, &readable) {
+            answer.preferred_read_replica = replica.0;
+            return Ok((answer, seen));
+        }
+        if let Some(diverging) = self.diverging(interest, &seen.partition)? {
+            answer.diverging_epoch = diverging;
+            return Ok((answer, seen));
+        }
+        self.check_range(interest.fetch_offset, &readable)?;
+        let partition_bytes = usize::try_from(interest.max_bytes).unwrap_or(0);
+        let read = FetchReadParams {
+            offset: interest.fetch_offset,
+            max_bytes: max_bytes.min(partition_bytes),
+            up_to: seen.up_to,
+            is_first,
+            is_committed_only: self.terms.is_committed_only,
+        };
+        let (records, next_offset, aborted) = self.read(&readable.reader, read, &seen.partition)?;
+        answer.aborted_transactions = read.is_committed_only.then_some(aborted);
+        // What does not fit behind other partitions' records comes first the next time.
+        seen.has_more = next_offset < read.up_to && (!records.is_empty() || !read.is_first);
+        seen.record_bytes = records.len();
+        answer.records = Some(records);
+        Ok((answer, seen))
+    }
+
+    /// Whether the consumer may read the topic.
+    fn check_access(&self, topic: TopicRef<'_>) -> Result<(), ErrorCode> {
+        let Some(identity) = &self.terms.identity else {
+            return Ok(());
+        };
+        let image = self.view.image;
+        let name = match topic {
+            TopicRef::Name(name) => name,
+            TopicRef::Id(_) => topic.image(image).ok_or(ErrorCode::UnknownTopicId)?.name(),
+        };
+        let wanted = (Operation::Read, ResourceKind::Topic, name);
+        if identity
+            .guard(self.state, image)
+            .authorize(wanted.0, wanted.1, name)
+        {
+            return Ok(());
+        }
+        let now = self.state.clock.monotonic();
+        self.state
+            .audit
+            .denied(now, identity.named(), ApiKey::Fetch, wanted);
+        Err(ErrorCode::TopicAuthorizationFailed)
+    }
+
+    /// Where the consumer should go instead.
+    fn nearest(
+        self,
+        interest: &FetchPartitionParams,
+        partition: &Partition,
+        readable: &PartitionReadView,
+    ) -> Option<NodeId> {
+        let rack = self.terms.rack.as_deref()?;
+        let (leader, offset) = (self.state.node_id(), interest.fetch_offset);
+        nearest::replica(self.view, partition, readable, leader, rack, offset)
+    }
+
+    /// End (exclusive) of what this reader may see.
+    fn up_to(self, readable: &PartitionReadView) -> Offset {
+        if self.terms.is_committed_only {
+            readable.last_stable_offset
+        } else {
+            readable.high_watermark
+        }
+    }
+
+    /// Where the reader's history leaves ours, if it does (KIP-595).
+    fn diverging(
+        self,
+        interest: &FetchPartitionParams,
+        partition: &Partition,
+    ) -> Result<Option<EpochEndOffset>, ErrorCode> {
+        if !interest.last_fetched_epoch.is_known() {
+            return Ok(None);
+        }
+        let ours = partition
+            .epoch_end(interest.current_leader_epoch, interest.last_fetched_epoch)
+            .map_err(lookup::code_of)?;
+        if !ours.leader_epoch.is_known() || ours.end_offset < 0 {
+            return Err(self.out_of_range());
+        }
+        if interest.fetch_offset < partition.log_start_offset() {
+            return Err(self.out_of_range());
+        }
+        let is_diverging = ours.leader_epoch < interest.last_fetched_epoch
+            || ours.end_offset < interest.fetch_offset;
+        Ok(is_diverging.then_some(EpochEndOffset {
+            epoch: ours.leader_epoch.0,
+            end_offset: ours.end_offset,
+        }))
+    }
+
+    fn check_range(self, offset: Offset, readable: &PartitionReadView) -> Result<(), ErrorCode> {
+        if (readable.log_start_offset..=readable.log_end_offset).contains(&offset) {
+            return Ok(());
+        }
+        let is_ahead = offset > readable.log_end_offset;
+        Err(match is_ahead && !readable.is_leader {
+            // The leader may well have it: the consumer must not reset its position, but ask there.
+            true => ErrorCode::OffsetNotAvailable,
+            false => self.out_of_range(),
+        })
+    }
+
+    /// At this answer a consumer gives its position up. One who may have been deposed without hearing of
+    /// it, as after a long pause, sends the consumer to look for the leader instead.
+    fn out_of_range(self) -> ErrorCode {
+        match self
+            .state
+            .lease
+            .is_valid(&*self.state.clock, &self.state.metadata_cache)
+        {
+            true => ErrorCode::OffsetOutOfRange,
+            false => ErrorCode::NotLeaderOrFollower,
+        }
+    }
+
+    /// The records, where to go on reading, and the aborted transactions among them if the reader asks for those.
+    fn read(
+        self,
+        reader: &LogReader,
+        read: FetchReadParams,
+        partition: &Partition,
+    ) -> Result<(RecordSet, Offset, Vec<AbortedTransaction>), Refusal> {
+        if read.offset >= read.up_to || (read.max_bytes == 0 && !read.is_first) {
+            return Ok((RecordSet::new(), read.offset, Vec::new()));
+        }
+        match read.run(reader, partition, self.reading) {
+            Ok((result, aborted)) => {
+                let records = self.state.response_budget.charge(result.bytes);
+                Ok((records, result.next_offset, aborted))
+            }
+            Err(ReadError::WouldBlock) => Err(Refusal::Cold),
+            Err(ReadError::OffsetOutOfRange { .. }) => Err(self.out_of_range().into()),
+            Err(ReadError::Changed) => Err(Refusal::Changed),
+            Err(ReadError::Storage(error)) => {
+                warn!(partition = %partition.topic_partition(), %error, "records cannot be read");
+                partition.traffic().on_failed_fetch();
+                Err(match error {
+                    // Clients tell their user of it, instead of asking again for ever.
+                    storage::Error::Corrupt { .. } => ErrorCode::CorruptMessage.into(),
+                    _ => ErrorCode::KafkaStorageError.into(),
+                })
+            }
+        }
+    }
+}
+
+pub(super) fn topic_ref(topic: &FetchTopicKey) -> TopicRef<'_> {
+    match topic {
+        FetchTopicKey::Name(name) => TopicRef::Name(name),
+        FetchTopicKey::Id(id) => TopicRef::Id(*id),
+    }
+}
+
+fn failed(
+    terms: &FetchParams,
+    hints: &mut ResponseLeaderHints<'_>,
+    interest: &FetchPartitionParams,
+    code: ErrorCode,
+) -> PartitionData {
+    let code = match code {
+        // They look for another leader, as they should, and do not take it for a fault that stays.
+        ErrorCode::KafkaStorageError if terms.version < FIRST_VERSION_WITH_STORAGE_ERROR => {
+            ErrorCode::NotLeaderOrFollower
+        }
+        code => code,
+    };
+    // As in Kafka: an empty list where the partition was not even looked for, else none.
+    let is_unknown = matches!(
+        code,
+        ErrorCode::TopicAuthorizationFailed
+            | ErrorCode::UnknownTopicId
+            | ErrorCode::UnknownTopicOrPartition
+    );
+    let mut answer = PartitionData {
+        error_code: code.to_wire(),
+        aborted_transactions: is_unknown.then(Vec::new),
+        high_watermark: UNKNOWN_OFFSET,
+        last_stable_offset: UNKNOWN_OFFSET,
+        log_start_offset: UNKNOWN_OFFSET,
+        records: Some(RecordSet::new()),
+        preferred_read_replica: -1,
+        ..PartitionData::default()
+    };
+    let is_elsewhere = matches!(
+        code,
+        ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch
+    );
+    if is_elsewhere
+        && terms.version >= FIRST_VERSION_WITH_LEADER
+        && let Some(hint) = hints.leader_of(topic_ref(&interest.topic), interest.partition)
+    {
+        answer.current_leader = LeaderIdAndEpoch {
+            leader_id: hint.leader.0,
+            leader_epoch: hint.leader_epoch.0,
+        };
+    }
+    answer
+}

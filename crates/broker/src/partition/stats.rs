@@ -1,0 +1,87 @@
+//! A look at a partition for metrics, which never waits long: a thread that waits for a failing disk may hold its locks.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use replication::{FollowerProgress, ReplicaRole};
+use storage::LogReader;
+use types::{NodeId, Offset, TimestampMs};
+
+use super::Partition;
+use crate::partition::traffic::BrokerTopicMetrics;
+
+/// An append holds a lock for microseconds, but its thread may lose the processor meanwhile.
+const LOCK_WAIT_MAX: Duration = Duration::from_millis(200);
+
+/// How a replica stands in replication.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReplicaStats {
+    /// It serves nothing, and does not follow.
+    pub(crate) is_stopped: bool,
+    pub(crate) high_watermark: Offset,
+}
+
+/// How a log stands.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PartitionLogStats {
+    pub(crate) size_bytes: u64,
+    pub(crate) start_offset: Offset,
+    /// Exclusive.
+    pub(crate) end_offset: Offset,
+    pub(crate) last_stable_offset: Offset,
+    /// When the oldest open transaction began.
+    pub(crate) oldest_transaction_ms: Option<TimestampMs>,
+}
+
+impl Partition {
+    /// Where the partition's records are counted.
+    pub(crate) fn traffic(&self) -> &Arc<BrokerTopicMetrics> {
+        &self.shared.traffic
+    }
+
+    /// `None` if the lock is not free in time. A leader shows each follower with its own log end offset, under the lock.
+    pub(crate) fn replica_stats(
+        &self,
+        mut on_follower: impl FnMut(NodeId, FollowerProgress, Offset),
+    ) -> Option<ReplicaStats> {
+        let state = self.state.try_lock_for(LOCK_WAIT_MAX)?;
+        if let Some(leading) = state.replica.leading() {
+            for (follower, progress) in leading.leader.followers() {
+                on_follower(follower, progress, leading.leader.log_end_offset());
+            }
+        }
+        Some(ReplicaStats {
+            is_stopped: matches!(state.replica.role(), ReplicaRole::Stopped(_)),
+            high_watermark: state.replica.high_watermark(),
+        })
+    }
+
+    /// The high watermark and a reader, if this broker leads and the locks are free in time. A new leader tells nothing
+    /// while its high watermark may be lower than one that consumers have seen (KIP-207).
+    pub(crate) fn led_end(&self) -> Option<(Offset, LogReader)> {
+        let high_watermark = {
+            let state = self.state.try_lock_for(LOCK_WAIT_MAX)?;
+            let leader = state.leader().ok()?;
+            leader
+                .may_answer_latest()
+                .then(|| leader.high_watermark())?
+        };
+        Some((
+            high_watermark,
+            self.log.try_lock_for(LOCK_WAIT_MAX)?.reader(),
+        ))
+    }
+
+    /// `None` if the locks are not free in time.
+    pub(crate) fn log_stats(&self) -> Option<PartitionLogStats> {
+        let high_watermark = (self.state.try_lock_for(LOCK_WAIT_MAX)?.replica).high_watermark();
+        let log = self.log.try_lock_for(LOCK_WAIT_MAX)?;
+        Some(PartitionLogStats {
+            size_bytes: log.size_bytes(),
+            start_offset: log.log_start_offset(),
+            end_offset: log.log_end_offset(),
+            last_stable_offset: log.last_stable_offset(high_watermark),
+            oldest_transaction_ms: log.oldest_transaction_ms(),
+        })
+    }
+}

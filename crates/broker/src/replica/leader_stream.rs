@@ -1,0 +1,232 @@
+//! One connection to a follower, seen from the leader's side. Owned by one task; nothing in here is
+//! shared but the [`FollowerConnection`]. What is said is decided by [`replication::ReplicationSender`]; here are the clock, the disk and the
+//! stream.
+
+mod led;
+
+use std::future::{Future as _, poll_fn};
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use bytes::Bytes;
+use replication::{LedPartitions as _, ReplicationSender, SenderLimits};
+use rpc::replication::{AckReceiver, FrameSender, LeaderFrame, ReplicationStreamError};
+use tokio::task::yield_now;
+use tokio::time::Instant;
+
+use super::lazy_timer::LazyTimer;
+use super::peers::FollowerPeer;
+use crate::partition::{FollowerConnection, Partition};
+use crate::state::BrokerState;
+use led::StreamLeaderPartitions;
+
+/// How much is on its way to a follower at once.
+const LIMITS: SenderLimits = SenderLimits {
+    frame_bytes: 1 << 20,
+    window_bytes: 16 << 20,
+};
+
+/// Records that come so soon after others are worth to be waited for, for one turn of the runtime.
+const DENSE: Duration = Duration::from_millis(1);
+
+/// Why a connection was given up.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LeaderStreamEnd {
+    #[error(transparent)]
+    Broken(#[from] ReplicationStreamError),
+    #[error("the follower has registered again")]
+    OtherProcess,
+    #[error("no replica is behind any more")]
+    Done,
+}
+
+/// The leader's end of one stream.
+pub(super) struct LeaderStream {
+    sender: ReplicationSender<Arc<Partition>, Vec<Bytes>>,
+    led: StreamLeaderPartitions,
+    peer: Arc<FollowerPeer>,
+    began: Instant,
+    /// All tasks that were ready have run since there was something to send.
+    is_ripe: bool,
+    /// The last frame, counted from the beginning.
+    packed_at: Duration,
+}
+
+impl LeaderStream {
+    pub(super) fn new(
+        state: Arc<BrokerState>,
+        peer: Arc<FollowerPeer>,
+        connection: FollowerConnection,
+    ) -> Self {
+        Self {
+            sender: ReplicationSender::new(connection.lane, LIMITS),
+            led: StreamLeaderPartitions::new(state, connection),
+            peer,
+            began: Instant::now(),
+            is_ripe: false,
+            packed_at: Duration::ZERO,
+        }
+    }
+
+    /// Talks until the connection ends.
+    ///
+    /// # Cancel safety
+    /// Dropping the future gives the connection up; [`LeaderStream::end`] must follow unless the broker
+    /// stops.
+    pub(super) async fn run(
+        &mut self,
+        frames: FrameSender,
+        mut acks: AckReceiver,
+    ) -> LeaderStreamEnd {
+        let mut timer = LazyTimer::new();
+        poll_fn(|cx| self.poll(cx, &frames, &mut acks, &mut timer)).await
+    }
+
+    /// One turn: hears all that has come, says all that is ready. Polled by hand, since it runs several times for
+    /// each record.
+    fn poll(
+        &mut self,
+        cx: &mut Context<'_>,
+        frames: &FrameSender,
+        acks: &mut AckReceiver,
+        timer: &mut LazyTimer,
+    ) -> Poll<LeaderStreamEnd> {
+        self.led.begin_turn();
+        loop {
+            let now = self.began.elapsed();
+            let Self { sender, led, .. } = self;
+            // What acknowledgements change wakes this task, too, which looks anyway.
+            self.peer.wakeup.ignore();
+            while let Poll::Ready(heard) = acks.poll_next(cx) {
+                match heard {
+                    Ok(frame) => {
+                        sender.on_consumed(frame.consumed_bytes);
+                        for message in frame.items {
+                            sender.on_message(led, message, now);
+                        }
+                    }
+                    Err(broken) => return Poll::Ready(broken.into()),
+                }
+            }
+            self.peer.wakeup.listen(cx);
+            if !led.is_same_process() {
+                return Poll::Ready(LeaderStreamEnd::OtherProcess);
+            }
+            for partition in self.peer.take_touched().into_values() {
+                sender.on_touched(led, partition);
+            }
+            let had_offsets_deadline = sender.expects_offsets();
+            let ready = led.connection().take_ready(had_offsets_deadline);
+            sender.mark(&ready.data, &ready.idle, now);
+            sender.look(led, now);
+            if let Poll::Ready(read) = led.poll_read(cx) {
+                sender.on_read(led, read, now);
+                continue;
+            }
+            if sender.is_done() {
+                return Poll::Ready(LeaderStreamEnd::Done);
+            }
+            while sender.has_frame(now) {
+                let is_ripe = self.is_ripe || now > self.packed_at + DENSE;
+                if !is_ripe || led.is_turn_over() {
+                    self.is_ripe = true;
+                    // Other tasks run first, and requests that came at the same time go into the same frame.
+                    let _next_turn = pin!(yield_now()).poll(cx);
+                    return Poll::Pending;
+                }
+                // If the stream has ended, the other half says why.
+                let Poll::Ready(Ok(room)) = frames.poll_reserve(cx) else {
+                    break;
+                };
+                (self.is_ripe, self.packed_at) = (false, now);
+                let items = sender.pack(led, now);
+                if !items.is_empty() {
+                    room.send(LeaderFrame { items });
+                }
+            }
+            let deadline = sender.next_deadline(now).map(|at| self.began + at);
+            // Partitions do not wake this task for new offsets while it has a deadline for them. If the last frame has
+            // met that deadline, another turn has to tell them so, or the follower's high watermark would stay behind.
+            let is_deadline_met = had_offsets_deadline && !sender.expects_offsets();
+            if timer.poll_by(cx, deadline).is_pending() && !is_deadline_met {
+                return Poll::Pending;
+            }
+        }
+    }
+
+    /// Gives every partition back, for the next connection.
+    pub(super) fn end(mut self) {
+        for partition in self.sender.end(&mut self.led) {
+            self.peer.touch(partition);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::task::Waker;
+
+    use replication::{FollowerLink, MarkUrgency};
+    use rpc::replication::{ReplicationLane, StreamHello, StreamWelcome, dial, listen};
+    use rpc::transport::{TransportConfig, in_process};
+    use tokio_util::sync::CancellationToken;
+    use types::NodeId;
+
+    use super::*;
+    use crate::tests::TestBroker;
+
+    #[tokio::test]
+    async fn a_task_that_sleeps_without_a_timer_is_woken_by_a_new_high_watermark() {
+        let (broker, follower) = (TestBroker::start().await, NodeId(2));
+        let state = Arc::clone(&broker.state);
+        let epoch = state.image().broker(follower).expect("registered").epoch;
+        let (connector, connections) = in_process();
+        let config = TransportConfig::bulk();
+        let (listener, mut streams, _others) = listen(&config, connections);
+        tokio::spawn(async move { listener.run(&CancellationToken::new()).await });
+        let hello = StreamHello {
+            cluster_id: "cluster".to_owned(),
+            leader: NodeId(1),
+            leader_broker_epoch: epoch,
+            follower,
+            follower_broker_epoch: epoch,
+            lane: ReplicationLane::Live,
+            token: None,
+        };
+        let accept = async {
+            streams
+                .recv()
+                .await
+                .expect("a stream")
+                .accept(StreamWelcome {})
+        };
+        let (dialled, _follower_end) = tokio::join!(dial(&connector, &config, hello), accept);
+        let (frames, mut acks) = dialled.expect("accepted");
+        frames.reserve().await.expect("the stream has room");
+
+        let peer = state
+            .replication
+            .peers
+            .lane(follower, ReplicationLane::Live);
+        let connection = FollowerConnection::new(
+            follower,
+            epoch,
+            ReplicationLane::Live,
+            Arc::clone(&peer.wakeup),
+        );
+        let mut conversation = LeaderStream::new(state, peer, connection.clone());
+        // Offsets are overdue and the timer is spent, as when another thread has fired it during the previous turn.
+        conversation.sender.mark(&[], &[0], Duration::ZERO);
+        conversation.began -= Duration::from_secs(1);
+        let mut cx = Context::from_waker(Waker::noop());
+        let polled = conversation.poll(&mut cx, &frames, &mut acks, &mut LazyTimer::new());
+        assert!(polled.is_pending());
+        assert!(!conversation.sender.expects_offsets());
+
+        let mut wakes = <FollowerConnection as FollowerLink>::Wakes::default();
+        FollowerLink::mark(&connection, 0, MarkUrgency::Idle, &mut wakes);
+        assert_eq!(wakes.len(), 1);
+    }
+}

@@ -1,0 +1,390 @@
+//! The partitions led here, as one connection to a follower needs them: from memory, from the page cache for a replica that
+//! is near, from the disk, on the lane of their own, for one that is far behind.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use bytes::Bytes;
+use replication::{
+    AckError, FollowerAck, FollowerRejection, LeaderOffsets, LedPartitions, LogExtent,
+    OpenDecision, OpenedPartition, OutboundData, OutboundRecords, PartitionKey, ReadBackoff,
+    ReconcileAction, ReplicationLane, SessionId,
+};
+use storage::{LogReader, ReadError, ReadResult};
+use tokio::sync::oneshot::{self, error::TryRecvError};
+use tracing::{debug, warn};
+use types::Offset;
+
+use super::LIMITS;
+use crate::partition::{FollowerConnection, Partition, ReplicationPayload};
+use crate::state::BrokerState;
+
+/// Reads of files in one turn of the connection's task. Each may have to open its file first, which takes 200 µs from the
+/// disk, and a follower with a new disk needs one of every partition.
+const READS_PER_TURN: usize = 32;
+
+/// A read on its way.
+#[derive(Debug)]
+struct Reading {
+    partition: Arc<Partition>,
+    session: SessionId,
+    from: Offset,
+    /// Where the log ended when the read began.
+    log_end_offset: Offset,
+    result: oneshot::Receiver<Result<ReadResult, ReadError>>,
+}
+
+/// The partitions led here, for one connection.
+pub(super) struct StreamLeaderPartitions {
+    state: Arc<BrokerState>,
+    connection: FollowerConnection,
+    /// Partitions whose files are looked for, as the follower lacks records.
+    file_checks: HashMap<PartitionKey, oneshot::Receiver<bool>>,
+    reading: Option<Reading>,
+    /// Of this turn.
+    read_count: usize,
+}
+
+impl StreamLeaderPartitions {
+    pub(super) fn new(state: Arc<BrokerState>, connection: FollowerConnection) -> Self {
+        Self {
+            state,
+            connection,
+            file_checks: HashMap::new(),
+            reading: None,
+            read_count: 0,
+        }
+    }
+
+    /// Other tasks have run.
+    pub(super) fn begin_turn(&mut self) {
+        self.read_count = 0;
+    }
+
+    pub(super) fn connection(&self) -> &FollowerConnection {
+        &self.connection
+    }
+
+    /// Whether the follower is still the process that the connection was made to.
+    pub(super) fn is_same_process(&self) -> bool {
+        let image = self.state.image();
+        let broker = image.broker(self.connection.follower);
+        broker.is_some_and(|broker| broker.epoch == self.connection.broker_epoch)
+    }
+
+    /// Records that were appended a short while ago. A replica for which the page cache does not do goes to the other lane.
+    fn read_cached(
+        &mut self,
+        partition: &Partition,
+        session: SessionId,
+        reader: &LogReader,
+        (from, horizon): (Offset, Offset),
+    ) -> OutboundData<Vec<Bytes>> {
+        self.read_count += 1;
+        let end = reader.log_end_offset();
+        match reader.try_read_cached(from, LIMITS.frame_bytes, end, true) {
+            Ok(read) if !read.bytes.is_empty() && read.next_offset >= horizon => {
+                to_records(partition, session, from, read)
+                    .map_or(OutboundData::Gone, OutboundData::Records)
+            }
+            Ok(_) | Err(ReadError::WouldBlock) => OutboundData::TooOld,
+            Err(error) => unreadable(partition, &error),
+        }
+    }
+
+    fn read_on_worker(
+        &mut self,
+        partition: &Arc<Partition>,
+        session: SessionId,
+        reader: LogReader,
+        from: Offset,
+        bytes_max: usize,
+    ) -> OutboundData<Vec<Bytes>> {
+        let log_end_offset = reader.log_end_offset();
+        let read = move || reader.read(from, bytes_max, log_end_offset, true);
+        let Ok(result) = self.state.workers.run(read) else {
+            // The threads have too much to do.
+            return OutboundData::Unreadable(ReadBackoff::LogChanged);
+        };
+        self.reading = Some(Reading {
+            partition: Arc::clone(partition),
+            session,
+            from,
+            log_end_offset,
+            result,
+        });
+        OutboundData::Reading
+    }
+
+    /// The end of the read on its way; pending without one.
+    pub(super) fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<OutboundData<Vec<Bytes>>> {
+        let Some(reading) = &mut self.reading else {
+            return Poll::Pending;
+        };
+        // There is no result if the thread gave up.
+        let result = ready!(Pin::new(&mut reading.result).poll(cx)).ok();
+        let Some(read) = self.reading.take() else {
+            return Poll::Pending;
+        };
+        Poll::Ready(match result {
+            Some(Ok(result)) if !result.bytes.is_empty() => self.on_read(&read, result),
+            Some(Err(error)) => unreadable(&read.partition, &error),
+            Some(Ok(_)) | None => OutboundData::Unreadable(ReadBackoff::LogChanged),
+        })
+    }
+
+    fn on_read(&self, read: &Reading, result: ReadResult) -> OutboundData<Vec<Bytes>> {
+        let (partition, bytes) = (&read.partition, result.bytes.len());
+        let Some(mut records) = to_records(partition, read.session, read.from, result) else {
+            return OutboundData::Gone;
+        };
+        self.charge_quota(partition, bytes);
+        // What has been appended since comes on the other lane.
+        records.has_more = records.end_offset < read.log_end_offset;
+        OutboundData::Records(records)
+    }
+
+    /// Counts what is sent on the catch-up lane against the leader's replication quota.
+    fn charge_quota(&self, partition: &Partition, bytes: usize) {
+        if self.connection.lane == ReplicationLane::CatchUp
+            && partition.is_catching_up(self.connection.follower)
+        {
+            self.state.replication.leader_throttle.spend(
+                &self.state.metadata_cache,
+                self.state.node_id(),
+                partition.topic_partition(),
+                bytes,
+            );
+        }
+    }
+
+    /// Has a worker look whether this broker has the records that the follower lacks, for the next opening.
+    fn check_files(&mut self, partition: &Arc<Partition>) {
+        let (state, key) = (Arc::clone(&self.state), partition.key());
+        let partition = Arc::clone(partition);
+        if let Entry::Vacant(entry) = self.file_checks.entry(key)
+            && let Ok(result) = self
+                .state
+                .workers
+                .run(move || state.verify_segment_files(&partition))
+        {
+            entry.insert(result);
+        }
+    }
+
+    /// What came of that; `None` if it was not asked for, or is under way.
+    fn has_files(&mut self, key: PartitionKey) -> Option<bool> {
+        let result = self.file_checks.get_mut(&key)?.try_recv();
+        if result != Err(TryRecvError::Empty) {
+            self.file_checks.remove(&key);
+        }
+        result.ok()
+    }
+}
+
+/// What was read for a session, if that goes on there.
+fn to_records(
+    partition: &Partition,
+    session: SessionId,
+    from: Offset,
+    read: ReadResult,
+) -> Option<OutboundRecords<Vec<Bytes>>> {
+    let sent = partition.on_read(session, from, read.next_offset)?;
+    partition.traffic().on_sent_to_follower(read.bytes.len());
+    Some(OutboundRecords {
+        base_offset: from,
+        end_offset: read.next_offset,
+        bytes: read.bytes.len(),
+        batches: vec![read.bytes],
+        offsets: sent.offsets,
+        has_more: sent.has_more,
+    })
+}
+
+fn unreadable(partition: &Partition, error: &ReadError) -> OutboundData<Vec<Bytes>> {
+    OutboundData::Unreadable(match error {
+        // Retention or a deletion of records went past: the handshake finds out where to begin.
+        ReadError::OffsetOutOfRange { .. } | ReadError::Changed | ReadError::WouldBlock => {
+            ReadBackoff::LogChanged
+        }
+        ReadError::Storage(error) => {
+            let partition = partition.topic_partition();
+            warn!(%partition, %error, "records cannot be read for a follower");
+            ReadBackoff::Storage
+        }
+    })
+}
+
+impl LedPartitions for StreamLeaderPartitions {
+    type Partition = Arc<Partition>;
+    type Records = Vec<Bytes>;
+
+    fn key(&self, partition: &Arc<Partition>) -> PartitionKey {
+        partition.key()
+    }
+
+    fn open(&mut self, partition: &Arc<Partition>, handle: u32) -> Option<OpenedPartition> {
+        let session = self.state.replication.session_id();
+        let opening = partition.open_stream(&self.connection, session, handle);
+        let OpenDecision::Open(leader_epoch) = opening else {
+            return None;
+        };
+        let has_files = self.has_files(partition.key());
+        Some(OpenedPartition {
+            session,
+            leader_epoch,
+            leader_ranges: partition.stock(self.connection.follower, has_files),
+        })
+    }
+
+    fn has(&mut self, partition: &Arc<Partition>, session: SessionId) -> bool {
+        partition.is_carried_by(session)
+    }
+
+    fn close(&mut self, partition: &Arc<Partition>, session: SessionId) {
+        partition.close_stream(session);
+    }
+
+    fn on_position(
+        &mut self,
+        partition: &Arc<Partition>,
+        session: SessionId,
+        position: &LogExtent,
+    ) -> Result<ReconcileAction, AckError> {
+        let follower = self.connection.follower;
+        let answer = partition.on_position(follower, session, position);
+        let partition = partition.topic_partition();
+        match &answer {
+            Ok(answer) => {
+                debug!(
+                    %partition, %follower, ?position, ?answer,
+                    "responding to a follower's position"
+                );
+            }
+            Err(error) => {
+                debug!(%partition, %follower, %error, "ignoring a follower's position");
+            }
+        }
+        answer
+    }
+
+    fn on_ack(
+        &mut self,
+        partition: &Arc<Partition>,
+        session: SessionId,
+        acked: FollowerAck,
+    ) -> Result<(), AckError> {
+        let follower = self.connection.follower;
+        match partition.on_ack(follower, session, acked) {
+            Ok(true) => self.state.replication.isr.add(partition),
+            Ok(false) => {}
+            Err(error) => {
+                let partition = partition.topic_partition();
+                debug!(%partition, %follower, %error, "ignoring a follower's acknowledgement");
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
+    fn on_refused(
+        &mut self,
+        partition: &Arc<Partition>,
+        session: SessionId,
+        reason: FollowerRejection,
+    ) {
+        let follower = self.connection.follower;
+        let name = partition.topic_partition();
+        match reason {
+            FollowerRejection::Incomplete => self.check_files(partition),
+            // It has waited for its metadata, and will be asked again.
+            FollowerRejection::Behind => {}
+            FollowerRejection::Storage => {
+                debug!(partition = %name, %follower, %reason, "replication to a follower pauses");
+                if partition.on_write_failure(follower, session) {
+                    self.state.replication.isr.add(partition);
+                }
+            }
+            _ => debug!(partition = %name, %follower, %reason, "follower refuses"),
+        }
+    }
+
+    fn take(
+        &mut self,
+        partition: &Arc<Partition>,
+        session: SessionId,
+        bytes_max: usize,
+    ) -> OutboundData<Vec<Bytes>> {
+        match partition.take(session, bytes_max) {
+            ReplicationPayload::Records(records) => {
+                partition.traffic().on_sent_to_follower(records.bytes);
+                self.charge_quota(partition, records.bytes);
+                OutboundData::Records(records)
+            }
+            ReplicationPayload::Read {
+                reader,
+                from,
+                horizon,
+            } => match self.connection.lane {
+                ReplicationLane::Live => {
+                    self.read_cached(partition, session, &reader, (from, horizon))
+                }
+                ReplicationLane::CatchUp => {
+                    self.read_on_worker(partition, session, reader, from, bytes_max)
+                }
+            },
+            ReplicationPayload::Offsets(offsets) => OutboundData::Offsets(offsets),
+            ReplicationPayload::Nothing => OutboundData::Nothing,
+            ReplicationPayload::Gone => OutboundData::Gone,
+        }
+    }
+
+    fn is_turn_over(&self) -> bool {
+        self.read_count >= READS_PER_TURN
+    }
+
+    fn take_offsets(
+        &mut self,
+        partition: &Arc<Partition>,
+        session: SessionId,
+    ) -> Option<LeaderOffsets> {
+        partition.take_offsets(session)
+    }
+
+    fn hand_over(&mut self, partition: Arc<Partition>) {
+        if self.connection.lane == ReplicationLane::CatchUp {
+            partition.on_caught_up(self.connection.follower);
+        }
+        let peers = &self.state.replication.peers;
+        let lane = self.connection.lane.other();
+        peers.lane(self.connection.follower, lane).touch(partition);
+    }
+
+    fn throttled_rate(&mut self, partition: &Arc<Partition>) -> Option<u64> {
+        let (state, follower) = (&self.state, self.connection.follower);
+        if !partition.is_catching_up(follower) {
+            return None;
+        }
+        let quotas = [
+            (&state.replication.leader_throttle, state.node_id()),
+            (&state.replication.follower_throttle, follower),
+        ];
+        let name = partition.topic_partition();
+        let rates = quotas
+            .into_iter()
+            .filter_map(|(quota, node)| quota.rate(&state.metadata_cache, node, name));
+        rates.min()
+    }
+
+    fn held_back(&mut self, partition: &Arc<Partition>) -> Option<Duration> {
+        self.state.replication.leader_throttle.pause(
+            &self.state.metadata_cache,
+            self.state.node_id(),
+            partition.topic_partition(),
+        )
+    }
+}

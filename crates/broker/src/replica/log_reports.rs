@@ -1,0 +1,125 @@
+//! Reports this broker's logs of partitions that lack a complete replica, from which the controller elects their
+//! leaders: see [`metadata::recovery`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::TopicImage;
+use metadata::recovery::{LogPosition, LogReport};
+use rpc::log_reports::{BrokerLogReport, LOGS_MAX};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tracing::debug;
+use types::{PartitionIndex, TopicPartition};
+
+use crate::error::BrokerError;
+use crate::executor::workers::run_blocking;
+use crate::state::BrokerState;
+
+/// How long a request may look for a controller.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// A report is repeated after this time, because another controller may be active by then.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(2);
+/// The shortest time between two reports, however often the metadata change.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// Reports until `stop`, whenever there are such partitions, and keeps the recovery state current.
+///
+/// # Errors
+/// None: a failed request is retried.
+pub(crate) async fn tell_logs(
+    state: Arc<BrokerState>,
+    stop: CancellationToken,
+) -> Result<(), BrokerError> {
+    let reporting = async {
+        let mut metadata_cache = state.metadata_cache.offsets();
+        loop {
+            metadata_cache.mark_unchanged();
+            let has_reported = report(&state).await;
+            sleep(PAUSE).await;
+            if has_reported {
+                drop(timeout(REPEAT_INTERVAL, metadata_cache.changed()).await);
+            } else {
+                drop(metadata_cache.changed().await);
+            }
+        }
+    };
+    stop.run_until_cancelled(reporting).await;
+    Ok(())
+}
+
+/// Returns whether there was anything to report.
+async fn report(state: &Arc<BrokerState>) -> bool {
+    let collecting = {
+        let state = Arc::clone(state);
+        run_blocking(move || collect(&state))
+    };
+    let reports = collecting.await.unwrap_or_default();
+    let mut blockers = Vec::new();
+    for report in &reports {
+        let (node, epoch) = (state.node_id(), state.broker_epoch());
+        let response =
+            (state.controllers).report_replica_logs(node, epoch, report, REQUEST_TIMEOUT);
+        match response.await {
+            Ok(reasons) => blockers = reasons,
+            Err(error) => debug!(%error, "the logs cannot be reported to the controller"),
+        }
+    }
+    *state.recovery.blockers.lock() = blockers;
+    !reports.is_empty()
+}
+
+/// The requests to send. May wait for the disk.
+fn collect(state: &BrokerState) -> Vec<BrokerLogReport> {
+    let image = {
+        // An older image than the one that is being applied would remove the brokers that this one has added.
+        let _applying = state.applying.lock();
+        let image = Arc::clone(&state.image());
+        state.recovery.update(&state.log_dirs, |recovery| {
+            recovery.add_brokers(&image) | recovery.remove_outdated(&image, state.node_id())
+        });
+        image
+    };
+    let incomplete: Vec<_> = (image.offline_partitions())
+        .filter(|(_, _, partition)| partition.lacks_complete_replica())
+        .map(|(topic, index, _)| (topic, index))
+        .collect();
+    let mut logs = Vec::new();
+    for of_topic in incomplete.chunk_by(|a, b| a.0.id() == b.0.id()) {
+        let is_durable = (state.topic_settings(&image, of_topic[0].0.name())).is_durable();
+        logs.extend(of_topic.iter().map(|&(topic, index)| {
+            let report = LogReport {
+                position: position(state, topic, index),
+                is_durable,
+            };
+            ((topic.id(), index), report)
+        }));
+    }
+    let request = |logs: &[_]| BrokerLogReport {
+        state: state.recovery.state(),
+        logs: logs.to_vec(),
+    };
+    logs.chunks(LOGS_MAX).map(request).collect()
+}
+
+/// `None` if there may be a log that cannot be read.
+fn position(state: &BrokerState, topic: &TopicImage, index: PartitionIndex) -> Option<LogPosition> {
+    let name = TopicPartition::new(Arc::clone(topic.name()), index);
+    let log_dirs = &state.log_dirs;
+    let log = log_dirs.log(&name);
+    let Some(log) = log.filter(|_| !log_dirs.is_on_failed_disk(&name)) else {
+        let key = (topic.id(), index);
+        let may_exist = state.failed_partitions.has(key)
+            || state.unclaimed.has(key)
+            || log_dirs.status().iter().any(|dir| dir.offline.is_some());
+        return (!may_exist).then(LogPosition::default);
+    };
+    let high_watermark = log_dirs.checkpointed_high_watermark(&name);
+    let log = log.lock();
+    if log.topic_id().is_some_and(|id| id != topic.id()) {
+        return Some(LogPosition::default());
+    }
+    let (start, end) = (log.log_start_offset(), log.log_end_offset());
+    let is_readable = !log.is_offline() && log.missing().is_empty();
+    is_readable.then(|| LogPosition::new(start, end, high_watermark, log.epochs()))
+}

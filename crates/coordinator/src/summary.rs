@@ -1,0 +1,26 @@
+//! How a group stands, for metrics.
+
+use metadata::MetadataImage;
+
+pub use crate::offsets::GroupOffsetPosition;
+use crate::offsets::OffsetMetadataManager;
+use crate::record::GroupId;
+
+/// A look at one group. Its offsets may be newer than the high watermark: no client's answer may be made of them.
+#[derive(Clone, Copy, Debug)]
+pub struct GroupSummary<'a> {
+    /// Its id.
+    pub id: &'a GroupId,
+    /// Its state, as `ListGroups` names it.
+    pub state: &'static str,
+    /// How many members it has.
+    pub member_count: usize,
+    pub(crate) offsets: &'a OffsetMetadataManager,
+}
+
+impl<'a> GroupSummary<'a> {
+    /// Its offsets by topic and partition, without those of deleted topics and those that say "none".
+    pub fn positions(self, image: &'a MetadataImage) -> impl Iterator<Item = GroupOffsetPosition> {
+        self.offsets.positions(self.id, image)
+    }
+}

@@ -1,0 +1,50 @@
+//! The newest events in the order in which this broker learned of them: for clients that follow, and for a time without
+//! a store.
+
+use std::collections::VecDeque;
+
+use types::TimestampMs;
+
+use crate::Event;
+
+/// About 1 MiB when full.
+const COUNT_MAX: usize = 1024;
+
+#[derive(Debug)]
+pub(crate) struct RecentEvents {
+    events: VecDeque<Event>,
+    /// Counts the events so far.
+    cursor: u64,
+}
+
+impl RecentEvents {
+    /// The count begins at the microseconds since 1970, so that a cursor of a former process is too old for this one.
+    pub(crate) fn new(now: TimestampMs) -> Self {
+        Self {
+            events: VecDeque::new(),
+            cursor: u64::try_from(now).unwrap_or(0).saturating_mul(1000),
+        }
+    }
+
+    pub(crate) const fn cursor(&self) -> u64 {
+        self.cursor
+    }
+
+    pub(crate) fn push(&mut self, event: Event) {
+        if self.events.len() == COUNT_MAX {
+            self.events.pop_front();
+        }
+        self.events.push_back(event);
+        self.cursor += 1;
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Event> {
+        self.events.iter()
+    }
+
+    /// Those that came after the cursor; `None` if some of them are not here any more.
+    pub(crate) fn after(&self, cursor: u64) -> Option<impl Iterator<Item = &Event>> {
+        let count = usize::try_from(self.cursor.checked_sub(cursor)?).ok()?;
+        Some(self.events.range(self.events.len().checked_sub(count)?..))
+    }
+}

@@ -1,0 +1,249 @@
+//! A snapshot of the whole cluster: brokers, quorum, partitions, disks. Each request has its own timeout, and a
+//! request without an answer is a finding itself: unknown does not count as healthy.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::{ClusterDescription, LogDir, QuorumDescription};
+use client::metadata::{Cluster, Partition, Topic};
+use client::{Admin, Error};
+use config::server::{QuorumVoters, VoterMismatch};
+use futures_util::future::{join, join_all, join3};
+use types::{ErrorCode, NodeId, TopicPartition};
+
+use crate::controllers::{self, QueryFailure, SilentBrokers};
+use crate::data_loss::{self, ClusterDataLoss};
+use crate::topics::is_internal;
+use crate::{PartitionHealth, RAUDAL_VERSION, min_isr, quorum_configs};
+
+/// How long one broker or the quorum may take to answer.
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+/// A broker with less free disk space than this refuses writes.
+const FULL_BELOW_BYTES: i64 = 16 << 20;
+
+/// The snapshot.
+#[derive(Debug)]
+pub struct ClusterSnapshot {
+    /// All brokers, fenced ones included.
+    pub cluster: ClusterDescription,
+    /// Topics from a broker's metadata.
+    pub topics: Arc<Cluster>,
+    /// `min.insync.replicas` by topic, for topics whose configs may be described.
+    pub min_isrs: BTreeMap<String, usize>,
+    /// Replicas that moves are adding, by partition: they need not be in sync yet.
+    pub adding: BTreeMap<TopicPartition, Vec<i32>>,
+    /// The quorum, or why it could not be described; `None` in clusters without KRaft.
+    pub quorum: Option<Result<QuorumDescription, QueryFailure>>,
+    /// Log directories by live broker, or why they could not be described.
+    pub log_dirs: BTreeMap<i32, Result<Vec<LogDir>, QueryFailure>>,
+    /// Records that brokers have lost or discarded.
+    pub data_loss: ClusterDataLoss,
+    /// The quorum settings by live broker. Empty for Apache Kafka, and if the user may not describe configs.
+    pub quorum_configs: BTreeMap<i32, QuorumVoters>,
+}
+
+impl ClusterSnapshot {
+    /// Takes the snapshot.
+    ///
+    /// # Errors
+    /// No broker answers the first requests.
+    pub async fn take(admin: &Admin) -> Result<Self, Error> {
+        Self::take_within(admin, ANSWER_WITHIN).await
+    }
+
+    /// As [`ClusterSnapshot::take`], with another limit for the answer of each broker and of the quorum.
+    ///
+    /// # Errors
+    /// No broker answers the first requests.
+    pub async fn take_within(admin: &Admin, within: Duration) -> Result<Self, Error> {
+        let cluster = admin.describe_cluster().await?;
+        let topics = admin.client().all_topics().await?;
+        let mut names: Vec<String> = topics.topics.keys().map(ToString::to_string).collect();
+        names.sort();
+        // Requests for the controllers use a connection of their own. A broker answers in order, so requests behind
+        // one that waits for a lost quorum would time out and the broker would look dead.
+        let of_controllers = async {
+            match admin.client().connect_again().await {
+                Ok(client) => {
+                    let admin = Admin::new(client);
+                    join(adding(&admin, within), controllers::quorum(&admin, within)).await
+                }
+                Err(error) => (BTreeMap::new(), Some(Err(QueryFailure::from(error)))),
+            }
+        };
+        // Apache Kafka has no audit service, and its static quorum is always the configured one.
+        let of_raudal = async {
+            if !is_raudal(admin, within).await {
+                return (ClusterDataLoss::default(), BTreeMap::new());
+            }
+            let data_loss = data_loss::data_loss(admin, &cluster, &topics, within);
+            join(
+                data_loss,
+                quorum_configs::of_brokers(admin, &cluster, within),
+            )
+            .await
+        };
+        let of_brokers = join3(
+            min_isr::of_topics(admin, &names),
+            log_dirs(admin, &cluster, within),
+            Box::pin(of_raudal),
+        );
+        let ((min_isrs, log_dirs, (data_loss, quorum_configs)), (adding, quorum)) =
+            join(of_brokers, of_controllers).await;
+        let is_undecided = match &quorum {
+            None => false,
+            Some(Ok(quorum)) => quorum.leader_id < 0,
+            Some(Err(untold)) => untold.is_silent,
+        };
+        let topics = match is_undecided {
+            false => topics,
+            true => {
+                let is_silent =
+                    |dirs: &Result<_, QueryFailure>| dirs.as_ref().is_err_and(|it| it.is_silent);
+                let silent = log_dirs.iter().filter(|(_, dirs)| is_silent(dirs));
+                let brokers = silent.map(|(id, _)| *id).collect();
+                Arc::new(SilentBrokers { brokers }.corrected(&topics))
+            }
+        };
+        Ok(Self {
+            cluster,
+            topics,
+            min_isrs,
+            adding,
+            quorum,
+            log_dirs,
+            data_loss,
+            quorum_configs,
+        })
+    }
+
+    /// Brokers that the controller has fenced.
+    pub fn fenced(&self) -> Vec<i32> {
+        let fenced = self
+            .cluster
+            .brokers
+            .iter()
+            .filter(|b| b.is_fenced == Some(true));
+        fenced.map(|broker| broker.broker.id).collect()
+    }
+
+    /// Brokers that are not fenced.
+    pub fn up(&self) -> Vec<i32> {
+        let up = self
+            .cluster
+            .brokers
+            .iter()
+            .filter(|b| b.is_fenced != Some(true));
+        up.map(|broker| broker.broker.id).collect()
+    }
+
+    /// All topics by name, internal ones last, so that a report that names only a few begins with the user's.
+    pub fn ordered_topics(&self) -> Vec<&Topic> {
+        let mut topics: Vec<&Topic> = self.topics.topics.values().map(AsRef::as_ref).collect();
+        topics.sort_by_key(|topic| (is_internal(&topic.name), &topic.name));
+        topics
+    }
+
+    /// All partitions in the order of [`ClusterSnapshot::ordered_topics`], with their topic and state.
+    pub fn partitions(&self) -> Vec<(&str, &Partition, PartitionHealth)> {
+        let all = self.ordered_topics().into_iter().flat_map(|topic| {
+            let min = self.min_isrs.get(&*topic.name).copied();
+            topic.partitions.iter().map(move |partition| {
+                let expected = self.expected(&topic.name, partition);
+                let min = min.map(|min| min.min(expected.len()));
+                let state = PartitionHealth::of(partition.leader, &expected, &partition.isr, min);
+                (&*topic.name, partition, state)
+            })
+        });
+        all.collect()
+    }
+
+    /// The replicas of a partition that should be in sync.
+    pub fn expected(&self, topic: &str, partition: &Partition) -> Vec<i32> {
+        let adding = self
+            .adding
+            .get(&TopicPartition::new(topic, partition.index));
+        let is_new = |id: &i32| adding.is_some_and(|adding| adding.contains(id));
+        let expected = partition.replicas.iter().filter(|id| !is_new(id));
+        expected.copied().collect()
+    }
+
+    /// The differences between configured and stored voters, each with the brokers that have it; critical ones first.
+    /// `None` if either side is unknown.
+    pub fn voter_mismatches(&self) -> Option<Vec<(VoterMismatch, BTreeSet<i32>)>> {
+        let quorum = self.quorum.as_ref()?.as_ref().ok()?;
+        if quorum.leader_id < 0 || self.quorum_configs.is_empty() {
+            return None;
+        }
+        let stored: Vec<NodeId> = quorum.voters.iter().map(|v| NodeId(v.node_id)).collect();
+        let mut found: Vec<(VoterMismatch, BTreeSet<i32>)> = Vec::new();
+        for (&id, configured) in &self.quorum_configs {
+            let Some(mismatch) = VoterMismatch::find(configured, &stored) else {
+                continue;
+            };
+            match found.iter_mut().find(|(known, _)| *known == mismatch) {
+                Some((_, brokers)) => _ = brokers.insert(id),
+                None => found.push((mismatch, BTreeSet::from([id]))),
+            }
+        }
+        found.sort_by_key(|(mismatch, _)| !mismatch.is_critical());
+        Some(found)
+    }
+
+    /// Log directories that are offline or full: broker, directory, reason.
+    pub fn bad_dirs(&self) -> Vec<(i32, &str, String)> {
+        let mut bad = Vec::new();
+        for (id, dirs) in &self.log_dirs {
+            for dir in dirs.iter().flatten() {
+                let is_full = dir.usable_bytes.is_some_and(|free| free < FULL_BELOW_BYTES);
+                match &dir.error {
+                    Some(error) => bad.push((*id, dir.path.as_str(), why(error))),
+                    None if is_full => bad.push((*id, dir.path.as_str(), "full".to_owned())),
+                    None => {}
+                }
+            }
+        }
+        bad
+    }
+}
+
+async fn is_raudal(admin: &Admin, within: Duration) -> bool {
+    let versions = tokio::time::timeout(within, admin.api_versions(None)).await;
+    matches!(versions, Ok(Ok(versions)) if versions.supported_features.contains_key(RAUDAL_VERSION))
+}
+
+fn why(error: &Error) -> String {
+    match error.code() {
+        Some(ErrorCode::KafkaStorageError) => "offline: it cannot be read or written".to_owned(),
+        _ => error.to_string(),
+    }
+}
+
+async fn adding(admin: &Admin, within: Duration) -> BTreeMap<TopicPartition, Vec<i32>> {
+    // Without the controller the moves are unknown. Then new replicas are reported as out of sync, too.
+    let moving = tokio::time::timeout(within, admin.list_reassignments(None)).await;
+    let moving = moving.ok().and_then(Result::ok).unwrap_or_default();
+    moving
+        .into_iter()
+        .map(|m| (m.partition, m.adding))
+        .collect()
+}
+
+async fn log_dirs(
+    admin: &Admin,
+    cluster: &ClusterDescription,
+    within: Duration,
+) -> BTreeMap<i32, Result<Vec<LogDir>, QueryFailure>> {
+    let up = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
+    let asked = up.map(|broker| async {
+        let id = broker.broker.id;
+        let dirs = match tokio::time::timeout(within, admin.describe_log_dirs(id)).await {
+            Ok(Ok(dirs)) => Ok(dirs),
+            Ok(Err(error)) => Err(QueryFailure::from(error)),
+            Err(_elapsed) => Err(QueryFailure::within(within)),
+        };
+        (id, dirs)
+    });
+    join_all(asked).await.into_iter().collect()
+}

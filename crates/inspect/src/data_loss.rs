@@ -1,0 +1,156 @@
+//! Asks each broker which records it has lost or discarded, and why partitions cannot be recovered.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use client::Admin;
+use client::admin::ClusterDescription;
+use client::metadata::Cluster;
+use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
+use rpc::audit::MissingRecords;
+use tokio::time::{sleep, timeout};
+use types::{LeaderEpoch, Offset, TopicPartition};
+
+use crate::audit::audit_service;
+
+/// How long a broker may take to answer. Other checks report brokers that do not answer.
+const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+
+/// How many notes about discarded records are compared with their leaders at once.
+const CHECKS_AT_ONCE: usize = 64;
+
+/// Records that a replica should have and has lost.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ReplicaDataLoss {
+    /// The replica's partition.
+    pub partition: TopicPartition,
+    /// The replica's broker.
+    pub broker: i32,
+    /// The first missing offset.
+    pub from_offset: Offset,
+    /// The end of the missing range (exclusive).
+    pub end_offset: Offset,
+}
+
+/// What the live brokers know about lost records.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ClusterDataLoss {
+    /// Records whose segment files were removed, in order of partition.
+    pub missing: Vec<ReplicaDataLoss>,
+    /// Records that a broker has truncated or set aside, and that the partition's leader does not have.
+    pub discarded: Vec<ReplicaDataLoss>,
+    /// How many further ranges of discarded records could not be compared with their leaders' logs.
+    pub unchecked_count: usize,
+    /// Why the controller leaves partitions without a complete replica offline.
+    pub recovery_blockers: Vec<String>,
+}
+
+/// Asks all live brokers, which must be Raudal's. Where there is an authorizer, they respond only to users who may audit.
+pub(crate) async fn data_loss(
+    admin: &Admin,
+    cluster: &ClusterDescription,
+    topics: &Cluster,
+    within: Duration,
+) -> ClusterDataLoss {
+    let within = within.min(ANSWER_WITHIN);
+    let up = cluster.brokers.iter().filter(|b| b.is_fenced != Some(true));
+    let requests = up.map(|broker| async {
+        let broker = &broker.broker;
+        let service = audit_service(admin.client(), &broker.address);
+        match timeout(within, service.data_loss(within)).await {
+            Ok(Ok(report)) => Some((broker.id, report)),
+            response => {
+                tracing::debug!(
+                    broker = broker.id,
+                    ?response,
+                    "the broker returned no report of lost records"
+                );
+                None
+            }
+        }
+    });
+    let names: HashMap<_, _> = (topics.topics.values())
+        .map(|topic| (topic.id, &*topic.name))
+        .collect();
+    // The records of a deleted topic are left out.
+    let named = |broker, records: MissingRecords| {
+        let topic = names.get(&records.partition.topic_id.0)?;
+        Some(ReplicaDataLoss {
+            partition: TopicPartition::new(*topic, records.partition.partition),
+            broker,
+            from_offset: records.from_offset,
+            end_offset: records.end_offset,
+        })
+    };
+    let mut loss = ClusterDataLoss::default();
+    let mut discarded = Vec::new();
+    for (broker, report) in join_all(requests).await.into_iter().flatten() {
+        let missing = report.missing.into_iter();
+        (loss.missing).extend(missing.filter_map(|records| named(broker, records)));
+        let notes = report.discarded.into_iter();
+        discarded
+            .extend(notes.filter_map(|(records, epoch)| Some((named(broker, records)?, epoch))));
+        // All brokers have them from the controller, but not from the same moment.
+        if loss.recovery_blockers.is_empty() {
+            loss.recovery_blockers = report.recovery_blockers;
+        }
+    }
+    loss.unchecked_count = discarded.len();
+    let checks = stream::iter(discarded).map(|(records, last_epoch)| async move {
+        let is_lacking = leader_lacks(admin, topics, &records, last_epoch).await;
+        (records, is_lacking)
+    });
+    let checks = checks.buffer_unordered(CHECKS_AT_ONCE);
+    let mut checks = std::pin::pin!(checks.take_until(sleep(within)));
+    while let Some((records, is_lacking)) = checks.next().await {
+        loss.unchecked_count -= usize::from(is_lacking.is_some());
+        loss.discarded
+            .extend((is_lacking == Some(true)).then_some(records));
+    }
+    loss.discarded.sort();
+    loss.missing.sort();
+    loss
+}
+
+/// Whether the records that end in `last_epoch` are absent from the leader's log; `None` if the request has failed. A
+/// partition without a leader is reported by other checks.
+async fn leader_lacks(
+    admin: &Admin,
+    topics: &Cluster,
+    records: &ReplicaDataLoss,
+    last_epoch: LeaderEpoch,
+) -> Option<bool> {
+    let name = &records.partition;
+    let topic = topics.topics.get(&name.topic);
+    let partition = topic.and_then(|topic| topic.partition(name.partition));
+    let Some(partition) = partition.filter(|_| last_epoch.is_known()) else {
+        return Some(true);
+    };
+    if !partition.has_leader() {
+        return Some(false);
+    }
+    let end = admin
+        .client()
+        .epoch_and_end(name, partition, last_epoch.0)
+        .await;
+    Some(!reaches(end.ok()?, last_epoch, records.end_offset))
+}
+
+/// Whether a leader's epoch and its end offset include a record of `last_epoch` just below `end_offset`. A leader that
+/// never had `last_epoch` responds with an earlier one, whose records at these offsets are different ones.
+const fn reaches((epoch, end): (i32, Offset), last_epoch: LeaderEpoch, end_offset: Offset) -> bool {
+    epoch == last_epoch.0 && end >= end_offset
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_longer_log_of_an_earlier_epoch_does_not_have_the_discarded_records() {
+        assert!(reaches((4, 2), LeaderEpoch(4), 2));
+        assert!(!reaches((4, 1), LeaderEpoch(4), 2));
+        assert!(!reaches((3, 9), LeaderEpoch(4), 2));
+    }
+}

@@ -1,0 +1,89 @@
+//! Concludes a drill: computes its figures, and reads every acknowledged record back.
+
+use std::collections::BTreeMap;
+
+use lab::drill::{DrillEvent, DrillRecording, InjectedFault};
+use lab::load::numbered::NumberedReader;
+use types::PartitionIndex;
+
+use super::cluster_state::DrillClusterState;
+use super::outcome::DrillOutcome;
+use super::plan::DrillPlan;
+use super::preflight::PreflightReport;
+use super::session::DrillObservations;
+use super::verify::read_back;
+use crate::context::CommandContext;
+
+/// What the drill knows when its load has ended.
+#[derive(Debug)]
+pub(super) struct DrillConclusion {
+    /// `kill` or `rolling-restart`.
+    pub(super) drill: &'static str,
+    pub(super) run: u64,
+    /// When it began, for people.
+    pub(super) began: String,
+    pub(super) plan: DrillPlan,
+    pub(super) preflight: PreflightReport,
+    pub(super) strikes: Vec<InjectedFault>,
+    /// Events that the drill caused itself, in addition to those it observed.
+    pub(super) own: Vec<DrillEvent>,
+    /// The leaders before the first strike.
+    pub(super) leaders: BTreeMap<PartitionIndex, i32>,
+    /// What had not recovered when the drill ended, if anything.
+    pub(super) not_healed: Option<String>,
+    /// Nodes that should have been struck, but show no sign of it.
+    pub(super) not_struck: Vec<i32>,
+}
+
+impl DrillConclusion {
+    /// Reads all records back and computes the outcome.
+    pub(super) async fn conclude(
+        mut self,
+        scene: &DrillClusterState,
+        notes: DrillObservations,
+        reader: &NumberedReader,
+        context: &CommandContext,
+    ) -> DrillOutcome {
+        let verdict = read_back(reader, &notes.loaded.ledger, &notes.live, context).await;
+        self.forget_missed_strikes();
+        let mut events = notes.events;
+        events.append(&mut self.own);
+        let recorded = DrillRecording {
+            ledger: &notes.loaded.ledger,
+            live: &notes.live,
+            events,
+            troubles: &notes.loaded.troubles,
+            strikes: &self.strikes,
+            leaders: &self.leaders,
+            ended: notes.loaded.ended,
+        };
+        let analysis = recorded.analyse();
+        DrillOutcome {
+            drill: self.drill,
+            cluster_id: scene.cluster_id.clone(),
+            topic: scene.topic.clone(),
+            run: self.run,
+            began: self.began,
+            plan: self.plan,
+            preflight: self.preflight,
+            strikes: self.strikes,
+            analysis,
+            ended: notes.loaded.ended,
+            not_healed: self.not_healed,
+            not_struck: self.not_struck,
+            is_topic_deleted: false,
+            ledger: notes.loaded.ledger,
+            verdict: verdict.map_err(|failure| failure.message),
+        }
+    }
+
+    /// Removes strikes that hit no node, so that no figure is computed from them.
+    fn forget_missed_strikes(&mut self) {
+        let missed = &self.not_struck;
+        self.strikes.retain(|strike| !missed.contains(&strike.node));
+        self.own.retain(|event| {
+            let node = event.what.node();
+            !node.is_some_and(|node| missed.contains(&node))
+        });
+    }
+}

@@ -1,0 +1,64 @@
+//! Turns lines into records, with the additions from the options.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use client::producer::Record;
+use protocol::records::BatchBuilder;
+
+use super::args::ProduceArgs;
+use super::line::LineFormat;
+use crate::failure::{CommandFailure, Result};
+
+/// What is needed to turn a line into a record.
+#[derive(Debug)]
+pub(super) struct LineRecordBuilder {
+    pub(super) produce: ProduceArgs,
+    pub(super) topic: Arc<str>,
+    pub(super) format: LineFormat,
+    /// The number of the topic's partitions.
+    pub(super) partition_count: usize,
+    /// `max.request.size`.
+    pub(super) request_bytes_max: usize,
+}
+
+impl LineRecordBuilder {
+    /// The record of a line; `None` if the line is skipped.
+    pub(super) fn record(&self, line: Bytes) -> Result<Option<Record>> {
+        let parsed = self.format.parse(line)?;
+        Ok(parsed.map(|parsed| self.produce.complete(parsed, &self.topic)))
+    }
+
+    /// Checks that a line can be sent, as far as possible without sending it.
+    pub(super) fn check(&self, line: Bytes) -> Result {
+        let Some(record) = self.record(line)? else {
+            return Ok(());
+        };
+        let count = self.partition_count;
+        let is_there = |index: i32| usize::try_from(index).is_ok_and(|index| index < count);
+        if let Some(index) = record.partition.filter(|index| !is_there(*index)) {
+            let message = format!(
+                "topic {} has no partition {index}: it has {count}",
+                self.topic
+            );
+            return Err(CommandFailure::failed(message)
+                .hint("to partition by key, omit the \"partition\" field and -p"));
+        }
+        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        let size_bytes = BatchBuilder::record_size_max(key, value, &record.headers);
+        if size_bytes > self.request_bytes_max {
+            return Err(too_large(client::Error::RecordTooLarge {
+                size_bytes,
+                limit_bytes: self.request_bytes_max,
+            }));
+        }
+        Ok(())
+    }
+}
+
+/// The failure for a record that does not fit into a request, with hints.
+pub(super) fn too_large(error: client::Error) -> CommandFailure {
+    CommandFailure::from(error).hint(
+        "raise the limit with -X max.request.size=BYTES, and raise the topic's max.message.bytes",
+    )
+}

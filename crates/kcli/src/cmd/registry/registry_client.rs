@@ -1,0 +1,104 @@
+//! Calls the registry's routes through a broker that has it switched on.
+
+use client::Admin;
+use client::admin::AskError;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use types::ErrorCode;
+
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::nearest::did_you_mean;
+
+const SUBJECT: &str = "registry";
+const NO_SUBJECT: u16 = 40401;
+
+/// The registry, by way of one broker.
+#[derive(Debug)]
+pub(super) struct SchemaRegistryClient {
+    admin: Admin,
+    node: i32,
+}
+
+#[derive(Debug, Deserialize)]
+struct Reply {
+    status: u16,
+    body: Value,
+}
+
+impl SchemaRegistryClient {
+    /// Finds a broker that answers for it.
+    pub(super) async fn find(context: &CommandContext) -> Result<Self> {
+        let (admin, mut failure) = (context.admin().await?, None);
+        for node in admin.client().cluster().brokers.keys().copied() {
+            match admin
+                .ask::<Reply>(node, SUBJECT, &json!({ "method": "GET" }))
+                .await
+            {
+                Ok(_) => return Ok(Self { admin, node }),
+                Err(AskError::Failed(error))
+                    if error.code() == Some(ErrorCode::UnsupportedVersion) => {}
+                Err(error) => failure = Some(CommandFailure::from(error)),
+            }
+        }
+        Err(failure.unwrap_or_else(|| {
+            CommandFailure::failed("no broker of this cluster has a schema registry")
+                .hint("set schema.registry.listeners=HTTP://localhost:8081 in server.properties, and restart")
+                .hint("to try it out: kcli dev start --registry")
+        }))
+    }
+
+    pub(super) async fn get(&self, path: &[&str], flags: &[(&str, bool)]) -> Result<Value> {
+        self.call("GET", path, flags, &Value::Null).await
+    }
+
+    /// The body of the answer. `flags` are the parameters of the query.
+    pub(super) async fn call(
+        &self,
+        method: &str,
+        path: &[&str],
+        flags: &[(&str, bool)],
+        body: &Value,
+    ) -> Result<Value> {
+        let reply = self.send(method, path, flags, body).await?;
+        let exit = match reply.status {
+            ..300 => return Ok(reply.body),
+            403 => ExitReason::Denied,
+            _ if reply.body["error_code"] == 50002 => ExitReason::Unreachable,
+            _ => ExitReason::Failed,
+        };
+        let failure = CommandFailure::new(exit, reply.body["message"].as_str().unwrap_or_default());
+        match path {
+            ["subjects", typed, ..] if reply.body["error_code"] == NO_SUBJECT => {
+                let known = self
+                    .send("GET", &["subjects"], &[], &Value::Null)
+                    .await?
+                    .body;
+                let known = known
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Value::as_str);
+                Err(failure.hint_if(did_you_mean(typed, known)))
+            }
+            _ => Err(failure),
+        }
+    }
+
+    async fn send(
+        &self,
+        method: &str,
+        path: &[&str],
+        flags: &[(&str, bool)],
+        body: &Value,
+    ) -> Result<Reply> {
+        let query: Vec<_> = flags
+            .iter()
+            .map(|(name, is_set)| (name, is_set.to_string()))
+            .collect();
+        let call =
+            json!({ "method": method, "path": path, "query": query, "body": body.to_string() });
+        Ok(self.admin.ask(self.node, SUBJECT, &call).await?)
+    }
+}

@@ -1,0 +1,329 @@
+//! What the tasks of a running flow share: the progress of each partition, and the errors of failing tasks.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use types::{Offset, TopicPartition};
+
+use crate::Result;
+use crate::anchors::{OffsetAnchor, OffsetAnchors, OffsetRun};
+use crate::formats::{CopyPosition, OffsetSync};
+
+/// Elections take less than this. A partition or a task that fails for longer appears in the status and the metrics.
+const FAILURE_GRACE: Duration = Duration::from_secs(10);
+/// A trouble that lasts is told again after this time, if its words have changed.
+const WARNING_INTERVAL: Duration = Duration::from_mins(1);
+/// The subject of the warning about stalled partitions, which are reported one by one and not as a failing task.
+const COPYING: &str = "copying";
+/// The subject under which the journal reports the outcome of writing offset syncs.
+const WRITING_SYNCS: &str = "writing offset syncs";
+
+/// A line for the person who runs a mirror.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FlowNotice {
+    /// Something was done.
+    News(String),
+    /// Something is not copied, for now or for good.
+    Warning(String),
+}
+
+/// Takes the notes of a flow. It must not block.
+pub type FlowNoticeListener = Arc<dyn Fn(FlowNotice) + Send + Sync>;
+
+/// The state of one flow. The locks are held for map operations only.
+pub(crate) struct FlowState {
+    listener: FlowNoticeListener,
+    tracks: Mutex<BTreeMap<TopicPartition, PartitionCopyState>>,
+    /// The tasks whose last attempt failed, by subject.
+    failures: Mutex<HashMap<String, TaskFailure>>,
+    /// The offset syncs that were last handed to the journal.
+    last_syncs: Mutex<Vec<OffsetSync>>,
+}
+
+struct TaskFailure {
+    since: Instant,
+    last_error: String,
+    /// The time and the text of the last warning.
+    warning: (Instant, String),
+}
+
+/// A partition of the source.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PartitionCopyState {
+    /// `None` before the first start.
+    pub(crate) position: Option<CopyPosition>,
+    pub(crate) anchors: OffsetAnchors,
+    /// Whether this process has compared the logs, so that the position is about the topics that exist.
+    pub(crate) is_resumed: bool,
+    /// Whether the journal lacks the position.
+    is_changed: bool,
+    /// The first record that was copied since the journal was written, and the last one.
+    unsynced: Option<(OffsetAnchor, OffsetAnchor)>,
+    /// Whether the first of them follows a start: its sync replaces those that it contradicts.
+    is_first_run: bool,
+    /// Since when the partition is not copied, and why.
+    trouble: Option<(Instant, String)>,
+    /// Records that the target has acknowledged.
+    record_count: u64,
+}
+
+/// What the journal has to write.
+#[derive(Debug, Default)]
+pub(crate) struct JournalChanges {
+    pub(crate) positions: Vec<(TopicPartition, CopyPosition)>,
+    pub(crate) syncs: Vec<OffsetSync>,
+}
+
+impl PartitionCopyState {
+    pub(crate) fn on_resumed(&mut self, position: CopyPosition) {
+        let trouble = self.position.take().and_then(|it| it.trouble);
+        self.position = Some(CopyPosition {
+            trouble,
+            ..position
+        });
+        (self.is_resumed, self.is_changed, self.is_first_run) = (true, true, true);
+    }
+
+    pub(crate) fn on_copied(&mut self, run: OffsetRun) {
+        self.anchors.push(run);
+        self.record_count += run.count.unsigned_abs();
+        let end = run.end();
+        let last = OffsetAnchor::new(end.upstream - 1, end.downstream - 1);
+        self.unsynced = Some((self.unsynced.map_or(run.start, |it| it.0), last));
+    }
+
+    /// The partition is copied up to here, and nothing stands in the way.
+    pub(crate) fn on_progress(&mut self, anchor: OffsetAnchor, leader_epoch: i32) {
+        self.trouble = None;
+        if let Some(position) = &mut self.position {
+            let had_trouble = position.trouble.take().is_some();
+            self.is_changed |= had_trouble || position.anchor() != Some(anchor);
+            position.move_to(anchor, leader_epoch);
+        }
+    }
+
+    pub(crate) fn on_failure(&mut self, why: String) {
+        let since = self.trouble.take().map_or_else(Instant::now, |it| it.0);
+        self.trouble = Some((since, why));
+    }
+
+    fn lasting_trouble(&self) -> Option<&String> {
+        let trouble = self.trouble.as_ref();
+        let lasting = trouble.filter(|(since, _)| since.elapsed() >= FAILURE_GRACE);
+        lasting.map(|(_, why)| why)
+    }
+}
+
+impl FlowState {
+    pub(crate) fn new(listener: FlowNoticeListener) -> Self {
+        Self {
+            listener,
+            tracks: Mutex::default(),
+            failures: Mutex::default(),
+            last_syncs: Mutex::default(),
+        }
+    }
+
+    /// Looks at a partition's track, or changes it. It is made if there is none.
+    pub(crate) fn track<T>(
+        &self,
+        partition: &TopicPartition,
+        with: impl FnOnce(&mut PartitionCopyState) -> T,
+    ) -> T {
+        with(self.tracks.lock().entry(partition.clone()).or_default())
+    }
+
+    /// Looks at the track of a partition that is being copied.
+    pub(crate) fn resumed<T>(
+        &self,
+        partition: &TopicPartition,
+        look: impl FnOnce(&CopyPosition, &OffsetAnchors) -> T,
+    ) -> Option<T> {
+        let tracks = self.tracks.lock();
+        let track = tracks.get(partition).filter(|track| track.is_resumed)?;
+        Some(look(track.position.as_ref()?, &track.anchors))
+    }
+
+    /// The offset of the source from which on a partition is not copied yet.
+    pub(crate) fn copied_end(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.resumed(partition, |position, _anchors| position.copied_end())
+    }
+
+    /// As [`FlowState::copied_end`], but falls back to the stored position while the partition is not being copied.
+    pub(crate) fn known_end(&self, partition: &TopicPartition) -> Option<Offset> {
+        let tracks = self.tracks.lock();
+        Some(tracks.get(partition)?.position.as_ref()?.copied_end())
+    }
+
+    pub(crate) fn record_count(&self) -> u64 {
+        let tracks = self.tracks.lock();
+        tracks.values().map(|track| track.record_count).sum()
+    }
+
+    pub(crate) fn stalled_count(&self) -> usize {
+        let tracks = self.tracks.lock();
+        tracks
+            .values()
+            .filter_map(PartitionCopyState::lasting_trouble)
+            .count()
+    }
+
+    /// The last error of each task that has been failing for [`FAILURE_GRACE`], by subject.
+    pub(crate) fn lasting_problems(&self) -> BTreeMap<String, String> {
+        let failures = self.failures.lock();
+        let lasting = failures.iter().filter(|(subject, failure)| {
+            *subject != COPYING && failure.since.elapsed() >= FAILURE_GRACE
+        });
+        lasting
+            .map(|(subject, failure)| (subject.clone(), failure.last_error.clone()))
+            .collect()
+    }
+
+    /// Forgets the failure of a task that will not run again.
+    pub(crate) fn forget_failure(&self, subject: &str) {
+        self.failures.lock().remove(subject);
+    }
+
+    /// The partition is no longer copied. Its position stays, in case its topic comes back.
+    pub(crate) fn on_dropped(&self, partition: &TopicPartition) {
+        self.track(partition, |it| (it.is_resumed, it.trouble) = (false, None));
+    }
+
+    /// What has changed since the last call.
+    pub(crate) fn take_changes(&self) -> JournalChanges {
+        let mut changes = JournalChanges::default();
+        for (partition, track) in self.tracks.lock().iter_mut() {
+            if let Some(why) = track.lasting_trouble().cloned() {
+                let nowhere = || CopyPosition {
+                    offset: -1,
+                    ..CopyPosition::default()
+                };
+                let position = track.position.get_or_insert_with(nowhere);
+                track.is_changed |= position.trouble.is_none();
+                position.trouble = Some(why);
+            }
+            if std::mem::take(&mut track.is_changed) {
+                let position = track.position.clone();
+                let position = position.map(|it| (partition.clone(), it));
+                changes.positions.extend(position);
+            }
+            if let Some((first, last)) = track.unsynced.take() {
+                let is_first_needed = std::mem::take(&mut track.is_first_run) && first != last;
+                let records = is_first_needed.then_some(first).into_iter().chain([last]);
+                changes.syncs.extend(records.map(|record| OffsetSync {
+                    partition: partition.clone(),
+                    record,
+                }));
+            }
+        }
+        // Without a retry, one failed write would remain a problem for as long as the flow is idle.
+        let has_failed = self.failures.lock().contains_key(WRITING_SYNCS);
+        let mut last_syncs = self.last_syncs.lock();
+        if has_failed && changes.syncs.is_empty() {
+            changes.syncs.clone_from(&last_syncs);
+        }
+        last_syncs.clone_from(&changes.syncs);
+        changes
+    }
+
+    /// Has the journal write these positions again.
+    pub(crate) fn on_unwritten<'p>(&self, partitions: impl Iterator<Item = &'p TopicPartition>) {
+        partitions.for_each(|partition| self.track(partition, |it| it.is_changed = true));
+    }
+
+    /// One line about all partitions that stand still, or that they are copied again.
+    pub(crate) fn report_stalled_partitions(&self) {
+        let trouble = {
+            let tracks = self.tracks.lock();
+            let stuck = tracks.iter();
+            let mut stuck = stuck.filter_map(|(key, it)| Some((key, it.lasting_trouble()?)));
+            stuck.next().map(|(first, why)| match stuck.count() {
+                0 => format!("{first} is stalled: {why}"),
+                more => format!("{first} and {more} more partitions are stalled: {why}"),
+            })
+        };
+        self.report_problem(COPYING, trouble);
+    }
+
+    /// Tells that work which is repeated has failed, and when it succeeds again.
+    pub(crate) fn on_outcome<T>(&self, subject: &str, outcome: Result<T>) -> Option<T> {
+        self.report_problem(subject, outcome.as_ref().err().map(ToString::to_string));
+        outcome.ok()
+    }
+
+    fn report_problem(&self, subject: &str, trouble: Option<String>) {
+        let Some(error) = trouble else {
+            let has_recovered = self.failures.lock().remove(subject).is_some();
+            if has_recovered {
+                self.notify(format!("{subject}: recovered"));
+            }
+            return;
+        };
+        let now = Instant::now();
+        {
+            let mut failures = self.failures.lock();
+            if let Some(failure) = failures.get_mut(subject) {
+                failure.last_error.clone_from(&error);
+                let (warned_at, warning) = &failure.warning;
+                if *warning == error || warned_at.elapsed() < WARNING_INTERVAL {
+                    return;
+                }
+                failure.warning = (now, error.clone());
+            } else {
+                let failure = TaskFailure {
+                    since: now,
+                    last_error: error.clone(),
+                    warning: (now, error.clone()),
+                };
+                failures.insert(subject.to_owned(), failure);
+            }
+        }
+        self.warn(format!("{subject}: {error}"));
+    }
+
+    pub(crate) fn notify(&self, news: String) {
+        (self.listener)(FlowNotice::News(news));
+    }
+
+    pub(crate) fn warn(&self, warning: String) {
+        (self.listener)(FlowNotice::Warning(warning));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Error;
+
+    fn fail(flow_state: &FlowState, subject: &str, reason: &str) {
+        flow_state.on_outcome::<()>(subject, Err(Error::State(reason.to_owned())));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_task_is_a_problem_from_ten_seconds_of_failure_until_it_succeeds() {
+        let flow_state = FlowState::new(Arc::new(drop::<FlowNotice>));
+        fail(&flow_state, "checkpoints", "first");
+        assert_eq!(flow_state.lasting_problems().len(), 0);
+        tokio::time::advance(FAILURE_GRACE).await;
+        fail(&flow_state, "checkpoints", "second");
+        assert_eq!(flow_state.lasting_problems()["checkpoints"], "second");
+        flow_state.on_outcome("checkpoints", Ok(()));
+        assert_eq!(flow_state.lasting_problems().len(), 0);
+    }
+
+    #[test]
+    fn an_idle_flow_retries_the_offset_syncs_that_it_failed_to_write() {
+        let flow_state = FlowState::new(Arc::new(drop::<FlowNotice>));
+        let run = OffsetRun::of_record(OffsetAnchor::new(7, 5));
+        flow_state.track(&TopicPartition::new("t", 0), |track| track.on_copied(run));
+        let syncs = flow_state.take_changes().syncs;
+        assert_eq!(syncs.len(), 1);
+        fail(&flow_state, WRITING_SYNCS, "timeout");
+        assert_eq!(flow_state.take_changes().syncs, syncs);
+        flow_state.on_outcome(WRITING_SYNCS, Ok(()));
+        assert_eq!(flow_state.take_changes().syncs, []);
+    }
+}

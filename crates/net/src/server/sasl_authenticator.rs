@@ -1,0 +1,387 @@
+//! The server's end of a login: what a client may say before it has shown who it is.
+//!
+//! ```text
+//! ApiVersions ─► SaslHandshake ─► SaslAuthenticate … ─► every other request, or HTTP/2
+//! ```
+//!
+//! A client that is in may log in again, as the same user: its session may end (`connections.max.reauth.ms`, or with the
+//! token that it has shown).
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use protocol::frame::{self, RequestHeader};
+use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
+use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
+use protocol::wire::{Reader, Segments};
+use protocol::{ApiKey, Message, Request, Str};
+use security::Principal;
+use security::sasl::scram::StoredScramCredential;
+use security::sasl::{
+    self, CredentialProvider, Hash, SaslError, SaslMechanism, SaslServer, SaslServerStep,
+};
+use tokio::time::Instant;
+use types::{Clock as _, ErrorCode, SystemClock};
+
+/// Longer requests are refused before the login.
+pub(super) const FRAME_BYTES_MAX: usize = 64 * 1024;
+
+/// How the clients of a listener log in.
+pub struct SaslAuthenticator {
+    /// Those that are offered.
+    pub mechanisms: Vec<SaslMechanism>,
+    /// The users.
+    pub accounts: Arc<dyn CredentialProvider>,
+    /// How long a client waits for the news that it has failed: `connection.failed.authentication.delay.ms`.
+    pub failure_delay: Duration,
+    /// After this time a client has to log in again: `connections.max.reauth.ms`. `None`: never, because no mechanism has
+    /// tokens that expire. [`Duration::MAX`]: only when its token does.
+    pub session_max: Option<Duration>,
+}
+
+/// How far a client has come.
+#[derive(Debug, Default)]
+pub(super) struct SaslState {
+    login: Option<Attempt>,
+    /// When its session ends.
+    until: Option<Instant>,
+    /// The same, if that is because it has shown a token.
+    pub(super) token_until: Option<Instant>,
+}
+
+impl SaslState {
+    /// Whether the next frame is a message of the mechanism, without the header of a request.
+    pub(super) fn is_bare(&self) -> bool {
+        self.login.as_ref().is_some_and(|attempt| attempt.is_bare)
+    }
+
+    /// Whether a login is under way. A connection that rests would forget how far it has come.
+    pub(super) const fn is_logging_in(&self) -> bool {
+        self.login.is_some()
+    }
+
+    /// Whether its session is over.
+    pub(super) fn is_over(&self) -> bool {
+        self.until.is_some_and(|until| until <= Instant::now())
+    }
+}
+
+/// A login under way.
+#[derive(Debug)]
+struct Attempt {
+    login: SaslServer,
+    mechanism: SaslMechanism,
+    /// Old clients send the messages of the mechanism without the header of a request (`SaslHandshake` version 0).
+    is_bare: bool,
+    /// Its reason to fail is in the log.
+    has_failed: bool,
+}
+
+/// What becomes of a frame.
+#[derive(Debug)]
+pub(super) enum SaslFrameOutcome {
+    /// The service answers it.
+    Pass(Bytes),
+    /// The login goes on.
+    Answer(Segments),
+    /// As an answer, to a login that has failed for this reason. The client has to acknowledge it, and may not.
+    Failing(Segments, String),
+    /// The client has shown who it is.
+    In(Segments, sasl::AuthenticatedUser),
+    /// The connection ends, after this answer if there is one. No reason: it was told before.
+    Refused(Option<Segments>, String),
+}
+
+/// For a gate whose only mechanism needs no accounts.
+struct NoAccounts;
+
+impl CredentialProvider for NoAccounts {
+    fn has_password(&self, _user: &str, _password: &str) -> bool {
+        false
+    }
+
+    fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential {
+        StoredScramCredential::decoy(hash, user, &rand::random::<[u8; 32]>())
+    }
+}
+
+impl SaslAuthenticator {
+    /// Lets a client that a certificate has authenticated act as another user. It does not have to.
+    pub(super) fn for_impersonation() -> Self {
+        Self {
+            mechanisms: vec![SaslMechanism::External],
+            accounts: Arc::new(NoAccounts),
+            failure_delay: Duration::ZERO,
+            session_max: None,
+        }
+    }
+
+    pub(super) fn is_for_impersonation(&self) -> bool {
+        self.mechanisms == [SaslMechanism::External]
+    }
+
+    /// Takes a frame of a client that is this principal, or `None` as long as it is outside.
+    pub(super) fn on_frame(
+        &self,
+        visitor: &mut SaslState,
+        principal: Option<&Principal>,
+        frame: Bytes,
+    ) -> SaslFrameOutcome {
+        if visitor.is_bare() {
+            return self.on_message(visitor, principal, &frame, None);
+        }
+        let key = frame
+            .first_chunk()
+            .and_then(|key| ApiKey::from_wire(i16::from_be_bytes(*key)));
+        match key {
+            Some(ApiKey::SaslHandshake) => match read::<SaslHandshakeRequest>(frame.clone()) {
+                // The service responds as on any listener without SASL.
+                Ok((_, request))
+                    if self.is_for_impersonation() && self.offered(&request).is_none() =>
+                {
+                    SaslFrameOutcome::Pass(frame)
+                }
+                Ok((header, request)) => self.on_handshake(visitor, &header, &request),
+                Err(reason) => SaslFrameOutcome::Refused(None, reason),
+            },
+            Some(ApiKey::SaslAuthenticate)
+                if self.is_for_impersonation() && !visitor.is_logging_in() =>
+            {
+                SaslFrameOutcome::Pass(frame)
+            }
+            Some(ApiKey::SaslAuthenticate) => match read::<SaslAuthenticateRequest>(frame) {
+                Ok((header, request)) => {
+                    self.on_message(visitor, principal, &request.auth_bytes, Some(&header))
+                }
+                Err(reason) => SaslFrameOutcome::Refused(None, reason),
+            },
+            Some(ApiKey::ApiVersions) if visitor.is_logging_in() => {
+                let response = ApiVersionsResponse {
+                    error_code: ErrorCode::IllegalSaslState.to_wire(),
+                    ..ApiVersionsResponse::default()
+                };
+                let request = read::<ApiVersionsRequest>(frame).ok();
+                let response = request.and_then(|(header, _)| encode(&header, &response));
+                SaslFrameOutcome::Refused(
+                    response,
+                    "it sent ApiVersions during the SASL authentication".to_owned(),
+                )
+            }
+            Some(ApiKey::ApiVersions) => SaslFrameOutcome::Pass(frame),
+            _ if principal.is_none() => SaslFrameOutcome::Refused(None, self.hint()),
+            _ if visitor.is_over() => {
+                let reason = "its session expired (connections.max.reauth.ms, or its token), and \
+                     it did not re-authenticate";
+                SaslFrameOutcome::Refused(None, reason.to_owned())
+            }
+            _ => SaslFrameOutcome::Pass(frame),
+        }
+    }
+
+    /// What a client has to do that does not log in.
+    pub(super) fn hint(&self) -> String {
+        format!(
+            "it must authenticate: set security.protocol to SASL_PLAINTEXT, or SASL_SSL if the \
+             listener uses TLS, and sasl.mechanism to one of {}",
+            self.names()
+        )
+    }
+
+    fn offered(&self, request: &SaslHandshakeRequest) -> Option<SaslMechanism> {
+        let mut offered = self.mechanisms.iter().copied();
+        offered.find(|mechanism| mechanism.name() == &*request.mechanism)
+    }
+
+    fn names(&self) -> String {
+        let names: Vec<&str> = self.mechanisms.iter().map(|it| it.name()).collect();
+        names.join(", ")
+    }
+
+    fn on_handshake(
+        &self,
+        visitor: &mut SaslState,
+        header: &RequestHeader,
+        request: &SaslHandshakeRequest,
+    ) -> SaslFrameOutcome {
+        // Each login costs the server some work, and a failed one has to end the connection.
+        if visitor.login.is_some() {
+            let reason = "it started a second SASL exchange before the first was complete";
+            return SaslFrameOutcome::Refused(None, reason.to_owned());
+        }
+        let offered = self.mechanisms.iter().map(|it| Str::from_static(it.name()));
+        let mut response = SaslHandshakeResponse {
+            error_code: ErrorCode::None.to_wire(),
+            mechanisms: offered.collect(),
+        };
+        let Some(mechanism) = self.offered(request) else {
+            response.error_code = ErrorCode::UnsupportedSaslMechanism.to_wire();
+            let asked: String = request.mechanism.chars().take(40).collect();
+            let names = self.names();
+            let reason = format!(
+                "it requested the SASL mechanism {asked:?}, but this listener enables {names}"
+            );
+            return SaslFrameOutcome::Refused(encode(header, &response), reason);
+        };
+        visitor.login = Some(Attempt {
+            login: SaslServer::new(mechanism, nonce()),
+            mechanism,
+            is_bare: header.api_version == 0,
+            has_failed: false,
+        });
+        answer(encode(header, &response))
+    }
+
+    /// Takes a message of the mechanism. Without a header, so is the answer.
+    fn on_message(
+        &self,
+        visitor: &mut SaslState,
+        principal: Option<&Principal>,
+        message: &[u8],
+        header: Option<&RequestHeader>,
+    ) -> SaslFrameOutcome {
+        let reply = |error: ErrorCode, text: Option<String>, message: Vec<u8>, lifetime_ms| {
+            let Some(header) = header else {
+                return (error == ErrorCode::None).then(|| bare(message));
+            };
+            let response = SaslAuthenticateResponse {
+                error_code: error.to_wire(),
+                error_message: text.map(Into::into),
+                auth_bytes: message.into(),
+                session_lifetime_ms: lifetime_ms,
+            };
+            encode(header, &response)
+        };
+        let Some(attempt) = visitor.login.take() else {
+            let reason = "SaslAuthenticate came before SaslHandshake".to_owned();
+            let answer = reply(
+                ErrorCode::IllegalSaslState,
+                Some(reason.clone()),
+                Vec::new(),
+                0,
+            );
+            return SaslFrameOutcome::Refused(answer, reason);
+        };
+        let refused = |reason: String| {
+            let text = format!("Authentication failed: {reason}");
+            let code = ErrorCode::SaslAuthenticationFailed;
+            SaslFrameOutcome::Refused(reply(code, Some(text), Vec::new(), 0), reason)
+        };
+        let (mechanism, has_failed) = (attempt.mechanism, attempt.has_failed);
+        match attempt.login.on_message(message, &*self.accounts) {
+            Ok(SaslServerStep::Next(login, message)) => {
+                let failure = login.failure().map(ToString::to_string);
+                visitor.login = Some(Attempt {
+                    login,
+                    has_failed: failure.is_some(),
+                    ..attempt
+                });
+                match (answer(reply(ErrorCode::None, None, message, 0)), failure) {
+                    (SaslFrameOutcome::Answer(answer), Some(reason)) => {
+                        SaslFrameOutcome::Failing(answer, reason)
+                    }
+                    (entry, _) => entry,
+                }
+            }
+            Ok(SaslServerStep::Done {
+                visitor: user,
+                answer,
+            }) => {
+                if !self.is_for_impersonation()
+                    && principal.is_some_and(|known| *known != user.principal)
+                {
+                    return refused(
+                        "the principal cannot change during re-authentication".to_owned(),
+                    );
+                }
+                let lifetime = self.lifetime(user.expires_ms);
+                visitor.until = lifetime.map(|lifetime| Instant::now() + lifetime);
+                visitor.token_until = visitor.until.filter(|_| user.expires_ms.is_some());
+                let lifetime = lifetime.unwrap_or_default().as_millis();
+                let lifetime_ms = i64::try_from(lifetime).unwrap_or(i64::MAX);
+                match reply(ErrorCode::None, None, answer, lifetime_ms) {
+                    Some(answer) => SaslFrameOutcome::In(answer, user),
+                    None => {
+                        SaslFrameOutcome::Refused(None, "the response cannot be encoded".to_owned())
+                    }
+                }
+            }
+            Err(SaslError::Malformed(reason)) => refused(reason.to_owned()),
+            Err(error @ (SaslError::Invalid | SaslError::Impostor)) => {
+                refused(format!("{error} ({mechanism})"))
+            }
+            // Only the log says why.
+            Err(error @ SaslError::Token(_)) => {
+                match refused("the token was rejected".to_owned()) {
+                    SaslFrameOutcome::Refused(answer, _) if has_failed => {
+                        SaslFrameOutcome::Refused(answer, String::new())
+                    }
+                    SaslFrameOutcome::Refused(answer, _) => {
+                        SaslFrameOutcome::Refused(answer, error.to_string())
+                    }
+                    other => other,
+                }
+            }
+            // An answer would be final for most clients. They come back if there is none.
+            Err(SaslError::NotYet(reason)) => SaslFrameOutcome::Refused(None, reason.to_owned()),
+        }
+    }
+
+    /// How long a session may last whose token expires then.
+    fn lifetime(&self, expires_ms: Option<i64>) -> Option<Duration> {
+        let left = expires_ms.map(|at| at.saturating_sub(SystemClock::new().wall_ms()));
+        let left = left.map(|ms| Duration::from_millis(u64::try_from(ms).unwrap_or(0)));
+        let max = self.session_max.filter(|max| *max != Duration::MAX);
+        // A century is enough, and can be added to any time.
+        let lifetime = left.into_iter().chain(max).min();
+        lifetime.map(|lifetime| lifetime.min(Duration::from_hours(24 * 365 * 100)))
+    }
+}
+
+/// The request of a frame.
+fn read<R: Request>(frame: Bytes) -> Result<(RequestHeader, R), String> {
+    let mut reader = Reader::new(frame);
+    let header = frame::decode_request_header(&mut reader);
+    let header = header.map_err(|error| error.to_string())?;
+    let request = frame::decode_request(&mut reader, header.api_version);
+    let request = request.map_err(|error| error.to_string())?;
+    Ok((header, request))
+}
+
+fn encode<M: Message>(header: &RequestHeader, response: &M) -> Option<Segments> {
+    let (id, key, version) = (header.correlation_id, header.api_key, header.api_version);
+    frame::encode_response(id, key, version, response).ok()
+}
+
+fn answer(segments: Option<Segments>) -> SaslFrameOutcome {
+    match segments {
+        Some(segments) => SaslFrameOutcome::Answer(segments),
+        None => SaslFrameOutcome::Refused(None, "the response cannot be encoded".to_owned()),
+    }
+}
+
+/// A message with its length in front.
+fn bare(message: Vec<u8>) -> Segments {
+    let length = u32::try_from(message.len()).unwrap_or(0);
+    let mut segments = Segments::from(Bytes::copy_from_slice(&length.to_be_bytes()));
+    segments.push(message.into());
+    segments
+}
+
+/// 144 random bits, in letters that may stand in any message.
+fn nonce() -> String {
+    let bytes: [u8; 18] = rand::random();
+    bytes
+        .iter()
+        .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+}
+
+impl fmt::Debug for SaslAuthenticator {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SaslAuthenticator")
+            .field("mechanisms", &self.mechanisms)
+            .finish_non_exhaustive()
+    }
+}

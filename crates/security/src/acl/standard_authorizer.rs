@@ -1,0 +1,257 @@
+//! Kafka's rules of who may do what: those of its `StandardAuthorizer`.
+//!
+//! 1. A super user may do everything.
+//! 2. One rule that denies is enough, whatever others allow. It denies what it names, and nothing that follows from it.
+//! 3. One rule that allows is enough. Reading, writing, deleting or changing something includes seeing it.
+//! 4. If no rule is about the resource at all, `allow.everyone.if.no.acl.found` decides.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use super::{ANY, Acl, AclSet, Operation, PatternKind, Permission, ResourceKind};
+use crate::Principal;
+
+/// What a node's configuration says.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AuthorizerConfig {
+    /// `super.users`.
+    pub super_users: BTreeSet<Principal>,
+    /// `allow.everyone.if.no.acl.found`.
+    pub allows_without_acl: bool,
+}
+
+/// May they do this?
+#[derive(Clone, Copy, Debug)]
+pub struct AuthorizationAction<'a> {
+    /// Who.
+    pub principal: &'a Principal,
+    /// From where.
+    pub host: IpAddr,
+    /// Does what.
+    pub operation: Operation,
+    /// With what kind of thing.
+    pub resource: ResourceKind,
+    /// Its name.
+    pub name: &'a str,
+}
+
+/// An answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AuthorizationResult<'a> {
+    /// Whether they may.
+    pub is_allowed: bool,
+    /// Why.
+    pub reason: AuthorizationReason<'a>,
+}
+
+/// What decided.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AuthorizationReason<'a> {
+    /// They are a super user.
+    SuperUser,
+    /// This rule.
+    Acl(&'a Acl),
+    /// No rule is about the resource, so `allow.everyone.if.no.acl.found` decides.
+    NoAcl,
+    /// There are rules about the resource, and none is about this.
+    NoneApplies,
+}
+
+impl AclSet {
+    /// Decides a question.
+    #[must_use]
+    pub fn decide<'a>(
+        &'a self,
+        policy: &AuthorizerConfig,
+        question: &AuthorizationAction<'a>,
+    ) -> AuthorizationResult<'a> {
+        let decision = |is_allowed, reason| AuthorizationResult { is_allowed, reason };
+        if policy.super_users.contains(question.principal) {
+            return decision(true, AuthorizationReason::SuperUser);
+        }
+        let (mut allowing, mut is_known) = (None, false);
+        for acl in self.about(question.resource, question.name) {
+            is_known = true;
+            match acl.says(question.principal, question.host, question.operation) {
+                Some(Permission::Deny) => return decision(false, AuthorizationReason::Acl(acl)),
+                Some(Permission::Allow) => allowing = Some(acl),
+                None => {}
+            }
+        }
+        match allowing {
+            Some(acl) => decision(true, AuthorizationReason::Acl(acl)),
+            None if is_known => decision(false, AuthorizationReason::NoneApplies),
+            None => decision(policy.allows_without_acl, AuthorizationReason::NoAcl),
+        }
+    }
+
+    /// Whether they may do this with anything of that kind.
+    #[must_use]
+    pub fn allows_any(
+        &self,
+        policy: &AuthorizerConfig,
+        principal: &Principal,
+        host: IpAddr,
+        operation: Operation,
+        resource: ResourceKind,
+    ) -> bool {
+        // As Kafka does it: a name that stands for all that have no rules.
+        let unnamed = AuthorizationAction {
+            principal,
+            host,
+            operation,
+            resource,
+            name: "hardcode",
+        };
+        if self.decide(policy, &unnamed).is_allowed {
+            return true;
+        }
+        let is_meant = |acl: &&Acl| {
+            let operations = [operation, Operation::All];
+            acl.is_about(principal, host) && operations.contains(&acl.operation)
+        };
+        let rules = self.of_kind(resource).filter(is_meant);
+        let (denying, allowing): (Vec<&Acl>, Vec<&Acl>) =
+            rules.partition(|acl| acl.permission == Permission::Deny);
+        allowing
+            .iter()
+            .any(|acl| !denying.iter().any(|deny| deny.covers(acl)))
+    }
+}
+
+impl Acl {
+    /// What the rule says about them doing this, if anything.
+    fn says(&self, who: &Principal, host: IpAddr, operation: Operation) -> Option<Permission> {
+        let is_about_it = match self.permission {
+            Permission::Allow => self.operation.allows(operation),
+            Permission::Deny => self.operation.denies(operation),
+        };
+        (is_about_it && self.is_about(who, host)).then_some(self.permission)
+    }
+
+    fn is_about(&self, who: &Principal, host: IpAddr) -> bool {
+        (self.principal == *who || self.principal.as_str() == "User:*") && self.host.has(host)
+    }
+
+    /// Whether this rule is about everything that the other one is about.
+    fn covers(&self, other: &Self) -> bool {
+        match self.pattern {
+            PatternKind::Literal if &*self.name == ANY => true,
+            PatternKind::Literal => {
+                other.pattern == PatternKind::Literal && self.name == other.name
+            }
+            PatternKind::Prefixed => {
+                let is_any = other.pattern == PatternKind::Literal && &*other.name == ANY;
+                !is_any && other.name.starts_with(&*self.name)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::{acl, acls};
+    use super::*;
+
+    fn may(acls: &AclSet, user: &str, operation: Operation, topic: &str) -> bool {
+        let question = AuthorizationAction {
+            principal: &Principal::user(user),
+            host: [10, 0, 0, 1].into(),
+            operation,
+            resource: ResourceKind::Topic,
+            name: topic,
+        };
+        acls.decide(&AuthorizerConfig::default(), &question)
+            .is_allowed
+    }
+
+    #[test]
+    fn a_denial_wins_and_implies_nothing() {
+        let acls = acls(&[
+            "allow alice * write topic literal *",
+            "deny alice * write topic prefixed pay",
+            "deny alice * read topic literal open",
+        ]);
+        assert!(may(&acls, "alice", Operation::Write, "open"));
+        assert!(!may(&acls, "alice", Operation::Write, "payments"));
+        assert!(may(&acls, "alice", Operation::Describe, "payments"));
+        assert!(may(&acls, "alice", Operation::Describe, "open"));
+        assert!(!may(&acls, "bob", Operation::Describe, "open"));
+    }
+
+    #[test]
+    fn every_prefix_is_found() {
+        for prefix in ["a", "ab", "añ", "añb.c"] {
+            let rule = format!("allow alice * read topic prefixed {prefix}");
+            let acls = acls(&[
+                &rule,
+                "allow alice * write topic prefixed aa",
+                "allow alice * write topic prefixed añb.d",
+                "allow alice * write topic prefixed añb.cde",
+                "allow alice * write topic prefixed b",
+            ]);
+            let name = if prefix == "ab" { "abc" } else { "añb.cd" };
+            assert!(may(&acls, "alice", Operation::Read, name), "{prefix}");
+            assert!(!may(&acls, "alice", Operation::Write, name), "{prefix}");
+        }
+    }
+
+    #[test]
+    fn without_rules_about_it_the_policy_decides() {
+        let acls = acls(&["allow alice * read topic literal known"]);
+        let decide = |name, allows_without_acl| {
+            let policy = AuthorizerConfig {
+                allows_without_acl,
+                super_users: BTreeSet::from([Principal::user("root")]),
+            };
+            let principal = &Principal::user("bob");
+            let question = AuthorizationAction {
+                principal,
+                host: [10, 0, 0, 1].into(),
+                operation: Operation::Read,
+                resource: ResourceKind::Topic,
+                name,
+            };
+            let root = AuthorizationAction {
+                principal: &Principal::user("root"),
+                ..question
+            };
+            assert_eq!(
+                acls.decide(&policy, &root).reason,
+                AuthorizationReason::SuperUser
+            );
+            acls.decide(&policy, &question).is_allowed
+        };
+        assert!(decide("other", true) && !decide("other", false) && !decide("known", true));
+    }
+
+    #[test]
+    fn to_write_anywhere_one_topic_is_enough_unless_it_is_denied() {
+        let any = |texts: &[&str]| {
+            let (alice, host) = (Principal::user("alice"), [10, 0, 0, 1].into());
+            let (write, topic) = (Operation::Write, ResourceKind::Topic);
+            acls(texts).allows_any(&AuthorizerConfig::default(), &alice, host, write, topic)
+        };
+        let one = "allow alice * write topic literal payments";
+        assert!(any(&[one]) && !any(&[]));
+        assert!(any(&[one, "deny alice * write topic literal other"]));
+        assert!(!any(&[one, "deny alice * write topic prefixed pay"]));
+        assert!(!any(&[one, "deny * * all topic literal *"]));
+    }
+
+    #[test]
+    fn removing_one_rule_leaves_the_others() {
+        let texts = [
+            "allow alice * read topic literal a",
+            "allow alice * write topic literal a",
+            "allow bob * read topic literal a",
+        ];
+        let mut acls = acls(&texts);
+        assert!(acls.remove(&acl(texts[1])) && !acls.remove(&acl(texts[1])));
+        assert_eq!((acls.len(), acls.iter().count()), (2, 2));
+        assert!(may(&acls, "alice", Operation::Read, "a"));
+        assert!(may(&acls, "bob", Operation::Read, "a"));
+        assert!(acls.remove(&acl(texts[0])) && acls.remove(&acl(texts[2])));
+        assert_eq!(acls, AclSet::default());
+    }
+}

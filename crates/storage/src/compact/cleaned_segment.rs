@@ -1,0 +1,222 @@
+//! Writes a compacted segment beside the log, as `.cleaned` files.
+
+use std::io::{self, IoSlice};
+use std::sync::Arc;
+
+use protocol::records::BatchHeader;
+use types::TimestampMs;
+
+use super::throttler::{CleanerThrottler, CleaningAborted};
+use crate::disk::{DiskFile, write_all_at};
+use crate::files::names::LogFileKind;
+use crate::log::{CleanedFiles, SegmentGroup};
+use crate::segment::abort_index::encode_aborts;
+use crate::segment::index::IndexEntry;
+use crate::segment::{BuiltIndexes, IndexBuilder, LogSegment, SegmentIndexes};
+use crate::{AbortedTransaction, Error, LogConfig, free_space};
+
+/// The largest segment, because positions in it are 32 bits.
+const SIZE_BYTES_MAX: u64 = i32::MAX as u64;
+/// The unchanged beginning of a segment is copied in steps of this size.
+const COPY_BYTES: usize = 1 << 20;
+
+/// The compacted segment that replaces a group of segments. If it would equal the group's only segment, nothing is
+/// written.
+#[derive(Debug)]
+pub(super) struct CleanedSegment {
+    /// The group's only segment, as long as all batches so far are the same as in it.
+    unchanged: Option<Arc<LogSegment>>,
+    files: Option<CleanedFiles>,
+    builder: IndexBuilder,
+    indexes: BuiltIndexes,
+    /// The entries of the markers so far.
+    pub(super) aborts: Vec<AbortedTransaction>,
+    /// Bytes of the batches so far, and how many of them are in the file.
+    size_bytes: u64,
+    written_bytes: u64,
+    buffer: Vec<u8>,
+    buffer_bytes: usize,
+}
+
+impl CleanedSegment {
+    pub(super) fn new(group: &SegmentGroup, config: &LogConfig, buffer_bytes: usize) -> Self {
+        let unchanged = match &group.segments[..] {
+            [only] => Some(Arc::clone(only)),
+            _ => None,
+        };
+        Self {
+            unchanged,
+            files: None,
+            builder: IndexBuilder::new(group.base_offset(), config.index_interval_bytes),
+            indexes: BuiltIndexes::default(),
+            aborts: Vec::new(),
+            size_bytes: 0,
+            written_bytes: 0,
+            buffer: Vec::new(),
+            buffer_bytes,
+        }
+    }
+
+    /// Whether the batches so far are the beginning of the group's only segment, unchanged.
+    pub(super) fn is_unchanged(&self) -> bool {
+        self.unchanged.is_some()
+    }
+
+    /// The files to write to; `None` as long as nothing has changed.
+    pub(super) fn files(&self) -> Option<&CleanedFiles> {
+        self.files.as_ref()
+    }
+
+    /// Called before the first batch that differs from the old segment: copies what came before into the new files.
+    pub(super) fn change(
+        &mut self,
+        files: CleanedFiles,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
+        if let Some(segment) = self.unchanged.take() {
+            self.copy_prefix(&segment, &files, pace)?;
+        }
+        self.files = Some(files);
+        Ok(())
+    }
+
+    fn copy_prefix(
+        &mut self,
+        segment: &LogSegment,
+        to: &CleanedFiles,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
+        let path = segment.path(LogFileKind::Log);
+        let from = segment.file().map_err(|e| Error::io(&path, e))?;
+        let mut buffer = vec![0; COPY_BYTES];
+        while self.written_bytes < self.size_bytes {
+            let rest = self.size_bytes - self.written_bytes;
+            let step = usize::try_from(rest).unwrap_or(COPY_BYTES).min(COPY_BYTES);
+            let buffer = &mut buffer[..step];
+            let read = from.read_at(buffer, self.written_bytes);
+            if read.map_err(|e| Error::io(&path, e))? < step {
+                return Err(CleaningAborted::Changed);
+            }
+            write_log(to, buffer, self.written_bytes)?;
+            self.written_bytes += step as u64;
+            pace.spend(step)?;
+        }
+        Ok(())
+    }
+
+    /// Appends a batch. A batch that differs from the old segment's needs [`change`](Self::change) first.
+    pub(super) fn put(
+        &mut self,
+        header: &BatchHeader,
+        bytes: &[u8],
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<(), CleaningAborted> {
+        if let Some(entries) = self.builder.on_batch(self.size_bytes, header) {
+            self.indexes.push(entries);
+        }
+        self.size_bytes += bytes.len() as u64;
+        if self.is_unchanged() {
+            return Ok(());
+        }
+        if self.size_bytes > SIZE_BYTES_MAX {
+            let reason = "a compacted segment would be larger than 2 GiB".to_owned();
+            return Err(Error::Invalid(reason).into());
+        }
+        self.buffer.extend_from_slice(bytes);
+        if self.buffer.len() >= self.buffer_bytes {
+            self.flush(pace)?;
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self, pace: &mut CleanerThrottler<'_>) -> Result<(), CleaningAborted> {
+        let Some(files) = &self.files else {
+            return Ok(());
+        };
+        write_log(files, &self.buffer, self.written_bytes)?;
+        self.written_bytes += self.buffer.len() as u64;
+        let spent = self.buffer.len();
+        self.buffer.clear();
+        pace.spend(spent)
+    }
+
+    /// Writes the rest and syncs all files. The inner result is that of the sync.
+    ///
+    /// `modified_ms` is when the group's newest segment was written. The new file gets that time, because retention
+    /// would take its records for newer otherwise.
+    pub(super) fn finish(
+        &mut self,
+        aborts_file: Option<&Arc<dyn DiskFile>>,
+        modified_ms: TimestampMs,
+        pace: &mut CleanerThrottler<'_>,
+    ) -> Result<Result<(), io::Error>, CleaningAborted> {
+        self.flush(pace)?;
+        self.indexes.push_time(self.builder.max());
+        let Some(files) = &self.files else {
+            return Ok(Ok(()));
+        };
+        let written = write(&*files.offsets, &encode(&self.indexes.offsets), 0)
+            .and_then(|()| write(&*files.times, &encode(&self.indexes.times), 0))
+            .and_then(|()| match aborts_file {
+                Some(file) => write(&**file, &encode_aborts(&self.aborts), 0),
+                None => Ok(()),
+            })
+            .and_then(|()| files.log.set_modified_ms(modified_ms));
+        written.map_err(|e| Error::Io {
+            path: "an index of a compacted segment".into(),
+            source: Arc::new(e),
+        })?;
+        let all = [Some(&files.log), Some(&files.offsets), Some(&files.times)];
+        let all = all.into_iter().chain([aborts_file]);
+        Ok(all.flatten().try_for_each(|file| file.sync()))
+    }
+
+    /// The segment over the files, once they have their final names. Its age is that of `like`, the group's newest
+    /// segment.
+    pub(super) fn into_segment(self, group: &SegmentGroup, like: &LogSegment) -> LogSegment {
+        let base = group.base_offset();
+        let mut indexes = SegmentIndexes::of_files(like.disk(), like.dir(), base, 0, 0);
+        indexes.offsets.trust(&self.indexes.offsets);
+        indexes.times.trust(&self.indexes.times);
+        let size = self.size_bytes;
+        let segment = LogSegment::new(
+            like.disk(),
+            like.dir(),
+            base,
+            size,
+            like.modified_ms(),
+            indexes,
+        );
+        segment.trust_aborts(&self.aborts);
+        segment
+    }
+
+    pub(super) fn size_bytes(&self) -> u64 {
+        self.size_bytes
+    }
+}
+
+fn write_log(files: &CleanedFiles, bytes: &[u8], position: u64) -> Result<(), Error> {
+    if bytes.is_empty() {
+        return Ok(());
+    }
+    free_space::check_for_compaction(&*files.disk, &files.dir, bytes.len() as u64)?;
+    let written = write(&*files.log, bytes, position);
+    written.map_err(|e| Error::Io {
+        path: "a compacted segment".into(),
+        source: Arc::new(e),
+    })
+}
+
+fn write(file: &dyn DiskFile, bytes: &[u8], position: u64) -> io::Result<()> {
+    if bytes.is_empty() {
+        return Ok(());
+    }
+    write_all_at(file, &mut [IoSlice::new(bytes)], position)
+}
+
+fn encode<E: IndexEntry>(entries: &[E]) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(entries.len() * E::SIZE);
+    entries.iter().for_each(|entry| entry.encode(&mut bytes));
+    bytes
+}

@@ -1,0 +1,94 @@
+//! Keeps the last of a file system free of records.
+//!
+//! ```text
+//!  free:  0            ½ %              1 %, at most 256 MiB
+//!         │ other files │ compaction too │ records too ░░░░░░░░░░░░░░
+//! ```
+//!
+//! What makes room again has to be written: log start offsets, leader epochs, and the cluster's metadata if they are on
+//! the same disk. They say that a topic is deleted, and that others lead for a broker without room.
+
+use std::io;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::Error;
+use crate::disk::{Disk, FileSystemSpace};
+
+/// Records leave a hundredth of the file system free, at most this much.
+const KEPT_BYTES_MAX: u64 = 256 << 20;
+
+impl FileSystemSpace {
+    /// How much free space is kept from records.
+    #[must_use]
+    pub fn kept_bytes(&self) -> u64 {
+        (self.total_bytes / 100).min(KEPT_BYTES_MAX)
+    }
+}
+
+/// The room for records on the file system of a log directory.
+#[derive(Debug, Default)]
+pub(crate) struct FreeSpaceTracker {
+    /// What may be taken before free space is looked at again.
+    left_bytes: AtomicU64,
+}
+
+impl FreeSpaceTracker {
+    /// Takes room for records. Asks the file system only now and then: after a quarter of what is kept, because other
+    /// files grow meanwhile.
+    ///
+    /// # Errors
+    /// The error of a full disk, if too little would be left.
+    pub(crate) fn take(&self, disk: &dyn Disk, dir: &Path, size_bytes: u64) -> Result<(), Error> {
+        let take = |left_bytes: u64| left_bytes.checked_sub(size_bytes);
+        let left_bytes = &self.left_bytes;
+        let taken = left_bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+        if taken.is_err() {
+            let space = space(disk, dir);
+            let kept_bytes = space.kept_bytes();
+            let rest_bytes = take_beside(space, kept_bytes, dir, size_bytes)?;
+            left_bytes.store(rest_bytes.min(kept_bytes / 4), Ordering::Relaxed);
+        }
+        Ok(())
+    }
+}
+
+/// Checks whether compaction may write so many bytes. It makes room in the end, so it may use half of what is kept from
+/// records. The other half is left even if it does not get that far.
+///
+/// # Errors
+/// The error of a full disk, if too little would be left.
+pub(crate) fn check_for_compaction(
+    disk: &dyn Disk,
+    dir: &Path,
+    size_bytes: u64,
+) -> Result<(), Error> {
+    let space = space(disk, dir);
+    take_beside(space, space.kept_bytes() / 2, dir, size_bytes).map(drop)
+}
+
+/// Some network file systems do not tell their size. There only a failed write says that there is no room.
+fn space(disk: &dyn Disk, dir: &Path) -> FileSystemSpace {
+    let space = disk.space(dir).ok().filter(|space| space.total_bytes > 0);
+    space.unwrap_or(FileSystemSpace {
+        total_bytes: u64::MAX,
+        usable_bytes: u64::MAX,
+    })
+}
+
+/// What is left of the free space beside `kept_bytes` and `size_bytes`.
+fn take_beside(
+    space: FileSystemSpace,
+    kept_bytes: u64,
+    dir: &Path,
+    size_bytes: u64,
+) -> Result<u64, Error> {
+    let rest_bytes = space.usable_bytes.checked_sub(kept_bytes + size_bytes);
+    rest_bytes.ok_or_else(|| {
+        let kept = format!(
+            "the last {} KiB are reserved for other files",
+            kept_bytes >> 10
+        );
+        Error::io(dir, io::Error::new(io::ErrorKind::StorageFull, kept))
+    })
+}

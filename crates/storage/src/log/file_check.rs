@@ -1,0 +1,101 @@
+//! Checks whether the files of a log still exist while the log is in use.
+//!
+//! A follower removes records of its own if the leader says that it has these offsets. So the leader checks its files
+//! first, because they may have been removed since the log was opened. An unexplained gap between two segments counts
+//! as a possible loss too: older versions kept no list of segments, so they could not notice a missing one.
+
+use std::io::ErrorKind;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::Log;
+use super::missing_files::end_of_records;
+use crate::files::names::LogFileKind;
+use crate::segment::LogSegment;
+
+/// The state of a segment's file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Exists,
+    Gone,
+    /// It is too short, or the disk returned an error.
+    Unknown,
+}
+
+/// Checks the file of every segment, and removes segments without a file from the log: [`Log::missing`] then includes
+/// their offsets. Returns whether the log certainly has all records from its start on, except for those that were
+/// missing before. Waits for the disk, but does not hold the log's lock meanwhile.
+pub fn verify_segment_files(log: &Mutex<Log>) -> bool {
+    let (segments, missing, mut end) = {
+        let log = log.lock();
+        if log.is_offline() || log.is_in_memory {
+            return false;
+        }
+        (
+            Arc::clone(&log.segments),
+            log.missing(),
+            log.log_start_offset,
+        )
+    };
+    let states: Vec<_> = segments.iter().map(|segment| file_state(segment)).collect();
+    if states.contains(&State::Gone) {
+        let gone = segments.iter().zip(&states);
+        let gone = gone.filter(|(_, state)| **state == State::Gone);
+        let gone: Vec<_> = gone.map(|(segment, _)| Arc::clone(segment)).collect();
+        log.lock().remove_lost_segments(&gone);
+    }
+    if states.iter().any(|state| *state != State::Exists) {
+        return false;
+    }
+    for segment in segments.iter() {
+        let base = segment.base_offset();
+        if end < base && !missing.iter().any(|it| it.start <= end && base <= it.end) {
+            return false;
+        }
+        let end_of_segment = end_of_records(segment);
+        // There may be thousands of segments, and each open file takes a descriptor.
+        segment.close();
+        match end_of_segment {
+            Ok(Some(end_of_segment)) => end = end.max(end_of_segment),
+            Ok(None) | Err(_) => return false,
+        }
+    }
+    true
+}
+
+/// Opens the file by its name: a removed file that is still open can be read, but only until it is closed.
+fn file_state(segment: &LogSegment) -> State {
+    let size_bytes = segment.size_bytes();
+    let file = segment.disk().open(&segment.path(LogFileKind::Log));
+    match file.and_then(|file| file.len()) {
+        Ok(len) if len >= size_bytes => State::Exists,
+        Err(error) if error.kind() == ErrorKind::NotFound => State::Gone,
+        Ok(_) | Err(_) => State::Unknown,
+    }
+}
+
+impl Log {
+    /// Whether a read did not find the file of a segment. Does not access the disk.
+    pub(crate) fn has_lost_file(&self) -> bool {
+        !self.is_offline() && self.segments.iter().any(|segment| segment.is_lost())
+    }
+
+    /// Removes the segments whose files were not found. Segments that are no longer in the log were deleted on purpose,
+    /// and are skipped. If the file of the last segment is gone, nothing changes: its records can be read until the
+    /// file is closed.
+    fn remove_lost_segments(&mut self, gone: &[Arc<LogSegment>]) {
+        let is_gone = |segment: &Arc<LogSegment>| gone.iter().any(|it| Arc::ptr_eq(it, segment));
+        let last = self.segments.last();
+        if self.is_offline() || last.is_none_or(is_gone) || self.cancel_swap().is_err() {
+            return;
+        }
+        let bases = self.segments.iter().map(|segment| segment.base_offset());
+        let segments = self.segments.iter().zip(bases.skip(1));
+        let lost = segments.filter(|(segment, _)| is_gone(segment) && !segment.is_empty());
+        let lost: Vec<_> = lost.map(|(it, end)| it.base_offset()..end).collect();
+        self.change_segments(|segments| segments.retain(|segment| !is_gone(segment)));
+        self.unsynced.sealed.retain(|segment| !is_gone(segment));
+        self.add_missing_files(lost);
+    }
+}

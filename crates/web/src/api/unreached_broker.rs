@@ -1,0 +1,41 @@
+//! How an answer says that a part of it is missing.
+
+use inspect::ClusterSnapshot;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A broker that could not be queried, so the response is incomplete.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[schema(as = Unreached)]
+pub struct UnreachedBroker {
+    /// The broker ID.
+    pub node: i32,
+    /// Why the broker could not be queried.
+    pub why: String,
+}
+
+impl UnreachedBroker {
+    /// From ids and reasons.
+    pub(super) fn all(brokers: Vec<(i32, String)>) -> Vec<Self> {
+        let all = brokers.into_iter();
+        all.map(|(node, why)| Self { node, why }).collect()
+    }
+
+    /// The brokers that have not answered for this look.
+    pub(super) fn of(snapshot: &ClusterSnapshot) -> Vec<Self> {
+        let fenced = snapshot
+            .fenced()
+            .into_iter()
+            .map(|node| (node, "it is fenced"));
+        let silent = snapshot.log_dirs.iter().filter_map(|(node, dirs)| {
+            let untold = dirs.as_ref().err().filter(|it| it.is_silent)?;
+            Some((*node, &*untold.why))
+        });
+        let all = fenced.chain(silent);
+        all.map(|(node, why)| Self {
+            node,
+            why: why.to_owned(),
+        })
+        .collect()
+    }
+}

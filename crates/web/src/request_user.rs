@@ -1,0 +1,145 @@
+//! Who asks.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::HeaderMap;
+use axum::http::request::Parts;
+use client::{Admin, Producer};
+use inspect::ClusterSnapshot;
+use registry::{RegistryRequest, RegistryResponse};
+use security::Principal;
+use security::acl::{Operation, ResourceKind};
+
+use crate::authorization::UserAuthorization;
+use crate::credentials::{self, HttpCredentials};
+use crate::login_route::LoginRoute;
+use crate::peer::HttpPeer;
+use crate::user_session::{SnapshotFreshness, UserSession};
+use crate::{ApiError, AppState, Result};
+
+/// The user who asks, with a connection that acts for this user. As an argument of a route it makes sure that there is
+/// one: others are told to log in.
+#[derive(Clone, Debug)]
+pub struct RequestUser {
+    app: AppState,
+    session: Arc<UserSession>,
+    peer: HttpPeer,
+}
+
+impl RequestUser {
+    /// The user that these headers name, if that user may come in from there.
+    pub(crate) async fn admit(
+        app: &AppState,
+        peer: &HttpPeer,
+        headers: &HeaderMap,
+    ) -> Result<Self> {
+        let session = match logged_in(app, peer, headers).await? {
+            Some(session) => session,
+            None => {
+                app.sessions()
+                    .anonymous(app, &app.login_route_from(peer, None))
+                    .await?
+            }
+        };
+        UserAuthorization::of(app, session.user.as_deref(), peer.address)?.check_host()?;
+        let (app, peer) = (app.clone(), peer.clone());
+        Ok(Self { app, session, peer })
+    }
+
+    /// The name that was given at the login; `None` where there are no logins.
+    #[must_use]
+    pub fn user(&self) -> Option<&str> {
+        self.session.user.as_deref()
+    }
+
+    /// Asks brokers as this user, who sees and changes no more than with kcli.
+    #[must_use]
+    pub fn admin(&self) -> &Admin {
+        &self.session.admin
+    }
+
+    pub(crate) fn is_encrypted(&self) -> bool {
+        self.peer.is_encrypted
+    }
+
+    pub(crate) fn rights(&self) -> Result<UserAuthorization> {
+        UserAuthorization::of(&self.app, self.user(), self.peer.address)
+    }
+
+    pub(crate) fn may_read_group(&self, group: &str) -> Result<bool> {
+        Ok(self
+            .rights()?
+            .authorizer()
+            .authorize(Operation::Read, ResourceKind::Group, group))
+    }
+
+    pub(crate) fn has_registry(&self) -> bool {
+        !self.app.config().http.registry.is_empty()
+    }
+
+    /// What the schema registry replies to this user.
+    pub(crate) async fn ask_registry(&self, call: RegistryRequest) -> Result<RegistryResponse> {
+        let (node, user) = (
+            self.app.node(),
+            self.user()
+                .map_or_else(Principal::anonymous, Principal::user),
+        );
+        let reply = node.ask_registry(user, self.peer.address, call).await;
+        let reply = reply.and_then(|it| serde_json::from_slice(&it).ok());
+        reply.ok_or_else(|| ApiError::starting(node.readiness()))
+    }
+
+    /// The producer that all requests of this user to the REST proxy share.
+    pub(crate) async fn producer(&self) -> client::Result<&Producer> {
+        self.session.producer().await
+    }
+
+    /// Brokers, partitions, disks and the quorum, as this user sees them.
+    pub(crate) async fn cluster_snapshot(
+        &self,
+        age: SnapshotFreshness,
+    ) -> Result<Arc<ClusterSnapshot>> {
+        let offset = || self.app.node().metadata_offset();
+        let snapshot = self.session.cluster_snapshot(age, offset).await;
+        snapshot.map_err(|error| self.app.explain(error))
+    }
+}
+
+impl FromRequestParts<AppState> for RequestUser {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, app: &AppState) -> Result<Self> {
+        let peer = HttpPeer::from_request_parts(parts, app).await?;
+        Self::admit(app, &peer, &parts.headers).await
+    }
+}
+
+/// The visit of the user that a request names; `None` where no login is needed.
+pub(crate) async fn logged_in(
+    app: &AppState,
+    peer: &HttpPeer,
+    headers: &HeaderMap,
+) -> Result<Option<Arc<UserSession>>> {
+    if let Some(token) = credentials::token(headers, app.node_id())
+        && let Some(session) = app.sessions().by_token(token).await
+        && matches!(
+            app.login_route_from(peer, session.method),
+            LoginRoute::LogIn(..)
+        )
+    {
+        return Ok(Some(session));
+    }
+    let credentials = HttpCredentials::of(headers, peer);
+    let method = credentials.as_ref().map(|credentials| credentials.method);
+    let route = app.login_route_from(peer, method);
+    if matches!(route, LoginRoute::Open(_)) {
+        return Ok(None);
+    }
+    route.check_accepts(method)?;
+    let credentials = credentials.ok_or_else(ApiError::log_in)?;
+    app.sessions()
+        .by_credentials(app, peer, &credentials)
+        .await
+        .map(Some)
+}

@@ -1,0 +1,335 @@
+//! Lets users in: checks their credentials by logging in at a broker, and keeps the connections that act for them.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use client::{Admin, Error};
+use parking_lot::Mutex;
+use sha2::{Digest as _, Sha256};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep};
+use tracing::info;
+
+use crate::attempts::{FailedLogins, WINDOW};
+use crate::credentials::{HttpCredentials, LoginMethod};
+use crate::login_route::LoginRoute;
+use crate::peer::HttpPeer;
+use crate::user_session::UserSession;
+use crate::{ApiError, AppState, NodeReadiness, Result};
+
+/// Each has a connection to every broker. A further one ends the one that was unused for longest.
+const VISITS_MAX: usize = 100;
+/// A session ends when it was not used for so long, or is so old.
+const UNUSED_MAX: Duration = Duration::from_mins(30);
+const AGE_MAX: Duration = Duration::from_hours(12);
+/// A user who was deleted, or got another password, is out after this time.
+const CHECK_EVERY: Duration = Duration::from_mins(1);
+
+/// Who is in.
+#[derive(Debug)]
+pub(crate) struct SessionStore {
+    /// Never held across an await, like the other lock.
+    inside: Arc<Mutex<Inside>>,
+    failures: Mutex<FailedLogins>,
+    /// One login at a time, so that many guesses at once gain nothing.
+    turn: Arc<Semaphore>,
+}
+
+impl Default for SessionStore {
+    fn default() -> Self {
+        Self {
+            inside: Arc::default(),
+            failures: Mutex::default(),
+            turn: Arc::new(Semaphore::new(1)),
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Inside {
+    sessions: HashMap<Key, Entry>,
+    /// Whether the task runs that ends unused visits. An idle node has none.
+    is_swept: bool,
+}
+
+/// Secrets are kept as hashes, so that the time of a lookup tells nothing of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Key {
+    Anonymous,
+    Token([u8; 32]),
+    Credentials([u8; 32]),
+}
+
+impl Key {
+    fn token(token: &str) -> Self {
+        Self::Token(Sha256::digest(token).into())
+    }
+}
+
+#[derive(Debug)]
+struct Entry {
+    session: Arc<UserSession>,
+    began: Instant,
+    used: Instant,
+    checked: Instant,
+    /// When the user's bearer token expires.
+    expires: Option<Instant>,
+}
+
+impl Entry {
+    fn is_over(&self) -> bool {
+        self.used.elapsed() > UNUSED_MAX
+            || self.began.elapsed() > AGE_MAX
+            || self.expires.is_some_and(|at| at <= Instant::now())
+    }
+}
+
+impl SessionStore {
+    /// The visit of all users of a cluster without logins.
+    pub(crate) async fn anonymous(
+        &self,
+        app: &AppState,
+        route: &LoginRoute,
+    ) -> Result<Arc<UserSession>> {
+        if let Some(session) = self.find(Key::Anonymous).await {
+            return Ok(session);
+        }
+        let client = route
+            .connect(app.config(), app.node(), None)
+            .await
+            .map_err(|error| app.explain(error))?;
+        Ok(self.keep(
+            Key::Anonymous,
+            UserSession::new(None, Admin::new(client)),
+            None,
+        ))
+    }
+
+    /// The visit of a program that presents its credentials with each request.
+    pub(crate) async fn by_credentials(
+        &self,
+        app: &AppState,
+        peer: &HttpPeer,
+        credentials: &HttpCredentials,
+    ) -> Result<Arc<UserSession>> {
+        let digest = credentials.digest();
+        let is_repeated = peer.accepted_credentials.lock().take() == Some(digest);
+        // To compare a password with those of open sessions is a guess too, so a blocked address has to wait for it.
+        if !is_repeated
+            && credentials.method == LoginMethod::Password
+            && let Err(blocked) = self.check_failures(app, peer, credentials)
+        {
+            let wait = self
+                .failures
+                .lock()
+                .next_turn(peer.address, app.clock().monotonic());
+            sleep(wait.ok_or(blocked)?).await;
+        }
+        let session = match self.find(Key::Credentials(digest)).await {
+            Some(session) => session,
+            None => {
+                self.log_in(app, peer, credentials, Key::Credentials(digest))
+                    .await?
+            }
+        };
+        *peer.accepted_credentials.lock() = Some(digest);
+        Ok(session)
+    }
+
+    /// Begins a browser's session, and returns its token.
+    pub(crate) async fn open_session(
+        &self,
+        app: &AppState,
+        peer: &HttpPeer,
+        credentials: &HttpCredentials,
+    ) -> Result<(String, Arc<UserSession>)> {
+        self.check_failures(app, peer, credentials)?;
+        let token = URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
+        let session = self
+            .log_in(app, peer, credentials, Key::token(&token))
+            .await?;
+        Ok((token, session))
+    }
+
+    /// The visit of a browser's session, unless that has ended.
+    pub(crate) async fn by_token(&self, token: &str) -> Option<Arc<UserSession>> {
+        self.find(Key::token(token)).await
+    }
+
+    /// Ends a browser's session.
+    pub(crate) fn close_session(&self, token: &str) {
+        self.inside.lock().sessions.remove(&Key::token(token));
+    }
+
+    fn check_failures(
+        &self,
+        app: &AppState,
+        peer: &HttpPeer,
+        credentials: &HttpCredentials,
+    ) -> Result<()> {
+        let now = app.clock().monotonic();
+        if credentials.method == LoginMethod::Certificate
+            || self.failures.lock().may_try(peer.address, credentials, now)
+        {
+            return Ok(());
+        }
+        let message = format!("too many failed logins from {}", peer.address);
+        let hint = format!("try again in {} seconds", WINDOW.as_secs());
+        Err(ApiError::new(StatusCode::TOO_MANY_REQUESTS, message).hint(hint))
+    }
+
+    /// Waits for its turn, and has a broker check the credentials.
+    async fn log_in(
+        &self,
+        app: &AppState,
+        peer: &HttpPeer,
+        credentials: &HttpCredentials,
+        key: Key,
+    ) -> Result<Arc<UserSession>> {
+        let turn = Arc::clone(&self.turn).acquire_owned().await;
+        self.check_failures(app, peer, credentials)?;
+        // A request with the same credentials may have been before this one.
+        if let Some(session) = self.find(key).await {
+            return Ok(session);
+        }
+        let (app, peer, credentials) = (app.clone(), peer.clone(), credentials.clone());
+        // It goes on if the caller leaves: one that left whenever the answer is late would guess without being counted.
+        let asking = tokio::spawn(async move {
+            let _turn = turn;
+            app.sessions()
+                .ask_broker(&app, &peer, &credentials, key)
+                .await
+        });
+        asking.await?
+    }
+
+    async fn ask_broker(
+        &self,
+        app: &AppState,
+        peer: &HttpPeer,
+        credentials: &HttpCredentials,
+        key: Key,
+    ) -> Result<Arc<UserSession>> {
+        let method = credentials.method;
+        let route = app.login_route(Some(method));
+        let connected = route
+            .connect(app.config(), app.node(), Some(credentials))
+            .await;
+        let is_rejected = matches!(connected, Err(Error::LoginRefused { .. }));
+        let rejection = match method {
+            // No broker is asked about an empty name or password.
+            LoginMethod::Password
+                if is_rejected || credentials.user.is_empty() || credentials.secret.is_empty() =>
+            {
+                Some("wrong name or password")
+            }
+            LoginMethod::Token if is_rejected => {
+                Some("the token was rejected; see the broker's log for the reason")
+            }
+            _ => None,
+        };
+        if let Some(message) = rejection {
+            self.failures
+                .lock()
+                .add(peer.address, credentials, app.clock().monotonic());
+            // The broker's own line names this node as the host.
+            info!(target: "audit", host = %peer.address, "HTTP authentication failed");
+            return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
+        }
+        let client = connected.map_err(|error| match method {
+            LoginMethod::Certificate if app.node().readiness() == NodeReadiness::Ready => {
+                let refusal = ApiError::new(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    format!(
+                        "this node cannot act on behalf of the certificate's principal: {error}"
+                    ),
+                );
+                refusal.hint(
+                    "the broker must trust the node's own certificate, and super.users \
+                     must list its principal",
+                )
+            }
+            _ => app.explain(error),
+        })?;
+        let (user, lifetime) = if method == LoginMethod::Token {
+            let now_ms = app.clock().wall_ms();
+            let identity = route
+                .identity_of(app.config(), &credentials.secret, now_ms)
+                .ok_or_else(ApiError::log_in)?;
+            let left_ms = u64::try_from(identity.expires_ms.saturating_sub(now_ms)).unwrap_or(0);
+            (identity.user, Some(Duration::from_millis(left_ms)))
+        } else {
+            (credentials.user.clone(), None)
+        };
+        info!(target: "audit", ?user, host = %peer.address, ?method, "logged in over HTTP");
+        Ok(self.keep(
+            key,
+            UserSession::new(Some((user, method)), Admin::new(client)),
+            lifetime,
+        ))
+    }
+
+    async fn find(&self, key: Key) -> Option<Arc<UserSession>> {
+        let (session, is_due) = {
+            let mut inside = self.inside.lock();
+            let entry = inside.sessions.get_mut(&key).filter(|it| !it.is_over())?;
+            entry.used = Instant::now();
+            (
+                Arc::clone(&entry.session),
+                entry.checked.elapsed() > CHECK_EVERY,
+            )
+        };
+        if is_due && session.user.is_some() {
+            // Only a refusal ends the visit: while no broker answers, metrics are needed most.
+            let again = Box::pin(session.admin.client().connect_again()).await;
+            let mut inside = self.inside.lock();
+            if let Err(Error::LoginRefused { .. }) = again {
+                inside.sessions.remove(&key);
+            }
+            inside.sessions.get_mut(&key)?.checked = Instant::now();
+        }
+        Some(session)
+    }
+
+    fn keep(&self, key: Key, session: UserSession, lifetime: Option<Duration>) -> Arc<UserSession> {
+        let (session, now) = (Arc::new(session), Instant::now());
+        let mut inside = self.inside.lock();
+        if inside.sessions.len() >= VISITS_MAX {
+            // The user's own visits go first, so that one who logs in again and again ends no session of others.
+            let order = |entry: &Entry| (entry.session.user != session.user, entry.used);
+            let oldest = inside.sessions.iter().min_by_key(|(_, entry)| order(entry));
+            if let Some(oldest) = oldest.map(|(key, _)| *key) {
+                inside.sessions.remove(&oldest);
+            }
+        }
+        let entry = Entry {
+            session: Arc::clone(&session),
+            began: now,
+            used: now,
+            checked: now,
+            expires: lifetime.and_then(|lifetime| now.checked_add(lifetime)),
+        };
+        inside.sessions.insert(key, entry);
+        if !std::mem::replace(&mut inside.is_swept, true) {
+            tokio::spawn(sweep(Arc::clone(&self.inside)));
+        }
+        session
+    }
+}
+
+/// Closes the connections of visits that are over, until none is left.
+async fn sweep(inside: Arc<Mutex<Inside>>) {
+    loop {
+        sleep(CHECK_EVERY).await;
+        let mut inside = inside.lock();
+        inside.sessions.retain(|_, entry| !entry.is_over());
+        if inside.sessions.is_empty() {
+            inside.is_swept = false;
+            return;
+        }
+    }
+}
