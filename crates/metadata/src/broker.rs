@@ -53,7 +53,7 @@ pub struct RegisteredListener {
     pub host: Arc<str>,
     /// The advertised port.
     pub port: u16,
-    /// How it is secured.
+    /// The listener's security protocol.
     pub security_protocol: SecurityProtocol,
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-/// What a config belongs to, with Kafka's numbers.
+/// The type of resource that a config belongs to. Its codes are Kafka's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConfigResourceType {
     /// A topic, by name.

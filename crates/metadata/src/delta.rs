@@ -8,14 +8,14 @@ use types::{NodeId, PartitionIndex, TopicId};
 
 use crate::{ConfigResource, ConfigResourceType, MetadataImage};
 
-/// How something changed.
+/// How an entity differs between two images.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeKind {
-    /// It is new.
+    /// It was created.
     Created,
-    /// It was there and is different now.
+    /// It exists in both images and differs.
     Changed,
-    /// It is gone.
+    /// It was removed.
     Removed,
 }
 
@@ -56,7 +56,7 @@ pub struct MetadataDelta {
     pub configs: BTreeMap<ConfigResource, BTreeSet<Arc<str>>>,
     /// Whether a finalized feature level differs.
     pub features: bool,
-    /// Whether producer ids were given out.
+    /// Whether producer ids were allocated.
     pub producer_ids: bool,
     /// Whether another controller became active.
     pub controller: bool,

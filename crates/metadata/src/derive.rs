@@ -28,7 +28,8 @@ use types::{DirectoryId, NodeId};
 pub use crate::feature::FeatureRules;
 use crate::{MetadataImage, PartitionRegistration};
 
-/// The image and the rules that the functions decide by: the same on every node at the same offset.
+/// The image and the feature rules from which leaders and ISRs are derived. They are the same on
+/// every node at the same offset.
 #[derive(Clone, Copy, Debug)]
 pub struct DerivationContext<'a> {
     image: &'a MetadataImage,
@@ -151,7 +152,7 @@ pub fn after_giving_up(
     finish(partition, next)
 }
 
-/// What may be missing from a replica, the smaller loss first.
+/// The records that a replica may have lost, ordered from the smaller loss to the larger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ReplicaLoss {
     /// Records that were not flushed.

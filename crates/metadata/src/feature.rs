@@ -7,10 +7,10 @@
 
 use crate::{MetadataImage, TopicImage};
 
-/// One feature of this version.
+/// A feature that this version supports, with its levels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeatureDefinition {
-    /// Kafka's name, or ours.
+    /// The feature's name, which is Kafka's if Kafka has the feature.
     pub name: &'static str,
     /// The lowest level that may be finalized.
     pub min_level: i16,

@@ -1,17 +1,19 @@
-//! Where to find the partitions that an event concerns, so that it costs what it changes and not what exists.
+//! An index of partitions by replica, so that replaying a broker's change visits only the affected
+//! partitions.
 
 use imbl::{OrdMap, OrdSet};
 use types::{NodeId, PartitionIndex, TopicId};
 
 use crate::PartitionRegistration;
 
-/// Names a partition.
+/// Identifies a partition in the index.
 pub(crate) type ReplicaIndexKey = (TopicId, PartitionIndex);
 
-/// Follows from the partitions of an image. Equal partitions give equal indexes, however they came about.
+/// The partitions of each broker, and the offline partitions. Equal partitions give equal indexes,
+/// whatever records led to them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReplicaIndex {
-    /// No set is empty.
+    /// Contains no empty set.
     by_replica: OrdMap<NodeId, OrdSet<ReplicaIndexKey>>,
     offline: OrdSet<ReplicaIndexKey>,
 }

@@ -1,15 +1,16 @@
 //! Cluster metadata: versioned records, the immutable image they add up to, and what changed.
 //!
 //! ```text
-//! MetadataRecord … ─▶ replay(image, offset, records) ─▶ (image', Delta)
+//! MetadataRecord … ─▶ replay(image, offset, records) ─▶ (image', MetadataDelta)
 //!                            │                             │
 //!                            │ derive: new leaders, ISRs   └─▶ brokers act on what the delta names
 //!                            ▼
 //!                     snapshot(image) ─▶ records that replay into an equal image
 //! ```
 //!
-//! Refuses to know: time, randomness, files, Raft and Kafka's wire format. Every function here is
-//! pure, so every node that replays the same records holds the same image; [`content_hash`] shows it.
+//! The crate has no access to time, randomness, files, Raft or Kafka's wire format. Every function
+//! is pure, so all nodes that replay the same records hold the same image, which [`content_hash`]
+//! verifies.
 //!
 //! Invariants of every image that [`replay()`] returns:
 //! - names and ids of topics are unique, partition indexes are 0..n without a gap;

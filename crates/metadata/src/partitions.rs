@@ -1,4 +1,4 @@
-//! The partitions of a topic, in a list whose copies share their memory.
+//! The partitions of a topic, in a persistent list whose clones share memory.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ const CHUNK_LEN: usize = 8;
 /// Partitions by index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PartitionTable {
-    /// All but the last one are full.
+    /// All chunks but the last are full.
     chunks: Vector<Arc<[Arc<PartitionRegistration>]>>,
 }
 

@@ -1,12 +1,14 @@
-//! What a backup's metadata become when the controllers are founded anew from it.
+//! Adjusts a backup's metadata when a new controller quorum is restored from it.
 //!
-//! The lost cluster went on after the backup: it elected leaders, registered brokers and gave out producer ids that the
-//! backup does not know. So two things in a backup must not be taken at its word:
+//! The lost cluster kept running after the backup: it elected leaders, registered brokers and
+//! allocated producer ids that the backup lacks. So two parts of a backup cannot be used as they
+//! are:
 //!
 //! - **Counters that only grow** begin beyond whatever the lost cluster can have reached. They are set by the clock: no
 //!   counter grows by as much as a step of the clock for long. So a backup that is restored twice gives two histories
 //!   without a common epoch, too, whether it was taken before the first restore or after it.
-//! - **Who leads and who is in sync** is open. The brokers report their logs, and [`crate::recovery`] elects the leaders.
+//! - **Leaders and ISRs** are unknown. The brokers report their logs, and [`crate::recovery`]
+//!   elects the leaders.
 
 use std::sync::Arc;
 
@@ -26,11 +28,11 @@ const LONG_LEAP: i64 = 1 << 40;
 /// What a counter has left at least to grow after a restore.
 const HEADROOM: i32 = 1 << 24;
 
-/// A counter has no room left for another restore.
+/// A counter would overflow if it were advanced for a restore.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{counter} is {value} and cannot be increased far enough")]
 pub struct CounterExhaustedError {
-    /// What counts.
+    /// The counter's name.
     pub counter: &'static str,
     /// Its value in the backup.
     pub value: i64,

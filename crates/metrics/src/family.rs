@@ -1,11 +1,11 @@
-//! What a name stands for.
+//! The definition of a metric: its name, type, labels and help text.
 
-/// All samples of one name.
+/// The definition that all samples of one metric name share.
 #[derive(Debug, PartialEq, Eq)]
 pub struct MetricFamily {
-    /// Its name: users' dashboards and alerts depend on it.
+    /// The metric's name. Users' dashboards and alerts depend on it.
     pub name: &'static str,
-    /// How its samples are to be read.
+    /// The metric's type.
     pub kind: MetricType,
     /// The names of its labels, in the order in which samples give their values.
     pub labels: &'static [&'static str],
@@ -13,16 +13,16 @@ pub struct MetricFamily {
     pub help: &'static str,
 }
 
-/// How the samples of a family are to be read.
+/// The Prometheus type of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricType {
-    /// Only grows while the process lives.
+    /// A value that only grows during the life of the process.
     Counter,
-    /// Goes up and down.
+    /// A value that can rise and fall.
     Gauge,
-    /// Counts by upper limits. They can be added over all brokers.
+    /// Counts in buckets with upper bounds. They can be aggregated across brokers.
     Histogram,
-    /// Quantiles, as Kafka has them. They cannot be added.
+    /// Quantiles, as Kafka reports them. They cannot be aggregated.
     Summary,
 }
 

@@ -1,4 +1,4 @@
-//! How long something takes, counted in buckets.
+//! Histograms of durations.
 //!
 //! There are nine buckets for each power of ten, so that a quantile is off by a third at most. `/metrics` shows three of
 //! the nine, because each is a series in the user's database.
@@ -41,7 +41,8 @@ const LIMITS_US: [u64; LIMIT_COUNT] = {
     limits
 };
 
-/// A histogram. Shared; two relaxed additions for each duration, and no lock.
+/// A histogram that threads share without a lock. Recording a duration takes two relaxed atomic
+/// additions.
 #[derive(Debug)]
 pub struct DurationHistogram {
     counts: [AtomicU64; BUCKET_COUNT],
@@ -83,7 +84,7 @@ impl DurationHistogram {
     }
 }
 
-/// What [`DurationHistogram`] had counted at one moment, or between two.
+/// The counts of a [`DurationHistogram`] at one moment, or the difference between two moments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistogramSnapshot {
     counts: [u64; BUCKET_COUNT],

@@ -1,4 +1,4 @@
-//! The labels of a sample, as the text format has them.
+//! The labels of a sample, encoded for Prometheus' text format.
 
 use crate::family::MetricFamily;
 
@@ -23,7 +23,7 @@ impl From<i32> for LabelValue<'_> {
     }
 }
 
-/// Labels that are written once and copied into many families: a partition has 15 samples.
+/// Labels that are encoded once and reused in many families, because a partition has 15 samples.
 #[derive(Clone, Debug)]
 pub struct LabelSet {
     pub(crate) names: &'static [&'static str],

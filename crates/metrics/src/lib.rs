@@ -1,14 +1,15 @@
-//! What is measured, and how it is told.
+//! Metrics, and their export in Prometheus' text format.
 //!
 //! ```text
-//! hot path ─► Counter, Durations (relaxed atomics) ◄── Source::write ◄── Registry::write ◄── GET /metrics
-//!                                                          │
-//!                                                          └─► Page: names from `names`, Prometheus' text format
+//! GET /metrics ─► MetricsRegistry::write ─► MetricsSource::write ─► MetricsPage
+//!                                                  │ reads
+//! hot path ─► Counter, DurationHistogram ◄─────────┘   (relaxed atomics)
 //! ```
 //!
-//! Nothing here reads a clock, a file or a socket: who measures passes the time, and who is asked gathers what it knows.
-//! The format has no library: those that write it keep an object and a string for each sample, and a broker with 10,000
-//! partitions tells more than 100,000 of them. Here a sample is written into the answer right away.
+//! The crate reads no clock, file or socket: callers pass in times, and each source collects its
+//! own values at a scrape. It uses no library for the format, because those keep an object and a
+//! string for each sample, and a broker with 10,000 partitions exports more than 100,000 samples.
+//! Here each sample is written directly into the response.
 
 mod counter;
 mod family;

@@ -6,7 +6,7 @@ use crate::family::MetricFamily;
 use crate::histogram::HistogramSnapshot;
 use crate::labels::{self, LabelSet, LabelValue};
 
-/// What a sample may be about, which access control lists may hide from a reader.
+/// The resource that a sample describes. ACLs may hide it from the reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SampleSubject<'a> {
     /// A topic's name.
@@ -15,7 +15,7 @@ pub enum SampleSubject<'a> {
     Group(&'a str),
 }
 
-/// An answer that is being written.
+/// The response to a scrape, while it is being written.
 pub struct MetricsPage<'a> {
     out: &'a mut String,
     may_see: &'a dyn Fn(SampleSubject<'_>) -> bool,
@@ -56,7 +56,7 @@ impl<'a> MetricsPage<'a> {
     }
 }
 
-/// The samples of one family. Without any, its name is not mentioned.
+/// Writes the samples of one family. A family without samples gets no header.
 #[derive(Debug)]
 pub struct FamilyWriter<'a> {
     out: &'a mut String,
@@ -135,7 +135,7 @@ impl FamilyWriter<'_> {
 pub enum SampleValue {
     /// A count, a size or an offset.
     Integer(i64),
-    /// Seconds, or a part of a whole.
+    /// Seconds, or a ratio.
     Real(f64),
 }
 

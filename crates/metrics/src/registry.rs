@@ -1,4 +1,4 @@
-//! Who measures something in this process.
+//! The registry of this process's sources of metrics.
 
 use std::fmt;
 use std::pin::Pin;
@@ -9,12 +9,13 @@ use parking_lot::Mutex;
 use crate::names::requests::CERTIFICATE_EXPIRY;
 use crate::page::{MetricsPage, SampleSubject};
 
-/// What has to be awaited before a [`MetricsSource`] can tell the newest.
+/// A future that must complete before a [`MetricsSource`] can write current values.
 pub type ScrapePreparation = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// A part of the process that measures something.
+/// A component that exports metrics.
 pub trait MetricsSource: Send + Sync {
-    /// Asks others for what this part does not know itself. Without it, [`MetricsSource::write`] leaves that out.
+    /// Fetches the values that other components hold. Without this call, [`MetricsSource::write`]
+    /// omits them.
     fn prepare(&self) -> Option<ScrapePreparation> {
         None
     }
@@ -23,11 +24,12 @@ pub trait MetricsSource: Send + Sync {
     fn write(&self, page: &mut MetricsPage<'_>);
 }
 
-/// All parts of the process that measure something.
+/// All sources of metrics in the process.
 #[derive(Default)]
 pub struct MetricsRegistry {
     sources: Mutex<Vec<Weak<dyn MetricsSource>>>,
-    /// By listener. Broker, controller and HTTP each have listeners, and a family has to be written in one piece.
+    /// Certificate expiry by listener. It is kept here because the broker, the controller and the
+    /// HTTP server each have listeners, and a family must be written contiguously.
     certificates: Mutex<Vec<(String, Arc<Expiry>)>>,
 }
 

@@ -1,4 +1,5 @@
-//! Kafka's rates and quantiles are those of the last half minute or so. Here they come from counters, without a timer.
+//! Derives rates and quantiles over roughly the last half minute, as Kafka reports them, from
+//! counters and without a timer.
 
 use std::time::Duration;
 
@@ -7,10 +8,10 @@ use parking_lot::Mutex;
 /// The least time that a figure covers, once the process is that old: Kafka's `metrics.sample.window.ms`.
 const WINDOW: Duration = Duration::from_secs(30);
 
-/// Remembers two earlier states of some counters. Shared; locked by scrapes alone.
+/// Keeps two earlier snapshots of some counters. Only scrapes take its lock.
 #[derive(Debug)]
 pub struct SampleWindow<T> {
-    /// The older one first.
+    /// The older snapshot comes first.
     states: Mutex<[(Duration, T); 2]>,
 }
 

@@ -1,4 +1,5 @@
-//! Where two logs part: by the leader epochs that wrote them, never by a high watermark (KIP-101).
+//! Finds where a follower's log diverges from the leader's. Leader epochs decide this, never a high
+//! watermark (KIP-101).
 
 use types::{LeaderEpoch, Offset};
 
@@ -20,7 +21,8 @@ pub struct LogExtent {
     pub last_epoch: LeaderEpoch,
 }
 
-/// How far the leader's log is committed and where it begins. They go with everything that a leader says.
+/// The leader's high watermark and log start offset, which it sends along with records and when
+/// they change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LeaderOffsets {
     /// The leader's high watermark.
@@ -29,24 +31,26 @@ pub struct LeaderOffsets {
     pub log_start_offset: Offset,
 }
 
-/// What makes a follower's log a prefix of the leader's.
+/// The next step in making a follower's log a prefix of the leader's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReconcileAction {
-    /// It is one: records follow from `offset` on, the follower's log end offset.
+    /// The log already is a prefix, so replication starts at the follower's log end offset.
     Follow {
-        /// Where the records begin.
+        /// The offset of the first record to send.
         offset: Offset,
-        /// What the follower takes over of the leader's offsets.
+        /// The leader's offsets that the follower adopts.
         offsets: LeaderOffsets,
     },
-    /// The follower has to cut its log, and to report its position again: one round may not do.
+    /// The follower must truncate its log and report its position again, because one round may not
+    /// be enough.
     Truncate {
-        /// The largest epoch that the leader knows up to the follower's last.
+        /// The leader's largest epoch that is not above the follower's last epoch.
         leader_epoch: LeaderEpoch,
         /// Where that epoch ends in the leader's log. Exclusive.
         end_offset: Offset,
     },
-    /// The follower has nothing that the leader still has: it drops everything and begins at `offset`.
+    /// The follower has no record that the leader still has. It empties its log and starts at
+    /// `offset`.
     StartAt {
         /// The leader's log start offset.
         offset: Offset,

@@ -1,4 +1,5 @@
-//! The follower's side: whose records are accepted, and where the log is cut before.
+//! The follower's side of replication: which leader's records it accepts, and where it truncates
+//! its log first.
 
 use std::fmt;
 
@@ -7,31 +8,31 @@ use types::{LeaderEpoch, NodeId, Offset};
 use crate::progress::{SessionId, SessionPhase};
 use crate::{EpochHistory, LogExtent};
 
-/// Why a leader may not open the partition.
+/// Why a follower does not let a leader open the partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenPartitionError {
-    /// Its leadership is over.
+    /// The leader's epoch is older than the follower's.
     Stale {
         /// The epoch that this replica knows.
         current: LeaderEpoch,
     },
-    /// This replica has not heard of its epoch yet; it will.
+    /// The follower's metadata has not reached the leader's epoch yet.
     Behind {
         /// The epoch that this replica knows.
         current: LeaderEpoch,
     },
-    /// This replica serves nothing now.
+    /// The replica is stopped.
     Stopped,
 }
 
-/// Why a message is not acted on. The leader opens the partition anew.
+/// Why a follower rejects a message. The leader then reopens the partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FollowerError {
     /// Another session has taken over, or another leader epoch has begun.
     OtherSession,
-    /// The message does not belong to this phase of the conversation.
+    /// The message is not valid in the session's current phase.
     OutOfTurn,
-    /// The records do not begin where the log ends.
+    /// The records do not start at the log end offset.
     NotAtLogEnd {
         /// Exclusive end of this replica's log.
         log_end_offset: Offset,
@@ -66,17 +67,18 @@ impl fmt::Display for FollowerError {
 impl std::error::Error for OpenPartitionError {}
 impl std::error::Error for FollowerError {}
 
-/// Where to cut the log.
+/// Where a follower must truncate its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TruncationPoint {
-    /// The log's new end. Exclusive. Epochs that begin there or beyond go too, even if no record does.
+    /// The new log end offset. Epochs that start at or after it are removed too, even if no record
+    /// is.
     pub offset: Offset,
-    /// Whether records go that this replica knew as committed. Never, unless a leader was elected
-    /// uncleanly: worth an error in the log.
+    /// Whether records below this replica's high watermark are removed. That happens only after an
+    /// unclean leader election, and should be logged as an error.
     pub is_below_high_watermark: bool,
 }
 
-/// One replica that follows, in one leader epoch. Owned by the partition, under its lock.
+/// The state of a follower in one leader epoch. The partition's lock protects it.
 #[derive(Clone, Debug)]
 pub struct FollowerState {
     leader_epoch: LeaderEpoch,
@@ -84,7 +86,7 @@ pub struct FollowerState {
     high_watermark: Offset,
     session: Option<SessionId>,
     phase: SessionPhase,
-    /// The most that was acknowledged on this session.
+    /// The highest offset acknowledged in this session.
     acknowledged: Option<Offset>,
 }
 

@@ -1,4 +1,5 @@
-//! The leader's side: who is in sync, how far each got, and so how far the partition is committed.
+//! The leader's side of replication: the ISR, each follower's progress, and the high watermark that
+//! follows from them.
 
 mod durable;
 mod isr;
@@ -16,7 +17,7 @@ pub use session::AckError;
 
 use crate::{CommittedPartition, FollowerProgress};
 
-/// What a replica needs to begin leading.
+/// What a replica needs to become the leader.
 #[derive(Clone, Debug)]
 pub struct LeaderStart {
     /// This node.
@@ -27,15 +28,15 @@ pub struct LeaderStart {
     pub registration: CommittedPartition,
     /// Exclusive end of the local log when the epoch begins: the epoch's start offset.
     pub log_end_offset: Offset,
-    /// The high watermark this node last knew. May be stale: it is capped by the log's end and holds
-    /// the answer to "latest" back until the epoch's start is committed.
+    /// The last high watermark that this node knew, which may be stale. It is capped at the log end
+    /// offset, and the latest offset is not served until the epoch's start offset is committed.
     pub high_watermark: Offset,
-    /// For a durable topic: exclusive end of what is synced of the local log. `None` where bytes in the
-    /// page cache count.
+    /// For a durable topic, the exclusive end of the synced part of the local log. `None` if
+    /// records count once they are in the page cache.
     pub durable_offset: Option<Offset>,
 }
 
-/// One partition's leader in one leader epoch. Owned by the partition, under its lock.
+/// The state of a partition's leader in one leader epoch. The partition's lock protects it.
 #[derive(Clone, Debug)]
 pub struct LeaderState {
     local: NodeId,
@@ -47,9 +48,10 @@ pub struct LeaderState {
     high_watermark: Offset,
     /// For a durable topic: how far the local log is synced.
     durable_offset: Option<Offset>,
-    /// The change of the ISR that the controller was asked for and has not answered.
+    /// The ISR change that the controller has not answered yet.
     in_flight: Option<IsrProposal>,
-    /// The look since which others may be left out; `None` while they may not.
+    /// The time of the ISR check since which periodic checks may be skipped; `None` while they are
+    /// needed.
     rests_since: Option<Duration>,
 }
 

@@ -1,4 +1,4 @@
-//! A leader, and the streams that carry its partition to the followers.
+//! A partition's leader, and the streams that carry the partition to its followers.
 //!
 //! ```text
 //!  append ─► streams marked ─► (no lock) tasks of the connections woken
@@ -13,64 +13,65 @@ use crate::{
     ReplicationSession, SessionId, WatchedLeader,
 };
 
-/// How soon a mark wants to be looked at.
+/// How soon a stream must send for a partition that was marked as ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MarkUrgency {
-    /// The high watermark or the log start moved: within milliseconds, together with others.
+    /// Only the high watermark or the log start offset moved. This may wait a few milliseconds to
+    /// be batched.
     Idle,
-    /// Records wait.
+    /// Records are waiting.
     Data,
 }
 
-/// A connection to a follower, as the partitions see it that it carries.
+/// A connection to a follower, as seen by the partitions that it carries.
 pub trait FollowerLink {
-    /// Collects the connections whose tasks are to be told once no lock is held.
+    /// Collects the connections whose tasks are woken once all locks are released.
     type Wakes;
 
-    /// The follower.
+    /// The follower's node id.
     fn follower(&self) -> NodeId;
 
-    /// The follower's registration, which vouches for what it acknowledges here.
+    /// The follower's broker epoch, to which acknowledgements on this connection are attributed.
     fn broker_epoch(&self) -> BrokerEpoch;
 
     /// The purpose of the connection.
     fn lane(&self) -> ReplicationLane;
 
-    /// The partition of that handle has something to send.
+    /// Marks the partition with this handle as having something to send.
     fn mark(&self, handle: u32, urgency: MarkUrgency, wakes: &mut Self::Wakes);
 }
 
 /// Whether a connection should carry a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenDecision {
-    /// Yes, in this epoch: the session is open, and the follower is to be told.
+    /// It should. The session is open in this leader epoch, and the follower must be notified.
     Open(LeaderEpoch),
-    /// Another connection does.
+    /// Another connection carries the partition.
     Elsewhere,
-    /// Not led here, or not for that follower.
+    /// This broker is not the leader, or the follower is not a replica.
     NotLed,
 }
 
 /// What a stream should send now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NextSend {
-    /// Records from there on: [`PartitionLeadership::on_sent`] follows.
+    /// Records. The caller reports them with [`PartitionLeadership::on_sent`].
     Records {
-        /// Where they begin.
+        /// The offset of the first record.
         from: Offset,
     },
-    /// The high watermark or the log start moved.
+    /// The high watermark or the log start offset moved.
     Offsets(LeaderOffsets),
-    /// Nothing.
+    /// The follower is up to date, or cannot be sent anything yet.
     Nothing,
 }
 
-/// Records for a stream are about to be sent.
+/// What accompanies records that are about to be sent on a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SendInfo {
-    /// What goes with them.
+    /// The leader's offsets to send with the records.
     pub offsets: LeaderOffsets,
-    /// More waits behind them.
+    /// Whether more records are waiting after these.
     pub has_more: bool,
 }
 
@@ -87,13 +88,13 @@ struct Stream<L> {
     sent_offsets: LeaderOffsets,
 }
 
-/// What a replica keeps while it leads. Owned by the partition, under its lock.
+/// The state that a replica keeps while it is the leader. The partition's lock protects it.
 #[derive(Debug)]
 pub struct PartitionLeadership<L> {
-    /// Who is in sync, and how far the partition is committed.
+    /// The ISR and the high watermark.
     pub leader: WatchedLeader,
     since: LeaderEpoch,
-    /// One per follower at most.
+    /// At most one stream per follower.
     streams: SmallVec<[Stream<L>; 2]>,
 }
 

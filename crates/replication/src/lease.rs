@@ -1,30 +1,31 @@
-//! Whether a broker may still answer from what it knows.
+//! The lease that lets a broker answer requests from its local state.
 //!
-//! A broker that is cut off from the controllers does not hear that others lead in its place. What it
-//! writes is refused by its followers, but what it only reads could be old: after its session time without
-//! a heard heartbeat it stops to tell committed offsets (G2 in `docs/promises.md`), and that an offset is out of its
-//! log's range, at which consumers would begin anew.
+//! A broker that is cut off from the controllers does not learn that it has lost its leaderships.
+//! Its followers reject its writes, but its reads could be stale. So after a session timeout
+//! without an acknowledged heartbeat, it stops serving committed offsets (G2 in `docs/promises.md`)
+//! and stops returning `OFFSET_OUT_OF_RANGE`, which would make consumers reset their positions.
 //!
 //! ```text
 //!  heartbeat sent ─► the controller, sure to be the active one, answers: at that offset you are live
 //!                       └─► this broker's image has that offset ─► no broker takes its place for a session
 //! ```
 //!
-//! The answer alone says nothing: a broker that was paused is let in again before it hears what was
-//! decided without it.
+//! The response alone is not enough: a broker that was paused is unfenced before it has replayed
+//! what was decided in its absence.
 //!
-//! What moves leadership within a session, and takes the old leader out of the ISR in the same record, is
-//! not covered: it is told, and hears it a moment later. A shutdown and a full disk, which begin at the broker, end
-//! the lease first. So does the end of the stream of heartbeats: the controller may take it for the end of
-//! the process, and does not wait for the session then. A partition whose log cannot be opened is not served
-//! while another leader is asked for.
+//! The lease does not cover a change that moves leadership within a session and removes the old
+//! leader from the ISR in the same record; the broker learns of it a moment later. A shutdown and a
+//! full disk start at the broker, which ends the lease first. The end of the heartbeat stream ends
+//! it too, because the controller may take that for the end of the process and not wait for the
+//! session timeout. A partition whose log cannot be opened is not served while another leader is
+//! requested.
 
 use std::time::Duration;
 
 use types::Offset;
 
-/// Until when the controllers keep a broker's session at least. All times go on while the machine is suspended, because
-/// the controllers' clocks do.
+/// The time until which the controllers are certain to keep a broker's session. All times must
+/// advance while the machine is suspended, because the controllers' clocks do.
 #[derive(Clone, Debug)]
 pub struct BrokerLease {
     until: Duration,
@@ -38,16 +39,16 @@ struct Promise {
     until: Duration,
 }
 
-/// A controller's answer to a heartbeat.
+/// A controller's response to a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaseRenewal {
     /// When the heartbeat was sent.
     pub sent: Duration,
-    /// How long a session lasts.
+    /// The session timeout.
     pub session: Duration,
-    /// Whether the broker is fenced: others lead in its place.
+    /// Whether the broker is fenced.
     pub is_fenced: bool,
-    /// How far the controller knew the metadata, if it was sure to be the active one.
+    /// The controller's metadata offset, if it was certain to be the active controller.
     pub proven_offset: Option<Offset>,
 }
 

@@ -93,10 +93,10 @@ pub trait LedPartitions {
     fn held_back(&mut self, partition: &Self::Partition) -> Option<Duration>;
 }
 
-/// A partition is open on a connection.
+/// A partition that was opened on a connection.
 #[derive(Clone, Debug)]
 pub struct OpenedPartition {
-    /// Names the opening. Never the same twice.
+    /// Identifies this session. Ids are never reused.
     pub session: SessionId,
     /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
@@ -107,44 +107,47 @@ pub struct OpenedPartition {
 /// Records to send.
 #[derive(Debug)]
 pub struct OutboundRecords<R> {
-    /// Where they begin.
+    /// The offset of the first record.
     pub base_offset: Offset,
-    /// Where the follower's log will end (exclusive).
+    /// The follower's log end offset after appending them.
     pub end_offset: Offset,
     /// Whole batches.
     pub batches: R,
-    /// Their size.
+    /// The size of the batches.
     pub bytes: usize,
-    /// What goes with them.
+    /// The leader's offsets to send with the records.
     pub offsets: LeaderOffsets,
-    /// More waits behind them for this connection.
+    /// Whether more records are waiting for this connection.
     pub has_more: bool,
 }
 
 /// What to send for one partition.
 #[derive(Debug)]
 pub enum OutboundData<R> {
-    /// These records.
+    /// Records that are ready to send.
     Records(OutboundRecords<R>),
-    /// They are being read: [`ReplicationSender::on_read`](crate::ReplicationSender::on_read) follows. On the catch-up lane alone.
+    /// The records are being read, and
+    /// [`ReplicationSender::on_read`](crate::ReplicationSender::on_read) will be called. Occurs
+    /// only on the catch-up lane.
     Reading,
-    /// They are older than what the live lane is for.
+    /// The records are too old for the live lane.
     TooOld,
-    /// They cannot be read now.
+    /// The records cannot be read now.
     Unreadable(ReadBackoff),
-    /// The high watermark or the log start moved.
+    /// The high watermark or the log start offset moved.
     Offsets(LeaderOffsets),
-    /// There is nothing.
+    /// There is nothing to send.
     Nothing,
-    /// The session is over: the partition goes another way, or is not led here any more.
+    /// The session has ended: another connection carries the partition, or this broker is no longer
+    /// its leader.
     Gone,
 }
 
-/// How soon records that cannot be read are worth another try.
+/// Why records could not be read, which determines the delay before a retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadBackoff {
-    /// The log has changed: the handshake finds out where to begin.
+    /// The log has changed. A new handshake finds the offset to resume at.
     LogChanged,
-    /// The disk fails.
+    /// The disk returned an error.
     Storage,
 }

@@ -1,15 +1,16 @@
 //! Replication between brokers as pure state machines.
 //!
-//! Events go in (an append, a stream that opened, a follower's acknowledgement, a registration that the
-//! controller committed), what follows comes out (a new high watermark, where to truncate, an ISR to
-//! propose). No clock, no IO, no look into records: the same code runs in the broker and in the simulator.
+//! The inputs are events: an append, an opened stream, a follower's acknowledgement, or a
+//! registration that the controller committed. The outputs are their effects: a new high watermark,
+//! a truncation point, or an ISR to propose. The crate reads no clock, does no IO and parses no
+//! records, so the same code runs in the broker and in the simulator.
 //!
 //! ```text
-//!  one partition on one broker      Replica ─┬─ Leadership ─── Leader      who is in sync, what is committed
-//!                                            └─ Follower                   whose records it takes
-//!  one connection between brokers   Sender   ── many partitions ──▶ Receiver
-//!  one broker                       IsrWatch                               whose ISR is to be looked at
-//!                                   Lease                                  whether what it knows may be told
+//!  per partition   LocalReplica ─┬─ PartitionLeadership ─ LeaderState   ISR and high watermark
+//!                                └─ FollowerState                       validates the leader
+//!  per connection  ReplicationSender ── many partitions ──▶ ReplicationReceiver
+//!  per broker      IsrWatch      the partitions whose ISR needs a check
+//!                  BrokerLease   whether local state may be served
 //! ```
 //!
 //! # One partition
@@ -45,9 +46,9 @@
 //! - The high watermark of one leader never decreases.
 //! - A follower counts only by what it said on a session of this leader epoch, after its log was
 //!   reconciled: what it said before may since have been truncated (KIP-101, KIP-279).
-//! - With fewer in-sync replicas than the minimum, the high watermark stands still (KIP-966).
+//! - With fewer in-sync replicas than the minimum, the high watermark does not advance (KIP-966).
 //! - While a change of the ISR is proposed, a replica that is in the old or in the new one counts.
-//! - The ISR changes by the controller's word alone.
+//! - The ISR changes only when the controller commits the change.
 //! - In a durable topic a replica counts by what it has synced, the leader included; records are sent on
 //!   without waiting for that.
 

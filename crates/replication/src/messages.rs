@@ -1,4 +1,4 @@
-//! What a leader and a follower say to each other about the partitions on a stream.
+//! The messages that a leader and a follower exchange about the partitions on a stream.
 //!
 //! A handle is the leader's number for a partition that is open on a stream. It is never reused on that stream. End
 //! offsets are exclusive.
@@ -35,9 +35,9 @@ impl ReplicationLane {
 /// What a follower acknowledges. This includes all earlier acknowledgements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FollowerAck {
-    /// Everything below is written.
+    /// All records below this offset are written.
     pub log_end_offset: Offset,
-    /// Everything below is deleted, and stays so after a restart. `None` from older versions.
+    /// All records below this offset are durably deleted. `None` from older versions.
     pub log_start_offset: Option<Offset>,
 }
 
@@ -58,7 +58,7 @@ pub struct LeaderRanges {
 /// A message from the leader about one partition. `R` are whole batches, as they are in the leader's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MessageToFollower<R> {
-    /// Opens the partition on the stream. The follower answers with [`MessageToLeader::LogExtent`].
+    /// Opens the partition on the stream. The follower answers with [`MessageToLeader::Position`].
     Open {
         /// A handle that was not used on this stream before.
         handle: u32,
@@ -71,8 +71,8 @@ pub enum MessageToFollower<R> {
         /// The records that the leader has. `None` from versions that do not detect lost records.
         leader_ranges: Option<LeaderRanges>,
     },
-    /// Makes the follower's log a prefix of the leader's. Unless it is one already, the follower answers with
-    /// [`MessageToLeader::LogExtent`] once its log is cut.
+    /// Makes the follower's log a prefix of the leader's. Unless it is one already, the follower
+    /// answers with [`MessageToLeader::Position`] after truncating.
     Reconcile {
         /// The partition.
         handle: u32,
@@ -121,18 +121,18 @@ impl<R> MessageToFollower<R> {
 /// A message from the follower about one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MessageToLeader {
-    /// Where the follower's log stands, whether or not it was truncated yet.
+    /// The extent of the follower's log, before or after a truncation.
     Position {
         /// The partition.
         handle: u32,
         /// The offsets of its log.
         position: LogExtent,
     },
-    /// The follower has written records, or deleted them for good.
+    /// The follower has written records, or durably deleted them.
     Ack {
         /// The partition.
         handle: u32,
-        /// What it has.
+        /// The acknowledged offsets.
         acked: FollowerAck,
     },
     /// The follower closes the partition on this stream.
@@ -156,7 +156,7 @@ impl MessageToLeader {
     }
 }
 
-/// Why a follower refuses a partition.
+/// Why a follower rejects a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FollowerRejection {
     /// The leader's epoch has been replaced.

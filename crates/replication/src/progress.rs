@@ -1,4 +1,4 @@
-//! What the leader knows of one replica.
+//! What the leader knows about each follower.
 
 use std::time::Duration;
 
@@ -11,13 +11,14 @@ pub struct SessionId(pub u64);
 /// One opening of a partition on a stream to a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicationSession {
-    /// Which.
+    /// The session's id.
     pub id: SessionId,
-    /// The process at the other end. It vouches for what is acknowledged on the session (KIP-903).
+    /// The follower's broker epoch, to which the session's acknowledgements are attributed
+    /// (KIP-903).
     pub broker_epoch: BrokerEpoch,
 }
 
-/// How far the conversation with a follower is.
+/// The phase of a replication session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum SessionPhase {
     /// No stream carries the partition.
@@ -29,41 +30,44 @@ pub enum SessionPhase {
     Following,
 }
 
-/// What a replica has said of its log start offset, on the present session or, while there is none, on the last one.
+/// The log start offset that a follower reported in the current session or, without one, in the
+/// last session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum ReportedLogStart {
-    /// Nothing yet.
+    /// Nothing was acknowledged yet.
     #[default]
     Unknown,
-    /// It acknowledges without telling, as the former version does.
+    /// The follower runs an older version, whose acknowledgements lack the log start offset.
     NotReported,
-    /// Everything below is deleted there, for good.
+    /// All records below this offset are durably deleted on the follower.
     At(Offset),
 }
 
-/// How far a replica's log is known to reach in the current leader epoch. Unknown again after each
-/// break: only what was said on the present session counts.
+/// How far a follower's log is known to reach in the current leader epoch. A disconnect resets it,
+/// because only reports of the current session count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FollowerProgress {
     pub(crate) session: Option<ReplicationSession>,
     pub(crate) phase: SessionPhase,
     log_end_offset: Option<Offset>,
     log_start: ReportedLogStart,
-    /// It came with less than is committed, as one that lost records or a new one, and has not caught up since.
+    /// The follower lacked committed records when it connected, because it lost them or is new, and
+    /// has not caught up since.
     pub(crate) is_incomplete: bool,
-    /// It said that it cannot write.
+    /// The follower reported that it cannot write, and has not resumed following since.
     pub(crate) cannot_write: bool,
-    /// It is not in the ISR yet, but has reached the log's end on the catch-up lane.
+    /// The follower is not in the ISR yet, but has reached the log end offset on the catch-up lane.
     pub(crate) has_caught_up: bool,
     pub(crate) freshness: CaughtUpTracker,
 }
 
-/// When the replica last had all that the leader had. Worked out at each look, so that the path of a
-/// record reads no clock.
+/// Tracks when a follower was last caught up with the leader. It is updated at each ISR check, so
+/// that the produce path reads no clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CaughtUpTracker {
     caught_up_at: Option<Duration>,
-    /// The last look, and the leader's log end offset then: who has that by now was caught up then.
+    /// The time of the last check and the leader's log end offset then. A follower that has reached
+    /// this offset counts as caught up at that time.
     looked_at: Option<(Duration, Offset)>,
     disconnected_since: Option<Duration>,
 }
@@ -185,7 +189,7 @@ impl FollowerProgress {
     }
 }
 
-/// What a look at a replica found.
+/// The result of checking a follower's lag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaLagCheck {
     pub(crate) is_at_end: bool,

@@ -1,4 +1,5 @@
-//! A follower's end of one connection from a leader: which partitions are open on it, and what the leader is answered.
+//! The follower's end of a connection from a leader: the partitions that are open on it, and the
+//! responses to the leader.
 //!
 //! ```text
 //!  Open ─► image has that epoch? ── not yet ─► parked, tried again with every image, for a while
@@ -9,9 +10,9 @@
 //!          Position ─► Reconcile (may wait for the disk) ─► Append … ─► one Ack per frame
 //! ```
 //!
-//! Leaders are not trusted to be up to date: what they may do is decided by the partition, by session and leader epoch. Nor
-//! are they trusted to be the process that is registered under their id: a former one, back from a long pause, knows the
-//! leader epoch as well and has an older log.
+//! A leader may be stale, so the partition validates each message by session and leader epoch. A
+//! leader may also not be the process that is registered under its id: an earlier process that
+//! resumes after a long pause knows the leader epoch too, but has an older log.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -30,14 +31,14 @@ const OPEN_MAX: usize = 1 << 20;
 /// Messages in one frame, well below what the leader takes.
 const FRAME_ITEMS: usize = 4096;
 
-/// What a broker's metadata say of a process that leads.
+/// Whether the leader's process is the registered one, according to the follower's metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaderStatus {
-    /// It is the registered one.
+    /// The process is the registered one.
     Registered,
-    /// The metadata have not got as far as its registration.
+    /// The metadata has not reached its registration yet.
     Unknown,
-    /// Another process has taken its place since, or the cluster has forgotten it.
+    /// Another process has replaced it, or the broker was unregistered.
     Replaced,
 }
 
@@ -61,15 +62,15 @@ impl LeaderStatus {
     }
 }
 
-/// What a broker knows of a partition that a leader opens. One image tells all of it, and is looked at first: a replica is
-/// there before an image shows it.
+/// What a broker knows about a partition that a leader opens. All metadata comes from one image,
+/// which is read first, because a replica exists before an image shows it.
 #[derive(Clone, Debug)]
 pub struct PartitionLookup<P> {
-    /// The leader's process.
+    /// The status of the leader's process.
     pub leader: LeaderStatus,
     /// What the image says of the partition.
     pub registration: Option<KnownPartition>,
-    /// The replica.
+    /// The local replica.
     pub partition: Option<P>,
 }
 
@@ -201,37 +202,39 @@ struct Request {
     leader_ranges: Option<LeaderRanges>,
 }
 
-/// Work on a log that waits for the disk. Messages behind it build on it, so [`ReplicationReceiver::on_done`] comes before the next one.
+/// A change to a log that blocks on the disk. Later messages depend on it, so
+/// [`ReplicationReceiver::on_done`] must be called before the next one is handled.
 #[derive(Debug)]
 pub struct PendingLogCut<P> {
     /// The partition's handle.
     pub handle: u32,
     /// The partition.
     pub partition: P,
-    /// The session that asks for it.
+    /// The session that requested the change.
     pub session: SessionId,
-    /// What to do.
+    /// The change to make.
     pub cut: LogCut,
 }
 
-/// How a log is cut.
+/// How a follower's log is truncated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogCut {
-    /// To what the leader has.
+    /// Truncates to where the log diverges from the leader's.
     Truncate {
-        /// The largest epoch that the leader knows up to the follower's last.
+        /// The leader's largest epoch that is not above the follower's last epoch.
         leader_epoch: LeaderEpoch,
         /// Where that epoch ends in the leader's log. Exclusive.
         end_offset: Offset,
     },
-    /// It begins anew there, empty.
+    /// Empties the log and restarts it at `offset`.
     StartAt {
         /// The leader's log start offset.
         offset: Offset,
     },
-    /// Records are missing from there on that the leader has, and are copied anew.
+    /// Truncates at a range of missing records that the leader has, so that they are replicated
+    /// again.
     CopyFrom {
-        /// The first that goes.
+        /// The first offset to remove.
         offset: Offset,
     },
 }
@@ -241,10 +244,10 @@ pub enum LogCut {
 pub struct ReplicationReceiver<P> {
     open: BTreeMap<u32, Open<P>>,
     parked: VecDeque<Parked>,
-    /// To go into the next frame.
+    /// The responses for the next frame.
     answers: Vec<MessageToLeader>,
     consumed_bytes: u64,
-    /// The leader knows of `consumed_bytes`.
+    /// Whether `consumed_bytes` was reported to the leader.
     is_reported: bool,
 }
 

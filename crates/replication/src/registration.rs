@@ -2,16 +2,16 @@
 
 use types::{NodeId, PartitionEpoch};
 
-/// What the controller committed about the partition, as far as replication asks.
+/// The part of a partition's committed metadata that replication needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommittedPartition {
-    /// Counts the changes; an older registration than the one known is ignored.
+    /// Grows with each change. A registration with an older epoch than the known one is ignored.
     pub partition_epoch: PartitionEpoch,
-    /// Everyone who should hold the partition, preferred leader first.
+    /// The assigned replicas, preferred leader first.
     pub replicas: Vec<NodeId>,
-    /// Who counts for the high watermark.
+    /// The in-sync replicas.
     pub isr: Vec<NodeId>,
-    /// The effective minimum: already capped by the number of replicas. At least 1.
+    /// The effective `min.insync.replicas`: at least 1, and at most the number of replicas.
     pub min_isr: usize,
 }
 

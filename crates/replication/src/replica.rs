@@ -1,4 +1,4 @@
-//! One replica of a partition on one broker: whether it leads or follows, and what it knows of the high watermark.
+//! A partition's replica on this broker: its role and its high watermark.
 //!
 //! ```text
 //!  newer leader epoch     Follower, Leader ─► Follower or Leader; who led before leads on
@@ -17,43 +17,45 @@ use crate::{
     PartitionLeadership, ReconcileAction, SessionId, TruncationPoint, WatchedLeader,
 };
 
-/// What a replica is.
+/// The current role of a replica.
 #[derive(Debug)]
 pub enum ReplicaRole<L> {
-    /// It leads.
+    /// The replica is the leader.
     Leader(Box<PartitionLeadership<L>>),
-    /// It follows a leader, or waits for one.
+    /// The replica follows a leader, or waits for one.
     Follower(FollowerState),
-    /// It serves nothing.
+    /// The replica serves no requests.
     Stopped(ReplicaStopReason),
 }
 
-/// Why a replica serves nothing.
+/// Why a replica is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplicaStopReason {
-    /// Its log directory failed: for good.
+    /// Its log directory has failed. This is permanent.
     Final,
-    /// It could not begin to lead in that epoch: the next decision is another chance.
+    /// It could not become the leader in this epoch. The controller's next decision may restart it.
     CannotLead(LeaderEpoch),
 }
 
-/// What the controller's decision means for a replica.
+/// How a replica's role changes after a decision of the controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoleTransition {
     /// The decision is older than the one in force, or the disk has failed.
     Ignore,
-    /// It leads on in the same epoch, perhaps with another ISR: [`LocalReplica::on_registration`].
+    /// It stays the leader in the same epoch, perhaps with another ISR. Call
+    /// [`LocalReplica::on_registration`].
     LeadOn,
-    /// It begins to lead, or leads on in another epoch: [`LocalReplica::lead`], or [`LocalReplica::cannot_lead`].
+    /// It becomes the leader, or stays the leader in a new epoch. Call [`LocalReplica::lead`] or
+    /// [`LocalReplica::cannot_lead`].
     Lead,
-    /// [`LocalReplica::follow`].
+    /// It follows. Call [`LocalReplica::follow`].
     Follow,
 }
 
-/// The high watermark moved.
+/// An advance of the high watermark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HighWatermarkAdvance {
-    /// Exclusive end of what is committed.
+    /// The new high watermark.
     pub high_watermark: Offset,
     /// Whether the whole log is committed.
     pub is_everything: bool,
@@ -70,7 +72,7 @@ pub struct AckEffect {
     pub has_candidate: bool,
 }
 
-/// One replica of a partition. Owned by the partition, under its lock.
+/// A partition's replica on this broker. The partition's lock protects it.
 #[derive(Debug)]
 pub struct LocalReplica<L> {
     key: PartitionKey,

@@ -1,4 +1,5 @@
-//! A leader's end of one connection to a follower: which partitions it carries, what it says about them, and when.
+//! The leader's end of a connection to a follower: the partitions that it carries, and what is sent
+//! for them and when.
 //!
 //! ```text
 //!  touched partitions ─► Open ─► Position ─► Reconcile … ─► Append, Offsets … ─► Close
@@ -6,10 +7,11 @@
 //!  frame:  control messages first │ records, one partition after the other │ offsets that moved
 //! ```
 //!
-//! Batching comes by itself: a frame is packed when there is room for it on the connection, from whatever has been marked
-//! ready until then. Replicas that are far behind get their records on a lane of their own, read from disk for one
-//! partition after the other. So do throttled replicas, however little they lack: a quota pauses the whole connection at
-//! the follower, which must not delay the replicas that are in sync.
+//! Batching needs no timer: when the connection has room for a frame, it is filled from all
+//! partitions that are marked as ready. Replicas that are far behind use the catch-up lane, whose
+//! records are read from disk one partition at a time. So do throttled replicas, however small
+//! their lag, because a quota pauses the whole connection at the follower and must not delay
+//! in-sync replicas.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -76,25 +78,26 @@ pub struct ReplicationSender<P, R> {
     carried: BTreeMap<u32, Carried<P>>,
     handles: BTreeMap<PartitionKey, u32>,
     next_handle: u32,
-    /// Goes out before everything else.
+    /// Control messages, which are sent first.
     control: VecDeque<MessageToFollower<R>>,
-    /// Partitions with records to send, in turn.
+    /// Partitions with records to send, in round-robin order.
     data: VecDeque<u32>,
-    /// Partitions whose offsets moved, and until when they wait.
+    /// Partitions whose offsets moved. They are sent by `idle_due`.
     idle: Vec<u32>,
     idle_due: Option<Duration>,
     /// Partitions to be opened again, and when.
     to_reopen: BTreeMap<PartitionKey, (Duration, P)>,
-    /// The same by time. A follower with a full disk has all its partitions here, and each turn asks for the first.
+    /// `to_reopen` ordered by time. A follower with a full disk has all its partitions here, and
+    /// each iteration needs the earliest.
     reopenings: BTreeSet<(Duration, PartitionKey)>,
-    /// How often in a row that was needed, until something is acknowledged.
+    /// Consecutive reopenings of each partition. An acknowledgement resets the count.
     failures: BTreeMap<PartitionKey, u32>,
-    /// Record bytes, since the connection began.
+    /// Record bytes sent since the connection was opened.
     sent_bytes: u64,
     consumed_bytes: u64,
-    /// The partition that is being read for.
+    /// The partition whose records are being read from disk.
     reading: Option<u32>,
-    /// Until then a quota keeps partitions that wait in `data` from being read.
+    /// Until this time, a quota delays reads for the partitions in `data`.
     held_back_until: Option<Duration>,
 }
 

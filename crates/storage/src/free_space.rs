@@ -1,12 +1,13 @@
-//! Keeps the last of a file system free of records.
+//! Reserves the last free space of a file system for files other than records.
 //!
 //! ```text
 //!  free:  0            ½ %              1 %, at most 256 MiB
 //!         │ other files │ compaction too │ records too ░░░░░░░░░░░░░░
 //! ```
 //!
-//! What makes room again has to be written: log start offsets, leader epochs, and the cluster's metadata if they are on
-//! the same disk. They say that a topic is deleted, and that others lead for a broker without room.
+//! Freeing space requires writes: log start offsets, leader epochs, and the cluster's metadata if
+//! it is on the same disk. The metadata records that a topic is deleted, and that leadership moves
+//! away from a broker with a full disk.
 
 use std::io;
 use std::path::Path;
@@ -26,10 +27,10 @@ impl FileSystemSpace {
     }
 }
 
-/// The room for records on the file system of a log directory.
+/// Tracks the space available for records on the file system of a log directory.
 #[derive(Debug, Default)]
 pub(crate) struct FreeSpaceTracker {
-    /// What may be taken before free space is looked at again.
+    /// The bytes that may be reserved before free space is checked again.
     left_bytes: AtomicU64,
 }
 

@@ -30,7 +30,7 @@ impl ReplayError {
     }
 }
 
-/// What is wrong with a record.
+/// Why a record cannot be replayed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayErrorKind {
     /// The entry was replayed already.
@@ -60,7 +60,7 @@ pub enum ReplayErrorKind {
     Field {
         /// The field.
         field: &'static str,
-        /// Its value, for people.
+        /// Its value, formatted for display.
         value: String,
     },
     /// The broker is not registered.
@@ -76,10 +76,10 @@ pub enum ReplayErrorKind {
         /// The epoch in the record.
         given: BrokerEpoch,
     },
-    /// No topic of that id.
+    /// No topic has this id.
     #[error("there is no topic with id {0}")]
     UnknownTopicId(TopicId),
-    /// No topic of that name.
+    /// No topic has this name.
     #[error("there is no topic named {0}")]
     UnknownTopic(String),
     /// The name or the id is taken.
@@ -90,7 +90,7 @@ pub enum ReplayErrorKind {
         /// The id.
         id: TopicId,
     },
-    /// Partition indexes grow one by one.
+    /// A new partition does not have the next free index.
     #[error("partition {index} cannot be created, the next one is {next}")]
     PartitionIndex {
         /// The index in the record.
@@ -98,7 +98,7 @@ pub enum ReplayErrorKind {
         /// The next free index.
         next: usize,
     },
-    /// No such partition.
+    /// The partition does not exist.
     #[error("topic {topic_id} has no partition {index}")]
     UnknownPartition {
         /// The topic.
@@ -114,20 +114,20 @@ pub enum ReplayErrorKind {
         /// The epoch in the record.
         given: PartitionEpoch,
     },
-    /// The partition would break its rules.
+    /// The partition would violate an invariant.
     #[error("partition {index} of topic {topic_id} would be invalid: {reason}")]
     InvalidPartition {
         /// The topic.
         topic_id: TopicId,
         /// The index.
         index: PartitionIndex,
-        /// The broken rule.
+        /// The violated invariant.
         reason: InvalidPartition,
     },
     /// A counter that only grows would go backwards.
     #[error("{counter} would go backwards, from {current} to {given}")]
     Backwards {
-        /// What counts.
+        /// The counter's name.
         counter: &'static str,
         /// Its value in the image.
         current: i64,

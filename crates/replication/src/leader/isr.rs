@@ -1,4 +1,4 @@
-//! Who should be in sync: what the leader proposes to the controller, and what it makes of the answer.
+//! Shrinks and expands the ISR: the leader's proposals to the controller, and their outcomes.
 //!
 //! ```text
 //!  propose ──▶ controller ──▶ Committed    the new ISR counts
@@ -18,32 +18,36 @@ use crate::{FollowerProgress, SessionPhase};
 /// How long a follower may be behind before it leaves the ISR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IsrLimits {
-    /// Without having had all that the leader had (`replica.lag.time.max.ms`).
+    /// The longest time without catching up with the leader (`replica.lag.time.max.ms`).
     pub lag_max: Duration,
-    /// The same while no stream carries the partition to it: usually shorter, because nothing will come.
+    /// The same limit while no stream carries the partition to the follower. It is usually shorter,
+    /// because the follower cannot catch up.
     pub disconnected_max: Duration,
 }
 
-/// A change of the ISR, asked of the controller: a compare-and-set on the partition epoch.
+/// An ISR change that the leader requests, like Kafka's `AlterPartition`: a compare-and-set on the
+/// partition epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IsrProposal {
-    /// The epoch that the sender leads in.
+    /// The leader epoch of the sender.
     pub leader_epoch: LeaderEpoch,
-    /// The registration that the proposal starts from.
+    /// The partition epoch that the proposal is based on.
     pub partition_epoch: PartitionEpoch,
-    /// Who is in sync, in the order of the replicas, each with the process that said so
-    /// ([`BrokerEpoch::NONE`] for the leader itself and for members that have no session now).
+    /// The new ISR in assignment order, with the broker epoch of each member's session
+    /// ([`BrokerEpoch::NONE`] for the leader and for members without a session).
     pub isr: Vec<(NodeId, BrokerEpoch)>,
-    /// Who is not in it because it has less than is committed: it must not lead either.
+    /// Replicas that are left out because they lack committed records. They must not be elected
+    /// either.
     pub incomplete: Vec<NodeId>,
 }
 
-/// What became of a proposal. Only a definite refusal may be forgotten.
+/// The outcome of a proposal that was not confirmed. Only a definite rejection lets the leader
+/// forget it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IsrProposalFailure {
     /// It certainly has not been applied and never will be.
     NotApplied,
-    /// It was applied, may have been, or may yet be: the registration that comes with the metadata tells.
+    /// It has been applied or may still be. Newer metadata will show which.
     Unknown,
 }
 

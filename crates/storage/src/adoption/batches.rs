@@ -27,7 +27,7 @@ pub struct FoundBatch {
     pub stored_bytes: u64,
 }
 
-/// Why a file cannot be read on.
+/// Why the rest of a batch file cannot be read.
 #[derive(Debug)]
 pub(super) enum BatchFileError {
     Disk(Error),

@@ -2,17 +2,17 @@
 
 use protocol::records::BatchError;
 
-/// How Kafka's last run has ended.
+/// How Kafka's last run ended, which determines the damage that its logs may have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KafkaShutdown {
-    /// It has closed its logs.
+    /// Kafka closed its logs.
     Clean {
-        /// Of its registration. Kafka before 3.7 does not say.
+        /// The broker epoch of that run. Kafka before 3.7 does not record it.
         broker_epoch: Option<i64>,
     },
-    /// Only the process died: all that it has written is there.
+    /// Only the process died, so everything that it wrote is intact.
     Killed,
-    /// What was not durable may be lost.
+    /// The machine went down, so unsynced writes may be lost.
     MachineDown,
 }
 

@@ -29,7 +29,7 @@ pub(super) struct CleanedSegment {
     files: Option<CleanedFiles>,
     builder: IndexBuilder,
     indexes: BuiltIndexes,
-    /// The entries of the markers so far.
+    /// The aborted transactions of the markers written so far.
     pub(super) aborts: Vec<AbortedTransaction>,
     /// Bytes of the batches so far, and how many of them are in the file.
     size_bytes: u64,

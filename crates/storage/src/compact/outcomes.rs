@@ -1,4 +1,4 @@
-//! Reads the outcomes of transactions from the log's index, as one pass of compaction comes to them.
+//! Reads the outcomes of transactions from the log's index as a compaction pass reaches them.
 
 use parking_lot::Mutex;
 use protocol::records::BatchHeader;

@@ -63,13 +63,13 @@ fn stopped(view: &CleaningView, error: Error) -> CleaningAborted {
     error.into()
 }
 
-/// The state of a round.
+/// The state of one compaction round.
 pub(super) struct CleanerWorker<'a> {
     pub(super) log: &'a Mutex<Log>,
     pub(super) view: &'a CleaningView,
     pub(super) io_buffer_bytes: usize,
     pub(super) filter: RecordFilter,
-    /// Of the pass that is under way.
+    /// The transaction outcomes for the current pass.
     pub(super) outcomes: TxnOutcomeReader<'a>,
     pub(super) report: CleanReport,
 }

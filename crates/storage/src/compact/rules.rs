@@ -19,11 +19,11 @@ use types::{Offset, TimestampMs};
 
 use super::offset_map::OffsetMap;
 
-/// What one round of compaction knows when it decides.
+/// The inputs from which a compaction round decides which records to retain.
 #[derive(Debug)]
 pub(super) struct CleaningRound {
     pub(super) keys: OffsetMap,
-    /// Where the search for keys ended, exclusive.
+    /// The exclusive end of the offsets that `keys` covers.
     pub(super) end_offset: Offset,
     pub(super) now_ms: TimestampMs,
     pub(super) delete_retention_ms: i64,

@@ -1,4 +1,4 @@
-//! How fast compaction runs, and what ends it.
+//! Throttles and aborts compaction.
 
 use std::fmt;
 use std::ops::ControlFlow;

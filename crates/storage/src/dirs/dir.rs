@@ -21,7 +21,7 @@ use crate::{Error, LastShutdown, LogDeps, MetaProperties};
 
 pub(super) const LOCK: &str = ".lock";
 
-/// Summaries on their way to the file. Only housekeeping and closing use it.
+/// Log summaries that are yet to be made or written. Only housekeeping and closing use them.
 #[derive(Debug, Default)]
 pub(super) struct PendingSummaries {
     pub(super) due: Vec<(TopicPartition, SharedLog)>,
@@ -37,7 +37,7 @@ pub(super) enum CheckpointKind {
     RecoveryPoint,
     LogStart,
     HighWatermark,
-    /// How far logs are compacted. Without it, everything is compacted once more.
+    /// The cleaner's checkpoint. If it is lost, all logs are compacted again from their start.
     Clean,
 }
 
@@ -116,8 +116,9 @@ pub(super) struct LogDirectory {
     restart: RestartKind,
     shutdown: LastShutdown,
     checkpoints: Mutex<Checkpoints>,
-    /// Whether a sync of the file system that succeeds shows that all logs are durable. Not once one has failed: its error
-    /// is reported once, and may be that of any log. Nor with a log on another file system.
+    /// Whether a successful sync of the file system proves that all logs are durable. It does not
+    /// after a failed sync, whose error is reported only once and may belong to any log, or if a
+    /// log is on another file system.
     pub(super) trusts_sync_all: AtomicBool,
     /// How many logs are open in it.
     pub(super) log_count: AtomicUsize,

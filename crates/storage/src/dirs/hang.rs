@@ -1,4 +1,4 @@
-//! Detects disks that do not answer.
+//! Detects disks that hang.
 //!
 //! ```text
 //!   thread of directory a:  log 1, log 2, … each restarts the wait ─▶ hangs

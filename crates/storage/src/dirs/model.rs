@@ -1,4 +1,4 @@
-//! What callers pass to [`LogDirs`](super::LogDirs), and what they learn of it.
+//! The options and results of [`LogDirs`](super::LogDirs).
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 
 use types::TimestampMs;
 
-/// How often each task is due. The flush is due at every call.
+/// The intervals of the housekeeping tasks. The flush has none, because it runs at every call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HousekeepingIntervals {
     /// `log.retention.check.interval.ms`.

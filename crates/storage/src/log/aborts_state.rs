@@ -11,14 +11,17 @@ use crate::segment::LogSegment;
 /// The state of a log's index of aborted transactions.
 #[derive(Debug, Default)]
 pub(super) struct AbortIndexState {
-    /// Whether the log is known to have had a transaction. Other logs have none of these files.
+    /// Whether the log is known to have had a transaction. Other logs have neither `.txnindex`
+    /// files nor `known-aborts`.
     pub(super) is_kept: bool,
-    /// Aborts with their marker below this offset may lack their entry.
+    /// The index may lack aborts whose marker is below this offset.
     pub(super) doubted_below: Offset,
-    /// The segments with an index, by base offset, so that a search passes no others. Shared with readers.
+    /// The segments that have an index, by base offset, so that a search skips the others. Shared
+    /// with readers.
     pub(super) segments: Option<Arc<[Arc<LogSegment>]>>,
     /// Whether a file may differ from its index.
     pub(super) has_unwritten: bool,
-    /// Why the index could not be made anew, and until when that is the answer. Monotonic.
+    /// The error of the last failed rebuild, and the monotonic time until which it is returned
+    /// without a retry.
     pub(super) failed_scan: Option<Box<(Error, Duration)>>,
 }

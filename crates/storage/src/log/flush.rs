@@ -31,7 +31,7 @@ const SNAPSHOT_INTERVAL_BYTES: u64 = 64 << 20;
 /// A start reads this much of a log for its producers as fast as their snapshot.
 const SNAPSHOT_SAVES_BYTES_MIN: u64 = 64 << 10;
 
-/// Which files a log gets when it is closed.
+/// Which auxiliary files are written when a log is closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CloseMode {
     /// Both indexes and a snapshot of the producers.

@@ -1,4 +1,5 @@
-//! The file `known-segments`, and what is missing by it: see [`missing`](super::missing).
+//! The file `known-segments`, with which [`missing_files`](super::missing_files) detects removed
+//! segments.
 //!
 //! ```text
 //! 0            version

@@ -1,8 +1,9 @@
-//! What opening a log would read from its files, for a log that has come to rest.
+//! Summaries of idle logs, which let a start open a log without reading its files.
 //!
-//! A summary holds for the folder as it was listed: the names, sizes and modification times of all its files. So nothing
-//! has to withdraw it before a write, and it does not matter who has written: this process, an older version, or an
-//! operator. A summary is made only of a log that is durable, and has neither transactions nor missing segments.
+//! A summary is valid only for the folder listing that it records: the names, sizes and
+//! modification times of all files. So nothing has to invalidate it before a write, whether by this
+//! process, an older version or an operator. Only a log that is durable and has neither
+//! transactions nor missing segments gets a summary.
 
 use std::sync::Arc;
 
@@ -19,14 +20,14 @@ use crate::producers::{ProducerStateManager, snapshot};
 use crate::segment::IndexBuilder;
 use crate::segment::index::{IndexEnd, IndexEntry, OffsetEntry, TimeEntry};
 
-/// A log's state, and the folder that it has been found to fit.
+/// A log's state, and the folder listing for which it is valid.
 #[derive(Debug)]
 pub(crate) struct LogStateSummary {
     listing: LogFolderListing,
     pub(crate) topic_id: TopicId,
     log_start_offset: Offset,
     log_end_offset: Offset,
-    /// Of the active segment's indexes.
+    /// The ends of the active segment's indexes.
     index_ends: (IndexEnd<OffsetEntry>, IndexEnd<TimeEntry>),
     bytes_since_entry: u64,
     max_timestamp: Option<TimeEntry>,

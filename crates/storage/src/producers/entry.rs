@@ -62,9 +62,11 @@ pub(crate) struct ProducerStateEntry {
     pub(crate) coordinator_epoch: i32,
     /// First offset of the open transaction, if there is one.
     pub(crate) transaction_start: Option<Offset>,
-    /// Its markers lie below this offset. A snapshot does not have it, so there it is the snapshot's offset.
+    /// The producer's markers are below this offset. Snapshots do not store it, so loading one sets
+    /// it to the snapshot's offset.
     pub(crate) markers_end: Offset,
-    /// The same for those that this replica has appended as the leader, and that have not bumped the epoch.
+    /// The same bound for the markers that this replica appended as the leader without an epoch
+    /// bump.
     pub(crate) same_epoch_markers_end: Offset,
     /// The largest timestamp of the last batch or transaction marker, as the producer sent it.
     pub(crate) last_timestamp: TimestampMs,

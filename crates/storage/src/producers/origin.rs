@@ -2,7 +2,7 @@
 
 use types::Offset;
 
-/// Where a producer stands in one log.
+/// A producer's transaction status in one log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProducerStatus {
     /// A transaction of this id and epoch is open.
@@ -16,30 +16,32 @@ pub enum ProducerStatus {
     Fenced,
 }
 
-/// Why a transactional batch may open a transaction in a log. A batch of an open transaction needs no reason.
+/// The result of transaction verification (KIP-890), which decides whether a batch may open a
+/// transaction in a log. A batch of an open transaction needs no verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TxnVerification {
     /// The coordinator was not asked.
     Unasked,
     /// Verification is off.
     Unchecked,
-    /// The coordinator has said that the partition is in the producer's transaction. That holds only in the leader
-    /// epoch in which it was asked.
+    /// The coordinator confirmed that the partition is in the producer's transaction. This is valid
+    /// only in the leader epoch of the request.
     Verified {
-        /// The log's end before the coordinator was asked. A marker from here on may have ended that transaction.
+        /// The log end offset before the request. A marker at or after it may have ended the
+        /// transaction.
         asked_at: Offset,
         /// Whether each transaction has an epoch of its own, as in `transaction.version` 2.
         bumps_epoch: bool,
     },
 }
 
-/// Who writes a batch to the leader's log.
+/// The origin of a batch that is appended to the leader's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppendOrigin {
     /// A client.
     Producer(TxnVerification),
-    /// The group coordinator, with the offsets of a transaction. Its batches are not numbered, so none is out of order
-    /// or a retry.
+    /// The group coordinator, writing a transaction's offset commits. Its batches have no sequence
+    /// numbers, so none is out of order or a duplicate.
     Groups(TxnVerification),
     /// The transaction coordinator.
     Marker {

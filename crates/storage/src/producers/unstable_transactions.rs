@@ -17,7 +17,7 @@ struct Ended {
     marker_offset: Offset,
 }
 
-/// See the module's documentation.
+/// The transactions that hold back a log's last stable offset.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct UnstableTransactions {
     /// When each open transaction began, by first offset.

@@ -1,7 +1,7 @@
-//! Producers whose first batch was turned away because the transaction coordinator has not confirmed it.
+//! Producers whose first batch was rejected because the transaction coordinator did not verify it.
 //!
-//! A producer that the log does not know may begin with any sequence. If its second batch were taken while the first is
-//! being retried, the first would be out of order for good.
+//! An unknown producer may start with any sequence number. If its second batch were accepted while
+//! the first is being retried, the first would be out of order permanently.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ struct First {
     since_ms: TimestampMs,
 }
 
-/// See the module's documentation.
+/// The rejected first batch of each unverified producer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct UnverifiedProducers(BTreeMap<ProducerId, First>);
 

@@ -22,7 +22,7 @@ pub(super) const ENTRY_BYTES: usize = 34;
 /// Entries of a block: 8.5 KiB, one read.
 pub(super) const BLOCK_COUNT: usize = 256;
 
-/// Tells one list of entries from another. Kafka's format has no checksum.
+/// The count and checksum of an index's entries. Kafka's format has no checksum of its own.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct AbortIndexDigest {
     pub(crate) count: u64,
@@ -43,12 +43,12 @@ impl AbortIndexDigest {
     }
 }
 
-/// What memory keeps of a block.
+/// The in-memory summary of a block of entries.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct AbortIndexBlock {
-    /// The lowest of its entries.
+    /// The lowest first offset among its entries.
     first_offset: Offset,
-    /// Those of its last entry.
+    /// The last offset and the last stable offset of its last entry.
     last_offset: Offset,
     last_stable_offset: Offset,
     /// [`AbortIndexDigest::checksum`] of all entries up to its end.

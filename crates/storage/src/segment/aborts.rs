@@ -18,10 +18,10 @@ const RECENT_KEPT: usize = 2 * BLOCK_COUNT;
 /// A file is read in steps of so many entries when its log is opened.
 const STEP_COUNT: usize = 16 * BLOCK_COUNT;
 
-/// Why a search has no result.
+/// Why a search for aborted transactions failed.
 #[derive(Debug)]
 pub(crate) enum AbortSearchError {
-    /// The index may lack entries. A scan of the log mends that.
+    /// The index may lack entries. A scan of the log rebuilds it.
     Unindexed,
     Read(ReadError),
 }

@@ -1,7 +1,7 @@
-//! Leaves large reads to the threads that may wait for the disk, for a while after a miss of the page cache.
+//! Sends large reads to the blocking threads for a while after a page cache miss.
 //!
-//! Where a segment comes from the disk, even a read that never waits keeps a thread that serves clients for a
-//! millisecond: the kernel starts to read ahead, and checksums have to be verified.
+//! If a segment is read from disk, even a non-blocking read occupies a thread that serves clients
+//! for a millisecond, because the kernel starts to read ahead and checksums must be verified.
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
@@ -10,7 +10,8 @@ const LARGE_READ_BYTES_MIN: usize = 128 << 10;
 /// Then the page cache is tried again. Reads on other threads cost a fifth more, and a single miss is common.
 const READS_PER_MISS: u32 = 16;
 
-/// Only a hint, so its two numbers need not fit together.
+/// Records a segment's last page cache miss. It is only a hint, so its fields need not be
+/// consistent with each other.
 #[derive(Debug, Default)]
 pub(super) struct ColdReadHint {
     read_count: AtomicU32,

@@ -112,7 +112,7 @@ const UNWRITTEN_MAX: usize = 1024;
 /// A search ends with one read of this many entries.
 const SEARCH_WINDOW: u64 = 256;
 
-/// See the module's documentation.
+/// A segment's offset index or time index.
 #[derive(Debug)]
 pub(crate) struct SegmentIndex<E> {
     disk: Arc<dyn Disk>,

@@ -52,7 +52,7 @@ use verify::UnverifiedRange;
 /// [`LogSegment::write_again`] copies in steps of this size.
 const WRITTEN_AGAIN_BYTES: usize = 256 * 1024;
 
-/// See the module's documentation.
+/// One log file with its indexes.
 #[derive(Debug)]
 pub(crate) struct LogSegment {
     disk: Arc<dyn Disk>,

@@ -51,16 +51,16 @@ impl From<io::Error> for ScanStopReason {
 /// Which checksums a scan verifies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ChecksumPolicy {
-    /// None: only headers are read.
+    /// Only headers are read, and no checksum is verified.
     Nothing,
-    /// That of the file's last batch. A killed process can leave only this one incomplete; what `write(2)` has accepted
-    /// of the others is in the page cache.
+    /// Only the checksum of the file's last batch. A killed process can leave only that batch
+    /// incomplete, because what `write(2)` accepted of the others is in the page cache.
     Last,
-    /// All.
+    /// The checksums of all batches.
     Everything,
 }
 
-/// See the module's documentation.
+/// A sequential scan over the batches of a log file.
 #[derive(Debug)]
 pub(crate) struct SegmentScan {
     file: Arc<dyn DiskFile>,

@@ -1,4 +1,4 @@
-//! Planned failures.
+//! The faults that tests inject into the in-memory disk.
 
 use std::io;
 
@@ -46,9 +46,9 @@ pub(super) struct ProcessKilledError;
 #[derive(Debug)]
 pub(super) struct PlannedFault {
     pub(super) op: Option<DiskOperation>,
-    /// Calls of that kind that succeed first.
+    /// The number of matching calls that succeed first.
     pub(super) skip: u64,
-    /// Calls that fail after that.
+    /// The number of calls that fail after those.
     pub(super) times: u64,
     pub(super) fault: DiskFault,
 }
