@@ -4,9 +4,11 @@
 //!  resolve ─► validate_schemas ─► recompress ─► verify_transaction ─► append ─► wait for acks
 //! ```
 //!
-//! [`resolve`] authorizes each topic and looks up each partition, once. The [`STAGES`] record their results in the
-//! resolved batches, and each may defer the request; later requests of the connection then wait, which keeps the order of
-//! batches. [`append::append`] turns these results into the response. Everything else runs in the connection's task.
+//! [`resolve`] authorizes each topic and looks up each partition. The [`STAGES`] record their
+//! results in the resolved batches, and each may defer the request; later requests of the
+//! connection then wait, which keeps the order of batches. A deferred request is resolved again when
+//! it resumes. [`append::append`] turns the results into the response. Everything else runs in the
+//! connection's task.
 
 mod append;
 mod failure;
@@ -89,9 +91,32 @@ fn run_stages(
     match stage(ctx, &request, batches) {
         StageOutcome::Ready(batches) => run_stages(ctx, request, batches, rest),
         StageOutcome::Deferred(pending) => ctx.defer(pending, move |ctx, batches| {
+            let batches = resolve_again(ctx, &request, batches);
             run_stages(ctx, request, batches, rest)
         }),
     }
+}
+
+/// Applies the ACLs and partitions that have changed while the request was deferred. The results of
+/// earlier stages are kept only for a batch whose replica is still the same.
+fn resolve_again(
+    ctx: &RequestContext<'_>,
+    request: &ProduceRequest,
+    earlier: ResolvedBatches,
+) -> ResolvedBatches {
+    let mut batches = resolve(ctx, request);
+    for (batch, earlier) in batches.iter_mut().zip(earlier) {
+        let Ok(batch) = batch else { continue };
+        match earlier {
+            Ok(earlier) if Arc::ptr_eq(&earlier.partition, &batch.partition) => *batch = earlier,
+            // If verification has already run, a transactional batch must get a retriable error.
+            _ if request.transactional_id.is_some() => {
+                batch.verification = Some(Ok(VerificationGuard::NOT_LED));
+            }
+            _ => {}
+        }
+    }
+    batches
 }
 
 fn resolve(ctx: &RequestContext<'_>, request: &ProduceRequest) -> ResolvedBatches {

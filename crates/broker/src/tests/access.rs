@@ -73,6 +73,46 @@ fn found(response: &DescribeAclsResponse) -> Vec<String> {
 }
 
 #[tokio::test]
+async fn a_deferred_produce_sees_the_acls_and_partitions_of_the_moment_it_resumes() {
+    const READ: i32 = 3;
+    const WRITE: i32 = 4;
+    const DENY: i32 = 2;
+    let broker = TestBroker::start_with(&[AUTHORIZER, ("super.users", "User:admin")]).await;
+    for topic in ["t", "u"] {
+        let rules = [READ, WRITE].map(|operation| acl("ANONYMOUS", topic, operation));
+        broker.apply(rules.to_vec()).await;
+    }
+    broker.create_topic("t", 1).await;
+    // A custom compression level defers the request.
+    for (key, value) in [
+        ("compression.type", "gzip"),
+        ("compression.gzip.level", "1"),
+    ] {
+        broker.set_topic_config("t", key, value).await;
+    }
+    let client = broker.client().await;
+    let request_to = |topic| client.produce_request(topic, 0, 1, Some(batch(&["a"])));
+    let mut request = request_to("t");
+    request.topic_data.extend(request_to("u").topic_data);
+    let mut reply = broker.dispatch(frame_of(&request, 12), None);
+    assert!(matches!(reply, ServiceReply::Deferred(_)), "{reply:?}");
+
+    let denial = v1::Acl {
+        resource_name: "t".to_owned(),
+        permission_type: DENY,
+        ..acl_record("ANONYMOUS", WRITE)
+    };
+    broker.apply(vec![denial.into()]).await;
+    broker.create_topic("u", 1).await;
+    while let ServiceReply::Deferred(rest) = reply {
+        reply = rest.await;
+    }
+    let client = broker.client().await;
+    assert_eq!(client.read_all("t").await, []);
+    assert_eq!(client.read_all("u").await.len(), 1);
+}
+
+#[tokio::test]
 async fn rules_are_described_by_what_they_are_about() {
     let broker = TestBroker::start_with(&[AUTHORIZER, EVERYONE]).await;
     let rules = [
