@@ -1,5 +1,5 @@
-//! Where to go instead (KIP-951): the leader and its address, in the answer itself, so that a client
-//! needs no round of metadata to follow a partition.
+//! Names the current leader and its address in an error response (KIP-951), so that the client can
+//! retry without a `Metadata` request.
 
 use metadata::MetadataImage;
 use security::acl::Authorizer;
@@ -9,14 +9,14 @@ use super::lookup::TopicRef;
 use super::view::{AdvertisedAddress, ListenerMetadataView};
 use crate::metadata_cache::MetadataCache;
 
-/// A leader, and its epoch.
+/// A partition's current leader and leader epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct CurrentLeaderHint {
     pub(super) leader: NodeId,
     pub(super) leader_epoch: LeaderEpoch,
 }
 
-/// The hints of one response.
+/// Collects the leaders that one response names.
 #[derive(Debug)]
 pub(super) struct ResponseLeaderHints<'a> {
     view: ListenerMetadataView<'a>,
@@ -26,7 +26,7 @@ pub(super) struct ResponseLeaderHints<'a> {
 }
 
 impl<'a> ResponseLeaderHints<'a> {
-    /// `image` is what the request looks at. Leaders may be newer.
+    /// `image` is the request's metadata image. Hints may come from a newer one.
     pub(super) const fn new(
         metadata_cache: &'a MetadataCache,
         image: &'a MetadataImage,
@@ -43,12 +43,12 @@ impl<'a> ResponseLeaderHints<'a> {
         }
     }
 
-    /// What the request looks at.
+    /// The request's view of the metadata.
     pub(super) const fn view(&self) -> ListenerMetadataView<'a> {
         self.view
     }
 
-    /// The partition's leader, now that the partition here has turned a client away.
+    /// The partition's current leader, after the local replica has rejected the client.
     pub(super) fn leader_of(
         &mut self,
         topic: TopicRef<'_>,

@@ -86,7 +86,7 @@ macro_rules! apis {
 }
 
 apis! {
-    // fn handle(ctx: &Ctx<'_>, request: XRequest) -> Reply
+    // fn handle(ctx: &RequestContext<'_>, request: XRequest) -> ServiceReply
     decoded {
         AddOffsetsToTxn => transaction::add::offsets,
         AddPartitionsToTxn => transaction::add::partitions,
@@ -136,7 +136,7 @@ apis! {
         TxnOffsetCommit => group::txn_offset_commit::handle,
         WriteTxnMarkers => transaction::end::write_markers,
     }
-    // fn handle(ctx: &Ctx<'_>, body: Bytes) -> Reply, for requests that are handed on as they are
+    // fn handle(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply, for forwarded requests
     raw {
         AddRaftVoter => cluster_wide::add_raft_voter,
         AlterClientQuotas => quotas::alter,

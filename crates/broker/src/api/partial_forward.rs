@@ -1,4 +1,5 @@
-//! Requests about several things, of which some are refused here and the rest is handed on to the controllers.
+//! Requests about several resources, of which this broker rejects some and forwards the rest to the
+//! controller.
 
 use std::sync::Arc;
 
@@ -11,22 +12,22 @@ use super::RequestContext;
 use super::forward::{ask, on_behalf};
 use crate::access::ClientIdentity;
 
-/// Such a request.
+/// A request that can be forwarded in part.
 pub(super) trait PartialForward: Request {
-    /// What is answered about one thing.
+    /// The result for one resource.
     type Result: Send + 'static;
 
-    /// Whether nothing is asked for.
+    /// Whether the request names no resource.
     fn is_empty(&self) -> bool;
 
-    /// Adds answers to a response.
+    /// Adds results to a response.
     fn add(response: &mut Self::Response, results: Vec<Self::Result>);
 
-    /// Takes out of a response what the client may not see.
+    /// Removes from a response what the client is not authorized to see.
     fn hide(_response: &mut Self::Response, _guard: Authorizer<'_>) {}
 }
 
-/// Hands on what is left of the request, and adds what was refused to the answer.
+/// Forwards the rest of the request, and adds the rejected resources to the response.
 pub(super) fn forward_rest<R: PartialForward>(
     ctx: &RequestContext<'_>,
     request: &R,

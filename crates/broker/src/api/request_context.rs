@@ -109,8 +109,7 @@ impl RequestContext<'_> {
     /// Checks whether the client may do this with a topic.
     ///
     /// # Errors
-    /// The code to answer instead. A topic that this broker has not heard of yet has no name by which the client could be
-    /// allowed anything.
+    /// The error code for the topic. An unknown topic id has no name that an ACL could match.
     pub(crate) fn check_topic(
         &self,
         operation: Operation,
@@ -134,12 +133,12 @@ impl RequestContext<'_> {
         self.authorize(operation, ResourceKind::Cluster, CLUSTER)
     }
 
-    /// What the client calls itself, empty if it does not say.
+    /// The client id, or an empty string if the request has none.
     pub(crate) fn client_id(&self) -> &str {
         self.header.client_id.as_deref().unwrap_or_default()
     }
 
-    /// What an answer needs of the request, to be taken into a future.
+    /// An encoder for the response that can be moved into a future.
     pub(crate) fn responder(&self) -> ResponseEncoder {
         ResponseEncoder {
             correlation_id: self.header.correlation_id,
@@ -150,7 +149,7 @@ impl RequestContext<'_> {
         }
     }
 
-    /// Answers a request that has no response.
+    /// Completes a request that has no response.
     pub(crate) fn respond_nothing(&self) -> ServiceReply {
         // As in Kafka, only its bytes count.
         let throttle_time = self
@@ -167,7 +166,7 @@ impl RequestContext<'_> {
         }
     }
 
-    /// Answers at once.
+    /// Responds at once.
     pub(crate) fn respond<M: Message>(&self, response: &M) -> ServiceReply {
         match self.responder().encode(response) {
             Some(answer) => ServiceReply::Now(answer),

@@ -1,5 +1,5 @@
-//! The cluster as one listener's clients see it: live brokers with an address there, partitions with
-//! an error where one stands in the way. Shared by the APIs that list topics.
+//! The cluster as the clients of one listener see it: the live brokers that have an address on it,
+//! and partitions with their error codes. The APIs that list topics share it.
 
 use std::sync::Arc;
 

@@ -31,7 +31,7 @@ const DECOMPRESSED_BYTES_MAX: usize = 100 * 1024 * 1024;
 /// The smallest buffer of a thread.
 const BUFFER_BYTES_MIN: u64 = 1 << 20;
 
-/// The threads that compact.
+/// The threads that compact logs. Kafka: `LogCleaner`.
 #[derive(Debug)]
 pub(crate) struct LogCleanerThreads {
     shared: Arc<Shared>,

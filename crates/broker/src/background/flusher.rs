@@ -37,7 +37,7 @@ fn threads_max() -> usize {
     (processors * THREADS_PER_PROCESSOR).clamp(4, THREADS_MAX)
 }
 
-/// The threads of all directories.
+/// The flusher threads of all log directories.
 pub(crate) struct LogFlusherThreads {
     pools: Vec<Arc<Pool>>,
 }

@@ -1,6 +1,6 @@
-//! Looks after the logs: retention, flushes, checkpoints, failed disks. Each log directory has a thread of its own, so
-//! that a disk that hangs holds up no other, and a thread is left to notice it. One more does what concerns no disk in
-//! particular.
+//! Periodic log maintenance: retention, flushes, checkpoints and the detection of failed disks.
+//! Each log directory has its own thread, so that a hanging disk blocks no other. One more thread
+//! does the work that concerns no particular disk, and is free to notice such a hang.
 
 use std::io;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::state::BrokerState;
 /// How often the logs are looked after.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// The threads: in the order of the directories, and then the one that has none.
+/// One thread for each log directory, in their order, followed by the thread without a directory.
 #[derive(Debug)]
 pub(crate) struct HousekeepingThreads {
     state: Arc<BrokerState>,

@@ -17,8 +17,8 @@ use crate::executor::threads::ThreadFailureHandler;
 use crate::lifecycle::heartbeat::BrokerLifecycleState;
 use crate::state::BrokerState;
 
-/// The threads that work as long as the broker runs. If it is dropped without [`BackgroundThreads::stop`], they end on their
-/// own, some time later.
+/// The threads that run as long as the broker does. If this is dropped without
+/// [`BackgroundThreads::stop`], they end on their own some time later.
 #[derive(Debug)]
 pub(crate) struct BackgroundThreads {
     housekeeping: HousekeepingThreads,

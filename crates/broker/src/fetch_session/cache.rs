@@ -20,7 +20,7 @@ pub(crate) struct FetchSessionLimits {
     pub(crate) evict_after: Duration,
 }
 
-/// What one fetch request asks for, with its session resolved.
+/// The partitions of one fetch request, with its session resolved. Kafka: `FetchContext`.
 #[derive(Debug)]
 pub(crate) struct FetchContext {
     /// What to fetch, in this order.
@@ -50,7 +50,8 @@ const EPOCH_FINAL: i32 = -1;
 /// No session, on the wire.
 const NO_SESSION: i32 = 0;
 
-/// The sessions. Shared by all connections; its lock is held for map work only.
+/// The fetch sessions of a broker (KIP-227). All connections share it; its lock is held only for
+/// map operations.
 #[derive(Debug)]
 pub(crate) struct FetchSessionCache {
     limits: FetchSessionLimits,

@@ -1,4 +1,4 @@
-//! One partition that a client wants to read.
+//! The parameters of one partition in a fetch.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ impl FetchTopicKey {
     }
 }
 
-/// Where to read and how much.
+/// A partition's fetch offset and size limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FetchPartitionParams {
     pub(crate) topic: FetchTopicKey,

@@ -1,4 +1,5 @@
-//! One session: its partitions in the order they are served, and what the client was last told.
+//! A fetch session: its partitions in the order they are served, and the values last sent to the
+//! client.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -22,7 +23,7 @@ struct Cached {
     last_sent: Option<Told>,
 }
 
-/// One session. Owned by the cache, under its lock.
+/// A fetch session. The cache owns it, and its lock protects it.
 #[derive(Debug)]
 pub(super) struct CachedFetchSession {
     pub(super) id: i32,

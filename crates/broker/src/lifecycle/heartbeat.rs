@@ -1,8 +1,8 @@
-//! Tells the active controller that this broker lives, and how far it is.
+//! Sends heartbeats with this broker's metadata offset to the active controller. Kafka:
+//! `BrokerLifecycleManager`.
 //!
-//! A heartbeat goes out at an interval, soon when there are newer metadata, at once when the stream
-//! breaks, and at once when the broker has something to say: it has caught up, a disk failed, it wants
-//! to leave.
+//! A heartbeat is sent at an interval, and soon after new metadata. It is sent at once when the
+//! stream breaks, the broker has caught up, a disk fails, or a controlled shutdown begins.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +31,7 @@ const METADATA_INTERVAL: Duration = Duration::from_millis(200);
 const FIRST_HASH_AFTER: Duration = Duration::from_secs(2);
 const HASH_INTERVAL: Duration = Duration::from_mins(1);
 
-/// What the broker has to say, and what it was told. Shared.
+/// The shared state that heartbeats report, and that their responses update.
 #[derive(Debug)]
 pub(crate) struct BrokerLifecycleState {
     words: Mutex<Words>,

@@ -1,7 +1,7 @@
 //! gRPC on the Kafka listeners: connections that `net` recognizes as HTTP/2 go to the server of `rpc`.
 //!
 //! ```text
-//! net::server ── "PRI " ──► InterBroker ──► rpc::replication::listen ─┬─► Replication
+//! net::server ── "PRI " ──► the acceptor ─► rpc::replication::listen ─┬─► Replication
 //!                                                                     ├─► Requests, about transactions
 //!                                                                     └─► tonic's server: Audit, Groups, Lag
 //! ```

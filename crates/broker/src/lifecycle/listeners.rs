@@ -1,4 +1,5 @@
-//! The broker's sockets: bound early, so that ports are known and conflicts show, served late.
+//! The broker's listeners. They are bound early, so that ports are known and conflicts are
+//! reported, and accept connections only later.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

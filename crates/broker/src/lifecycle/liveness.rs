@@ -1,4 +1,4 @@
-//! Signs of life: a loop that still turns answers when it is asked.
+//! Liveness probes: a loop that is still running responds when it is probed.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::schema_registry;
 use crate::stage::BrokerStage;
 use crate::state::BrokerState;
 
-/// The sign of one loop.
+/// The liveness probe of one loop.
 #[derive(Debug, Default)]
 pub(crate) struct LoopLivenessProbe {
     asked: Notify,
@@ -24,27 +24,27 @@ pub(crate) struct LoopLivenessProbe {
 }
 
 impl LoopLivenessProbe {
-    /// Asks the loop, and waits until it has answered.
+    /// Probes the loop, and waits for its response.
     async fn ask(&self) {
         let given = self.given.notified();
         tokio::pin!(given);
-        // Before the question, so that the answer is not missed.
+        // Listen before probing, so that the response is not missed.
         given.as_mut().enable();
         self.asked.notify_one();
         given.await;
     }
 
-    /// For the loop: waits for the question, and answers it.
+    /// Called by the loop: waits for a probe and responds to it.
     ///
     /// # Cancel safety
-    /// Cancel-safe: a question that was not answered is answered by the next call.
+    /// Cancel-safe: the next call responds to a pending probe.
     pub(crate) async fn give(&self) {
         self.asked.notified().await;
         self.given.notify_waiters();
     }
 }
 
-/// How a running broker is. Cheap to clone.
+/// A handle to the health and state of a running broker. It is cheap to clone.
 #[derive(Clone, Debug)]
 pub struct BrokerLiveness {
     pub(crate) state: Arc<BrokerState>,
@@ -52,7 +52,7 @@ pub struct BrokerLiveness {
 }
 
 impl BrokerLiveness {
-    /// Whether it serves clients, and if not, why.
+    /// Whether the broker serves clients, and if not, why.
     #[must_use]
     pub fn stage(&self) -> BrokerStage {
         match self.state.is_in_service() {
@@ -63,7 +63,7 @@ impl BrokerLiveness {
         }
     }
 
-    /// The metadata as the broker has them now.
+    /// The broker's current metadata image.
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
         Arc::clone(&self.state.image())

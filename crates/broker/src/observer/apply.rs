@@ -1,14 +1,15 @@
-//! Acting on what the cluster decided: partitions are created, led, followed, dropped.
+//! Applies metadata changes: creates and removes replicas, and makes them leaders or followers.
+//! Kafka: `ReplicaManager.applyDelta`.
 //!
 //! Everything here may wait for the disk, and is done by one thread at a time.
 //!
 //! ```text
-//! names taken again: old log away ─► new and changed partitions ─► image published ─► followers told
-//!                                                                                  ─► others away
+//! remove topics whose name is reused ─► assign new and changed partitions ─► publish the image
+//!                                    ─► remove other deleted topics ─► notify followers
 //! ```
 //!
-//! A partition is there before a request can learn of it from the image, and the image no longer shows it
-//! when it goes. Clients that it sends elsewhere in between are told by the coming image.
+//! A partition exists before the published image shows it, and the image no longer shows it when it
+//! is removed. Clients that are redirected in between get their hints from the coming image.
 
 use std::cell::LazyCell;
 use std::sync::Arc;
@@ -30,7 +31,7 @@ use crate::state::BrokerState;
 /// If more partitions change at once, new leaders do not wait for their file of epochs: 50 µs each add up to seconds.
 const FEW_PARTITIONS_MAX: usize = 200;
 
-/// How replicas of one topic are taken up.
+/// The settings with which the replicas of one topic are opened.
 #[derive(Clone, Copy)]
 pub(super) struct ReplicaOpenContext<'a> {
     pub(super) settings: &'a dyn Fn() -> Arc<TopicSettings>,

@@ -1,12 +1,12 @@
-//! Follows the metadata log and acts on it.
+//! Follows the metadata log and applies it. Kafka: `BrokerMetadataPublisher`.
 //!
 //! ```text
 //!  rpc tail ─► replay ─► image' + delta ─► partitions ─► image' shown to requests
 //! ```
 //!
-//! Until the broker's own registration is reached nothing is acted on: only then is it known which of
-//! the logs on disk are still this broker's. Nothing is acted on either in an image that is not this
-//! broker's: of another cluster, or with another process under its id.
+//! Nothing is applied until the image has this broker's registration, because only then is it known
+//! which logs on disk still belong to it. Nor is an image applied that is of another cluster, or
+//! has another process registered under this broker's id.
 
 mod apply;
 mod guard;

@@ -1,4 +1,4 @@
-//! Taking up what the controller decided: leading, following, stopping.
+//! Applies the controller's assignment to a replica, which then leads, follows or stops.
 //!
 //! ```text
 //!  newer leader epoch     clients that wait look again; producers and groups wait on at a leader that leads on
@@ -18,7 +18,7 @@ use types::NodeId;
 
 use super::{AckOutcome, Effects, FollowerConnection, Partition, PendingWakeups, State, complete};
 
-/// A few nodes.
+/// A short list of node ids.
 pub(crate) type ReplicaNodeList = SmallVec<[NodeId; 4]>;
 
 /// What the controller decided about a partition, as this broker sees it.

@@ -33,7 +33,7 @@ pub(crate) enum DeleteRecordsError {
     Log(storage::Error),
 }
 
-/// A request waits at a partition, until this is dropped.
+/// Keeps a `DeleteRecords` request registered at a partition until it is dropped.
 #[derive(Debug)]
 pub(crate) struct DeletionWaitGuard {
     partition: Arc<Partition>,

@@ -1,5 +1,5 @@
-//! What a partition has still to ask of its disk: a sync of new records, and that its log start offset is written down. Both
-//! are done by the threads of the log directory, one at a time for each partition.
+//! A partition's pending disk work: syncing new records, and checkpointing its log start offset.
+//! The flusher threads of the log directory do both, one at a time for each partition.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -44,17 +44,17 @@ pub(super) enum SyncUrgency {
     Within(Duration),
 }
 
-/// What became of a partition's turn.
+/// The result of a flusher thread's attempt to sync a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SyncTurnOutcome {
-    /// It is over.
+    /// No further attempt is needed.
     Done,
     /// There were no descriptors or no memory, or the log is offline while its directory is not: the turn is to be
     /// taken again, some time later.
     TryAgain,
 }
 
-/// Where the partition stands with the threads that sync.
+/// The partition's state in the queue of the flusher threads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SyncTurnState {
     Idle,
@@ -63,7 +63,7 @@ pub(super) enum SyncTurnState {
     Running,
 }
 
-/// A partition's syncs, under its lock.
+/// The state of a partition's syncs. The partition's lock protects it.
 #[derive(Debug)]
 pub(super) struct PartitionSyncState {
     pub(super) rule: SyncRule,
@@ -138,7 +138,7 @@ impl PartitionSyncState {
     }
 }
 
-/// Where the partition stands with the thread that writes log start offsets down.
+/// The partition's state in the queue for checkpoints of log start offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum StartTurn {
     Idle,
@@ -148,7 +148,7 @@ enum StartTurn {
     Void,
 }
 
-/// What a restart keeps of the log start offset, under the partition's lock.
+/// The log start offset that survives a restart. The partition's lock protects it.
 #[derive(Debug)]
 pub(super) struct DurableLogStart {
     offset: Offset,

@@ -9,7 +9,7 @@ use types::{LeaderEpoch, NodeId, Offset};
 use super::waits::FetchWait;
 use super::{Partition, State};
 
-/// Why this broker does not answer for the partition.
+/// Why this broker does not serve the partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PartitionAccessError {
     /// Another broker leads it.

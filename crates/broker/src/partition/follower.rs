@@ -1,11 +1,13 @@
-//! Following: the leader opens the partition on a stream, makes the log a prefix of its own, and pushes
-//! records. Everything is refused that does not come on the session that is open in this leader epoch.
+//! The follower's side of a partition. The leader opens the partition on a stream, has the log
+//! truncated to a prefix of its own, and pushes records. Only messages of the session that is open
+//! in the current leader epoch are accepted.
 //!
-//! A cut waits for the disk half a dozen times, and may take seconds on a slow one. Meanwhile only the log is
-//! locked, not the partition: a request for it is answered at once, if only with "not now".
+//! A truncation waits for the disk half a dozen times, and may take seconds on a slow one.
+//! Meanwhile only the log is locked, not the partition, so a request gets a response at once, if
+//! only an error.
 //!
 //! ```text
-//!  lock: decide, mark as being cut ─► (log alone) cut, sync ─► lock: high watermark, unmark
+//!  lock: decide, mark as truncating ─► (log alone) truncate, sync ─► lock: high watermark, unmark
 //! ```
 
 use std::ops::Range;
@@ -21,7 +23,7 @@ use types::{LeaderEpoch, NodeId, Offset};
 
 use super::{AckRoute, History, Partition, State, position};
 
-/// Why something of a leader was not acted on.
+/// Why a follower rejected a message from the leader.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FollowPartitionError {
     /// The sender's leadership is over.

@@ -1,5 +1,6 @@
-//! Leading, as the connections to the followers and the task that keeps ISRs see it: open, reconcile, take what is there to
-//! send, acknowledge; ask who should be in sync, and hear what became of it.
+//! The leader's side of a partition. Connections to followers open it, reconcile logs, take records
+//! to send and report acknowledgements. The ISR task gets proposed ISR changes from it, and reports
+//! their results.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
-//! Appending as the leader: what producers send, and what the broker itself writes for groups, which it may only while it
-//! leads on.
+//! Appends as the leader: the batches of producers, and those of the coordinators, which are valid
+//! only while this broker has led without a break.
 //!
 //! ```text
-//!  listen(since) ─► told of every high watermark ─► told once when another broker leads
-//!  may_append    ─► append_own: one batch, while this broker leads on, or not at all
+//!  listen       ─► notified of each high watermark ─► notified once when the leadership ends
+//!  check_append ─► append_own: one batch, only within the same leadership
 //! ```
 
 use std::sync::Arc;
@@ -34,16 +34,16 @@ pub(crate) enum PartitionAppendError {
     TooFewInSync,
     /// The batch is part of a transaction, and the request has no transactional id that the client may use.
     Transactional,
-    /// The batch is not one that the topic takes.
+    /// The batch failed validation.
     Invalid(BatchValidationError),
-    /// The log refused.
+    /// The log rejected the batch.
     Log {
         error: AppendError,
         log_start_offset: Offset,
     },
 }
 
-/// What was appended.
+/// The result of an append. Kafka: `LogAppendInfo`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PartitionAppendInfo {
     pub(crate) base_offset: Offset,
@@ -56,7 +56,7 @@ pub(crate) struct PartitionAppendInfo {
     pub(crate) leader_epoch: LeaderEpoch,
     /// Whether it is on every in-sync replica already.
     pub(crate) is_committed: bool,
-    /// Whether this replica counts it. Not at once if the topic is durable: [`Partition::wait_for_sync`].
+    /// Whether it satisfies `acks=1`. A durable topic needs [`Partition::wait_for_sync`] first.
     pub(crate) is_counted: bool,
 }
 

@@ -1,4 +1,4 @@
-//! A topic's configuration, in the shapes that partitions need at every request.
+//! A topic's configuration, prepared for use by its partitions on every request.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ pub(crate) struct TopicSettings {
     rules: BatchValidationRules,
 }
 
-/// What a broker sets for all of its topics.
+/// The broker configs that apply to all of its topics.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BrokerTopicSettings {
     /// `producer.id.expiration.ms`.

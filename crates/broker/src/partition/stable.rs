@@ -1,5 +1,5 @@
-//! The `read_committed` fetches that watch a partition. They go on when the last stable offset moves, and sleep while
-//! only the high watermark does.
+//! The `read_committed` fetches that watch a partition. They wake when the last stable offset
+//! advances, and not when only the high watermark does.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use super::waits::FetchWait;
 /// transactions. A partition that no `read_committed` fetch watches takes the log's lock for nothing else here.
 const UNTOLD_OFFSETS_MAX: Offset = 1024;
 
-/// See the module's documentation. Under the partition's lock.
+/// The waiting `read_committed` fetches of one partition. The partition's lock protects them.
 #[derive(Debug)]
 pub(super) struct LastStableOffsetWatchers {
     log: SharedLog,

@@ -1,4 +1,5 @@
-//! A look at a partition for metrics, which never waits long: a thread that waits for a failing disk may hold its locks.
+//! Snapshots of a partition for metrics. They never wait long for its locks, which a thread that is
+//! blocked on a failing disk may hold.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use crate::partition::traffic::BrokerTopicMetrics;
 /// An append holds a lock for microseconds, but its thread may lose the processor meanwhile.
 const LOCK_WAIT_MAX: Duration = Duration::from_millis(200);
 
-/// How a replica stands in replication.
+/// A snapshot of a replica's replication state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReplicaStats {
     /// It serves nothing, and does not follow.
@@ -21,7 +22,7 @@ pub(crate) struct ReplicaStats {
     pub(crate) high_watermark: Offset,
 }
 
-/// How a log stands.
+/// A snapshot of a log's state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PartitionLogStats {
     pub(crate) size_bytes: u64,

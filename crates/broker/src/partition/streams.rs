@@ -13,7 +13,8 @@ use replication::{FollowerAck, MarkUrgency, ReplicationLane, SessionId};
 use smallvec::SmallVec;
 use types::{BrokerEpoch, NodeId};
 
-/// Wakes one task. Nothing is remembered here: the task looks for itself, after it has begun to listen.
+/// Wakes one task. A wakeup is not stored, so the task must begin to listen before it checks for
+/// work.
 #[derive(Debug, Default)]
 pub(crate) struct TaskWakeup {
     listener: AtomicWaker,
@@ -48,7 +49,7 @@ impl TaskWakeup {
     }
 }
 
-/// Connections to be told once no lock is held.
+/// The connections to wake after all locks are released.
 pub(super) type PendingWakeups = SmallVec<[FollowerConnection; 2]>;
 
 /// The handles of partitions that have something to send. A partition is in each list once at most,

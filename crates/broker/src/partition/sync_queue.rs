@@ -1,4 +1,5 @@
-//! The partitions of a log directory that wait for its threads: to be synced, or to have their log start offsets written down.
+//! The queue of partitions that wait for a log directory's flusher threads, to be synced or to have
+//! their log start offsets checkpointed.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -44,7 +45,7 @@ struct LogStarts {
     is_writing: bool,
 }
 
-/// What a thread is to do.
+/// A flusher thread's next job.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum SyncQueueWork {
     Sync(PartitionKey),

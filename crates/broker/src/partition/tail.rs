@@ -117,7 +117,8 @@ pub(super) struct CachedAppendRun {
     pub(super) end_offset: Offset,
 }
 
-/// Under the partition's lock. Contiguous up to the log's end, or empty.
+/// The cached appends of a partition: contiguous up to the log end offset, or empty. The
+/// partition's lock protects it.
 #[derive(Debug)]
 pub(super) struct LogTailCache {
     budget: Arc<TailBudget>,

@@ -1,6 +1,6 @@
-//! One connection to a follower, seen from the leader's side. Owned by one task; nothing in here is
-//! shared but the [`FollowerConnection`]. What is said is decided by [`replication::ReplicationSender`]; here are the clock, the disk and the
-//! stream.
+//! The leader's side of one connection to a follower. One task owns it, and only the
+//! [`FollowerConnection`] is shared. [`replication::ReplicationSender`] decides what is sent; this
+//! module supplies the clock, the disk and the stream.
 
 mod led;
 
@@ -31,7 +31,7 @@ const LIMITS: SenderLimits = SenderLimits {
 /// Records that come so soon after others are worth to be waited for, for one turn of the runtime.
 const DENSE: Duration = Duration::from_millis(1);
 
-/// Why a connection was given up.
+/// Why the stream to a follower ended.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LeaderStreamEnd {
     #[error(transparent)]

@@ -1,4 +1,5 @@
-//! The followers of this broker, and which of the partitions led here their connections have to look at.
+//! The followers of this broker, and the partitions that their connections have to check for
+//! changes.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use types::NodeId;
 
 use crate::partition::{Partition, TaskWakeup};
 
-/// A follower broker, as one lane to it. Lives as long as the broker.
+/// One replication lane to a follower broker. It lives as long as this broker.
 #[derive(Debug)]
 pub(crate) struct FollowerPeer {
     pub(super) follower: NodeId,

@@ -16,7 +16,8 @@ use crate::metadata_cache::MetadataCache;
 /// The longest pause at once: the rate may change meanwhile.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// One side's quota on this broker. Shared by all streams; a leaf lock.
+/// The leader's or the follower's replication quota on this broker. All streams share it, and no
+/// other lock is taken under its own.
 #[derive(Debug)]
 pub(crate) struct ReplicationQuotaManager {
     rate_key: &'static str,

@@ -1,4 +1,4 @@
-//! The subject `charts`: this broker's own figures over time.
+//! The subject `charts`: the history of this broker's metrics.
 
 use security::acl::{CLUSTER, Operation, ResourceKind};
 use serde::{Deserialize, Serialize};

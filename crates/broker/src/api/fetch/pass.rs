@@ -1,4 +1,4 @@
-//! One look at all partitions of a fetch, in the order of its plan.
+//! One pass over all partitions of a fetch, in the order of its fetch context.
 
 use std::sync::Arc;
 
@@ -21,16 +21,15 @@ use crate::fetch_session::{FetchPartitionParams, FetchTopicKey};
 use crate::partition::{Partition, PartitionReadView};
 use crate::state::BrokerState;
 
-/// Since which version an answer may name the leader.
+/// The first version whose response can name the current leader.
 const FIRST_VERSION_WITH_LEADER: i16 = 12;
-/// Since which version clients know what a failed disk is.
+/// The first version whose clients know `KAFKA_STORAGE_ERROR`.
 const FIRST_VERSION_WITH_STORAGE_ERROR: i16 = 6;
 const UNKNOWN_OFFSET: Offset = -1;
-/// A log that changes under a reader is looked at again, so many times in all. Compaction changes one now
-/// and then.
+/// The limit on attempts to read a log that changes under the reader, as compaction makes it do.
 const LOOKS_MAX: usize = 3;
 
-/// What a request asks of all its partitions.
+/// The parameters that apply to all partitions of a fetch. Kafka: `FetchParams`.
 #[derive(Clone, Debug)]
 pub(super) struct FetchParams {
     pub(super) version: i16,
@@ -38,19 +37,19 @@ pub(super) struct FetchParams {
     pub(super) is_committed_only: bool,
     /// Soft bound on the bytes of the response.
     pub(super) max_bytes: usize,
-    /// From any replica, not from the leader alone.
+    /// Whether a follower may serve the fetch (KIP-392).
     pub(super) may_follow: bool,
-    /// Where the consumer stands, if the nearest replica is to be found for it.
+    /// The consumer's rack, if a preferred read replica is to be selected.
     pub(super) rack: Option<Str>,
-    /// Who asks, if there is an authorizer.
+    /// The client's identity, if there is an authorizer.
     pub(super) identity: Option<ClientIdentity>,
 }
 
-/// Something was not in memory: look again where waiting is allowed.
+/// Data was not in the page cache. The pass must be repeated on a thread that may block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PageCacheMiss;
 
-/// A partition as the round saw it, so that a wait can begin where the round left off.
+/// A partition's state during a pass, so that a delayed fetch can watch it from that point.
 #[derive(Clone, Debug)]
 pub(super) struct FetchPartitionStatus {
     pub(super) partition: Arc<Partition>,
@@ -63,10 +62,10 @@ pub(super) struct FetchPartitionStatus {
     pub(super) record_bytes: usize,
 }
 
-/// What a round found.
+/// The result of one pass.
 #[derive(Debug, Default)]
 pub(super) struct FetchPass {
-    /// One for each interest of the plan, in its order.
+    /// One for each partition of the fetch context, in its order.
     pub(super) answers: Vec<PartitionData>,
     pub(super) seen: Vec<FetchPartitionStatus>,
     pub(super) record_bytes: usize,
@@ -79,7 +78,7 @@ pub(super) struct FetchPass {
 }
 
 impl FetchPass {
-    /// Looks at every interest once. Those marked in `led` must be led here.
+    /// Reads each partition once. This broker must lead those that are marked in `led`.
     ///
     /// # Errors
     /// [`PageCacheMiss`], with [`FetchReadMode::Cached`] alone.

@@ -22,7 +22,7 @@ use crate::state::BrokerState;
 /// Less time than this is not worth another wait: the timer is no finer.
 const TIMER_GRAIN: Duration = Duration::from_millis(5);
 
-/// One fetch request under way. Owned by its reply.
+/// A fetch request in progress. Its reply owns it.
 #[derive(Debug)]
 pub(super) struct DelayedFetch {
     pub(super) state: Arc<BrokerState>,

@@ -6,23 +6,23 @@ use types::Offset;
 
 use crate::partition::Partition;
 
-/// How records may be read.
+/// Whether a read may block on the disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FetchReadMode {
-    /// Only what is in memory.
+    /// Reads only from the page cache.
     Cached,
-    /// Waiting for the disk if need be.
+    /// Waits for the disk if necessary.
     Blocking,
 }
 
-/// What is to be read.
+/// The bounds of a read from one partition.
 #[derive(Clone, Copy)]
 pub(super) struct FetchReadParams {
     pub(super) offset: Offset,
     pub(super) max_bytes: usize,
     /// Exclusive.
     pub(super) up_to: Offset,
-    /// Nothing was read for this response yet: one batch comes whatever its size.
+    /// The response has no records yet, so one batch is returned whatever its size.
     pub(super) is_first: bool,
     /// `read_committed`: the consumer leaves out the records of the transactions that are named.
     pub(super) is_committed_only: bool,

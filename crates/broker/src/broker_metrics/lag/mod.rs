@@ -1,7 +1,7 @@
 //! Measures the consumer lag of the groups that this broker coordinates.
 //!
 //! ```text
-//!  a scrape, the console, or activity ─► offsets of the shards ─► each leader is asked ─► Measurement ─► history
+//!  a scrape, the console, or activity ─► offsets of the shards ─► each leader is asked ─► measurement ─► history
 //! ```
 //!
 //! One measurement runs at a time, and all who wait meanwhile get it. It waits 1.5 s at most for brokers that are dead. An

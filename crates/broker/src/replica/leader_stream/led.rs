@@ -1,5 +1,6 @@
-//! The partitions led here, as one connection to a follower needs them: from memory, from the page cache for a replica that
-//! is near, from the disk, on the lane of their own, for one that is far behind.
+//! Reads the partitions that this broker leads for one connection to a follower: from memory, from
+//! the page cache if the follower is slightly behind, or from the disk, on the catch-up lane, if it
+//! is far behind.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -38,7 +39,7 @@ struct Reading {
     result: oneshot::Receiver<Result<ReadResult, ReadError>>,
 }
 
-/// The partitions led here, for one connection.
+/// One connection's access to the partitions that this broker leads.
 pub(super) struct StreamLeaderPartitions {
     state: Arc<BrokerState>,
     connection: FollowerConnection,

@@ -15,7 +15,7 @@ use crate::state::BrokerState;
 /// Streams at once. Each leader has two; more are leftovers of broken connections.
 const STREAMS_MAX: usize = 1024;
 
-/// Why a stream is refused. Logged, never told to the caller.
+/// Why a stream is rejected. The reason is logged, and never sent to the caller.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum StreamAdmissionError {
     #[error("the caller expects another cluster, {0}")]

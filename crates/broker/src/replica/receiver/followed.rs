@@ -1,4 +1,4 @@
-//! The replicas here, as one connection from a leader needs them.
+//! Applies what one connection from a leader delivers to the local replicas.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use super::admission::standing;
 use crate::partition::{AckRoute, FollowPartitionError, LateAcks, Partition};
 use crate::state::BrokerState;
 
-/// The replicas here, for one connection.
+/// One connection's access to the local replicas.
 pub(super) struct StreamFollowerPartitions {
     state: Arc<BrokerState>,
     leader: NodeId,
