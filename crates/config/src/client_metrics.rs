@@ -23,7 +23,7 @@ const MATCH_STEPS: usize = 20_000;
 /// Patterns of one subscription. There are six selectors.
 const PATTERNS_MAX: usize = 16;
 
-/// What a pattern is compared with.
+/// The client attribute that a `match` pattern is compared with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientMatchSelector {
     /// The id that a broker gave to the client.
@@ -32,7 +32,7 @@ pub enum ClientMatchSelector {
     ClientId,
     /// The client library.
     SoftwareName,
-    /// Its version.
+    /// The version of the client library.
     SoftwareVersion,
     /// The client's IP address.
     SourceAddress,
@@ -57,7 +57,7 @@ impl ClientMatchSelector {
 /// The configs of one resource of type `CLIENT_METRICS`.
 #[derive(Clone, Debug)]
 pub struct MetricsSubscription {
-    /// `metrics`: beginnings of names, or `*`.
+    /// `metrics`: prefixes of metric names, or `*`.
     pub metrics: Arc<[String]>,
     /// `interval.ms`.
     pub interval: Duration,

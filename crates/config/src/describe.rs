@@ -25,20 +25,20 @@ pub struct DescribedConfig {
     pub is_read_only: bool,
     /// Whether the value is not shown.
     pub is_sensitive: bool,
-    /// All places that have a value. The first one applies.
+    /// The values from all sources that set the key, in order of precedence.
     pub synonyms: Vec<DescribedSynonym>,
     /// What the key does in Raudal, or why it has no effect.
     pub documentation: Option<&'static str>,
 }
 
-/// A value in one of the places.
+/// The value that one config source has for a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DescribedSynonym {
-    /// The key there, which may be another one.
+    /// The key's name in that source, such as `log.retention.ms` for `retention.ms`.
     pub name: &'static str,
-    /// The value there; `None` if it is sensitive.
+    /// The value in that source; `None` if it is sensitive.
     pub value: Option<String>,
-    /// The place.
+    /// The config source.
     pub source: ValueSource,
 }
 

@@ -40,17 +40,6 @@ pub enum UpdateMode {
     ClusterWide,
 }
 
-/// How important a key is, as in Kafka's documentation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum ConfigImportance {
-    /// Should be checked before production.
-    High,
-    /// Useful for some clusters.
-    Medium,
-    /// Rarely changed.
-    Low,
-}
-
 /// A configuration key. The table has it as constant data; compare keys by [`ConfigKey::name`].
 #[derive(Clone, Copy, Debug)]
 pub struct ConfigKey {
@@ -59,7 +48,6 @@ pub struct ConfigKey {
     default: Option<&'static str>,
     validator: ConfigValidator,
     mode: UpdateMode,
-    importance: ConfigImportance,
     synonyms: &'static [&'static str],
     hidden: bool,
     since_level: Option<i16>,
@@ -94,12 +82,6 @@ impl ConfigKey {
     #[must_use]
     pub const fn mode(&self) -> UpdateMode {
         self.mode
-    }
-
-    /// How important the key is.
-    #[must_use]
-    pub const fn importance(&self) -> ConfigImportance {
-        self.importance
     }
 
     /// For a key of a topic or group: the broker keys that apply if it is not set, in order of precedence.
@@ -142,7 +124,6 @@ impl ConfigKey {
             default: None,
             validator: ConfigValidator::Any,
             mode: UpdateMode::ReadOnly,
-            importance: ConfigImportance::Medium,
             synonyms: &[],
             hidden: false,
             since_level: None,
@@ -194,16 +175,6 @@ impl ConfigKey {
 
     pub(crate) const fn per_broker(mut self) -> Self {
         self.mode = UpdateMode::PerBroker;
-        self
-    }
-
-    pub(crate) const fn high(mut self) -> Self {
-        self.importance = ConfigImportance::High;
-        self
-    }
-
-    pub(crate) const fn low(mut self) -> Self {
-        self.importance = ConfigImportance::Low;
         self
     }
 

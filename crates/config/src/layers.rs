@@ -10,7 +10,7 @@ pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// Looks up a value by the key's name.
 pub type ValueLookup<'a> = &'a dyn Fn(&str) -> Option<&'a str>;
 
-/// The places where a value can be set, in order of precedence. The default comes last.
+/// The sources of config values, in order of precedence. The default comes last.
 #[derive(Clone, Copy, Default)]
 pub struct ConfigLayers<'a> {
     /// Overrides of the topic or group itself.
@@ -34,7 +34,7 @@ impl std::fmt::Debug for ConfigLayers<'_> {
     }
 }
 
-/// The place of a value. The discriminant is the code in a `DescribeConfigs` response.
+/// The source of a value: Kafka's `ConfigSource`, with its codes in `DescribeConfigs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(i8)]
 pub enum ValueSource {

@@ -49,7 +49,7 @@ mod value;
 
 pub use config_error::{ConfigError, nearest, shown};
 pub use docs::{documentation, has_effect, why_ignored_in_file};
-pub use key::{ConfigImportance, ConfigKey, ConfigKeyScope, UpdateMode};
+pub use key::{ConfigKey, ConfigKeyScope, UpdateMode};
 pub use layers::{ConfigLayers, ValueSource};
 pub use properties::Properties;
 pub use table::{key, keys};

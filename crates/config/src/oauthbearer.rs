@@ -1,4 +1,4 @@
-//! Whose tokens a listener accepts: the `sasl.oauthbearer.*` keys of a server.
+//! The `sasl.oauthbearer.*` keys, which configure how a listener validates tokens.
 //!
 //! ```text
 //! sasl.enabled.mechanisms=OAUTHBEARER
@@ -64,20 +64,20 @@ const CLASSES: &[&str] = &[
 /// Accepts tokens that anyone can make.
 const UNSECURED: &str = "OAuthBearerUnsecuredValidatorCallbackHandler";
 
-/// Whose tokens a listener accepts.
+/// The settings with which a listener validates OAUTHBEARER tokens.
 #[derive(Clone, PartialEq, Eq)]
 pub struct OAuthBearerConfig {
-    /// Where the public keys of the identity provider are (JWKS).
+    /// The JWKS endpoint, which serves the identity provider's public keys.
     pub keys: OAuthEndpoint,
-    /// The `ssl.*` options of the JAAS line: which server is trusted with the keys.
+    /// The `ssl.*` options of the JAAS config, used to verify the JWKS endpoint.
     pub trust: Vec<(String, String)>,
-    /// After this time the keys are fetched again.
+    /// The interval at which the public keys are fetched.
     pub refresh: Duration,
-    /// The pause after a failure, doubled with each.
+    /// The initial backoff after a failed fetch. It doubles with each failure.
     pub backoff: Duration,
-    /// The longest pause.
+    /// The maximum backoff.
     pub backoff_max: Duration,
-    /// What is expected of tokens.
+    /// The claims that a token must have.
     pub expected: ExpectedClaims,
 }
 

@@ -23,16 +23,16 @@ pub(crate) const KEYS: [&str; 4] = [ENDPOINT, HEADERS, INTERVAL, TRUSTSTORE];
 /// Where OTLP has metrics, for an endpoint without a path.
 const PATH: &str = "/v1/metrics";
 
-/// A receiver of OTLP over HTTP.
+/// The settings for exporting metrics with OTLP over HTTP.
 #[derive(Clone, PartialEq, Eq)]
 pub struct OtlpExportConfig {
-    /// Its address, with the path.
+    /// The collector's URL, including the path.
     pub endpoint: Uri,
-    /// Names and values that are valid in HTTP.
+    /// Additional HTTP headers, already validated.
     pub headers: Vec<(String, String)>,
     /// Time between two exports.
     pub interval: Duration,
-    /// Kafka's `ssl.*` keys: which server is trusted.
+    /// Kafka's `ssl.*` keys, used to verify the collector.
     pub trust: Vec<(String, String)>,
 }
 

@@ -1,11 +1,11 @@
-//! How the clients of a listener log in: the `sasl.*` keys, and their passwords.
+//! The `sasl.*` keys, which configure how the clients of a listener authenticate.
 //!
 //! ```text
 //! sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN
 //! listener.name.NAME.plain.sasl.jaas.config=…PlainLoginModule required user_alice="her password";
 //! ```
 //!
-//! Those of OAUTHBEARER are in [`oauthbearer`].
+//! The keys of OAUTHBEARER are in [`oauthbearer`].
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -84,18 +84,18 @@ pub(crate) fn without_mechanism(key: &str) -> &str {
     }
 }
 
-/// How the clients of one listener log in.
+/// The SASL settings of one listener.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SaslServerConfig {
-    /// Those that are offered.
+    /// The enabled mechanisms.
     pub mechanisms: Vec<SaslMechanism>,
     /// The users of PLAIN, with their passwords. Those of SCRAM are in the metadata.
     pub users: BTreeMap<String, String>,
-    /// Whose tokens are accepted, with OAUTHBEARER.
+    /// The token validation settings, if OAUTHBEARER is enabled.
     pub tokens: Option<OAuthBearerConfig>,
-    /// How long a client waits for the news that it has failed.
+    /// The delay before a failed authentication is reported to the client.
     pub failure_delay: Duration,
-    /// After this time a client has to log in again; `None`: never.
+    /// The time after which a client must re-authenticate; `None` if it never has to.
     pub session_max: Option<Duration>,
 }
 

@@ -42,16 +42,16 @@ fn decode_wide(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextDec
     String::from_utf16(&units).map_err(|_broken| TextDecodeError::Utf16)
 }
 
-/// Why bytes are not text.
+/// Why a properties file cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TextDecodeError {
-    /// They are UTF-32, which no editor writes by default.
+    /// The file is UTF-32, which no editor writes by default.
     #[error("is encoded in UTF-32; save it as UTF-8")]
     Utf32,
-    /// They begin like UTF-16, but are damaged.
+    /// The file begins like UTF-16 but is malformed.
     #[error("looks like UTF-16, but is damaged; save it as UTF-8")]
     Utf16,
-    /// They contain zero bytes.
+    /// The file contains zero bytes.
     #[error("line {line}: contains a zero byte, so this is not a text file; save it as UTF-8")]
     Binary {
         /// The line number, beginning with 1.

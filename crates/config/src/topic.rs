@@ -24,12 +24,12 @@ pub enum CompressionType {
     Zstd,
 }
 
-/// The clock from which a record's timestamp comes.
+/// `message.timestamp.type`: the source of a record's timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum MessageTimestampType {
-    /// The producer's.
+    /// The producer sets the timestamp.
     CreateTime,
-    /// The leader's, when it appends the record.
+    /// The leader sets the timestamp when it appends the record.
     LogAppendTime,
 }
 

@@ -1,4 +1,4 @@
-//! Founding a cluster from the metadata of Apache Kafka.
+//! Creates a cluster from the metadata of Apache Kafka.
 
 use config::server::ServerConfig;
 use metadata::MetadataImage;

@@ -1,4 +1,4 @@
-//! Signs of life of a running controller, for those who would end it if it were stuck.
+//! Liveness probes of a running controller, for the watchdog.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const DISK_SILENCE_MAX: Duration = Duration::from_secs(10);
 /// Before a full mailbox is tried again.
 const BUSY_PAUSE: Duration = Duration::from_millis(200);
 
-/// Tells whether the controller's tasks get on. Cheap to clone.
+/// Reports whether the controller's tasks make progress. Cheap to clone.
 #[derive(Clone)]
 pub struct ControllerLiveness {
     quorum: Arc<QuorumNode>,

@@ -1,4 +1,4 @@
-//! One answer while it is put together.
+//! Builds the response to an event query.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::{Event, EventPage, EventQuery, LIMIT_MAX};
 /// Bytes of the texts in one answer, so that its JSON stays below the bound of answers.
 const ANSWER_BYTES_MAX: usize = 3 << 20;
 
-/// Collects the newest events that a question wants and its user may see.
+/// Collects the newest events that match a query and that its user may see.
 pub(crate) struct EventCollector<'a> {
     question: &'a EventQuery,
     sight: &'a EventRedactor,

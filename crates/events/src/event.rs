@@ -1,4 +1,4 @@
-//! One thing that happened. Its JSON is the same in the store, on the wire, in `kcli` and in the HTTP API.
+//! A cluster event. Its JSON is the same in the store, on the wire, in `kcli` and in the HTTP API.
 
 use std::fmt;
 

@@ -1,17 +1,20 @@
-//! What happened in a cluster, and who changed what. Every broker keeps it, so that any one answers while others are dead.
+//! The event history of a cluster: what happened, and who changed what. Every broker stores it, so
+//! that any broker can answer while others are down.
 //!
 //! ```text
-//! metadata entry ─┐                        ┌─► derive ─► events ─► log, recent ones in memory, store
-//! local event ────┼─► Recorder ─► keeper ──┼─► topics as they are, and as they were ─► store
-//! question ───────┘   (bounded queue)      └─► answer
+//! metadata entry ─┐                                  ┌─► derive ─► events ─► log, memory, store
+//! local event ────┼─► EventRecorder ─► EventWorker ──┼─► current and past topics ─► store
+//! query ──────────┘   (bounded queue)                └─► response
 //! ```
 //!
-//! Events of the metadata have ids made of their metadata offset: all brokers derive the same ones, and a replay after a
-//! restart adds none. Events that one broker alone sees have its id in theirs; the asker merges those of all brokers.
+//! The id of a metadata event is based on its metadata offset, so all brokers derive the same
+//! events and a replay after a restart adds none. The id of a local event contains the broker's id;
+//! the client merges the local events of all brokers.
 //!
-//! Nothing here is needed to serve. The broker never waits for the keeper's thread; what finds no room in the queue is
-//! counted and told. A store that does not open is begun anew, and without room on the disk events stay in memory.
-//! No event holds a secret.
+//! Serving clients does not depend on this crate. The broker never waits for the worker thread:
+//! items that do not fit in the queue are dropped, counted and reported. A store that cannot be
+//! opened is recreated, and events stay in memory while the disk is full. No event contains a
+//! secret.
 
 mod access;
 mod code;

@@ -1,4 +1,5 @@
-//! What clients ask a broker, and what it answers. Fields may be added; both ends ignore those that they do not know.
+//! Queries for events and topic history, and their responses. Fields may be added; both ends ignore
+//! unknown fields.
 
 use serde::{Deserialize, Serialize};
 use types::TimestampMs;
@@ -13,22 +14,23 @@ pub const HISTORY: &str = "history";
 /// No answer has more events.
 pub const LIMIT_MAX: usize = 10_000;
 
-/// Which events are wanted.
+/// A query for a broker's events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct EventQuery {
-    /// Exclusive.
+    /// The start of the time range, exclusive.
     pub since: Option<TimestampMs>,
-    /// Inclusive.
+    /// The end of the time range, inclusive.
     pub until: Option<TimestampMs>,
-    /// Only those that this includes: see [`EventSubject::includes`].
+    /// Selects events by subject: see [`EventSubject::includes`].
     pub about: Option<String>,
-    /// Only those with one of these codes; all if empty.
+    /// Selects events by code; empty selects all.
     pub codes: Vec<String>,
-    /// Only so many, the newest.
+    /// The maximum number of events. The newest are returned.
     pub limit: usize,
-    /// The cursor of this broker's last answer: only what it has learned since, whatever the events' times. If it cannot
-    /// tell any more, as after a restart, `since` counts.
+    /// The cursor of this broker's last response. Selects the events that it has recorded since,
+    /// regardless of their times. If the cursor is no longer known, as after a restart, `since`
+    /// applies.
     pub after: Option<u64>,
     /// How long the broker may wait for an event if it has none.
     pub wait_ms: u64,
@@ -48,49 +50,49 @@ impl EventQuery {
     }
 }
 
-/// One broker's events.
+/// One broker's response to an [`EventQuery`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct EventPage {
-    /// Oldest first.
+    /// The events, oldest first.
     pub events: Vec<Event>,
-    /// Whether older ones were left out.
+    /// Whether older events were omitted.
     pub more: bool,
-    /// For [`EventQuery::after`].
+    /// The value of [`EventQuery::after`] for the next query.
     pub cursor: u64,
     /// The broker's time.
     pub now: TimestampMs,
 }
 
-/// What a topic looked like.
+/// A query for the state of a topic at a past time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicHistoryQuery {
     /// The topic's name.
     pub topic: String,
-    /// The moment, with what was decided in it.
+    /// The time, inclusive: decisions made at this time are reflected.
     pub at: TimestampMs,
 }
 
-/// What one broker knows of a topic at a moment.
+/// One broker's response to a [`TopicHistoryQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "knows", rename_all = "camelCase")]
 pub enum TopicHistoryResult {
     /// The broker's history covers the moment.
     Exactly {
-        /// `None`: there was no topic of that name.
+        /// The topic; `None` if it did not exist.
         topic: Option<PastTopic>,
     },
     /// The broker has missed the decisions around that moment.
     Earlier {
         /// The topic at `as_of`.
         topic: Option<PastTopic>,
-        /// The last decision that it knows before the moment.
+        /// The time of the last known decision before the requested time.
         #[serde(rename = "asOf")]
         as_of: TimestampMs,
     },
     /// The broker's history begins later.
     Nothing {
-        /// When it begins; `None` if the broker has none.
+        /// The start of the history; `None` if the broker has no history.
         since: Option<TimestampMs>,
     },
 }

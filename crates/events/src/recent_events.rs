@@ -1,5 +1,5 @@
-//! The newest events in the order in which this broker learned of them: for clients that follow, and for a time without
-//! a store.
+//! The newest events in memory, in the order in which this broker recorded them. They serve clients
+//! that follow events, and all queries while the store is unavailable.
 
 use std::collections::VecDeque;
 
@@ -13,7 +13,7 @@ const COUNT_MAX: usize = 1024;
 #[derive(Debug)]
 pub(crate) struct RecentEvents {
     events: VecDeque<Event>,
-    /// Counts the events so far.
+    /// The number of events recorded so far.
     cursor: u64,
 }
 

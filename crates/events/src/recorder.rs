@@ -30,20 +30,20 @@ const QUESTIONS_MAX: usize = 256;
 const QUESTIONS_OF_USER_MAX: usize = 2;
 /// Local events about partitions within a second. A follower may truncate all of its logs at once.
 const OF_PARTITIONS_MAX: usize = 100;
-/// How long a question waits for the keeper, whose disk may hang.
+/// How long a query waits for the worker, whose disk may hang.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// How long a question may wait for an event.
 const WAIT_MAX: Duration = Duration::from_secs(25);
 /// How long a stopping broker waits for the last events to be written.
 const STOP_MAX: Duration = Duration::from_millis(500);
 
-/// Takes a broker's events, and questions about them. Shared by all threads; only questions take a lock. Until it is
-/// started it drops everything.
+/// Queues a broker's events and queries for the worker. Shared by all threads; only queries take a
+/// lock. Everything is dropped until the recorder is started.
 #[derive(Debug, Default)]
 pub struct EventRecorder {
     started: OnceLock<Started>,
     shared: Arc<EventQueueState>,
-    /// The places in the queue of each user who has a question now.
+    /// Limits the queued queries of each user who has a query in progress.
     query_permits: Mutex<HashMap<String, Weak<Semaphore>>>,
 }
 
@@ -53,13 +53,13 @@ struct Started {
     clock: Arc<dyn Clock>,
 }
 
-/// The keeper's thread is busy, waits for its disk, or has ended.
+/// A query was not answered: the worker thread is busy, is waiting for its disk, or has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the event store is busy, or its disk is not responding")]
 pub struct EventQueryError;
 
 impl EventRecorder {
-    /// Starts the keeper's thread, which opens the store. The thread is not joined, since its disk may hang: it ends
+    /// Starts the worker thread, which opens the store. The thread is not joined, since its disk may hang: it ends
     /// with [`EventRecorder::stop`], or when the recorder is dropped.
     pub fn start(&self, settings: EventStoreConfig, clock: Arc<dyn Clock>) {
         let (queue, works) = sync_channel(WORK_MAX);

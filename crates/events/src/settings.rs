@@ -9,9 +9,9 @@ use types::{NodeId, TimestampMs};
 /// Where and how a broker keeps its events.
 #[derive(Clone, Debug)]
 pub struct EventStoreConfig {
-    /// The broker.
+    /// The broker's id.
     pub node_id: NodeId,
-    /// Its cluster. The store of another one is begun anew.
+    /// The cluster id. A store that belongs to another cluster is recreated.
     pub cluster_id: String,
     /// The metadata offset of this process's registration. Entries before it are replays.
     pub registered_at: MetadataOffset,

@@ -1,4 +1,4 @@
-//! What the recorder hands to the keeper's thread.
+//! The queue items that the recorder sends to the worker thread, and the queue's counters.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -9,17 +9,17 @@ use types::TimestampMs;
 use crate::derive::ReplayedEntry;
 use crate::{Event, EventPage, EventQuery, TopicHistoryQuery, TopicHistoryResult};
 
-/// Returns an event as the user who asks may see it.
+/// Redacts an event for the requesting user; returns `None` if the user may not see it.
 pub(crate) type EventRedactor = Box<dyn Fn(Event) -> Option<Event> + Send>;
 
-/// Boxed, since the queue allocates all of its places at once.
+/// An item in the worker's queue. Payloads are boxed because the queue preallocates its slots.
 pub(crate) enum EventWorkItem {
     /// An entry, and when this broker replayed it.
     Entry(Box<(ReplayedEntry, TimestampMs)>),
     Local(Box<Event>),
     Events(Box<(EventQuery, EventRedactor, oneshot::Sender<EventPage>)>),
     Topic(Box<(TopicHistoryQuery, oneshot::Sender<TopicHistoryResult>)>),
-    /// Answered once all is on disk.
+    /// Stops the worker, which replies once everything is on disk.
     Stop(oneshot::Sender<()>),
 }
 
@@ -34,12 +34,13 @@ pub(crate) fn weight(records: &[MetadataRecord]) -> usize {
     records.iter().map(of_record).sum()
 }
 
-/// What both sides count. The counts order nothing else, so all accesses are relaxed.
+/// State shared by the recorder and the worker. The counters order no other memory accesses, so
+/// they are relaxed.
 #[derive(Debug, Default)]
 pub(crate) struct EventQueueState {
     /// Metadata records in the queue.
     pub(crate) records: RelaxedCount,
-    /// Questions in the queue.
+    /// Queries in the queue.
     pub(crate) questions: RelaxedCount,
     /// Local events about partitions since the last flush.
     pub(crate) of_partitions: RelaxedCount,

@@ -1,4 +1,4 @@
-//! The thread that derives events, writes them and answers questions, one piece of work after the other.
+//! The worker thread, which derives events, stores them and answers queries, one item at a time.
 //!
 //! ```text
 //! work ─► in memory and in sled's buffer at once ─► a second later: flushed, bounds checked ─► sleeps until more comes
@@ -43,9 +43,10 @@ pub(crate) struct EventWorker {
     shared: Arc<EventQueueState>,
     recent: RecentEvents,
     store: Option<EventStore>,
-    /// The last entry (inclusive) that has come, stored or not.
+    /// The offset of the last entry received, whether or not it was stored.
     offset: MetadataOffset,
-    /// Whether recent events are not in the store, for lack of room or of a store.
+    /// Whether recent events are missing from the store, because the disk was full or no store was
+    /// open.
     has_unstored: bool,
     /// The monotonic time at which the store last failed.
     failed_at: Option<Duration>,

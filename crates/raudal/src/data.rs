@@ -160,7 +160,7 @@ impl UnopenedDirectories {
     }
 }
 
-/// The directories, locked until this is dropped.
+/// The node's data directories, locked until this value is dropped.
 #[derive(Debug)]
 pub(crate) struct DataDirectories {
     cluster_id: String,

@@ -1,4 +1,4 @@
-//! The mirror of a node with keys `raudal.mirror.*`.
+//! The mirror that runs inside a node that has `raudal.mirror.*` keys.
 //!
 //! It is a client of both clusters, on a thread of its own: packing and comparing records must not delay the broker's
 //! requests. Every node with the keys stands by, and one of them copies.
@@ -26,11 +26,11 @@ pub(crate) fn settings(config: &ServerConfig) -> Result<Option<MirrorSettings>, 
     read.map_err(|wrong| FatalError::Config(wrong.to_string()))
 }
 
-/// Running flows. They stop when this is dropped.
+/// The running mirror flows. They stop when this value is dropped.
 #[derive(Debug)]
 pub(crate) struct EmbeddedMirror {
     stop: DropGuard,
-    /// Closed when they have ended.
+    /// Closed when the flows have ended.
     ended: oneshot::Receiver<()>,
 }
 

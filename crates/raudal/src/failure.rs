@@ -9,10 +9,10 @@ use crate::supervisor::SystemdSupervisor;
 /// An error that ends the program. The texts are for the operator: they name what is at fault and what to do.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FatalError {
-    /// The configuration does not make sense.
+    /// The configuration is invalid.
     #[error("{0}")]
     Config(String),
-    /// An address cannot be listened on.
+    /// An address cannot be bound.
     #[error("{0}")]
     Address(String),
     /// A data directory cannot be used.

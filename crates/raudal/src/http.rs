@@ -1,4 +1,5 @@
-//! The HTTP listeners: bound before everything else, so that a long start can be watched, and told how the node is.
+//! The HTTP listeners. They are bound first, so that they can report the node's state during a long
+//! startup.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -34,7 +35,7 @@ pub(crate) struct HttpListeners {
     /// In the order of [`HTTP_KEYS`].
     urls: [Vec<String>; 3],
     servers: Vec<web::HttpServer>,
-    /// Read changed certificates.
+    /// Tasks that reload changed certificates.
     following: JoinSet<()>,
 }
 

@@ -51,7 +51,8 @@ pub(crate) struct NodeQuorum {
     named: String,
     /// The controller's threads, unless it is the only voter. Dropped after the controller.
     runtime: Option<ControllerRuntime>,
-    /// Whether this controller has yet to get its vote in a restored cluster, which it does by itself.
+    /// Whether this controller still has to become a voter of a restored cluster, which is
+    /// automatic.
     joins_restored: bool,
     /// Work that waits for the quorum, and the server for admin clients. Both end when the node does.
     waiting: JoinSet<()>,

@@ -1,4 +1,4 @@
-//! Binds an address as the configuration names it.
+//! Binds a configured address.
 
 use std::io;
 use std::net::SocketAddr;

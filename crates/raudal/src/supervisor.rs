@@ -1,8 +1,8 @@
-//! Tells systemd how the node is, if systemd has started it as a service of `Type=notify`.
+//! Reports the node's state to systemd, if it runs as a service of `Type=notify`.
 //!
 //! ```text
-//!  start   STATUS=…  EXTEND_TIMEOUT_USEC=… while it goes on ─► READY=1
-//!  run     WATCHDOG=1 while the parts that serve get on, STATUS=…
+//!  start   STATUS=…  EXTEND_TIMEOUT_USEC=… while it makes progress ─► READY=1
+//!  run     WATCHDOG=1 while the watched components respond, STATUS=…
 //!  stop    STOPPING=1, STATUS=…
 //! ```
 //!
@@ -40,7 +40,7 @@ const STOP_MAX: Duration = Duration::from_mins(10);
 #[derive(Clone, Debug)]
 pub(crate) struct SystemdSupervisor {
     socket: Option<Arc<OsStr>>,
-    /// What it was told last.
+    /// The last status that was sent.
     status: Arc<Mutex<String>>,
 }
 

@@ -1,5 +1,6 @@
-//! A controller that was formatted to get a vote in a restored cluster: another controller founds it, and takes this one
-//! in. The mark goes once it has the vote: if an operator takes that later, it is meant.
+//! Handles a controller that was formatted to join a restored cluster, which another controller
+//! creates. The marker is removed once it is a voter, so that it does not rejoin after an operator
+//! removes it.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! Hosts and ports in the keys of older versions of Kafka, which many Compose files still have: `host.name` and `port`
 //! for where a broker listens, `advertised.host.name` and `advertised.port` for what clients are told.
 
-use super::keys::EnvironmentKeys;
+use super::EnvironmentKeys;
 use crate::properties::Properties;
 
 const ADVERTISED_HOST: &str = "advertised.host.name";

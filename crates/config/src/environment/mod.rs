@@ -7,7 +7,6 @@
 
 mod addresses;
 mod image_logins;
-mod keys;
 mod names;
 mod value;
 mod zookeeper;
@@ -16,8 +15,17 @@ use std::collections::BTreeMap;
 
 use crate::properties::Properties;
 use crate::server::StartupWarning;
-use keys::{EnvironmentKeys, KeyAssignment};
 use names::VariableMeaning;
+
+/// The keys that environment variables set, before validation.
+type EnvironmentKeys<'v> = BTreeMap<String, KeyAssignment<'v>>;
+
+/// The variable that sets a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct KeyAssignment<'v> {
+    variable: &'v str,
+    value: &'v str,
+}
 
 impl Properties {
     /// Sets keys from environment variables. Returns warnings about variables that are ignored or read in another way

@@ -36,7 +36,7 @@ const NOT_KEYS: &[&str] = &[
     "KAFKA_VERSION",
 ];
 
-/// What the name of a variable means. The order is that in which they count.
+/// What the name of a variable means. The variants are in order of precedence.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum VariableMeaning<'v> {
     /// A key: `KAFKA_NUM_PARTITIONS`.

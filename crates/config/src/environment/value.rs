@@ -3,7 +3,7 @@
 
 use security::jaas::JaasEntry;
 
-use super::keys::KeyAssignment;
+use super::KeyAssignment;
 use crate::ConfigType;
 use crate::key::ConfigKeyScope;
 use crate::server::StartupWarning;

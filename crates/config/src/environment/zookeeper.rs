@@ -2,7 +2,7 @@
 //! needs no `ZooKeeper`. Where it describes several, the broker cannot know the others, and each of them would be a
 //! cluster of its own: then the node does not start, and says what to write instead.
 
-use super::keys::EnvironmentKeys;
+use super::EnvironmentKeys;
 use crate::properties::Properties;
 use crate::server::StartupWarning;
 use crate::server::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};

@@ -1,4 +1,5 @@
-//! Where a node answers HTTP, and what it shows there: the `http.*` keys, and those of the schema registry and the REST proxy.
+//! The HTTP settings of a node: the `http.*` keys, and the listeners of the schema registry and the
+//! REST proxy.
 
 use super::addresses::HostAndPort;
 use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
@@ -10,14 +11,14 @@ const LISTENERS: &str = HTTP_KEYS[0];
 const REGISTRY: &str = HTTP_KEYS[1];
 const REST_PROXY: &str = HTTP_KEYS[2];
 
-/// The listeners for metrics, health and the console, and for the two services.
+/// The HTTP listeners for metrics, health and the console, the schema registry and the REST proxy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpConfig {
-    /// Named `HTTP`, or `HTTPS` with the protocol SSL. Empty if the operator wants none.
+    /// `http.listeners`, named `HTTP`, or `HTTPS` with the protocol SSL. Empty if disabled.
     pub listeners: Vec<ListenerConfig>,
     /// `schema.registry.listeners`. Empty on a node that is no broker, so that all nodes can have the same keys.
     pub registry: Vec<ListenerConfig>,
-    /// `rest.proxy.listeners`, likewise.
+    /// `rest.proxy.listeners`. Empty on a node that is not a broker.
     pub rest_proxy: Vec<ListenerConfig>,
     /// Whether `http.listeners` is set. If not, the node does without a listener whose port is in use.
     pub is_set: bool,

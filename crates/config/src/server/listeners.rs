@@ -109,11 +109,11 @@ pub struct NodeListeners {
     pub advertised_controller: Vec<AdvertisedListener>,
     /// The name of the listener for connections between brokers.
     pub inter_broker_name: String,
-    /// The protocol of the first of `controller.listener.names`. By it this node calls the controllers that its
-    /// configuration names.
+    /// The protocol of the first of `controller.listener.names`, with which this node connects to
+    /// the configured controllers.
     pub called_controller: ListenerProtocol,
-    /// The first of `controller.listener.names` with each protocol but PLAINTEXT. By its `ssl.*` and `sasl.*` keys
-    /// controllers are called that speak this protocol, also by a node that is none itself.
+    /// The first of `controller.listener.names` for each protocol except PLAINTEXT. Any node uses
+    /// its `ssl.*` and `sasl.*` keys to connect to controllers with that protocol.
     pub secured_controllers: Vec<(String, ListenerProtocol)>,
 }
 

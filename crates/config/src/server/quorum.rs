@@ -14,7 +14,7 @@ pub enum QuorumVoters {
     Embedded,
     /// These nodes: `controller.quorum.voters`.
     Voters(Vec<ConfiguredVoter>),
-    /// The voters are asked from these controllers: `controller.quorum.bootstrap.servers`.
+    /// The voters are discovered from `controller.quorum.bootstrap.servers`.
     Bootstrap(Vec<HostAndPort>),
 }
 

@@ -29,7 +29,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     int("streams.initial.rebalance.delay.ms").default("3000").at_least(0).synonyms(&["group.streams.initial.rebalance.delay.ms"]),
     int("streams.num.standby.replicas").default("0").at_least(0).synonyms(&["group.streams.num.standby.replicas"]),
     int("streams.num.warmup.replicas").default("2").at_least(0).synonyms(&["group.streams.num.warmup.replicas"]).hidden().since(2),
-    list("streams.rack.aware.assignment.tags").default("").low().synonyms(&["group.streams.rack.aware.assignment.tags"]).since(2),
+    list("streams.rack.aware.assignment.tags").default("").synonyms(&["group.streams.rack.aware.assignment.tags"]).since(2),
     int("streams.session.timeout.ms").default("45000").at_least(1).synonyms(&["group.streams.session.timeout.ms"]),
     int("streams.task.offset.interval.ms").default("60000").at_least(1).synonyms(&["group.streams.task.offset.interval.ms"]).hidden().since(2),
 ];

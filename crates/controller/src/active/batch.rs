@@ -42,7 +42,7 @@ pub enum BatchRequirement {
     Nothing,
 }
 
-/// Why the records of a decision cannot be added to a batch.
+/// Why the records of a decision cannot be appended to a batch.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum BatchAppendError {
     /// The records do not fit the image that they were decided on, which is a mistake of the controller.

@@ -1,4 +1,4 @@
-//! What the engine wants to find out in the background.
+//! Checks that the engine requests and that run in the background.
 
 use config::Properties;
 use metadata::{BrokerRegistration, RegisteredListener};
@@ -9,8 +9,9 @@ use super::image_check::ImageComparison;
 /// A check that takes longer than a decision may.
 #[derive(Debug)]
 pub enum BackgroundCheck {
-    /// Whether the process of a broker without a connection still exists. If all of its addresses refuse connections
-    /// within a session timeout, the engine must be told with [`Event::DialRefused`](super::Event::DialRefused).
+    /// Checks whether the process of a disconnected broker still exists. If all of its addresses
+    /// refuse connections within a session timeout, the engine must receive
+    /// [`DialRefused`](super::ControllerEvent::DialRefused).
     Process {
         /// The broker.
         broker: NodeId,
@@ -19,7 +20,7 @@ pub enum BackgroundCheck {
         /// Its `host:port`s.
         addresses: Vec<String>,
     },
-    /// Whether a broker holds the controller's metadata. The log says what came out.
+    /// Checks whether a broker has the controller's metadata, and logs the result.
     Image(ImageComparison),
 }
 

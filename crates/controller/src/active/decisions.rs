@@ -27,12 +27,12 @@ use crate::decide::{
 };
 use crate::session::LastContact;
 
-/// When an event is decided.
+/// The time at which an event is decided.
 #[derive(Clone, Copy, Debug)]
 pub struct DecisionTime {
     /// The monotonic time.
     pub monotonic: Duration,
-    /// The wall-clock time. It is reported, and ends delegation tokens.
+    /// The wall-clock time, used in reports and for the expiry of delegation tokens.
     pub wall_ms: TimestampMs,
 }
 

@@ -1,12 +1,12 @@
-//! The state of the active controller and what it does with it, without a clock, a network or tasks: it is told events
-//! and the time, and returns what is to be done. The deciding task carries that out on the real quorum, the simulator
-//! on a modelled one.
+//! The state machine of the active controller, without a clock, a network or tasks. It takes events
+//! and the time, and returns actions. The deciding task performs them on the real quorum, the
+//! simulator on a modelled one.
 //!
 //! ```text
 //! activate ─▶ records, committed ─▶ begin_term ─┐
 //!                                               ▼
-//!   ┌─▶ open_batch ─▶ decide, decide, … ─▶ close_batch ─▶ Needs ─▶ on_committed ─▶ responses
-//!   │                    └─▶ Check, in the background        └───▶ on_lost: "try again"
+//!   ┌─▶ open_batch ─▶ decide, … ─▶ close_batch ─▶ BatchRequirement ─▶ on_committed ─▶ responses
+//!   │                    └─▶ BackgroundCheck              └─────────▶ on_lost: "try again"
 //!   └── at the next event, or at next_wake
 //! ```
 
@@ -47,7 +47,8 @@ pub struct EngineConfig {
     pub session_timeout: Duration,
 }
 
-/// Decides what the active controller decides. Times are monotonic.
+/// The decision logic and state of the active controller, like Kafka's `QuorumController`. Times
+/// are monotonic.
 #[derive(Debug)]
 pub struct ControllerEngine {
     pub(super) node_id: NodeId,
@@ -58,9 +59,9 @@ pub struct ControllerEngine {
     upkeep: UpkeepSchedule,
     pub(super) image_check: ImageCheck,
     pub(super) newest_proposals: NewestProposals,
-    /// What clients have used of their quotas for changes of the cluster.
+    /// The clients' usage of their controller mutation quotas.
     pub(super) mutations: QuotaBuckets,
-    /// When expired delegation tokens are looked for.
+    /// The time of the next check for expired delegation tokens.
     pub(super) next_tokens: Duration,
     pub(super) recovery: RecoverySchedule,
     /// When the connection to a registered broker broke, until its next heartbeat. Only for the history.

@@ -1,4 +1,4 @@
-//! What the engine is told, and the ways back to those who ask.
+//! The events that the engine handles, and the channels for its responses.
 
 use rpc::alter_partitions::IsrProposals;
 use rpc::log_reports::BrokerLogReport;
@@ -12,9 +12,9 @@ use types::{BrokerEpoch, ErrorCode, NodeId};
 
 use crate::decide::{ProposingBroker, QuorumMember};
 
-/// Takes the response. It is dropped without one only if the controller has ended.
+/// Sends the response. It is dropped without one only if the controller has stopped.
 pub type ControllerReplySender<T> = oneshot::Sender<Result<T, ControllerRequestError>>;
-/// Where the response arrives. Needs no runtime. If it is dropped, the engine can see that the requester has gone.
+/// Receives the response, without needing a runtime. The engine can detect that it was dropped.
 pub type ControllerReplyFuture<T> = oneshot::Receiver<Result<T, ControllerRequestError>>;
 
 /// The way back to one requester.
@@ -23,25 +23,25 @@ pub fn reply<T>() -> (ControllerReplySender<T>, ControllerReplyFuture<T>) {
     oneshot::channel()
 }
 
-/// A request, or news that need no response.
+/// A request, or a notification that needs no response.
 #[derive(Debug)]
 pub enum ControllerEvent {
     /// A broker wants to register.
     Register {
-        /// What it says of itself.
+        /// The broker's registration request.
         registration: Box<RegistrationParams>,
-        /// The way back.
+        /// Receives the response.
         reply: ControllerReplySender<RegistrationResult>,
     },
-    /// A broker is alive.
+    /// A broker's heartbeat.
     Heartbeat {
         /// The broker.
         broker: NodeId,
         /// The epoch of its registration.
         epoch: BrokerEpoch,
-        /// What it reports.
+        /// The state that the broker reports.
         state: HeartbeatState,
-        /// The way back.
+        /// Receives the response.
         reply: ControllerReplySender<HeartbeatResult>,
     },
     /// A broker's heartbeat stream has ended.
@@ -64,23 +64,23 @@ pub enum ControllerEvent {
         request: ForwardRequest,
         /// All controllers, if the request needs them.
         quorum: Vec<QuorumMember>,
-        /// The way back.
+        /// Receives the response.
         reply: ControllerReplySender<ForwardResult>,
     },
     /// A leader proposes the ISRs of its partitions.
     AlterPartitions {
-        /// One for each partition.
+        /// One proposal for each partition.
         proposals: IsrProposals,
-        /// The way back.
+        /// Receives the response.
         reply: ControllerReplySender<Vec<AlterPartitionOutcome>>,
     },
     /// A broker reports the log directories of its replicas.
     AssignDirectories {
         /// The broker.
         sender: ProposingBroker,
-        /// One for each replica.
+        /// One assignment for each replica.
         assignments: Vec<DirectoryAssignment>,
-        /// The way back.
+        /// Receives the response.
         reply: ControllerReplySender<Vec<AssignDirectoryOutcome>>,
     },
     /// A broker reports its logs of partitions that lack a complete replica.
@@ -98,14 +98,14 @@ pub enum ControllerEvent {
         broker: NodeId,
         /// The epoch of its registration.
         epoch: BrokerEpoch,
-        /// The way back.
+        /// Receives the response.
         reply: ControllerReplySender<ProducerIdBlock>,
     },
     /// A request for a description of the quorum.
     DescribeQuorum {
         /// The controllers. The engine adds the brokers, its epoch and the high watermark.
         controllers: QuorumStatus,
-        /// The way back.
+        /// Receives the response.
         reply: ControllerReplySender<QuorumStatus>,
     },
 }
@@ -147,7 +147,7 @@ pub enum ControllerRequestError {
     /// The request is invalid.
     #[error("{0}")]
     Invalid(String),
-    /// An error with a code of Kafka.
+    /// An error with a Kafka error code.
     #[error("{message}")]
     Code {
         /// The code.

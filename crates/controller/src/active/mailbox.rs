@@ -1,5 +1,6 @@
-//! The mailbox of the deciding task. Signs of life of brokers have a queue of their own, which is read first: when a
-//! hundred brokers ask for 10,000 ISRs each, heartbeats must neither wait behind them nor find the mailbox full.
+//! The mailbox of the deciding task. Broker session events have their own queue, which is read
+//! first: when a hundred brokers propose 10,000 ISRs each, heartbeats must neither wait behind them
+//! nor find the mailbox full.
 
 use metadata::v1;
 use rpc::QuorumStatus;
@@ -10,7 +11,7 @@ use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestErro
 /// A message to the deciding task.
 #[derive(Debug)]
 pub(crate) enum MailboxMessage {
-    /// For the engine as it is.
+    /// An event that is passed to the engine unchanged.
     Event(ControllerEvent),
     /// A request for a description of the quorum. The task adds the controllers when it reads the message.
     DescribeQuorum {

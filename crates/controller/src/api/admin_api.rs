@@ -1,4 +1,4 @@
-//! What each admin API has: how it decides requests, and how it refuses them.
+//! The trait that each admin API implements to evaluate or reject requests.
 
 use metadata::MetadataImage;
 use protocol::{Message, Request, Str};
@@ -27,7 +27,7 @@ pub struct AdminRequestContext<'a> {
     pub principal: &'a Principal,
     /// The wall-clock time. Only delegation tokens need it.
     pub now_ms: TimestampMs,
-    /// What the client may still change, if that is limited.
+    /// The client's controller mutation quota, if it has one.
     pub mutation_quota: Option<ControllerMutationQuota>,
     /// Fresh random bytes. The same bytes give the same records.
     pub seed: [u8; 32],

@@ -13,7 +13,10 @@ use crate::decide::{
     ConfigEdit, ConfigEditKind, ConfigResourceEdits, ControllerResult, alter_configs,
 };
 
-config_api!(AlterConfigsRequest => AlterConfigsResponse, decided by alter_configs);
+config_api! {
+    AlterConfigsApi: AlterConfigsRequest => AlterConfigsResponse,
+    decided by alter_configs
+}
 
 fn resource(resource: &AlterConfigsResource) -> ConfigResourceEdits {
     let edits = resource.configs.iter().map(|config| ConfigEdit {

@@ -1,15 +1,17 @@
-//! What `AlterConfigs` and `IncrementalAlterConfigs` have in common: all but how a request lists the changes.
+//! The code that `AlterConfigs` and `IncrementalAlterConfigs` share. They differ only in how a
+//! request lists its changes.
 
 use types::ErrorCode;
 
 use crate::decide::AlterConfigsError;
 
-/// Makes the `Api` of either request. The file has a function `resource` that reads one resource of the request.
+/// Defines the named [`AdminApi`](super::admin_api::AdminApi) type for either request. The calling
+/// module provides a function `resource` that reads one resource of the request.
 macro_rules! config_api {
-    ($request:ident => $response:ident, decided by $decide:path) => {
-        pub(super) struct Api;
+    ($api:ident: $request:ident => $response:ident, decided by $decide:path) => {
+        pub(super) struct $api;
 
-        impl AdminApi for Api {
+        impl AdminApi for $api {
             type Request = $request;
             type Response = $response;
 

@@ -15,7 +15,7 @@ use crate::decide::{
 };
 
 config_api! {
-    IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse,
+    IncrementalAlterConfigsApi: IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse,
     decided by incremental_alter_configs
 }
 

@@ -54,7 +54,7 @@ pub struct EvaluatedRequest {
     pub records: Vec<MetadataRecord>,
     /// The body of the response, valid once the records are committed.
     pub response: Bytes,
-    /// What the client may change afterwards, if that is limited.
+    /// The client's controller mutation quota after the request, if it has one.
     pub allowance: Option<ControllerMutationQuota>,
 }
 
@@ -141,8 +141,8 @@ apis! {
     CreateTopics => create_topics::CreateTopicsApi,
     DeleteTopics => delete_topics::DeleteTopicsApi,
     CreatePartitions => create_partitions::CreatePartitionsApi,
-    AlterConfigs => alter_configs::Api,
-    IncrementalAlterConfigs => incremental_alter_configs::Api,
+    AlterConfigs => alter_configs::AlterConfigsApi,
+    IncrementalAlterConfigs => incremental_alter_configs::IncrementalAlterConfigsApi,
     ElectLeaders => elect_leaders::ElectLeadersApi,
     AlterPartitionReassignments => alter_partition_reassignments::AlterReassignmentsApi,
     ListPartitionReassignments => list_partition_reassignments::ListReassignmentsApi,

@@ -6,14 +6,15 @@ use metadata::{Kind, MetadataImage, MetadataRecord};
 use security::quota::TokenBucket;
 use types::TopicId;
 
-/// What a client may still change. As in Kafka, the topic that exceeds it is the last one of a request to be changed.
+/// A client's controller mutation quota. As in Kafka, the topic that exceeds it is the last one of
+/// a request to be changed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ControllerMutationQuota {
-    /// What was used.
+    /// The client's usage.
     pub bucket: TokenBucket,
-    /// So many in a second.
+    /// The limit, in partition mutations per second.
     pub limit: f64,
-    /// How many seconds of it can be saved up.
+    /// The burst size, in seconds at the limit.
     pub saved_seconds: f64,
     /// The monotonic time.
     pub now: Duration,

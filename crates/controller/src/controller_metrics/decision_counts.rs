@@ -1,4 +1,4 @@
-//! What one entry of the metadata log amounts to.
+//! Counts the elections and fencings in one entry of the metadata log.
 
 use std::collections::HashSet;
 

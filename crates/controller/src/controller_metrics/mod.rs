@@ -1,4 +1,4 @@
-//! What a controller measures, as a source of `/metrics`.
+//! The controller's metrics for `/metrics`.
 
 mod decision_counts;
 
@@ -16,7 +16,7 @@ use types::{Clock, NodeId};
 use crate::quorum::{QuorumNode, QuorumNodeView};
 use decision_counts::DecisionCounts;
 
-/// The figures of one controller. Shared; counters, no lock.
+/// The metrics of one controller, shared between tasks.
 pub(crate) struct ControllerMetrics {
     quorum: Arc<QuorumNode>,
     clock: Arc<dyn Clock>,

@@ -1,4 +1,4 @@
-//! `CreateAcls` and `DeleteAcls`: the rules of who may do what.
+//! `CreateAcls` and `DeleteAcls`.
 
 use std::collections::BTreeSet;
 
@@ -22,47 +22,47 @@ const NAMED_MAX: usize = 100_000;
 /// How many rules are looked at for one request. More would take so long that brokers wait for the controller.
 const ACL_COMPARISONS_MAX: usize = 10_000_000;
 
-/// Why a rule is not made, or a filter removes nothing.
+/// Why an ACL is not created, or a deletion filter is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AclChangeError {
     /// Some nodes may not know these records.
     #[error("{ACCESS_NEEDS}")]
     Level,
-    /// The request would make too many rules.
+    /// The request would create too many ACLs.
     #[error("Cannot create more than {ACLS_MAX} ACLs in a single request. Split the request.")]
     TooMany,
-    /// The request would remove too many rules.
+    /// The request would remove too many ACLs.
     #[error("Cannot remove more than {ACLS_MAX} ACLs in a single request. Use narrower filters.")]
     TooManyRemoved,
-    /// The request has too many filters for this many rules.
+    /// The request has too many filters for the number of ACLs.
     #[error(
         "Too many filters for the number of ACLs in the cluster. Split the request, or name the \
          resources."
     )]
     TooSlow,
-    /// A number that stands for nothing, or only for something in filters.
+    /// A code is unknown, or is valid only in filters.
     #[error("Invalid {field} {}", word(*.number))]
     Word {
         /// Kafka's name of the field.
         field: &'static str,
-        /// The number.
+        /// The invalid code.
         number: i8,
     },
-    /// A rule is about something.
+    /// The resource name is empty.
     #[error("Invalid empty resource name")]
     NoName,
-    /// There is one cluster.
+    /// The cluster resource has the wrong name.
     #[error("The only valid name for the CLUSTER resource is {CLUSTER}")]
     ClusterName,
-    /// Whom it is about is not written as `User:alice`.
+    /// The principal does not have the form `User:alice`.
     #[error(
         "Could not parse principal from `{0}`: write a type, a colon and a name, such as User:alice"
     )]
     Principal(Str),
-    /// Rules for every host have `*`.
+    /// The host is empty. An ACL for all hosts uses `*`.
     #[error("Host pattern cannot be null or empty: write * for every host")]
     NoHost,
-    /// The range of addresses is not one.
+    /// The address range is invalid.
     #[error("Invalid CIDR notation '{0}': write a range such as 10.0.0.0/8 or fd00::/8")]
     Range(Str),
     /// A filter with an unknown number.

@@ -3,9 +3,9 @@
 //!
 //! ```text
 //! newest image ──┐
-//! request ───────┼─▶ decide ─▶ Decision { records, response }
-//! settings, rng ─┘                 │          └─▶ sent once the records are committed
-//!                                  └─▶ one Raft entry, replayed by every node
+//! request ───────┼─▶ decide ─▶ ControllerResult { records, response }
+//! settings, rng ─┘                         │          └─▶ sent once the records are committed
+//!                                          └─▶ one Raft entry, replayed by every node
 //! ```
 //!
 //! Functions here do not read a clock or draw random numbers of their own, and do not know Kafka's error codes, which
@@ -24,7 +24,6 @@ mod bootstrap;
 mod config_owner;
 mod create_partitions;
 mod create_topics;
-mod decision;
 mod delete_topics;
 mod effective;
 mod elect_leaders;
@@ -45,6 +44,8 @@ mod tokens;
 mod topic_name;
 mod upkeep;
 
+use metadata::MetadataRecord;
+
 pub use acls::{AclChangeError, create_acls, delete_acls};
 pub use alter_configs::{
     AlterConfigsError, ConfigEdit, ConfigEditKind, ConfigResourceEdits, alter_configs,
@@ -55,7 +56,6 @@ pub use assign_directories::assign_directories;
 pub use bootstrap::{ActivationError, ControllerActivation, activate};
 pub use create_partitions::{CreatePartitionsError, create_partitions};
 pub use create_topics::{CreateTopicError, TopicCreation, create_topics};
-pub use decision::{ControllerResult, ResultsByTopic};
 pub use delete_topics::{DeleteTopicError, TopicDeletion, TopicToDelete, delete_topics};
 pub use elect_leaders::{ElectLeaderError, LeaderElectionType, elect_leaders};
 pub use features::{
@@ -84,6 +84,28 @@ pub use upkeep::{
     OfflinePartitions, balance_leaders, elect_unclean, grow_internal_topics, offline,
     relieve_draining,
 };
+
+/// The records and the response of a decision, like Kafka's `ControllerResult`.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ControllerResult<R> {
+    /// The records to propose, in order; empty if nothing changes.
+    pub records: Vec<MetadataRecord>,
+    /// The response. It may be sent only after the records are committed.
+    pub response: R,
+}
+
+impl<R> ControllerResult<R> {
+    /// A response without records.
+    pub const fn only(response: R) -> Self {
+        Self {
+            records: Vec::new(),
+            response,
+        }
+    }
+}
+
+/// The results for several topics, by name.
+pub type ResultsByTopic<T, E> = Vec<(protocol::Str, Result<T, E>)>;
 
 #[cfg(test)]
 pub(crate) mod testing;

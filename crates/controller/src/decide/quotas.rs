@@ -1,4 +1,4 @@
-//! `AlterClientQuotas`: how much clients may use.
+//! `AlterClientQuotas`: sets and removes client quotas.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -16,45 +16,46 @@ use super::ControllerResult;
 /// How many limits one request can change.
 const LIMITS_MAX: usize = 10_000;
 
-/// Why the limits of some clients stay as they are.
+/// Why the quotas of an entity are not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AlterQuotasError {
     /// Some nodes may not know these records.
     #[error("{QUOTAS_NEED}")]
     Level,
-    /// The request has too many limits.
+    /// The request has too many quotas.
     #[error("Cannot alter more than {LIMITS_MAX} quotas in a single request. Split the request.")]
     TooMany,
-    /// The request has these clients, or one of their limits, more than once.
+    /// The request has the entity, or one of its keys, more than once.
     #[error("The request contains {0} more than once")]
     Twice(String),
     /// The request names neither users, nor client ids, nor addresses.
     #[error("Invalid empty client quota entity")]
     Empty,
-    /// There are users, client ids and addresses.
+    /// The entity type is not a user, a client id or an IP address.
     #[error("Unhandled client quota entity type: {0}")]
     Type(Str),
-    /// The default has no name at all.
+    /// The entity name is empty. The default entity has a null name.
     #[error("Empty {0} not supported")]
     EmptyName(Str),
-    /// A connection is counted before its user is known.
+    /// An IP address is combined with a user or client id, which are unknown when a connection is
+    /// counted.
     #[error(
         "Invalid quota entity combination: a quota is either for an ip, or for a user and a client-id"
     )]
     Mixed,
-    /// Not an address.
+    /// The name is not a valid address.
     #[error("{0} is not a valid IP: write an address such as 10.0.0.1")]
     Address(Str),
-    /// There is no such limit, or not for these.
+    /// The quota key is unknown, or does not apply to this entity type.
     #[error("Invalid configuration key {0}")]
     Key(Str),
-    /// Not a number that could be reached.
+    /// The value is not finite.
     #[error("Quota {0} must be a finite number")]
     NotFinite(Str),
-    /// Nothing could be done with it. No limit is removed with the quota.
+    /// The value is not positive. A limit is lifted by removing the quota.
     #[error("Quota {0} must be greater than 0")]
     NotPositive(Str),
-    /// Bytes and connections are counted in whole numbers.
+    /// The value of a byte or connection quota is not an integer.
     #[error("Configuration {0} must be a Long value")]
     NotWhole(Str),
 }

@@ -1,4 +1,4 @@
-//! `AlterUserScramCredentials`: who may log in with which password.
+//! `AlterUserScramCredentials`: sets and deletes SCRAM credentials.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ const USERS_MAX: usize = 10_000;
 /// A server sends the salt to every client that knows the user's name.
 const SALT_BYTES_MAX: usize = 1024;
 
-/// Why a user stays as it is.
+/// Why a user's credentials are not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AlterScramError {
     /// Some nodes may not know these records.
@@ -27,28 +27,28 @@ pub enum AlterScramError {
     /// The request has too many users.
     #[error("Cannot alter more than {USERS_MAX} users in a single request. Split the request.")]
     TooMany,
-    /// As in Kafka, also for different mechanisms.
+    /// The request has the user twice. As in Kafka, this also applies to different mechanisms.
     #[error("A user credential cannot be altered twice in the same request")]
     Twice,
-    /// No name.
+    /// The user name is empty.
     #[error("Username must not be empty")]
     NoName,
-    /// Neither SCRAM-SHA-256 nor SCRAM-SHA-512.
+    /// The mechanism is neither SCRAM-SHA-256 nor SCRAM-SHA-512.
     #[error("Unknown SCRAM mechanism")]
     Mechanism,
-    /// Nothing to delete.
+    /// The credential to delete does not exist.
     #[error("Attempt to delete a user credential that does not exist")]
     Missing,
-    /// The password could be guessed too quickly.
+    /// The iteration count is so low that the password could be guessed quickly.
     #[error("Too few iterations")]
     TooFewIterations,
-    /// Logging in would take too long.
+    /// The iteration count is so high that authentication would take too long.
     #[error("Too many iterations")]
     TooManyIterations,
-    /// More than any client chooses.
+    /// The salt is longer than any that clients generate.
     #[error("The salt is longer than {SALT_BYTES_MAX} bytes")]
     Salt,
-    /// Every client without a password would fit.
+    /// The salted password is empty, so any client without a password would match.
     #[error("The salted password must not be empty")]
     NoPassword,
 }

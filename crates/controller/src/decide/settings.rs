@@ -14,15 +14,15 @@ pub struct ControllerSettings {
     pub delete_topic_enable: bool,
     /// How many partitions one request can create. Kafka's limit is 10,000.
     pub partitions_per_request_max: usize,
-    /// When elections take place although no broker has left or returned.
+    /// The settings of periodic leader elections.
     pub elections: config::server::Elections,
     /// Delegation tokens.
     pub tokens: config::server::Tokens,
-    /// How much of a quota for changes of the cluster can be saved up: so many seconds of it.
+    /// The burst size of controller mutation quotas, in seconds at the limit.
     pub mutations_saved_seconds: f64,
     /// The controller's `server.properties`, for the defaults of topics.
     pub file: config::Properties,
-    /// Who can log in with SCRAM from the start, in a cluster that this node founds.
+    /// The initial SCRAM users of a cluster that this node creates.
     pub first_users: Vec<FirstUser>,
 }
 

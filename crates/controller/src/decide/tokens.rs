@@ -23,7 +23,7 @@ const RENEWERS_MAX: usize = 100;
 /// The type of all principals that can log in.
 const USER: &str = "User";
 
-/// Why there is no new token, or one stays as it is.
+/// Why a delegation token is not created, renewed or expired.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DelegationTokenError {
     /// Some nodes may not know these records.
@@ -32,30 +32,30 @@ pub enum DelegationTokenError {
     /// `delegation.token.secret.key` is not set.
     #[error("delegation.token.secret.key is not set in the controller's configuration file")]
     Disabled,
-    /// Only users can log in.
+    /// A principal's type is not `User`, or its name is empty.
     #[error("the principal type must be User")]
     PrincipalType,
-    /// There are too many.
+    /// The cluster or the owner has too many tokens.
     #[error(
         "the limit of {TOKENS_MAX} delegation tokens per cluster or {TOKENS_OF_ONE_MAX} per user \
          has been reached"
     )]
     TooMany,
-    /// There are too many for one token.
+    /// The token has too many renewers.
     #[error("a delegation token can have at most {RENEWERS_MAX} renewers")]
     Renewers,
-    /// No token has this password.
+    /// No token has this HMAC.
     #[error("the delegation token was not found")]
     Unknown,
-    /// It cannot be used any more.
+    /// The token has expired.
     #[error("the delegation token has expired")]
     Expired,
-    /// It belongs to another user.
+    /// The token belongs to another user.
     #[error("only the owner and the renewers of a delegation token can renew or expire it")]
     NotOwner,
 }
 
-/// Who asks, when, and how tokens are configured.
+/// The principal, time and settings of a delegation token request.
 #[derive(Clone, Copy, Debug)]
 pub struct TokenRequestContext<'a> {
     /// The client's user.

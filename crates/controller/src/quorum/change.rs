@@ -1,11 +1,11 @@
-//! Changes of who is in the quorum, one at a time.
+//! Changes the membership of the quorum, one change at a time.
 //!
 //! ```text
 //!   observer ─▶ gets the log ─▶ has it all ─▶ both sets decide ─▶ voter
 //!   voter ─▶ both sets decide ─▶ observer ─▶ silent for long ─▶ forgotten
 //! ```
 //!
-//! A change that its leader did not live to finish is finished by the next one.
+//! A change that is interrupted by a leader failure is completed by the next leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +27,7 @@ const OBSERVER_SILENCE_MAX: Duration = Duration::from_secs(300);
 /// How long admitting an observer may take.
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why a change was not made.
+/// Why a membership change failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum MembershipChangeError {
     /// Another node leads, or none does. The change may still be made.
@@ -48,7 +48,7 @@ pub(crate) enum MembershipChangeError {
     /// No voter has this id and this directory.
     #[error("no voter has the id {0} and the directory id {1}")]
     NotFound(NodeId, DirectoryId),
-    /// It would misread what the cluster records.
+    /// The controller does not support a feature level that the cluster uses.
     #[error(
         "controller {0} does not support version {2} of {1}, which the cluster has finalized; \
          upgrade it first"
@@ -57,13 +57,13 @@ pub(crate) enum MembershipChangeError {
     /// The quorum has no such member.
     #[error("Controller ID {0} is not currently registered.")]
     Unknown(NodeId),
-    /// A voter is not forgotten.
+    /// The member is a voter, so it cannot be unregistered.
     #[error("controller {0} is a voter; remove it from the voters first")]
     Votes(NodeId),
     /// No voter would be left.
     #[error("controller {0} is the only voter")]
     LastVoter(NodeId),
-    /// There is no room.
+    /// The quorum has the maximum number of members.
     #[error("the quorum already has the maximum of {MEMBERS_MAX} members")]
     Full,
     /// This node has stopped.

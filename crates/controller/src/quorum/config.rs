@@ -1,4 +1,4 @@
-//! What a node of the quorum has to know before it starts.
+//! The configuration of a quorum node.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -45,14 +45,14 @@ pub(crate) struct QuorumConfig {
     pub(crate) transport: TransportConfig,
 }
 
-/// Whether a node that has no vote asks for one.
+/// Whether a node that is not a voter asks to become one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AutoJoinPolicy {
-    /// An operator adds it.
+    /// Only an operator adds the node.
     Never,
-    /// Until it has one. If that is taken, it was meant.
+    /// The node joins once, and does not rejoin after it is removed.
     Once,
-    /// Whenever it has none.
+    /// The node joins whenever it is not a voter.
     Always,
 }
 
@@ -65,7 +65,7 @@ pub enum MissingStore {
     Refuse,
 }
 
-/// One voter and the way to it.
+/// A voter and the connector that reaches it.
 #[derive(Debug, Clone)]
 pub(crate) struct VoterConfig {
     pub(crate) node_id: NodeId,
@@ -73,16 +73,16 @@ pub(crate) struct VoterConfig {
     pub(crate) connector: PeerConnector,
 }
 
-/// How patient the voters are with each other.
+/// The heartbeat interval and election timeouts of the quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct QuorumTiming {
-    /// How often a leader shows that it lives.
+    /// The interval between a leader's heartbeats.
     pub(crate) heartbeat_interval: Duration,
-    /// How long a follower waits for its leader at least.
+    /// The minimum time that a follower waits for its leader.
     pub(crate) election_timeout_min: Duration,
-    /// And at most.
+    /// The maximum time that a follower waits for its leader.
     pub(crate) election_timeout_max: Duration,
-    /// Where the random part of its patience begins: any number, another one on each node.
+    /// The seed for the random part of the election timeout. It should differ between nodes.
     pub(crate) luck: u64,
 }
 

@@ -1,9 +1,9 @@
-//! What this node has heard of its leader lately.
+//! Tracks this node's contact with its leader.
 //!
 //! ```text
-//!   beats, entries ──▶ heard ──┐
-//!   broken stream + refused ──▶ gone ──┼──▶ Contact ──▶ may others be elected? is it time to stand?
-//!   its last beat ──▶ resigned ──┘
+//!   heartbeats, entries ──────▶ heard ─────┐
+//!   broken stream + refused ──▶ gone ──────┼──▶ LeaderContact ──▶ grant votes? start an election?
+//!   last heartbeat ───────────▶ resigned ──┘
 //! ```
 //!
 //! openraft 0.9 would refuse votes for a fixed time after each message of a leader, dead or not, and
@@ -22,8 +22,8 @@ use super::raft_types::Vote;
 /// A leader: its term, and its node within the term.
 pub(crate) type LeaderKey = (u64, u64);
 
-/// Shared by those who hear and those who decide. Cheap to clone. The lock guards a few words and is
-/// never held across a wait.
+/// The state of the contact with the leader, shared by the request handlers and the election task.
+/// Cheap to clone. The lock is never held across an await.
 #[derive(Debug, Clone)]
 pub(crate) struct LeaderContact(Arc<Shared>);
 
@@ -49,14 +49,14 @@ struct State {
     gone: Option<(LeaderKey, Instant)>,
 }
 
-/// Whether silence is the only sign.
+/// Evidence, other than silence, that the leader is lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LeaderLoss {
-    /// Nothing speaks against the leader but its silence.
+    /// There is no such evidence.
     None,
-    /// Its process is gone: no process listens where it did.
+    /// The leader's address refuses connections, so its process is gone.
     Gone,
-    /// It has stepped down, and names the node that should stand next.
+    /// The leader has resigned, and may name a preferred successor.
     Resigned { successor: Option<NodeId> },
 }
 
@@ -175,7 +175,7 @@ impl LeaderContact {
     }
 }
 
-/// This node works on a request of its leader.
+/// Held while this node handles a request of its leader.
 #[derive(Debug)]
 pub(crate) struct LeaderRequestGuard {
     contact: LeaderContact,

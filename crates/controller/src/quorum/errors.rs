@@ -1,4 +1,4 @@
-//! Why a node of the quorum does not start or cannot go on, and what it says to others then.
+//! Errors that prevent a quorum node from starting or stop it, and their gRPC statuses.
 
 use openraft::error::Fatal;
 use tonic::Status;
@@ -21,10 +21,10 @@ pub(crate) enum QuorumError {
     Raft(String),
 }
 
-/// Why a node of the quorum must not go on.
+/// Why a quorum node must stop.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum QuorumStopReason {
-    /// The disk that votes under this node's id is another one.
+    /// The quorum knows this node id with a different directory id.
     #[error(
         "controller {node_id} votes with directory id {voter}, and the metadata directory of \
          this node has directory id {own}: its disk was wiped or replaced, or another node has \
@@ -38,9 +38,9 @@ pub(crate) enum QuorumStopReason {
     ReplacedDisk {
         /// This node.
         node_id: NodeId,
-        /// The disk on record.
+        /// The directory id that the quorum has recorded.
         voter: DirectoryId,
-        /// The disk there is.
+        /// This node's directory id.
         own: DirectoryId,
         /// Its controller listener.
         address: String,

@@ -1,4 +1,4 @@
-//! What a leader knows of those that follow it: signs of life, and how far they are.
+//! The leader's view of its followers: their liveness and replication progress.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,25 +12,26 @@ use super::raft_types::{LogId, Membership, is_majority};
 /// Followers remembered at most. A quorum has a handful.
 const FOLLOWERS_MAX: usize = 256;
 
-/// Shared by those who hear and those who ask. Cheap to clone. The lock guards a small map and is
-/// never held across a wait.
+/// The contact with each follower, shared between tasks. Cheap to clone. The lock is never held
+/// across an await.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FollowerContacts(Arc<Mutex<BTreeMap<u64, FollowerContact>>>);
 
-/// When things happened last.
+/// The last contacts with one follower.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct FollowerContact {
-    /// It answered a beat.
+    /// When it last answered a heartbeat.
     pub(crate) beat_at: Option<Instant>,
-    /// The newest beat that it answered was sent, by [`NodeUptime`](super::local::NodeUptime).
+    /// When the newest heartbeat that it answered was sent, by
+    /// [`NodeUptime`](super::local::NodeUptime).
     pub(crate) answered_sent_at: Option<Duration>,
-    /// It answered a request for entries.
+    /// When it last answered an append request.
     pub(crate) fetch_at: Option<Instant>,
-    /// It had everything that there was when the request was sent.
+    /// When it last had all entries that existed when the request was sent.
     pub(crate) caught_up_at: Option<Instant>,
-    /// How far it has stored the log by its own word, and the term in which it said so.
+    /// The last log id that it reported as stored, with the term of the report.
     stored: Option<(u64, LogId)>,
-    /// It has lost entries, which it gets again.
+    /// Whether it has lost entries, which are being sent again.
     is_refilled: bool,
 }
 

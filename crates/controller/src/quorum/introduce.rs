@@ -137,9 +137,9 @@ fn is_sure(local: &LocalQuorumNode, membership: &Membership) -> bool {
 
 /// What a node with an empty store found out.
 pub(super) enum IntroductionOutcome {
-    /// It is one of the first voters: the quorum begins.
+    /// The node is an initial voter and creates the quorum.
     Found,
-    /// A leader has taken it in.
+    /// A leader has admitted the node.
     Joined,
 }
 

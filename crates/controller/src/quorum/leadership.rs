@@ -1,4 +1,4 @@
-//! Who leads, as far as this node knows.
+//! Watches the leadership of the quorum.
 
 use openraft::ServerState;
 use tokio::sync::watch;
@@ -7,14 +7,14 @@ use types::NodeId;
 use super::local::ServerMetrics;
 use super::raft_types::node_id;
 
-/// Who leads, as far as this node knows.
+/// The current leader, as far as this node knows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct QuorumLeadership {
-    /// Grows with every election.
+    /// The Raft term, which increases with every election.
     pub(crate) term: u64,
     /// The leader of that term.
     pub(crate) leader: Option<NodeId>,
-    /// Whether it is this node.
+    /// Whether this node is the leader.
     pub(crate) is_self: bool,
 }
 

@@ -1,11 +1,11 @@
-//! The way from one node to another within a process, which can be cut: for tests and the simulator.
+//! An in-process connection between nodes that tests and the simulator can cut.
 
 use futures_util::StreamExt as _;
 use rpc::transport::{PeerConnector, RpcConnection, in_process};
 use tokio::io::copy_bidirectional;
 use tokio::sync::watch;
 
-/// The way to one node. What is cut is silent, not refused.
+/// The link to one node. A cut link is silent; it does not refuse connections.
 #[derive(Debug)]
 pub struct InProcessLink {
     connector: PeerConnector,

@@ -1,4 +1,4 @@
-//! What the parts of one node share: who it is, what it hears, whom it can reach.
+//! The state that the tasks of one quorum node share.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,29 +27,30 @@ pub(crate) type ServerMetrics = RaftServerMetrics<u64, VoterNode>;
 /// How long openraft's task may be busy with one thing, such as a flush, before it counts as stuck.
 const CORE_SILENCE_MAX: Duration = Duration::from_secs(5);
 
-use super::append_counters::AppendCounters;
+use super::network::AppendCounters;
 use super::tasks::QuorumTasks;
 
-/// Cheap to clone: everything in it is shared.
+/// The shared state of this quorum node. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct LocalQuorumNode {
     pub(crate) raft: Raft,
     pub(crate) log: SharedRaftLog,
     pub(crate) identity: VoterIdentity,
     pub(crate) timing: QuorumTiming,
-    /// Whatever this node does at each heartbeat, it does at a multiple of the interval from here.
+    /// The origin of the heartbeat schedule: periodic work runs at multiples of the interval from
+    /// it.
     pub(crate) beats_since: Instant,
     pub(crate) uptime: NodeUptime,
     pub(crate) cluster_id: KnownClusterId,
     pub(crate) contact: LeaderContact,
     pub(crate) probation: VoterProbation,
-    /// With this vote the node led when it stopped. It has to be elected again.
+    /// The vote with which the node was leader when it stopped. It must be elected again.
     pub(crate) former_reign: Option<Vote>,
     pub(crate) followers: FollowerContacts,
     pub(crate) pulse: RaftTaskPulse,
     pub(crate) peers: QuorumPeers,
     pub(crate) exchanged: Arc<AppendCounters>,
-    /// Everything that runs for this node.
+    /// The node's background tasks.
     pub(crate) tasks: QuorumTasks,
     /// Held while the membership is being changed.
     pub(crate) changes: ChangeLock,
@@ -57,11 +58,12 @@ pub(crate) struct LocalQuorumNode {
     pub(crate) own_address: String,
     /// `raudal.auto.create.cluster.enable`.
     pub(crate) may_create_cluster: bool,
-    /// The last term that this node has given up, and which node should be next.
+    /// The last term in which this node resigned, and its preferred successor.
     pub(crate) resigned: watch::Sender<Option<LeaderResignation>>,
 }
 
-/// Time since the node started that goes on while its machine is suspended, as that of the others does.
+/// The time since the node started. It includes machine suspension, during which the clocks of
+/// other nodes advance too.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NodeUptime {
     started: Instant,
@@ -81,7 +83,7 @@ impl NodeUptime {
     }
 }
 
-/// A leader that steps down.
+/// A leader's resignation, with its preferred successor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LeaderResignation {
     pub(crate) term: u64,
@@ -188,7 +190,7 @@ pub(crate) fn leading_vote(metrics: &ServerMetrics) -> Option<Vote> {
 ///                             └─── was set back with its disk ▶ votes for those who have what it had
 /// ```
 ///
-/// It cannot tell by itself: the others have to tell it.
+/// A node cannot determine this alone; it depends on the other nodes' answers.
 #[derive(Debug, Clone)]
 pub(crate) struct VoterProbation(Arc<Mutex<State>>);
 
@@ -237,7 +239,7 @@ impl VoterProbation {
 
 /// Without a pulse for so long there are no more signs of life.
 const PULSE_SILENCE_MAX: Duration = Duration::from_secs(6);
-/// Whether openraft's task gets on. Cheap to clone.
+/// Tracks whether openraft's task makes progress. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct RaftTaskPulse(Arc<Mutex<Instant>>);
 

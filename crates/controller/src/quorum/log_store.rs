@@ -1,4 +1,4 @@
-//! openraft's log, over memory for reading and the durable store for keeping.
+//! openraft's log storage: reads come from memory, and writes go to the durable store.
 
 use std::fmt::Debug;
 use std::io;
@@ -20,14 +20,14 @@ pub(super) const READ_BYTES_MAX: usize = 1 << 20;
 /// The log as readers see it. The lock is held only for short memory copies.
 pub(crate) type SharedRaftLog = Arc<RwLock<MemoryLog>>;
 
-/// Owned by openraft, which calls one method at a time.
+/// The Raft log. Owned by openraft, which calls one method at a time.
 #[derive(Debug)]
 pub(crate) struct RaftLogStore {
     log: SharedRaftLog,
     vote: Option<Vote>,
     committed: Option<LogId>,
     store: Arc<dyn DurableStore>,
-    /// How far snapshots reach that are durable, if purges have to wait for them.
+    /// The coverage of durable snapshots, if purges have to wait for them.
     covered: Option<watch::Receiver<SnapshotCoverage>>,
 }
 

@@ -1,12 +1,12 @@
 //! The Raft quorum that holds the metadata log: all of openraft, and sled for the stores of the released version.
 //!
 //! ```text
-//!            Quorum (node)  ── propose ─▶ openraft ─▶ LogStore ─▶ DurableStore (disk)
+//!            QuorumNode ───── propose ─▶ openraft ─▶ RaftLogStore ─▶ DurableStore (disk)
 //!                 │                          │
 //!   peers ─▶ QuorumService ──────────────────┤ commit
-//!   peers ◀─ Network ◀───────────────────────┘
+//!   peers ◀─ QuorumNetwork ◀─────────────────┘
 //!                                            ▼
-//!              everybody ◀── Published ◀── StateMachine ── snapshots ─▶ DurableStore
+//!   readers ◀── PublishedMetadata ◀── MetadataStateMachine ── snapshots ─▶ DurableStore
 //! ```
 //!
 //! An entry holds the records of one or more decisions; its index is their metadata offset. Nothing
@@ -18,7 +18,6 @@
 //! - an entry that stands in another place than it was decided for has no effect on any node (M2).
 
 pub(crate) mod adoption;
-mod append_counters;
 mod change;
 #[cfg(test)]
 mod change_tests;

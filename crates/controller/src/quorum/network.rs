@@ -1,4 +1,4 @@
-//! The calling side between voters: openraft's requests over gRPC.
+//! The client side of the Raft protocol: openraft's requests over gRPC.
 
 use std::error::Error as StdError;
 use std::future::Future;
@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use metrics::Counter;
 use openraft::AnyError;
 use openraft::OptionalSend;
 use openraft::error::{
@@ -25,7 +26,6 @@ use tokio::time::Instant;
 use tonic::{Code, Request, Status};
 use types::DirectoryId;
 
-use super::append_counters::AppendCounters;
 use super::durable::StoredSnapshot;
 use super::followers::FollowerContacts;
 use super::log_store::{READ_BYTES_MAX, SharedRaftLog};
@@ -50,7 +50,17 @@ const SNAPSHOT_PART_BYTES: usize = 1 << 20;
 /// earlier.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Makes the clients of openraft.
+/// Metrics of `AppendEntries` requests in both directions. Shared without a lock.
+#[derive(Debug, Default)]
+pub(crate) struct AppendCounters {
+    pub(crate) requests_sent: Counter,
+    pub(crate) responses_received: Counter,
+    pub(crate) bytes_sent: Counter,
+    pub(crate) bytes_received: Counter,
+    pub(crate) entries_received: Counter,
+}
+
+/// Creates a [`VoterClient`] for each peer.
 #[derive(Debug, Clone)]
 pub(crate) struct QuorumNetwork {
     pub(crate) peers: QuorumPeers,
@@ -59,8 +69,8 @@ pub(crate) struct QuorumNetwork {
     pub(crate) log: SharedRaftLog,
     pub(crate) snapshot: CurrentSnapshot,
     pub(crate) tasks: QuorumTasks,
-    /// Whether the cluster has its first voters on record: then a peer whose disk is not on record is
-    /// no peer yet.
+    /// Whether the initial voters are recorded. From then on, a node whose directory id is not
+    /// recorded is not treated as a peer.
     pub(crate) is_founded: watch::Receiver<bool>,
 }
 
@@ -76,7 +86,7 @@ impl RaftNetworkFactory<TypeConfig> for QuorumNetwork {
     }
 }
 
-/// One other voter.
+/// The client for one other voter.
 #[derive(Debug, Clone)]
 pub(crate) struct VoterClient {
     target: u64,

@@ -1,4 +1,4 @@
-//! One node of the quorum, with openraft behind it and none of it in sight.
+//! A node of the quorum. Its interface hides openraft.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,6 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use types::{DirectoryId, NodeId};
 
-use super::append_counters::AppendCounters;
 use super::change::{self, MembershipChangeError};
 use super::config::QuorumConfig;
 use super::contact::LeaderContact;
@@ -26,7 +25,7 @@ use super::local::{
     ChangeLock, LocalQuorumNode, NOBODY, NodeUptime, ProbationStage, RaftTaskPulse, VoterProbation,
 };
 use super::log_store::RaftLogStore;
-use super::network::QuorumNetwork;
+use super::network::{AppendCounters, QuorumNetwork};
 use super::peers::QuorumPeers;
 use super::published_metadata::{KnownClusterId, PublishedMetadata};
 use super::raft_types::{ApplyOutcome, ProposedRecords, Raft, VoterNode, node_id, raft_id};
@@ -44,7 +43,7 @@ use crate::decide::QuorumMember;
 /// How long a leader that leaves waits for another one.
 const HAND_OVER_MAX: Duration = Duration::from_secs(1);
 
-/// A running node. Shared by everybody who proposes, reads or serves.
+/// A running quorum node, shared by all tasks that propose, read or serve requests.
 pub(crate) struct QuorumNode {
     local: LocalQuorumNode,
     store: Arc<dyn DurableStore>,
@@ -52,7 +51,7 @@ pub(crate) struct QuorumNode {
     config: QuorumConfig,
     /// The voters that the store had at the start.
     stored_voters: Vec<NodeId>,
-    /// Why this node must not go on.
+    /// Why this node must stop, if it must.
     stop_reason: watch::Sender<Option<QuorumStopReason>>,
 }
 

@@ -1,4 +1,4 @@
-//! The ways to the other nodes of the quorum.
+//! The connections to the other nodes of the quorum.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,20 +18,20 @@ use super::raft_types::{VoterNode, node_id};
 /// Ways remembered at most. More only means dialling anew.
 const WAYS_MAX: usize = 64;
 
-/// What goes between two nodes, each kind on a connection of its own, so that a snapshot never stands
-/// in front of an entry, nor an entry in front of a sign of life.
+/// A kind of traffic between two nodes. Each has its own connection, so that a snapshot never
+/// delays an entry, and an entry never delays a heartbeat.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum QuorumChannelKind {
     /// Votes and entries.
     Log,
-    /// Signs of life, and questions that no disk takes part in.
+    /// Heartbeats, and requests that need no disk access.
     Signs,
     /// Snapshots.
     Snapshots,
 }
 
-/// Cheap to clone; all clones share their connections. The lock guards a small map and is never held
-/// across a wait.
+/// The connections to all peers. Cheap to clone; clones share the connections. The lock is never
+/// held across an await.
 #[derive(Debug, Clone)]
 pub(crate) struct QuorumPeers(Arc<Inner>);
 

@@ -1,4 +1,4 @@
-//! What the quorum has committed and this node has applied, for everybody to read.
+//! Publishes the committed metadata that this node has applied.
 
 use std::sync::Arc;
 

@@ -39,12 +39,12 @@ pub(crate) struct VoterNode {
     pub(crate) directory_id: DirectoryId,
 }
 
-/// Records that were decided on one state of the log and hold only there.
+/// Records that are valid only at the log position for which they were decided.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ProposedRecords {
-    /// Index that the entry has to get.
+    /// The index that the entry must get.
     pub(crate) index: u64,
-    /// Term that the entry has to get.
+    /// The term that the entry must get.
     pub(crate) term: u64,
     /// One encoded record batch.
     pub(crate) records: Bytes,
@@ -63,12 +63,12 @@ impl fmt::Display for ProposedRecords {
     }
 }
 
-/// What became of an entry once it was applied.
+/// The result of applying an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ApplyOutcome {
     /// Its records are in the image, or it had none.
     Applied,
-    /// It stands in another place than it was decided for and has no effect.
+    /// The entry is not at the position for which it was decided, and has no effect.
     Void,
 }
 

@@ -1,4 +1,4 @@
-//! Takes snapshots from a leader: as a whole or not at all.
+//! Receives snapshots from the leader and installs them atomically.
 
 use std::io::Cursor;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// Room made before the first byte is there.
 const INITIAL_CAPACITY_BYTES: u64 = 1 << 20;
 
-/// Takes one snapshot at a time. Cheap to clone.
+/// Receives one snapshot at a time. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct SnapshotReceiver {
     raft: Raft,

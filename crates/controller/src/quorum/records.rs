@@ -1,4 +1,5 @@
-//! What a leader keeps in order: which disks vote, and what is left of changes.
+//! The leader's membership upkeep: records the voters' directory ids and completes interrupted
+//! changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -78,7 +79,7 @@ pub(super) async fn record_disks(local: &LocalQuorumNode) -> Result<(), RecordVo
 /// How long it may take to put disks on record.
 const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why the disks are not on record.
+/// Why the voters' directory ids were not recorded.
 pub(super) enum RecordVoterDisksError {
     NotLeader,
     Busy,

@@ -1,4 +1,4 @@
-//! tokio as openraft sees it: with more patience.
+//! The tokio runtime for openraft, with a minimum for RPC timeouts.
 //!
 //! openraft 0.9 takes the timeout of a request from the interval of its heartbeats, and how long a
 //! vote may take from the election timeout. A slow disk on the other side would then look like a dead
@@ -15,7 +15,7 @@ pub(crate) const RPC_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
 type Instant = <TokioRuntime as AsyncRuntime>::Instant;
 
-/// [`TokioRuntime`] but for its timeouts.
+/// [`TokioRuntime`] with timeouts of at least [`RPC_TIMEOUT_MIN`].
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct MinTimeoutRuntime;
 

@@ -45,14 +45,14 @@ impl std::fmt::Debug for SimulatedVoter {
     }
 }
 
-/// Who leads, as far as a voter knows.
+/// The leadership as one voter knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct VoterLeadership {
-    /// Grows with every election.
+    /// The Raft term, which increases with every election.
     pub term: u64,
-    /// Whether it is this voter.
+    /// Whether this voter is the leader.
     pub is_self: bool,
-    /// Whether no other voter can have been elected by now.
+    /// Whether it holds the leader lease: no other voter can have been elected by now.
     pub is_sure: bool,
 }
 

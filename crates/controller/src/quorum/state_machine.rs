@@ -1,4 +1,4 @@
-//! Committed entries become the image.
+//! Applies committed entries to the metadata image.
 //!
 //! Deterministic: what an entry does depends on the entry and the image before it, never on time,
 //! chance or this node. An entry that cannot be replayed stops the node: going on would mean that
@@ -25,7 +25,7 @@ use super::raft_types::{
 };
 use crate::long_work::LongWork;
 
-/// Owned by openraft, which calls one method at a time.
+/// The Raft state machine. Owned by openraft, which calls one method at a time.
 #[derive(Debug)]
 pub(crate) struct MetadataStateMachine {
     applied: Applied,

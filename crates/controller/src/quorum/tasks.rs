@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// Cheap to clone.
+/// The background tasks of a quorum node. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct QuorumTasks {
     tracker: TaskTracker,

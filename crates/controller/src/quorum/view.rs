@@ -7,15 +7,15 @@ use types::NodeId;
 use super::local::LocalQuorumNode;
 use super::raft_types::node_id;
 
-/// This node in the quorum at one moment.
+/// This node's state in the quorum at one moment, for metrics.
 #[derive(Debug)]
 pub(crate) struct QuorumNodeView {
-    /// Kafka's word for its role.
+    /// Kafka's name for the node's role.
     pub(crate) state: &'static str,
     pub(crate) term: u64,
     pub(crate) leader: Option<NodeId>,
     pub(crate) vote: Option<NodeId>,
-    /// Exclusive.
+    /// The offset after the last entry.
     pub(crate) log_end_offset: MetadataOffset,
     /// Voters that have answered within an election timeout, with this node if it is one. Only a leader hears them.
     pub(crate) alive_count: usize,

@@ -1,4 +1,4 @@
-//! Between openraft's types and their bytes, on the network and on disk.
+//! Converts between openraft's types and their encoding on the network and on disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,22 +13,22 @@ use super::raft_types::{
     VoterNode,
 };
 
-/// Bytes that are not what they should be.
+/// Why a quorum message or a stored entry cannot be decoded.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum QuorumDecodeError {
-    /// Not protobuf at all.
+    /// The bytes are not valid protobuf.
     #[error(transparent)]
     Decode(#[from] prost::DecodeError),
-    /// A field without which the message means nothing.
+    /// A required field is missing.
     #[error("{0} is missing")]
     Missing(&'static str),
     /// An id of the wrong length.
     #[error("an id has {0} bytes instead of 16")]
     IdLength(usize),
-    /// A term or an index that no log reaches.
+    /// A term or an index is implausibly large.
     #[error("{0} is out of range for a term or an index")]
     TooFar(u64),
-    /// Entries that do not follow each other.
+    /// The entries are not consecutive.
     #[error("entry {0} does not follow the one before it")]
     Gap(u64),
 }

@@ -1,4 +1,4 @@
-//! Notices that this process itself was suspended, by beats that come late.
+//! Detects from late timer ticks that this process was suspended.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::quorum::BEAT_INTERVAL;
 /// A beat that is later than this means that the process was suspended, or got no processor time.
 const LATENESS_MAX: Duration = Duration::from_millis(250);
 
-/// Measures suspensions. Pure: it is told the monotonic time.
+/// Measures suspensions. Pure: the caller passes the monotonic time.
 #[derive(Debug)]
 pub struct StallDetector {
     last_beat: Duration,

@@ -24,7 +24,7 @@ pub(crate) enum Error {
     Invalid(String),
 }
 
-/// Why the cluster accepts no change.
+/// Why the cluster rejects a change of its voters.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum VoterChangeObstacle {
     #[error("this is cluster {0}")]

@@ -1,4 +1,4 @@
-//! What each controller is to the quorum, to tell what a request has changed.
+//! The role of each controller in the quorum, used to report what a request has changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,7 +9,7 @@ use security::sasl::{Hash, SaslMechanism};
 use security::token::TokenInformation;
 use serde_json::json;
 
-use super::decision::ControllerDecision;
+use super::ControllerDecision;
 use super::derived_events::{DerivedEvents, from_to};
 use crate::{EventCode, EventSubject};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use metadata::{BrokerRegistration, Kind, v1};
 use serde_json::json;
 
-use super::decision::ControllerDecision;
+use super::ControllerDecision;
 use super::derived_events::{DerivedEvents, from_to};
 use crate::{EventCode, EventSubject};
 

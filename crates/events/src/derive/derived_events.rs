@@ -1,4 +1,5 @@
-//! The events of one decision, within bounds, and words that their messages share.
+//! Collects a bounded number of events for one decision, and formats text that their messages
+//! share.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ const OF_OTHERS_MAX: usize = 10_000;
 #[derive(Default)]
 pub(super) struct DerivedEvents {
     events: Vec<Event>,
-    /// How many there were, told or not, and how many of them are not told.
+    /// For each code, the total number of events and the number that were omitted.
     counts: BTreeMap<EventCode, (usize, usize)>,
 }
 

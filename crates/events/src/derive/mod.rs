@@ -10,7 +10,6 @@
 
 mod access;
 mod brokers;
-mod decision;
 mod derived_events;
 mod partitions;
 #[cfg(test)]
@@ -20,9 +19,36 @@ mod topics;
 use metadata::{Kind, MetadataDelta, MetadataImage, MetadataRecord, replay, replay_more, v1};
 use types::{NodeId, TimestampMs};
 
-use self::decision::ControllerDecision;
 use self::derived_events::DerivedEvents;
-use crate::Event;
+use crate::{Author, Event};
+
+/// One decision of the active controller.
+struct ControllerDecision<'a> {
+    before: &'a MetadataImage,
+    after: &'a MetadataImage,
+    delta: &'a MetadataDelta,
+    records: &'a [MetadataRecord],
+    cause: Option<&'a v1::Cause>,
+    at: TimestampMs,
+}
+
+impl ControllerDecision<'_> {
+    fn author(&self) -> Option<Author> {
+        let cause = self.cause.filter(|cause| !cause.principal.is_empty())?;
+        let unless_empty = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
+        Some(Author {
+            principal: cause.principal.clone(),
+            host: unless_empty(&cause.client_host),
+            client_id: unless_empty(&cause.client_id),
+        })
+    }
+
+    /// Why the controller decided it by itself.
+    fn reason(&self) -> Option<&str> {
+        let reason = self.cause.map(|cause| &*cause.reason);
+        reason.filter(|reason| !reason.is_empty())
+    }
+}
 
 /// An entry of the metadata log with the images around it.
 #[derive(Debug)]

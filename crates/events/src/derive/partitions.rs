@@ -7,7 +7,7 @@ use metadata::{MetadataImage, PartitionRegistration};
 use serde_json::json;
 use types::NodeId;
 
-use super::decision::ControllerDecision;
+use super::ControllerDecision;
 use super::derived_events::{DerivedEvents, list};
 use crate::topic::ids;
 use crate::{EventCode, EventSubject, Severity};

@@ -4,7 +4,7 @@ use config::ConfigKeyScope;
 use metadata::{ChangeKind, ConfigResource, ConfigResourceType, MetadataImage, TopicImage};
 use serde_json::json;
 
-use super::decision::ControllerDecision;
+use super::ControllerDecision;
 use super::derived_events::{DerivedEvents, from_to};
 use crate::{EventCode, EventSubject};
 

@@ -1,4 +1,4 @@
-//! The store's place on disk.
+//! The directory of the event store.
 //!
 //! ```text
 //! <first log directory>/events/    no partition has such a name, so all versions leave it alone

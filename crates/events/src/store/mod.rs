@@ -51,13 +51,13 @@ struct Mark {
     too_small_bytes: Option<u64>,
 }
 
-/// The open store. It belongs to the keeper's thread.
+/// The open event store, owned by the worker thread.
 pub(crate) struct EventStore {
     settings: EventStoreConfig,
     folder: EventStoreDir,
     db: sled::Db,
     mark: Mark,
-    /// Bytes of keys and values since the size on disk was looked at.
+    /// Bytes of keys and values written since the size on disk was last checked.
     written_bytes: usize,
 }
 

@@ -22,7 +22,7 @@ pub(super) struct TopicHistoryWriter<'a> {
     batch: &'a mut Batch,
     image: &'a MetadataImage,
     undo_prefix: Vec<u8>,
-    /// Not for the first image of a store, before which nothing is known.
+    /// Whether replaced pages are kept. False for a store's first image, which has no history.
     keeps_replaced: bool,
 }
 

@@ -1,4 +1,5 @@
-//! What the logs of `__consumer_offsets` and `__transaction_state` have, read with the coordinators' own decoders.
+//! Reads the logs of `__consumer_offsets` and `__transaction_state` with the coordinators'
+//! decoders.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -33,7 +34,7 @@ pub(super) struct CoordinatorLogState {
     unreadable_batch_count: usize,
 }
 
-/// The sum of some logs.
+/// A summary of the contents of coordinator logs.
 #[derive(Debug, Default)]
 pub(super) struct CoordinatorLogSummary {
     pub(super) groups: BTreeSet<Arc<str>>,

@@ -3,14 +3,14 @@
 /// How many names stand in one line.
 const NAMES_MAX: usize = 10;
 
-/// Sentences for the report.
+/// The findings that the adoption report lists, as sentences.
 #[derive(Debug, Default)]
 pub(super) struct AdoptionFindings {
-    /// What stands in the way.
+    /// Problems that prevent the adoption.
     pub(super) obstacles: Vec<String>,
-    /// What Kafka has and Raudal will not.
+    /// Data and settings of Kafka that are not carried over.
     pub(super) left_behind: Vec<String>,
-    /// What else will be different.
+    /// Other differences after the adoption.
     pub(super) notes: Vec<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Whose the directories are: those of one stopped node of Kafka in KRaft mode, and all of them.
+//! Checks that the directories are the complete set of one stopped Kafka node in KRaft mode.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -25,9 +25,9 @@ const LOCK: &str = ".lock";
 /// The directories that Kafka has formatted.
 pub(super) struct KafkaDirectories {
     pub(super) all: Vec<(PathBuf, MetaProperties)>,
-    /// That of `metadata.log.dir`.
+    /// The `meta.properties` of `metadata.log.dir`.
     pub(super) of_metadata: MetaProperties,
-    /// Those that have kept their identity from the time before a migration from `ZooKeeper`.
+    /// Directories whose `meta.properties` predates a migration from `ZooKeeper`.
     of_version_0: Vec<PathBuf>,
 }
 

@@ -1,6 +1,7 @@
 //! Reads Kafka's metadata log: its newest snapshot, and the records after that.
 //!
-//! All records count, also those that Kafka may not have committed: whether they do is for the first election to say.
+//! All records are applied, including those that Kafka may not have committed. The first election
+//! decides which copy prevails.
 
 use std::path::Path;
 
@@ -25,16 +26,16 @@ const SNAPSHOT_FOOTER: i16 = 4;
 const BATCH_BYTES_MAX: usize = 64 << 20;
 const QUORUM_STATE_BYTES_MAX: u64 = 1 << 20;
 
-/// What a node's copy of the log adds up to.
+/// The result of replaying a node's copy of the metadata log.
 pub(super) struct KraftMetadataLog {
     pub(super) state: KraftMetadataState,
-    /// `None` for a static quorum.
+    /// The voters of a dynamic quorum; `None` for a static quorum.
     pub(super) voters: Option<VotersRecord>,
     /// The ids of a static quorum's voters; none if Kafka has not noted them.
     pub(super) static_voters: Vec<i32>,
     /// The leader epoch of the last record, and the offset after it.
     pub(super) end: (LeaderEpoch, Offset),
-    /// How Kafka has ended, unless it has closed its logs.
+    /// How Kafka shut down, unless it closed its logs cleanly.
     pub(super) crash: KafkaShutdown,
 }
 

@@ -1,4 +1,4 @@
-//! Tells how far long work is, every few seconds, on standard error.
+//! Reports the progress of long operations on standard error every few seconds.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,7 +9,7 @@ use types::Clock;
 
 const TELL_EVERY: Duration = Duration::from_secs(5);
 
-/// Shared by the threads that do the work.
+/// The progress of one operation, shared by the threads that perform it.
 pub(super) struct AdoptionProgress {
     verb: &'static str,
     total_bytes: u64,

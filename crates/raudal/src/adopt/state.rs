@@ -1,4 +1,4 @@
-//! What the records of Kafka's metadata log add up to, in Kafka's own terms.
+//! The state that results from replaying Kafka's metadata log, in Kafka's own record types.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ const OF_NO_ACCOUNT: [i16; 5] = [7, 8, 20, 27, 29];
 const NO_LEADER_CHANGE: i32 = -2;
 const TOPIC_RESOURCE: i8 = 2;
 
-/// Types and names of whom a quota is for; no name stands for the default.
+/// A quota entity: names by entity type, where `None` is the default entity.
 pub(super) type KraftQuotaEntity = BTreeMap<Str, Option<Str>>;
 
 #[derive(Debug, Default)]
@@ -46,7 +46,7 @@ pub(super) struct KraftMetadataState {
     pub(super) next_producer_id: i64,
     /// Whether a migration from `ZooKeeper` has begun and is not finished.
     pub(super) is_migrating: bool,
-    /// The records of a transaction that has not ended. They count if it does.
+    /// The records of an open metadata transaction. They are applied when it completes.
     transaction: Option<Vec<Framed>>,
 }
 

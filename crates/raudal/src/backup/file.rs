@@ -1,4 +1,4 @@
-//! The file that a backup is: a head that people can read, and the records that rebuild the metadata.
+//! The backup file format: a readable header, and the records that rebuild the metadata.
 //!
 //! ```text
 //! raudal metadata backup 1
@@ -34,7 +34,7 @@ pub(crate) struct MetadataBackup {
     pub(crate) taken_ms: TimestampMs,
 }
 
-/// Why a file is not taken for a backup.
+/// Why a file is not a usable backup.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum BackupFileError {
     #[error("it is not a metadata backup; `raudal backup` creates one")]

@@ -1,7 +1,7 @@
-//! What is mounted where, as this process sees it: `/proc/self/mountinfo`.
+//! The mount table of this process, from `/proc/self/mountinfo`.
 //!
-//! systemd gives a service mounts of its own: each folder that the service may write to is mounted onto itself. That is
-//! no disk. One that is mounted there later is mounted for the service as well.
+//! systemd bind-mounts each writable directory of a service onto itself. Such a mount is not a
+//! disk. A disk that is mounted there later is also visible to the service.
 
 use std::ffi::OsString;
 use std::io;
@@ -20,7 +20,6 @@ struct Mount {
     is_read_only: bool,
 }
 
-/// All mounts.
 #[derive(Debug)]
 pub(super) struct MountTable(Vec<Mount>);
 

@@ -1,5 +1,5 @@
-//! Who may call this node's controller: the handshakes on its listeners. After them, the first byte separates other
-//! nodes (gRPC) from admin clients (Kafka's protocol).
+//! Authenticates connections to the controller listeners. After the handshakes, the first byte
+//! distinguishes other nodes (gRPC) from admin clients (Kafka's protocol).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -20,18 +20,19 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::keys::tls;
+use super::tls;
 use crate::failure::FatalError;
 
 /// Takes the connections of admin clients.
 pub(crate) type AdminSender = mpsc::Sender<AdmittedConnection<RpcConnection>>;
 
-/// What callers of a controller's listener have to do before they are answered.
+/// Performs the TLS and SASL handshakes of one controller listener.
 pub(crate) struct ControllerAuthenticator {
     listener: Arc<str>,
     tls: Option<Arc<ReloadingTlsAcceptor>>,
     gate: Option<SaslAuthenticator>,
-    /// Who may speak as a node. `None` without an authorizer: everyone who gets through.
+    /// The principals that may act as nodes. `None` without an authorizer: every accepted
+    /// connection may.
     members: Option<BTreeSet<Principal>>,
 }
 

@@ -1,4 +1,5 @@
-//! Why a login between nodes fails, in words that name the keys of a node. Those of `net::login` are for clients.
+//! Messages for failed authentication between nodes, which name a node's keys. The messages of
+//! `net::login` are for clients.
 
 use config::server::NodeLogin;
 use net::login::Error;

@@ -1,4 +1,4 @@
-//! How this node calls others: by the keys of the listener that it has in common with them.
+//! Connects to other nodes with the security settings of the listener that they share.
 
 use std::io;
 use std::sync::Arc;
@@ -13,20 +13,20 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::task::{JoinSet, spawn_blocking};
 
-use super::keys::tls;
 use super::login_errors;
+use super::tls;
 use crate::failure::FatalError;
 
 /// How long a login may take. Connections are given up sooner.
 const LOGIN_MAX: Duration = Duration::from_secs(10);
 
-/// What calls other nodes.
+/// The dialers for connections to controllers and brokers.
 pub(crate) struct NodeDialers {
     pub(crate) to_controllers: NodeDialler,
     pub(crate) to_brokers: NodeDialler,
-    /// The stores of `to_brokers`, if it uses TLS.
+    /// The keystore and truststore of `to_brokers`, if it uses TLS.
     pub(crate) inter_broker_tls: Option<ReloadingTlsConnector>,
-    /// Read changed certificates.
+    /// Tasks that reload changed certificates.
     _following: JoinSet<()>,
 }
 

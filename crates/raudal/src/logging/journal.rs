@@ -1,7 +1,8 @@
-//! Lines for systemd's journal: each says its level in the way that the journal reads, as in `<4>text`. The journal adds
-//! time and process itself.
+//! Formats log lines for systemd's journal, with a priority prefix as in `<4>text`. The journal
+//! adds the time and the process.
 //!
-//! Its own protocol would keep a line's fields apart, and `journalctl` prints only the message then.
+//! The journal's native protocol is not used: it stores fields separately, and `journalctl` would
+//! print only the message.
 
 use std::fmt;
 use std::sync::LazyLock;
@@ -42,7 +43,7 @@ const fn number(level: Level) -> &'static str {
     }
 }
 
-/// Formats lines with `lines`, and puts the level in front of each.
+/// Wraps a formatter and prefixes each line with its priority.
 #[derive(Debug)]
 pub(super) struct JournalFormatter<F>(pub(super) F);
 

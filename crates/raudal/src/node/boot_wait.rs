@@ -1,7 +1,7 @@
-//! Waits for what may come late when a machine boots: disks, addresses, names.
+//! Waits for resources that may appear late while a machine boots: disks, addresses and DNS names.
 //!
-//! A service waits with one line in the log. A node that is started by hand ends, and its operator sees at once what is
-//! missing.
+//! A service logs one line and waits. A node that is started by hand exits, so that its operator
+//! sees at once what is missing.
 
 use std::fmt::Display;
 use std::io::{self, ErrorKind};

@@ -1,7 +1,7 @@
-//! Pings systemd while the parts that serve get on. Without pings it ends the process and starts it again.
+//! Pings systemd while all watched components respond. Without pings, systemd restarts the process.
 //!
-//! A part is asked for a sign of life at each look, and has some looks' time to give it. Looks are counted, not time: a
-//! process that was suspended is as well as before.
+//! Each check probes the components, which have a number of checks to respond. Checks are counted
+//! instead of elapsed time, so that a suspended process does not appear stuck.
 
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
@@ -20,10 +20,10 @@ const PINGS: u32 = 4;
 /// How long one task may keep a thread that serves requests.
 const THREAD_SILENCE_MAX: Duration = Duration::from_secs(30);
 
-/// A part that has to get on.
+/// A component that must respond to liveness probes.
 pub(crate) struct WatchedComponent {
     name: &'static str,
-    /// How long it may take to give a sign of life.
+    /// How long the component may take to respond.
     silence_max: Duration,
     ask: Box<dyn Fn() -> JoinHandle<()> + Send>,
     asked: Option<JoinHandle<()>>,
@@ -108,7 +108,7 @@ impl Threads {
     }
 }
 
-/// All that is looked at.
+/// The components and runtimes that the watchdog checks.
 pub(crate) struct SystemdWatchdog {
     parts: Vec<WatchedComponent>,
     runtimes: Vec<Threads>,
@@ -184,7 +184,7 @@ impl SystemdWatchdog {
     }
 }
 
-/// The thread that looks. Dropping this ends it, and waits for its last word.
+/// The thread that runs the checks. Dropping this value stops the thread and joins it.
 #[derive(Debug)]
 pub(crate) struct WatchdogThread {
     stop: Option<Sender<()>>,

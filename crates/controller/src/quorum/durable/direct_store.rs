@@ -102,8 +102,8 @@ impl DurableStore for DirectStore {
     }
 }
 
-/// What other threads have to do, done by the runtime's thread when it has nothing else to do: so the order of things
-/// hangs on no scheduler.
+/// Jobs that normally run on other threads. The runtime's thread runs them when it is idle, so that
+/// their order does not depend on the OS scheduler.
 #[derive(Default)]
 pub struct DeferredStoreJobs(Mutex<State>);
 

@@ -1,8 +1,8 @@
-//! Room for the quorum on a disk that is full.
+//! Reserves disk space so that the quorum can write when the disk is full.
 //!
-//! A controller that cannot write its log cannot decide anything, not even to delete a topic to make room. So it keeps a
-//! reserve: a file without contents whose blocks are freed once the disk is full, and reserved again when there is room.
-//! What does not fit even then waits, because nothing is wrong with the disk.
+//! A controller that cannot write its log cannot decide anything, not even to delete a topic to
+//! free space. So it preallocates a file, releases it when the disk is full, and allocates it again
+//! when space is available. A write that still does not fit waits, because the disk has not failed.
 
 use std::io;
 use std::path::PathBuf;
@@ -24,13 +24,14 @@ const FREE_AGAIN: u64 = 4;
 /// Pause before a write that found no room is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// Shared by all who write in the folder. The lock is held for a few system calls, by threads that write files.
+/// The reserve file, shared by all writers in the directory. The lock is held for a few system
+/// calls, by threads that write files.
 #[derive(Debug)]
 pub(super) struct QuorumDiskReserve {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     reserve: Mutex<Reserve>,
-    /// Stored and loaded alone: nothing waits any more.
+    /// Set when writes must stop waiting for space. It orders no other memory accesses.
     is_closed: AtomicBool,
 }
 

@@ -1,7 +1,7 @@
-//! Whose store it is, and the mark that it exists.
+//! The identity file, which names the store's owner and marks that the store exists.
 //!
-//! Where this mark stands, whatever else is missing of the store is lost and never made again. Its
-//! text is what `meta.properties` says too, in the same words.
+//! If this file exists, any missing part of the store counts as lost and is never recreated. The
+//! file uses the same keys as `meta.properties`.
 
 use std::fmt::Write as _;
 use std::io;
@@ -15,7 +15,7 @@ use super::OpenStoreError;
 pub(super) const FILE_NAME: &str = "identity.properties";
 const BYTES_MAX: u64 = 64 << 10;
 
-/// Who votes with a store: the node and the disk (KIP-853). A wiped disk is another voter.
+/// A voter's node id and directory id (KIP-853). A wiped disk is a different voter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct VoterIdentity {
     pub(crate) node_id: NodeId,

@@ -1,4 +1,4 @@
-//! The file `log`: everything that ever happened to the log, one record behind the other.
+//! The file `log`: an append-only sequence of all changes to the Raft log.
 //!
 //! ```text
 //! file:    "RQL2" record record …
@@ -40,11 +40,11 @@ const ENTRY: u8 = 1;
 const VOID: u8 = 2;
 const PURGED: u8 = 3;
 
-/// What the records of a log come to.
+/// The result of replaying the records of the log file.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LogFileContents {
     pub(super) purged: Option<LogId>,
-    /// Without gaps, from the one after `purged` on.
+    /// The consecutive entries after `purged`.
     pub(super) entries: Vec<Entry>,
 }
 
@@ -69,7 +69,7 @@ impl LogFileContents {
     }
 }
 
-/// Records that are written together, in their bytes.
+/// Encoded records that are written together.
 #[derive(Debug)]
 pub(super) struct LogFileRecords {
     bytes: Vec<u8>,
@@ -148,7 +148,7 @@ pub(super) struct LogFile {
     needed_bytes: u64,
 }
 
-/// A log as a former process left it.
+/// The log file as a previous process left it.
 #[derive(Debug)]
 pub(super) struct RecoveredLogFile {
     bytes: Vec<u8>,

@@ -1,9 +1,10 @@
-//! Where a voter keeps its vote, its log and its snapshots: durable before they are reported so.
+//! Stores a voter's vote, log and snapshots. Writes are durable before they are reported as
+//! complete.
 //!
 //! ```text
-//!   openraft ── LogStore / StateMachine ── DurableStore ─┬─ FileStore ─ Writer (one thread) ─ Files
-//!   (reads come from memory)                             │
-//!                                                        └─ MemoryStore: its twin without a disk, for tests
+//!   RaftLogStore, ───────── DurableStore ─┬─ FileStore ─ StoreWriter (one thread) ─ StoreFiles
+//!   MetadataStateMachine                  │
+//!   (reads come from memory)              └─ MemoryStore, for tests
 //! ```
 //!
 //! ```text
@@ -12,7 +13,7 @@
 //!   vote                 the vote, and a mark of what the store holds at least     (vote_file)
 //!   log                  entries, truncations and purges, one behind the other     (log_file)
 //!   snapshots/           the newest one                                            (snapshot_file)
-//!   reserve              room for the day on which the disk is full                (room)
+//!   reserve              space that is released when the disk is full              (disk_reserve)
 //!   lock
 //! ```
 //!
@@ -121,7 +122,7 @@ pub(crate) struct RecoveredStore {
     pub(crate) vote: Option<Vote>,
     pub(crate) committed: Option<LogId>,
     pub(crate) purged: Option<LogId>,
-    /// Without gaps, from the one after `purged` on.
+    /// The consecutive entries after `purged`.
     pub(crate) entries: Vec<Entry>,
     pub(crate) snapshot: Option<StoredSnapshot>,
 }
@@ -136,10 +137,10 @@ impl RecoveredStore {
 /// Why a store cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum OpenStoreError {
-    /// It was there once and is gone.
+    /// The store existed before and is missing now.
     #[error("the store is incomplete: {0} is missing")]
     Missing(String),
-    /// It is there, but not all that it is known to have held.
+    /// The store lacks data that it is known to have held.
     #[error("the store has lost its latest writes: {0}")]
     Lost(String),
     /// It cannot be read.
@@ -150,9 +151,9 @@ pub(crate) enum OpenStoreError {
     Foreign {
         /// Which part of the identity differs.
         field: &'static str,
-        /// What stands in the store.
+        /// The value in the store.
         found: String,
-        /// What the configuration says.
+        /// The configured value.
         expected: String,
     },
     /// Another process has it open.

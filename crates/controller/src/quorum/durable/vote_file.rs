@@ -38,7 +38,7 @@ const MAGIC: &[u8; 4] = b"RQW1";
 const HEADER_BYTES: usize = 12;
 const PAYLOAD_BYTES_MAX: usize = 1024;
 
-/// What a store holds at least.
+/// A lower bound on the store's contents, used to detect lost data.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct StoreMark {
     pub(super) vote: Option<Vote>,

@@ -1,4 +1,5 @@
-//! The one thread that writes vote and log. It takes what waits, writes it in order, and syncs once for all of it.
+//! The thread that writes the vote and the log. It writes all queued operations in order, then
+//! syncs once.
 
 use std::io;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ const MAILBOX_CAPACITY: usize = 1024;
 /// Most operations that share a sync.
 const GROUP_MAX: usize = 256;
 
-/// The way to the thread. Dropping it lets the thread finish what waits, then joins it.
+/// The handle of the writer thread. Dropping it lets the thread finish the queue, then joins it.
 #[derive(Debug)]
 pub(super) struct StoreWriter {
     mailbox: Option<SyncSender<Letter>>,
@@ -112,10 +113,11 @@ fn run(files: &mut StoreFiles, letters: &Receiver<Letter>, counts: &Counts) {
 pub(super) struct StoreFiles {
     pub(super) vote: VoteFile,
     pub(super) log: LogFile,
-    /// What both hold.
+    /// The current contents of both files.
     pub(super) held: StoreMark,
     pub(super) disk_reserve: Arc<QuorumDiskReserve>,
-    /// A disk that failed once is not asked again: what it has dropped, a second sync would report as stored.
+    /// The first write error. Writes are not retried, because a second sync would report dropped
+    /// data as stored.
     pub(super) failure: Option<String>,
 }
 
