@@ -26,7 +26,7 @@ const ANY_WITHIN: Duration = Duration::from_secs(1);
 /// How long a broker stays a suspect.
 const DOUBT_FOR: Duration = Duration::from_secs(5);
 
-/// Why a broker should rather not be asked. Ordered: the later, the worse.
+/// A reason to avoid a broker, ordered by increasing severity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum BrokerSuspicion {
     #[default]
@@ -37,7 +37,7 @@ pub(crate) enum BrokerSuspicion {
     Silent,
 }
 
-/// The suspects, and until when.
+/// The suspect brokers, each with the time at which the suspicion expires.
 #[derive(Debug, Default)]
 pub(crate) struct SuspectBrokers(Mutex<HashMap<Address, (BrokerSuspicion, Instant)>>);
 

@@ -18,7 +18,7 @@ use tokio_util::either::Either;
 
 use crate::broker_choice::{BrokerSuspicion, SuspectBrokers};
 use crate::connection::{BrokerConnection, ConnectFailure, ConnectFailureKind};
-use crate::key_type::CoordinatorKeyType;
+use crate::coordinator::CoordinatorKeyType;
 use crate::metadata::{Cluster, NewLeaderHint, Topic};
 use crate::security::ConnectionSecurity;
 use crate::{Address, Attempt, Config, Error, Result, Security};

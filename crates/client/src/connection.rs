@@ -33,23 +33,22 @@ pub(crate) struct BrokerConnection {
     expires: Option<Instant>,
 }
 
-/// Why there is no connection.
+/// A failed attempt to connect.
 #[derive(Debug)]
 pub(crate) struct ConnectFailure {
-    /// For a message that lists all attempts.
+    /// The attempt, for an error message that lists all of them.
     pub(crate) attempt: Attempt,
-    /// What is in the way.
     pub(crate) obstacle: ConnectFailureKind,
 }
 
-/// What is in the way of a connection.
+/// The cause of a failure to connect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ConnectFailureKind {
     /// The broker's certificate is refused. Another attempt would end in the same way.
     Certificate,
     /// The broker refuses the login. Another attempt would end in the same way.
     Login,
-    /// Anything else, which may pass.
+    /// Any other cause, which may be transient.
     Other,
 }
 

@@ -8,11 +8,41 @@ use protocol::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinat
 
 use crate::client::ConnectionPurpose;
 use crate::connection::BrokerConnection;
-use crate::key_type::CoordinatorKeyType;
 use crate::{Client, Error, Result};
 
 /// The first version of `FindCoordinator` for several groups.
 const MANY_SINCE: i16 = 4;
+
+/// The key type of a `FindCoordinator` request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CoordinatorKeyType {
+    Group,
+    Transaction,
+}
+
+impl CoordinatorKeyType {
+    pub(crate) fn to_wire(self) -> i8 {
+        match self {
+            Self::Group => 0,
+            Self::Transaction => 1,
+        }
+    }
+
+    pub(crate) fn noun(self) -> &'static str {
+        match self {
+            Self::Group => "group",
+            Self::Transaction => "transactional id",
+        }
+    }
+
+    /// The error for a response that leaves the key out.
+    pub(crate) fn unnamed(self, key: &str) -> Error {
+        Error::Malformed {
+            what: format!("response for {} {key}", self.noun()),
+            reason: format!("it does not include the {}", self.noun()),
+        }
+    }
+}
 
 impl Client {
     /// The connection to a group's coordinator. It is not the one for records.

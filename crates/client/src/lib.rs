@@ -23,7 +23,6 @@ mod controllers;
 mod coordinator;
 mod error;
 pub mod group;
-mod key_type;
 mod local_route;
 mod login;
 mod lookup;

@@ -1,4 +1,4 @@
-//! The `sasl.*` keys: who logs in, and how.
+//! Parses the `sasl.*` keys into a mechanism and credentials.
 
 use std::sync::Arc;
 
@@ -16,12 +16,12 @@ const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
 
-/// What a client shows at each login.
+/// The credential that a client presents at each login.
 #[derive(Clone, Debug)]
 pub(crate) enum LoginCredential {
     /// A name and a password.
     Password(SaslAccount),
-    /// A token, which may be another one each time.
+    /// A source of tokens, which may return a new token for each login.
     Token(Arc<TokenSource>),
 }
 

@@ -9,7 +9,7 @@ use types::ErrorCode;
 
 use crate::backoff::ExponentialBackoff;
 use crate::connection::BrokerConnection;
-use crate::key_type::CoordinatorKeyType;
+use crate::coordinator::CoordinatorKeyType;
 use crate::{Client, Error, Result};
 
 /// How often metadata may lack the requested broker before the call fails.
@@ -188,7 +188,7 @@ fn may_have_arrived(error: &Error) -> bool {
         || error.code() == Some(ErrorCode::RequestTimedOut)
 }
 
-/// The deadline and the pauses of one call.
+/// The deadline and the retry backoff of one call.
 #[derive(Debug)]
 pub(crate) struct RequestRetry<'a> {
     client: &'a Client,

@@ -72,12 +72,12 @@ pub struct Security {
     values: BTreeMap<String, String>,
 }
 
-/// What every connection needs, read once.
+/// The security settings of all connections, loaded once.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ConnectionSecurity {
-    /// For encrypted connections.
+    /// The TLS connector, if connections are encrypted.
     pub(crate) tls: Option<ReloadingTlsConnector>,
-    /// For connections that begin with a login.
+    /// The SASL credential, if connections authenticate.
     pub(crate) proof: Option<LoginCredential>,
     /// For the one broker that is not dialled at its advertised address, with the address to dial.
     pub(crate) reroute: Option<(Address, Address)>,

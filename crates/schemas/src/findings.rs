@@ -1,7 +1,8 @@
-//! What a comparison of two schemas has found so far.
+//! Collects the incompatibilities between two schemas.
 //!
-//! Schemas may contain themselves. A pair of their parts is compared once, and counts as compatible when it is met again.
-//! A trial, such as that of one branch of a union, takes back its findings and these assumptions if it fails.
+//! Schemas may be recursive, so each pair of parts is compared once and is assumed compatible when
+//! it is met again. A trial, such as that of one union branch, rolls back its findings and
+//! assumptions if it fails.
 
 use std::collections::HashSet;
 use std::fmt::Display;
@@ -30,16 +31,16 @@ type Pair = (usize, usize);
 pub(crate) struct CompatibilityFindings<'b> {
     pub(crate) budget: &'b mut WorkBudget,
     found: Vec<Incompatibility>,
-    /// Also those that were not kept.
+    /// The number of incompatibilities, including those not kept in `found`.
     count: usize,
     path: Vec<String>,
     assumed: HashSet<Pair>,
-    /// The same in their order.
+    /// The pairs in `assumed`, in insertion order.
     trail: Vec<Pair>,
     depth: usize,
 }
 
-/// The beginning of a trial.
+/// The state to which a failed trial rolls back.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TrialMark {
     count: usize,

@@ -2,10 +2,10 @@
 //! writes, and whether a record matches.
 //!
 //! ```text
-//! text + dependencies ─► Schema ─┬─► canonical text     equal schemas get one id
-//!                                ├─► cannot_read        compatibility
-//!                                ├─► check              a record at the broker
-//!                                └─► encode, decode     a record as JSON
+//! text + dependencies ─► ParsedSchema ─┬─► canonical text     equal schemas get one id
+//!                                      ├─► cannot_read        compatibility
+//!                                      ├─► check              a record at the broker
+//!                                      └─► encode, decode     a record as JSON
 //! ```
 //!
 //! Users write the schemas, and brokers run them. So no schema makes this crate open a file or a connection, recursion
@@ -14,7 +14,6 @@
 
 mod avro;
 mod budget;
-mod dependency;
 mod findings;
 mod json;
 mod json_document;
@@ -29,11 +28,10 @@ pub mod wire;
 mod xml;
 
 pub use budget::{Error, Result, WorkBudget};
-pub use dependency::SchemaDependency;
 pub use findings::Incompatibility;
 pub use pattern::PatternReport;
 pub use protobuf::protobuf_element_count;
-pub use schema::{ParsedSchema, SchemaFormat};
+pub use schema::{ParsedSchema, SchemaDependency, SchemaFormat};
 
 #[cfg(test)]
 mod parse_tests;

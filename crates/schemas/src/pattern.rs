@@ -22,7 +22,7 @@ const UNCHECKED_MAX: usize = 100;
 
 #[derive(Debug)]
 pub(crate) struct SchemaPattern {
-    /// As the schema has it.
+    /// The pattern as written in the schema.
     pub(crate) text: String,
     /// `None` if the [`PatternReport`] has a warning or an error about it.
     compiled: Option<CompiledPattern>,

@@ -7,7 +7,7 @@ use tokio::time::timeout_at;
 
 use super::Admin;
 use crate::client::ConnectionPurpose;
-use crate::key_type::CoordinatorKeyType;
+use crate::coordinator::CoordinatorKeyType;
 use crate::request::RequestRetry;
 use crate::{Error, Result};
 

@@ -11,7 +11,7 @@ use protocol::messages::list_transactions::{ListTransactionsRequest, ListTransac
 use types::{ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 
 use super::Admin;
-use crate::key_type::CoordinatorKeyType;
+use crate::coordinator::CoordinatorKeyType;
 use crate::request::RequestTarget;
 use crate::transaction::requests::TxnCoordinatorClient;
 use crate::{Error, Result};

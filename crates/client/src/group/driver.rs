@@ -27,7 +27,7 @@ const LOOK_FOR_MISSING: Duration = Duration::from_secs(1);
 /// Far enough in the future to mean "nothing planned".
 const FAR: Duration = Duration::from_secs(3600);
 
-/// What the consumer tells the driver. All of it is state, so only the newest value counts.
+/// The consumer's input to the heartbeat task. All of it is state, so only the newest value counts.
 #[derive(Debug, Clone, Default)]
 pub(super) struct HeartbeatTaskInput {
     /// The revision of the last view that the consumer has applied.
@@ -36,11 +36,11 @@ pub(super) struct HeartbeatTaskInput {
     pub(super) disowned: Option<Identity>,
     /// Grows with each hint that topics have changed.
     pub(super) refresh_count: u64,
-    /// The member shall leave, for this reason.
+    /// If set, the member must leave the group, for this reason.
     pub(super) leaves: Option<String>,
 }
 
-/// What consumer and driver share.
+/// The state that the consumer and the heartbeat task share.
 #[derive(Debug)]
 pub(super) struct HeartbeatTaskState {
     /// When the application last called `poll`.
@@ -49,7 +49,7 @@ pub(super) struct HeartbeatTaskState {
     pub(super) trouble: Mutex<Option<(Instant, Error)>>,
 }
 
-/// The state of the task.
+/// The background task that drives a member's state machine.
 pub(super) struct HeartbeatTask {
     pub(super) client: Client,
     pub(super) config: GroupConfig,

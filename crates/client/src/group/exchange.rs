@@ -12,20 +12,20 @@ use crate::{Client, Error, Result};
 /// The first version of `LeaveGroup` for several members.
 const LEAVE_MANY_SINCE: i16 = 3;
 
-/// Sends a request to the group's coordinator. `lane` is the second connection if an earlier request still occupies
-/// the usual one.
+/// Sends a request to the group's coordinator. `purpose` selects the second connection if an
+/// earlier request still occupies the usual one.
 ///
 /// # Errors
 /// Connection errors, and error codes that are about the coordinator and not about the member.
 pub(super) async fn exchange(
     client: &Client,
     group: &str,
-    lane: ConnectionPurpose,
+    purpose: ConnectionPurpose,
     timeout: Duration,
     request: Request,
 ) -> Result<Response> {
     let node_id = client.coordinator_id(group).await?;
-    let connection = client.broker_on(lane, node_id).await?;
+    let connection = client.broker_on(purpose, node_id).await?;
     let to = To {
         connection: &connection,
         timeout,

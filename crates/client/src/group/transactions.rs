@@ -1,4 +1,5 @@
-//! What a member gives to a transactional producer, and how it reads again what an aborted transaction had read.
+//! Provides a member's offsets to a transactional producer, and rewinds the member after an aborted
+//! transaction.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +11,15 @@ use super::member::NoCommitter;
 use crate::consumer::FetchPosition;
 use crate::transaction::{GroupOffsets, TxnGroupMember};
 
-/// What a member remembers for transactions.
+/// Tracks the records that a member has returned but not yet added to a transaction.
 #[derive(Debug, Default)]
 pub(super) struct UnsentTxnOffsets {
     /// Whether `poll` has returned records since the application last took the offsets.
     has_records: bool,
     /// Whether the member has stopped reading a partition meanwhile. Its next owner reads those records again.
     is_overtaken: bool,
-    /// Where reading began without a committed offset. `auto.offset.reset=latest` would find a later place next time.
+    /// The positions at which reading began without a committed offset. `auto.offset.reset=latest`
+    /// would find a later offset next time.
     first_positions: BTreeMap<TopicPartition, FetchPosition>,
 }
 

@@ -17,11 +17,11 @@ mod pass;
 mod record;
 mod routes;
 mod sender;
-mod shared;
 mod silent_leaders;
 mod transactional;
 mod wire;
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -30,15 +30,15 @@ use tokio::sync::{Notify, Semaphore};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use types::{Clock as _, SystemClock};
+use types::{Clock as _, SystemClock, TopicPartition};
 
 pub use once::{Appender, SealedBatch};
 pub use protocol::records::{Compression, RecordHeader};
 pub use record::{Delivery, Receipt, Record, Trouble};
 
 use crate::{Acks, Client, Error, ProducerConfig, Result};
+use accumulator::RecordAccumulator;
 use sender::ProducerSender;
-use shared::SharedProducerState;
 
 /// A producer. Shared by reference. A task of its own sends the batches.
 ///
@@ -222,6 +222,47 @@ impl Producer {
 impl Drop for Producer {
     fn drop(&mut self) {
         self.shared.stop.cancel();
+    }
+}
+
+/// The state that the application's calls and the sender task share.
+#[derive(Debug)]
+struct SharedProducerState {
+    client: Client,
+    config: ProducerConfig,
+    accumulator: Mutex<RecordAccumulator>,
+    /// The free bytes of the buffer.
+    buffer: Semaphore,
+    /// Wakes the sender.
+    wake: Notify,
+    /// Signals that a batch has a result.
+    ended: Notify,
+    stop: CancellationToken,
+    clock: SystemClock,
+    /// Errors that the application has not taken yet, oldest first.
+    troubles: Mutex<VecDeque<Trouble>>,
+}
+
+/// How many errors are kept until the application takes them. Further ones are dropped.
+const TROUBLES_MAX: usize = 1024;
+
+impl SharedProducerState {
+    fn note_trouble(
+        &self,
+        at: Instant,
+        node_id: i32,
+        partition: Option<TopicPartition>,
+        error: &Error,
+    ) {
+        let mut troubles = self.troubles.lock();
+        if troubles.len() < TROUBLES_MAX {
+            troubles.push_back(Trouble {
+                at,
+                node_id,
+                partition,
+                error: error.clone(),
+            });
+        }
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) struct DrainPass {
     pub(super) wants_identity: bool,
     pub(super) wants_refresh: bool,
     pub(super) has_ended: bool,
-    /// The transactional id and the protocol of the parcels.
+    /// The transactional id and the transaction protocol of the drained batches.
     pub(super) transaction: Option<(Str, TransactionProtocol)>,
     /// Whether a batch is ready for a partition that the coordinator has not been told of.
     pub(super) wants_adding: bool,

@@ -18,7 +18,8 @@ pub(super) enum RouteState {
     Busy,
     /// A connection must be opened first.
     Unconnected,
-    /// Not before this time: the last connection failed, or the broker lets the client pause.
+    /// No batch can be sent before this time: the last connection failed, or the broker throttles
+    /// the client.
     Resting(Instant),
 }
 

@@ -17,10 +17,10 @@ use protocol::messages::produce::ProduceResponse;
 use tokio::time::Instant;
 use types::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 
+use super::SharedProducerState;
 use super::batch::IdempotentIdentity;
 use super::pass::DrainPass;
 use super::routes::BrokerRoutes;
-use super::shared::SharedProducerState;
 use super::wire::{self, DrainedBatch};
 use crate::connection::BrokerConnection;
 use crate::request::MARKERS_PAUSE;
@@ -43,7 +43,7 @@ enum Event {
     Added(AddedPartitions),
 }
 
-/// The state of the task.
+/// The background task that drains the accumulator and sends the batches.
 pub(super) struct ProducerSender {
     pub(super) shared: Arc<SharedProducerState>,
     events: FuturesUnordered<EventFuture>,

@@ -2,8 +2,7 @@
 //! transaction that has failed, and none is sent to a partition that the coordinator does not know.
 
 use super::pass::key;
-use super::shared::SharedProducerState;
-use super::{FlushGuard, Producer};
+use super::{FlushGuard, Producer, SharedProducerState};
 use crate::transaction::requests::TxnCoordinatorClient;
 use crate::transaction::state::{AddedPartitions, TransactionManager};
 

@@ -1,4 +1,4 @@
-//! A group's offsets on their way into a transaction.
+//! The group offsets that are sent to a transaction.
 
 use std::collections::BTreeMap;
 

@@ -33,7 +33,7 @@ const FIRST_PROTOCOL_MAX: i16 = 4;
 /// The last version of `TxnOffsetCommit` that names topics by name, not by id.
 const NAMES_UNTIL: i16 = 5;
 
-/// The coordinator of one transactional id, wherever it is.
+/// Sends requests to the current coordinator of one transactional id.
 #[derive(Debug, Clone)]
 pub(crate) struct TxnCoordinatorClient {
     client: Client,

@@ -1,4 +1,4 @@
-//! Where a producer's transaction stands, and what each answer means for it. Pure.
+//! The state machine of a producer's transaction. Pure.
 //!
 //! ```text
 //! Ready ─begin─▶ Open ────commit────▶ Ending(Commit) ─┐
@@ -23,7 +23,7 @@ use crate::{Error, Result};
 /// The partitions that were added to the transaction.
 pub(crate) type AddedPartitions = Result<(Vec<TopicPartition>, AttemptCount)>;
 
-/// The transaction of one producer. It lives under the lock of the producer's queues.
+/// The transaction state of one producer, protected by the accumulator's lock.
 #[derive(Debug)]
 pub(crate) struct TransactionManager {
     transactional_id: Str,
@@ -73,16 +73,16 @@ pub(crate) enum EndTxnStep {
     Done,
 }
 
-/// How a request has succeeded.
+/// Whether a successful request may have a duplicate in flight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AttemptCount {
-    /// No other copy of it can be on its way.
+    /// No duplicate can be in flight.
     One,
-    /// An earlier try may still arrive.
+    /// An earlier attempt may still arrive.
     Several,
 }
 
-/// What happens to one of the tries of `EndTxn`.
+/// The state of one attempt to send `EndTxn`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EndTxnAttempt {
     Sent,

@@ -1,4 +1,4 @@
-//! An Avro schema as a list of types that refer to each other by their places.
+//! An Avro schema as a list of types that refer to each other by index.
 
 use std::collections::HashMap;
 
@@ -10,9 +10,9 @@ pub(super) type AvroTypeId = usize;
 pub(crate) struct AvroSchema {
     pub(super) types: Vec<AvroType>,
     pub(crate) root: AvroTypeId,
-    /// As Java's `Schema.toString` writes it.
+    /// The schema as Java's `Schema.toString` writes it.
     pub(super) text: String,
-    /// The same with further properties in alphabetical order.
+    /// The same text with additional properties in alphabetical order.
     pub(super) normalised: String,
 }
 
@@ -51,7 +51,7 @@ pub(super) const PRIMITIVES: [(&str, AvroPrimitive); 8] = [
     ("string", AvroPrimitive::String),
 ];
 
-/// The full name of a type, and the full names that it had before.
+/// The full name of a named type, and its aliases.
 #[derive(Clone, Debug)]
 pub(super) struct AvroName {
     pub(super) name: String,

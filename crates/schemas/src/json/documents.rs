@@ -36,11 +36,11 @@ pub(super) struct JsonSchemaScope {
 #[derive(Debug, Default)]
 pub(super) struct JsonSchemaDocuments<'v> {
     scopes: Vec<JsonSchemaScope>,
-    /// By the place of each object in memory.
+    /// The scope of each object, by its memory address.
     scope_of: HashMap<*const Value, usize>,
     /// Up to draft 7, an `$id` beside a `$ref` is ignored. For such objects this has the scope around them.
     outer_scope_of: HashMap<*const Value, usize>,
-    /// By address, and anchors by `address#anchor`.
+    /// The targets of references, by address or `address#anchor`.
     targets: HashMap<String, &'v Value>,
 }
 

@@ -1,4 +1,4 @@
-//! A JSON schema as a list of rules that refer to each other by their places.
+//! A JSON schema as a list of rules that refer to each other by index.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -81,7 +81,7 @@ pub(super) mod types {
 /// The keywords that look at one value by themselves.
 #[derive(Debug, Default)]
 pub(super) struct JsonSchemaKeywords {
-    /// `None`: all.
+    /// The allowed types; `None` allows all.
     pub(super) types: Option<u8>,
     /// `enum` or `const`, by their [`identity`](super::identity::identity).
     pub(super) values: Option<BTreeMap<String, Value>>,
@@ -91,7 +91,7 @@ pub(super) struct JsonSchemaKeywords {
     pub(super) length: CountBounds,
     pub(super) pattern: Option<Arc<SchemaPattern>>,
     pub(super) prefix_items: Vec<JsonRuleId>,
-    /// For those after the prefix.
+    /// The rule for items after the prefix.
     pub(super) items: Option<JsonRuleId>,
     pub(super) item_count: CountBounds,
     pub(super) has_unique_items: bool,

@@ -9,7 +9,7 @@ use super::model::{ParticleId, XmlSchema, XsdTerm};
 use crate::memory::MemoryAllowance;
 use crate::{Result, WorkBudget};
 
-/// The innermost is last.
+/// A position in a content model, as a stack with the innermost particle last.
 pub(super) type ContentPosition = Vec<RemainingContent>;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

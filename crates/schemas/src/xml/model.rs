@@ -1,4 +1,4 @@
-//! An XML schema as lists of types, elements and particles that refer to each other by their places.
+//! An XML schema as lists of types, elements and particles that refer to each other by index.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -89,7 +89,7 @@ pub(super) struct XsdParticle {
     pub(super) term: XsdTerm,
     /// Whether one occurrence may consist of no element.
     pub(super) may_be_empty: bool,
-    /// How many particles are within each other here.
+    /// The nesting depth of the particles within this one.
     pub(super) height: usize,
 }
 

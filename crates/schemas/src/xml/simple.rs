@@ -19,16 +19,16 @@ pub(super) struct XsdSimpleType {
     pub(super) white_space: WhiteSpace,
     /// A text has to match one pattern of each step of restriction.
     pub(super) patterns: Vec<Arc<[Arc<SchemaPattern>]>>,
-    /// As [`XsdSimpleType::identity`] writes them.
+    /// The enumerated values, as [`XsdSimpleType::identity`] writes them.
     pub(super) values: Option<Arc<BTreeSet<String>>>,
-    /// Each a limit, and whether it is exclusive.
+    /// The lower bound and whether it is exclusive. `maximum` has the same form.
     pub(super) minimum: Option<(Arc<str>, bool)>,
     pub(super) maximum: Option<(Arc<str>, bool)>,
     pub(super) min_length: usize,
     pub(super) max_length: usize,
     pub(super) total_digits: usize,
     pub(super) fraction_digits: usize,
-    /// How many lists and unions are within each other here.
+    /// The nesting depth of lists and unions in this type.
     pub(super) height: usize,
 }
 

@@ -16,8 +16,8 @@ use types::{ErrorCode, TopicPartition};
 use super::super::by_coordinator::ByKey;
 use super::super::{Admin, text};
 use super::GroupType;
+use crate::coordinator::CoordinatorKeyType;
 use crate::group::protocol::{self as consumer_protocol, ClassicSubscription};
-use crate::key_type::CoordinatorKeyType;
 use crate::{Error, Result};
 
 /// A group as its coordinator describes it.

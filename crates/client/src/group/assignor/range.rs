@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use types::TopicPartition;
 
-use super::candidate::{AssignorMember, PartitionCounts, PartitionsByMember, empty, in_order};
+use super::{AssignorMember, PartitionCounts, PartitionsByMember, empty, in_order};
 
 pub(super) fn assign(members: &[AssignorMember], topics: &PartitionCounts) -> PartitionsByMember {
     let mut assignment = empty(members);

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use types::TopicPartition;
 
-use super::candidate::{AssignorMember, PartitionCounts, PartitionsByMember, in_order};
+use super::{AssignorMember, PartitionCounts, PartitionsByMember, in_order};
 
 /// The cooperative assignment. A partition that another member still reads is not assigned in this rebalance. That
 /// member sees that it lost the partition, gives it up and joins again; the next rebalance assigns it.
