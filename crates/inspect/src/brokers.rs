@@ -1,4 +1,4 @@
-//! What brokers have and lead, and whether they drain.
+//! Summarizes the replicas, leaderships and drain state of brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -69,14 +69,14 @@ pub fn replicas(topics: &Cluster, id: i32) -> usize {
     partitions.filter(|it| it.replicas.contains(&id)).count()
 }
 
-/// What a cluster has.
+/// The numbers of topics and partitions in a cluster.
 #[derive(Debug)]
 pub struct ClusterCounts {
-    /// Users' topics.
+    /// Topics other than internal ones.
     pub topics: usize,
-    /// Topics of the cluster itself.
+    /// Internal topics.
     pub internal_topics: usize,
-    /// Partitions of both.
+    /// Partitions of all topics, including internal ones.
     pub partitions: usize,
     /// Partitions without a leader.
     pub leaderless: usize,
@@ -111,14 +111,14 @@ impl ClusterCounts {
     }
 }
 
-/// What only a broker itself knows. Each part is `None` if it does not tell.
+/// Facts that only the broker itself can report. A field is `None` if it was not reported.
 #[derive(Clone, Debug, Default)]
 pub struct BrokerSelfReport {
-    /// Whether it drains.
+    /// Whether the broker is draining.
     pub is_draining: Option<bool>,
-    /// The version of its program.
+    /// The broker's software version.
     pub version: Option<String>,
-    /// Where its console is.
+    /// The URL of the broker's console.
     pub console_url: Option<String>,
 }
 

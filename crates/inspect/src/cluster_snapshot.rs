@@ -22,7 +22,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// A broker with less free disk space than this refuses writes.
 const FULL_BELOW_BYTES: i64 = 16 << 20;
 
-/// The snapshot.
+/// The state of the brokers, quorum, partitions and log directories at one time.
 #[derive(Debug)]
 pub struct ClusterSnapshot {
     /// All brokers, fenced ones included.
@@ -31,7 +31,7 @@ pub struct ClusterSnapshot {
     pub topics: Arc<Cluster>,
     /// `min.insync.replicas` by topic, for topics whose configs may be described.
     pub min_isrs: BTreeMap<String, usize>,
-    /// Replicas that moves are adding, by partition: they need not be in sync yet.
+    /// Replicas that reassignments are adding, by partition. They need not be in sync yet.
     pub adding: BTreeMap<TopicPartition, Vec<i32>>,
     /// The quorum, or why it could not be described; `None` in clusters without KRaft.
     pub quorum: Option<Result<QuorumDescription, QueryFailure>>,

@@ -1,5 +1,6 @@
-//! Whether the controllers decide anything. Without a majority of them the brokers go on showing what was
-//! decided last: a broker that has died since is up there, and leads. Here it is found, and shown as it is.
+//! Detects whether the controller quorum is available. Without a majority, brokers keep serving the
+//! last committed metadata, in which a broker that has died since is still up and leads partitions.
+//! This module finds such brokers, so that they are shown as down.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,12 +28,12 @@ pub const REMEDY: &str = "start the controllers that are down";
 pub const PREVENTION: &str = "a quorum of three voters tolerates one failure, a quorum of two \
                               none: see `kcli quorum add-voter`";
 
-/// Why a request had no result.
+/// The reason why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QueryFailure {
     /// A human-readable description.
     pub why: String,
-    /// Whether there was no answer, rather than a refusal.
+    /// Whether no response arrived, as opposed to an error response.
     pub is_silent: bool,
 }
 
@@ -100,11 +101,11 @@ pub async fn quorum(
 /// Whether the controllers have a leader.
 #[derive(Debug)]
 pub enum ControllerAvailability {
-    /// They have one.
+    /// The quorum has a leader.
     Decide(QuorumDescription),
-    /// They have no majority.
+    /// The quorum has no majority.
     Silent(SilentBrokers),
-    /// The cluster has no quorum, or may not be asked about it.
+    /// The cluster has no quorum, or the user may not describe it.
     Unknown,
 }
 

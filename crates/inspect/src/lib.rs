@@ -1,6 +1,6 @@
-//! What `kcli` and the console tell of a cluster, worked out once for both.
+//! Queries and analyses of a cluster that `kcli` and the console share.
 //!
-//! It asks brokers through [`client`], and knows nothing of terminals or HTTP.
+//! This crate reaches brokers through [`client`] and does not depend on terminals or HTTP.
 
 pub mod audit;
 pub mod brokers;

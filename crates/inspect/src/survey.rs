@@ -1,4 +1,4 @@
-//! Asks many brokers for one page, which must not wait long for any of them.
+//! Queries many brokers for one console page without waiting long for any of them.
 //!
 //! Each step sends one request to each broker, all at once. A broker that does not answer is noted and left out of the
 //! later steps, so it costs [`ANSWER_WITHIN`] once, however many steps there are.
@@ -19,7 +19,7 @@ use crate::offsets::{OffsetLookupResults, by_leader, only_offsets};
 /// How long one broker may take for one step.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
-/// The metadata that a page is about, and the brokers that have not answered for it.
+/// The cluster metadata for one page, and the brokers that have not responded.
 ///
 /// Its lock is held for map operations only. All its methods are cancel-safe.
 #[derive(Debug)]

@@ -1,8 +1,8 @@
-//! The producers of partitions, and which of their open transactions hang.
+//! Lists the producers of partitions and finds hanging transactions.
 //!
-//! A transaction hangs if a partition has it open and no coordinator is going to end it. `read_committed` consumers then
-//! wait there for ever. The coordinators are asked between two looks at the partitions: a transaction that is open in
-//! both looks has not just ended.
+//! A transaction hangs if it is open in a partition and no coordinator will end it, which blocks
+//! `read_committed` consumers forever. The partitions are described before and after the
+//! coordinators are queried, so that a transaction that has just ended is not reported.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub struct PartitionProducer {
 pub struct OpenTransaction {
     /// Its first offset.
     pub start_offset: Offset,
-    /// The producer's transactional id, if a coordinator tells.
+    /// The producer's transactional id, if a coordinator reports it.
     pub transactional_id: Option<String>,
     /// Whether it is going to end.
     pub fate: TransactionOutlook,
@@ -47,8 +47,8 @@ pub enum TransactionOutlook {
     Coordinated,
     /// It stays open until an operator aborts it.
     Hanging,
-    /// No coordinator names it, but it is young, or one may have it: a coordinator is down, or the user may not describe
-    /// all ids.
+    /// No coordinator lists it, but it is recent or the lists may be incomplete: a coordinator is
+    /// down, or the user may not describe all transactional ids.
     Unclaimed,
 }
 
@@ -63,13 +63,13 @@ impl PartitionProducer {
 /// The producers of some partitions.
 #[derive(Debug, Default)]
 pub struct PartitionProducers {
-    /// By partition and producer id.
+    /// The producers, ordered by partition and producer id.
     pub all: Vec<PartitionProducer>,
-    /// Why partitions are missing.
+    /// The errors of partitions that could not be described.
     pub failed: Vec<Error>,
 }
 
-/// Where to look, and how to judge.
+/// The parameters of a search for open and hanging transactions.
 #[derive(Debug, Clone, Copy)]
 pub struct OpenTransactionSearch<'a> {
     /// The partitions.

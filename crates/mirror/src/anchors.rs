@@ -1,4 +1,4 @@
-//! What is known about where the records of one partition lie in the target.
+//! Maps the source offsets of one partition to offsets in the target.
 //!
 //! Markers, aborted records and compaction leave gaps in the source, which the copy does not have:
 //!
@@ -13,8 +13,8 @@ use types::Offset;
 /// Runs that are kept for a partition, 4 KiB. Between those that are left, offsets are found by reading.
 const RUNS_MAX: usize = 128;
 
-/// A place in both logs: the source's records before `upstream` are copied, and the copies of all others lie at
-/// `downstream` or later.
+/// A pair of corresponding offsets: the source's records before `upstream` are copied, and the
+/// copies of all others are at `downstream` or later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OffsetAnchor {
     pub(crate) upstream: Offset,
@@ -60,18 +60,19 @@ impl OffsetRun {
     }
 }
 
-/// The answer to a lookup.
+/// The result of looking up a source offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AnchorLookup {
     /// The offset in the target.
     Exact(Offset),
-    /// The nearest place before it.
+    /// The nearest anchor before the offset.
     After(OffsetAnchor),
-    /// It is before all that is known.
+    /// The offset precedes all known anchors.
     Nothing,
 }
 
-/// The runs of a partition, ascending in both logs. The newest are all there; the older, the fewer are kept.
+/// The runs of a partition, ascending in both logs. All recent runs are kept; older ones are
+/// thinned out with age.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OffsetAnchors {
     /// The records that stored offset syncs name, all before the runs. They may describe a topic that no longer exists,

@@ -1,8 +1,9 @@
 //! Finds the records of the source in the target, in their order.
 //!
-//! This is how a mirror learns what is copied, whichever program has copied it, and however that ended. A record counts
-//! as copied only if the target has one that says the same, after the copy of the record before it. Other records of the
-//! target are passed over: those of other producers, and those that MirrorMaker 2 wrote twice.
+//! This tells a mirror what has been copied, whichever program copied it and however that program
+//! stopped. A record counts as copied only if the target has an equal record after the copy of the
+//! preceding one. Other records in the target are skipped: those of other producers, and
+//! MirrorMaker 2's duplicates.
 
 use types::Offset;
 
@@ -13,7 +14,7 @@ use crate::records::{BatchSource, RecordCursor};
 /// The result of reading the target to its end.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LogComparison {
-    /// The place after the last record that both have.
+    /// The offsets after the last record that both logs have.
     pub(crate) reached: Option<OffsetAnchor>,
     /// That record's leader epoch in the source.
     pub(crate) leader_epoch: i32,

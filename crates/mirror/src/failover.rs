@@ -1,4 +1,4 @@
-//! Moves groups to the other cluster: gives them the offsets there at which they stopped here.
+//! Moves consumer groups to the other cluster by committing their translated offsets there.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -12,7 +12,7 @@ use crate::pair::is_same_topic;
 use crate::settings::{FlowConfig, NameFilter};
 use crate::{AliasedCluster, ClusterPair, Error, Result, journal, topics, translate};
 
-/// Which groups move where.
+/// The parameters of a failover.
 #[derive(Clone, Debug)]
 pub struct FailoverRequest<'a> {
     /// The flow from the cluster that the groups leave to the one that they go to. It need not be enabled.
@@ -25,7 +25,7 @@ pub struct FailoverRequest<'a> {
     pub is_dry_run: bool,
 }
 
-/// What was done.
+/// The result of a failover.
 #[derive(Clone, Debug)]
 pub struct FailoverOutcome {
     /// Why the cluster that the groups leave, or one of its coordinators, could not be asked. The last checkpoints of the
@@ -40,11 +40,11 @@ pub struct FailoverOutcome {
 pub struct MovedOffset {
     /// The partition in the cluster that the group goes to.
     pub partition: TopicPartition,
-    /// Its offset in the cluster that it leaves.
+    /// The group's offset in the cluster that it leaves.
     pub from: Offset,
-    /// Its offset now.
+    /// The group's offset after the failover.
     pub to: Offset,
-    /// Whether it had a later offset there already, which stays.
+    /// Whether the group already had a later offset there, which was kept.
     pub is_kept: bool,
     /// When the checkpoint was written, if one was used.
     pub checkpoint_ms: Option<TimestampMs>,

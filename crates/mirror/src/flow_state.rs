@@ -21,16 +21,16 @@ const COPYING: &str = "copying";
 /// The subject under which the journal reports the outcome of writing offset syncs.
 const WRITING_SYNCS: &str = "writing offset syncs";
 
-/// A line for the person who runs a mirror.
+/// A message for the operator of a mirror.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FlowNotice {
-    /// Something was done.
+    /// Reports an action that was taken.
     News(String),
-    /// Something is not copied, for now or for good.
+    /// Reports that something is not being copied, temporarily or permanently.
     Warning(String),
 }
 
-/// Takes the notes of a flow. It must not block.
+/// Receives the notices of a flow. It must not block.
 pub type FlowNoticeListener = Arc<dyn Fn(FlowNotice) + Send + Sync>;
 
 /// The state of one flow. The locks are held for map operations only.
@@ -50,7 +50,7 @@ struct TaskFailure {
     warning: (Instant, String),
 }
 
-/// A partition of the source.
+/// The copy progress of one source partition.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PartitionCopyState {
     /// `None` before the first start.
@@ -58,7 +58,7 @@ pub(crate) struct PartitionCopyState {
     pub(crate) anchors: OffsetAnchors,
     /// Whether this process has compared the logs, so that the position is about the topics that exist.
     pub(crate) is_resumed: bool,
-    /// Whether the journal lacks the position.
+    /// Whether the position has yet to be written to the journal.
     is_changed: bool,
     /// The first record that was copied since the journal was written, and the last one.
     unsynced: Option<(OffsetAnchor, OffsetAnchor)>,

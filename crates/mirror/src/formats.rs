@@ -20,7 +20,7 @@ const VERSION: i16 = 0;
 /// No log gets this far, and sums of smaller offsets do not overflow.
 const OFFSET_MAX: Offset = 1 << 62;
 
-/// A key and a value.
+/// The key and value of a record in one of MirrorMaker 2's internal topics.
 pub(crate) type MirrorStateRecord = (Bytes, Bytes);
 
 /// Says that a mirror from `source` to `target` runs.
@@ -57,14 +57,14 @@ impl OffsetSync {
     }
 }
 
-/// A group's offset in the source, and where it goes on in the target.
+/// A group's offset in the source and its translation for the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct GroupCheckpoint {
     pub(crate) group: String,
     /// The partition of the target.
     pub(crate) partition: TopicPartition,
     pub(crate) offsets: OffsetAnchor,
-    /// What the group has committed with its offset.
+    /// The metadata that the group committed with its offset.
     pub(crate) metadata: String,
 }
 
@@ -102,7 +102,7 @@ pub(crate) struct CopyPosition {
     /// The source's leader epoch there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) leader_epoch: Option<i32>,
-    /// The ids of the two topics, which tell one that was created again.
+    /// The topic ids of source and target, which reveal a recreated topic.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) source_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -207,9 +207,9 @@ pub(crate) async fn committed(
 /// What [`commit`] does with an offset that the group has already.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ExistingOffsetPolicy {
-    /// A later one stays if it is within the log: the group has read that far in this cluster.
+    /// A later offset is kept if it is within the log: the group has read that far in this cluster.
     KeptIfLater,
-    /// It is replaced.
+    /// The existing offset is always replaced.
     Replaced,
 }
 
@@ -277,7 +277,7 @@ pub(crate) struct OffsetTranslator {
 
 type Ids = (Option<String>, Option<String>);
 
-/// What the board says about an offset.
+/// What the flow state says about an offset.
 enum Known {
     Downstream(Offset),
     /// The logs have to be read.

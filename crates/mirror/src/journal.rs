@@ -26,7 +26,7 @@ const SEGMENT_BYTES: &str = "16777216";
 /// What is not written in this time is out of date anyway.
 const WRITE_WITHIN: Duration = Duration::from_secs(15);
 
-/// How much of its past a topic keeps.
+/// How much history a state topic retains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HistoryRetention {
     /// Only the newest record of a key matters.
@@ -144,7 +144,7 @@ pub(crate) async fn checkpoints(
     Ok(newest.into_values().collect())
 }
 
-/// Writes to one of the topics.
+/// Writes to one of the state topics.
 #[derive(Debug)]
 pub(crate) struct StateTopicWriter {
     side: AliasedCluster,
@@ -188,7 +188,8 @@ impl StateTopicWriter {
     }
 }
 
-/// Writes how far the partitions are. Nothing depends on its being up to date: what it lacks is found by comparing.
+/// Persists the progress of partitions. It may lag safely, because comparing the logs recovers what
+/// it lacks.
 #[derive(Debug)]
 pub(crate) struct FlowJournal {
     source_alias: Arc<str>,
@@ -197,7 +198,7 @@ pub(crate) struct FlowJournal {
 }
 
 impl FlowJournal {
-    /// Reads the state onto the board. The topic of positions must exist.
+    /// Loads the journal into the flow state. The topic of positions must exist.
     pub(crate) async fn open(pair: &ClusterPair, flow_state: &FlowState) -> Result<Self> {
         let own = &pair.rules.own_topics;
         let (side, name) = pair.offset_syncs();

@@ -1,14 +1,15 @@
-//! Copies topics, their settings, rules of access and the offsets of groups from one cluster to another. It is a Kafka
-//! client of both, so either may be Apache Kafka, and it keeps its state in the topics of MirrorMaker 2.
+//! Copies topics, their configs, ACLs and group offsets from one cluster to another. It is a Kafka
+//! client of both, so either may be Apache Kafka, and it keeps its state in the topics of
+//! MirrorMaker 2.
 //!
 //! ```text
-//! settings ─▶ flow ─┬─ topics    what is copied; makes it in the target
-//!                   ├─ copy      batches, as they are, each record once
-//!                   ├─ journal   how far, in mm2-offsets and mm2-offset-syncs
-//!                   ├─ schema_sync  the schemas that the target's registry lacks
-//!                   └─ groups    offsets, translated: checkpoints
-//! status, verify, failover       read the same topics, beside a flow or without one
-//! migrate                        one flow that keeps all names, and its end
+//! settings ─▶ flow ─┬─ topics       selects topics and creates them in the target
+//!                   ├─ copy         copies batches, each record once
+//!                   ├─ journal      stores progress in mm2-offsets and mm2-offset-syncs
+//!                   ├─ schema_sync  copies the schemas that the target's registry lacks
+//!                   └─ groups       translates group offsets and writes checkpoints
+//! status, verify, failover          read the same topics, whether or not a flow runs
+//! migrate                           runs one flow that keeps all names, then cuts over
 //! ```
 //!
 //! Upstream offsets are those of the source, downstream offsets those of the target.

@@ -19,8 +19,8 @@ const FIRST_BYTES: i32 = 32 * 1024;
 const FETCH_BYTES_MAX: i32 = 2 * 1024 * 1024;
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The batches for applications that a partition has between two offsets. Those that retention deletes meanwhile are
-/// left out.
+/// Reads the data batches of a partition between two offsets, skipping those that retention deletes
+/// meanwhile.
 #[derive(Debug)]
 pub(crate) struct LogRangeReader {
     side: AliasedCluster,
@@ -49,7 +49,7 @@ impl LogRangeReader {
         }
     }
 
-    /// A stretch without aborted records.
+    /// Reads a range without aborted records.
     pub(crate) fn committed(
         side: &AliasedCluster,
         partition: &TopicPartition,
@@ -58,7 +58,7 @@ impl LogRangeReader {
         Self::new(side, partition, offsets, IsolationLevel::ReadCommitted)
     }
 
-    /// A stretch of a partition of the source, as the flow reads it.
+    /// Reads a range of a partition of the source, as the flow reads it.
     pub(crate) fn of_source(
         pair: &ClusterPair,
         partition: &TopicPartition,
@@ -67,7 +67,7 @@ impl LogRangeReader {
         Self::new(&pair.source, partition, offsets, pair.rules.isolation_level)
     }
 
-    /// A stretch of that partition's copy.
+    /// Reads a range of that partition's copy.
     pub(crate) fn of_copy(
         pair: &ClusterPair,
         partition: &TopicPartition,

@@ -1,4 +1,4 @@
-//! The records of a stretch of a log, one by one.
+//! Iterates over the records in a range of a log.
 
 use std::ops::Range;
 
@@ -10,19 +10,19 @@ use crate::{Error, Result};
 /// The largest size to which a batch may decompress, as for consumers.
 const DECOMPRESSED_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// Batches with records for applications, in the order of a log: from a broker, or from memory.
+/// A source of data batches in log order: a broker, or memory.
 pub(crate) trait BatchSource: Send {
     /// The next batch; `None` at the end.
     fn next_batch(&mut self) -> impl Future<Output = Result<Option<Batch>>> + Send;
 }
 
-/// A record with its place and its time.
+/// A record with its offset, leader epoch and timestamp.
 #[derive(Clone, Debug)]
 pub(crate) struct PositionedRecord {
     pub(crate) offset: Offset,
     pub(crate) leader_epoch: i32,
     pub(crate) timestamp_ms: TimestampMs,
-    /// Whether the time is that of the broker.
+    /// Whether the timestamp is the broker's log append time.
     pub(crate) is_stamped: bool,
     pub(crate) record: Record,
 }
@@ -78,7 +78,7 @@ impl Iterator for PositionedRecords {
     }
 }
 
-/// The records of batches, as far as they lie within some offsets.
+/// Iterates over the records of a batch source that are within a range of offsets.
 #[derive(Debug)]
 pub(crate) struct RecordCursor<B> {
     batches: B,

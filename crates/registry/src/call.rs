@@ -1,4 +1,4 @@
-//! Requests and answers of the HTTP API, as they travel between nodes.
+//! Requests and responses of the HTTP API, in the form in which nodes forward them.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -15,13 +15,13 @@ pub const BODY_BYTES_MAX: usize = 2 << 20;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RegistryRequest {
-    /// As in `GET`.
+    /// The HTTP method, such as `GET`.
     pub method: String,
-    /// The parts between the slashes, decoded.
+    /// The decoded path segments.
     pub path: Vec<String>,
-    /// Names and values, decoded.
+    /// The decoded query parameters.
     pub query: Vec<(String, String)>,
-    /// JSON, or empty.
+    /// The body: JSON, or empty.
     pub body: String,
 }
 
@@ -82,9 +82,9 @@ impl RegistryRequest {
 /// An HTTP response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RegistryResponse {
-    /// As in 200.
+    /// The HTTP status code.
     pub status: u16,
-    /// Null for none.
+    /// The body; null if there is none.
     pub body: Value,
     /// Whether the body is a string that is sent as it is.
     #[serde(default)]
@@ -131,10 +131,11 @@ impl RegistryResponse {
 pub struct SchemaBundle {
     pub(crate) schema_type: String,
     pub(crate) schema: Arc<str>,
-    /// The name and the text of all that it refers to, each after those that it refers to itself.
+    /// The name and text of every referenced schema, each after its own dependencies.
     pub(crate) dependencies: Vec<(String, Arc<str>)>,
-    /// Those that have it and have not deleted it, and their aliases, without their context. A subject that is associated with a topic is also
-    /// there as `TOPIC-key` or `TOPIC-value`.
+    /// The subjects that have an undeleted version with this schema, and their aliases, without the
+    /// context. A subject that is associated with a topic is also listed as `TOPIC-key` or
+    /// `TOPIC-value`.
     pub subjects: BTreeSet<String>,
     /// Whether rules encrypt or compress the whole payload.
     pub is_encoded: bool,

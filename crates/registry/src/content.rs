@@ -1,6 +1,7 @@
-//! What an id stands for: a schema's text, its references, and the metadata and rules of a data contract.
+//! The content that a schema id identifies: the text, the references, and the metadata and rules of
+//! a data contract.
 //!
-//! The registry keeps rules, and clients carry them out.
+//! The registry stores rules, and clients execute them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::quoted_values;
 /// The property of metadata that names the version.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 
-/// Its fields are those of requests, answers and records.
+/// The content of a schema, with the field names used in requests, responses and records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct SchemaContent {
@@ -183,12 +184,12 @@ impl SchemaContent {
     }
 }
 
-/// Settings that have layers: a default, what a request says, and an override.
+/// A setting that is merged from layers: a default, the request's value, and an override.
 pub(crate) trait LayeredSetting: Clone {
-    /// With what the upper layer says instead of its own.
+    /// Merges two layers. Values of `upper` take precedence.
     fn under(self, upper: &Self) -> Self;
 
-    /// The lowest layer is first.
+    /// Merges the layers, which are given lowest first.
     fn merged(layers: [Option<&Self>; 3]) -> Option<Self> {
         let mut layers = layers.into_iter().flatten();
         let lowest = layers.next()?.clone();

@@ -2,7 +2,7 @@
 //! records that such registries write into `_schemas`.
 //!
 //! ```text
-//! Call + who asks ─► decide ─► Reply, and records ─► committed ─► State::replay
+//! RegistryRequest ─► decide ─► RegistryDecision ─► records committed ─► RegistryState::replay
 //! ```
 //!
 //! The leader of the topic's only partition hosts it. It decides a change only when all records of the log are committed

@@ -1,4 +1,4 @@
-//! Numbers and booleans that may be in quotes, as Confluent's registry takes them.
+//! Deserializes numbers and booleans that may be quoted, which Confluent's registry accepts.
 
 use std::any::type_name;
 use std::str::FromStr;

@@ -12,9 +12,9 @@ pub(crate) const TENANT: &str = "default";
 /// A record to append.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistryRecord {
-    /// JSON.
+    /// The key, as JSON.
     pub key: String,
-    /// JSON; `None` deletes the key.
+    /// The value, as JSON; `None` for a tombstone.
     pub value: Option<String>,
 }
 
@@ -25,18 +25,18 @@ pub(crate) enum RegistryRecordKey {
         subject: String,
         version: i32,
     },
-    /// Without a subject it is that of the default context.
+    /// Without a subject, this is the config of the default context.
     Config {
         subject: Option<String>,
     },
     Mode {
         subject: Option<String>,
     },
-    /// Its value has the version up to which all are deleted softly.
+    /// The value holds the version up to which all versions are soft-deleted.
     DeleteSubject {
         subject: String,
     },
-    /// Versions that were deleted softly are gone. Only other registries write it.
+    /// Removes the soft-deleted versions. Only other registries write this record.
     ClearSubject {
         subject: Option<String>,
     },
@@ -45,8 +45,9 @@ pub(crate) enum RegistryRecordKey {
         context: String,
     },
     Assoc(AssociationKey),
-    /// Other registries skip these. With a context its value has the highest id that the context has given, which
-    /// compaction would lose with the last schema that had it.
+    /// Other registries skip this record. With a context, its value holds the highest id that the
+    /// context has assigned, which compaction would otherwise lose with the last schema that had
+    /// it.
     Noop {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         context: Option<String>,

@@ -1,4 +1,4 @@
-//! What can be set for a subject, a context or the whole registry.
+//! The settings of a subject, a context or the whole registry.
 
 use serde::{Deserialize, Serialize};
 
@@ -40,14 +40,14 @@ impl CompatibilityLevel {
     }
 }
 
-/// Which changes are taken.
+/// The changes that the registry accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub(crate) enum RegistryMode {
     #[default]
     ReadWrite,
     ReadOnly,
-    /// Set for a context or the whole registry, it goes before the modes of subjects.
+    /// Read-only. If set for a context or the whole registry, it overrides the modes of subjects.
     #[serde(rename = "READONLY_OVERRIDE")]
     ReadOnlyOverride,
     /// Schemas come with their ids and versions, and are not compared.

@@ -1,4 +1,4 @@
-//! What the records of the topic say, and the indexes into it.
+//! The state that is replayed from the records of `_schemas`, and its indexes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
@@ -31,7 +31,7 @@ pub struct RegistryState {
     pub(crate) configs: BTreeMap<String, Config>,
     pub(crate) modes: BTreeMap<String, RegistryMode>,
     pub(crate) associations: BTreeMap<AssociationKey, SubjectAssociation>,
-    /// About the memory that all of it takes.
+    /// The approximate memory usage of the state.
     pub(crate) size_bytes: usize,
     pub(crate) usage: PrincipalUsage,
 }
@@ -41,14 +41,14 @@ pub(crate) struct SchemaVersion {
     pub(crate) subject: Arc<str>,
     pub(crate) number: i32,
     pub(crate) id: i32,
-    /// Softly: its id still leads to the schema.
+    /// Whether the version is soft-deleted. Its id still resolves to the schema.
     pub(crate) is_deleted: bool,
     /// Whether its numbers are known to be as they were registered. Raudal 0.2.0 and other registries rewrite them.
     pub(crate) has_exact_numbers: bool,
     pub(crate) stored: Arc<StoredSchema>,
 }
 
-/// What the versions of one id share.
+/// The schema that all versions with the same id share.
 #[derive(Debug)]
 pub(crate) struct StoredSchema {
     pub(crate) content: SchemaContent,

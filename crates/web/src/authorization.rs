@@ -1,5 +1,5 @@
-//! What the node decides itself about a user: what brokers cannot, because they see the node's address and not the
-//! user's, and who sees which metrics.
+//! The authorization checks that the node makes itself: access to metrics, and the checks that
+//! brokers cannot make because they see the node's address instead of the user's.
 
 use std::net::IpAddr;
 
@@ -11,7 +11,7 @@ use types::ErrorCode;
 
 use crate::{ApiError, AppState, Result};
 
-/// A user at an address, with the cluster's rules as they are now.
+/// A principal and its host, with the cluster's current ACLs.
 #[derive(Debug)]
 pub(crate) struct UserAuthorization {
     /// `None` without an authorizer.

@@ -1,5 +1,5 @@
-//! What holds for every request and answer: no other site acts through a user's browser, and no answer is taken for
-//! something else.
+//! Browser protections for every request and response: against cross-site request forgery and
+//! content sniffing.
 
 use std::net::IpAddr;
 use std::time::Duration;

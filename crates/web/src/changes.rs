@@ -9,15 +9,15 @@ use tokio::sync::Semaphore;
 
 use crate::{ApiError, RequestUser, Result};
 
-/// Longer than a page waits for a look: a change waits for disks and replicas, and its result is unknown if it is
-/// given up.
+/// Longer than a page waits for a snapshot: a change waits for disks and replicas, and its result
+/// is unknown if it is given up.
 pub(crate) const CHANGE_WITHIN: Duration = Duration::from_secs(10);
 
 /// Changes at once; others wait. Their connections count against the limits of the node's own address.
 static CHANGE_PERMITS: Semaphore = Semaphore::const_new(8);
 
-/// Makes a change as the viewer, over connections of its own: a broker answers the requests of one connection in
-/// order, so pages would wait behind a change that waits for a replica.
+/// Makes a change as the user, over connections of its own: a broker answers the requests of one
+/// connection in order, so pages would wait behind a change that waits for a replica.
 ///
 /// # Errors
 /// The change is refused, or has no result in time.

@@ -1,16 +1,17 @@
-//! What a node shows over HTTP: the console and its API, health and metrics; and on ports of their own the schema registry
-//! and the REST proxy.
+//! A node's HTTP services: the console with its API, health probes and metrics, and, on separate
+//! ports, the schema registry and the REST proxy.
 //!
 //! ```text
-//! browser ─► server ─► guard ─► api ─► Viewer ─► client::Admin, as the user who asks ─► brokers
-//!                           ├─► probes, scrape ─► Node
-//!                           └─► assets
+//! browser ─► server ─► browser_security ─┬─► api ─► RequestUser ─► client::Admin ─► brokers
+//!                                        ├─► probes, scrape ─► NodeProcess
+//!                                        └─► assets
 //! ```
 //!
-//! It acts through the ordinary Kafka protocol as the user who has logged in, so that there is one set of rules:
-//! no user sees or changes more here than with `kcli`. What only the node's own process knows comes in through [`NodeProcess`].
+//! Requests use the ordinary Kafka protocol as the logged-in user, so the same ACLs apply: no user
+//! sees or changes more here than with `kcli`. State that only the node's process knows comes from
+//! [`NodeProcess`].
 //!
-//! Each of the three runs on one thread of its own, so that no page delays a record.
+//! Each of the three servers has its own thread, so that HTTP requests never delay records.
 
 pub mod api;
 mod app;

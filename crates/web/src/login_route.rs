@@ -1,7 +1,8 @@
-//! How users of the console come into the cluster: at which listener, and by what login.
+//! Chooses the broker listener and the SASL mechanisms with which console users log in.
 //!
-//! A page may be asked for from farther away than a listener that lets everyone in: that one may be bound to loopback, or
-//! behind a firewall. So the strictest listener for clients decides, and there is no way around its login.
+//! The console may be reachable from more hosts than a listener without authentication, which may
+//! be bound to loopback or be behind a firewall. The strictest client listener is therefore used,
+//! so that the console cannot bypass its authentication.
 
 use std::time::Duration;
 
@@ -16,14 +17,15 @@ use crate::credentials::{HttpCredentials, LoginMethod};
 use crate::peer::HttpPeer;
 use crate::{ApiError, BrokerListener, NodeProcess};
 
-/// The way for all users of this node's console.
+/// How users of this node's console connect to the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum LoginRoute {
     /// No login is needed: users are `User:ANONYMOUS`, as with kcli.
     Open(BrokerListener),
-    /// With the first of these mechanisms that accepts the credentials. They are all for one [`LoginMethod`].
+    /// Users log in with the first of these mechanisms that accepts their credentials. All of them
+    /// belong to one [`LoginMethod`].
     LogIn(BrokerListener, Vec<SaslMechanism>),
-    /// No user can, for this reason.
+    /// No user can log in, for the given reason.
     Closed(&'static str),
 }
 

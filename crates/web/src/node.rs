@@ -1,4 +1,4 @@
-//! What the process of the node tells its HTTP listener.
+//! The interface through which the HTTP services query the node's process.
 
 use std::fmt::Debug;
 use std::net::IpAddr;
@@ -12,30 +12,31 @@ use registry::RegistryRequest;
 use security::Principal;
 use security::acl::AclSet;
 
-/// The node's own process, as far as it cannot be asked by Kafka's protocol.
+/// The state of the node's process that is not available through the Kafka protocol.
 pub trait NodeProcess: Debug + Send + Sync + 'static {
     /// Resolves once the threads that serve clients have run a task.
     fn sign_of_life(&self) -> BoxFuture<'static, ()>;
 
-    /// Whether the node serves.
+    /// Whether the node is ready to serve requests.
     fn readiness(&self) -> NodeReadiness;
 
     /// Where this node accepts clients. Empty if it is no broker.
     fn broker_listeners(&self) -> Vec<BrokerListener>;
 
-    /// The node's file, with the security configs that were changed at run time.
+    /// The node's configuration file, with the security configs that were changed at run time.
     fn properties(&self) -> config::Properties;
 
-    /// The cluster's rules; `None` until the broker serves.
+    /// The cluster's ACLs; `None` until the broker is ready.
     fn acls(&self) -> Option<AclSet>;
 
-    /// A number that changes whenever the cluster's metadata do.
+    /// A number that changes whenever the cluster metadata changes.
     fn metadata_offset(&self) -> Option<i64>;
 
-    /// The cluster's id; `None` until the broker serves.
+    /// The cluster id; `None` until the broker is ready.
     fn cluster_id(&self) -> Option<String>;
 
-    /// What the schema registry replies to a user, in JSON; `None` until the broker serves.
+    /// Sends a user's request to the schema registry and returns the response as JSON; `None` until
+    /// the broker is ready.
     fn ask_registry(
         &self,
         user: Principal,
@@ -43,7 +44,7 @@ pub trait NodeProcess: Debug + Send + Sync + 'static {
         call: RegistryRequest,
     ) -> BoxFuture<'static, Option<Bytes>>;
 
-    /// What this process measures.
+    /// The metrics of this process.
     fn metrics(&self) -> Arc<MetricsRegistry>;
 }
 
@@ -52,22 +53,22 @@ pub trait NodeProcess: Debug + Send + Sync + 'static {
 pub struct BrokerListener {
     /// The listener's name in upper case.
     pub name: String,
-    /// How clients speak there.
+    /// The listener's security protocol.
     pub protocol: ListenerProtocol,
     /// Where clients connect, with the port that was bound.
     pub address: HostAndPort,
 }
 
-/// Whether the node serves.
+/// Whether the node is ready to serve requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NodeReadiness {
-    /// It does.
+    /// The node serves requests.
     Ready,
-    /// Not now.
+    /// The node does not serve requests at present.
     Not {
-        /// For programs, as in `starting`.
+        /// A machine-readable stage, such as `starting`.
         stage: &'static str,
-        /// For people, as in "recovering logs: 3 of 10".
+        /// A human-readable reason, such as "recovering logs: 3 of 10".
         reason: String,
     },
 }

@@ -1,4 +1,4 @@
-//! The other end of a connection.
+//! The client side of an HTTP connection.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 use crate::{ApiError, Result};
 
-/// From where a request comes. The server adds it to each.
+/// The client that sent a request. The server attaches it to every request.
 #[derive(Clone, Debug)]
 pub(crate) struct HttpPeer {
     pub(crate) address: IpAddr,

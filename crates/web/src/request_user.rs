@@ -1,4 +1,4 @@
-//! Who asks.
+//! Extracts the authenticated user of a request.
 
 use std::sync::Arc;
 
@@ -18,8 +18,8 @@ use crate::peer::HttpPeer;
 use crate::user_session::{SnapshotFreshness, UserSession};
 use crate::{ApiError, AppState, Result};
 
-/// The user who asks, with a connection that acts for this user. As an argument of a route it makes sure that there is
-/// one: others are told to log in.
+/// The user of a request, with a session that acts for this user. As a handler's argument it
+/// rejects requests that are not authenticated.
 #[derive(Clone, Debug)]
 pub struct RequestUser {
     app: AppState,
@@ -115,7 +115,7 @@ impl FromRequestParts<AppState> for RequestUser {
     }
 }
 
-/// The visit of the user that a request names; `None` where no login is needed.
+/// The session of the user that a request names; `None` where no login is needed.
 pub(crate) async fn logged_in(
     app: &AppState,
     peer: &HttpPeer,

@@ -47,16 +47,16 @@ const DISCARD_WITHIN: Duration = Duration::from_secs(10);
 /// After `accept` has failed, as it does while no file can be opened.
 const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
 
-/// A socket that listens.
+/// A bound socket and its TLS configuration.
 #[derive(Debug)]
 pub struct HttpListener {
-    /// In non-blocking mode.
+    /// The socket, which must be in non-blocking mode.
     pub socket: std::net::TcpListener,
-    /// For HTTPS.
+    /// The TLS acceptor; `None` for plain HTTP.
     pub tls: Option<Arc<ReloadingTlsAcceptor>>,
 }
 
-/// What a server answers.
+/// The service that an HTTP server provides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HttpSite {
     /// The console and its API, health and metrics.
@@ -67,7 +67,7 @@ pub enum HttpSite {
     RestProxy,
 }
 
-/// The thread that answers. Dropping this closes all connections.
+/// A handle to the server's thread. Dropping it closes all connections.
 #[derive(Debug)]
 pub struct HttpServer {
     _stop: oneshot::Sender<()>,

@@ -24,10 +24,10 @@ const START_WITHIN: Duration = Duration::from_secs(15);
 /// The result type of the services' routes.
 pub(crate) type Result<T, E = RestError> = std::result::Result<T, E>;
 
-/// `{"error_code": 40401, "message": "…"}`.
+/// An error response: `{"error_code": 40401, "message": "…"}`.
 #[derive(Clone, Debug)]
 pub(crate) struct RestError {
-    /// Its first three digits are the status.
+    /// The error code, whose first three digits are the HTTP status.
     pub(crate) code: u16,
     pub(crate) message: String,
 }

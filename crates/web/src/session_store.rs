@@ -1,4 +1,4 @@
-//! Lets users in: checks their credentials by logging in at a broker, and keeps the connections that act for them.
+//! Authenticates users by logging in at a broker with their credentials, and keeps their sessions.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -29,13 +29,13 @@ const AGE_MAX: Duration = Duration::from_hours(12);
 /// A user who was deleted, or got another password, is out after this time.
 const CHECK_EVERY: Duration = Duration::from_mins(1);
 
-/// Who is in.
+/// The sessions of logged-in users, and recent login failures.
 #[derive(Debug)]
 pub(crate) struct SessionStore {
-    /// Never held across an await, like the other lock.
+    /// Neither this lock nor that of `failures` is held across an await.
     inside: Arc<Mutex<Inside>>,
     failures: Mutex<FailedLogins>,
-    /// One login at a time, so that many guesses at once gain nothing.
+    /// Serializes logins, so that guessing passwords in parallel gains nothing.
     turn: Arc<Semaphore>,
 }
 
@@ -52,7 +52,7 @@ impl Default for SessionStore {
 #[derive(Debug, Default)]
 struct Inside {
     sessions: HashMap<Key, Entry>,
-    /// Whether the task runs that ends unused visits. An idle node has none.
+    /// Whether the task runs that ends unused sessions. An idle node has none.
     is_swept: bool,
 }
 
@@ -89,7 +89,7 @@ impl Entry {
 }
 
 impl SessionStore {
-    /// The visit of all users of a cluster without logins.
+    /// The session of all users of a cluster without logins.
     pub(crate) async fn anonymous(
         &self,
         app: &AppState,
@@ -109,7 +109,7 @@ impl SessionStore {
         ))
     }
 
-    /// The visit of a program that presents its credentials with each request.
+    /// The session of a program that presents its credentials with each request.
     pub(crate) async fn by_credentials(
         &self,
         app: &AppState,
@@ -155,7 +155,7 @@ impl SessionStore {
         Ok((token, session))
     }
 
-    /// The visit of a browser's session, unless that has ended.
+    /// A browser's session, unless it has ended.
     pub(crate) async fn by_token(&self, token: &str) -> Option<Arc<UserSession>> {
         self.find(Key::token(token)).await
     }
@@ -284,7 +284,7 @@ impl SessionStore {
             )
         };
         if is_due && session.user.is_some() {
-            // Only a refusal ends the visit: while no broker answers, metrics are needed most.
+            // Only a refusal ends the session: while no broker answers, metrics are needed most.
             let again = Box::pin(session.admin.client().connect_again()).await;
             let mut inside = self.inside.lock();
             if let Err(Error::LoginRefused { .. }) = again {
@@ -299,7 +299,8 @@ impl SessionStore {
         let (session, now) = (Arc::new(session), Instant::now());
         let mut inside = self.inside.lock();
         if inside.sessions.len() >= VISITS_MAX {
-            // The user's own visits go first, so that one who logs in again and again ends no session of others.
+            // The user's own sessions go first, so that one who logs in again and again ends no
+            // session of others.
             let order = |entry: &Entry| (entry.session.user != session.user, entry.used);
             let oldest = inside.sessions.iter().min_by_key(|(_, entry)| order(entry));
             if let Some(oldest) = oldest.map(|(key, _)| *key) {
@@ -321,7 +322,7 @@ impl SessionStore {
     }
 }
 
-/// Closes the connections of visits that are over, until none is left.
+/// Closes the connections of sessions that are over, until none is left.
 async fn sweep(inside: Arc<Mutex<Inside>>) {
     loop {
         sleep(CHECK_EVERY).await;

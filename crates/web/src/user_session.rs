@@ -1,4 +1,4 @@
-//! One user's connections to the brokers, and the last look at the cluster that was taken over them.
+//! One user's connections to the brokers, and the last cluster snapshot taken through them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,8 @@ use tokio::time::Instant;
 
 use crate::credentials::LoginMethod;
 
-/// A look serves that long, unless the metadata change: only sizes of disks and the quorum's progress get older.
+/// A snapshot is reused this long, unless the metadata changes: only sizes of disks and the
+/// quorum's progress get older.
 const SNAPSHOT_TTL: Duration = Duration::from_secs(5);
 /// And so much longer for each partition, so that an open page costs a large cluster no greater share of a processor.
 const LONGER_BY_PARTITION: Duration = Duration::from_millis(2);
@@ -22,15 +23,15 @@ const RECORD_BYTES_MAX: usize = 8 << 20;
 /// Two waits of this length are within the minute in which a request is answered.
 const WRITE_WITHIN: Duration = Duration::from_secs(25);
 
-/// What the requests of one user share.
+/// The state that the requests of one user share.
 #[derive(Debug)]
 pub(crate) struct UserSession {
-    /// `None` where there are no logins.
+    /// The user's name; `None` if no login is required.
     pub(crate) user: Option<String>,
     pub(crate) method: Option<LoginMethod>,
     pub(crate) admin: Admin,
     last: Mutex<Option<Taken>>,
-    /// A page asks for several views at once, and one look serves them all.
+    /// Lets one snapshot serve all the views that a page requests concurrently.
     snapshot_lock: Semaphore,
     producer: OnceCell<Producer>,
 }
@@ -43,12 +44,13 @@ struct Taken {
     metadata_offset: Option<i64>,
 }
 
-/// How old a look may be.
+/// Whether a cached cluster snapshot may be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SnapshotFreshness {
-    /// For pages, which ask again and again.
+    /// A recent snapshot is enough. For pages, which poll.
     Recent,
-    /// For probes: it ends after the request has come, and brokers get as long to answer as kcli gives them.
+    /// The snapshot must complete after the request arrived, and brokers get the same timeout as
+    /// with kcli. For probes.
     New,
 }
 

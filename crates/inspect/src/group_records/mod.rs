@@ -1,7 +1,7 @@
-//! The records of `__consumer_offsets`, and those of `__transaction_state`, in words.
+//! Decodes the records of `__consumer_offsets` and `__transaction_state` into JSON.
 //!
-//! A key begins with the number of its type, a value with that of its version. The bytes come from a
-//! disk or a broker and may be anything: what cannot be read is told, never guessed.
+//! A key begins with its record type, a value with its version. The bytes come from a disk or a
+//! broker and may be corrupt: whatever cannot be decoded is reported, never guessed.
 
 mod classic;
 mod consumer;

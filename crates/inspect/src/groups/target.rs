@@ -1,4 +1,4 @@
-//! The new position of a group.
+//! The target of an offset reset.
 
 use std::path::PathBuf;
 
@@ -6,7 +6,7 @@ use types::TimestampMs;
 
 use crate::{numbers, time_spec};
 
-/// The new position of a group.
+/// The position to which a group's offsets are reset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ResetTarget {
     /// The log start offset.
@@ -15,7 +15,7 @@ pub enum ResetTarget {
     End,
     /// The committed offset, or the log end offset if there is none.
     Current,
-    /// The first event at or after a time, or the log end offset if there is none.
+    /// The first record at or after a time, or the log end offset if there is none.
     Time(TimestampMs),
     /// The committed offset plus this number.
     Shift(i64),

@@ -1,4 +1,4 @@
-//! Events as they happen. Each broker is asked on a connection of its own, and answers when it has news.
+//! Follows events live, by long polling each broker on a separate connection.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use std::fmt;
@@ -24,14 +24,14 @@ const RETRY_EVERY: Duration = Duration::from_secs(2);
 /// Ids that are kept to drop the copies of other brokers: several of the longest answers.
 const SEEN_MAX: usize = 5 * LIMIT_MAX;
 
-/// What one broker has told, or what became of asking it.
+/// The result of polling one broker for events.
 #[derive(Clone, Debug, Default)]
 pub struct EventUpdate {
-    /// Those that were not returned before, oldest first. Often none.
+    /// The events not returned before, oldest first. Often empty.
     pub events: Vec<Event>,
-    /// Whether the broker had more than one answer holds.
+    /// Whether the broker had more events than fit in one response.
     pub is_cut: bool,
-    /// The brokers that are not heard now.
+    /// The brokers whose events cannot be fetched at present.
     pub unheard: Vec<UnheardBroker>,
 }
 
@@ -42,7 +42,7 @@ pub struct EventFollower {
     asking: FuturesUnordered<BoxFuture<'static, (Source, Result<EventPage, AskError>)>>,
     /// The brokers in `asking`.
     asked: BTreeSet<i32>,
-    /// From when on each broker's events are wanted if its cursor is of no use.
+    /// For each broker, the time from which to fetch events if its cursor is no longer valid.
     since: BTreeMap<i32, TimestampMs>,
     unheard: BTreeMap<i32, String>,
     list_at: Instant,

@@ -1,7 +1,7 @@
 //! Events and history of a cluster, from all brokers that answer.
 //!
-//! Each broker has the events of the metadata, with the same ids, and those that it alone saw. So one broker is enough
-//! for an answer, and the others add to it.
+//! Each broker has the metadata events, with the same ids, and its own local events. One broker is
+//! therefore enough for a result, and the others add to it.
 
 mod follow;
 
@@ -27,23 +27,23 @@ pub use follow::{EventFollower, EventUpdate};
 /// A broker that hangs does not hold up the answer of the others for longer.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// A broker whose own events are missing.
+/// A broker whose local events could not be fetched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnheardBroker {
-    /// Its id.
+    /// The broker's id.
     pub node: i32,
-    /// What came of asking it.
+    /// The reason for the failure.
     pub why: String,
 }
 
 /// The events of all brokers that have answered.
 #[derive(Clone, Debug, Default)]
 pub struct EventTimeline {
-    /// Oldest first, each once.
+    /// The events, oldest first and without duplicates.
     pub events: Vec<Event>,
-    /// Whether older ones were left out.
+    /// Whether older events were omitted.
     pub more: bool,
-    /// The other brokers.
+    /// The brokers whose events could not be fetched.
     pub unheard: Vec<UnheardBroker>,
 }
 

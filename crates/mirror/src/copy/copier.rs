@@ -47,13 +47,13 @@ const READ_BACK_FOR: Duration = Duration::from_mins(1);
 /// How long a stop waits for acknowledgements.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 
-/// The number of a lane. Answers for a lane that has ended find none.
+/// Identifies a partition copy, so that responses for one that has ended are ignored.
 type Ticket = u64;
 
 /// Copies the partitions of the routes.
 pub(crate) struct FlowCopier {
     pair: ClusterPair,
-    /// The source and the target over connections of their own, on which requests wait.
+    /// Separate connections to the source and the target, because requests on them may block.
     reading: AliasedCluster,
     writing: AliasedCluster,
     flow_state: Arc<FlowState>,
@@ -99,14 +99,14 @@ struct Reader {
 /// A leader of the target.
 struct Writer {
     appender: Appender,
-    /// The lanes with batches to send.
+    /// The partition copies with batches to send.
     waiting: BTreeSet<Ticket>,
     in_flight_count: usize,
 }
 
 enum Answer {
     Fetched(i32, Vec<Ticket>, client::Result<FetchOutcome>),
-    /// The lane, the sequence and the base offset of each batch.
+    /// The ticket, the sequence and the base offset of each batch.
     Written(i32, Vec<(Ticket, i32, Result<Offset>)>),
 }
 
@@ -130,7 +130,8 @@ impl FlowCopier {
         })
     }
 
-    /// Copies until `stop`. Then the board has every batch that is acknowledged within five seconds.
+    /// Copies until `stop`. Then the flow state has every batch that is acknowledged within five
+    /// seconds.
     pub(crate) async fn run(
         mut self,
         mut routes: watch::Receiver<TopicRoutes>,
@@ -250,7 +251,7 @@ impl FlowCopier {
         self.partition_copies.insert(ticket, running);
     }
 
-    /// Ends the partition's lane, and starts another one after a pause.
+    /// Ends the partition's copy, and starts another one after a pause.
     fn on_failure(&mut self, partition: TopicPartition, error: &Error) {
         let Some(slot) = self.slots.get_mut(&partition) else {
             return;
@@ -329,7 +330,7 @@ impl FlowCopier {
         }
     }
 
-    /// Sends the next batch of each lane, as long as leaders take further requests.
+    /// Sends the next batch of each partition copy, as long as leaders take further requests.
     fn send(&mut self) {
         let now = self.begun.elapsed();
         for (&node_id, writer) in &mut self.writers {
@@ -405,7 +406,7 @@ impl FlowCopier {
         }
     }
 
-    /// Gives a lane an answer, and the board what came of it.
+    /// Passes a response to a partition copy and records the result in the flow state.
     fn step(&mut self, ticket: Ticket, step: Step) {
         let Some(Running {
             partition, started, ..
@@ -456,7 +457,7 @@ impl FlowCopier {
     }
 }
 
-/// An answer for one lane.
+/// An answer for one partition copy.
 enum Step {
     Fetched(Result<Slice>),
     /// The sequence of a batch, and its base offset.
@@ -464,7 +465,8 @@ enum Step {
 }
 
 impl Running {
-    /// Whether another mirror, or an earlier lane, may have seen other records at the same offsets.
+    /// Whether another mirror, or an earlier partition copy, may have seen other records at the
+    /// same offsets.
     fn reads_back(&self) -> bool {
         self.is_compacted || (self.started.has_skipped && self.since.elapsed() < READ_BACK_FOR)
     }

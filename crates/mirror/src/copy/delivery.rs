@@ -1,8 +1,9 @@
-//! One request to a leader of the target, and the proof that it has written what was sent.
+//! Sends one Produce request to a leader of the target, and verifies what it wrote.
 //!
-//! A broker answers a duplicate like a new batch, and knows it by its sequences alone. That is right while all mirrors
-//! see the same records in the source. After compaction or retention a late batch of another one may have the same
-//! sequences and other records. There a batch counts only when it was read back.
+//! A broker detects duplicates by sequence numbers alone and acknowledges them like new batches.
+//! That is correct while all mirrors see the same records in the source. After compaction or
+//! retention, a late batch from another mirror may have the same sequence numbers but different
+//! records. In that case a batch counts as written only after it has been read back.
 
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ use crate::{AliasedCluster, Error, Result};
 /// Batches of one request that are read back at the same time.
 const READS_MAX: usize = 8;
 
-/// A batch of a lane.
+/// A batch of one partition copy, with its destination.
 pub(super) struct BatchDelivery {
     pub(super) ticket: u64,
     pub(super) outbound: OutboundBatch,
@@ -29,7 +30,7 @@ pub(super) struct BatchDelivery {
     pub(super) is_read_back: bool,
 }
 
-/// Sends the batches at once. The future has the lane, the sequence and the base offset of each.
+/// Sends the batches at once. The future has the ticket, the sequence and the base offset of each.
 pub(super) fn deliver(
     side: &AliasedCluster,
     appender: &Appender,

@@ -8,11 +8,12 @@
 //! ```text
 //!            ┌──────────────────────── any error ◀─────────────────────────┐
 //!            ▼                                                              │
-//! resume: compare the end of the target ─▶ lane: fetched ─▶ packed ─▶ sent ─▶ acknowledged
+//! resume: compare the end of the target ─▶ copy: fetched ─▶ packed ─▶ sent ─▶ acknowledged
 //!         with the source
 //! ```
 //!
-//! `resume`, `pack` and `lane` know no sockets and no clocks. `start`, `copier` and `delivery` do their requests.
+//! `resume`, `pack` and `partition_copy` know no sockets and no clocks. `start`, `copier` and
+//! `delivery` do their requests.
 
 mod copier;
 mod delivery;

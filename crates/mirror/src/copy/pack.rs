@@ -1,4 +1,4 @@
-//! Makes batches for the target of those of the source.
+//! Converts the source's batches into batches for the target.
 //!
 //! A batch gets a new header and keeps its records byte for byte, compressed or not. It is built anew only if a broker
 //! would refuse it or change its times, or if it is small: a request has room for one batch of each partition.
@@ -72,7 +72,8 @@ pub(super) struct BatchPacker {
     writer: ProducerSequence,
     /// The target's `max.message.bytes`.
     batch_bytes_max: usize,
-    /// More for a compacted topic, of which only one batch is in flight.
+    /// The size below which a batch counts as small. It is larger for a compacted topic, which has
+    /// only one batch in flight.
     small_bytes: usize,
     open: Option<Open>,
 }

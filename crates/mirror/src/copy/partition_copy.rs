@@ -1,4 +1,5 @@
-//! One partition between two failures: what is fetched, sent and acknowledged. Any error ends a lane.
+//! Tracks the fetched, sent and acknowledged batches of one partition. Any error ends the partition
+//! copy, and a new one is started.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -20,20 +21,22 @@ const HELD_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// between two batches. If it refuses one just then, records are doubled; none is lost.
 const KNOWN_FOR: Duration = Duration::from_secs(10);
 
-/// The batches of a partition on their way.
+/// The batches of one partition between fetch and acknowledgement.
 #[derive(Debug)]
 pub(super) struct PartitionCopy {
     packer: BatchPacker,
-    /// Then only one batch is in flight. Two lanes that saw the source before and after a compaction give one sequence to
-    /// different records, so the second batch of a dead lane might follow the first of a living one, with older values.
+    /// If set, only one batch is in flight. Two copies that read the source before and after a
+    /// compaction give the same sequence number to different records, so the second batch of an
+    /// ended copy could follow the first batch of a running one, with older values.
     is_compacted: bool,
     /// The next fetch begins here.
     fetch_offset: Offset,
     waiting: VecDeque<OutboundBatch>,
-    /// Sent, with the base offset once it is acknowledged. Answers may be handled out of order.
+    /// The sent batches, each with its base offset once it is acknowledged. Responses may be
+    /// handled out of order.
     sent: VecDeque<(OutboundBatch, Option<Offset>)>,
     held_bytes: usize,
-    /// The place after the last record that is acknowledged.
+    /// The offsets after the last acknowledged record.
     copied: OffsetAnchor,
     /// That record's leader epoch in the source; -1 if unknown.
     leader_epoch: i32,

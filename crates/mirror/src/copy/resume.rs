@@ -1,4 +1,4 @@
-//! Where a mirror goes on, and as which producer.
+//! Determines the offsets and the producer id with which copying resumes.
 
 use protocol::records::{Batch, crc32c, next_sequence};
 use types::{Offset, ProducerId, ProducerIdAndEpoch};
@@ -42,7 +42,8 @@ impl MirrorProducerIds {
 pub(super) struct ResumeInput {
     /// The comparison begins here.
     pub(super) anchor: OffsetAnchor,
-    /// The source's records before this offset are copied, wherever to. MirrorMaker 2 tells no more than that.
+    /// The source's records before this offset are copied, to unknown target offsets. MirrorMaker 2
+    /// stores no more than that.
     pub(super) copied_end: Offset,
     /// The target's high watermark.
     pub(super) target_end: Offset,
@@ -50,12 +51,13 @@ pub(super) struct ResumeInput {
     pub(super) is_compacted: bool,
 }
 
-/// Where to go on.
+/// The offsets and the producer state with which copying resumes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ResumePoint {
     pub(super) anchor: OffsetAnchor,
     pub(super) writer: ProducerSequence,
-    /// Of the source's record before the anchor, if the comparison has found it; else -1.
+    /// The leader epoch of the source's record before the anchor; -1 if the comparison did not find
+    /// that record.
     pub(super) leader_epoch: i32,
 }
 

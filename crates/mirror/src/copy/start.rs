@@ -1,4 +1,4 @@
-//! Starts the lane of a partition: asks both clusters where they are, and compares them.
+//! Starts copying a partition: fetches the offsets from both clusters and compares the logs.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::range_reader::LogRangeReader;
 use crate::topics::TopicRoute;
 use crate::{AliasedCluster, ClusterPair, Error, Result};
 
-/// What the failures of a partition say.
+/// Hints from a partition's earlier failures for its next start.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct CopyFailureHints {
     /// The source had no such offset.
@@ -50,7 +50,7 @@ impl PartitionEndpoint {
     }
 }
 
-/// A lane that is ready to fetch.
+/// A partition copy that is ready to fetch.
 #[derive(Debug)]
 pub(super) struct StartedCopy {
     pub(super) partition_copy: PartitionCopy,

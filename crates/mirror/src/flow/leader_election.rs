@@ -1,7 +1,8 @@
-//! Only one process runs a flow: the member of a group in the target that has partition 0 of a topic.
+//! Elects the one process that runs a flow: the member of a group in the target that is assigned
+//! partition 0 of a topic.
 //!
-//! The group is the one in which the workers of MirrorMaker 2 meet. A group takes only members of one protocol, so a
-//! mirror waits while MirrorMaker 2 runs, and goes on when that has ended.
+//! MirrorMaker 2's workers join the same group. A group accepts members of one protocol only, so a
+//! mirror waits while MirrorMaker 2 runs and takes over when it stops.
 
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ const TRY_EVERY: Duration = Duration::from_secs(1);
 /// A member that cannot leave in this time is removed after its session.
 const LEAVE_WITHIN: Duration = Duration::from_secs(3);
 
-/// A place in the group.
+/// This process's membership in the election group.
 #[derive(Debug)]
 pub(crate) struct LeaderElection {
     side: AliasedCluster,

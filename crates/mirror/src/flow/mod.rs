@@ -1,4 +1,4 @@
-//! Runs a flow, whatever becomes of its clusters.
+//! Runs a flow, and keeps it running through failures of its clusters.
 
 mod leader_election;
 mod monitor;
@@ -181,7 +181,7 @@ pub struct FlowPlan {
     pub topics: Vec<topics::PlannedTopic>,
     /// The groups that would get checkpoints.
     pub groups: Vec<String>,
-    /// The ACLs that the copies would get.
+    /// The number of ACLs that the copies would get.
     pub acl_count: usize,
     /// `None` if the flow would copy no schemas. An error says why it could not copy them.
     pub schemas: Result<Option<SchemaComparison>>,

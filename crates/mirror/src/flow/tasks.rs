@@ -1,4 +1,4 @@
-//! The tasks of a flow whose turn it is.
+//! The tasks that the elected process runs for a flow.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,12 +21,12 @@ const ACL_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a stop waits for the last positions to be written.
 const STOP_WITHIN: Duration = Duration::from_secs(15);
 
-/// Copying, and all that goes with it. Dropping it ends the tasks at once.
+/// The copier and the supporting tasks. Dropping this aborts them.
 #[derive(Debug)]
 pub(crate) struct FlowTasks {
-    /// Tasks that may end at any point.
+    /// Tasks that can be aborted at any point.
     chores: JoinSet<()>,
-    /// The copier with its journal, which end in order.
+    /// The copier and its journal, which are stopped gracefully.
     copying: JoinSet<()>,
     stop: CancellationToken,
 }

@@ -1,4 +1,5 @@
-//! The end of a migration. Every step that can fail is run or validated once before the source is closed.
+//! The cut-over that ends a migration. Every step that can fail is run or validated once before the
+//! source is closed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,20 +36,20 @@ pub struct CutOver {
     pub deleted_topics: Vec<String>,
 }
 
-/// What has moved.
+/// The totals of a completed migration.
 #[derive(Clone, Debug, Default)]
 pub struct MigrationSummary {
-    /// Topics.
+    /// The number of topics.
     pub topic_count: usize,
-    /// Their partitions.
+    /// The number of partitions.
     pub partition_count: usize,
     /// Records, or keys of compacted topics, that were found in both clusters; `None` if they were not compared.
     pub compared_count: Option<u64>,
-    /// Groups with offsets.
+    /// The number of groups with offsets.
     pub group_count: usize,
-    /// ACLs.
+    /// The number of ACLs.
     pub acl_count: usize,
-    /// Limits of quotas.
+    /// The number of quota limits.
     pub quota_count: usize,
 }
 

@@ -43,7 +43,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const REFRESH_EVERY: Duration = Duration::from_secs(2);
 const SYNC_CONFIGS_EVERY: Duration = Duration::from_secs(30);
 
-/// Where a migration is.
+/// The current stage of a migration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MigrationProgress {
     /// Records are copied.
@@ -51,13 +51,13 @@ pub enum MigrationProgress {
         /// Offsets of the source that are not copied yet.
         left_count: i64,
     },
-    /// The cut-over waits for this.
+    /// The cut-over is waiting, for the given reason.
     Waiting(String),
-    /// Both clusters are read.
+    /// The logs of both clusters are being compared.
     Comparing {
-        /// Partitions that are compared.
+        /// The number of partitions compared so far.
         done_count: usize,
-        /// All partitions.
+        /// The total number of partitions.
         count: usize,
     },
 }

@@ -15,7 +15,7 @@ use crate::groups::{self, offline_partitions};
 use crate::topics::{self, PlannedTopic, TopicToCopy, configs};
 use crate::{AliasedCluster, Result, acls, journal};
 
-/// The result of looking at both clusters.
+/// The result of a migration's preflight.
 #[derive(Clone, Debug, Default)]
 pub struct MigrationPlan {
     /// The topics, by name.
@@ -24,15 +24,15 @@ pub struct MigrationPlan {
     pub deleted_topics: Vec<String>,
     /// The groups with offsets in the topics, and whether each has members in one of the clusters now.
     pub groups: Vec<(String, bool)>,
-    /// ACLs.
+    /// The number of ACLs to copy.
     pub acl_count: usize,
-    /// Limits of quotas.
+    /// The number of quota limits to copy.
     pub quota_count: usize,
     /// What does not move, moves changed, or makes the cut-over wait.
     pub remarks: Vec<String>,
     /// Why the migration cannot run.
     pub obstacles: Vec<String>,
-    /// Why it can copy, but cannot end.
+    /// Problems that allow copying but prevent the cut-over.
     pub cut_over_obstacles: Vec<String>,
 }
 

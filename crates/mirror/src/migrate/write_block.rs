@@ -17,10 +17,10 @@ use crate::{AliasedCluster, ClusterPair, Error, Result};
 /// Topics whose settings are changed at the same time.
 pub(super) const AT_ONCE: usize = 32;
 
-/// What was opened.
+/// The result of reopening the source's topics for writes.
 #[derive(Clone, Debug, Default)]
 pub struct ReopenedTopics {
-    /// Topics that were closed.
+    /// The number of topics that had been closed.
     pub count: usize,
     /// Those of them that have the brokers' limit now, because their former limit is unknown.
     pub without_limit: Vec<String>,

@@ -1,4 +1,4 @@
-//! Reads a file of MirrorMaker 2.
+//! Parses a MirrorMaker 2 configuration file.
 //!
 //! ```text
 //! clusters = A, B
@@ -41,10 +41,10 @@ const CLUSTERS_MAX: usize = 16;
 /// Half of Kafka's default. Partitions stand still this long when a broker goes silent.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The flows of a file.
+/// The flows that a configuration file defines.
 #[derive(Clone, Debug)]
 pub struct MirrorSettings {
-    /// One from each cluster to each other one, enabled or not.
+    /// One flow for each ordered pair of clusters, enabled or not.
     pub flows: Vec<FlowConfig>,
     /// A line for each key that has no effect.
     pub notes: Vec<String>,

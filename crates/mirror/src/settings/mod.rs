@@ -19,18 +19,19 @@ pub use file::{MirrorKeyError, MirrorSettings};
 use names::ReplicationPolicy;
 pub use patterns::{NameFilter, NamePatterns};
 
-/// How to reach a cluster.
+/// The alias and connection settings of a cluster.
 #[derive(Clone, Debug)]
 pub struct MirrorClusterConfig {
-    /// Its name in the file, or the alias that the file gives it. It stands before the names of copies of its topics.
+    /// The cluster's name in the file, or the alias that the file gives it. It prefixes the names
+    /// of its topics' copies.
     pub alias: Arc<str>,
-    /// Where it is.
+    /// The client configuration, with the bootstrap servers.
     pub config: Config,
     /// How connections are secured.
     pub security: Security,
 }
 
-/// One direction between two clusters.
+/// The configuration of mirroring in one direction between two clusters.
 #[derive(Clone, Debug)]
 pub struct FlowConfig {
     /// The cluster that is read.
@@ -52,7 +53,8 @@ impl FlowConfig {
     }
 }
 
-/// What a flow copies, and how often it looks. An interval of `None` means never, or only at the start for topics.
+/// What a flow copies, and at which intervals. An interval of `None` means never, or only at the
+/// start for topics.
 #[derive(Clone, Debug)]
 pub(crate) struct FlowPolicy {
     pub(crate) purpose: FlowPurpose,
@@ -78,9 +80,9 @@ pub(crate) struct FlowPolicy {
 /// Why topics are copied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FlowPurpose {
-    /// Both clusters go on.
+    /// Both clusters stay in use.
     Mirror,
-    /// The target takes the place of the source.
+    /// The target replaces the source.
     Migration,
 }
 

@@ -3,13 +3,13 @@
 /// The topic of heartbeats in the cluster that they are written to.
 pub(crate) const HEARTBEATS: &str = "heartbeats";
 
-/// `replication.policy.*`.
+/// The naming of topics in the target, from `replication.policy.*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicationPolicy {
     pub(crate) renamed: RenamedTopics,
-    /// Between an alias and a name.
+    /// The separator between an alias and a topic name.
     pub(crate) separator: String,
-    /// The same in the names of offset syncs and checkpoints.
+    /// The separator in the names of the offset syncs and checkpoints topics.
     pub(crate) internal_separator: String,
 }
 
@@ -20,7 +20,7 @@ pub(crate) enum RenamedTopics {
     All,
     /// `IdentityReplicationPolicy`.
     Heartbeats,
-    /// In a migration.
+    /// No topic is renamed, as in a migration.
     None,
 }
 

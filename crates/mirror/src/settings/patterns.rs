@@ -54,9 +54,9 @@ impl PartialEq for NamePatterns {
 /// Names that match one list and not the other.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NameFilter {
-    /// What is chosen.
+    /// The names to include.
     pub included: NamePatterns,
-    /// What is left out of that.
+    /// The names to exclude, even if they match `included`.
     pub excluded: NamePatterns,
 }
 

@@ -1,4 +1,4 @@
-//! Looks keys up under several prefixes, and notes which were asked for.
+//! Looks up keys under several prefixes, and records which keys were read.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -30,7 +30,7 @@ impl MirrorKeyError {
     }
 }
 
-/// A file, and the keys that were asked for.
+/// A configuration file, and the keys that have been read from it.
 pub(super) struct MirrorConfigReader<'a> {
     pub(super) properties: &'a Properties,
     asked: RefCell<BTreeSet<String>>,

@@ -1,4 +1,4 @@
-//! Which settings of a topic its copy gets.
+//! Determines the configs of a topic's copy.
 
 use std::collections::BTreeMap;
 
@@ -57,12 +57,12 @@ const OF_RECORDS: [&str; 11] = [
     TIME_LIMITS[1],
 ];
 
-/// Who writes to a copy.
+/// The stage of a copy, which determines who writes to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CopyStage {
-    /// The mirror, whose records keep their times.
+    /// The mirror writes, and its records keep their timestamps.
     Copying,
-    /// The applications.
+    /// Applications write.
     TakenOver,
 }
 

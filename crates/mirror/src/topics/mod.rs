@@ -34,7 +34,8 @@ pub(crate) type TopicRoutes = BTreeMap<Arc<str>, TopicRoute>;
 /// What the copier has to know of a topic and its copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TopicRoute {
-    /// Of the topic and of its copy. With another one the partitions start again, also those at rest.
+    /// The ids of the topic and of its copy. If either changes, all partitions restart, including
+    /// idle ones.
     pub(crate) ids: (Uuid, Uuid),
     pub(crate) partition_count: i32,
     pub(crate) is_compacted: bool,

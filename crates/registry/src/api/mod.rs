@@ -24,24 +24,24 @@ const STATE_BYTES_MAX: usize = 256 << 20;
 /// What one principal may fill of that, unless it has `AlterConfigs` on the cluster.
 const PRINCIPAL_BYTES_MAX: usize = 64 << 20;
 
-/// What follows from a call.
+/// The result of handling a request: the response and the records to append.
 #[derive(Debug)]
 pub struct RegistryDecision {
-    /// To be sent once the records are committed.
+    /// The response, to be sent once the records are committed.
     pub reply: RegistryResponse,
-    /// To be appended as one batch.
+    /// The records, to be appended as one batch.
     pub records: Vec<RegistryRecord>,
     /// The patterns of the submitted schema that records are not checked against. With `warnings=true` in the query, the reply
     /// has them too.
     pub warnings: Vec<String>,
 }
 
-/// Decides about a call of a user who may do what the guard says.
+/// Handles a request of a user whose permissions `authorizer` checks.
 #[must_use]
 pub fn decide(
     state: &RegistryState,
     call: &RegistryRequest,
-    guard: Authorizer<'_>,
+    authorizer: Authorizer<'_>,
 ) -> RegistryDecision {
     let path: Vec<&str> = call.path.iter().map(String::as_str).collect();
     // Clients that know no contexts get one by their base address.
@@ -50,7 +50,7 @@ pub fn decide(
         whole => (subject::DEFAULT_CONTEXT, whole),
     };
     let mut request =
-        RegistryRequestContext::new(state, call, guard, subject::context_named(context));
+        RegistryRequestContext::new(state, call, authorizer, subject::context_named(context));
     let routed = route(&mut request, path).and_then(|reply| {
         charge(&mut request)?;
         check_size(state, call, &request.records)?;

@@ -1,7 +1,8 @@
-//! What every route has: the state, the call, the caller's rights, and the records that are decided so far.
+//! The context of every route: the registry's state, the request, the authorizer, and the records
+//! to append.
 //!
-//! A subject has the access rules of its topic: `orders-value` those of `orders`, and any other name those of a topic of
-//! that name.
+//! A subject uses the ACLs of its topic: `orders-value` those of `orders`, and any other subject
+//! those of the topic with the same name.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -21,20 +22,20 @@ const STEPS: usize = 10_000_000;
 /// In a body, where the schema is one string. A value of two bytes may take hundreds in memory.
 const BODY_VALUES_MAX: usize = 10_000;
 
-/// A refusal is a reply, too.
+/// The result of a route. An error is an HTTP response too.
 pub(super) type RouteResult<T = RegistryResponse> = Result<T, RegistryResponse>;
 
 pub(super) struct RegistryRequestContext<'a> {
     pub(super) state: &'a RegistryState,
     pub(super) call: &'a RegistryRequest,
     pub(super) authorizer: Authorizer<'a>,
-    /// Of the subjects that name none.
+    /// The schema context of subjects that specify none.
     pub(super) context: String,
     pub(super) budget: WorkBudget,
     /// See [`super::RegistryDecision::warnings`].
     pub(super) warnings: Vec<String>,
     pub(super) records: Vec<RegistryRecord>,
-    /// The highest id that these records give.
+    /// The highest schema id that these records assign.
     pub(super) given_id: i32,
 }
 

@@ -1,4 +1,4 @@
-//! How an answer says that a part of it is missing.
+//! Reports the brokers whose data is missing from a response.
 
 use inspect::ClusterSnapshot;
 use serde::{Deserialize, Serialize};

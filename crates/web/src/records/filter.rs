@@ -1,4 +1,4 @@
-//! Which records are looked for.
+//! The filter of a record search.
 
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
@@ -10,12 +10,12 @@ use crate::{ApiError, Result};
 const TERM_BYTES_MAX: usize = 1000;
 const HEADER_COUNT_MAX: usize = 10;
 
-/// Conditions that a record has to meet, all of them. Texts are found anywhere, in any case.
+/// Conditions that a record must all meet. Texts match as case-insensitive substrings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecordSearchFilter {
     text: Option<SearchTerm>,
     key: Option<SearchTerm>,
-    /// Names, and texts in their values.
+    /// Header names, each with an optional text that the value must contain.
     headers: Vec<(String, Option<SearchTerm>)>,
     /// The latest timestamp.
     pub(super) until: Option<TimestampMs>,

@@ -1,8 +1,9 @@
-//! Puts the records of many partitions in order, and holds no more of them than the page has room for.
+//! Merges the records of many partitions in order, and buffers at most one page of them.
 //!
-//! A record is ranked by the furthest timestamp of its lane so far, so a partition keeps the order of its offsets. A
-//! record is given out once no lane can bring an earlier one. One that does not fit on the page is dropped, and its
-//! lane goes back to it: the positions of the lanes are always where the next page begins.
+//! A record is ranked by the furthest timestamp that its cursor has reached, so each partition
+//! stays in offset order. A record is emitted once no cursor can yield an earlier one. A record
+//! that does not fit on the page is dropped and its cursor is rewound to it, so the cursors always
+//! point at the start of the next page.
 
 use std::collections::BTreeMap;
 
@@ -10,17 +11,17 @@ use types::{Offset, TimestampMs};
 
 use super::partition_cursor::{PartitionCursor, SearchDirection};
 
-/// The rank and the partition of a lane, in the order of the search.
+/// The rank and the partition of a cursor, in the order of the search.
 type Progress = (i64, i64);
 
-/// The lanes of a search, and the records that wait for their turn.
+/// The cursors of a search, and the records that cannot be emitted yet.
 #[derive(Debug)]
 pub(super) struct RecordMerger<T> {
     pub direction: SearchDirection,
     pub cursors: Vec<PartitionCursor>,
     /// How many more records the page takes, those that wait included.
     capacity: usize,
-    /// By progress and offset in the order of the search: the lane, the offset and the record.
+    /// The cursor index, offset and record, keyed by progress and offset in search order.
     waiting: BTreeMap<(Progress, i64), (usize, Offset, T)>,
 }
 
@@ -42,7 +43,7 @@ impl<T> RecordMerger<T> {
         self.capacity
     }
 
-    /// The lanes that may bring a record for this page, the one that is furthest behind first.
+    /// The cursors that may bring a record for this page, the one that is furthest behind first.
     pub(super) fn wanted(&self) -> Vec<usize> {
         let all = 0..self.cursors.len();
         let mut wanted: Vec<_> = all.filter(|index| self.is_wanted(*index)).collect();
@@ -50,10 +51,10 @@ impl<T> RecordMerger<T> {
         wanted
     }
 
-    /// Whether the lane may bring a record for this page.
+    /// Whether the cursor may bring a record for this page.
     pub(super) fn is_wanted(&self, index: usize) -> bool {
-        let lane = &self.cursors[index];
-        let is_open = !lane.is_held && !lane.is_missing && lane.remaining(self.direction) > 0;
+        let cursor = &self.cursors[index];
+        let is_open = !cursor.is_held && !cursor.is_missing && cursor.remaining(self.direction) > 0;
         is_open && self.has_capacity_at(self.progress(index))
     }
 
@@ -63,11 +64,12 @@ impl<T> RecordMerger<T> {
     }
 
     fn progress(&self, index: usize) -> Progress {
-        let lane = &self.cursors[index];
-        (lane.rank, self.direction.order(lane.partition.into()))
+        let cursor = &self.cursors[index];
+        (cursor.rank, self.direction.order(cursor.partition.into()))
     }
 
-    /// Takes the next record of a lane. `false` if it is one for a later page, as are all after it in its lane.
+    /// Takes the next record of a cursor. `false` if it is one for a later page, as are all after
+    /// it in its cursor.
     pub(super) fn offer(
         &mut self,
         index: usize,
@@ -91,18 +93,18 @@ impl<T> RecordMerger<T> {
         true
     }
 
-    /// Moves a lane past records that are not looked for, the last of which has this timestamp.
+    /// Moves a cursor past records that are not looked for, the last of which has this timestamp.
     pub(super) fn pass(&mut self, index: usize, to: Offset, timestamp_ms: Option<TimestampMs>) {
-        let lane = &mut self.cursors[index];
-        lane.position = to;
+        let cursor = &mut self.cursors[index];
+        cursor.position = to;
         let rank = timestamp_ms.map(|ms| self.direction.order(ms));
-        lane.rank = lane.rank.max(rank.unwrap_or(i64::MIN));
+        cursor.rank = cursor.rank.max(rank.unwrap_or(i64::MIN));
     }
 
     fn hold(&mut self, index: usize, offset: Offset) {
-        let lane = &mut self.cursors[index];
-        lane.position = self.direction.entry(&(offset..offset + 1));
-        lane.is_held = true;
+        let cursor = &mut self.cursors[index];
+        cursor.position = self.direction.entry(&(offset..offset + 1));
+        cursor.is_held = true;
     }
 
     /// The records whose turn it is.
@@ -142,10 +144,10 @@ mod tests {
         direction: SearchDirection,
         room: usize,
     ) -> (Found, Vec<Offset>) {
-        let lanes = (0..).zip(logs).zip(at).map(|((partition, log), at)| {
+        let cursors = (0..).zip(logs).zip(at).map(|((partition, log), at)| {
             PartitionCursor::new(partition, 0..i64::try_from(log.len()).expect("short"), *at)
         });
-        let mut merge = RecordMerger::new(direction, lanes.collect(), room);
+        let mut merge = RecordMerger::new(direction, cursors.collect(), room);
         let mut found = Vec::new();
         while let Some(index) = merge.wanted().first().copied() {
             for _ in 0..merge.cursors[index].remaining(direction).min(2) {
@@ -211,7 +213,7 @@ mod tests {
         let logs: [&[i64]; 2] = [&[5, 1, 8, -1, 3], &[i64::MAX, 2, 2]];
         for room in 1..9 {
             let found = pages(&logs, vec![0; 2], SearchDirection::Forward, room);
-            let of = |lane| found.iter().filter(move |it| it.0 == lane).map(|it| it.1);
+            let of = |cursor| found.iter().filter(move |it| it.0 == cursor).map(|it| it.1);
             assert!(of(0).eq(0..5) && of(1).eq(0..3), "{found:?}");
         }
     }

@@ -1,8 +1,8 @@
 //! Reads records for pages: finds them, puts them in order, and tells what their bytes are.
 //!
 //! ```text
-//! Scan (fetches) ─▶ Filter ─▶ Merge (a Lane for each partition; by timestamp) ─▶ ShownRecord
-//!   ▲ Tail: a Scan of what is new, four times a second                      └─▶ Token for the next page
+//! RecordScan ─▶ RecordSearchFilter ─▶ RecordMerger (a PartitionCursor each) ─▶ RecordView
+//!   ▲ TopicTail: a scan of new records, four times a second    └─▶ PageToken for the next page
 //! ```
 //!
 //! All of it runs on the listener's one thread, so loops over records yield. Nothing here knows HTTP routes.

@@ -1,13 +1,13 @@
-//! The way of a search through one partition. Sends no requests.
+//! Tracks the position of a search in one partition. Sends no requests.
 //!
 //! ```text
 //! forward    bounds.start ··· start ══▶ position ············ bounds.end
 //! backward   bounds.start ····· [ window ) position ◀══ start ··· bounds.end
 //! ```
 //!
-//! A fetch only reads forward. Going backward, a lane fetches a window that ends at its position, and uses the answer
-//! only if it reaches that far. Windows halve and double, because offsets say little about bytes: compaction leaves
-//! gaps of millions, and one record may have 10 MB.
+//! A fetch only reads forward. To go backward, a cursor fetches a window that ends at its position,
+//! and uses the response only if it reaches that far. Windows halve and double, because offsets say
+//! little about bytes: compaction leaves gaps of millions, and one record may have 10 MB.
 
 use std::ops::Range;
 
@@ -16,7 +16,7 @@ use types::{Offset, PartitionIndex};
 /// The most that is fetched of one partition at once, unless a single batch is larger.
 const SLICE_BYTES_MAX: i32 = 1 << 20;
 
-/// Which way a search goes through the logs.
+/// The direction in which a search reads the logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SearchDirection {
     /// To newer records.
@@ -55,7 +55,7 @@ impl SearchDirection {
     }
 }
 
-/// One partition in a search.
+/// The position of a search in one partition.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionCursor {
     pub partition: PartitionIndex,
@@ -63,13 +63,14 @@ pub(super) struct PartitionCursor {
     pub bounds: Range<Offset>,
     /// The position at the beginning of the page.
     pub start: Offset,
-    /// The border between what was looked at and what was not: the first offset above it.
+    /// The boundary between scanned and unscanned records, as the first offset above it.
     pub position: Offset,
-    /// The timestamp that the lane has reached, in [`SearchDirection::order`]. It never goes back, though timestamps may.
+    /// The timestamp that the cursor has reached, in [`SearchDirection::order`]. It never goes
+    /// back, though timestamps may.
     pub rank: i64,
-    /// Whether the next record is one for a later page.
+    /// Whether the next record belongs to a later page.
     pub is_held: bool,
-    /// Whether it cannot be read.
+    /// Whether the partition cannot be read.
     pub is_missing: bool,
     /// Fetches that have failed in a row.
     pub failure_count: u32,
@@ -80,7 +81,7 @@ pub(super) struct PartitionCursor {
 }
 
 impl PartitionCursor {
-    /// A lane at `start`, or at the nearest end of its bounds.
+    /// A cursor at `start`, or at the nearest end of its bounds.
     pub(super) fn new(partition: PartitionIndex, bounds: Range<Offset>, start: Offset) -> Self {
         let bounds = bounds.start..bounds.end.max(bounds.start);
         let start = start.clamp(bounds.start, bounds.end);
@@ -163,28 +164,28 @@ impl PartitionCursor {
 mod tests {
     use super::*;
 
-    /// The offsets that a lane finds in a log of single records, of which `fit` come with one fetch, and how many
-    /// fetches that takes.
+    /// The offsets that a cursor finds in a log of single records, of which `fit` come with one
+    /// fetch, and how many fetches that takes.
     fn walk(
         log: &[Offset],
         end: Offset,
         fit: usize,
         direction: SearchDirection,
     ) -> (Vec<Offset>, u32) {
-        let mut lane = PartitionCursor::new(0, 0..end, direction.entry(&(0..end)));
+        let mut cursor = PartitionCursor::new(0, 0..end, direction.entry(&(0..end)));
         let (mut found, mut fetch_count) = (Vec::new(), 0);
-        while lane.remaining(direction) > 0 {
+        while cursor.remaining(direction) > 0 {
             fetch_count += 1;
-            let from = lane.fetch_offset(direction);
+            let from = cursor.fetch_offset(direction);
             let slice = log.iter().copied().filter(|offset| *offset >= from);
             let slice: Vec<_> = slice.take(fit).collect();
             let span = slice.first().zip(slice.last()).map(|(a, z)| *a..z + 1);
-            if let Some(covered) = lane.on_slice(direction, span) {
+            if let Some(covered) = cursor.on_slice(direction, span) {
                 let read = slice.into_iter().filter(|offset| covered.contains(offset));
                 let mut read: Vec<_> = read.collect();
                 read.sort_by_key(|offset| direction.order(*offset));
-                lane.position = direction.exit(&covered);
-                lane.on_read(((read.len() as u64) << 20) / fit as u64);
+                cursor.position = direction.exit(&covered);
+                cursor.on_read(((read.len() as u64) << 20) / fit as u64);
                 found.extend(read);
             }
         }
@@ -219,14 +220,14 @@ mod tests {
 
     #[test]
     fn a_lane_follows_the_start_of_its_log() {
-        let mut lane = PartitionCursor::new(0, 0..100, 10);
-        assert!(lane.on_log_start(40));
+        let mut cursor = PartitionCursor::new(0, 0..100, 10);
+        assert!(cursor.on_log_start(40));
         assert_eq!(
-            (lane.position, lane.remaining(SearchDirection::Backward)),
+            (cursor.position, cursor.remaining(SearchDirection::Backward)),
             (40, 0)
         );
-        assert!(!lane.on_log_start(40));
-        assert!(lane.on_log_start(500));
-        assert_eq!(lane.remaining(SearchDirection::Forward), 0);
+        assert!(!cursor.on_log_start(40));
+        assert!(cursor.on_log_start(500));
+        assert_eq!(cursor.remaining(SearchDirection::Forward), 0);
     }
 }

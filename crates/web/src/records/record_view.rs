@@ -1,4 +1,4 @@
-//! A record as the API tells it.
+//! The representation of a record in the console's API.
 
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
@@ -47,7 +47,7 @@ pub(crate) struct RecordHeaderView {
     pub value: Option<RecordField>,
 }
 
-/// How much of a record is told, in bytes of text.
+/// Limits on how much of a record is displayed. Sizes are in bytes of text.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DisplayLimits {
     field_bytes: usize,

@@ -36,20 +36,20 @@ const YIELD_EVERY_BYTES: u64 = 64 << 10;
 /// What a record costs besides its bytes, so that empty ones yield, too.
 const RECORD_COST_BYTES: u64 = 128;
 
-/// What is looked for, and for how long.
+/// The filter and the limits of a search.
 #[derive(Clone, Debug)]
 pub(crate) struct SearchTerms {
     pub filter: RecordSearchFilter,
     pub isolation_level: IsolationLevel,
-    /// The records of a page.
+    /// The maximum number of records on a page.
     pub limit: usize,
-    /// The search ends after the batch in which it has looked at so many records.
+    /// The search ends after the batch in which it has scanned this many records.
     pub scanned_max: u64,
     /// The search ends after the step in which this time is over.
     pub time_max: Duration,
 }
 
-/// How much was looked at.
+/// The number and size of the records scanned.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ScanTotals {
     pub count: u64,
@@ -64,10 +64,10 @@ pub(crate) struct RecordScan {
     topic: Arc<Topic>,
     terms: SearchTerms,
     pub(super) merge: RecordMerger<RecordView>,
-    /// Partitions without a lane, because their offsets are not known.
+    /// Partitions that have no cursor because their offsets are unknown.
     unplaced: Vec<PartitionIndex>,
     deadline: Instant,
-    /// No fetch is sent before, because of a quota.
+    /// The end of quota throttling. No fetch is sent earlier.
     resume_at: Instant,
     unyielded_bytes: u64,
     is_over: bool,
@@ -91,23 +91,23 @@ impl RecordScan {
         survey: ClusterSurvey,
         topic: Arc<Topic>,
         direction: SearchDirection,
-        (mut lanes, unplaced): (Vec<PartitionCursor>, Vec<PartitionIndex>),
+        (mut cursors, unplaced): (Vec<PartitionCursor>, Vec<PartitionIndex>),
         terms: SearchTerms,
     ) -> Self {
-        let count = i32::try_from(lanes.len().max(1)).unwrap_or(i32::MAX);
-        let share = terms.limit.div_ceil(lanes.len().max(1));
-        for lane in &mut lanes {
+        let count = i32::try_from(cursors.len().max(1)).unwrap_or(i32::MAX);
+        let share = terms.limit.div_ceil(cursors.len().max(1));
+        for cursor in &mut cursors {
             let (least, most) = (FIRST_SLICE_BYTES.start, FIRST_SLICE_BYTES.end);
-            lane.slice_bytes = (RESPONSE_BYTES_MAX / count).clamp(least, most);
-            // One more than its share shows whether the lane has more for this page.
-            lane.window = i64::try_from(share + 1).unwrap_or(1);
+            cursor.slice_bytes = (RESPONSE_BYTES_MAX / count).clamp(least, most);
+            // One more than its share shows whether the cursor has more for this page.
+            cursor.window = i64::try_from(share + 1).unwrap_or(1);
         }
         let now = Instant::now();
         Self {
             survey,
             scanned: ScanTotals::default(),
             topic,
-            merge: RecordMerger::new(direction, lanes, terms.limit),
+            merge: RecordMerger::new(direction, cursors, terms.limit),
             unplaced,
             deadline: now + terms.time_max,
             terms,
@@ -129,32 +129,38 @@ impl RecordScan {
 
     /// How many offsets of the partitions that can be read have not been looked at.
     pub(crate) fn remaining(&self) -> u64 {
-        let lanes = self.merge.cursors.iter().filter(|lane| !lane.is_missing);
-        lanes.map(|lane| lane.remaining(self.merge.direction)).sum()
+        let cursors = self
+            .merge
+            .cursors
+            .iter()
+            .filter(|cursor| !cursor.is_missing);
+        cursors
+            .map(|cursor| cursor.remaining(self.merge.direction))
+            .sum()
     }
 
     /// The partitions that cannot be read.
     pub(crate) fn missing(&self) -> Vec<PartitionIndex> {
-        let lanes = self.merge.cursors.iter().filter(|lane| lane.is_missing);
+        let cursors = self.merge.cursors.iter().filter(|cursor| cursor.is_missing);
         let mut all = self.unplaced.clone();
-        all.extend(lanes.map(|lane| lane.partition));
+        all.extend(cursors.map(|cursor| cursor.partition));
         all.sort_unstable();
         all
     }
 
     /// Where the next page begins, once the search is over.
     pub(crate) fn next(&self) -> Option<PageToken> {
-        (self.remaining() > 0).then(|| self.token(self.merge.direction, |lane| lane.position))
+        (self.remaining() > 0).then(|| self.token(self.merge.direction, |cursor| cursor.position))
     }
 
     /// Where a search in the other direction begins.
     pub(crate) fn previous(&self) -> Option<PageToken> {
         let direction = self.merge.direction;
-        let has_more = |lane: &PartitionCursor| {
-            direction.order(direction.entry(&lane.bounds)) < direction.order(lane.start)
+        let has_more = |cursor: &PartitionCursor| {
+            direction.order(direction.entry(&cursor.bounds)) < direction.order(cursor.start)
         };
         let has_more = self.merge.cursors.iter().any(has_more);
-        has_more.then(|| self.token(direction.other(), |lane| lane.start))
+        has_more.then(|| self.token(direction.other(), |cursor| cursor.start))
     }
 
     fn token(
@@ -162,8 +168,8 @@ impl RecordScan {
         direction: SearchDirection,
         position: impl Fn(&PartitionCursor) -> Offset,
     ) -> PageToken {
-        let lanes = self.merge.cursors.iter();
-        let positions = lanes.map(|lane| (lane.partition, position(lane)));
+        let cursors = self.merge.cursors.iter();
+        let positions = cursors.map(|cursor| (cursor.partition, position(cursor)));
         PageToken::new(direction, self.topic.id, positions.collect())
     }
 
@@ -179,13 +185,13 @@ impl RecordScan {
         let (plan, mut failed) = self.plan();
         let fetches = plan
             .iter()
-            .map(|(leader, lanes)| self.fetch(*leader, lanes));
+            .map(|(leader, cursors)| self.fetch(*leader, cursors));
         let outcomes = join_all(fetches).await;
-        for (lanes, outcome) in plan.values().zip(outcomes) {
+        for (cursors, outcome) in plan.values().zip(outcomes) {
             match outcome {
-                Ok(outcome) => failed.extend(self.on_outcome(lanes, outcome).await?),
+                Ok(outcome) => failed.extend(self.on_outcome(cursors, outcome).await?),
                 Err(error @ Error::Refused(_)) if !error.is_retriable() => return Err(error.into()),
-                Err(_) => failed.extend(lanes),
+                Err(_) => failed.extend(cursors),
             }
         }
         self.recover(&failed).await?;
@@ -201,35 +207,35 @@ impl RecordScan {
         self.scanned.count >= self.terms.scanned_max
     }
 
-    /// The lanes to fetch by leader, and those without one.
+    /// The cursors to fetch by leader, and those without one.
     fn plan(&self) -> (BTreeMap<i32, Vec<usize>>, Vec<usize>) {
         let (mut plan, mut leaderless) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
         let mut bytes = HashMap::new();
         for index in self.merge.wanted() {
-            let lane = &self.merge.cursors[index];
-            let partition = self.topic.partition(lane.partition);
+            let cursor = &self.merge.cursors[index];
+            let partition = self.topic.partition(cursor.partition);
             let Some(leader) = partition.filter(|it| it.has_leader()).map(|it| it.leader) else {
                 leaderless.push(index);
                 continue;
             };
             let asked_bytes = bytes.entry(leader).or_insert(0);
             let is_asked = plan.len() < BROKER_COUNT_MAX || plan.contains_key(&leader);
-            if is_asked && *asked_bytes + lane.slice_bytes <= RESPONSE_BYTES_MAX {
-                *asked_bytes += lane.slice_bytes;
+            if is_asked && *asked_bytes + cursor.slice_bytes <= RESPONSE_BYTES_MAX {
+                *asked_bytes += cursor.slice_bytes;
                 plan.entry(leader).or_default().push(index);
             }
         }
         (plan, leaderless)
     }
 
-    async fn fetch(&self, leader: i32, lanes: &[usize]) -> client::Result<FetchOutcome> {
-        let asked = lanes.iter().map(|index| {
-            let lane = &self.merge.cursors[*index];
+    async fn fetch(&self, leader: i32, cursors: &[usize]) -> client::Result<FetchOutcome> {
+        let asked = cursors.iter().map(|index| {
+            let cursor = &self.merge.cursors[*index];
             SliceRequest {
                 topic: Arc::clone(&self.topic),
-                partition: lane.partition,
-                offset: lane.fetch_offset(self.merge.direction),
-                bytes_max: lane.slice_bytes,
+                partition: cursor.partition,
+                offset: cursor.fetch_offset(self.merge.direction),
+                bytes_max: cursor.slice_bytes,
             }
         });
         let asked: Vec<_> = asked.collect();
@@ -238,17 +244,18 @@ impl RecordScan {
         self.survey.ask(leader, FETCH_WITHIN, call).await
     }
 
-    /// Reads the slices of one response. Returns the lanes that have failed for a reason that may pass.
-    async fn on_outcome(&mut self, lanes: &[usize], outcome: FetchOutcome) -> Result<Vec<usize>> {
+    /// Reads the slices of one response. Returns the cursors that have failed for a reason that may
+    /// pass.
+    async fn on_outcome(&mut self, cursors: &[usize], outcome: FetchOutcome) -> Result<Vec<usize>> {
         self.resume_at = self.resume_at.max(Instant::now() + outcome.pause);
         let slices = outcome.slices.into_iter();
         let mut slices: HashMap<_, _> = slices.map(|(key, it)| (key.partition, it)).collect();
         let (mut failed, mut has_batches) = (Vec::new(), false);
-        for index in lanes.iter().copied() {
-            let lane = &mut self.merge.cursors[index];
-            match slices.remove(&lane.partition) {
+        for index in cursors.iter().copied() {
+            let cursor = &mut self.merge.cursors[index];
+            match slices.remove(&cursor.partition) {
                 // Only the first batch of a response comes whatever its size.
-                Some(Ok(slice)) if slice.span.is_none() && has_batches => lane.widen_slices(),
+                Some(Ok(slice)) if slice.span.is_none() && has_batches => cursor.widen_slices(),
                 Some(Ok(slice)) => {
                     has_batches |= slice.span.is_some();
                     self.read(index, slice).await?;
@@ -266,7 +273,8 @@ impl RecordScan {
 
     async fn read(&mut self, index: usize, mut slice: Slice) -> Result<()> {
         let direction = self.merge.direction;
-        // Records of other lanes may have pushed this one's off the page since the fetch was planned.
+        // Records of other cursors may have pushed this one's off the page since the fetch was
+        // planned.
         if !self.merge.is_wanted(index) {
             return Ok(());
         }
@@ -288,10 +296,10 @@ impl RecordScan {
             }
             self.read_batch(index, batch, part).await?;
         }
-        let lane = &mut self.merge.cursors[index];
-        if !lane.is_held {
-            lane.position = direction.exit(&covered);
-            lane.on_read(self.scanned.bytes - bytes_before);
+        let cursor = &mut self.merge.cursors[index];
+        if !cursor.is_held {
+            cursor.position = direction.exit(&covered);
+            cursor.on_read(self.scanned.bytes - bytes_before);
         }
         Ok(())
     }
@@ -306,7 +314,8 @@ impl RecordScan {
             self.merge.direction == SearchDirection::Forward,
             self.merge.capacity(),
         );
-        // In the order of the search. One more than there is room for holds the lane at that record.
+        // In the order of the search. One more than there is room for holds the cursor at that
+        // record.
         let mut found = VecDeque::new();
         let mut exit_ms = None;
         for record in batch.records(DECOMPRESSED_BYTES_MAX)? {
@@ -355,7 +364,8 @@ impl RecordScan {
         }
     }
 
-    /// Learns of new leaders, and of records that were deleted under the search. Lanes that keep failing are missing.
+    /// Learns of new leaders, and of records that were deleted under the search. Cursors that keep
+    /// failing are missing.
     async fn recover(&mut self, failed: &[usize]) -> Result<()> {
         if failed.is_empty() {
             return Ok(());
@@ -367,19 +377,19 @@ impl RecordScan {
             return Err(ApiError::conflict(message));
         }
         self.topic = topic;
-        let lanes = &mut self.merge.cursors;
-        let partitions: Vec<_> = failed.iter().map(|it| lanes[*it].partition).collect();
+        let cursors = &mut self.merge.cursors;
+        let partitions: Vec<_> = failed.iter().map(|it| cursors[*it].partition).collect();
         let (keys, level) = (keys(&self.topic, &partitions), self.terms.isolation_level);
         let starts = self
             .survey
             .offsets(&keys, OffsetSpec::Earliest, level)
             .await;
         for index in failed {
-            let lane = &mut lanes[*index];
-            let key = TopicPartition::new(self.topic.name.clone(), lane.partition);
-            if !known(&starts, &key).is_some_and(|start| lane.on_log_start(start)) {
-                lane.failure_count += 1;
-                lane.is_missing = lane.failure_count >= TRIES_MAX;
+            let cursor = &mut cursors[*index];
+            let key = TopicPartition::new(self.topic.name.clone(), cursor.partition);
+            if !known(&starts, &key).is_some_and(|start| cursor.on_log_start(start)) {
+                cursor.failure_count += 1;
+                cursor.is_missing = cursor.failure_count >= TRIES_MAX;
             }
         }
         Ok(())

@@ -23,7 +23,7 @@ pub(super) const RETRY_AFTER: Duration = Duration::from_millis(100);
 pub(crate) enum SearchStart {
     /// At a point of each log.
     At(LogPoint, SearchDirection),
-    /// Where another page has ended.
+    /// At the end of another page.
     Token(PageToken),
 }
 
@@ -35,8 +35,8 @@ impl SearchStart {
         }
     }
 
-    /// The lanes of a search that ends with the last record up to `until`, and the partitions whose offsets are not
-    /// known.
+    /// The cursors of a search that ends with the last record up to `until`, and the partitions
+    /// whose offsets are not known.
     pub(super) async fn partition_cursors(
         &self,
         survey: &mut ClusterSurvey,
@@ -63,7 +63,7 @@ impl SearchStart {
                 *found = Some(offsets(survey, &keys, place, isolation_level).await?);
             }
         }
-        let lane = |key: &TopicPartition| {
+        let cursor = |key: &TopicPartition| {
             let (start, end) = (known(&starts, key)?, known(&ends, key)?);
             let at_time = |found: &Option<OffsetLookupResults>| match found {
                 Some(found) => known(found, key),
@@ -76,14 +76,14 @@ impl SearchStart {
             };
             Some(PartitionCursor::new(key.partition, start..end, position))
         };
-        let (mut lanes, mut missing) = (Vec::new(), Vec::new());
+        let (mut cursors, mut missing) = (Vec::new(), Vec::new());
         for key in &keys {
-            match lane(key) {
-                Some(lane) => lanes.push(lane),
+            match cursor(key) {
+                Some(cursor) => cursors.push(cursor),
                 None => missing.push(key.partition),
             }
         }
-        Ok((lanes, missing))
+        Ok((cursors, missing))
     }
 }
 

@@ -1,7 +1,8 @@
-//! Records as they come.
+//! The live tail of a topic.
 //!
-//! Each look is a backward [`RecordScan`] of what is new since the last one. So a topic that is written faster than a page
-//! can show never leaves the page behind: it gets the newest records, and is told how many were passed over.
+//! Each poll is a backward [`RecordScan`] of the records appended since the last one. If a topic is
+//! written faster than a page can show, the page does not fall behind: it gets the newest records
+//! and the number of skipped offsets.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,31 +21,32 @@ use super::scan::{RecordScan, ScanTotals, SearchTerms};
 use super::start::offsets;
 use crate::Result;
 
-/// The most records of one look.
+/// The most records of one poll.
 const RECORD_COUNT_MAX: usize = 200;
-/// The pause after a look is this for each record sent: 200 records a second.
+/// The pause after a poll is this for each record sent: 200 records a second.
 const RECORD_EVERY: Duration = Duration::from_millis(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// How long one look may search.
+/// How long one poll may search.
 const POLL_TIME_MAX: Duration = Duration::from_secs(1);
 
-/// Follows the end of a topic. Dropping it ends that.
+/// Follows the end of a topic until it is dropped.
 #[derive(Debug)]
 pub(crate) struct TopicTail {
     admin: Admin,
     topic: Arc<Topic>,
-    /// `None` for all, also for those that are added later.
+    /// The partitions to follow; `None` for all, including those that are added later.
     wanted: Option<Vec<PartitionIndex>>,
     terms: SearchTerms,
-    /// The end offsets of the last look. A partition is followed from the first look that finds its end.
+    /// The end offsets at the last poll. A partition is followed from the first poll that finds its
+    /// end.
     positions: BTreeMap<PartitionIndex, Offset>,
     pause: Duration,
     pub scanned: ScanTotals,
-    /// Offsets that were passed over.
+    /// The number of offsets skipped.
     pub skipped: u64,
-    /// Of the last look.
+    /// The brokers that the last poll could not reach, with the reasons.
     pub unreached: Vec<(i32, String)>,
-    /// Of the last look.
+    /// The partitions that the last poll could not read.
     pub missing: Vec<PartitionIndex>,
 }
 
@@ -108,7 +110,7 @@ impl TopicTail {
         let keys = keys(&self.topic, &chosen(&self.topic, self.wanted.as_deref())?);
         let level = self.terms.isolation_level;
         let ends = offsets(&mut survey, &keys, OffsetSpec::Latest, level).await?;
-        let (mut lanes, mut unplaced) = (Vec::new(), Vec::new());
+        let (mut cursors, mut unplaced) = (Vec::new(), Vec::new());
         for key in &keys {
             let Some(end) = known(&ends, key) else {
                 unplaced.push(key.partition);
@@ -116,7 +118,7 @@ impl TopicTail {
             };
             let before = self.positions.insert(key.partition, end).unwrap_or(end);
             if before < end {
-                lanes.push(PartitionCursor::new(key.partition, before..end, end));
+                cursors.push(PartitionCursor::new(key.partition, before..end, end));
             }
         }
         let (topic, terms) = (Arc::clone(&self.topic), self.terms.clone());
@@ -124,7 +126,7 @@ impl TopicTail {
             survey,
             topic,
             SearchDirection::Backward,
-            (lanes, unplaced),
+            (cursors, unplaced),
             terms,
         );
         let mut records = Vec::new();
@@ -142,11 +144,11 @@ impl TopicTail {
     }
 
     fn count(&mut self, scan: &RecordScan) {
-        for lane in &scan.merge.cursors {
-            match lane.is_missing && lane.position == lane.start {
+        for cursor in &scan.merge.cursors {
+            match cursor.is_missing && cursor.position == cursor.start {
                 // Nothing of it was read: the next look tries again.
-                true => drop(self.positions.insert(lane.partition, lane.bounds.start)),
-                false => self.skipped += lane.remaining(SearchDirection::Backward),
+                true => drop(self.positions.insert(cursor.partition, cursor.bounds.start)),
+                false => self.skipped += cursor.remaining(SearchDirection::Backward),
             }
         }
         self.scanned.count += scan.scanned.count;

@@ -1,4 +1,4 @@
-//! Where a page of records begins, as a word for an address.
+//! Encodes the start of a page of records as a token for URLs.
 //!
 //! Parts with dots between them: `f` or `b` for the direction, four bytes of the topic's id, and for each partition
 //! how its position differs from the one before, in hexadecimal. `7_` before that names the partition if it is not the

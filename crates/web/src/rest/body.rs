@@ -1,4 +1,4 @@
-//! Bodies of the REST proxy, and the address under which it was asked.
+//! Request and response bodies of the REST proxy, and the base URL of a request.
 
 use axum::extract::{FromRequest, Request};
 use axum::http::HeaderMap;

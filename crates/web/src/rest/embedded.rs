@@ -42,7 +42,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
     PAD.with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// How keys and values are written.
+/// The encoding of keys and values in a JSON body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EmbeddedFormat {
     Binary,
@@ -163,18 +163,20 @@ impl EmbeddedEncoder {
     }
 }
 
-/// The schemas that were parsed for any user. The registry is asked all the same, since it checks who may read them.
+/// Parsed schemas, shared by all users. The registry is still queried, because it checks who may
+/// read a schema.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ParsedSchemaCache(Arc<Mutex<HashMap<SchemaId, Arc<Entry>>>>);
 
 type Entry = (SchemaBundle, Arc<ParsedSchema>);
 
-/// The schema registry, as one user's request sees it.
+/// Resolves schemas in the registry on behalf of one user's request.
 #[derive(Debug)]
 pub(super) struct SchemaResolver {
     pub(super) user: RequestUser,
     parsed: ParsedSchemaCache,
-    /// Those of the records of one response with their subjects, so that the registry is not asked for each.
+    /// The schemas and subjects used in one response, so that the registry is not queried for each
+    /// record.
     recent: Vec<(SchemaId, String, Arc<ParsedSchema>)>,
 }
 

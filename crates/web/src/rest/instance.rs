@@ -1,6 +1,6 @@
-//! One consumer of the REST proxy: a member of its group, or a reader of partitions that it was given.
+//! A consumer instance of the REST proxy: a group member, or a consumer with manual assignment.
 //!
-//! It reads only while a request asks, and no offset is committed beyond the records that were handed out.
+//! It polls only during a request, and never commits beyond the records that it has returned.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -43,15 +43,15 @@ pub(super) fn consumer_config() -> ConsumerConfig {
 #[derive(Debug)]
 pub(super) struct ConsumerInstance {
     pub(super) embedding: EmbeddedFormat,
-    /// For requests that name no timeout.
+    /// The timeout of requests that specify none.
     pub(super) timeout_ms: Option<i64>,
     admin: Admin,
     group: GroupConfig,
     config: ConsumerConfig,
     reader: Reader,
-    /// Of a subscription by pattern.
+    /// The topic filter of a pattern subscription.
     predicate: Option<Arc<NamePredicate>>,
-    /// Polled, and not handed out yet. The reader is not polled again before these are.
+    /// Records polled but not returned yet. The reader is not polled again until they are returned.
     held: VecDeque<ConsumerRecord>,
     polled_at: Instant,
 }

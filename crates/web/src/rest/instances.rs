@@ -34,7 +34,7 @@ type Order = Box<dyn for<'i> FnOnce(&'i mut ConsumerInstance) -> BoxFuture<'i, b
 /// The number of consumers of each user who has any.
 type ConsumerCounts = Arc<Mutex<HashMap<Option<String>, usize>>>;
 
-/// Shared. The locks are held for a lookup only.
+/// The shared table of consumer instances. Its locks are held only for a lookup.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ConsumerInstances {
     mailboxes: Arc<Mutex<HashMap<Key, mpsc::Sender<Order>>>>,

@@ -41,7 +41,7 @@ const CHOICES_MAX: usize = 8;
 /// As in Confluent's proxy.
 const ENTRY_ID_CHARS_MAX: usize = 80;
 
-/// Streams have a budget of their own, since they stay for hours.
+/// The memory budget of streamed bodies. It is separate because streams stay open for hours.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StreamBodyBudget(BodyBudget);
 

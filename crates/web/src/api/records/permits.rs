@@ -12,15 +12,15 @@ use crate::{ApiError, Result};
 
 /// Searches, single records and produced records at once, of all users.
 const BRIEF_COUNT_MAX: usize = 8;
-/// Live views have seats of their own, since they stay for hours.
+/// Live views have permits of their own, since they stay for hours.
 const LIVE_COUNT_MAX: usize = 16;
 /// A page that begins a new search has only just left its old one.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// A place that is free again when this is dropped.
+/// A permit to hold records in memory, released on drop.
 pub(super) type RecordReadPermit = OwnedSemaphorePermit;
 
-/// The seats of a node.
+/// The node's permits for reading records, with separate limits for brief reads and live tails.
 #[derive(Clone, Debug)]
 pub(super) struct RecordReadPermits {
     brief: Arc<Semaphore>,
@@ -37,12 +37,12 @@ impl Default for RecordReadPermits {
 }
 
 impl RecordReadPermits {
-    /// A seat for a request that ends by itself.
+    /// A permit for a request that ends by itself.
     pub(super) async fn brief(&self) -> Result<RecordReadPermit> {
         take(&self.brief, BRIEF_COUNT_MAX, "requests for records").await
     }
 
-    /// A seat for a live view.
+    /// A permit for a live view.
     pub(super) async fn live(&self) -> Result<RecordReadPermit> {
         take(&self.live, LIVE_COUNT_MAX, "live views").await
     }
@@ -59,7 +59,7 @@ async fn take(permits: &Arc<Semaphore>, count: usize, what: &str) -> Result<Reco
     }
 }
 
-/// The same bytes, which keep the seat until they are written to the socket.
+/// The same bytes, which keep the permit until they are written to the socket.
 pub(super) fn with_permit(bytes: Bytes, permit: RecordReadPermit) -> Bytes {
     struct Seated {
         bytes: Bytes,

@@ -90,7 +90,8 @@ pub(super) async fn produce_records(
     rights.authorize(Operation::Write, ResourceKind::Topic, &name)?;
     let (produce, _reservation) =
         read_json::<ProduceRecordRequest>(&user, request, BYTES_MAX).await?;
-    // The seat is taken after the upload, so that slow uploads keep no other request for records out.
+    // The permit is taken after the upload, so that slow uploads keep no other request for records
+    // out.
     let _permit = permits.brief().await?;
     let topic_name = name.clone();
     let (mut record, count) = spawn_blocking(move || produce.into_record(&topic_name)).await??;

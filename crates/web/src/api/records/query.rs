@@ -14,7 +14,7 @@ const LIMIT_DEFAULT: usize = 50;
 const LIMIT_MAX: usize = 1000;
 const SCAN_DEFAULT: u64 = 1_000_000;
 const SCAN_MAX: u64 = 100_000_000;
-/// A search gives its seat back after this time, and tells where to go on.
+/// A search gives its permit back after this time, and tells where to go on.
 const TIME_MAX: Duration = Duration::from_mins(1);
 
 /// What is looked for.

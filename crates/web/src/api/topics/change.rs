@@ -1,7 +1,7 @@
 //! Creates, deletes and changes topics.
 //!
-//! A page looks again as soon as a change is answered, perhaps through a broker that has not replayed it yet. So each
-//! route waits a moment until the viewer's connection shows the change.
+//! A page looks again as soon as a change is answered, perhaps through a broker that has not
+//! replayed it yet. So each route waits a moment until the user's connection shows the change.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

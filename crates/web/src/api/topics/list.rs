@@ -74,7 +74,7 @@ pub(super) struct TopicFactsView {
     cleanup_policy: Option<String>,
 }
 
-/// What brokers have told of the logs of some topics.
+/// The start offsets, end offsets and sizes that brokers reported for the logs of some topics.
 #[derive(Debug)]
 pub(super) struct TopicLogReports {
     pub starts: OffsetLookupResults,
