@@ -82,12 +82,6 @@ impl ConfigResource {
     pub fn broker(id: types::NodeId) -> Self {
         Self::new(ConfigResourceType::Broker, id.to_string())
     }
-
-    /// The defaults of all brokers.
-    #[must_use]
-    pub fn broker_defaults() -> Self {
-        Self::new(ConfigResourceType::Broker, "")
-    }
 }
 
 impl fmt::Display for ConfigResource {

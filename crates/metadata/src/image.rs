@@ -14,8 +14,7 @@ use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
 use crate::index::{ReplicaIndex, ReplicaIndexKey};
 use crate::{
-    BrokerRegistration, ConfigResource, ConfigResourceType, PartitionRegistration, ResourceConfigs,
-    TopicImage,
+    BrokerRegistration, ConfigResourceType, PartitionRegistration, ResourceConfigs, TopicImage,
 };
 
 /// The config that drains a broker: while it is `true`, the broker leads only what no other broker can lead.
@@ -303,12 +302,6 @@ impl MetadataImage {
 
 /// Configs and features.
 impl MetadataImage {
-    /// The configs that were set on a resource; `None` if none were.
-    #[must_use]
-    pub fn configs(&self, resource: &ConfigResource) -> Option<&ResourceConfigs> {
-        self.configs_of(resource.kind, &resource.name)
-    }
-
     /// The configs that were set on a resource; `None` if none were.
     #[must_use]
     pub fn configs_of(&self, kind: ConfigResourceType, name: &str) -> Option<&ResourceConfigs> {

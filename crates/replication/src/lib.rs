@@ -61,14 +61,16 @@ mod led_partitions;
 mod messages;
 mod progress;
 mod receiver;
-mod registration;
 mod replica;
 mod sender;
 mod watch;
 
 pub use epochs::{EpochHistory, LeaderOffsets, LogExtent, ReconcileAction};
 pub use follower::{FollowerError, FollowerState, OpenPartitionError, TruncationPoint};
-pub use leader::{AckError, IsrLimits, IsrProposal, IsrProposalFailure, LeaderStart, LeaderState};
+pub use leader::{
+    AckError, CommittedPartition, IsrLimits, IsrProposal, IsrProposalFailure, LeaderStart,
+    LeaderState,
+};
 pub use leadership::{
     FollowerLink, MarkUrgency, NextSend, OpenDecision, PartitionLeadership, SendInfo,
 };
@@ -85,7 +87,6 @@ pub use receiver::{
     FollowedPartitions, KnownPartition, LeaderStatus, LogCut, OpenFailure, PartitionLookup,
     PendingLogCut, ReplicationReceiver,
 };
-pub use registration::CommittedPartition;
 pub use replica::{
     AckEffect, HighWatermarkAdvance, LocalReplica, ReplicaRole, ReplicaStopReason, RoleTransition,
 };

@@ -112,12 +112,6 @@ impl FollowerProgress {
         self.phase
     }
 
-    /// Whether it said that it cannot write, and has not followed since.
-    #[must_use]
-    pub const fn cannot_write(self) -> bool {
-        self.cannot_write
-    }
-
     /// The present session, if there is one.
     #[must_use]
     pub const fn session(self) -> Option<ReplicationSession> {

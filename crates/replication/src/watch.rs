@@ -1,10 +1,10 @@
-//! Which leaders are looked at at every turn, because time alone may change what a look finds: a follower is behind,
-//! away, or about to join. All others rest.
+//! The partitions whose ISR is checked periodically, because time alone may change the result: a
+//! follower is behind, disconnected or about to join. All other partitions are idle and skipped.
 //!
 //! ```text
-//!  something happens to a partition that rests ─► add ─► begin_look ─► look ─┬─► rests
-//!                                                 ▲                          └─► not yet ─┐
-//!                                                 └───────────────────────────────────────┘
+//!  an idle partition changes ─► add ─► begin_check ─► check_isr ─┬─► idle
+//!                                      ▲                         └─► not yet ─┐
+//!                                      └──────────────────────────────────────┘
 //! ```
 
 use std::collections::BTreeSet;

@@ -5,9 +5,9 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use protocol::records::BatchError;
 use types::{Offset, TopicPartition};
 
-use super::kafka_shutdown::KafkaShutdown;
 use super::rewrite::{SEGMENT_BYTES_MAX, rewrite};
 use super::survey::LogSurvey;
 use crate::disk::Disk;
@@ -18,6 +18,35 @@ use crate::{Error, MetaProperties};
 
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 pub(super) const LOG_STARTS: &str = "log-start-offset-checkpoint";
+
+/// How Kafka's last run ended, which determines the damage that its logs may have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KafkaShutdown {
+    /// Kafka closed its logs.
+    Clean {
+        /// The broker epoch of that run. Kafka before 3.7 does not record it.
+        broker_epoch: Option<i64>,
+    },
+    /// Only the process died, so everything that it wrote is intact.
+    Killed,
+    /// The machine went down, so unsynced writes may be lost.
+    MachineDown,
+}
+
+impl KafkaShutdown {
+    /// Whether it can leave this behind the last whole batch of a log.
+    pub(super) const fn explains(self, damage: &BatchError) -> bool {
+        match self {
+            Self::Clean { .. } => false,
+            // Half a write, or the zeros of `log.preallocate`.
+            Self::Killed => matches!(
+                damage,
+                BatchError::Incomplete { .. } | BatchError::Length { batch_length: 0 }
+            ),
+            Self::MachineDown => !matches!(damage, BatchError::DecompressedTooLarge { .. }),
+        }
+    }
+}
 
 /// A log directory as Kafka has left it.
 #[derive(Debug)]

@@ -11,14 +11,12 @@
 mod batches;
 mod directory;
 mod folder;
-mod kafka_shutdown;
 mod rewrite;
 mod survey;
 
 pub use batches::{BatchFile, FoundBatch};
-pub use directory::{KafkaDir, identity_of_version_0, mark_unclean};
+pub use directory::{KafkaDir, KafkaShutdown, identity_of_version_0, mark_unclean};
 pub use folder::UnopenedLog;
-pub use kafka_shutdown::KafkaShutdown;
 pub use survey::{LogSurvey, survey_log};
 
 #[cfg(test)]

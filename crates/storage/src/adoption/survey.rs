@@ -7,7 +7,7 @@ use protocol::records::{BatchHeader, CompressionLevels};
 use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
 
 use super::batches::{BatchFile, BatchFileError, FoundBatch};
-use super::kafka_shutdown::KafkaShutdown;
+use super::directory::KafkaShutdown;
 use crate::Error;
 use crate::disk::Disk;
 use crate::files::names::{self, LogFileKind};

@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 use types::{DirectoryId, Offset, TopicPartition};
 
 use super::hang::DiskWatchdog;
+use super::housekeeping::HousekeepingSchedule;
 use super::model::{DirStatus, RestartKind, SharedLog};
-use super::rounds::HousekeepingSchedule;
 use crate::dir_state::DirState;
 use crate::disk::{Disk, DiskLock};
 use crate::files::summaries::EncodedSummaries;

@@ -31,7 +31,6 @@ mod model;
 mod parallel;
 mod recovery;
 mod reopen;
-mod rounds;
 mod set_aside;
 mod summaries;
 #[cfg(test)]
@@ -50,11 +49,10 @@ use crate::{Error, LogDeps, MetaProperties};
 use dir::LogDirectory;
 
 pub use cleaning::LogToClean;
-pub use housekeeping::HousekeepingReport;
+pub use housekeeping::{HousekeepingIntervals, HousekeepingReport};
 pub use identity::{format, renew, write as write_identity};
 pub use load::{LoadDecision, LoadReport};
 pub use model::{DirStatus, DirectorySize, LogDirsOptions, PartitionSize, RestartKind, SharedLog};
-pub use rounds::HousekeepingIntervals;
 
 /// An open log and its directory.
 #[derive(Debug, Clone)]

@@ -1,4 +1,5 @@
-//! Keeps the `.txnindex` files of a log complete. If one lacked an abort, aborted records would pass for committed.
+//! A log's index of aborted transactions: keeps the `.txnindex` files complete, searches them and
+//! rebuilds them. If one lacked an abort, consumers would read aborted records as committed.
 //!
 //! ```text
 //!  log start        doubted below                     newest snapshot             log end
@@ -10,22 +11,106 @@
 //! `known-aborts` with each producer snapshot: the number and the checksum of each segment's entries. Kafka and older
 //! versions of Raudal ignore it. Where the files do not match it, or it is missing as in a log that Kafka wrote, the
 //! index is doubted. That costs nothing until a `read_committed` fetch or compaction meets a transactional batch there.
-//! Then the headers of the whole log are scanned once ([`aborts_scan`](super::aborts_scan)).
+//! Then the headers of the whole log are scanned once ([`scan_for_aborts`]).
 //!
 //! No step depends on the order in which files reach the disk, and a full disk only keeps entries in memory.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
+use bytes::{Buf, BufMut};
+use parking_lot::Mutex;
+use protocol::records::{BatchHeader, crc32c};
 use types::Offset;
 
-use super::Log;
-use super::known_aborts::{KnownAborts, NAME};
 use super::listing::LogFolderListing;
+use super::replay::replay;
+use super::{Log, LogReader, ReadResult};
 use crate::files::SMALL_FILE_BYTES_MAX;
 use crate::files::names::LogFileKind;
+use crate::producers::{AbortedSearch, ProducerStateManager};
 use crate::segment::abort_index::AbortIndexDigest;
-use crate::{AbortedTransaction, Error};
+use crate::segment::aborts::AbortSearchError;
+use crate::segment::{LogSegment, SegmentReadMode};
+use crate::{AbortedTransaction, Error, ReadError};
+
+pub(super) const NAME: &str = "known-aborts";
+const VERSION: i16 = 0;
+
+/// Passes without the log's lock. The second one reads what was appended during the first, so that little is left for
+/// the last one, under the lock.
+const UNLOCKED_PASS_COUNT: usize = 2;
+
+/// A scan that has met damage is not repeated sooner. Consumers ask again at once, and each try reads up to the damage.
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_mins(1);
+
+/// The contents of `known-aborts`.
+///
+/// ```text
+///  | crc 4 | version 2 = 0 | complete from 8 | complete to 8 | segment 20 | segment 20 | …
+///          `---------------------- CRC-32C covers ----------------------
+///  segment: base offset 8, number of entries 8, their checksum 4
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct KnownAborts {
+    /// Every abort with its marker in this range has its entry.
+    complete: Range<Offset>,
+    /// The entries with markers below the end of that range, by base offset. Segments without any are left out.
+    tallies: BTreeMap<Offset, AbortIndexDigest>,
+}
+
+impl KnownAborts {
+    fn encode(&self) -> Vec<u8> {
+        let mut body = Vec::new();
+        body.put_i16(VERSION);
+        body.put_i64(self.complete.start);
+        body.put_i64(self.complete.end);
+        for (base_offset, tally) in &self.tallies {
+            body.put_i64(*base_offset);
+            body.put_u64(tally.count);
+            body.put_u32(tally.checksum);
+        }
+        [&crc32c(&body).to_be_bytes()[..], &body].concat()
+    }
+
+    /// `None` if the bytes are damaged, or of an unknown version.
+    fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let crc = bytes.try_get_u32().ok()?;
+        if crc != crc32c(bytes) || bytes.try_get_i16().ok()? != VERSION {
+            return None;
+        }
+        let complete = bytes.try_get_i64().ok()?..bytes.try_get_i64().ok()?;
+        let mut tallies = BTreeMap::new();
+        while bytes.has_remaining() {
+            let base_offset = bytes.try_get_i64().ok()?;
+            let count = bytes.try_get_u64().ok()?;
+            let checksum = bytes.try_get_u32().ok()?;
+            tallies.insert(base_offset, AbortIndexDigest { count, checksum });
+        }
+        Some(Self { complete, tallies })
+    }
+}
+
+/// The state of a log's index of aborted transactions.
+#[derive(Debug, Default)]
+pub(super) struct AbortIndexState {
+    /// Whether the log is known to have had a transaction. Other logs have neither `.txnindex`
+    /// files nor `known-aborts`.
+    pub(super) is_kept: bool,
+    /// The index may lack aborts whose marker is below this offset.
+    pub(super) doubted_below: Offset,
+    /// The segments that have an index, by base offset, so that a search skips the others. Shared
+    /// with readers.
+    pub(super) segments: Option<Arc<[Arc<LogSegment>]>>,
+    /// Whether a file may differ from its index.
+    pub(super) has_unwritten: bool,
+    /// The error of the last failed rebuild, and the monotonic time until which it is returned
+    /// without a retry.
+    pub(super) failed_scan: Option<Box<(Error, Duration)>>,
+}
 
 impl Log {
     /// Reads the entries below `replay_from`, where the replay of the producers begins and makes the others anew.
@@ -182,5 +267,226 @@ impl Log {
             tallies: tallies.filter(|(_, tally)| tally.count > 0).collect(),
         };
         known.encode()
+    }
+
+    fn replace_aborts(&mut self, entries: &[AbortedTransaction]) {
+        let below = |offset| entries.partition_point(|entry| entry.last_offset < offset);
+        for (i, segment) in self.segments.iter().enumerate() {
+            let own = entries.get(below(segment.base_offset())..below(self.end_of(i)));
+            segment.replace_aborts(own.unwrap_or_default());
+        }
+        self.aborts.doubted_below = 0;
+        self.on_aborts_changed();
+        self.try_to_vouch_for_aborts(self.log_end_offset);
+    }
+}
+
+impl LogReader {
+    /// The aborted transactions that overlap what this reader has read, in the order of their markers. The read must
+    /// have ended at or below the last stable offset at the time of the snapshot. May block for the disk.
+    ///
+    /// If the index may be incomplete there, `log`, which is this reader's, is scanned first.
+    ///
+    /// # Errors
+    /// [`ReadError::Changed`], also after such a scan and while another thread makes one; or an error of the disk.
+    pub fn aborted_in(
+        &self,
+        read: &ReadResult,
+        log: &Mutex<Log>,
+    ) -> Result<Vec<AbortedTransaction>, ReadError> {
+        match self.search_read(read, SegmentReadMode::Blocking) {
+            Ok(found) => Ok(found),
+            Err(AbortSearchError::Read(error)) => Err(self.on_error(error)),
+            Err(AbortSearchError::Unindexed) => {
+                scan_for_aborts(log).map_err(|error| self.on_error(error))?;
+                Err(ReadError::Changed)
+            }
+        }
+    }
+
+    /// Like [`aborted_in`](Self::aborted_in), but from memory alone.
+    ///
+    /// # Errors
+    /// [`ReadError::WouldBlock`] if files have to be read.
+    pub fn try_aborted_cached(
+        &self,
+        read: &ReadResult,
+    ) -> Result<Vec<AbortedTransaction>, ReadError> {
+        let found = self.search_read(read, SegmentReadMode::Cached);
+        found.map_err(|_needs_files| ReadError::WouldBlock)
+    }
+
+    fn search_read(
+        &self,
+        read: &ReadResult,
+        mode: SegmentReadMode,
+    ) -> Result<Vec<AbortedTransaction>, AbortSearchError> {
+        // After a start, every log without transactions is doubted up to its last snapshot. None of them is scanned.
+        let from = match read.first_offset < self.aborts_doubted_below {
+            true => first_transactional(&read.bytes),
+            false => Some(read.first_offset),
+        };
+        from.map_or(Ok(Vec::new()), |from| {
+            self.search_aborted(from, read.next_offset, mode)
+        })
+    }
+
+    fn search_aborted(
+        &self,
+        from: Offset,
+        end: Offset,
+        mode: SegmentReadMode,
+    ) -> Result<Vec<AbortedTransaction>, AbortSearchError> {
+        if from < self.aborts_doubted_below {
+            return Err(AbortSearchError::Unindexed);
+        }
+        let segments = self.aborting_segments.as_deref().unwrap_or_default();
+        let first = segments.partition_point(|it| it.base_offset() <= from);
+        let mut search = AbortedSearch::new(from, end);
+        for segment in segments.iter().skip(first.saturating_sub(1)) {
+            if search.is_complete() {
+                break;
+            }
+            segment.search_aborts(&mut search, mode)?;
+        }
+        Ok(search.finish())
+    }
+}
+
+/// The aborted transactions from `from` to `end` (exclusive), for the compaction that is under way.
+///
+/// # Errors
+/// [`ReadError::Changed`] if the log was truncated since the compaction began, because outcomes may be open again;
+/// or if it may lack markers.
+pub(crate) fn aborted_for_cleaning(
+    log: &Mutex<Log>,
+    from: Offset,
+    end: Offset,
+) -> Result<Vec<AbortedTransaction>, ReadError> {
+    let search = || {
+        let reader = match log.lock() {
+            log if log.is_cleaning_outdated() || log.may_lack_markers() => {
+                return Err(AbortSearchError::Read(ReadError::Changed));
+            }
+            log => log.reader(),
+        };
+        reader.search_aborted(from, end, SegmentReadMode::Blocking)
+    };
+    let mut found = search();
+    if matches!(found, Err(AbortSearchError::Unindexed)) {
+        scan_for_aborts(log)?;
+        found = search();
+    }
+    found.map_err(|why| match why {
+        AbortSearchError::Read(error) => error,
+        AbortSearchError::Unindexed => ReadError::Changed,
+    })
+}
+
+/// The base offset of the first of these complete batches that belongs to a transaction.
+fn first_transactional(mut batches: &[u8]) -> Option<Offset> {
+    while let Ok(header) = BatchHeader::parse(batches) {
+        if header.is_transactional() {
+            return Some(header.base_offset);
+        }
+        batches = batches.get(header.size_in_bytes()..).unwrap_or_default();
+    }
+    None
+}
+
+/// Scans the headers of all batches, unless the index is complete by now. Blocks for the disk. One log of a directory is
+/// scanned at a time, so that the other threads that read for clients stay free.
+///
+/// # Errors
+/// [`ReadError::Changed`] if another thread is scanning, or the log was truncated or compacted meanwhile.
+fn scan_for_aborts(log: &Mutex<Log>) -> Result<(), ReadError> {
+    let (dir_state, clock) = {
+        let log = log.lock();
+        let is_damaged = log.segments.iter().any(|it| it.has_damaged_aborts());
+        if log.aborts.doubted_below == 0 && !is_damaged {
+            return Ok(());
+        }
+        if let Some((error, until)) = log.aborts.failed_scan.as_deref()
+            && log.deps.clock.monotonic() < *until
+        {
+            return Err(error.clone().into());
+        }
+        (log.dir_state.clone(), Arc::clone(&log.deps.clock))
+    };
+    let _turn = dir_state.try_scan().ok_or(ReadError::Changed)?;
+    let scanned = scan(log);
+    if let Err(ReadError::Storage(error @ Error::Corrupt { .. })) = &scanned {
+        let until = clock.monotonic() + PAUSE_AFTER_FAILURE;
+        log.lock().aborts.failed_scan = Some(Box::new((error.clone(), until)));
+    }
+    scanned
+}
+
+fn scan(log: &Mutex<Log>) -> Result<(), ReadError> {
+    let truncation_count = {
+        let log = log.lock();
+        tracing::info!(
+            partition = %log.topic_partition,
+            "scanning the log for aborted transactions"
+        );
+        log.truncation_count
+    };
+    let mut scanned = Scanned::default();
+    for _ in 0..UNLOCKED_PASS_COUNT {
+        let reader = log.lock().reader();
+        scanned.go_on(reader.segments(), reader.log_end_offset())?;
+    }
+    let mut log = log.lock();
+    // Retention may have taken the oldest segments. That changes no entry of the others.
+    let first = log.first_base_offset();
+    let is_replaced = |it: &Arc<LogSegment>| it.base_offset() >= first && it.is_changed();
+    if log.truncation_count != truncation_count
+        || log.is_offline()
+        || scanned.segments.iter().any(is_replaced)
+    {
+        return Err(ReadError::Changed);
+    }
+    scanned.go_on(&log.segments, log.log_end_offset)?;
+    log.replace_aborts(&scanned.entries);
+    Ok(())
+}
+
+/// The result of a scan so far.
+#[derive(Default)]
+struct Scanned {
+    /// Exclusive.
+    end_offset: Offset,
+    segments: Vec<Arc<LogSegment>>,
+    producers: ProducerStateManager,
+    entries: Vec<AbortedTransaction>,
+}
+
+impl Scanned {
+    fn go_on(&mut self, segments: &[Arc<LogSegment>], end_offset: Offset) -> Result<(), Error> {
+        let first = segments.partition_point(|it| it.base_offset() <= self.end_offset);
+        for segment in segments.iter().skip(first.saturating_sub(1)) {
+            let replayed = replay(
+                std::slice::from_ref(segment),
+                self.end_offset..end_offset,
+                &mut self.producers,
+                |_, entry| self.entries.push(entry),
+            );
+            if !segment.is_changed() {
+                replayed?;
+            }
+            // There may be thousands of segments, and each open file takes a descriptor.
+            if segments
+                .last()
+                .is_some_and(|last| !Arc::ptr_eq(last, segment))
+            {
+                segment.close();
+            }
+            self.segments.push(Arc::clone(segment));
+            // Only open transactions matter here, and a log may have seen millions of producers.
+            self.producers.on_high_watermark(Offset::MAX);
+            self.producers.expire(i64::MAX, 0);
+        }
+        self.end_offset = end_offset;
+        Ok(())
     }
 }

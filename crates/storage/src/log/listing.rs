@@ -138,7 +138,7 @@ impl LogFolderListing {
             self.has_epochs = true;
         }
         self.has_known_segments |= entry.name == super::known_segments::NAME;
-        self.has_known_aborts |= entry.name == super::known_aborts::NAME;
+        self.has_known_aborts |= entry.name == super::aborts::NAME;
         self.has_lowered |= entry.name == super::lowered_offsets::NAME;
         let Some((offset, kind)) = names::parse(&entry.name) else {
             return;

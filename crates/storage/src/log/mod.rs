@@ -16,17 +16,12 @@
 //! read beside it. It has no thread and no timer of its own.
 
 mod aborts;
-mod aborts_scan;
-mod aborts_search;
-mod aborts_state;
-mod age;
 mod append;
 mod cleaning;
 mod epochs_load;
 mod file_check;
 mod first_write;
 mod flush;
-mod known_aborts;
 mod known_segments;
 mod listing;
 mod lookup;
@@ -68,9 +63,8 @@ use crate::segment::{IndexBuilder, LogSegment};
 use crate::{Error, LogConfig};
 
 pub use crate::segment::timestamps::TimestampOffset;
-pub(crate) use aborts_search::aborted_for_cleaning;
-use aborts_state::AbortIndexState;
-pub use age::SegmentTimes;
+use aborts::AbortIndexState;
+pub(crate) use aborts::aborted_for_cleaning;
 pub use cleaning::CleanableBytes;
 pub(crate) use cleaning::CleaningView;
 use cleaning::LogCleaningState;
@@ -85,7 +79,7 @@ pub use model::{
 };
 pub use reader::LogReader;
 use reserve::BlockReservation;
-pub use retention::RetiredSegment;
+pub use retention::{RetiredSegment, SegmentTimes};
 pub(crate) use summary::LogStateSummary;
 pub(crate) use swap::{CleanedFiles, SegmentGroup};
 

@@ -23,7 +23,7 @@ pub struct LogReader {
     /// Kafka's compaction leaves gaps by removing whole segments.
     may_have_gaps: bool,
     index_interval_bytes: u64,
-    /// See [`AbortIndexState`](super::aborts_state::AbortIndexState).
+    /// See [`AbortIndexState`](super::aborts::AbortIndexState).
     pub(super) aborting_segments: Option<Arc<[Arc<LogSegment>]>>,
     pub(super) aborts_doubted_below: Offset,
 }

@@ -6,7 +6,7 @@ use types::{Offset, ProducerIdAndEpoch, TimestampMs};
 use super::replay::replay;
 use super::{Log, ValidatedBatch};
 use crate::producers::{ProducerStateManager, producer_of};
-use crate::{AppendError, AppendOrigin, ProducerStatus, TxnVerification};
+use crate::{AppendError, AppendOrigin, ProducerStatus};
 
 /// Whole segments that [`Log::recall_markers`] reads at most. A high watermark that lags further was lost with its
 /// checkpoint, and the markers count as replicated, as they always do in Kafka.
@@ -18,18 +18,6 @@ impl Log {
     #[must_use]
     pub fn producer_status(&self, producer: ProducerIdAndEpoch) -> ProducerStatus {
         self.producers.producer_status(producer)
-    }
-
-    /// What [`Log::append_as_leader`] would say to a transactional batch of this producer, apart from its sequence.
-    ///
-    /// # Errors
-    /// [`AppendError::InvalidProducerEpoch`] or [`AppendError::OutsideTransaction`].
-    pub fn check_admission(
-        &self,
-        producer: ProducerIdAndEpoch,
-        admission: TxnVerification,
-    ) -> Result<(), AppendError> {
-        self.producers.check_admission(producer, admission)
     }
 
     /// Notes that the coordinator has not confirmed the batch with this first sequence. Later batches of the

@@ -15,7 +15,6 @@
 mod aborted;
 mod check;
 mod entry;
-mod origin;
 pub(crate) mod snapshot;
 #[cfg(test)]
 mod tests;
@@ -28,11 +27,10 @@ use protocol::records::{BatchHeader, EndTxnMarker, Outcome};
 use types::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 
 pub use aborted::{AbortedSearch, AbortedTransaction};
-pub use check::AppendDecision;
 pub(crate) use check::producer_of;
+pub use check::{AppendDecision, AppendOrigin, ProducerStatus, TxnVerification};
 pub use entry::BatchMeta;
 pub(crate) use entry::ProducerStateEntry;
-pub use origin::{AppendOrigin, ProducerStatus, TxnVerification};
 use unstable_transactions::UnstableTransactions;
 use unverified_producers::UnverifiedProducers;
 

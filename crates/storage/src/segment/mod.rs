@@ -21,7 +21,6 @@ pub(crate) mod index;
 mod index_rebuild;
 mod open_file;
 mod read;
-mod request;
 pub(crate) mod scan;
 pub(crate) mod timestamps;
 mod verify;
@@ -45,7 +44,7 @@ use cursors::ReadCursors;
 use index::{OffsetEntry, SegmentIndex, TimeEntry};
 pub(crate) use index_rebuild::{BuiltIndexes, IndexBuilder};
 use open_file::OpenFile;
-pub(crate) use request::{ReadRequest, SegmentReadMode};
+pub(crate) use read::{ReadRequest, SegmentReadMode};
 use scan::{ScanStopReason, SegmentScan};
 use verify::UnverifiedRange;
 

@@ -9,7 +9,7 @@ use protocol::records::{BatchHeader, verify_crc};
 use types::Offset;
 
 use super::LogSegment;
-use super::request::ReadRequest;
+use super::read::ReadRequest;
 use crate::ReadError;
 
 /// The part of a segment that may have come from the disk since it was last verified: positions, the second one
