@@ -59,8 +59,8 @@ struct Started {
 pub struct EventQueryError;
 
 impl EventRecorder {
-    /// Starts the worker thread, which opens the store. The thread is not joined, since its disk may hang: it ends
-    /// with [`EventRecorder::stop`], or when the recorder is dropped.
+    /// Starts the worker thread, which opens the store. The thread is not joined, since its disk
+    /// may hang: it ends with [`EventRecorder::stop`], or when the recorder is dropped.
     pub fn start(&self, settings: EventStoreConfig, clock: Arc<dyn Clock>) {
         let (queue, works) = sync_channel(WORK_MAX);
         let keeper = EventWorker::new(settings, Arc::clone(&clock), Arc::clone(&self.shared));
