@@ -1,4 +1,4 @@
-//! What a decision may look at, and where it puts what follows from it.
+//! The inputs and outputs of a group's decision.
 
 use std::sync::Arc;
 
@@ -12,16 +12,16 @@ use crate::runtime::{CoordinatorTime, RequestId};
 use crate::settings::GroupCoordinatorConfig;
 use crate::timers::GroupTimers;
 
-/// Who sent a request.
+/// The client that sent a request.
 #[derive(Clone, Debug)]
 pub struct GroupCaller {
-    /// What the client calls itself; empty if it does not say.
+    /// The `client.id`, or empty if the request has none.
     pub client_id: Str,
     /// Its address, with a slash before it as Kafka shows it.
     pub client_host: Str,
     /// The version of the request.
     pub version: i16,
-    /// Random, for the id of a member that has none yet.
+    /// A random UUID, used if the member needs a new member id.
     pub fresh_id: Uuid,
     /// Limits what the client's pattern subscription matches. Set for heartbeats if there is an authorizer.
     pub topic_filter: Option<Arc<dyn DescribableTopics>>,
@@ -33,25 +33,25 @@ pub trait DescribableTopics: std::fmt::Debug + Send + Sync {
     fn may_describe(&self, image: &MetadataImage, topic: &str) -> bool;
 }
 
-/// Which request of whom is being decided.
+/// Identifies the request that is being handled.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupCall<'a> {
-    /// The group that is asked.
+    /// The group id.
     pub id: &'a GroupId,
-    /// Who asks.
+    /// The client.
     pub caller: &'a GroupCaller,
-    /// Names the request for its answer.
+    /// Matches the response to the request.
     pub token: RequestId,
 }
 
-/// Who commits or fetches offsets, as the request says.
+/// The member that an offset commit or fetch claims to come from.
 #[derive(Clone, Copy, Debug)]
 pub struct CommitterIdentity<'a> {
-    /// Empty for one that belongs to no group.
+    /// Empty for a client that is not a member.
     pub member_id: &'a str,
     /// Generation of a classic group, member epoch of a consumer group; -1 for none.
     pub generation_or_epoch: i32,
-    /// Of a static member.
+    /// The `group.instance.id` of a static member.
     pub instance_id: Option<&'a str>,
     /// The version of the request.
     pub version: i16,
@@ -60,29 +60,29 @@ pub struct CommitterIdentity<'a> {
 }
 
 impl CommitterIdentity<'_> {
-    /// Whether it says nothing of a member. Producers from before KIP-447 cannot, and are believed.
+    /// Whether the request names no member. Producers from before KIP-447 cannot, and are trusted.
     pub(crate) const fn is_outside(&self) -> bool {
         self.generation_or_epoch < 0 && self.member_id.is_empty() && self.instance_id.is_none()
     }
 }
 
-/// What one group sees of a step.
+/// What a group can read and change while it handles one event.
 #[derive(Debug)]
 pub struct GroupEnvironment<'a> {
-    /// What time it is.
+    /// The current time.
     pub now: CoordinatorTime,
-    /// What the cluster has decided.
+    /// The cluster's metadata.
     pub image: &'a MetadataImage,
     /// The broker's configuration.
     pub settings: &'a GroupCoordinatorConfig,
-    /// When to be woken.
+    /// The shard's timers.
     pub timers: &'a mut GroupTimers,
-    /// What follows from the step.
+    /// Collects the records and responses.
     pub out: &'a mut CoordinatorResult,
 }
 
-/// What follows from a step: records to be appended as one batch, and answers that leave once that
-/// batch, and all that the group wrote before, is committed.
+/// The result of one event: records to append as one batch, and responses that are sent once that
+/// batch and the group's earlier records are committed.
 #[derive(Debug, Default)]
 pub struct CoordinatorResult {
     pub(crate) records: Vec<GroupRecord>,

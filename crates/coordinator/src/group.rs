@@ -3,15 +3,14 @@
 use protocol::messages::consumer_group_describe::DescribedGroup as ConsumerDescribedGroup;
 use protocol::messages::describe_groups::DescribedGroup;
 use protocol::messages::list_groups::ListedGroup;
-use types::{ErrorCode, PartitionIndex, TopicId};
+use types::{ErrorCode, PartitionIndex, TimestampMs, TopicId};
 
 use crate::classic::{ClassicGroup, describe_missing as describe_missing_classic};
 use crate::consumer::{ConsumerGroup, describe_missing as describe_missing_consumer};
-use crate::emptiness::GroupEmptiness;
 use crate::env::{CommitterIdentity, CoordinatorResult, GroupCall, GroupEnvironment};
 use crate::record::GroupId;
 
-/// What is known of a group id.
+/// The group that has a given id, if there is one.
 #[derive(Debug, Default)]
 pub enum CoordinatedGroup {
     /// No group, though offsets may be kept under its id.
@@ -21,6 +20,20 @@ pub enum CoordinatedGroup {
     Classic(ClassicGroup),
     /// Members are assigned by the coordinator (KIP-848).
     Consumer(ConsumerGroup),
+}
+
+/// A group's membership, as far as it determines when its offsets expire.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupEmptiness {
+    /// The group has members. Offsets of unsubscribed topics expire by their commit time.
+    Occupied,
+    /// Members have just joined, and their subscriptions are unknown until their generation
+    /// begins. Nothing expires until then.
+    Joining,
+    /// The group has been empty since this wall-clock time.
+    Since(TimestampMs),
+    /// There is no group, or partitions are assigned manually. Offsets expire by their commit time.
+    NoGroup,
 }
 
 impl CoordinatedGroup {

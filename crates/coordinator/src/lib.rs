@@ -24,7 +24,6 @@ mod assignor;
 mod by_topic;
 mod classic;
 mod consumer;
-mod emptiness;
 mod env;
 mod group;
 pub mod handover;
@@ -41,18 +40,17 @@ mod timers;
 pub mod transaction;
 
 pub use by_topic::by_topic;
-pub use emptiness::GroupEmptiness;
 pub use env::{
     CommitterIdentity, CoordinatorResult, DescribableTopics, GroupCall, GroupCaller,
     GroupEnvironment,
 };
-pub use group::CoordinatedGroup;
-pub use offsets::OffsetMetadataManager;
+pub use group::{CoordinatedGroup, GroupEmptiness};
+pub use offsets::{GroupOffsetPosition, OffsetMetadataManager};
 pub use partitioner::{GroupPartitioner, OFFSETS_TOPIC};
 pub use record::{ConsumerGroupPart, GroupId, GroupRecord, ReplayMode};
 pub use records::CoordinatorRecordError;
 pub use request::{GroupRequest, GroupResponse};
 pub use settings::{GroupConfigBounds, GroupCoordinatorConfig, MigrationPolicy};
 pub use shard::GroupShard;
-pub use summary::{GroupOffsetPosition, GroupSummary};
+pub use summary::GroupSummary;
 pub use timers::{GroupTimerKey, GroupTimerKind, GroupTimers};

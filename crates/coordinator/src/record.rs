@@ -1,4 +1,4 @@
-//! What the log of a shard says, typed.
+//! The decoded records of `__consumer_offsets`.
 
 use std::sync::Arc;
 
@@ -20,27 +20,27 @@ pub type GroupId = Arc<str>;
 pub enum GroupRecord {
     /// A committed offset.
     OffsetCommit {
-        /// Whose.
+        /// The group id.
         group: GroupId,
-        /// Of which topic.
+        /// The topic's name.
         topic: Arc<str>,
-        /// Of which partition.
+        /// The partition's index.
         partition: PartitionIndex,
-        /// The offset and what belongs to it.
+        /// The offset with its leader epoch, metadata and timestamps.
         value: Option<OffsetCommitValue>,
     },
     /// A classic group as a whole.
     ClassicGroup {
-        /// Which.
+        /// The group id.
         group: GroupId,
         /// Members and assignments.
         value: Option<GroupMetadataValue>,
     },
     /// A part of a consumer group (KIP-848).
     ConsumerGroup {
-        /// Which.
+        /// The group id.
         group: GroupId,
-        /// Which part, and what it is now.
+        /// The part and its new value.
         part: ConsumerGroupPart,
     },
 }
@@ -52,13 +52,13 @@ pub enum ConsumerGroupPart {
     Metadata(Option<ConsumerGroupMetadataValue>),
     /// Written by Kafka before 4.1 only; read and dropped.
     PartitionMetadata,
-    /// What a member said of itself.
+    /// A member's metadata and subscription.
     Member(Arc<str>, Option<ConsumerGroupMemberMetadataValue>),
     /// The epoch of the target assignment.
     TargetMetadata(Option<ConsumerGroupTargetAssignmentMetadataValue>),
-    /// What a member is to have.
+    /// A member's target assignment.
     Target(Arc<str>, Option<ConsumerGroupTargetAssignmentMemberValue>),
-    /// What a member has and must give up.
+    /// A member's current assignment, with the partitions pending revocation.
     Current(Arc<str>, Option<ConsumerGroupCurrentMemberAssignmentValue>),
     /// The topics that a regular expression matched.
     Regex(Arc<str>, Option<ConsumerGroupRegularExpressionValue>),
@@ -76,11 +76,11 @@ impl GroupRecord {
     }
 }
 
-/// How a record comes to be replayed.
+/// Why a record is being replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplayMode {
-    /// From the log, before the shard serves.
+    /// It was read from the log during a load.
     Loading,
-    /// Just written by the shard itself.
+    /// The shard has just appended it.
     Live,
 }

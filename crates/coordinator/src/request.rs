@@ -1,4 +1,4 @@
-//! What groups are asked and what they answer, in the words of the protocol.
+//! The requests and responses of groups, as protocol messages.
 //!
 //! A request that names many groups comes as one [`GroupRequest`] for each: they may live in different shards.
 
@@ -20,7 +20,7 @@ use types::{ErrorCode, ProducerIdAndEpoch};
 /// What a name takes in a record besides itself, at most.
 const NAME_OVERHEAD_BYTES: usize = 5;
 
-/// A question to one group.
+/// A request for one group.
 #[derive(Clone, Debug, PartialEq)]
 pub enum GroupRequest {
     /// `JoinGroup`.
@@ -35,16 +35,16 @@ pub enum GroupRequest {
     ConsumerHeartbeat(ConsumerGroupHeartbeatRequest),
     /// `OffsetCommit`.
     OffsetCommit(OffsetCommitRequest),
-    /// `TxnOffsetCommit`, said and answered as an `OffsetCommit`. The offsets count once the transaction is committed.
+    /// `TxnOffsetCommit`, converted to an `OffsetCommit`. It counts once the transaction commits.
     TxnOffsetCommit {
-        /// In whose transaction.
+        /// The transaction's producer.
         producer: ProducerIdAndEpoch,
         /// The group, its member and the offsets.
         commit: OffsetCommitRequest,
     },
-    /// One group of an `OffsetFetch`; versions before 8 are said the same way.
+    /// One group of an `OffsetFetch`. Versions before 8 are converted to this form.
     OffsetFetch {
-        /// The group and what of it.
+        /// The group and the requested partitions.
         group: OffsetFetchRequestGroup,
         /// Whether offsets of open transactions are an error.
         require_stable: bool,

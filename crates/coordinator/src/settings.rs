@@ -1,4 +1,4 @@
-//! The broker's configuration, as far as groups care. Names are those of Kafka's keys.
+//! The group coordinator's configuration. Fields are named after Kafka's keys.
 
 use std::time::Duration;
 
@@ -11,19 +11,19 @@ pub struct MigrationPolicy {
     pub downgrade: bool,
 }
 
-/// Limits of a value that groups may choose, and what they get if they do not.
+/// The default and the bounds of a config that a group can override.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupConfigBounds {
-    /// Without a choice of the group's own.
+    /// The value for a group without an override.
     pub default: Duration,
-    /// Smaller choices are raised to it.
+    /// Smaller overrides are raised to this.
     pub min: Duration,
-    /// Larger choices are lowered to it.
+    /// Larger overrides are lowered to this.
     pub max: Duration,
 }
 
 impl GroupConfigBounds {
-    /// The value that holds for a group that chose `chosen`.
+    /// The effective value for a group with the override `chosen`.
     #[must_use]
     pub fn of(&self, chosen: Option<Duration>) -> Duration {
         match chosen {

@@ -1,12 +1,11 @@
-//! How a group stands, for metrics.
+//! A group's state and offsets, for metrics.
 
 use metadata::MetadataImage;
 
-pub use crate::offsets::GroupOffsetPosition;
-use crate::offsets::OffsetMetadataManager;
+use crate::offsets::{GroupOffsetPosition, OffsetMetadataManager};
 use crate::record::GroupId;
 
-/// A look at one group. Its offsets may be newer than the high watermark: no client's answer may be made of them.
+/// A view of one group. Its offsets may be uncommitted, so they must not be returned to a client.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupSummary<'a> {
     /// Its id.

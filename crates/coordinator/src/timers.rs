@@ -1,4 +1,4 @@
-//! When to look at a group again.
+//! The timers of a shard's groups.
 //!
 //! A timer that is armed anew for later, as every heartbeat does, only changes its entry in a map: the
 //! queue learns of it when the old time comes. A thousand members that heartbeat cost a map access each.
@@ -13,9 +13,9 @@ use crate::record::GroupId;
 /// What a timer is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum GroupTimerKind {
-    /// A member was not heard of for its session timeout.
+    /// A member's session has timed out.
     Session,
-    /// A member was asked to give up partitions, or to rejoin, and did not.
+    /// A member has not revoked its partitions or rejoined within its rebalance timeout.
     Rebalance,
     /// A member id that was handed out was not used.
     PendingMember,
@@ -27,7 +27,7 @@ pub enum GroupTimerKind {
     Assignment,
     /// Topics are matched against regular expressions again.
     Regex,
-    /// Offsets are looked through for those that expired.
+    /// Offsets are checked for expiration.
     Expiration,
 }
 
@@ -38,7 +38,7 @@ pub struct GroupTimerKey {
     pub group: GroupId,
     /// The member's id; empty for timers of the whole group.
     pub member: Arc<str>,
-    /// What for.
+    /// The timer's purpose.
     pub kind: GroupTimerKind,
 }
 

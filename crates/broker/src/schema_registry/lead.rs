@@ -12,7 +12,7 @@ use security::acl::Authorizer;
 use tracing::{error, info, warn};
 use types::LeaderEpoch;
 
-use super::question::{ForwardedRegistryRequest, RegistryCallError, encode, refusal};
+use super::request::{ForwardedRegistryRequest, RegistryCallError, encode, refusal};
 use super::topic;
 use crate::access::ClientIdentity;
 use crate::coordinators::runtime::{ShardLoadError, batch_of};

@@ -9,7 +9,7 @@
 //! So all brokers give the same answer, and a schema is known to all of them as soon as its id is.
 
 mod lead;
-mod question;
+mod request;
 mod route;
 mod state;
 mod topic;

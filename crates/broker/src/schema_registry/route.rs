@@ -1,4 +1,4 @@
-//! Takes a call to the leader of `_schemas`, again and again while there is none.
+//! Routes a call to the leader of `_schemas`, and retries while there is none.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use rpc::requests::{InterBrokerError, InterBrokerRequest};
 use tokio::time::{Instant, sleep, timeout_at};
 use types::NodeId;
 
-use super::question::{ForwardedRegistryRequest, RegistryCallError, refusal};
+use super::request::{ForwardedRegistryRequest, RegistryCallError, refusal};
 use super::{lead, topic};
 use crate::access::ClientIdentity;
 use crate::state::BrokerState;

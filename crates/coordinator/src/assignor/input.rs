@@ -1,4 +1,4 @@
-//! A group as assignors see it.
+//! The input of an assignor.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use types::TopicId;
 
 use super::assignment::PartitionAssignment;
 
-/// What the group looks like.
+/// A group's members and subscribed topics.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GroupSpec<'a> {
     /// The members, in the order of their ids.
@@ -22,7 +22,7 @@ pub(crate) struct MemberSpec<'a> {
     pub(crate) id: &'a str,
     /// The instance id of a static member.
     pub(crate) instance_id: Option<&'a str>,
-    /// The rack it said it is in.
+    /// Its `client.rack`.
     pub(crate) rack_id: Option<&'a str>,
     /// Indexes into [`GroupSpec::topics`], ascending: the topics it subscribed.
     pub(crate) topics: Arc<[usize]>,

@@ -1,11 +1,11 @@
-//! The server's assignors of KIP-848: who of a consumer group should have which partition.
+//! The server-side assignors of KIP-848, which compute a consumer group's target assignment.
 //!
 //! ```text
-//! Input { members: subscription, rack, what they have ; topics: partition count, racks }
+//! GroupSpec { members: subscription, rack, last target ; topics: partition count, racks }
 //!     │ range     each topic's partitions in runs, static members first, then by member id
 //!     │ uniform   keep what one has, give free partitions to the least loaded, then level out
 //!     ▼
-//! one Assignment per member, in the members' order
+//! one PartitionAssignment per member, in the members' order
 //! ```
 //!
 //! Both are pure functions of their input, so every coordinator that replays the same log computes
@@ -30,13 +30,13 @@ mod tests;
 pub(crate) use assignment::PartitionAssignment;
 pub(crate) use input::{AssignorTopic, GroupSpec, MemberSpec};
 
-/// A way to assign.
+/// An assignor in `group.consumer.assignors`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum ServerAssignor {
     /// As even as possible over all topics, and sticky.
     #[default]
     Uniform,
-    /// Per topic, in runs of neighbours.
+    /// Contiguous ranges of each topic's partitions.
     Range,
 }
 

@@ -1,4 +1,4 @@
-//! What is said to members.
+//! Builds the responses to members.
 
 use bytes::Bytes;
 use protocol::Str;

@@ -1,4 +1,4 @@
-//! Who may commit offsets.
+//! Validates offset commits against a classic group.
 
 use types::ErrorCode;
 

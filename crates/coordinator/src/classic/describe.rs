@@ -7,8 +7,8 @@ use types::ErrorCode;
 
 use super::members::ClassicGroupMember;
 use super::state::{ClassicGroup, ClassicGroupState};
-use crate::emptiness::GroupEmptiness;
 use crate::env::GroupCall;
+use crate::group::GroupEmptiness;
 
 /// From this version on, a group that is not there is an error, and not a dead group (KIP-1043).
 const MISSING_IS_ERROR_VERSION: i16 = 6;

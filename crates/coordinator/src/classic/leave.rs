@@ -1,4 +1,4 @@
-//! `LeaveGroup`: members say goodbye, or an administrator says it for static ones.
+//! `LeaveGroup`: members leave, or an administrator removes static members.
 
 use std::sync::Arc;
 

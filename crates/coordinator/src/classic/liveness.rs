@@ -1,4 +1,4 @@
-//! Who is still there: heartbeats, and what follows from silence.
+//! Heartbeats and timeouts of a classic group.
 
 use std::sync::Arc;
 

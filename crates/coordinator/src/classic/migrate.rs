@@ -1,13 +1,43 @@
-//! How a group passes to the other protocol and back (KIP-848): a portrait of the classic group, and the
-//! classic group that a portrait comes to life as.
+//! Converts a classic group to and from a [`ClassicGroupSnapshot`], for online migration between
+//! the classic and the consumer protocol (KIP-848).
+
+use std::sync::Arc;
+
+use bytes::Bytes;
 
 use super::members::{AwaitedResponse, ClassicGroupMember};
-use super::snapshot::ClassicGroupSnapshot;
 use super::state::{ClassicGroup, ClassicGroupState};
 use super::subscription;
 use crate::env::GroupEnvironment;
 use crate::record::GroupId;
 use crate::timers::{GroupTimerKey, GroupTimerKind};
+
+/// A classic group without its waiting requests.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ClassicGroupSnapshot {
+    /// Counts completed join phases; the epoch, seen as a consumer group.
+    pub(crate) generation: i32,
+    pub(crate) protocol_type: Option<Arc<str>>,
+    /// The selected protocol.
+    pub(crate) protocol: Option<Arc<str>>,
+    pub(crate) leader: Option<Arc<str>>,
+    pub(crate) members: Vec<ClassicMemberSnapshot>,
+}
+
+/// A member of a [`ClassicGroupSnapshot`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ClassicMemberSnapshot {
+    pub(crate) id: Arc<str>,
+    pub(crate) instance_id: Option<Arc<str>>,
+    pub(crate) client_id: Arc<str>,
+    pub(crate) client_host: Arc<str>,
+    pub(crate) rebalance_timeout_ms: i32,
+    pub(crate) session_timeout_ms: i32,
+    /// Names with metadata, in the order the member prefers them.
+    pub(crate) protocols: Vec<(Arc<str>, Bytes)>,
+    /// As the consumer protocol embeds it.
+    pub(crate) assignment: Bytes,
+}
 
 impl ClassicGroup {
     /// Whether it has no members.
@@ -46,7 +76,7 @@ impl ClassicGroup {
         env.timers.disarm(&self.timer(GroupTimerKind::Sync));
     }
 
-    /// The group that the portrait shows: stable, written down, with members that have their whole session
+    /// Creates a stable group from the snapshot and writes its record. Members get a full session
     /// timeout. With `rebalance` all have to join again, which they learn by their next heartbeat.
     ///
     /// A protocol that is not given is voted for, a leader that is not given is chosen.

@@ -1,4 +1,4 @@
-//! Where a group stands, and how it gets from one stand to the next.
+//! The states of a classic group and the transitions between them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,16 +18,16 @@ use crate::timers::{GroupTimerKey, GroupTimerKind};
 /// Protocol type of consumers, whose metadata names the topics that they subscribe.
 pub(super) const CONSUMER: &str = "consumer";
 
-/// What a group is doing.
+/// The state of a classic group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ClassicGroupState {
     /// No members.
     Empty,
-    /// All are to join, or to join again.
+    /// `PreparingRebalance`: all members must join or rejoin.
     Preparing(JoinBarrier),
-    /// All joined; the leader assigns.
+    /// `CompletingRebalance`: all have joined, and the leader computes the assignment.
     Completing,
-    /// All may know what they have.
+    /// Members can fetch their assignments.
     Stable,
 }
 
@@ -74,7 +74,7 @@ pub struct ClassicGroup {
     pub(super) generation: i32,
     /// Of the members, and of the last ones of an empty group. `None` before the first.
     pub(super) protocol_type: Option<Arc<str>>,
-    /// What the members chose for this generation.
+    /// The protocol selected for this generation.
     pub(super) protocol: Option<Arc<str>>,
     /// Always a member.
     pub(super) leader: Option<MemberId>,

@@ -1,4 +1,4 @@
-//! `SyncGroup`: the leader says who has what, the others ask.
+//! `SyncGroup`: the leader sends the assignment, and the other members fetch their parts.
 //!
 //! The leader's word becomes a record first. All answers of this step wait until it is committed, as any
 //! answer does: no member learns of an assignment that a failover could take back.

@@ -1,10 +1,10 @@
-//! Why a request is refused, as the wire says it.
+//! The errors of consumer group requests.
 
 use protocol::Str;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
 use types::ErrorCode;
 
-/// A refusal: nothing was decided.
+/// The error code and message of a rejected request. The group is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ConsumerGroupError {
     pub(crate) code: ErrorCode,

@@ -1,4 +1,4 @@
-//! What a group chose for itself: configs of the resource GROUP, within the broker's limits.
+//! A group's own configs (resource type GROUP), clamped to the broker's bounds.
 
 use std::time::Duration;
 

@@ -33,13 +33,13 @@ use crate::record::ConsumerGroupPart;
 /// up. Kafka lets it wait for a whole heartbeat interval.
 const UNSETTLED_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How the member of a request stands to the group.
+/// The result of looking up a request's member in the group.
 pub(crate) enum MemberLookup {
-    /// It is there.
+    /// An existing member.
     Member(Arc<str>),
-    /// It joins.
+    /// A new member.
     Newcomer(Arc<str>),
-    /// It joins as the static member that another one was until now.
+    /// A new member that replaces the static member `of`.
     Successor { of: Arc<str>, id: Arc<str> },
 }
 

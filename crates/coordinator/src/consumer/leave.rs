@@ -1,4 +1,4 @@
-//! Members that go: of their own accord, for a while, or because they were not heard of.
+//! Members that leave for good, leave temporarily, or are fenced after a timeout.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

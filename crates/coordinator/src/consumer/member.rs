@@ -1,4 +1,4 @@
-//! A member: what it said of itself, and how far its partitions have come.
+//! A consumer group member: its metadata and its current assignment.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ pub(crate) struct ConsumerGroupMember {
     pub(crate) current: CurrentAssignment,
 }
 
-/// What a member said of itself.
+/// A member's subscription and client details.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ConsumerMemberMetadata {
     pub(crate) instance_id: Option<Arc<str>>,
@@ -39,11 +39,11 @@ pub(crate) struct ConsumerMemberMetadata {
     pub(crate) topic_regex: Option<Arc<str>>,
     pub(crate) rebalance_timeout_ms: i32,
     pub(crate) server_assignor: Option<Arc<str>>,
-    /// Of a member that speaks the classic protocol in a consumer group.
+    /// Set for a member that uses the classic protocol.
     pub(crate) classic: Option<ClassicMemberInfo>,
 }
 
-/// What a classic member said when it joined.
+/// The details from a classic member's `JoinGroup`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ClassicMemberInfo {
     pub(crate) session_timeout_ms: i32,
@@ -51,21 +51,21 @@ pub(crate) struct ClassicMemberInfo {
     pub(crate) protocols: Vec<(Arc<str>, Bytes)>,
 }
 
-/// How far a member's partitions have come towards its target.
+/// A member's progress in reconciling with its target assignment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CurrentAssignment {
-    /// What its next heartbeat is expected to say.
+    /// The member epoch that its next heartbeat should carry.
     pub(crate) epoch: i32,
-    /// What it may say if it never heard of `epoch`.
+    /// Also accepted, in case the response with `epoch` was lost.
     pub(crate) previous_epoch: i32,
     pub(crate) state: ConsumerMemberState,
-    /// What it may read.
+    /// The partitions that it may consume.
     pub(crate) assigned: OwnedPartitions,
-    /// What it had, and has to say that it gave up.
+    /// The partitions whose revocation it has yet to acknowledge.
     pub(crate) revoking: OwnedPartitions,
 }
 
-/// Where a member stands, under Kafka's numbers.
+/// A member's reconciliation state, numbered as Kafka's `MemberState`.
 ///
 /// ```text
 ///            target moved on, nothing to give up
@@ -76,12 +76,12 @@ pub(crate) struct CurrentAssignment {
 /// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum ConsumerMemberState {
-    /// It has what it is to have at its epoch.
+    /// The member has its whole assignment for its epoch.
     #[default]
     Stable,
-    /// It was told to give up partitions and has not said that it did.
+    /// The member has not acknowledged the revocation of some partitions.
     Unrevoked,
-    /// It waits for partitions that others have still to give up.
+    /// The member waits for partitions that other members have yet to revoke.
     Unreleased,
     /// Written by a version that knows more states than this one.
     Unknown,

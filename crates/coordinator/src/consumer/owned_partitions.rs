@@ -1,4 +1,4 @@
-//! Partitions that a member has, each with the epoch since which it has had it.
+//! The partitions that a member owns, each with its assignment epoch.
 
 use std::collections::BTreeMap;
 

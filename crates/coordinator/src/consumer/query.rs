@@ -1,4 +1,4 @@
-//! What others ask of a consumer group: what it looks like, and who may commit.
+//! Describes a consumer group, and validates offset requests against it.
 
 use protocol::messages::consumer_group_describe::{
     Assignment as DescribedAssignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
@@ -11,8 +11,8 @@ use super::embedded::CONSUMER;
 use super::member::{ConsumerGroupMember, ConsumerMemberMetadata, CurrentAssignment, word};
 use super::state::ConsumerGroup;
 use crate::assignor::PartitionAssignment;
-use crate::emptiness::GroupEmptiness;
 use crate::env::{CommitterIdentity, GroupCall, GroupEnvironment};
+use crate::group::GroupEmptiness;
 
 /// From this version on, a description says which protocol a member speaks.
 const MEMBER_TYPE_VERSION: i16 = 1;

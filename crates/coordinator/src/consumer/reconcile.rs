@@ -11,13 +11,13 @@ use super::member::{ConsumerMemberState, CurrentAssignment};
 use super::owned_partitions::OwnedPartitions;
 use crate::assignor::PartitionAssignment;
 
-/// What a step depends on.
+/// The input of one reconciliation step.
 pub(crate) struct ReconciliationInput<'a> {
     /// The epoch of the target assignment.
     pub(crate) target_epoch: i32,
-    /// What the member is to have.
+    /// The member's target assignment.
     pub(crate) target: &'a PartitionAssignment,
-    /// What the member says it has; `None` if it does not say.
+    /// The owned partitions in the heartbeat, if it lists them.
     pub(crate) claimed: Option<&'a [TopicPartitions]>,
     /// Whether this very heartbeat changed its subscription, perhaps before the target knows of it.
     pub(crate) has_new_subscription: bool,

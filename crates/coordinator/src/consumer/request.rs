@@ -1,4 +1,4 @@
-//! What a heartbeat says: whether it may say so, and what it changes.
+//! Validates a heartbeat request and merges it into the member's metadata.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -48,7 +48,7 @@ pub struct ConsumerGroup {
     pub(crate) names: BTreeMap<Arc<str>, usize>,
     /// How many members subscribed each regular expression.
     pub(crate) expressions: BTreeMap<Arc<str>, usize>,
-    /// Who has each partition, or is still giving it up.
+    /// The member that owns each partition, including those pending revocation.
     owners: HashMap<(TopicId, PartitionIndex), Arc<str>>,
     pub(crate) remembered: SubscribedTopicCache,
 }
@@ -59,7 +59,7 @@ pub(crate) struct ResolvedRegex {
     pub(crate) topics: BTreeSet<Arc<str>>,
     /// The metadata offset it was matched at.
     pub(crate) version: i64,
-    /// When. Wall clock.
+    /// The wall-clock time of the match.
     pub(crate) at_ms: TimestampMs,
 }
 

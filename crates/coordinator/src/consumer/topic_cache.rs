@@ -1,4 +1,4 @@
-//! What a group has worked out from the cluster's topics, kept so that it is worked out again only as far as they have
+//! Caches a group's metadata hash and regex matches, which are recomputed only for topics that have
 //! changed. It is in no record. Only the filters change decisions, and the next heartbeats restore them.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,7 +53,7 @@ impl MatchProgress {
     }
 }
 
-/// See the module's documentation.
+/// The values that a group derives from the cluster's topics.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SubscribedTopicCache {
     /// The [`fingerprint`] of the topics that were hashed last, and their hash.

@@ -32,7 +32,7 @@ pub(crate) struct MatchCost {
     pub(crate) written_bytes: usize,
 }
 
-/// A group in the middle of a decision.
+/// A consumer group that is being changed, with the environment that collects its records.
 pub(crate) struct ConsumerGroupUpdate<'a, 'e> {
     pub(crate) id: &'a GroupId,
     pub(crate) group: &'a mut ConsumerGroup,

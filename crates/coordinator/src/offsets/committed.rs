@@ -6,20 +6,20 @@ use types::{Offset, TimestampMs, TopicId};
 /// A value that says nothing.
 const NONE: i64 = -1;
 
-/// What a consumer committed for one partition, as it said it.
+/// The offset that a consumer committed for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OffsetAndMetadata {
     /// The next record to read.
     pub(crate) offset: Offset,
-    /// Of the last record that was read; -1 if the consumer did not say.
+    /// The leader epoch of the last consumed record, or -1 if the consumer sent none.
     pub(crate) leader_epoch: i32,
-    /// Anything. Its own bytes, not a slice of a request.
+    /// The consumer's metadata. It is copied so that the request can be freed.
     pub(crate) metadata: Box<str>,
     /// When it was committed. Wall clock, milliseconds.
     pub(crate) commit_timestamp: TimestampMs,
-    /// When it is no longer of use, if the consumer said so (only old ones can).
+    /// An explicit expiration time, which only old versions of `OffsetCommit` can set.
     pub(crate) expire_timestamp: Option<TimestampMs>,
-    /// The topic; zero if it was committed in a version that does not say.
+    /// Zero if the offset was committed in a version without topic ids.
     pub(crate) topic_id: TopicId,
     /// Set if its partition did not exist when the shard was loaded. Not stored.
     pub(crate) is_orphaned: bool,

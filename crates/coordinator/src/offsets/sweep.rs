@@ -1,4 +1,4 @@
-//! Offsets grow old, topics are deleted: what no consumer will ask for again is deleted.
+//! Deletes expired offsets and the offsets of deleted topics.
 //!
 //! A sweep looks at every group of the shard, a few at a time, so that no step is long and no batch large:
 //! every `offsets.retention.check.interval.ms`, and from the beginning as soon as a topic was deleted.
@@ -27,9 +27,8 @@ use types::TimestampMs;
 use super::delete::{tombstone, tombstone_bytes};
 use super::pending::PendingTxnOffsets;
 use super::{OffsetAndMetadata, OffsetMetadataManager, Topic, Topics};
-use crate::emptiness::GroupEmptiness;
 use crate::env::GroupEnvironment;
-use crate::group::CoordinatedGroup;
+use crate::group::{CoordinatedGroup, GroupEmptiness};
 use crate::record::GroupId;
 use crate::timers::{GroupTimerKey, GroupTimerKind};
 

@@ -23,44 +23,44 @@ pub(crate) const NAME_BYTES_MAX: usize = 32_767;
 /// Why bytes are not a record, or a record cannot become bytes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CoordinatorRecordError {
-    /// There is no room for a type, or there is no key.
+    /// The key is missing or too short for a record type.
     #[error("key of {length} bytes says nothing")]
     NoType {
-        /// Of the key.
+        /// The key's length.
         length: usize,
     },
-    /// There is no room for a version.
+    /// The value is too short for a version.
     #[error("value of {length} bytes for a key of type {record_type} has no version")]
     NoVersion {
-        /// What the key says it is.
+        /// The record type in the key.
         record_type: i16,
-        /// Of the value.
+        /// The value's length.
         length: usize,
     },
-    /// The key is not what its type says.
+    /// The key does not match the schema of its record type.
     #[error("key of type {record_type}")]
     Key {
-        /// What the key says it is.
+        /// The record type in the key.
         record_type: i16,
-        /// What is wrong.
+        /// The cause.
         source: DecodeError,
     },
-    /// The value's version is not known, or it is not what the version says.
+    /// The value has an unknown version, or does not match the schema of its version.
     #[error("value of version {version} for a key of type {record_type}")]
     Value {
-        /// What the key says it is.
+        /// The record type in the key.
         record_type: i16,
-        /// What the value says of itself.
+        /// The value's version.
         version: i16,
-        /// What is wrong.
+        /// The cause.
         source: DecodeError,
     },
-    /// A name is too long to be written down.
+    /// A string is too long to encode.
     #[error("record of type {record_type} cannot be written")]
     Unwritable {
-        /// Of the record.
+        /// The record type.
         record_type: i16,
-        /// What is wrong.
+        /// The cause.
         source: EncodeError,
     },
 }

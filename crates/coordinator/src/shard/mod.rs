@@ -452,7 +452,7 @@ impl GroupShard {
     }
 
     /// The state and offsets of the groups in [`GroupShard::list`], for metrics.
-    pub fn standings(&self) -> impl Iterator<Item = GroupSummary<'_>> {
+    pub fn summaries(&self) -> impl Iterator<Item = GroupSummary<'_>> {
         let groups = self.groups.iter();
         let groups = groups.filter_map(|(id, group)| Some((id, group.state_and_size()?)));
         let ids = self.offsets.group_ids();

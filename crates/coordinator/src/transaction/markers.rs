@@ -22,15 +22,15 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 /// One transaction's marker for the partitions of one leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TxnMarkerBatch {
-    /// Whose transaction it ends.
+    /// The transactional id.
     pub id: TransactionalId,
-    /// Where it goes.
+    /// The leader that receives the request.
     pub leader: NodeId,
-    /// What is written.
+    /// The marker.
     pub marker: TxnMarkerEntry,
-    /// To which partitions, in order.
+    /// The partitions, in order.
     pub partitions: Vec<TopicPartition>,
-    /// Tells this sending from all others of the same shard.
+    /// Distinguishes this request from all others of the same shard.
     pub number: u64,
 }
 
@@ -39,7 +39,7 @@ pub struct TxnMarkerBatch {
 pub(super) struct PendingTxnMarkers {
     by_id: BTreeMap<TransactionalId, Delivery>,
     next_number: u64,
-    /// No delivery wants to be tried again earlier. Monotonic.
+    /// A lower bound of the monotonic times of all retries.
     retry_at: Option<Duration>,
 }
 

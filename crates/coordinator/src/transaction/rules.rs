@@ -1,4 +1,4 @@
-//! What a request changes of one transactional id. No time, no log, no waiting.
+//! The state transitions of one transactional id, without timers, appends or waiting.
 //!
 //! `EndTxn` of protocol v2, where "again" is the epoch before the last one:
 //!
@@ -21,23 +21,23 @@ use super::state::{TransactionMetadata, TransactionPhase, TransactionVersion};
 /// The highest epoch that a producer gets. The one above is kept for the markers that end or fence it.
 const EPOCH_MAX: i16 = i16::MAX - 1;
 
-/// What follows from a request.
+/// The result of applying the rules to a request.
 #[derive(Debug)]
 pub(super) enum TransactionDecision {
     /// Nothing changes.
     Respond(TransactionResponse),
-    /// This is written, and then answered.
+    /// Write this metadata, then respond.
     Change(TransactionMetadata, TransactionResponse),
-    /// This abort is written, and the request is decided again when it is complete.
+    /// Write this abort, and decide the request again when the abort is complete.
     AbortFirst(TransactionMetadata),
-    /// The broker has no producer id at hand.
+    /// The broker has run out of producer ids.
     NeedsProducerId,
 }
 
 /// What the rules may look at besides the transaction.
 pub(super) struct TransactionRules<'a> {
     pub(super) now_ms: TimestampMs,
-    /// The cluster's, by which transactions are aborted in their producer's place.
+    /// The cluster's transaction version, which applies when the coordinator aborts a transaction.
     pub(super) protocol: TransactionVersion,
     pub(super) new_producer_id: &'a mut dyn FnMut() -> Option<ProducerId>,
 }

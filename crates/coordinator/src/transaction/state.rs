@@ -1,4 +1,4 @@
-//! What is known of one transactional id. Each record of the log has all of it.
+//! The metadata of one transactional id. Each record in the log contains all of it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use types::{ProducerId, ProducerIdAndEpoch, TimestampMs, TopicPartition};
 /// A transactional id, owned: a [`protocol::Str`] of a request would keep the whole request in memory.
 pub type TransactionalId = Arc<str>;
 
-/// Where a transaction stands.
+/// The state of a transaction (Kafka: `TransactionState`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionPhase {
     /// The producer has not begun one yet.
@@ -81,14 +81,14 @@ impl TransactionVersion {
 pub struct TransactionMetadata {
     /// The one producer that may write.
     pub producer: ProducerIdAndEpoch,
-    /// What the producer was before its epoch was last raised, until it uses the new one: its answer may have been lost,
-    /// and it may ask again. `None` if that producer was fenced.
+    /// The id and epoch before the last bump, until the producer uses the new ones. A response may
+    /// be lost and the request retried. `None` if that producer was fenced.
     pub former: Option<ProducerIdAndEpoch>,
     /// The id that the producer has once the markers are written, if they use up its last epoch.
     pub next_id: Option<ProducerId>,
     /// How long a transaction may stay open.
     pub timeout_ms: i32,
-    /// Where it stands.
+    /// The transaction's state.
     pub phase: TransactionPhase,
     /// Where it may have records. Empty unless it is open or prepared.
     pub partitions: BTreeSet<TopicPartition>,
@@ -96,7 +96,7 @@ pub struct TransactionMetadata {
     pub started_ms: TimestampMs,
     /// When it last changed. Wall clock.
     pub updated_ms: TimestampMs,
-    /// By which rules it was begun or, once it has ended, was ended.
+    /// The version with which the transaction began or, once it has ended, with which it ended.
     pub protocol: TransactionVersion,
 }
 

@@ -14,7 +14,7 @@ use super::state::{TransactionMetadata, TransactionPhase, TransactionalId};
 use crate::records::CoordinatorRecordError;
 use crate::runtime::CoordinatorTime;
 
-/// What the log of a partition says. An id costs nothing until it is asked about or its deadline has come.
+/// The replayed state of a partition. An id takes no CPU time between its requests and deadlines.
 #[derive(Debug, Default)]
 pub struct TransactionTable {
     entries: HashMap<TransactionalId, Entry>,

@@ -172,7 +172,7 @@ impl GroupCoordinator {
         let mut loading_count = 0;
         for handle in self.runtime.shards() {
             handle.inspect(&self.runtime, |runtime| match runtime.active_shard() {
-                Ok(shard) => shard.standings().for_each(&mut show),
+                Ok(shard) => shard.summaries().for_each(&mut show),
                 Err(_) => loading_count += 1,
             });
         }

@@ -1,7 +1,7 @@
 //! Copies groups between partitions of `__consumer_offsets`, on the receiving and on the sending broker.
 //!
 //! This happens once, when the cluster reaches the level that assigns groups to partitions as Kafka does.
-//! [`coordinator::handover`] explains error it is safe.
+//! [`coordinator::handover`] explains why it is safe.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -48,13 +48,13 @@ pub(crate) fn find_by_id<'i>(
     topic.ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// What is asked about one transaction.
+/// One transaction of an `AddPartitionsToTxn` request.
 #[derive(Clone, Debug)]
 pub(crate) struct AddPartitionsParams {
     pub(crate) id: Str,
     pub(crate) producer: ProducerIdAndEpoch,
     pub(crate) topics: Vec<AddPartitionsToTxnTopic>,
-    /// By which rules the partitions are added. `None`: they are only looked for.
+    /// The transaction version with which to add the partitions, or `None` to only verify them.
     pub(crate) protocol: Option<TransactionVersion>,
 }
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use protocol::data::group_metadata::MemberMetadata;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 
-use crate::classic::snapshot::ClassicMemberSnapshot;
+use crate::classic::migrate::ClassicMemberSnapshot;
 use crate::env::GroupCaller;
 use crate::runtime::RequestId;
 

@@ -5,7 +5,7 @@ use types::ErrorCode;
 use super::join::stable_pair;
 use super::room::START_MS;
 use super::script::play;
-use crate::emptiness::GroupEmptiness;
+use crate::group::GroupEmptiness;
 
 #[test]
 fn members_are_described_with_metadata_in_a_stable_group_only() {

@@ -1,4 +1,4 @@
-//! A call with its user, and the encoded replies that brokers give themselves.
+//! The registry requests that brokers forward to each other, and the encoding of their replies.
 
 use std::fmt::Display;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use protocol::broker_query::ANSWER_BYTES_MAX;
 use registry::{RegistryRequest, RegistryResponse};
 use serde::{Deserialize, Serialize};
 
-/// It travels between brokers as JSON.
+/// A registry call with its user. It travels between brokers as JSON.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct ForwardedRegistryRequest {
     /// The principal and the host; `None` for a broker that validates records.
