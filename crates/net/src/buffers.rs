@@ -86,13 +86,6 @@ impl BufferPool {
         }
         buffers.push(buffer);
     }
-
-    /// Frees all retired buffers. Called when the listener has been idle for a while.
-    pub fn trim(&self) {
-        for size_class in &self.size_classes {
-            *size_class.buffers.lock() = Vec::new();
-        }
-    }
 }
 
 impl Default for BufferPool {

@@ -7,9 +7,10 @@
 //! └────────┴──────────────────────────────┘
 //! ```
 //!
-//! [`server`] accepts connections, cuts the bytes that arrive into frames and hands each frame to a [`server::RequestService`]
-//! in the order of arrival. It writes the responses in that same order, while later requests are already being
-//! processed. [`client`] is the other end. Either may speak TLS: [`tls`]. Clients show who they are with [`login`].
+//! [`server`] accepts connections, splits the incoming bytes into frames and passes each frame to a
+//! [`server::RequestService`] in the order of arrival. It writes the responses in the same order,
+//! while later requests are already being processed. [`client`] is the other end. Both can use
+//! [`tls`], and [`login`] authenticates a client with SASL.
 //!
 //! This crate knows frames, not their contents: requests, error codes and clusters belong to its callers. Its
 //! invariants:

@@ -31,16 +31,16 @@ pub const QUESTION_BYTES_MAX: usize = 64 << 10;
 /// A longer answer is not sent.
 pub const ANSWER_BYTES_MAX: usize = 16 << 20;
 
-/// A question to one broker.
+/// A request for information about one broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerQuery {
     /// The response has the same id.
     pub correlation_id: i32,
-    /// The client's name for itself: `client.id`.
+    /// `client.id`.
     pub client_id: Option<Str>,
-    /// What it is about, as in `events`.
+    /// The subject of the query, such as `events`.
     pub subject: Str,
-    /// The subject's JSON.
+    /// The parameters of the query, as JSON.
     pub body: Bytes,
 }
 
@@ -77,14 +77,14 @@ impl BrokerQuery {
     }
 }
 
-/// A broker's answer.
+/// The response to a [`BrokerQuery`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerQueryResponse {
-    /// That of the question.
+    /// The correlation id of the query.
     pub correlation_id: i32,
-    /// Kafka's number, 0 for none.
+    /// Kafka's error code, or 0 on success.
     pub error_code: i16,
-    /// The subject's JSON, or with an error its message.
+    /// The result as JSON, or the error message.
     pub body: Bytes,
 }
 

@@ -1,10 +1,10 @@
-//! Leaders propose changes to the ISR, and the controller answers: the types of both, and their conversion to and from
-//! the wire.
+//! The ISR changes that leaders propose (Kafka's `AlterPartition`), the controller's responses, and
+//! their conversion to and from protobuf.
 
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId, Uuid};
 
 use crate::Error;
-use crate::invalid_request::{InvalidRequest, invalid};
+use crate::error::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
 use wire::partition_answer::Answer;
@@ -69,7 +69,7 @@ pub enum AlterPartitionError {
     /// The topic has no such partition.
     #[error("the topic has no such partition")]
     UnknownPartition,
-    /// Another broker leads.
+    /// Another broker is the leader.
     #[error("another broker is the leader of the partition")]
     NotLeader,
     /// The leader epoch of the sender has been replaced.
@@ -99,7 +99,7 @@ impl AlterPartitionError {
     }
 }
 
-/// The answer for one partition.
+/// The result for one partition: its new state, or why the change was rejected.
 pub type AlterPartitionOutcome = Result<PartitionState, AlterPartitionError>;
 
 pub(crate) fn request_to_wire(
@@ -130,13 +130,13 @@ pub(crate) fn request_to_wire(
 /// The proposals of one leader in one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IsrProposals {
-    /// The leader.
+    /// The leader that sends the request.
     pub broker: NodeId,
-    /// Its broker epoch.
+    /// The leader's broker epoch.
     pub broker_epoch: BrokerEpoch,
     /// Grows with every request of a process; 0 from brokers that do not number them.
     pub number: u64,
-    /// One for each partition.
+    /// The proposed change for each partition.
     pub updates: Vec<PartitionUpdate>,
 }
 

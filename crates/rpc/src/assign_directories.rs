@@ -3,7 +3,7 @@
 use types::{BrokerEpoch, DirectoryId, NodeId, PartitionIndex, TopicId, Uuid};
 
 use crate::Error;
-use crate::invalid_request::{InvalidRequest, invalid};
+use crate::error::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
 use wire::assign_directories_response::Result as Outcome;
@@ -39,7 +39,7 @@ pub enum AssignDirectoryError {
     UnknownDirectory,
 }
 
-/// The answer to one assignment; `Ok` once it is committed.
+/// The result of one assignment; `Ok` once it is committed.
 pub type AssignDirectoryOutcome = Result<(), AssignDirectoryError>;
 
 pub(crate) fn request_to_wire(

@@ -1,4 +1,4 @@
-//! Why a call to the controllers failed.
+//! The errors of calls to the controllers, on the client and on the server.
 
 use std::time::Duration;
 
@@ -37,4 +37,15 @@ impl Error {
             Self::NoController { .. } | Self::Malformed(_) => None,
         }
     }
+}
+
+/// A request with an invalid field.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("invalid {field}")]
+pub struct InvalidRequest {
+    field: &'static str,
+}
+
+pub(crate) const fn invalid(field: &'static str) -> InvalidRequest {
+    InvalidRequest { field }
 }

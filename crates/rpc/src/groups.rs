@@ -48,11 +48,11 @@ pub enum GroupMoveError {
     NotNow(String),
 }
 
-/// The future result of reading the records.
+/// A future of the records of the moved groups.
 pub type MovedRecordsFuture =
     Pin<Box<dyn Future<Output = Result<Vec<MovedGroupRecord>, GroupMoveError>> + Send>>;
 
-/// The leader of the partition that had the groups before.
+/// Provides the records of moved groups. The leader of their former partition implements it.
 pub trait MovedGroupsSource: Send + Sync + 'static {
     /// Returns the newest record of each key of these groups, in the order of the log. Must not block.
     fn moved(&self, token: IncarnationToken, asked: GroupMove) -> MovedRecordsFuture;

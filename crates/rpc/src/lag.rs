@@ -21,7 +21,7 @@ const POSITIONS_MAX: usize = 20_000;
 /// A position has at most 44 bytes on the wire, and its answer 24.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
-/// Where a group stands in a partition.
+/// A group's committed offset in one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LagPosition {
     /// The topic.
@@ -34,10 +34,10 @@ pub struct LagPosition {
     pub wants_timestamp: bool,
 }
 
-/// The future answer: one [`End`] for each position.
+/// A future of one [`End`] for each position.
 pub type PartitionEndsFuture = Pin<Box<dyn Future<Output = Vec<End>> + Send>>;
 
-/// A broker that leads partitions.
+/// Reports the end offsets of the partitions that a broker leads.
 pub trait PartitionEndSource: Send + Sync + 'static {
     /// Where the partitions end; `None` if the token is not this broker's. Must not block.
     fn ends(

@@ -1,11 +1,11 @@
 //! gRPC between nodes: the compiled services, conversions and channels.
 //!
 //! ```text
-//!   broker ── ControllerClient ──┐                        ┌── control service ── controller
-//!                                ├─ Connector ─► Incoming ┤
-//!   voter ─── QuorumClient ──────┤   (TCP or in-process)  ├── quorum service ─── openraft
-//!   leader ── replication::dial ─┤                        └── replication::listen ─┬─ follower
-//!   broker ── requests::Caller ──┘                                                 └─ requests::Handler
+//!   broker ── ControllerClient ──┐                   ┌─ control service ── controller
+//!                                ├──── transport ───►┤
+//!   voter ─── QuorumClient ──────┤ (TCP, in-process) ├─ quorum service ─── openraft
+//!   leader ── replication::dial ─┤                   └─ replication::listen ─┬─ follower
+//!   broker ── InterBrokerClient ─┘                                           └─ InterBrokerHandler
 //! ```
 //!
 //! Replication and the requests of transactions are on the path of records. Each of their streams has a connection of its
@@ -25,7 +25,6 @@ mod controller_view;
 mod error;
 pub mod groups;
 mod http2;
-mod invalid_request;
 pub mod lag;
 pub mod log_reports;
 pub mod proto;

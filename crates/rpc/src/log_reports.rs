@@ -4,7 +4,7 @@ use metadata::derive::ReplicaLoss;
 use metadata::recovery::{LogPosition, LogReport, RecoveryState};
 use types::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId, Uuid};
 
-use crate::invalid_request::{InvalidRequest, invalid};
+use crate::error::{InvalidRequest, invalid};
 use crate::proto::control::v1 as wire;
 use crate::proto::control::v1::recovery_state::Loss as WireLoss;
 use crate::wire_uuid::uuid_to_wire;

@@ -13,12 +13,12 @@ use crate::client::{
     ForwardRequest, HeartbeatResult, HeartbeatState, ImageHash, QuorumStatus, RegistrationParams,
     ReplicaProgress,
 };
-use crate::invalid_request::invalid;
+use crate::error::invalid;
 use crate::log_reports::{self, BrokerLogReport};
 use crate::proto::control::v1 as wire;
 use crate::wire_uuid::uuid_to_wire;
 
-pub use crate::invalid_request::InvalidRequest;
+pub use crate::error::InvalidRequest;
 
 /// Converts a registration.
 ///

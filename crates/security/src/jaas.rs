@@ -1,5 +1,5 @@
-//! JAAS, in which Kafka's users write names and passwords: one login module in `sasl.jaas.config`, or the sections of the
-//! file that `java.security.auth.login.config` names.
+//! Parses JAAS configuration, which holds user names and passwords: one login module in
+//! `sasl.jaas.config`, or the sections of the file that `java.security.auth.login.config` names.
 //!
 //! ```text
 //! KafkaServer {

@@ -1,13 +1,13 @@
-//! Who a client is, and what it may do.
+//! Authentication, authorization and client quotas.
 //!
 //! ```text
-//! sasl    a client shows who it is ─┐                ┌► acl     what it may do
-//! token   … in another's name      ─┼─► Principal ─┤
-//! a certificate says who it is     ─┘                └► quota   how much it may use
+//! sasl    SASL mechanisms      ─┐               ┌► acl     what the client may do
+//! token   delegation tokens    ─┼─► Principal ──┤
+//! mapping client certificates  ─┘               └► quota   how much it may use
 //! ```
 //!
-//! Everything here is pure: the caller has the sockets, the random numbers and the places where users and rules are kept.
-//! The same code decides in brokers and explains decisions in `kcli`.
+//! This crate is pure: the caller owns the sockets, the random numbers and the storage of users and
+//! ACLs. The same code makes decisions in brokers and explains them in `kcli`.
 
 pub mod acl;
 pub mod jaas;

@@ -9,7 +9,7 @@
 
 use regex::Regex;
 
-/// A list of rules.
+/// Maps the distinguished name of a certificate to a user name by an ordered list of rules.
 #[derive(Clone, Debug)]
 pub struct PrincipalMapper(Vec<Rule>);
 

@@ -1,7 +1,7 @@
-//! Delegation tokens: passwords with which clients log in as another user, for a while.
+//! Delegation tokens (KIP-48): temporary credentials with which a client acts as the token's owner.
 //!
-//! A token's password is computed from its id and a secret that all nodes have in their files
-//! (`delegation.token.secret.key`). So the metadata log has none.
+//! A token's password (its HMAC) is computed from its id and `delegation.token.secret.key`, which
+//! all nodes have in their configuration files. The metadata log therefore contains no password.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,24 +14,24 @@ use crate::Principal;
 use crate::sasl::Hash;
 use crate::sasl::scram::StoredScramCredential;
 
-/// What is known of a token.
+/// The metadata of a delegation token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenInformation {
-    /// Its name, which is no secret.
+    /// The token id, which is not secret.
     pub id: Arc<str>,
-    /// Who a client with this token is.
+    /// The principal as which a client with this token authenticates.
     pub owner: Principal,
-    /// Who asked for it.
+    /// The principal that requested the token.
     pub requester: Principal,
-    /// Who may renew and end it, besides the owner.
+    /// The principals that may renew or expire the token, besides the owner.
     pub renewers: Vec<Principal>,
-    /// When it was made, in milliseconds since 1970.
+    /// When the token was issued, in milliseconds since the epoch.
     pub issued_ms: i64,
-    /// When it expires, unless it is renewed.
+    /// When the token expires, unless it is renewed.
     pub expires_ms: i64,
-    /// Until when it can be renewed.
+    /// The time beyond which the token cannot be renewed.
     pub expires_at_the_latest_ms: i64,
-    /// By which it is found when a client shows its password.
+    /// Identifies the token when a client presents its password.
     pub fingerprint: TokenFingerprint,
 }
 
@@ -61,7 +61,7 @@ impl TokenInformation {
     }
 }
 
-/// `delegation.token.secret.key`.
+/// The secret from which the passwords of tokens are computed: `delegation.token.secret.key`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TokenSecretKey(Arc<str>);
 

@@ -1,11 +1,12 @@
 //! Metrics in OpenTelemetry's format, OTLP.
 //!
 //! ```text
-//! client ── PushTelemetry ──► Clients ──► metrics::Registry ──► page of /metrics ──► export_requests ──► collector
+//! client ── PushTelemetry ──► ClientMetricsManager ──► metrics::Registry ──► page of /metrics
+//!                                                       collector ◄── export_requests ◄──┘
 //! ```
 //!
-//! Knows no sockets and no metadata log: the broker hands in subscriptions and requests, and the node posts what
-//! [`export_requests`] returns.
+//! This crate uses neither sockets nor the metadata log. The broker passes in subscriptions and
+//! requests, and the node posts what [`export_requests`] returns.
 
 mod clients;
 mod otlp;

@@ -1,4 +1,4 @@
-//! The handle with which callers send requests.
+//! The client's handle of a connection, through which callers send requests.
 
 use std::sync::Arc;
 use std::time::Duration;

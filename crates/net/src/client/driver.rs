@@ -138,7 +138,7 @@ impl ClientConnectionState {
     }
 }
 
-/// Owned by the connection's task.
+/// Performs the I/O of a client connection. The connection's task owns it.
 pub(super) struct ConnectionDriver<IO> {
     io: IO,
     shared: Arc<ClientConnectionState>,

@@ -75,8 +75,8 @@ pub enum Error {
     /// A response whose length is negative or too large. The connection is closed.
     #[error("invalid response: {0}")]
     Frame(#[from] FrameError),
-    /// Too many requests are in flight; [`Connection::ready`](super::Connection::ready) waits until another one is
-    /// accepted.
+    /// Too many requests are in flight. [`ready`](super::ClientConnection::ready) waits until
+    /// another one is accepted.
     #[error("{0} requests are in flight already")]
     Busy(usize),
     /// The request cannot be encoded in that version.

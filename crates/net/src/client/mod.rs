@@ -2,10 +2,11 @@
 //!
 //! ```no_run
 //! # async fn example() -> Result<(), net::client::Error> {
-//! use net::client::{Connection, Options};
+//! use net::client::{ClientConnection, ClientConnectionOptions};
 //! use protocol::messages::api_versions::ApiVersionsRequest;
 //!
-//! let connection = Connection::connect("127.0.0.1", 9092, Options::default()).await?;
+//! let options = ClientConnectionOptions::default();
+//! let connection = ClientConnection::connect("127.0.0.1", 9092, options).await?;
 //! let first = connection.send(&ApiVersionsRequest::default(), 0)?;
 //! let second = connection.send(&ApiVersionsRequest::default(), 0)?; // does not wait for the first
 //! println!("{:?} {:?}", first.await?, second.await?);

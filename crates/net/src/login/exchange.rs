@@ -1,4 +1,4 @@
-//! One request and its answer at a time, on a stream that has no task yet.
+//! Sends the requests of SASL authentication one at a time, before the connection has a task.
 
 use std::io;
 use std::sync::Arc;

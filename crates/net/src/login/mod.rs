@@ -1,4 +1,4 @@
-//! The client's end of a login: the first requests on a new stream, before any other.
+//! The client side of SASL authentication: the first requests on a new stream.
 //!
 //! ```text
 //! client                                       server
@@ -8,19 +8,19 @@
 //!                                ◄────────────  answer, and how long the login lasts
 //! ```
 //!
-//! The stream may be encrypted already. Not a byte beyond the last answer is read from it, so that a
-//! [`Connection`](crate::client::Connection) can go on with it.
+//! The stream may already be encrypted. Nothing is read beyond the last response, so a
+//! [`ClientConnection`](crate::client::ClientConnection) can take the stream over.
 //!
-//! OAUTHBEARER needs more: a client gets its token from a [`TokenSource`], and a server knows the [`IdentityProvider`] who makes
-//! them.
+//! With OAUTHBEARER, a client gets its token from a [`TokenSource`], and a server verifies the
+//! token with the keys of an [`IdentityProvider`].
 
-mod account;
 mod error;
 mod exchange;
 mod provider;
 mod remote_document;
 mod token;
 
+use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -34,7 +34,6 @@ use types::ErrorCode;
 
 use exchange::SaslExchange;
 
-pub use account::SaslAccount;
 pub use error::Error;
 pub use provider::{IdentityProvider, JwksRefreshSchedule};
 pub use remote_document::RemoteDocument;
@@ -45,10 +44,34 @@ const HANDSHAKE_VERSION: i16 = 1;
 /// The first version that tells how long the login lasts.
 const AUTHENTICATE_VERSION: i16 = 1;
 
-/// What a server has granted.
+/// The SASL mechanism and the credentials with which a client authenticates.
+#[derive(Clone, PartialEq, Eq)]
+pub struct SaslAccount {
+    /// `sasl.mechanism`.
+    pub mechanism: SaslMechanism,
+    /// The user name. Empty for OAUTHBEARER, where the token names the user.
+    pub user: String,
+    /// The user's password, or the token.
+    pub password: String,
+    /// Whether `user` and `password` are the id and the HMAC of a delegation token. Only for SCRAM.
+    pub is_delegation: bool,
+}
+
+/// Prints no password.
+impl fmt::Debug for SaslAccount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SaslAccount")
+            .field("mechanism", &self.mechanism)
+            .field("user", &self.user)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The result of a successful authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SaslSession {
-    /// How long the login lasts: afterwards the server closes the connection. `None`: as long as the connection.
+    /// The session lifetime, after which the server closes the connection. `None` if it is
+    /// unlimited.
     pub lifetime: Option<Duration>,
 }
 

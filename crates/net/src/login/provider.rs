@@ -1,7 +1,8 @@
-//! An identity provider, as a server sees it: its keys, fetched in the background, and the tokens that they sign.
+//! Verifies OAUTHBEARER tokens with an identity provider's keys, which are fetched in the
+//! background.
 //!
-//! A login never waits for a key server. While the keys are on their way for which a token asks, the client is sent away
-//! without an answer, and comes back.
+//! Authentication never waits for the JWKS endpoint. While the key that a token needs is being
+//! fetched, the client is disconnected without a response, so that it retries.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -19,25 +20,26 @@ use super::RemoteDocument;
 /// Unknown keys make a server ask for new ones, but not more often than this: anyone can invent a key.
 const ASK_EVERY: Duration = Duration::from_secs(10);
 
-/// When keys are fetched.
+/// When the JSON Web Key Set (JWKS) is fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JwksRefreshSchedule {
-    /// After this time they are fetched again: `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
+    /// The interval between fetches: `sasl.oauthbearer.jwks.endpoint.refresh.ms`.
     pub refresh: Duration,
-    /// The pause after a failure, doubled with each: `sasl.oauthbearer.jwks.endpoint.retry.backoff.ms`.
+    /// The backoff after a failure, doubled each time:
+    /// `sasl.oauthbearer.jwks.endpoint.retry.backoff.ms`.
     pub backoff: Duration,
-    /// The longest pause: `sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms`.
+    /// The longest backoff: `sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms`.
     pub backoff_max: Duration,
 }
 
-/// Whose tokens a listener accepts.
+/// The issuer of the tokens that a listener accepts, with its cached keys.
 #[derive(Debug)]
 pub struct IdentityProvider {
     keys: RemoteDocument,
     schedule: JwksRefreshSchedule,
     expected: ExpectedClaims,
     state: Mutex<State>,
-    /// A client has shown a token with an unknown key.
+    /// Notified when a client presents a token that is signed with an unknown key.
     wanted: Notify,
 }
 

@@ -1,4 +1,4 @@
-//! A document on a web server or in a file: the public keys of an identity provider, a token, or where metrics go.
+//! Access to a URL or a file: a JWKS endpoint, a token endpoint, or a collector of metrics.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -25,14 +25,14 @@ const BYTES_MAX: usize = 1 << 20;
 /// How long a server may take for its whole answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Where a document is, and which servers are trusted with it.
+/// The location of a document, and the TLS settings with which its server is verified.
 #[derive(Clone, Debug)]
 pub struct RemoteDocument {
     location: OAuthEndpoint,
     trust: TlsSettings,
 }
 
-/// What a server has answered.
+/// The status and the body of an HTTP response.
 pub(super) struct OAuthHttpResponse {
     pub(super) status: StatusCode,
     pub(super) body: Bytes,

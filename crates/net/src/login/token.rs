@@ -1,4 +1,4 @@
-//! Where a client gets the token with which it logs in.
+//! The sources from which a client gets its OAUTHBEARER token.
 
 use std::fmt;
 use std::time::Duration;
@@ -24,14 +24,14 @@ const RENEWAL_MAX: Duration = Duration::from_secs(1);
 /// After a failure, the old one is used for so long without a question.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
 
-/// With what a client asks for a token (`client_credentials`, RFC 6749).
+/// The parameters of a token request with the `client_credentials` grant (RFC 6749).
 #[derive(Clone, PartialEq, Eq)]
 pub struct ClientCredentialsGrant {
-    /// The client's name at the identity provider.
+    /// The client's id at the identity provider.
     pub client_id: String,
-    /// Its password there.
+    /// The client's secret at the identity provider.
     pub client_secret: String,
-    /// What the token is to be good for.
+    /// The scope that is requested for the token.
     pub scope: Option<String>,
 }
 

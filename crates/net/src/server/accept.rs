@@ -52,7 +52,7 @@ pub async fn serve<S: RequestService>(
         .await;
 }
 
-/// The server of one listener.
+/// Accepts and serves the connections of one listener.
 pub struct SocketServer<S> {
     name: Arc<str>,
     service: Arc<S>,

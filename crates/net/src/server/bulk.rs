@@ -83,19 +83,19 @@ impl BulkQueue {
 
 type Waiting = Pin<Box<dyn Future<Output = Option<OwnedSemaphorePermit>> + Send>>;
 
-/// Is held for one turn, and lets the next connection have its own when it is dropped.
+/// Held for one turn. Dropping it lets the next connection take its turn.
 pub(super) struct BulkPermit {
     /// Whether the connection has waited in the queue.
     pub(super) has_waited: bool,
     _held: Option<OwnedSemaphorePermit>,
 }
 
-/// Where a connection stands.
+/// The state of a connection with regard to the bulk queue.
 #[derive(Default)]
 pub(super) enum BulkQueueState {
     #[default]
     Outside,
-    /// It enters the queue when it has something to do again.
+    /// The connection enters the queue when it next has work to do.
     Due,
     Waiting(Waiting),
 }

@@ -2,12 +2,13 @@
 
 use crate::budget::ListenerBudgets;
 
-/// What one request in flight counts for.
+/// The memory that is accounted to one request in flight.
 #[derive(Clone, Copy)]
 pub(super) struct MemoryCharge {
-    /// Its frame, which counts for the limit of the connection until the request is answered.
+    /// The size of the frame, which counts towards the connection's limit until the request is
+    /// answered.
     frame_bytes: usize,
-    /// The part of that which is charged to the listener.
+    /// The part of `frame_bytes` that is charged to the listener.
     held_bytes: usize,
 }
 
@@ -18,7 +19,7 @@ pub(super) struct MemoryCharges {
     admitted_bytes: Option<usize>,
     /// Bytes of the requests that wait for their response.
     pub(super) in_flight_bytes: usize,
-    /// What they hold of the budget for small frames, and of that for large ones.
+    /// The bytes that those requests hold of the budgets for small and for large frames.
     held_bytes: [usize; 2],
 }
 

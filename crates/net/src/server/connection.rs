@@ -76,7 +76,8 @@ pub(super) enum ConnectionExit {
     Closed(CloseReason),
     /// The client speaks HTTP/2.
     Preface,
-    /// No request is in flight, and none has come for a while: see [`parked_connections`](super::parked_connections).
+    /// The connection is idle and can be parked: see
+    /// [`parked_connections`](super::parked_connections).
     Resting,
 }
 
@@ -89,11 +90,12 @@ pub(super) struct ListenerState {
     pub(super) pool: Arc<BufferPool>,
     pub(super) bulk: BulkQueue,
     pub(super) accepts_preface: bool,
-    /// Whether silent connections give up their task.
+    /// Whether idle connections are parked.
     pub(super) may_rest: bool,
-    /// Where clients have to log in.
+    /// Set on a listener that requires SASL.
     pub(super) authenticator: Option<SaslAuthenticator>,
-    /// On a listener without SASL: the principals that may act as another user, and their gate.
+    /// On a listener without SASL: the principals that may act as another user, and the
+    /// authenticator for that.
     pub(super) impersonation: Option<(BTreeSet<Principal>, SaslAuthenticator)>,
 }
 
@@ -136,10 +138,10 @@ pub(super) struct ServerConnection<IO, S> {
     charges: MemoryCharges,
     /// Set while the listener's memory budget is used up.
     waiting_for_budget: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
-    /// Set while the client is ignored, because it has used up a quota.
+    /// Set while the connection is muted because the client has exceeded a quota.
     paused: Option<Pin<Box<Sleep>>>,
     stage: Stage,
-    /// Only for a connection that has a gate.
+    /// Set only if the connection has an authenticator.
     sasl_state: Option<Box<SaslState>>,
     doublings: u8,
     pub(super) last_traffic: Instant,

@@ -1,4 +1,4 @@
-//! How fast new connections are accepted.
+//! Limits the rate at which connections are accepted: `max.connection.creation.rate`.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -30,11 +30,11 @@ impl ConnectionRates {
     }
 }
 
-/// The connections that were accepted in the last seconds.
+/// Measures recently accepted connections against the rate limits.
 pub(super) struct ConnectionRateLimiter {
     began: Instant,
     meters: QuotaBuckets,
-    /// Until when no connection is accepted.
+    /// No connection is accepted before this time.
     paused_until: Instant,
 }
 

@@ -1,15 +1,15 @@
-//! What a listener counts.
+//! The metrics of a listener.
 
 use std::sync::atomic::AtomicU64;
 
 use crate::budget::ListenerBudgets;
 
-/// Metrics of one listener. Shared; relaxed, because they order nothing else.
+/// The counters of one listener. Their ordering is relaxed, because they synchronize nothing else.
 #[derive(Debug)]
 pub struct ListenerCounters {
     /// Open connections, including idle ones.
     pub open: AtomicU64,
-    /// Idle connections that have no task.
+    /// Parked connections, which are idle and have no task.
     pub resting: AtomicU64,
     /// Connections accepted since the start.
     pub accepted: AtomicU64,
@@ -17,9 +17,9 @@ pub struct ListenerCounters {
     pub refused: AtomicU64,
     /// Connections whose task panicked.
     pub panicked: AtomicU64,
-    /// Logins with SASL that have succeeded.
+    /// Successful SASL authentications.
     pub logins: AtomicU64,
-    /// Clients that were refused at their login, or in the TLS handshake.
+    /// Failed SASL authentications and TLS handshakes.
     pub failed_logins: AtomicU64,
     budgets: ListenerBudgets,
 }

@@ -32,9 +32,10 @@ pub struct ListenerLimits {
     pub connections: ConnectionCounts,
     /// A connection without traffic is closed after this time, or up to a sixteenth later: `connections.max.idle.ms`.
     pub idle: Duration,
-    /// A connection without traffic and without a request in flight rests after this time: it keeps only its socket and
-    /// address in memory. A new connection rests earlier, at first after 1/128 of it. The time should be longer than the
-    /// interval between heartbeats of group members, because resting and resuming cost some microseconds.
+    /// A connection without traffic and without a request in flight is parked after this time: only
+    /// its socket and address stay in memory. A new connection is parked earlier, at first after
+    /// 1/128 of this time. It should exceed the heartbeat interval of group members, because
+    /// parking and resuming cost some microseconds.
     pub rest: Duration,
     /// A connection whose frame has begun is closed if nothing more of it arrives for this long: it holds memory budget
     /// that others wait for.

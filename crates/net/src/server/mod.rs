@@ -1,11 +1,11 @@
 //! The server: accepts connections and runs a task for each one that is active.
 //!
 //! ```text
-//! socket ─► frames ─► Service::dispatch, in order of arrival ─► slots ─► replies, in that same order
+//! socket ─► frames ─► the service, in order of arrival ───────► slots ─► replies, in that order
 //!                                                         Now ┘   └ Later: completed by another task
 //! ```
 //!
-//! A connection that is silent for a while rests without a task: `docs/adr/0013-connections-at-rest.md`.
+//! An idle connection is parked without a task: `docs/adr/0013-connections-at-rest.md`.
 
 mod accept;
 mod admitted_connection;

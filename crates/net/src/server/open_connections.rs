@@ -1,4 +1,4 @@
-//! The open connections of one listener: active ones with a task, and resting ones.
+//! The open connections of one listener: active ones with a task, and parked ones.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -16,14 +16,14 @@ const SHRINK_ABOVE: usize = 64;
 
 /// The open connections, and their number by client address. The listener's task owns it.
 pub(super) struct OpenConnections {
-    /// Each task returns its connection if that is to rest.
+    /// Each task returns its connection if the connection is to be parked.
     pub(super) tasks: JoinSet<Option<ParkedConnection>>,
     pub(super) resting: ParkedConnections,
     /// The client addresses of the connections that have a task.
     addresses: HashMap<Id, IpAddr>,
     counts: HashMap<IpAddr, usize>,
     pub(super) arrivals: ConnectionRateLimiter,
-    /// Connections that are closed in a moment. They are none of those that count.
+    /// Connections that are about to be closed. They do not count towards the limits.
     held: JoinSet<()>,
 }
 

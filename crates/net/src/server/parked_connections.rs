@@ -1,17 +1,19 @@
-//! Resting connections: a socket and an address each, without a task.
+//! Parks idle connections: each keeps its socket and its address, but has no task.
 //!
-//! A task with its timer and its entry in the runtime's tables takes more than a kilobyte. That is little for an active
-//! connection, but much for ten thousand idle ones. A connection that has been silent for
-//! [`ListenerLimits::rest`](super::ListenerLimits::rest) is therefore moved here, and gets a task again when its next byte arrives:
+//! A task with its timer and its entry in the runtime's tables takes more than a kilobyte, which
+//! adds up for ten thousand idle connections. A connection that has been idle for
+//! [`ListenerLimits::rest`](super::ListenerLimits::rest) is therefore moved here, and gets a task
+//! again when its next byte arrives:
 //!
 //! ```text
 //!                 silent for `rest`
-//!   task  ─────────────────────────────►  at rest   ───► closed after `idle`
+//!   task  ─────────────────────────────►  parked    ───► closed after `idle`
 //!         ◄─────────────────────────────
 //!          something to read, or the end
 //! ```
 //!
-//! An epoll instance of its own watches the resting sockets. The runtime watches that one descriptor.
+//! A separate epoll instance watches the parked sockets, and the runtime watches only that
+//! instance.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -38,7 +40,7 @@ const AT_ONCE: Timespec = Timespec {
     tv_nsec: 0,
 };
 
-/// What the server keeps of a resting connection.
+/// What the server keeps of an idle connection that has no task.
 #[derive(Debug)]
 pub(super) struct ParkedConnection {
     /// In non-blocking mode.
@@ -50,13 +52,13 @@ pub(super) struct ParkedConnection {
     pub(super) last_traffic: Instant,
 }
 
-/// What the server remembers of a connection when it rests and resumes.
+/// The state of a connection that is kept across parking and resuming.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ConnectionHistory {
-    /// Nothing was ever read from it: the client may still speak HTTP/2.
+    /// Whether nothing has been read yet, so that the client may still send the HTTP/2 preface.
     pub(super) is_new: bool,
-    /// How often the time after which the connection rests has doubled: with each rest, and each time its timer found
-    /// it active.
+    /// How often the idle time before parking has doubled. It doubles each time the connection is
+    /// parked, and each time its timer finds it active.
     pub(super) doublings: u8,
 }
 
@@ -93,7 +95,7 @@ impl ParkedConnection {
     }
 }
 
-/// The resting connections of one listener. The listener's task owns it.
+/// The parked connections of one listener. The listener's task owns them.
 pub(super) struct ParkedConnections {
     epoll: Option<AsyncFd<OwnedFd>>,
     /// By connection id. Ids are never reused.

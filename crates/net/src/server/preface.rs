@@ -48,10 +48,10 @@ impl ConnectionPermit {
     }
 }
 
-/// Ends a connection that was handed over, when the token ends with which its client has logged in.
+/// Closes a connection that was handed over when the token with which it authenticated expires.
 pub(super) struct TokenExpiry {
     at: Instant,
-    /// The handler has the socket; this is another name for it.
+    /// A duplicate of the descriptor, because the handler owns the socket.
     socket: OwnedFd,
 }
 
@@ -102,11 +102,6 @@ impl<IO> PrefixedStream<IO> {
             prefix: self.prefix,
             io: form(self.io),
         }
-    }
-
-    /// The stream itself.
-    pub fn get_ref(&self) -> &IO {
-        &self.io
     }
 
     /// The bytes in front that were not read again yet, and the stream itself.

@@ -1,11 +1,11 @@
-//! The server's end of a login: what a client may say before it has shown who it is.
+//! The server side of SASL authentication, and the requests that are allowed before it completes.
 //!
 //! ```text
 //! ApiVersions ─► SaslHandshake ─► SaslAuthenticate … ─► every other request, or HTTP/2
 //! ```
 //!
-//! A client that is in may log in again, as the same user: its session may end (`connections.max.reauth.ms`, or with the
-//! token that it has shown).
+//! An authenticated client may re-authenticate as the same user (KIP-368), because its session can
+//! expire: after `connections.max.reauth.ms`, or together with its token.
 
 use std::fmt;
 use std::sync::Arc;
@@ -29,26 +29,27 @@ use types::{Clock as _, ErrorCode, SystemClock};
 /// Longer requests are refused before the login.
 pub(super) const FRAME_BYTES_MAX: usize = 64 * 1024;
 
-/// How the clients of a listener log in.
+/// The SASL settings of a listener.
 pub struct SaslAuthenticator {
-    /// Those that are offered.
+    /// The enabled mechanisms: `sasl.enabled.mechanisms`.
     pub mechanisms: Vec<SaslMechanism>,
-    /// The users.
+    /// Looks up the credentials of users.
     pub accounts: Arc<dyn CredentialProvider>,
-    /// How long a client waits for the news that it has failed: `connection.failed.authentication.delay.ms`.
+    /// The delay before a client is told of a failure: `connection.failed.authentication.delay.ms`.
     pub failure_delay: Duration,
-    /// After this time a client has to log in again: `connections.max.reauth.ms`. `None`: never, because no mechanism has
-    /// tokens that expire. [`Duration::MAX`]: only when its token does.
+    /// The time after which a client must re-authenticate: `connections.max.reauth.ms`. `None`
+    /// means never, because no mechanism has tokens that expire. [`Duration::MAX`] means only when
+    /// the client's token expires.
     pub session_max: Option<Duration>,
 }
 
-/// How far a client has come.
+/// The authentication state of one connection.
 #[derive(Debug, Default)]
 pub(super) struct SaslState {
     login: Option<Attempt>,
-    /// When its session ends.
+    /// When the session expires.
     until: Option<Instant>,
-    /// The same, if that is because it has shown a token.
+    /// When the session expires, if the client authenticated with a token.
     pub(super) token_until: Option<Instant>,
 }
 
@@ -80,18 +81,20 @@ struct Attempt {
     has_failed: bool,
 }
 
-/// What becomes of a frame.
+/// How a frame is handled on a connection with SASL.
 #[derive(Debug)]
 pub(super) enum SaslFrameOutcome {
-    /// The service answers it.
+    /// The frame is passed to the service.
     Pass(Bytes),
-    /// The login goes on.
+    /// This response is sent, and the authentication continues.
     Answer(Segments),
-    /// As an answer, to a login that has failed for this reason. The client has to acknowledge it, and may not.
+    /// Like `Answer`, but the authentication has failed for this reason. The client is expected to
+    /// acknowledge the failure, but might not.
     Failing(Segments, String),
-    /// The client has shown who it is.
+    /// The client has authenticated as this user.
     In(Segments, sasl::AuthenticatedUser),
-    /// The connection ends, after this answer if there is one. No reason: it was told before.
+    /// The connection is closed, after the response if there is one. The reason is empty if it was
+    /// already reported.
     Refused(Option<Segments>, String),
 }
 

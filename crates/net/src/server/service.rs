@@ -52,12 +52,12 @@ pub trait RequestService: Send + Sync + 'static {
     fn dispatch(&self, connection: &ConnectionContext, frame: Bytes) -> ServiceReply;
 }
 
-/// A response, and how long the client is ignored after it.
+/// A response, and how long the connection is muted after it.
 #[derive(Debug, Default)]
 pub struct ResponseFrame {
     /// The complete frame, including its length.
     pub frame: Segments,
-    /// As long as this, nothing more is read from the connection: the client has used up a quota.
+    /// Nothing is read from the connection for this long, because the client has exceeded a quota.
     pub pause: Duration,
 }
 
@@ -76,9 +76,9 @@ pub type DeferredReply = Pin<Box<dyn Future<Output = ServiceReply> + Send>>;
 
 /// The response to one frame.
 pub enum ServiceReply {
-    /// The response.
+    /// The response is ready.
     Now(ResponseFrame),
-    /// Completed later. Dropped if the connection ends before.
+    /// The response is completed later. The future is dropped if the connection ends first.
     Later(ReplyFuture),
     /// As [`ServiceReply::Later`], for a request that waits for replicas or other clients and keeps no part of its frame. Only
     /// what it holds stays charged to the listener, so that a slow follower does not keep other requests from being read.

@@ -1,4 +1,4 @@
-//! The stream of an accepted connection, for those who take it over.
+//! The stream of an accepted connection, for a handler that takes it over.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -11,9 +11,9 @@ use tokio_rustls::server::TlsStream;
 /// A socket, with or without TLS.
 #[derive(Debug)]
 pub enum ServerSocket {
-    /// Without.
+    /// A plaintext socket.
     Plain(TcpStream),
-    /// With. What was written has to be flushed.
+    /// A TLS stream. Writes to it must be flushed.
     Encrypted(Box<TlsStream<TcpStream>>),
 }
 

@@ -1,4 +1,5 @@
-//! The task of a connection to a listener with TLS: the first byte, the handshake, then requests as on any other.
+//! The task of a connection on a TLS listener: it checks the first byte, performs the handshake,
+//! and then serves requests.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

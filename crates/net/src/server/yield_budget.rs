@@ -1,4 +1,4 @@
-//! How much a connection does before others have their turn.
+//! Limits the work that a connection's task does before it yields to other tasks.
 
 use super::bulk::{BULK_BYTES_MIN, BulkPermit};
 
@@ -11,9 +11,9 @@ const TURN_BYTES: usize = 256 * 1024;
 pub(super) struct YieldBudget {
     frames_count: usize,
     frames_bytes: usize,
-    /// Read and written.
+    /// The bytes that were read and written.
     pub(super) moved_bytes: usize,
-    /// Whether the connection has waited in the queue for large turns.
+    /// Whether the connection has waited in the bulk queue.
     pub(super) has_waited: bool,
     pub(super) has_read: bool,
     /// Whether responses are left for a later turn, although the socket has not refused them.

@@ -1,4 +1,4 @@
-//! The server's end: handshakes with the certificate that its files have now.
+//! The server side of TLS. Handshakes use the certificate that was last loaded from the keystore.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The client's end: checks the server's certificate, and shows its own if it has one.
+//! The client side of TLS: verifies the server's certificate, and presents the client's if it has
+//! one.
 
 use std::io;
 use std::sync::Arc;

@@ -1,12 +1,12 @@
 //! TLS for both ends: Kafka's `ssl.*` keys, the certificates that they name, and the encrypted stream.
 //!
 //! ```text
-//!            ┌─► Acceptor, of a listener ─┐
-//! Settings ──┤                            ├─► Stream
-//!            └─► Connector, of a client ──┘
+//!               ┌─► ReloadingTlsAcceptor, of a listener ─┐
+//! TlsSettings ──┤                                        ├─► FlushingTlsStream
+//!               └─► ReloadingTlsConnector, of a client ──┘
 //! ```
 //!
-//! Both ends can read files again that have changed.
+//! Both ends can reload files that have changed.
 
 mod acceptor;
 mod chain;

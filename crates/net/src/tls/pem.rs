@@ -14,7 +14,7 @@ const ENCRYPTED_BEFORE_PKCS8: &str = "Proc-Type: 4,ENCRYPTED";
 /// The sections of a PEM text that TLS needs.
 #[derive(Default)]
 pub(super) struct PemSections {
-    /// In the order of the text.
+    /// The certificates, in the order in which they appear.
     pub(super) certificates: Vec<CertificateDer<'static>>,
     /// The first private key.
     pub(super) key: Option<PrivateKeyDer<'static>>,

@@ -1,4 +1,4 @@
-//! What is made of the files of a keystore and a truststore, and made anew when they change.
+//! A TLS configuration that is rebuilt when the keystore or the truststore changes.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,12 +9,13 @@ use super::settings::{TlsConfigError, TlsSettings};
 use super::store::CertificateStore;
 use super::subject::validity_ms;
 
-/// The configuration of one end.
+/// The rustls configuration of a client or a server, with the inputs from which it was built.
 pub(super) struct ReloadableTlsConfig<T> {
     make: Make<T>,
-    /// What was read last, even if it could not be used. Held while files are read, and taken before `current`.
+    /// What was read last, even if it was unusable. The lock is held while files are read, and is
+    /// taken before `current`.
     last_read: Mutex<Result<StoreContents, TlsConfigError>>,
-    /// Held for a clone.
+    /// The configuration in use. The lock is held only to clone or replace it.
     current: Mutex<(Arc<TlsSettings>, T)>,
 }
 

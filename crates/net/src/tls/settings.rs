@@ -18,13 +18,13 @@ const PROTOCOLS: &str = "ssl.enabled.protocols";
 const MAPPING: &str = "ssl.principal.mapping.rules";
 const HOST_CHECK: &str = "ssl.endpoint.identification.algorithm";
 
-/// A key whose value, or whose file, cannot be used.
+/// An `ssl.*` key whose value or file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct TlsConfigError {
-    /// The key.
+    /// The name of the configuration key.
     pub key: String,
-    /// What is wrong, and what to do about it. Has no secrets.
+    /// What is wrong, and how to correct it. It contains no secrets.
     pub reason: String,
 }
 
@@ -37,7 +37,7 @@ impl TlsConfigError {
     }
 }
 
-/// The settings of one end. Files are named here, but not read yet.
+/// The TLS settings of a client or a listener. They name files, which have not been read yet.
 #[derive(Clone, Debug)]
 pub struct TlsSettings {
     /// This end's certificate and its key.
@@ -46,7 +46,7 @@ pub struct TlsSettings {
     pub(super) truststore: Option<CertificateStore>,
     pub(super) client_auth: ClientAuth,
     pub(super) versions: Vec<&'static SupportedProtocolVersion>,
-    /// With the enabled cipher suites.
+    /// The cryptography provider, restricted to the enabled cipher suites.
     pub(super) provider: Arc<CryptoProvider>,
     /// Whether a client accepts a certificate only for the host that it connects to.
     pub(super) checks_host: bool,

@@ -1,4 +1,4 @@
-//! The end of a connection that was refused.
+//! Closes a rejected connection so that the peer can still read the reason.
 
 use std::io;
 use std::time::Duration;
@@ -6,11 +6,11 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::timeout;
 
-/// How long the last bytes to a caller may take.
+/// The time limit for sending the last bytes to a rejected peer.
 pub(crate) const FAREWELL_MAX: Duration = Duration::from_secs(1);
 
-/// Closes the connection of a caller that was refused, once it has read why. If bytes of the caller came after that, the
-/// kernel would throw the reason away.
+/// Shuts down the write side and discards input until the peer closes. If the peer's bytes arrived
+/// at a closed socket, the kernel would reset the connection and the reason would be lost.
 pub(crate) async fn part(mut io: impl AsyncRead + AsyncWrite + Unpin) {
     let parting = async {
         io.shutdown().await?;

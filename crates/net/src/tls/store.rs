@@ -22,10 +22,10 @@ use super::subject::public_key;
 /// No more of a file is read. The largest stores, those with all public issuers, have a few hundred kilobytes.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Where certificates are, and the passwords for them.
+/// A keystore or a truststore: its location, format and passwords.
 #[derive(Clone)]
 pub(super) struct CertificateStore {
-    /// `ssl.keystore` or `ssl.truststore`: how the keys of this store begin.
+    /// The prefix of this store's configuration keys: `ssl.keystore` or `ssl.truststore`.
     name: &'static str,
     location: StoreLocation,
     /// The format that the configuration demands; `None` if the contents decide.
@@ -39,7 +39,7 @@ pub(super) struct CertificateStore {
 #[derive(Clone)]
 enum StoreLocation {
     File(PathBuf),
-    /// PEM that is the value of a key itself.
+    /// PEM text that is given in the configuration, as the value of `key`.
     Value {
         key: &'static str,
         pem: String,
@@ -53,7 +53,7 @@ enum Format {
     Jks,
 }
 
-/// A certificate with those of its issuers, and its private key.
+/// A certificate chain and its private key.
 pub(super) struct TlsIdentity {
     pub(super) chain: Vec<CertificateDer<'static>>,
     pub(super) key: PrivateKeyDer<'static>,

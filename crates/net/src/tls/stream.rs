@@ -1,4 +1,4 @@
-//! An encrypted stream as this crate's queues need it.
+//! Adapts a TLS stream to this crate's send queues, which never flush.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;

@@ -92,7 +92,7 @@ pub fn split_batches(bytes: Bytes) -> BatchIter {
     BatchIter { rest: bytes }
 }
 
-/// See [`split_batches`].
+/// An iterator over the batches of a record set. See [`split_batches`].
 #[derive(Clone, Debug)]
 pub struct BatchIter {
     rest: Bytes,

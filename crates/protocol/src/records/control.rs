@@ -38,12 +38,13 @@ pub struct EndTxnMarker {
     pub coordinator_epoch: i32,
 }
 
-/// What a coordinator wants written to each partition of a transaction that has ended.
+/// The marker that a transaction coordinator asks to have written to each partition of a completed
+/// transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TxnMarkerEntry {
-    /// Whose transaction it ends.
+    /// The producer whose transaction ends.
     pub producer: ProducerIdAndEpoch,
-    /// What the control record says.
+    /// The contents of the control record.
     pub end: EndTxnMarker,
     /// Whether the epoch is above that of the transaction's records, as in `transaction.version` 2. Such a marker never
     /// ends a transaction of its own epoch: that is the next one.

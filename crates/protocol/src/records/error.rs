@@ -1,6 +1,8 @@
 //! What can be wrong with the bytes of a batch.
 
-use super::compression::Compression;
+use std::io;
+
+use super::compression::{self, Compression};
 
 /// Why bytes are not a valid batch, or its records cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -68,4 +70,29 @@ pub enum BatchError {
         /// The number of records according to the header.
         record_count: i32,
     },
+}
+
+/// A damaged record, or an error of the decompressor, before the record's index is known.
+#[derive(Debug)]
+pub(super) enum RecordReadError {
+    Record(&'static str),
+    Io(io::Error),
+}
+
+impl RecordReadError {
+    /// Adds the record's number and the codec.
+    pub(super) fn at(self, index: i32, compression: Compression) -> BatchError {
+        let reason = match self {
+            Self::Record(reason) => reason,
+            Self::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => "ends early",
+            Self::Io(error) => return compression::into_batch_error(compression, &error),
+        };
+        BatchError::Record { index, reason }
+    }
+}
+
+impl From<io::Error> for RecordReadError {
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
+    }
 }

@@ -22,7 +22,6 @@ pub mod compression;
 mod control;
 mod crc;
 mod error;
-mod fault;
 mod filter;
 mod header;
 mod legacy;

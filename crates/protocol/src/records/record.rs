@@ -3,8 +3,7 @@
 use bytes::{Buf, Bytes};
 
 use super::compression::{self, Compression};
-use super::error::BatchError;
-use super::fault::RecordReadError;
+use super::error::{BatchError, RecordReadError};
 use super::header::BatchHeader;
 use super::varint;
 use super::walk::RecordOutline;

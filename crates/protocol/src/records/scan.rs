@@ -3,8 +3,7 @@
 //! This is done for every produced batch, so it must be fast. It takes about 10 ns per record, because the records are
 //! in memory, and most of their numbers have one byte.
 
-use super::error::BatchError;
-use super::fault::RecordReadError;
+use super::error::{BatchError, RecordReadError};
 use super::varint;
 use super::walk::RecordShape;
 

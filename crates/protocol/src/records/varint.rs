@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead};
 
-use super::fault::RecordReadError;
+use super::error::RecordReadError;
 
 /// Reads a 32-bit varint.
 pub(super) fn read_i32<R: BufRead + ?Sized>(from: &mut R) -> Result<i32, RecordReadError> {

@@ -12,8 +12,7 @@ use std::io::{self, BufRead, Read};
 use types::{Offset, TimestampMs};
 
 use super::compression::{self, Compression};
-use super::error::BatchError;
-use super::fault::RecordReadError;
+use super::error::{BatchError, RecordReadError};
 use super::header::{BatchHeader, TimestampType};
 use super::varint;
 

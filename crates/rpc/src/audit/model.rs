@@ -1,4 +1,4 @@
-//! The requests and answers of an audit.
+//! The requests and responses of a replica audit.
 
 use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 

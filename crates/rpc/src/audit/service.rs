@@ -31,7 +31,7 @@ const REQUEST_BYTES_MAX: usize = 272 << 10;
 /// Consecutive batches of a range.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuditPortion {
-    /// Empty at the end of the range.
+    /// The summaries of the batches. Empty at the end of the range.
     pub batches: Vec<BatchSummary>,
     /// Where the next portion begins: after the last batch.
     pub next_offset: Offset,

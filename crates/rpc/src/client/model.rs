@@ -1,4 +1,4 @@
-//! The arguments and results of the client.
+//! The parameters and results of calls to the controller.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use types::{BrokerEpoch, DirectoryId, NodeId, Offset, ProducerId, TimestampMs, U
 pub struct RegistrationParams {
     /// `node.id`.
     pub broker_id: NodeId,
-    /// Random, new at each start of the process.
+    /// A random id that is new at each start of the process.
     pub incarnation_id: Uuid,
     /// The broker's cluster; `None` if it does not know it yet.
     pub cluster_id: Option<String>,
@@ -32,7 +32,7 @@ pub struct RegistrationParams {
     pub restart: Restart,
 }
 
-/// The answer to a registration.
+/// The controller's response to a broker registration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegistrationResult {
     /// The epoch of this registration. It is also the metadata offset of its record.
@@ -65,7 +65,7 @@ pub struct ImageHash {
     pub hash: u64,
 }
 
-/// The controller's answer to a heartbeat.
+/// The controller's response to a broker heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatResult {
     /// The broker is fenced, and must not serve clients.
@@ -100,7 +100,7 @@ pub struct ForwardRequest {
     pub client_id: String,
 }
 
-/// The answer to a forwarded request.
+/// The controller's response to a forwarded request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ForwardResult {
     /// The response body without its header.
@@ -124,7 +124,7 @@ pub struct ProducerIdBlock {
 pub struct QuorumStatus {
     /// The active controller.
     pub leader_id: NodeId,
-    /// Its epoch.
+    /// The leader epoch of the quorum.
     pub leader_epoch: i32,
     /// The last committed metadata offset plus one.
     pub high_watermark: Offset,

@@ -22,7 +22,8 @@ pub(super) type ControllerStub = ControlClient<InterceptedService<Channel, Clust
 /// The largest number of controllers. Hints may add some, and each has a bit in a 64-bit word.
 const PEERS_MAX: usize = 64;
 
-/// Kinds of calls. Each has a connection of its own, so that a large request or a snapshot never delays a heartbeat.
+/// The kind of a call. Each kind has its own connection, so that a large request or a snapshot
+/// never delays a heartbeat.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum ControllerCallKind {
     Session,

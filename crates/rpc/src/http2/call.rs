@@ -58,7 +58,7 @@ pub(super) struct Http2Call {
     window_bytes: usize,
     frame_bytes_max: usize,
     message_bytes_max: usize,
-    /// Answers sent since the socket last had taken everything.
+    /// The replies to control frames that were queued since the send queue was last empty.
     answers_count: usize,
     /// Set when the peer sends nothing more, with the reason.
     end: Option<Result<(), Status>>,

@@ -1,5 +1,5 @@
-//! Recognises by a client's first frames whether it opens a call of [`StreamingMethod`]. All other calls are served by tonic,
-//! which gets the connection with its first bytes put back.
+//! Detects from a client's first frames whether it calls a [`StreamingMethod`]. All other calls are
+//! served by tonic, which gets the connection with its first bytes put back.
 
 use std::time::Duration;
 
@@ -20,9 +20,9 @@ const DETECTION_BYTES_MAX: usize = UNACCEPTED_BYTES_MAX;
 
 /// The purpose of a connection.
 pub(crate) enum DetectedConnection {
-    /// It opens this call, which is neither accepted nor refused yet.
+    /// The connection opens a call of this method, which has not been accepted or rejected yet.
     Own(StreamingMethod, Box<Http2Link>),
-    /// Any other call.
+    /// The connection is for tonic.
     Other(RpcConnection),
 }
 

@@ -1,5 +1,5 @@
-//! Runs while neither half of a stream is in use: notices when the peer has vanished, answers its pings, writes what a
-//! full socket has not accepted, and closes the connection properly.
+//! The keepalive task of a stream. While neither half is in use, it detects a dead peer, answers
+//! pings, writes what a full socket did not accept, and closes the connection cleanly.
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};

@@ -1,7 +1,8 @@
-//! A call and its socket, shared by the sender, the receiver and the keeper.
+//! A call and its socket, shared by the sender, the receiver and the keepalive task.
 //!
-//! The receiver reads from the socket itself, and the sender writes to it at once, so a message normally passes no
-//! other task. The keeper is woken when the socket is full, and when the peer has been silent for a while.
+//! The receiver reads from the socket itself and the sender writes to it directly, so a message
+//! normally passes through no other task. The keepalive task is woken when the socket is full, and
+//! when the peer has been silent for a while.
 
 use std::io;
 use std::pin::pin;
@@ -24,7 +25,7 @@ const READ_BYTES: usize = 256 << 10;
 /// With less free space than this, a read is not worth its system call.
 const READ_BYTES_MIN: usize = 16 << 10;
 
-/// One end of a call. It is locked for moments only, and nothing waits while it is locked.
+/// One end of a call. Its lock is held only briefly, and never while waiting.
 #[derive(Debug)]
 pub(crate) struct Http2Link {
     pub(super) state: Mutex<Http2LinkState>,
@@ -40,13 +41,14 @@ pub(super) struct Http2LinkState {
     is_broken: bool,
     /// The halves that are in use. Dropping the last one ends the call.
     pub(super) halves_count: u8,
-    /// Whether bytes have arrived while the receiver was not reading. The keeper reads them until it does.
+    /// Whether bytes arrived while the receiver was not reading. The keepalive task reads them
+    /// until the receiver resumes.
     pub(super) has_unread_bytes: bool,
     /// Wakes the task that waits for the next message.
     receiver: Option<Waker>,
     /// Wakes the task that waits until the socket has taken everything.
     sender: Option<Waker>,
-    /// Wakes the keeper.
+    /// Wakes the keepalive task.
     pub(super) keeper: Option<Waker>,
 }
 

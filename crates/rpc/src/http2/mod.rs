@@ -5,8 +5,8 @@
 //! 9113) and gRPC, and any gRPC client may be at the other end (`docs/adr/0014`).
 //!
 //! ```text
-//!   Link::poll_next ─► socket ─► frames ─► DATA in slices ─► messages
-//!   Link::send      ─► DATA, as the peer's windows allow ─► socket        what it does not accept: the keeper
+//!   Http2Link::poll_next ─► socket ─► frames ─► DATA in slices ─► messages
+//!   Http2Link::send ─► DATA, as the peer's windows allow ─► socket (if full: the keepalive task)
 //!   Keeper          sends pings, reads while the receiver does not, closes the connection
 //! ```
 

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   leader                                            follower
-//!   dial ── own connection ── Hello, Token ────────►  listen ── Incoming ── accept | refuse
+//!   dial ── own connection ── Hello, token ────────►  listen ── IncomingStream ── accept | refuse
 //!   FrameSender               ── LeaderFrame ──────►  FrameReceiver
 //!   AckReceiver               ◄── FollowerFrame ────  AckSender
 //! ```

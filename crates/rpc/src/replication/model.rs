@@ -1,5 +1,5 @@
-//! The frames between leader and follower, and how a stream begins. What they say about a partition is defined by the crate
-//! `replication`.
+//! The frames between leader and follower, and the handshake of a stream. The `replication` crate
+//! defines the messages about partitions.
 
 use ::replication::{MessageToLeader, ReplicationLane};
 use bytes::Bytes;

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 /// Each one may occupy 4 KiB for its bytes, and as much for the next read.
 const CONNECTIONS_MAX: usize = 256;
 
-/// The oldest one comes first.
+/// The connections whose call has not been accepted yet, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct PendingConnections {
     waiting: VecDeque<oneshot::Sender<()>>,

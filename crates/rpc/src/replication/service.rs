@@ -2,9 +2,9 @@
 //! from all others.
 //!
 //! ```text
-//!   transport::Incoming ─► detect ─┬─ Replicate ─► Hello ─► Incoming ─► accept | refuse
-//!                                  ├─ Exchange ──► Hello ─► requests::Handler
-//!                                  └─ anything else ─► transport::Incoming, for tonic's server
+//!   connection ─► detect ─┬─ Replicate ─► Hello ─► IncomingStream ─► accept | refuse
+//!                         ├─ Exchange ──► Hello ─► InterBrokerHandler
+//!                         └─ anything else ─► IncomingConnections, for tonic's server
 //! ```
 //!
 //! Clients can connect here as well as brokers. Until a call is accepted, the bytes kept of its connection and the number
@@ -50,7 +50,8 @@ pub type FrameReceiver = StreamReceiver<LeaderFrame>;
 /// Sends the follower's frames.
 pub type AckSender = StreamSender<FollowerFrame>;
 
-/// Separates the connections. [`listen`] creates it, [`run`](Self::run) runs it.
+/// Routes accepted connections by the call that they open. [`listen`] creates it, and
+/// [`run`](Self::run) runs it.
 #[derive(Debug)]
 pub struct ReplicationListener {
     connections: transport::IncomingConnections,
@@ -274,11 +275,12 @@ async fn open(
 
 const STOPPING: &str = "the follower is stopping";
 
-/// A leader that wants to open a stream. If this is dropped, the leader gets the answer that the follower is stopping.
+/// A stream that a leader wants to open. Dropping it tells the leader that the follower is
+/// stopping.
 #[derive(Debug)]
 pub struct IncomingStream {
     hello: StreamHello,
-    /// `None` once the leader has got an answer.
+    /// `None` once the leader has been answered.
     link: Option<Arc<Http2Link>>,
     accepted: Option<oneshot::Sender<()>>,
 }

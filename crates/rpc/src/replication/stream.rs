@@ -45,7 +45,8 @@ pub struct StreamSender<F> {
     put: fn(&Http2Link, F),
 }
 
-/// The receiving half. It also processes what the sending half waits for, so one task has to use both.
+/// The receiving half. It also processes the frames that the sending half waits for, so one task
+/// must drive both.
 pub struct StreamReceiver<F> {
     link: Arc<Http2Link>,
     poll_next: fn(&Http2Link, &mut Context<'_>) -> Poll<Result<F, ReplicationStreamError>>,

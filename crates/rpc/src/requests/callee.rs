@@ -1,4 +1,5 @@
-//! The answering end: admits a stream, passes its requests to the handler, and sends the responses as they come.
+//! The server side of inter-broker requests: admits a stream, passes its requests to the handler,
+//! and sends each response when it is ready.
 
 use std::fmt;
 use std::future::{pending, poll_fn};
@@ -29,13 +30,13 @@ const IN_PROGRESS_BYTES_MAX: usize = 128 << 20;
 /// still fits into the message after them.
 const UNSENT_BYTES_MAX: usize = 1 << 20;
 
-/// What the streams of one listener share.
+/// The state that the request streams of one listener share.
 pub(crate) struct InterBrokerServer {
     handler: Arc<dyn InterBrokerHandler>,
     newest: NewestStreams,
 }
 
-/// A stream that has shown the token, and is the only one of its node.
+/// A stream that has presented the correct token, and is the only one from its node.
 pub(crate) struct AdmittedStream {
     handler: Arc<dyn InterBrokerHandler>,
     turn: StreamLease,

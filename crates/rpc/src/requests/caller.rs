@@ -1,4 +1,4 @@
-//! The calling end: queues calls, and opens a stream while there are any.
+//! The client side of inter-broker requests: queues calls, and opens a stream while there are any.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -20,9 +20,10 @@ use crate::transport::PeerConnector;
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 
-/// Calls one process of another broker. Cheap to clone, and usable from any thread.
+/// Sends requests to one process of another broker. Cheap to clone, and usable from any thread.
 ///
-/// A callee keeps one stream for each node, so two callers with the same origin and callee break each other's streams.
+/// A server keeps one stream for each node, so two clients with the same origin and destination
+/// break each other's streams.
 #[derive(Clone, Debug)]
 pub struct InterBrokerClient {
     calls: Arc<Mutex<PendingCalls>>,

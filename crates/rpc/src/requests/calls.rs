@@ -1,4 +1,4 @@
-//! The calls of one caller that wait for their answers.
+//! The calls of one client that wait for their responses.
 //!
 //! ```text
 //!   ids:   … sent on the current stream … │ … queued … │
@@ -17,14 +17,15 @@ use super::model::{
 };
 use super::wire::{self, MESSAGE_BYTES_MAX, item_bytes};
 
-/// Where the result of a call goes.
+/// Delivers the result of a call to its future.
 pub(super) type CallResultSender = oneshot::Sender<Result<Bytes, InterBrokerError>>;
 
-/// Shared by a caller, its futures and its task, behind a lock. Tasks are woken after the lock was released.
+/// The calls in flight. The client, its futures and its task share them behind a lock, and wake
+/// tasks only after releasing it.
 #[derive(Debug, Default)]
 pub(super) struct PendingCalls {
     waiting: BTreeMap<u64, Call>,
-    /// Exclusive.
+    /// The id after the last call that was sent.
     sent_end: u64,
     next_id: u64,
     queued_bytes: usize,
@@ -41,7 +42,7 @@ struct Call {
     reply: CallResultSender,
 }
 
-/// Calls that get no answer.
+/// Calls that will get no response.
 #[derive(Debug)]
 #[must_use]
 pub(super) struct FailedCalls(BTreeMap<u64, Call>);

@@ -2,9 +2,10 @@
 //! partitions, and a coordinator has leaders write markers. This module does not read their bodies.
 //!
 //! ```text
-//!   Caller::call ─► queue ─► one task ── Hello, Token ──►  replication::Listener
-//!                                     ── requests ──────►  Handler::handle, in the order of the calls
-//!   its future ◄─────────────────────────── answers ─────  each Response, in any order
+//!   InterBrokerClient
+//!   call ─► queue ─► one task ── Hello, token ──►  ReplicationListener
+//!                             ── requests ──────►  InterBrokerHandler, in the order of the calls
+//!   its future ◄───────────────── responses ─────  in any order
 //! ```
 //!
 //! - A request is sent at most once.

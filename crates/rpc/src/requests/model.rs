@@ -1,4 +1,4 @@
-//! What callers and handlers see of a request, and its limits.
+//! The requests, responses, errors and limits of calls between brokers.
 
 use std::pin::Pin;
 
@@ -14,10 +14,10 @@ pub const IN_FLIGHT_MAX: usize = 1 << 16;
 /// Bytes of requests that may wait to be sent by a caller.
 pub const QUEUED_BYTES_MAX: usize = 64 << 20;
 
-/// One of Kafka's requests.
+/// A Kafka request from one broker to another.
 #[derive(Clone, Debug)]
 pub struct InterBrokerRequest {
-    /// Kafka's number of the API.
+    /// Kafka's API key.
     pub api_key: i16,
     /// The version of the request, and of its response.
     pub version: i16,
@@ -25,10 +25,10 @@ pub struct InterBrokerRequest {
     pub body: Bytes,
 }
 
-/// The broker that calls. A callee refuses negative numbers.
+/// The calling broker. A server rejects negative values.
 #[derive(Clone, Copy, Debug)]
 pub struct CallOrigin {
-    /// Its id.
+    /// The broker's node id.
     pub node: NodeId,
     /// The epoch of its registration.
     pub broker_epoch: BrokerEpoch,
@@ -40,8 +40,8 @@ pub enum InterBrokerError {
     /// No stream could be opened. The request was not sent.
     #[error("the broker cannot be reached: {0}")]
     NotReached(String),
-    /// The callee refused the stream: it has another token, knows a newer stream of this node, or has no handler. The
-    /// request was not sent.
+    /// The server rejected the stream: it has another token, knows a newer stream from this node,
+    /// or has no handler. The request was not sent.
     #[error("the broker rejected the request: {0}")]
     Refused(String),
     /// The stream ended before the answer came, or the caller was dropped. The request may have been handled, or may
@@ -64,7 +64,7 @@ pub type InterBrokerResponse = Pin<Box<dyn Future<Output = Option<Bytes>> + Send
 
 /// Answers the requests of other brokers.
 pub trait InterBrokerHandler: Send + Sync + 'static {
-    /// Whether this is the token of this broker. Asked once for each stream.
+    /// Whether `token` is this broker's token. Called once for each stream.
     fn admits(&self, token: IncarnationToken) -> bool;
 
     /// Called in the order of the caller's calls, on the stream's task, so it must not block. The futures are polled

@@ -1,11 +1,13 @@
-//! Lets only the newest stream of each node be served. TCP may deliver a request long after its caller has given the
-//! connection up and repeated the request on another. A marker that is written that late ends the next transaction.
+//! Serves only the newest stream of each node. TCP may deliver a request long after the client has
+//! abandoned the connection and retried on another, and a transaction marker that is written that
+//! late would end the next transaction.
 //!
 //! ```text
-//!   newer Hello ─► the older stream is told to end ─► it drops its futures and its Turn ─► Welcome
+//!   newer Hello ─► the older stream ends ─► it drops its futures and StreamLease ─► Welcome
 //! ```
 //!
-//! The streams take turns, so a request needs no lock and no check of its own.
+//! Only one stream of a node holds the lease at a time, so a request needs no lock or check of its
+//! own.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,7 +29,8 @@ pub(super) struct StreamRank {
     pub(super) dial_number: u64,
 }
 
-/// Shared by the streams of a listener, and locked once for each `Hello`.
+/// The newest stream of each node. The streams of a listener share it, and lock it once for each
+/// `Hello`.
 #[derive(Debug, Default)]
 pub(super) struct NewestStreams(Mutex<Table>);
 
@@ -48,7 +51,7 @@ struct Node {
     hello_index: u64,
 }
 
-/// The right to handle the requests of a node.
+/// The exclusive right to handle the requests of a node.
 #[derive(Debug)]
 pub(super) struct StreamLease {
     end: CancellationToken,

@@ -1,4 +1,4 @@
-//! One stream of a caller, from its `Hello` to its end.
+//! One request stream of a client, from its `Hello` to its end.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -29,7 +29,7 @@ const IDLE_MAX: Duration = Duration::from_mins(1);
 /// one broker epoch. It orders no other memory.
 static DIAL_NUMBER: AtomicU64 = AtomicU64::new(0);
 
-/// Dropping it ends the stream.
+/// An open request stream. Dropping it ends the stream.
 #[derive(Debug)]
 pub(super) struct OutgoingStream {
     link: Arc<Http2Link>,

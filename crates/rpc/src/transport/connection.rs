@@ -14,7 +14,7 @@ use tonic::transport::server::Connected;
 use super::first_bytes::FirstBytes;
 use super::idle_timer::IdleTimer;
 
-/// A stream of bytes in both directions.
+/// A bidirectional byte stream between two nodes.
 #[derive(Debug)]
 pub struct RpcConnection {
     /// Bytes that were read to recognise the protocol, and are read again first.
@@ -23,23 +23,23 @@ pub struct RpcConnection {
     /// Dropped when the connection ends, or when [`release`](Self::release) says that it belongs to another node.
     held: Vec<ConnectionGuard>,
     idle: Option<Box<IdleTimer>>,
-    /// Until the other end has sent something.
+    /// Set until the peer has sent its first bytes.
     first_bytes: Option<Box<FirstBytes>>,
     carries_only_replication: bool,
     refuses_audits: bool,
 }
 
-/// What services may know of the other end.
+/// What the peer of a connection is allowed to do.
 #[derive(Clone, Copy, Debug)]
 pub struct PeerPermissions {
-    /// Whether it may see what is in all topics.
+    /// Whether the peer may audit replicas, which reveals information about all topics.
     pub may_audit: bool,
 }
 
 /// Anything that counts the connection until it is dropped.
 type ConnectionGuard = Box<dyn Any + Send + Sync>;
 
-/// An encrypted stream. What was written must be on its way without a flush, as with a socket.
+/// An encrypted stream. As with a socket, written bytes must be sent without a flush.
 pub trait EncryptedStream:
     AsyncRead + AsyncWrite + fmt::Debug + Unpin + Send + Sync + 'static
 {

@@ -1,4 +1,4 @@
-//! How callers connect to a peer.
+//! Opens connections to a peer.
 
 use std::io;
 use std::sync::Arc;

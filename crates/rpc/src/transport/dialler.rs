@@ -1,4 +1,5 @@
-//! How a node calls others by their addresses, with TLS and a login where the address says so.
+//! Connects to other nodes by address, with TLS and SASL if the address's security protocol has
+//! them.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,5 +1,5 @@
-//! Recognises by the first bytes from the other end that the two do not speak the same protocol: only one of them has
-//! TLS, or logins. Without this, both would only log that the protocol was violated.
+//! Detects from the peer's first bytes that the security protocols differ: only one end uses TLS or
+//! SASL. Without this check, both ends would log only a protocol violation.
 
 use std::io;
 use std::net::SocketAddr;

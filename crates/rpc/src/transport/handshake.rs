@@ -1,5 +1,5 @@
-//! What a node does on a new connection before it speaks HTTP/2: it encrypts it, logs in, or both. This crate only knows
-//! when that happens; another one does it.
+//! The TLS handshake and SASL authentication that precede HTTP/2 on a new connection. This crate
+//! decides when they run, and its callers supply the implementation.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -10,15 +10,15 @@ use tokio::net::TcpStream;
 use super::RpcConnection;
 use super::first_bytes::ErrorExplainer;
 
-/// A handshake that is under way. An error says in words what to change.
+/// A client's handshake in progress. The message of an error says what to change.
 pub type HandshakeFuture = Pin<Box<dyn Future<Output = io::Result<RpcConnection>> + Send>>;
 
 type Shake = Box<dyn Fn(String, TcpStream) -> HandshakeFuture + Send + Sync>;
 
-/// The caller's end of a handshake with other nodes.
+/// The client side of the handshake with other nodes.
 pub struct NodeHandshake {
     shake: Shake,
-    /// Says why the other end closed the connection right after the handshake.
+    /// Explains why the peer closed the connection right after the handshake.
     pub(super) explain: ErrorExplainer,
 }
 

@@ -83,7 +83,8 @@ impl Listener {
     }
 }
 
-/// A handshake that is under way. Without a connection the caller was refused, or is gone.
+/// A server's handshake in progress. It yields `None` if the client was rejected or has
+/// disconnected.
 pub type AcceptFuture = Pin<Box<dyn Future<Output = Option<RpcConnection>> + Send>>;
 
 /// A handshake with its number in [`Guarded::order`].

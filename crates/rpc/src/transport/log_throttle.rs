@@ -1,4 +1,4 @@
-//! Keeps the log readable while a node cannot be called: it is tried several times a second, for as long as it takes.
+//! Limits repeated log lines about an unreachable node, which is retried several times a second.
 
 use std::collections::HashMap;
 use std::time::Duration;

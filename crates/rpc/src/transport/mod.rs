@@ -1,8 +1,8 @@
-//! Connections between nodes. The caller has a [`PeerConnector`], the server an [`IncomingConnections`]. Between them is TCP, TLS over
-//! it, or a pipe within the process.
+//! Connections between nodes. The client has a [`PeerConnector`] and the server has
+//! [`IncomingConnections`]. Between them is TCP, TLS, or a pipe within the process.
 //!
-//! This crate knows neither TLS nor logins. It is given what does both on a new socket: a [`NodeHandshake`] at the caller's
-//! end, a function for [`IncomingConnections::guarded`] at the other.
+//! This crate implements neither TLS nor SASL. The client is given a [`NodeHandshake`] for them,
+//! and the server passes a function to [`IncomingConnections::guarded`].
 //!
 //! Channels connect at the first call, and reconnect by themselves. Every connection is checked with HTTP/2 pings, so
 //! that a peer that has vanished is noticed.

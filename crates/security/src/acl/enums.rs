@@ -1,4 +1,4 @@
-//! Kafka's words of access control, with their numbers on the wire.
+//! The enumerations of Kafka's ACLs, with their codes on the wire.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Which rules are meant, as clients ask for them or remove them.
+//! The filters with which `DescribeAcls` and `DeleteAcls` select ACLs.
 
 use super::{Acl, AclSet, Operation, PatternKind, Permission, ResourceKind};
 use crate::Principal;
@@ -8,43 +8,44 @@ const ANY: i8 = 1;
 /// Kafka's number of [`PatternTypeFilter::About`].
 const MATCH: i8 = 2;
 
-/// A filter of rules. What is `None` may be anything.
+/// Selects ACLs. A field that is `None` matches any value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AclBindingFilter<'a> {
-    /// What kind of thing they are about.
+    /// The resource type.
     pub resource: Option<ResourceKind>,
-    /// How their name is compared with that of the filter.
+    /// How an ACL's resource pattern is compared with `name`.
     pub pattern: PatternTypeFilter,
-    /// A name.
+    /// The resource name.
     pub name: Option<&'a str>,
-    /// Whom they are about, with the type.
+    /// The principal with its type, as in `User:alice`.
     pub principal: Option<&'a str>,
-    /// From where, as it was written.
+    /// The host, as it is written in the ACL.
     pub host: Option<&'a str>,
-    /// What is done.
+    /// The operation.
     pub operation: Option<Operation>,
-    /// Whether that is allowed or denied.
+    /// Whether the ACL allows or denies.
     pub permission: Option<Permission>,
 }
 
-/// How the name of a filter is meant.
+/// How a filter's resource name is matched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PatternTypeFilter {
-    /// Rules that have this name, of either kind.
+    /// ACLs with exactly this name, whether literal or prefixed.
     Any,
-    /// Rules that are about the resource of this name: also by the beginning of its name, or because they are about all.
+    /// Kafka's `MATCH`: all ACLs that apply to the named resource, including prefixed and wildcard
+    /// ones.
     About,
-    /// Rules that have this name, of that kind.
+    /// ACLs with exactly this name and this pattern type.
     Of(PatternKind),
 }
 
-/// A number in a filter that stands for nothing.
+/// A filter contains an unknown code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AclFilterError {
-    /// The kind of resource or pattern.
+    /// The resource type or the pattern type is unknown.
     #[error("Unknown patternFilter.")]
     Pattern,
-    /// The operation or permission.
+    /// The operation or the permission type is unknown.
     #[error("Unknown entryFilter.")]
     Entry,
 }

@@ -1,4 +1,4 @@
-//! All rules of a cluster, found by what they are about.
+//! The ACLs of a cluster, indexed by resource.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::Principal;
 /// The rules of one kind of resource and pattern, by name.
 type ByName = OrdMap<Arc<str>, OrdSet<Acl>>;
 
-/// Any number of rules. A clone costs a reference count.
+/// A set of ACLs. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AclSet {
     by_resource: OrdMap<(ResourceKind, PatternKind), ByName>,

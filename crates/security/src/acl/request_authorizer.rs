@@ -1,24 +1,24 @@
-//! What one caller may do: the questions of a request in short.
+//! Authorizes the operations of one request.
 
 use std::net::IpAddr;
 
 use super::{AclSet, AuthorizationAction, AuthorizerConfig, Operation, ResourceKind};
 use crate::Principal;
 
-/// Answers questions about one caller.
+/// Authorizes operations for one client. If authorization is disabled, it allows everything.
 #[derive(Clone, Copy, Debug)]
 pub struct Authorizer<'a>(Option<AuthorizationContext<'a>>);
 
-/// A caller, and what decides about them.
+/// A client, with the ACLs and the configuration by which it is authorized.
 #[derive(Clone, Copy, Debug)]
 pub struct AuthorizationContext<'a> {
-    /// The rules.
+    /// The cluster's ACLs.
     pub acls: &'a AclSet,
-    /// What the node's configuration says.
+    /// The node's authorizer configuration.
     pub policy: &'a AuthorizerConfig,
-    /// Who.
+    /// The client's principal.
     pub principal: &'a Principal,
-    /// From where.
+    /// The client's address.
     pub host: IpAddr,
 }
 

@@ -1,9 +1,10 @@
-//! Kafka's rules of who may do what: those of its `StandardAuthorizer`.
+//! The decision rules of Kafka's `StandardAuthorizer`.
 //!
 //! 1. A super user may do everything.
-//! 2. One rule that denies is enough, whatever others allow. It denies what it names, and nothing that follows from it.
-//! 3. One rule that allows is enough. Reading, writing, deleting or changing something includes seeing it.
-//! 4. If no rule is about the resource at all, `allow.everyone.if.no.acl.found` decides.
+//! 2. A matching DENY overrides every ALLOW. It denies only its own operation, not implied ones.
+//! 3. One matching ALLOW is enough. `Read`, `Write`, `Delete` and `Alter` imply `Describe`, and
+//!    `AlterConfigs` implies `DescribeConfigs`.
+//! 4. If the resource has no ACL at all, `allow.everyone.if.no.acl.found` decides.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -11,7 +12,7 @@ use std::net::IpAddr;
 use super::{ANY, Acl, AclSet, Operation, PatternKind, Permission, ResourceKind};
 use crate::Principal;
 
-/// What a node's configuration says.
+/// The authorizer's settings in a node's configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AuthorizerConfig {
     /// `super.users`.
@@ -20,40 +21,40 @@ pub struct AuthorizerConfig {
     pub allows_without_acl: bool,
 }
 
-/// May they do this?
+/// An operation on a resource that a client asks to perform.
 #[derive(Clone, Copy, Debug)]
 pub struct AuthorizationAction<'a> {
-    /// Who.
+    /// The client's principal.
     pub principal: &'a Principal,
-    /// From where.
+    /// The client's address.
     pub host: IpAddr,
-    /// Does what.
+    /// The requested operation.
     pub operation: Operation,
-    /// With what kind of thing.
+    /// The resource type.
     pub resource: ResourceKind,
-    /// Its name.
+    /// The resource name.
     pub name: &'a str,
 }
 
-/// An answer.
+/// The decision about an [`AuthorizationAction`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuthorizationResult<'a> {
-    /// Whether they may.
+    /// Whether the action is allowed.
     pub is_allowed: bool,
-    /// Why.
+    /// What the decision is based on.
     pub reason: AuthorizationReason<'a>,
 }
 
-/// What decided.
+/// Why an action is allowed or denied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AuthorizationReason<'a> {
-    /// They are a super user.
+    /// The principal is a super user.
     SuperUser,
-    /// This rule.
+    /// This ACL matches the action.
     Acl(&'a Acl),
-    /// No rule is about the resource, so `allow.everyone.if.no.acl.found` decides.
+    /// The resource has no ACL, so `allow.everyone.if.no.acl.found` decides.
     NoAcl,
-    /// There are rules about the resource, and none is about this.
+    /// The resource has ACLs, but none matches the action.
     NoneApplies,
 }
 

@@ -1,7 +1,7 @@
-//! How much clients may use: bytes, time and changes in a second.
+//! Client quotas: the bytes, request time and mutations that a client may use per second.
 //!
 //! ```text
-//! who asks ─► Quotas: the limit that holds, and who shares it ─► Meters: how long the client has to pause
+//! client ─► Quotas: which quota applies, and who shares it ─► QuotaBuckets: the throttle time
 //! ```
 
 mod clients;

@@ -1,4 +1,4 @@
-//! What clients have used of their limits.
+//! Tracks how much of their quotas clients have used.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,12 +9,13 @@ use super::{Kind, Share, TokenBucket};
 /// So many are kept without a look at which ones are of use.
 const KEPT_MIN: usize = 1024;
 
-/// A bucket for everyone who shares a limit. It is made when it is needed, and dropped once it is full again, so
-/// clients that call themselves something else each time do not fill the memory.
+/// One token bucket for each group of clients that share a quota. A bucket is created on demand and
+/// dropped once it is full again, so clients that keep changing their client id cannot exhaust the
+/// memory.
 #[derive(Debug, Default)]
 pub struct QuotaBuckets {
     buckets: HashMap<Sharing, (TokenBucket, f64)>,
-    /// How many there may be before full ones are looked for.
+    /// The number of buckets above which full ones are removed.
     kept_max: usize,
 }
 

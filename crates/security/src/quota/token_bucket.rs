@@ -1,17 +1,17 @@
-//! Counts what is used of a limit.
+//! The token bucket that enforces one quota.
 
 use std::time::Duration;
 
-/// A client that has just used up what it saved may use its limit again, second by second. What it takes beyond that
-/// becomes a debt, and it has to pause until that is paid.
+/// A bucket that refills at the quota's rate, up to a burst. Usage beyond its contents becomes a
+/// debt, and the client is throttled until the debt is paid.
 ///
-/// Kafka sums up what was used within a window. For a client that keeps its pauses they are the same: after a burst, and
-/// in the long run.
+/// Kafka sums the usage within a window instead. For a client that honours its throttle times, the
+/// two agree after a burst and in the long run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TokenBucket {
-    /// What may be used at once; negative for a debt.
+    /// The available tokens; negative for a debt.
     left: f64,
-    /// When that was so.
+    /// When `left` was last updated.
     at: Duration,
 }
 

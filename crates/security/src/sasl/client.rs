@@ -1,4 +1,4 @@
-//! The client's end of a login, whatever the mechanism.
+//! The client side of SASL authentication, for all mechanisms.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use super::plain::PlainMessage;
 use super::scram::{ScramClientFinal, ScramClientFirst};
 use super::{Hash, SaslError, SaslMechanism, bearer};
 
-/// A login under way.
+/// The client's state during an authentication.
 pub struct SaslClient(State);
 
 enum State {

@@ -1,15 +1,15 @@
-//! The names of mechanisms.
+//! The SASL mechanisms and their names.
 
 use std::fmt;
 
-/// A way of logging in.
+/// A SASL mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SaslMechanism {
-    /// The password itself. Only safe over TLS.
+    /// PLAIN sends the password itself. It is safe only over TLS.
     Plain,
-    /// A proof of the password.
+    /// SCRAM proves knowledge of the password without sending it.
     Scram(Hash),
-    /// A token of an identity provider. Only safe over TLS.
+    /// OAUTHBEARER sends a token from an identity provider. It is safe only over TLS.
     OAuthBearer,
     /// EXTERNAL (RFC 4422): a super user with a client certificate names the user for whom it acts. Only the HTTP ports
     /// use it, so it cannot be configured and is not in [`SaslMechanism::ALL`].

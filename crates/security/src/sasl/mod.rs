@@ -1,8 +1,8 @@
-//! SASL: the conversation in which a client shows who it is, both ends.
+//! SASL authentication, for both clients and servers.
 //!
 //! ```text
-//! ClientLogin ── message ──► Login ──► Accounts
-//!             ◄── answer ───
+//! SaslClient ── message ──► SaslServer ──► CredentialProvider
+//!            ◄── reply ────
 //! ```
 //!
 //! PLAIN tells the server the password. SCRAM (RFC 5802) only proves that the client knows it, and the server keeps
@@ -20,22 +20,22 @@ pub use mechanism::{Hash, SaslMechanism};
 pub use plain::is_same_secret;
 pub use server::{AuthenticatedUser, CredentialProvider, SaslServer, SaslServerStep};
 
-/// Why a login does not go on.
+/// Why an authentication fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SaslError {
-    /// The other end does not keep to the mechanism.
+    /// The peer has violated the mechanism's protocol.
     #[error("{0}")]
     Malformed(&'static str),
     /// The user or the password is wrong. The client is not told which.
     #[error("the user name or the password is wrong")]
     Invalid,
-    /// The token of an identity provider is wrong. The client is not told why.
+    /// The OAUTHBEARER token is invalid. The client is not told why.
     #[error("the token was rejected: {0}")]
     Token(String),
-    /// The server cannot judge the client yet: it should try again.
+    /// The server cannot verify the credentials yet. The client should retry.
     #[error("{0}")]
     NotYet(&'static str),
-    /// The server does not know the password either: it only pretends to be the right one.
+    /// The server has failed to prove that it knows the user's credential.
     #[error("the server does not know this user's password, so it may be an impostor")]
     Impostor,
 }

@@ -5,7 +5,7 @@ use subtle::ConstantTimeEq as _;
 
 use super::SaslError;
 
-/// What a client says of itself.
+/// The credentials in a client's PLAIN message.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct PlainMessage<'m> {
     pub(super) user: &'m str,

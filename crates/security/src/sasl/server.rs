@@ -1,4 +1,4 @@
-//! The server's end of a login, whatever the mechanism.
+//! The server side of SASL authentication, for all mechanisms.
 
 use super::bearer::{self, BearerIdentity};
 use super::plain::PlainMessage;
@@ -6,16 +6,16 @@ use super::scram::{ScramServerFinal, ScramServerFirst, StoredScramCredential};
 use super::{Hash, SaslError, SaslMechanism};
 use crate::Principal;
 
-/// Where the users of a listener are looked up.
+/// Looks up the credentials of a listener's users.
 pub trait CredentialProvider: Send + Sync {
-    /// Whether that user has that password.
+    /// Whether `password` is the PLAIN password of `user`.
     fn has_password(&self, user: &str, password: &str) -> bool;
 
-    /// The keys of that user; [made-up](StoredScramCredential::decoy) ones if there are none.
+    /// The SCRAM credential of `user`, or a [decoy](StoredScramCredential::decoy) if there is none.
     fn credential(&self, hash: Hash, user: &str) -> StoredScramCredential;
 
-    /// The keys of the delegation token of that id, and who a client with it is. `None` with any keys if there is no such
-    /// token.
+    /// The SCRAM credential of the delegation token `id`, and the user as whom it authenticates.
+    /// For an unknown token, the user is `None` and the credential is arbitrary.
     fn delegation(
         &self,
         hash: Hash,
@@ -24,10 +24,10 @@ pub trait CredentialProvider: Send + Sync {
         (self.credential(hash, id), None)
     }
 
-    /// Whom this token of an identity provider names.
+    /// Validates an OAUTHBEARER token and returns its identity.
     ///
     /// # Errors
-    /// [`SaslError::TokenInformation`], or [`SaslError::NotYet`] if that may be different in a moment.
+    /// [`SaslError::Token`], or [`SaslError::NotYet`] if a retry may succeed.
     fn bearer(&self, _token: &str) -> Result<BearerIdentity, SaslError> {
         Err(SaslError::Token(
             "no identity provider is configured".to_owned(),
@@ -35,14 +35,15 @@ pub trait CredentialProvider: Send + Sync {
     }
 }
 
-/// Who has logged in.
+/// The identity that an authentication has established.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthenticatedUser {
-    /// Who it is.
+    /// The user's principal.
     pub principal: Principal,
-    /// Until when that counts, in milliseconds since 1970. `None` for a password.
+    /// When the credential expires, in milliseconds since the epoch. `None` for a password.
     pub expires_ms: Option<i64>,
-    /// Whether the client has shown a delegation token. It may not ask for others then: they would last longer.
+    /// Whether the client used a delegation token. Such a client may not request further tokens,
+    /// which would outlive its own.
     pub has_delegation_token: bool,
 }
 
@@ -57,7 +58,7 @@ impl AuthenticatedUser {
     }
 }
 
-/// A login under way.
+/// The server's state during an authentication.
 #[derive(Debug)]
 pub struct SaslServer(State);
 
@@ -80,16 +81,16 @@ enum Named {
     Delegation(Option<AuthenticatedUser>),
 }
 
-/// What follows from a client's message.
+/// The result of evaluating a client's message.
 #[derive(Debug)]
 pub enum SaslServerStep {
-    /// The client has to answer this.
+    /// The authentication continues with this challenge.
     Next(SaslServer, Vec<u8>),
-    /// The client has shown who it is, and is told this.
+    /// The client has authenticated.
     Done {
-        /// Who it is.
+        /// The authenticated user.
         visitor: AuthenticatedUser,
-        /// The last message.
+        /// The server's final message.
         answer: Vec<u8>,
     },
 }

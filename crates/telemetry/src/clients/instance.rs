@@ -1,4 +1,5 @@
-//! One client: what it was asked for, when it may come again, and its last push.
+//! The state of one client instance: its subscription, when its next request is due, and its last
+//! push.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -9,7 +10,7 @@ use config::client_metrics::{ClientMatchSelector, MetricsSubscription};
 use protocol::records::crc32c;
 use types::Uuid;
 
-use super::error::TelemetryError;
+use super::TelemetryError;
 use super::series::SeriesValues;
 
 /// How often a client asks again that no subscription matches, and the longest interval. Kafka's.
@@ -19,14 +20,15 @@ const SILENCE_MIN: Duration = Duration::from_mins(1);
 /// The entry of `metrics` that asks for all.
 const ALL: &str = "*";
 
-/// What all subscriptions together ask of one client.
+/// The combination of all subscriptions that match one client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MergedSubscription {
-    /// Changes with the other fields. Every broker works out the same one, so a client may push to any.
+    /// Derived from the other fields. Every broker computes the same id, so a client may push to
+    /// any of them.
     pub subscription_id: i32,
     /// `metrics` of each subscription that matches. Shared: a list may have 32 KiB, and there are 16,384 clients.
     lists: Vec<Arc<[String]>>,
-    /// Time between two pushes.
+    /// The push interval.
     pub interval: Duration,
 }
 
@@ -75,7 +77,7 @@ fn joined(lists: &[Arc<[String]>]) -> Vec<&str> {
     sorted.into_iter().collect()
 }
 
-/// What is known of a client from its first request.
+/// The identity of a client instance, taken from its first request.
 #[derive(Debug)]
 pub(super) struct ClientInstanceMetadata {
     pub(super) id: Uuid,
@@ -122,10 +124,10 @@ pub(super) struct ClientMetricsInstance {
     pub(super) who: Arc<ClientInstanceMetadata>,
     pub(super) terms: Arc<MergedSubscription>,
     pub(super) values: Arc<SeriesValues>,
-    /// Of the subscriptions that `terms` follow from.
+    /// The version of the subscriptions from which `terms` was computed.
     version: u64,
     due: Due,
-    /// When the last request came that was not too early.
+    /// The time of the last request that was not too early.
     served: Duration,
     is_terminated: bool,
 }

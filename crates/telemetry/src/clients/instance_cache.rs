@@ -1,7 +1,8 @@
-//! The clients of a broker, and how users share the room for clients and for series.
+//! The client instances of a broker, and how users share the limits on instances and series.
 //!
-//! A user may take all room that is free. When there is none, a user that has less than its share gets room from those
-//! that have more. A client chooses its instance id, so only a limit by user holds.
+//! A user may take all free capacity. When none is left, a user below its fair share takes capacity
+//! from users above theirs. Clients choose their own instance ids, so only a limit per user is
+//! effective.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ pub(super) const INSTANCES_MAX: usize = 16_384;
 
 #[derive(Debug, Default)]
 pub(super) struct ClientInstanceCache {
-    /// By principal. Each has a client at least.
+    /// The instances by principal. Each entry has at least one instance.
     users: BTreeMap<String, User>,
     instance_count: usize,
     series_count: usize,

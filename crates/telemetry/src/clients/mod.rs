@@ -1,14 +1,13 @@
 //! The metrics that clients push to one broker (KIP-714).
 //!
 //! ```text
-//! GetTelemetrySubscriptions ─► subscribe ─► Terms: which metrics, how often
-//! PushTelemetry ─► admit (in time? these terms? small enough?) ─► keep (decompress, read) ─► /metrics
+//! GetTelemetrySubscriptions ─► subscribe ─► MergedSubscription: which metrics, how often
+//! PushTelemetry ─► admit (interval, subscription id, size) ─► keep (decompress, read) ─► /metrics
 //! ```
 //!
-//! A broker keeps the last push of each client, until the client says that it ends or is silent for three intervals.
-//! There is no timer: requests and scrapes forget silent clients.
+//! A broker keeps the last push of each client until the client terminates or is silent for three
+//! intervals. There is no timer: requests and scrapes evict silent clients.
 
-mod error;
 mod instance;
 mod instance_cache;
 mod page;
@@ -28,7 +27,6 @@ use protocol::records::compression::decompress;
 use protocol::records::{BatchError, Compression};
 use types::{Clock, Uuid};
 
-pub use error::TelemetryError;
 pub use instance::MergedSubscription;
 use instance::{ClientInstanceMetadata, ClientMetricsInstance, ClientSoftware};
 use instance_cache::ClientInstanceCache;
@@ -42,23 +40,52 @@ const NAME_BYTES_MAX: usize = 256;
 /// Requests look for silent clients at most this often.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The limits that an operator sets.
+/// Why a `GetTelemetrySubscriptions` or `PushTelemetry` request is rejected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TelemetryError {
+    /// The push interval has not elapsed.
+    #[error("the request arrived before the next push interval")]
+    TooEarly,
+    /// The broker has reached its limit of client instances.
+    #[error("the broker has reached its limit of clients that push metrics")]
+    Crowded,
+    /// The client instance id is one that Kafka reserves.
+    #[error("the client instance id is reserved")]
+    ReservedId,
+    /// The client has already sent a terminating push.
+    #[error("the client has already sent a terminating push")]
+    Terminated,
+    /// The client's subscription has changed.
+    #[error("the subscription id is not the current one")]
+    UnknownSubscription,
+    /// The compression type is unknown.
+    #[error("the compression type is unknown")]
+    UnknownCompression,
+    /// The push exceeds `telemetry.max.bytes`.
+    #[error("the metrics are larger than telemetry.max.bytes")]
+    TooLarge,
+    /// The metrics cannot be decompressed, or are not valid OTLP.
+    #[error("the metrics cannot be read")]
+    Malformed,
+}
+
+/// The configured limits on client metrics.
 #[derive(Clone, Copy, Debug)]
 pub struct TelemetryLimits {
-    /// One push, before and after decompression.
+    /// The largest push, both before and after decompression: `telemetry.max.bytes`.
     pub push_bytes: usize,
-    /// Series of all clients together.
+    /// The maximum number of series of all clients together.
     pub series_count: usize,
 }
 
-/// Where a request comes from.
+/// The client that sent a telemetry request.
 #[derive(Clone, Copy, Debug)]
 pub struct TelemetryCaller<'a> {
     /// The id of the connection.
     pub connection: u64,
     /// The client's address.
     pub peer: SocketAddr,
-    /// The principal. An instance id is public, and means another client for each user.
+    /// The principal. Instance ids are public, so the same id under another user is another client.
     pub user: &'a str,
     /// `client.id`.
     pub client_id: &'a str,
@@ -71,7 +98,7 @@ pub struct TelemetryCaller<'a> {
 pub struct TelemetryPush {
     /// [`MergedSubscription::subscription_id`].
     pub subscription_id: i32,
-    /// Whether the client ends.
+    /// Whether this is the client's terminating push.
     pub is_last: bool,
     /// `None` for an unknown codec.
     pub compression: Option<Compression>,
@@ -79,7 +106,7 @@ pub struct TelemetryPush {
     pub metrics: Bytes,
 }
 
-/// A push that is still to be read: [`ClientMetricsManager::keep`].
+/// A push that has passed the checks, and that [`ClientMetricsManager::keep`] has yet to decode.
 #[derive(Debug)]
 pub struct AdmittedPush {
     who: Arc<ClientInstanceMetadata>,
@@ -89,7 +116,8 @@ pub struct AdmittedPush {
     metrics: Bytes,
 }
 
-/// The clients of one broker. Shared by all connections; its lock is never held while a push is read or a page written.
+/// Manages the client metrics of one broker. All connections share it. Its lock is never held while
+/// a push is decoded or a page is written.
 #[derive(Debug)]
 pub struct ClientMetricsManager {
     limits: TelemetryLimits,

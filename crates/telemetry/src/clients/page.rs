@@ -12,9 +12,10 @@ use metrics::{LabelValue, MetricsPage, MetricsSource, SampleSubject};
 
 use super::ClientMetricsManager;
 
-/// The topics of the cluster.
+/// Resolves the topic labels in clients' metrics to the cluster's topics.
 pub trait TelemetryTopics: Debug + Send + Sync {
-    /// The topic whose name is that label once its dots are underscores. A cluster never has two.
+    /// The topic whose name equals `label` once its dots are replaced by underscores. A cluster
+    /// never has two such topics.
     fn behind(&self, label: &str) -> Option<Arc<str>>;
 }
 

@@ -10,7 +10,7 @@ pub(super) const SERIES_MAX: usize = 2000;
 /// Name and labels of one series together.
 const TEXT_BYTES_MAX: usize = 768;
 
-/// What tells a series from the others of its client.
+/// Identifies a series among those of one client.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SeriesKey {
     pub(super) is_total: bool,

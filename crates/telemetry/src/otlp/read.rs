@@ -1,7 +1,8 @@
 //! Reads the numbers that a client has pushed.
 //!
-//! The bytes are walked in place. prost would build a `OtlpMetric` of 170 bytes for each two bytes of an empty one, and
-//! decoding may take at most 16 times its input. The field numbers are those in [`messages`](super::messages).
+//! The bytes are parsed in place. prost would build an `OtlpMetric` of 170 bytes for each empty
+//! metric of two bytes, and decoding may take at most 16 times its input. The field numbers are
+//! those in [`messages`](super::messages).
 
 use std::borrow::Cow;
 
@@ -10,22 +11,22 @@ use super::messages::DELTA;
 /// Attributes of one point. Kafka's clients have up to three.
 const ATTRIBUTES_MAX: usize = 16;
 
-/// The bytes are no protobuf, or a text is no UTF-8.
+/// The bytes are not valid protobuf, or a string is not UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OtlpDecodeError;
 
-/// How a number is to be read.
+/// How the value of a data point is interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PointKind {
     /// A value that goes up and down.
     Gauge,
-    /// A total that only grows.
+    /// A cumulative, monotonic sum.
     Total,
-    /// What a total has grown by.
+    /// The delta of a monotonic sum.
     Growth,
 }
 
-/// One number of a metric.
+/// One data point of a metric.
 #[derive(Debug, PartialEq)]
 pub(crate) struct MetricPoint<'a> {
     pub(crate) name: &'a str,

@@ -20,9 +20,9 @@ const POINTS_MAX: usize = 5000;
 pub struct ExportOrigin {
     /// The attributes of the resource, such as `service.name`.
     pub attributes: Vec<(&'static str, String)>,
-    /// Since when counters count, in nanoseconds since 1970.
+    /// The start time of the counters, in nanoseconds since the epoch.
     pub start_ns: u64,
-    /// When the page was written, in nanoseconds since 1970.
+    /// When the page was written, in nanoseconds since the epoch.
     pub now_ns: u64,
 }
 

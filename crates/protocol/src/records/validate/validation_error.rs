@@ -10,7 +10,7 @@ pub const RECORD_ERRORS_MAX: usize = 1000;
 /// An invalid record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordValidationError {
-    /// Its number in the batch, beginning with 0.
+    /// The record's index in the batch, beginning with 0.
     pub index: i32,
     /// What is wrong.
     pub message: String,
@@ -80,7 +80,7 @@ pub enum BatchValidationError {
     /// The producer is idempotent, but the batch has no sequence number (`INVALID_RECORD`).
     #[error("sequence number {base_sequence} of an idempotent producer is negative")]
     Sequence {
-        /// The header's.
+        /// The header's base sequence.
         base_sequence: i32,
     },
     /// The batch is transactional, but has no producer whose transaction could be ended (`INVALID_RECORD`).

@@ -1,4 +1,4 @@
-//! Whether a token is good, and whom it names.
+//! Validates an OAUTHBEARER token and extracts its user.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -12,37 +12,37 @@ use serde_json::{Map, Value};
 
 use super::JsonWebKeySet;
 
-/// What a server expects of tokens, besides a signature.
+/// The claims that a server requires of a token, besides a valid signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExpectedClaims {
-    /// Who must have made it; `None`: anyone whose keys are known.
+    /// The required issuer. `None` accepts any token that is signed with a known key.
     pub issuer: Option<String>,
-    /// For whom it must be: one of these. Empty: for anyone.
+    /// The token's audience must include one of these. If this is empty, any audience is accepted.
     pub audience: Vec<String>,
     /// How far the clocks of this machine and of the issuer may differ.
     pub skew: Duration,
     /// The claim that names the user.
     pub user_claim: String,
-    /// The claim with the scopes. No rule is about them, but they must have the form of scopes.
+    /// The claim with the scopes. They do not affect authorization, but must be well-formed.
     pub scope_claim: String,
 }
 
-/// Whom a token names.
+/// The user and the expiry of a valid token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BearerIdentity {
     /// The user's name.
     pub user: String,
-    /// Until when the token counts, in milliseconds since 1970.
+    /// When the token expires, in milliseconds since the epoch.
     pub expires_ms: i64,
 }
 
-/// Why a token is refused: for the server's log, and never for the client.
+/// Why a token is rejected. The reason is logged, and never sent to the client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BearerTokenError {
-    /// The issuer may have a new key.
+    /// The signing key is unknown. The issuer may have rotated its keys.
     #[error("the token is signed with an unknown key")]
     UnknownKey,
-    /// Anything else, which stays wrong.
+    /// Any other reason. Retrying with the same token does not help.
     #[error("{0}")]
     Wrong(String),
 }

@@ -13,19 +13,19 @@ use super::signatures;
 /// More keys are not looked at: a token without the name of its key is tried with each.
 const KEYS_MAX: usize = 100;
 
-/// The keys of an identity provider at some time.
+/// The signature keys that an identity provider published at one time.
 #[derive(Clone, Default)]
 pub struct JsonWebKeySet {
     keys: Vec<JsonWebKey>,
 }
 
-/// Why a text has no keys.
+/// Why a document yields no usable key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JwksError {
-    /// It is something else.
+    /// The document is not a JWKS.
     #[error("it is not a JSON Web Key Set (JWKS): expected {{\"keys\":[…]}}")]
     Foreign,
-    /// There are only keys for encryption, secret ones, or of an unknown kind.
+    /// All keys are for encryption, symmetric, or of an unknown type.
     #[error("it has no RSA, EC or Ed25519 public key for signatures")]
     NoneFits,
 }

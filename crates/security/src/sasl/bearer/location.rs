@@ -1,4 +1,4 @@
-//! Where keys and tokens come from.
+//! The URLs of JWKS and token endpoints.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -16,19 +16,19 @@ pub enum OAuthEndpoint {
     Web(Uri),
 }
 
-/// Why an address cannot be used.
+/// Why an endpoint's URL cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OAuthEndpointError {
-    /// It has another form.
+    /// The URL is malformed or has an unsupported scheme.
     #[error("it is neither an https:// URL nor a file URL such as file:/etc/keys.json")]
     Unknown,
-    /// Everyone on the way could read or change what is sent.
+    /// The URL uses plain HTTP to another host, so the traffic could be read or modified.
     #[error(
         "without TLS, the response can be read and modified in transit; http:// is allowed only \
          for this machine"
     )]
     Open,
-    /// The password would stand in logs.
+    /// The URL contains credentials, which would appear in logs.
     #[error("the URL must not contain a user name or a password")]
     Secret,
 }

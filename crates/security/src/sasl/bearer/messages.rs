@@ -1,4 +1,4 @@
-//! The texts that both ends exchange.
+//! The messages of OAUTHBEARER (RFC 7628).
 
 use serde::Deserialize;
 
@@ -10,10 +10,10 @@ pub(in crate::sasl) const ACKNOWLEDGED: &[u8] = b"\x01";
 /// What a client is told whose token is refused. All wrong tokens get the same answer.
 pub(in crate::sasl) const FAILED: &[u8] = br#"{"status":"invalid_token"}"#;
 
-/// What a client says of itself: `n,[a=USER],^Aauth=Bearer TOKEN^A[key=value^A…]^A`.
+/// The client's initial response: `n,[a=USER],^Aauth=Bearer TOKEN^A[key=value^A…]^A`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::sasl) struct BearerInitialResponse<'m> {
-    /// Whom the client wants to act as; empty for the one whom the token names.
+    /// The authorization id. Empty if the client acts as the user that the token names.
     pub(in crate::sasl) acts_as: &'m str,
     pub(in crate::sasl) token: &'m str,
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! client                                         server
-//! n,,^Aauth=Bearer TOKEN^A^A     ────────────►   KeySet, Expected
+//! n,,^Aauth=Bearer TOKEN^A^A     ────────────►   JsonWebKeySet, ExpectedClaims
 //!                                ◄────────────   nothing, or {"status":"invalid_token"}
 //! ^A                             ────────────►   the login has failed
 //! ```

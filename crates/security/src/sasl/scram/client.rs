@@ -1,4 +1,4 @@
-//! The client's end.
+//! The client side of SCRAM.
 
 use subtle::ConstantTimeEq as _;
 
@@ -12,7 +12,7 @@ const ITERATIONS_MAX: u32 = 1_000_000;
 /// The header of a client that cannot bind a login to its connection.
 const HEADER: &str = "n,,";
 
-/// Has sent its first message.
+/// A client that has sent its first message and waits for the server's.
 pub(crate) struct ScramClientFirst {
     hash: Hash,
     password: String,
@@ -75,7 +75,7 @@ impl ScramClientFirst {
     }
 }
 
-/// Has proved the password, and waits for the server's proof.
+/// A client that has sent its proof and waits for the server's signature.
 pub(crate) struct ScramClientFinal {
     expected: Vec<u8>,
 }

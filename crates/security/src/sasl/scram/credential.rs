@@ -1,4 +1,4 @@
-//! What a server keeps of a password.
+//! The SCRAM credential that a server stores instead of a password.
 
 use std::fmt;
 
@@ -13,16 +13,16 @@ pub const ITERATIONS_MIN: u32 = 4096;
 /// The most iterations that Kafka accepts.
 pub const ITERATIONS_MAX: u32 = 16384;
 
-/// The keys that follow from a password. None of them lets a client log in.
+/// The keys that are derived from a password. They are not enough to authenticate as the user.
 #[derive(Clone, PartialEq, Eq)]
 pub struct StoredScramCredential {
-    /// Random bytes that went into the keys.
+    /// The random salt of the key derivation.
     pub salt: Vec<u8>,
-    /// How often the password was hashed.
+    /// The iteration count of the key derivation.
     pub iterations: u32,
-    /// Tells whether a client knows the password.
+    /// The key with which the server verifies a client's proof.
     pub stored_key: Vec<u8>,
-    /// Shows a client that the server knows the user.
+    /// The key with which the server proves that it has the credential.
     pub server_key: Vec<u8>,
 }
 

@@ -1,4 +1,4 @@
-//! The texts that both ends exchange.
+//! The messages of SCRAM (RFC 5802).
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

@@ -1,4 +1,4 @@
-//! The server's end.
+//! The server side of SCRAM.
 
 use subtle::ConstantTimeEq as _;
 
@@ -6,11 +6,11 @@ use super::StoredScramCredential;
 use super::messages::{ClientFinalMessage, ClientFirstMessage, encode};
 use crate::sasl::{Hash, SaslError};
 
-/// Waits for a client's first message.
+/// A server that waits for the client's first message.
 #[derive(Debug)]
 pub(crate) struct ScramServerFirst {
     pub(crate) hash: Hash,
-    /// Random, and never used twice. Without a comma.
+    /// The server's random nonce. It is never reused, and contains no comma.
     pub(crate) nonce: String,
 }
 
@@ -38,7 +38,7 @@ impl ScramServerFirst {
     }
 }
 
-/// Waits for a client's proof.
+/// A server that waits for the client's proof.
 #[derive(Debug)]
 pub(crate) struct ScramServerFinal {
     hash: Hash,
