@@ -20,10 +20,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("client", "admin consumer group producer transaction"),
     // `Group` is either a classic or a consumer group, and each protocol converts it into the other.
     ("coordinator", "classic consumer group"),
-    // Each folder is a part of the simulated `World`, and handles its events in methods of `World`.
+    // Each folder is a part of `SimWorld`, and handles its events in methods of `SimWorld`.
     (
         "sim",
-        "broker client event group invariants message net quorum transaction world",
+        "broker client coordinators event group invariants message net quorum transaction world",
     ),
 ];
 
