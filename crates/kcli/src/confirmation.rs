@@ -1,4 +1,4 @@
-//! Questions before data is destroyed.
+//! Asks for confirmation before data is destroyed.
 
 use std::io::{self, IsTerminal as _, Write as _};
 

@@ -1,4 +1,4 @@
-//! What every command runs with: the settings after all sources have had their say, the output,
+//! The context of every command: the settings merged from all sources, the output options,
 //! and the connection, made when first needed.
 //!
 //! ```text
@@ -33,9 +33,9 @@ type LoginHint = fn(&[Address]) -> Option<String>;
 pub(crate) struct CommandContext {
     /// Settings of connections, producers and consumers.
     pub(crate) settings: Settings,
-    /// Whether and how connections are encrypted, and who logs in.
+    /// The TLS and SASL settings.
     security: Security,
-    /// The same with a password that was typed.
+    /// The same settings, completed with a password from the prompt.
     complete_security: OnceCell<Security>,
     /// How to reach a broker on this machine whose advertised address cannot be reached from here.
     pub(crate) local_route: OnceCell<Option<LocalRoute>>,
@@ -63,7 +63,7 @@ pub(crate) struct CommandContext {
     is_to_controllers: bool,
     /// Whether a question is waiting for its answer.
     is_asking: AtomicBool,
-    /// What to say to those who reached these addresses without a login.
+    /// The hint for a user who connected to these addresses without credentials.
     login_hint: LoginHint,
     clock: SystemClock,
 }

@@ -1,4 +1,4 @@
-//! Kafka's words in capitals, as people type them.
+//! Converts between Kafka's upper-case enum names and their command-line spellings.
 
 /// `CLUSTER_ACTION` becomes `cluster-action`.
 pub(crate) fn word(capitals: &str) -> String {

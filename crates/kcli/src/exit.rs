@@ -7,11 +7,11 @@ pub(crate) enum ExitReason {
     Ok = 0,
     /// Failed, or failed for some items.
     Failed = 1,
-    /// The command line makes no sense.
+    /// The command line is invalid.
     Usage = 2,
     /// The cluster cannot be reached, or did not answer in time.
     Unreachable = 3,
-    /// Authentication or authorisation.
+    /// Authentication or authorization failed.
     Denied = 4,
     /// A destructive command was not confirmed.
     NotConfirmed = 5,
@@ -19,7 +19,7 @@ pub(crate) enum ExitReason {
     Unhealthy = 10,
     /// A drill, a verification or an audit found lost or differing records.
     Broken = 11,
-    /// A drill should have struck a node, and none shows a sign of it.
+    /// A drill found no evidence that its fault hit any node.
     NothingStruck = 12,
     /// Ctrl-C or SIGTERM.
     Interrupted = 130,

@@ -22,7 +22,6 @@ mod enum_names;
 mod exit;
 mod failure;
 mod flags;
-mod group_records;
 mod items;
 mod local_system;
 mod machines;

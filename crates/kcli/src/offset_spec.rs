@@ -5,7 +5,7 @@ use types::TimestampMs;
 
 use crate::{numbers, time_spec};
 
-/// Where to begin and, perhaps, where to end (exclusive).
+/// The start of reading and an optional end (exclusive).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OffsetRangeSpec {
     /// The first record wanted.

@@ -13,7 +13,8 @@ use crate::output::note;
 /// Without a terminal, a line that differs from the last one in its numbers is printed this often.
 const PRINT_EVERY: Duration = Duration::from_secs(5);
 
-/// On a terminal one line that changes, and is gone at the end. Elsewhere a line for each change.
+/// A progress line. On a terminal it is updated in place and removed at the end; elsewhere each
+/// change is printed as a new line.
 #[derive(Debug)]
 pub(crate) struct ProgressLine {
     spinner: Option<ProgressBar>,

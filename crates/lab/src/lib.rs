@@ -1,10 +1,11 @@
-//! A laboratory for clusters: starts them on this machine, breaks them, writes and reads meanwhile, and checks that
-//! nothing promised was broken. `kcli dev`, `drill`, `audit` and `perf` are its faces; tests across crates use it, too.
+//! Starts clusters on this machine, injects faults while clients write and read, and checks the
+//! guarantees afterwards. `kcli dev`, `drill`, `audit` and `perf` are built on this crate, and so
+//! are the tests that span several crates.
 //!
 //! ```text
 //! cluster (processes, disks) ◀── proxy (every link between nodes)
 //!    ▲
-//!    └── load (producers, readers, watcher) ──▶ history ──▶ check ──▶ findings, figures
+//!    └── load (producers, readers, watcher) ──▶ history ──▶ check ──▶ findings, statistics
 //! ```
 
 pub mod check;

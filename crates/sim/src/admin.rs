@@ -1,4 +1,4 @@
-//! What administrators want, as the requests that their tools send.
+//! Administrative actions, and the requests that tools send for them.
 
 use controller::decide::LeaderElectionType;
 use metadata::feature::TRANSACTION_VERSION;
@@ -22,22 +22,22 @@ use crate::group::{OFFSETS, READ, READ_PARTITIONS};
 use crate::plan::topic_name;
 use crate::transaction::{OUTPUT, TRANSACTIONS};
 
-/// What an administrator wants.
+/// An action of an administrator.
 #[derive(Clone, Debug)]
 pub enum AdminAction {
-    /// Topic, replication factor, minimum.
+    /// Creates a topic: its number, replication factor and `min.insync.replicas`.
     Create(u8, u8, u8),
-    /// Topic.
+    /// Deletes a topic.
     Delete(u8),
-    /// Topic, partition, targets; `None` cancels.
+    /// Reassigns a partition: topic, partition and target replicas. `None` cancels.
     Reassign(u8, PartitionIndex, Option<Vec<i32>>),
-    /// Topic, minimum.
+    /// Sets a topic's `min.insync.replicas`.
     SetMinIsr(u8, u8),
-    /// The level.
+    /// Sets the level of `transaction.version`.
     SetTransactionVersion(i16),
-    /// Preferred leaders.
+    /// Elects the preferred leaders.
     Elect,
-    /// A replica that is left, where none is known to have everything.
+    /// Elects a remaining replica where none is known to have all committed records.
     ElectUncleanly,
 }
 

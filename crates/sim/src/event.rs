@@ -1,4 +1,4 @@
-//! What can happen, in the order of virtual time.
+//! The simulator's events, and the queue that orders them by virtual time.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -9,16 +9,16 @@ use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 use crate::message::{SimMessage, SimPartitionKey};
 use crate::net::ConnId;
 
-/// Something that happens at a moment.
+/// An event in virtual time.
 #[derive(Clone, Debug)]
 pub enum SimEvent {
-    /// The plan's fault of that index.
+    /// The fault with this index in the plan begins.
     Fault(usize),
-    /// Something that lasted is over.
+    /// A fault ends.
     Heal(FaultEnd),
     /// A stopped node starts.
     Start(NodeId),
-    /// A node's own timer; dies with the process that set it.
+    /// A node's timer fires, unless the process that set it has ended.
     Timer(NodeId, u32, SimTimer),
     /// A message arrives.
     Message(SimEnvelope),
@@ -30,35 +30,35 @@ pub enum SimEvent {
     KeepAlive(ConnId),
     /// A client acts.
     Client(u32),
-    /// The world is looked at.
+    /// The periodic invariant checks run.
     Check,
 }
 
-/// What ends.
+/// The end of a fault that has a duration.
 #[derive(Clone, Copy, Debug)]
 pub enum FaultEnd {
-    /// Messages pass again, unless another fault forbids it.
+    /// A cut link is restored, unless another fault still cuts it.
     Link(NodeId, NodeId),
-    /// A paused process goes on.
+    /// A paused process resumes.
     Pause(NodeId),
-    /// There is room on a broker's disk.
+    /// Space is freed on a broker's disk.
     Room(NodeId),
-    /// A broker's clock is set right.
+    /// A broker's clock is corrected.
     Clock(NodeId),
 }
 
-/// A message outside streams.
+/// A message outside the replication streams, with its sender and recipient.
 #[derive(Clone, Debug)]
 pub struct SimEnvelope {
-    /// Who sent it.
+    /// The sending node.
     pub from: NodeId,
-    /// Which process of its.
+    /// The sender's process number.
     pub from_process: u32,
-    /// Whom it is for.
+    /// The receiving node.
     pub to: NodeId,
-    /// Which process of its; `None` for whichever is there.
+    /// The recipient's process number, or `None` for whichever process is running.
     pub to_process: Option<u32>,
-    /// What it says.
+    /// The message.
     pub message: SimMessage,
 }
 
@@ -67,19 +67,19 @@ pub struct SimEnvelope {
 pub enum SimTimer {
     /// A broker registers, or tries again.
     Register,
-    /// A broker beats.
+    /// A broker sends a heartbeat.
     Heartbeat,
     /// A broker asks for metadata again.
     Tail,
-    /// A broker acts on metadata that it has.
+    /// A broker applies the metadata that it has received.
     Apply,
-    /// A broker looks at who is in sync.
+    /// A broker checks its ISRs.
     Isr,
-    /// A broker looks at who is in sync in one partition.
+    /// A broker checks the ISR of one partition.
     IsrOf(SimPartitionKey),
-    /// A broker dials followers for which something waits.
+    /// A broker connects to followers that it has something to send to.
     Connect,
-    /// A leader's end of a stream looks what there is to do.
+    /// The leader's end of a stream processes its pending work.
     Stream(ConnId),
     /// A broker flushes, and writes checkpoints.
     Housekeeping,
@@ -87,27 +87,27 @@ pub enum SimTimer {
     Write,
     /// A sync of a durable partition returns.
     Sync(SimPartitionKey),
-    /// A broker that was told to may exit.
+    /// A broker in controlled shutdown may exit.
     Exit,
-    /// A machine that was given up can be reached again.
+    /// A machine that was replaced becomes reachable again.
     Back,
     /// A broker that was elected in that epoch has read a coordinator's log up to that offset.
     ShardLoaded(SimPartitionKey, LeaderEpoch, Offset),
     /// A deadline of a coordinator's shard may have come.
     Shard(SimPartitionKey),
-    /// A broker stops waiting for the answer to its call of that number.
+    /// A broker's request with this number times out.
     Unanswered(u64),
     /// A broker compacts its logs.
     Clean,
-    /// A controller looks at its term, its sessions and its mailbox.
+    /// A controller checks its term, its broker sessions and its mailbox.
     Tick,
-    /// The active controller hears that the session of that registration of a broker broke.
+    /// The active controller learns that the session of this broker registration broke.
     SessionBroken(NodeId, BrokerEpoch),
-    /// The active controller looks until then whether a broker's port refuses connections.
+    /// The active controller probes until this time whether a broker's port refuses connections.
     Dial(NodeId, BrokerEpoch, Duration),
 }
 
-/// All that is to happen.
+/// The scheduled events, in order of virtual time.
 #[derive(Debug, Default)]
 pub struct SimEventQueue {
     heap: BinaryHeap<Reverse<Item>>,

@@ -3,11 +3,11 @@
 //! # Inside
 //!
 //! ```text
-//! run ─▶ plan (what the seed stands for) ─▶ world: queue of events, clock, processes
+//! run ─▶ plan (generated from the seed)  ─▶ world: queue of events, clock, processes
 //!                                             │
-//!        faults ── net ── client ── group ── transaction ── broker ── quorum     each an `impl World`
+//!        faults ── net ── client ── group ── transaction ── broker ── quorum  (`impl SimWorld`)
 //!                                             │
-//!                                        invariants           look at all of it
+//!                                        invariants           check all of it
 //! ```
 
 pub mod admin;

@@ -40,7 +40,7 @@ pub struct SimLog {
     records: Vec<SimRecord>,
     epochs: Vec<(LeaderEpoch, Offset)>,
     producers: BTreeMap<u32, Last>,
-    /// The producers as they were at the log's start: what a producer snapshot keeps.
+    /// The producer state at the log start offset, as a producer snapshot keeps it.
     producers_at_start: BTreeMap<u32, Last>,
     /// Its transactions.
     pub transactions: LogTransactions,
@@ -53,14 +53,14 @@ pub struct SimLog {
     pub high_watermark_checkpoint: Offset,
 }
 
-/// Whether a producer's record is new.
+/// The result of checking a record's sequence number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SequenceVerdict {
-    /// It is.
+    /// The record is the next one in sequence.
     Append,
-    /// It stands at that offset already.
+    /// The record is already in the log at this offset.
     Duplicate(Offset),
-    /// One before it is missing.
+    /// An earlier record is missing.
     OutOfOrder,
 }
 

@@ -1,4 +1,4 @@
-//! What nodes and clients say to each other: the words of `proto/`, as far as the simulation needs them.
+//! The messages between nodes and clients: the part of `proto/` that the simulation needs.
 
 use std::sync::Arc;
 
@@ -21,46 +21,46 @@ pub type SimPartitionKey = replication::PartitionKey;
 pub struct SimMetadataEntry {
     /// The term of the controller that proposed it.
     pub term: u64,
-    /// What it says.
+    /// The metadata records.
     pub records: Arc<[MetadataRecord]>,
 }
 
-/// A message outside streams.
+/// A message outside the replication streams.
 #[derive(Clone, Debug)]
 pub enum SimMessage {
-    /// Broker to controller.
+    /// A broker's request to a controller, with its request number.
     Ask(u64, SimControllerRequest),
-    /// The answer; `None` if this controller is not the active one, or cannot tell.
+    /// The response, or `None` if this controller is not the active one or cannot tell.
     Answer(u64, Option<SimControllerResponse>),
-    /// Broker to any controller: what follows that offset?
+    /// A broker asks any controller for the metadata entries from this offset on.
     Tail(Offset),
     /// The entries from that offset on.
     Entries(Offset, Vec<SimMetadataEntry>),
     /// The image at that offset, as records.
     Snapshot(Offset, Arc<[MetadataRecord]>),
-    /// Controller to controller.
+    /// A Raft message between controllers.
     Raft(SimRaftMessage),
-    /// Client to broker.
+    /// A produce request.
     Produce {
-        /// The client's number of this attempt.
+        /// The client's attempt number.
         attempt: u64,
         /// The partition.
         key: SimPartitionKey,
-        /// What to append; its epoch is the leader's to fill in.
+        /// The record to append. The leader sets its epoch.
         record: SimRecord,
-        /// Whether all of the ISR must have it.
+        /// Whether the producer uses `acks=all`.
         needs_all: bool,
     },
-    /// Broker to client.
+    /// A produce response.
     Produced {
         /// The attempt.
         attempt: u64,
         /// The partition.
         key: SimPartitionKey,
-        /// What became of it.
+        /// The record's offset, or the error.
         result: Result<Offset, SimProduceError>,
     },
-    /// Client to broker.
+    /// A fetch request.
     Fetch {
         /// The partition.
         key: SimPartitionKey,
@@ -69,20 +69,20 @@ pub enum SimMessage {
         /// Whether a follower may answer.
         from_follower: bool,
     },
-    /// Client or broker to broker, about transactions, with the caller's number of the call.
+    /// A transaction request from a client or broker, with its request number.
     Call(u64, Box<SimTxnRequest>),
-    /// The answer.
+    /// The response to a transaction request.
     Reply(u64, Box<SimTxnResponse>),
-    /// Client to broker.
+    /// A request to a group coordinator.
     AskGroup(SimGroupRequest),
-    /// Broker to client.
+    /// A group coordinator's response.
     GroupAnswer {
-        /// The asker's number of the question.
+        /// The request number.
         number: u64,
-        /// What the group says.
+        /// The response.
         answer: Box<coordinator::GroupResponse>,
     },
-    /// Broker to client.
+    /// A fetch response.
     Fetched {
         /// The partition.
         key: SimPartitionKey,
@@ -106,53 +106,53 @@ pub enum SimProduceError {
     OutOfOrder,
 }
 
-/// What a broker asks the active controller.
+/// A broker's request to the active controller.
 #[derive(Clone, Debug)]
 pub enum SimControllerRequest {
-    /// To be registered.
+    /// Registers the broker.
     Register(Box<RegistrationParams>),
-    /// To be known alive.
+    /// A broker heartbeat.
     Heartbeat(NodeId, BrokerEpoch, HeartbeatState),
-    /// To change ISRs.
+    /// Proposes ISR changes.
     AlterPartitions(NodeId, BrokerEpoch, Vec<PartitionUpdate>),
-    /// What an administrator wants, as a broker forwards it.
+    /// An administrator's request that the broker forwards.
     Admin(Box<ForwardRequest>),
 }
 
-/// What the active controller answers.
+/// A response of the active controller.
 #[derive(Clone, Debug)]
 pub enum SimControllerResponse {
-    /// With that epoch.
+    /// The broker was registered with this epoch.
     Registered(BrokerEpoch),
     /// Another process has that broker id.
     RegistrationRefused,
-    /// The broker is known.
+    /// The response to a heartbeat.
     Beat(HeartbeatResult),
-    /// The registration is not that of the process that asks.
+    /// The current registration does not belong to the requesting process.
     Unknown,
-    /// One answer for each partition, with the partition as it is then.
+    /// The outcome for each partition, with the partition's resulting state.
     Altered(Vec<AlterPartitionOutcome>),
-    /// It is done, or was refused.
+    /// The request was carried out or refused.
     Done,
 }
 
-/// The quorum's own messages.
+/// The Raft messages between controllers.
 #[derive(Clone, Debug)]
 pub enum SimRaftMessage {
-    /// A candidate asks.
+    /// A candidate requests a vote.
     Vote {
         /// Its term.
         term: u64,
-        /// Exclusive end of its log, and the term of the last entry.
+        /// The end offset of its log (exclusive).
         end: Offset,
-        /// That entry's term.
+        /// The term of its last entry.
         last_term: u64,
     },
-    /// The vote is given or not.
+    /// The response to a vote request.
     Voted {
         /// The voter's term.
         term: u64,
-        /// Whether it is given.
+        /// Whether the vote is granted.
         granted: bool,
     },
     /// The leader's entries from `from` on.
@@ -172,7 +172,7 @@ pub enum SimRaftMessage {
     Install {
         /// Its term.
         term: u64,
-        /// Exclusive end.
+        /// The end offset (exclusive).
         end: Offset,
         /// Term of the last entry in it.
         last_term: u64,
@@ -190,21 +190,21 @@ pub enum SimRaftMessage {
     },
 }
 
-/// Leader to follower, on a stream.
+/// A message from leader to follower on a replication stream.
 #[derive(Clone, Debug)]
 pub enum SimMessageToFollower {
-    /// The first message: which registration of the follower is meant, and which the leader has.
+    /// The first message, with the broker epochs of the intended follower and of the leader.
     Hello(BrokerEpoch, BrokerEpoch),
     /// What the leader says about partitions.
     Frame(Vec<replication::MessageToFollower<Vec<SimRecord>>>),
 }
 
-/// Follower to leader, on a stream.
+/// A message from follower to leader on a replication stream.
 #[derive(Clone, Debug)]
 pub enum SimMessageToLeader {
-    /// The stream may be used.
+    /// The follower accepts the stream.
     Welcome,
-    /// It may not: not the registration that is meant, or not the leader's.
+    /// The follower refuses the stream, because one of the broker epochs does not match.
     NotMe,
     /// What the follower says about partitions, and how many records it has taken off the stream.
     Frame(Vec<replication::MessageToLeader>, u64),
@@ -219,17 +219,17 @@ pub enum StreamMessage {
     ToLeader(SimMessageToLeader),
 }
 
-/// A question to a group.
+/// A request to a group coordinator.
 #[derive(Clone, Debug)]
 pub struct SimGroupRequest {
-    /// The asker's number of it.
+    /// The client's request number.
     pub number: u64,
-    /// Where the group belongs.
+    /// The group's partition of the offsets topic.
     pub key: SimPartitionKey,
-    /// What the client calls itself.
+    /// The client id.
     pub client_id: String,
     /// The version of the request.
     pub version: i16,
-    /// What is asked.
+    /// The request.
     pub request: Box<GroupRequest>,
 }

@@ -1,12 +1,12 @@
-//! Deliberate mistakes, one at a time: those in the product, which only `cargo xtask mutants` builds in, and those of the
-//! glue and the disks that the simulator itself models.
+//! Deliberate bugs, one at a time. Those in the product are built in by `cargo xtask mutants` only;
+//! the others are in the broker code and the disks that the simulator models.
 
 use std::cell::Cell;
 use std::fmt;
 
 use crate::scene::SimScene;
 
-/// A mistake in what the simulator models: the broker's glue, its disk, the quorum's store.
+/// A deliberate bug in the simulator's model of a broker, its disk or the quorum's store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ModelMutant {
     /// A follower acknowledges what is in its own buffers, before `write(2)`.
@@ -65,11 +65,12 @@ pub enum ModelMutant {
     CompactionAboveStable,
     /// A log that is read again knows no transaction that began before its last segment.
     SnapshotForgetsTransactions,
-    /// No mistake, but a limit of the first protocol: a late `EndTxn` reaches the coordinator during the next transaction.
+    /// Not a bug but a limit of transaction version 1: a late `EndTxn` reaches the coordinator
+    /// during the next transaction.
     LateEndOfFirstProtocol,
-    /// Another one: a late `TxnOffsetCommit` reaches the group during the next transaction.
+    /// Also a limit: a late `TxnOffsetCommit` reaches the group during the next transaction.
     LateOffsetsOfFirstProtocol,
-    /// Another one: a late copy of a record reaches a leader that has forgotten its producer.
+    /// Also a limit: a late copy of a record reaches a leader that has forgotten its producer.
     LateRecordOfFirstProtocol,
     /// A leader names its topic to the coordinator by name, which may still know a deleted one of that name.
     TopicNameTakenOver,

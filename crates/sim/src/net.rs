@@ -1,9 +1,9 @@
-//! The network: which links are cut, and the replication streams.
+//! The network: cut links and replication streams.
 //!
-//! A stream is ordered in each direction, as TCP is. While its link is cut, messages wait; if that lasts,
-//! the stream breaks and each end learns so at its own time, until when it speaks into the void.
-//! Messages outside streams (requests to controllers, clients) may be late and overtake each other, and
-//! are lost on a cut link.
+//! A stream is ordered in each direction, as TCP is. While its link is cut, messages wait. If the
+//! cut lasts, the stream breaks; each end learns that at its own time, and what it sends until then
+//! is lost. Messages outside streams (requests to controllers, clients) may be delayed and
+//! reordered, and are lost on a cut link.
 
 mod delivery;
 
@@ -20,7 +20,7 @@ pub type ConnId = u64;
 /// One stream between two brokers' processes.
 #[derive(Debug)]
 pub struct SimConnection {
-    /// Who dialled: the leader. Then the follower.
+    /// The leader's end, which opened the connection, and then the follower's.
     pub ends: [StreamEnd; 2],
     is_broken: bool,
 }
@@ -28,9 +28,9 @@ pub struct SimConnection {
 /// One end of a stream.
 #[derive(Debug)]
 pub struct StreamEnd {
-    /// Whose.
+    /// The node at this end.
     pub node: NodeId,
-    /// Which process of its.
+    /// The node's process number.
     pub process: u32,
     inbox: VecDeque<StreamMessage>,
     last_at: Duration,

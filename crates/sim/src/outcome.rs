@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 
 use crate::invariants::InvariantViolation;
 
-/// What came of it.
+/// The result of one run, in any scene.
 #[derive(Debug)]
 pub struct RunOutcome {
-    /// The promise that was broken.
+    /// The first violation of an invariant, if any.
     pub violation: Option<InvariantViolation>,
     /// How many events happened.
     pub step_count: u64,
     /// How many commits of groups and of transactions were acknowledged.
     pub committed_count: u64,
-    /// How many records were acknowledged to producers that asked for all.
+    /// How many records were acknowledged with `acks=all`.
     pub acked_count: u64,
     /// Virtual time at the end.
     pub ended_at: std::time::Duration,

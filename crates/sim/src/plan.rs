@@ -1,8 +1,9 @@
-//! What a seed stands for: how large the world is, how it behaves, and which faults happen when.
+//! The plan that a seed generates: the cluster's size and settings, and the schedule of faults.
 //!
-//! Everything is drawn before the run begins and written down, so that a fault can be left out to see
-//! whether a failure needs it (`--without`). The weights are drawn per run as well (swarm testing): a run
-//! that has only two kinds of faults reaches states that a run with all of them never does.
+//! Everything is drawn before the run begins and written down, so that a fault can be left out to
+//! see whether a failure needs it (`--without`). The weights are drawn per run as well (swarm
+//! testing): a run that has only two kinds of faults reaches states that a run with all of them
+//! never does.
 
 mod accidents;
 mod fault;
@@ -27,14 +28,14 @@ pub const FAULTS_END: Duration = ms(12_000);
 /// When everything must be well again.
 pub const HEALED_BY: Duration = ms(40_000);
 
-/// How one run behaves.
+/// The settings and the fault schedule of one run.
 #[derive(Clone, Debug)]
 pub struct RunPlan {
-    /// Draws whatever the run itself decides.
+    /// The seed for the random decisions made during the run.
     pub seed: u64,
-    /// Brokers are 1 to this.
+    /// The number of brokers. Their ids start at 1.
     pub broker_count: i32,
-    /// Controllers are 101 and up.
+    /// The number of controllers. Their ids start at 101.
     pub controller_count: i32,
     /// The longest usual delay of a message.
     pub latency_max: Duration,
@@ -64,7 +65,7 @@ pub struct RunPlan {
     pub groups: Option<GroupPlan>,
     /// The transactions, in a run with transactions.
     pub transactions: Option<TransactionPlan>,
-    /// What happens when, in order.
+    /// The faults with their times, in order.
     pub faults: Vec<(Duration, SimFault)>,
 }
 

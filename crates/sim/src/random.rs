@@ -1,4 +1,4 @@
-//! The only source of chance.
+//! The simulator's only source of randomness.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ pub const fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-/// Draws from one seed.
+/// A deterministic random number generator.
 #[derive(Debug)]
 pub struct SimRandom {
     random: Xoshiro256PlusPlus,

@@ -1,4 +1,4 @@
-//! One seed, one run; and which of its faults a failure needs.
+//! Runs one seed, and finds which of its faults a failure needs.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,16 +13,16 @@ use crate::scene::SimScene;
 use crate::voters;
 use crate::world::SimWorld;
 
-/// What to run.
+/// The options of a run.
 #[derive(Clone, Debug, Default)]
 pub struct RunOptions {
     /// The seed.
     pub seed: u64,
-    /// Faults of the plan, by index, that do not happen.
+    /// The indexes of the planned faults to skip.
     pub without: Vec<usize>,
-    /// What it is about.
+    /// The scenario.
     pub scene: SimScene,
-    /// A mistake to commit.
+    /// The deliberate bug to enable.
     pub mutant: Option<Mutant>,
     /// Whether the trace is kept.
     pub is_traced: bool,

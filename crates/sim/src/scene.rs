@@ -1,6 +1,6 @@
 //! What there is in a run.
 
-/// What a run is about. A seed means another world in each.
+/// The scenario of a run. The same seed generates a different plan in each.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum SimScene {
     /// Topics and their replicas.

@@ -1,4 +1,4 @@
-//! What happened, one line each: for people, and to compare two runs byte by byte.
+//! The trace of a run, one line per event, for reading and for comparing two runs byte by byte.
 
 use std::fmt;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The whole world and its clock.
+//! The simulated cluster and its clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -49,18 +49,18 @@ struct Process {
     deferred: Vec<SimEvent>,
 }
 
-/// Everything there is.
+/// The whole state of a simulation.
 #[derive(Debug)]
 pub struct SimWorld {
-    /// What was drawn in advance.
+    /// The plan that the seed generated.
     pub plan: RunPlan,
     /// Virtual time.
     pub now: Duration,
-    /// What is to happen.
+    /// The scheduled events.
     pub queue: SimEventQueue,
-    /// Chance.
+    /// The random number generator.
     pub draw: SimRandom,
-    /// What happened.
+    /// The trace of the run.
     pub trace: RunTrace,
     /// Links and streams.
     pub net: SimNetwork,
@@ -76,17 +76,17 @@ pub struct SimWorld {
     pub groups: SimGroups,
     /// Transactions.
     pub transactions: SimTransactions,
-    /// What happened in truth.
+    /// The ground truth for the invariants.
     pub truth: GroundTruth,
     /// The controllers' settings.
     pub settings: ControllerSettings,
-    /// Brokers whose machines start anew after the orderly stop that is under way.
+    /// Brokers whose machines reboot after the controlled shutdown that is in progress.
     pub reboots: BTreeSet<NodeId>,
     /// Brokers whose next start fails once their disks are open.
     pub failing_starts: BTreeSet<NodeId>,
     /// How long brokers that were asked to stop stay down.
     pub down_after_stop: BTreeMap<NodeId, Duration>,
-    /// By how many milliseconds the clocks of brokers are ahead that are not right.
+    /// The skew of each wrong broker clock in milliseconds, positive if it is ahead.
     pub wrong_clocks: BTreeMap<NodeId, i64>,
     processes: BTreeMap<NodeId, Process>,
     is_over: bool,

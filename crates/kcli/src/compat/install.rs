@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::names::SUFFIX;
+use super::SUFFIX;
 use super::run_class;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};

@@ -29,7 +29,6 @@ mod leader_election;
 mod log_dirs;
 mod message;
 mod metadata_quorum;
-mod names;
 mod node;
 mod options;
 mod partition_file;
@@ -56,7 +55,11 @@ use crate::failure::{CommandFailure, Result};
 use crate::nearest::did_you_mean;
 use crate::output::{OutputFormat, OutputOptions};
 use crate::session::start_log;
-use names::SUFFIX;
+
+/// The version of Kafka whose tools are imitated.
+const KAFKA_VERSION: &str = "4.4.0";
+/// The suffix of the tools' names in Kafka's archives. Packages leave it out.
+const SUFFIX: &str = ".sh";
 
 /// A tool of Kafka's.
 struct Tool {

@@ -9,7 +9,7 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, Parser};
 
-use super::names::KAFKA_VERSION;
+use super::KAFKA_VERSION;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{note, print_text};

@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use config::Properties;
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::names::KAFKA_VERSION;
+use super::KAFKA_VERSION;
 use super::zookeeper::{self, ZooKeeperTranslation};
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};

@@ -4,7 +4,7 @@ use regex::Regex;
 
 use crate::failure::{CommandFailure, Result};
 
-/// Which topics are meant.
+/// A regular expression that matches whole topic names.
 #[derive(Debug)]
 pub(super) struct TopicRegexFilter(Regex);
 

@@ -47,7 +47,7 @@ pub(crate) struct MachineArgs {
     listed_zones: BTreeMap<i32, String>,
 }
 
-/// What goes to other machines: ssh itself, or gcloud's.
+/// The program that reaches other machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SshTransport {
     /// `ssh` and `scp`.

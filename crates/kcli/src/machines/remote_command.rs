@@ -1,4 +1,4 @@
-//! The words of commands that reach other machines. Runs nothing itself.
+//! Builds the command lines that reach other machines. Runs nothing itself.
 
 /// A text from the user with `{id}` and `{host}` replaced.
 pub(crate) fn filled(text: &str, id: i32, host: &str) -> String {

@@ -9,13 +9,13 @@ pub(crate) enum OutputFormat {
     Wide,
     /// One JSON value.
     Json,
-    /// One JSON value a line.
+    /// One JSON value per line.
     Jsonl,
     /// YAML.
     Yaml,
     /// Comma-separated values with a header line.
     Csv,
-    /// Names only, one a line.
+    /// Names only, one per line.
     Name,
 }
 
@@ -35,7 +35,7 @@ pub(crate) struct OutputOptions {
     pub(crate) columns: Option<Vec<String>>,
     /// `--no-header`.
     pub(crate) has_header: bool,
-    /// Whether standard output takes colours.
+    /// Whether standard output supports colours.
     pub(crate) is_colored: bool,
     /// The width of the terminal, if standard output is one.
     pub(crate) width: Option<u16>,

@@ -1,4 +1,4 @@
-//! The output for people: facts and tables under titles.
+//! The human-readable output: labelled values and tables under titles.
 
 use super::escape::printable;
 use super::{OutputOptions, TableCell, TextTable, color};

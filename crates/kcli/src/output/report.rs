@@ -8,9 +8,9 @@ use super::page::ReportPage;
 /// The result of a command, for people and for programs.
 #[derive(Debug, Clone)]
 pub(crate) struct CommandReport {
-    /// For programs.
+    /// The machine-readable form.
     pub(crate) json: Value,
-    /// For people.
+    /// The human-readable form.
     pub(crate) page: ReportPage,
 }
 

@@ -20,7 +20,7 @@ pub(crate) struct TableColumn {
     pub(crate) header: &'static str,
     /// Whether it is shown with `-o wide` only.
     pub(crate) is_wide: bool,
-    /// Whether numbers stand in it.
+    /// Whether it is right-aligned, as numbers are.
     pub(crate) is_right_aligned: bool,
 }
 

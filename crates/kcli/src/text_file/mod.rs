@@ -1,7 +1,8 @@
-//! Text that people saved, whatever wrote it: the one place that opens and decodes it.
+//! Opens and decodes all text files that users supply, whichever program wrote them.
 //!
-//! Notepad and spreadsheets put a byte-order mark in front, `>` in PowerShell writes UTF-16, and lines end
-//! in three ways. [`read`] gives the whole text of a small file, [`DecodingReader`] the bytes of one of any size.
+//! Notepad and spreadsheets put a byte-order mark in front, `>` in PowerShell writes UTF-16, and
+//! lines end in three ways. [`read`] gives the whole text of a small file, [`DecodingReader`] the
+//! bytes of one of any size.
 
 mod decoder;
 #[cfg(test)]

@@ -1,5 +1,6 @@
-//! Numbered records of one producer: what was acknowledged against what is there. It counts, and names a few examples;
-//! [`check`](super::check) finds more in a whole history, and takes more memory for each record.
+//! Numbered records of one producer: what was acknowledged against what is there. It counts
+//! violations and gives examples; [`check`](super::check) finds more in a whole history, and takes
+//! more memory for each record.
 //!
 //! ```text
 //! acknowledged ⊆ read back        else lost
@@ -20,7 +21,7 @@ const SAMPLES_MAX: usize = 20;
 /// A record that was read: offset and sequence number.
 pub type NumberedRecord = (Offset, u64);
 
-/// What must be true of one partition.
+/// The expected contents of one partition.
 #[derive(Debug, Clone, Default)]
 pub struct PartitionClaims {
     /// The partition.
@@ -46,13 +47,14 @@ pub struct ClaimsVerdict {
     pub lost: u64,
     /// Copies of a record beyond the first.
     pub duplicated: u64,
-    /// Records behind one that was sent later.
+    /// Records that are stored after a record that was sent later.
     pub out_of_order: u64,
     /// Records at another offset than acknowledged.
     pub moved: u64,
     /// Records that the reader received and that are no longer in the topic.
     pub vanished: u64,
-    /// Records in the topic without an acknowledgement. The answer was lost, not the record, so this is no failure.
+    /// Records in the topic that were never acknowledged. Only the response was lost, so this is
+    /// not a failure.
     pub unacknowledged_found: u64,
     /// Examples of failures, as sentences.
     pub samples: Vec<String>,

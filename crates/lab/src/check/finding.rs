@@ -1,4 +1,4 @@
-//! What a check finds.
+//! The anomalies that the checks report.
 
 use std::fmt;
 
@@ -25,7 +25,7 @@ pub enum AnomalyKind {
     LeftOut,
     /// A record that was read and is missing or different.
     Vanished,
-    /// A record behind one that was sent later.
+    /// A record that is stored after a record that was sent later.
     Overtaken,
     /// A committed offset that decreased or came from nowhere.
     CommitLost,
@@ -33,7 +33,7 @@ pub enum AnomalyKind {
     OwnedTwice,
     /// A topic id that returns, or two topics with one name.
     TopicConfused,
-    /// Replicas with other bytes.
+    /// Replicas whose bytes differ.
     ReplicasDiffer,
     /// Two leaders in one epoch.
     LedTwice,
@@ -41,7 +41,7 @@ pub enum AnomalyKind {
     AbortedRead,
     /// A record read with `read_committed` before its commit.
     OpenRead,
-    /// A transaction of which only a part is shown.
+    /// A transaction that is only partly visible.
     Torn,
     /// A record of a committed transaction that a replica does not show.
     TransactionLost,

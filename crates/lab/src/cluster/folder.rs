@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Deleted when it is dropped, unless it is to be kept.
+/// A cluster's folder, which is deleted on drop unless `is_kept` is set.
 #[derive(Debug)]
 pub(super) struct ClusterFolder {
     path: PathBuf,

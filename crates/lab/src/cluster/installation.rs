@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Which software.
+/// The server software that a node runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ServerSoftware {
     /// Apache Kafka, from the jars in the folder `KAFKA_LIBS`.

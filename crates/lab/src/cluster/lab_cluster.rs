@@ -37,7 +37,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 const ENDED_LOOK_EVERY: Duration = Duration::from_millis(5);
 const TAIL_LINES: usize = 40;
 
-/// The running cluster.
+/// A running cluster that owns its nodes' processes and folders.
 #[derive(Debug)]
 pub struct LabCluster {
     target: ServerInstallation,

@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-use super::node::{HOST, LabNode};
-use super::role::LabNodeRole;
+use super::node::{HOST, LabNode, LabNodeRole};
 use super::settings::properties;
 
 /// The properties of a layout of three brokers.

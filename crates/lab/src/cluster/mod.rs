@@ -1,10 +1,10 @@
 //! Clusters of server processes on the loopback interface.
 //!
 //! ```text
-//! settings (roles, server.properties) ─▶ Node: configure, format, start, signal ◀─ Process: pid and start time
-//!                                          ▲                    ▲
-//!        Cluster: ends with its owner ─────┘                    └───── SavedCluster: outlives the program that
-//!        (tests; proxy, small disks)                                   started it (`kcli dev`; a state file)
+//! settings (server.properties) ─▶ LabNode: configure, format, start, signal ◀─ ProcessIdentity
+//!                                      ▲     ▲
+//! LabCluster: ends with its owner ─────┘     └───── SavedCluster: outlives the program that
+//! (tests; proxy, small disks)                       started it (`kcli dev`; a state file)
 //! ```
 
 mod disk;
@@ -16,7 +16,6 @@ mod layout;
 mod node;
 mod process;
 mod readiness;
-mod role;
 mod saved_cluster;
 mod settings;
 mod tail;
@@ -26,9 +25,8 @@ pub use error::{Error, Result};
 pub use installation::{REQUEST_THREADS, ServerInstallation, ServerSoftware, beside_us, java_libs};
 pub use lab_cluster::LabCluster;
 pub use layout::{ClusterLayout, rack};
-pub use node::{HOST, LabNode};
+pub use node::{HOST, LabNode, LabNodeRole};
 pub use process::{ProcessIdentity, ProcessState};
 pub use readiness::missing;
-pub use role::LabNodeRole;
 pub use saved_cluster::SavedCluster;
 pub use tail::tail;

@@ -1,4 +1,4 @@
-//! One node: its ports, its folder and its process.
+//! One node: its roles, its ports, its folder and its process.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use super::error::{Error, Result};
 use super::installation::ServerInstallation;
 use super::process::{ProcessIdentity, ProcessState};
-use super::role::LabNodeRole;
 use super::tail::last_lines;
 
 /// The address that all listeners use.
@@ -21,7 +20,43 @@ const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The number of lines that are quoted from the log of a node that failed.
 const LOG_LINES: usize = 5;
 
-/// A node.
+/// The roles of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum LabNodeRole {
+    /// A broker only.
+    Broker,
+    /// A controller only.
+    Controller,
+    /// A broker and controller in one process.
+    Combined,
+}
+
+impl LabNodeRole {
+    /// `process.roles`.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Broker => "broker",
+            Self::Controller => "controller",
+            Self::Combined => "broker,controller",
+        }
+    }
+
+    /// Whether clients connect to it.
+    #[must_use]
+    pub fn is_broker(self) -> bool {
+        self != Self::Controller
+    }
+
+    /// Whether it is a voter of the metadata quorum.
+    #[must_use]
+    pub fn is_voter(self) -> bool {
+        self != Self::Broker
+    }
+}
+
+/// A broker or controller process of a local cluster, with its ports and files.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LabNode {

@@ -1,4 +1,4 @@
-//! Whether a cluster is ready.
+//! Checks whether a cluster is ready.
 
 use client::{Admin, Result};
 

@@ -1,5 +1,5 @@
-//! Computes a drill's figures from its ledger: gaps between acknowledgements, latencies before, during and after the
-//! failure, and the events of the timeline. Pure.
+//! Computes a drill's statistics from its ledger: gaps between acknowledgements, latencies before,
+//! during and after the fault, and the events of the timeline. Pure.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,14 +20,14 @@ const BUCKETS_MAX: u32 = 600;
 const GAP_BEGINS_WITHIN: Duration = Duration::from_millis(500);
 const BUCKET_MIN: Duration = Duration::from_millis(100);
 
-/// A strike against one node.
+/// A fault that was injected into one node.
 #[derive(Debug, Clone)]
 pub struct InjectedFault {
     /// The node.
     pub node: i32,
-    /// In a word: killed, paused.
+    /// The kind of fault in one word, such as `killed` or `paused`.
     pub how: &'static str,
-    /// When the node was struck.
+    /// When the fault was injected.
     pub at: Duration,
     /// When the node was started again.
     pub restored_at: Option<Duration>,
@@ -38,7 +38,7 @@ pub struct InjectedFault {
 pub struct DrillGap {
     /// When it began.
     pub start: Duration,
-    /// When it ended, or the drill.
+    /// When it ended, or when the drill ended if it is still open.
     pub end: Duration,
     /// Whether the gap was still open when the drill ended.
     pub is_open: bool,
@@ -52,28 +52,28 @@ impl DrillGap {
     }
 }
 
-/// One partition's figures.
+/// The statistics of one partition.
 #[derive(Debug, Clone)]
 pub struct PartitionStatistics {
     /// The partition.
     pub partition: PartitionIndex,
-    /// Who led it before the first strike; -1 for none.
+    /// The leader before the first fault, or -1 for none.
     pub leader_before: i32,
-    /// Who led it last; -1 for none.
+    /// The last known leader, or -1 for none.
     pub leader_after: i32,
-    /// Whether a struck node led it.
+    /// Whether a fault was injected into its leader.
     pub is_struck: bool,
-    /// When a new leader was seen after the first strike.
+    /// When a new leader was seen after the first fault.
     pub new_leader_at: Option<Duration>,
     /// Records that were sent.
     pub sent: u64,
     /// Those that were acknowledged.
     pub acked: u64,
-    /// The longest gap caused by a strike.
+    /// The longest gap caused by a fault.
     pub failover_gap: Option<DrillGap>,
-    /// The longest gap that ended after the first strike.
+    /// The longest gap that ended after the first fault.
     pub longest_gap: Option<DrillGap>,
-    /// The same for the reader.
+    /// The longest such gap for the reader.
     pub longest_read_gap: Option<DrillGap>,
 }
 
@@ -81,21 +81,21 @@ pub struct PartitionStatistics {
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LatencyPercentiles {
-    /// How many there were.
+    /// The number of samples.
     pub count: u64,
-    /// Half of them were shorter.
+    /// The median.
     pub p50: f64,
-    /// 99 % of them were shorter.
+    /// The 99th percentile.
     pub p99: f64,
-    /// The longest.
+    /// The maximum.
     pub max: f64,
 }
 
-/// Latencies in three phases: until the first strike, until all partitions acknowledge again, and after that.
+/// Latencies before, during and after a fault.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PhaseLatencies {
-    /// Until the first strike.
+    /// Until the first fault.
     pub before: LatencyPercentiles,
     /// Until all partitions acknowledged again.
     pub during: LatencyPercentiles,
@@ -117,10 +117,10 @@ pub struct ChartBucket {
     pub read: u64,
 }
 
-/// All figures.
+/// The statistics and the timeline of a drill.
 #[derive(Debug, Clone)]
 pub struct DrillAnalysis {
-    /// The figures of each partition.
+    /// The statistics of each partition.
     pub partitions: Vec<PartitionStatistics>,
     /// All events, in order of time.
     pub timeline: Vec<DrillEvent>,
@@ -145,9 +145,9 @@ pub struct DrillRecording<'a> {
     pub events: Vec<DrillEvent>,
     /// The producer's errors.
     pub troubles: &'a [(Duration, String)],
-    /// What was done to nodes, in order.
+    /// The injected faults, in order.
     pub strikes: &'a [InjectedFault],
-    /// The leaders before the first strike.
+    /// The leaders before the first fault.
     pub leaders: &'a BTreeMap<PartitionIndex, i32>,
     /// When the last record was sent.
     pub ended: Duration,

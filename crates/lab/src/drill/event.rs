@@ -15,11 +15,11 @@ pub struct DrillEvent {
 /// The kinds of events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DrillEventKind {
-    /// A node was struck.
+    /// A fault was injected into a node.
     Struck {
         /// The node.
         node: i32,
-        /// In a word: killed, paused.
+        /// The kind of fault in one word, such as `killed` or `paused`.
         how: &'static str,
     },
     /// A node was started or resumed.
@@ -27,12 +27,12 @@ pub enum DrillEventKind {
         /// The node.
         node: i32,
     },
-    /// The producer got its first error after a strike.
+    /// The producer got its first error after a fault.
     FirstError {
         /// Its text.
         text: String,
     },
-    /// The last acknowledgement before the longest gap caused by a strike.
+    /// The last acknowledgement before the longest gap caused by a fault.
     LastAck {
         /// The partition with the gap.
         partition: i32,

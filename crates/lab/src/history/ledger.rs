@@ -1,5 +1,5 @@
-//! The ledger: every record that was sent, and its answer. Records of a partition are numbered from 0 without gaps,
-//! so a record's number is its index.
+//! The ledger of every record that was sent, with its outcome. Records of a partition are numbered
+//! from 0 without gaps, so a record's number is its index.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,10 +9,10 @@ use types::{Offset, PartitionIndex};
 /// The largest number of records in one ledger.
 pub const RECORDS_MAX: usize = 20_000_000;
 
-/// The producer's answer for a record.
+/// The outcome of sending a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SendOutcome {
-    /// No answer yet.
+    /// The send has not completed yet.
     None,
     /// The record was acknowledged at this time, with this offset (-1 if the broker did not return one).
     Acked {
@@ -28,12 +28,12 @@ pub enum SendOutcome {
     },
 }
 
-/// One record.
+/// A record that was sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SendLedgerEntry {
     /// When it was sent.
     pub sent: Duration,
-    /// Its answer.
+    /// The outcome of the send.
     pub answer: SendOutcome,
 }
 
@@ -102,7 +102,7 @@ impl PartitionSendLedger {
     }
 }
 
-/// All partitions.
+/// The ledgers of all partitions.
 pub type SendLedger = BTreeMap<PartitionIndex, PartitionSendLedger>;
 
 #[cfg(test)]

@@ -31,7 +31,7 @@ pub type HistoryPartition = Arc<str>;
 /// A record's value. Unique in a run.
 pub type HistoryValue = u64;
 
-/// One event.
+/// An event of a history, with its time and client.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryEvent {
     /// Nanoseconds since the start of the run.
@@ -123,7 +123,7 @@ pub enum HistoryEventKind {
         replica: i32,
         /// The log start offset.
         from: i64,
-        /// Exclusive end.
+        /// The end offset (exclusive).
         to: i64,
         /// All records in this range.
         records: Vec<ObservedRecord>,

@@ -42,7 +42,7 @@ pub enum TransactionEvent {
         /// The value that will be sent.
         output: HistoryValue,
     },
-    /// The chain has had the time to work off these partitions.
+    /// The consume-transform-produce chain has had time to process these partitions.
     Drained {
         /// The partitions that the chain reads.
         inputs: Vec<HistoryPartition>,
@@ -68,7 +68,7 @@ pub enum TransactionEvent {
         replica: i32,
         /// The log start offset.
         from: i64,
-        /// Exclusive end.
+        /// The end offset (exclusive).
         to: i64,
         /// All records in this range that the broker does not name as aborted.
         records: Vec<ObservedRecord>,

@@ -1,4 +1,4 @@
-//! The answers of a producer, in the order in which they come.
+//! Collects a producer's send results in the order in which they arrive.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::pending;
@@ -9,12 +9,13 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use types::PartitionIndex;
 
-/// Records that were sent and have no answer yet. `M` is what the sender wants to know about each when it comes.
+/// Sends that have not completed yet. `M` is the caller's context for each, which is returned with
+/// the result.
 ///
-/// A partition that does not answer keeps no other partition waiting, as long as records name their partitions.
+/// A stalled partition does not delay the others, as long as records name their partitions.
 #[derive(Debug)]
 pub struct PendingSends<M> {
-    /// A partition's records are answered in the order of sending.
+    /// The sends to one partition complete in order.
     open: BTreeMap<Option<PartitionIndex>, VecDeque<(M, Delivery)>>,
     count: usize,
 }

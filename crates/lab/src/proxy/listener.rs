@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::owner::owner;
 use super::pipe::{self, ProxyLink};
 use super::rules::{TrafficFlow, TrafficPlane};
-use super::state::{OUTSIDE, ProxyState};
+use super::{OUTSIDE, ProxyState};
 use crate::ports::loopback;
 
 /// How often the gate checks whether a starting node listens.

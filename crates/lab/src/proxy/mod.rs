@@ -5,6 +5,7 @@
 //!                                  ◀══ pipe, rule 2→1 ══
 //! ```
 //!
+//! A gate is the `ProxyListener` in front of one port of a node.
 //! All nodes get the same address for a node. The gate finds out which node has connected from the kernel's list of
 //! sockets ([`owner`]). So each pair of nodes has its own rules in each direction, without changes to the nodes and
 //! without root.
@@ -18,22 +19,31 @@ mod listener;
 mod owner;
 mod pipe;
 mod rules;
-mod state;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use parking_lot::RwLock;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 pub use rules::{TrafficFlow, TrafficPlane, TrafficRule, TrafficRules};
-pub use state::OUTSIDE;
 
 use crate::ports::ReservedPort;
 use listener::ProxyListener;
-use state::ProxyState;
 
-/// All gates of a cluster. Dropping it closes all connections through it.
+/// The node id that stands for all clients.
+pub const OUTSIDE: i32 = 0;
+
+/// The state that all listeners of a proxy share.
+#[derive(Debug, Default)]
+struct ProxyState {
+    rules: TrafficRules,
+    /// The node of each process id.
+    nodes: RwLock<HashMap<u32, i32>>,
+}
+
+/// The proxy listeners of a cluster. Dropping it closes all connections through it.
 #[derive(Debug)]
 pub struct FaultProxy {
     shared: Arc<ProxyState>,
@@ -44,7 +54,8 @@ pub struct FaultProxy {
 
 #[derive(Debug)]
 struct GateHandle {
-    port: ReservedPort,
+    /// Keeps the port reserved while the listener is closed.
+    _port: ReservedPort,
     is_up: tokio::sync::watch::Sender<bool>,
 }
 
@@ -74,14 +85,9 @@ impl FaultProxy {
         };
         let stop = self.stop.clone();
         self._tasks.spawn(gate.run(up, stop));
-        self.gates.insert((node, plane), GateHandle { port, is_up });
+        self.gates
+            .insert((node, plane), GateHandle { _port: port, is_up });
         number
-    }
-
-    /// The port of a gate.
-    #[must_use]
-    pub fn port(&self, node: i32, plane: TrafficPlane) -> Option<u16> {
-        Some(self.gates.get(&(node, plane))?.port.number())
     }
 
     /// A node was started as this process. Its gates open once it listens.

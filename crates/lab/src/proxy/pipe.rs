@@ -1,4 +1,4 @@
-//! One connection through a gate: two directions with a rule each.
+//! One proxied connection, with a rule for each direction.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,8 +12,8 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::ProxyState;
 use super::rules::{TrafficFlow, TrafficRule};
-use super::state::ProxyState;
 
 /// The largest number of bytes in one read.
 const CHUNK_BYTES: usize = 16 * 1024;

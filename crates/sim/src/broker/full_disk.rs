@@ -1,12 +1,12 @@
-//! Disks without room.
+//! Full disks.
 //!
 //! ```text
 //!  a write fails ─► full: asks to be fenced, so that others lead; refuses to follow
-//!  old records or a topic go, or an operator makes room ─► not full: comes back, and catches up
+//!  old records or a topic go, or an operator frees space ─► not full: comes back, and catches up
 //! ```
 //!
-//! Only records need room, and the leader epochs that are written before a broker leads. Other files are so small
-//! that they fit, since a log that is closed gives back what it had reserved.
+//! Only records need space, and the leader epochs that are written before a broker leads. Other
+//! files are so small that they fit, since a log that is closed gives back what it had reserved.
 
 use std::time::Duration;
 

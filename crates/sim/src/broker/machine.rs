@@ -1,4 +1,4 @@
-//! What outlives a broker's process: its disk, and which boot of the machine this is.
+//! The state that outlives a broker's process: its disk and the machine's boot id.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::log::SimLog;
 use crate::mutant::{self, ModelMutant};
 use crate::transaction::is_internal;
 
-/// A folder: topic by name, partition.
+/// Identifies a partition's folder by topic name and partition index.
 pub type SimFolderKey = (u8, PartitionIndex);
 
 /// Records that a disk holds at least before it is full.
@@ -21,20 +21,20 @@ const FREE_SPACE_SHARE: usize = 20;
 #[derive(Clone, Debug)]
 pub struct SimMachine {
     boot: u64,
-    /// `directory.id`; another one after the disk was lost.
+    /// `directory.id`, which changes when the disk is lost.
     pub directory: DirectoryId,
     /// The boot in which the broker last started.
     stored_boot: Option<u64>,
     /// The broker epoch in `.kafka_cleanshutdown`.
     marker: Option<BrokerEpoch>,
     synced_marker: Option<BrokerEpoch>,
-    /// An fsync has failed since: what the page cache shows may not be on the disk.
+    /// Whether an fsync has failed, so that the page cache may hold data that is not on the disk.
     is_in_doubt: bool,
     /// The logs.
     pub logs: BTreeMap<SimFolderKey, SimLog>,
     /// How many records fit, if something else has taken the rest of the disk.
     capacity: Option<usize>,
-    /// The disk as it was after the last orderly stop.
+    /// The disk as it was after the last clean shutdown.
     backup: Option<Box<Self>>,
 }
 

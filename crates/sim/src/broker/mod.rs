@@ -7,14 +7,14 @@
 //! observer.rs   metadata arrive, are replayed, and are acted upon later
 //! leading.rs    streams to followers
 //! following.rs  streams from leaders
-//! isr.rs        who is in sync: proposals and their answers
+//! isr.rs        who is in sync: proposals and their responses
 //! serving.rs    producers and consumers
-//! retention.rs  old records go, by clocks that may be wrong
-//! room.rs       disks without room
+//! retention.rs  deletion of old records, by clocks that may be wrong
+//! full_disk.rs  full disks
 //! syncing.rs    durable topics
 //! ```
 //!
-//! What decides is the same as in the crate `broker`; what is here carries it out.
+//! The decisions come from the same code as in the crate `broker`; this module carries them out.
 
 pub mod following;
 pub mod former;
@@ -47,20 +47,20 @@ use crate::message::SimPartitionKey;
 use crate::net::ConnId;
 use crate::transaction;
 
-/// A broker's process: all of it dies with it.
+/// The in-memory state of a broker, which is lost when its process ends.
 #[derive(Debug)]
 pub struct SimBroker {
-    /// What it says of itself.
+    /// The parameters that the broker registers with.
     pub registration: RegistrationParams,
     /// Its epoch, once it is registered.
     pub epoch: Option<BrokerEpoch>,
-    /// The newest metadata that were received.
+    /// The newest metadata image that was received.
     pub received: MetadataImage,
-    /// What is to be acted upon, each entry by itself once the broker serves.
+    /// Metadata updates that wait to be applied, one at a time once the broker is serving.
     pub unapplied: VecDeque<(MetadataImage, MetadataDelta)>,
-    /// The metadata in force.
+    /// The metadata image that has been applied.
     pub image: MetadataImage,
-    /// Whether it has reached its own registration and acts on metadata.
+    /// Whether the broker has replayed its own registration and applies metadata.
     pub is_serving: bool,
     /// Its partitions.
     pub replicas: BTreeMap<SimPartitionKey, SimReplica>,
@@ -68,41 +68,41 @@ pub struct SimBroker {
     pub to_followers: BTreeMap<ConnId, ToFollowerStream>,
     /// Streams from leaders.
     pub from_leaders: BTreeMap<ConnId, FromLeaderStream>,
-    /// The controller it asks.
+    /// The controller that the broker sends requests to.
     pub controller: NodeId,
     /// When an active controller was last heard.
     pub heard_at: Duration,
-    /// Proposals that were sent, by the number of the question.
+    /// The ISR proposals in flight, by request number.
     pub asked: BTreeMap<u64, (Duration, Vec<(SimPartitionKey, IsrProposal)>)>,
-    /// The partitions whose ISR is to be looked at at the next turn.
+    /// The partitions whose ISR is due for a check.
     pub isr_watch: Arc<IsrWatch>,
-    /// What streams to followers have to look at.
+    /// Pending work for the streams to followers.
     pub pending_stream_work: PendingStreamWork,
-    /// A write has failed for want of room, and there is none yet.
+    /// Whether a write has failed on a full disk and no space has been freed since.
     pub is_full: bool,
-    /// Partitions that it was elected for and could not lead.
+    /// Partitions that the broker was elected for but could not lead.
     pub unled: BTreeSet<SimPartitionKey>,
-    /// When it was asked to stop.
+    /// When the controlled shutdown began.
     pub stops_since: Option<Duration>,
     /// The groups that it coordinates.
     pub groups: BrokerGroups,
-    /// What it does for transactions.
+    /// The broker's transaction state.
     pub transactions: transaction::BrokerTransactions,
     next_number: u64,
 }
 
-/// One partition on this broker.
+/// A broker's replica of one partition.
 #[derive(Debug)]
 pub struct SimReplica {
-    /// Where its log is.
+    /// The folder of its log.
     pub place: machine::SimFolderKey,
-    /// What it is now.
+    /// Its replication state.
     pub state: replication::LocalReplica<FollowerStreamInfo>,
     /// Producers that wait for the high watermark.
     pub waiters: Vec<ProduceWaiter>,
-    /// A sync of its log is under way.
+    /// Whether a sync of its log is in progress.
     pub is_syncing: bool,
-    /// Where acknowledgements go that come with a sync: a stream, and its handle for the partition.
+    /// The stream and partition handle on which a completed sync is acknowledged.
     pub route: Option<(ConnId, u32)>,
 }
 
@@ -157,12 +157,12 @@ impl SimBroker {
     }
 }
 
-/// Who asked for an append.
+/// The client request that an append belongs to.
 #[derive(Clone, Copy, Debug)]
 pub struct AppendRequester {
     /// The client.
     pub client: NodeId,
-    /// Its attempt.
+    /// The client's attempt number.
     pub attempt: u64,
     /// The partition.
     pub key: SimPartitionKey,
@@ -175,7 +175,7 @@ pub struct ProduceWaiter {
     offset: Offset,
 }
 
-/// A stream to a follower, as the partitions see it that it carries.
+/// Identifies the stream that replicates a partition to a follower.
 #[derive(Clone, Copy, Debug)]
 pub struct FollowerStreamInfo {
     conn: ConnId,
@@ -184,7 +184,7 @@ pub struct FollowerStreamInfo {
     lane: ReplicationLane,
 }
 
-/// Partitions that have something to send: the stream, its handle for them, and how soon.
+/// Partitions that have something to send: the stream, the partition handle and the urgency.
 pub type SendMarks = Vec<(ConnId, u32, MarkUrgency)>;
 
 impl FollowerLink for FollowerStreamInfo {
@@ -217,7 +217,7 @@ pub struct ToFollowerStream {
     due: Option<Duration>,
 }
 
-/// What streams to followers are to look at.
+/// Pending work for the streams to followers.
 #[derive(Debug, Default)]
 pub struct PendingStreamWork {
     /// Partitions that may have to be opened or closed, by follower and lane.

@@ -1,8 +1,8 @@
 //! Producers and consumers.
 //!
-//! A producer has one record on its way: it sends it again until it learns what became of it, always
-//! with the same sequence. A consumer reads a partition from its start, from the leader or any follower,
-//! and never forgets what it saw.
+//! A producer has one record in flight, which it retries with the same sequence number until it
+//! learns the outcome. A consumer reads a partition from its start, from the leader or any
+//! follower, and remembers all that it has read.
 
 mod acting;
 
@@ -17,10 +17,10 @@ use crate::message::SimPartitionKey;
 /// When producers begin nothing more.
 pub const LAST_RECORD: Duration = Duration::from_millis(16_500);
 
-/// All clients.
+/// The plain producers and consumers of a run.
 #[derive(Debug, Default)]
 pub struct SimClients {
-    /// By number.
+    /// The producers, by client number.
     pub producers: BTreeMap<u32, SimProducer>,
     consumers: BTreeMap<u32, Consumer>,
     next_value: u64,
@@ -28,15 +28,15 @@ pub struct SimClients {
     next_attempt: u64,
 }
 
-/// A producer.
+/// A producer with at most one record in flight.
 #[derive(Debug)]
 pub struct SimProducer {
     needs_all: bool,
     /// The partition it writes to.
     pub key: Option<SimPartitionKey>,
-    /// The newest leader epoch it was told of: it never goes back to an older leader (KIP-320).
+    /// The newest leader epoch that it knows. It never returns to an older leader (KIP-320).
     leader_epoch: LeaderEpoch,
-    /// 0 if it does not count.
+    /// The producer id, or 0 if the producer is not idempotent.
     id: u32,
     sequence: i32,
     outstanding: Option<Outstanding>,

@@ -2,10 +2,10 @@
 //! leaves.
 //!
 //! ```text
-//! application ─ follows the view, commits as that member ─▶   client::group::member ─ one question ─▶ group
+//! application ─ follows the view, commits as that member ─▶   client::group::member ─ one request ─▶ group
 //! ```
 //!
-//! What it believes to own is its own matter; whether it may, the invariants know.
+//! A member tracks what it believes it owns; the invariants check whether that is right.
 
 mod application;
 mod life;
@@ -26,47 +26,47 @@ pub(super) const REQUEST_TIMEOUT: Duration = ms(600);
 /// Joins and syncs wait for others.
 const REBALANCE_TIMEOUT: Duration = ms(3000);
 
-/// A member.
+/// A group member and its application.
 #[derive(Debug)]
 pub struct SimGroupMember {
-    /// What it was meant to be.
+    /// The member's planned behaviour.
     pub plan: MemberPlan,
     /// The member id by which its application commits; empty if it has none.
     pub id: String,
-    /// The same of its generation, or member epoch.
+    /// The generation or member epoch with which its application commits.
     pub epoch: i32,
     /// The partitions its application believes to own.
     pub owned: BTreeSet<PartitionIndex>,
     /// Whether it committed something as a member since the faults ended.
     pub has_committed_after: bool,
-    /// How many processes it has been.
+    /// The number of processes that this member has had.
     pub life: u32,
-    /// What speaks for it.
+    /// The real client's membership state machine.
     machine: Machine,
-    /// How often its application has heard that all was lost.
+    /// How often its application was told that all partitions were lost.
     loss_count: u64,
     /// The view that its application follows, and in which generation it saw it.
     applied: (u64, i32),
-    /// What it worked on when it hung, and has not committed yet.
+    /// The partitions that were being processed when it hung, and are not committed yet.
     in_hands: BTreeSet<PartitionIndex>,
-    /// It has committed what it is about to give up.
+    /// Whether it has committed the partitions that it is about to give up.
     has_saved: bool,
     asked: Option<Asked>,
-    /// Its newest question: older ones went over connections that it has closed since.
+    /// The number of its newest request. Older ones used connections that it has closed since.
     pub newest_question: u64,
     /// The process hangs until then.
     silent_until: Duration,
-    /// The application works until then, while the member speaks on.
+    /// The application is busy until then, while heartbeats continue.
     busy_until: Duration,
-    /// When the application last came for records.
+    /// When the application last polled.
     polled_at: Duration,
-    /// Which of the groups of that name has given it what it has: see `Owners::life`.
+    /// The incarnation of the group that made its assignment: see `PartitionOwners::life`.
     pub group_life: u32,
     /// Zero once a commit was refused because the member is unknown.
     pub(super) beat_at: Duration,
-    /// Whom it asks, until that one sends it away or is silent.
+    /// Its coordinator, until that broker redirects it or does not respond.
     coordinator: Option<(SimPartitionKey, NodeId)>,
-    /// The newest leader epoch of its coordinator that it was told of.
+    /// The newest leader epoch of its coordinator that it knows.
     coordinator_epoch: LeaderEpoch,
 }
 
@@ -83,25 +83,25 @@ struct Asked {
     group_life: u32,
 }
 
-/// What a question was about, as far as its answer needs it.
+/// The kind of a pending request, with what is needed to handle its response.
 #[derive(Clone, Debug)]
 pub enum GroupRequestKind {
-    /// To be in the group, or to stay.
+    /// A request to join the group or to stay in it.
     Membership,
-    /// An offset.
+    /// An `OffsetCommit` request.
     Commit {
-        /// Of that partition.
+        /// The partition.
         partition: PartitionIndex,
-        /// What was committed.
+        /// The offset to commit.
         offset: Offset,
-        /// As whom.
+        /// The generation or member epoch of the commit.
         epoch: i32,
     },
-    /// What is committed.
+    /// An `OffsetFetch` request.
     Fetch {
-        /// Of that partition.
+        /// The partition.
         partition: PartitionIndex,
-        /// Where the newest commit that was acknowledged before stands in the log; -1 for none.
+        /// The log position of the newest commit acknowledged before the request, or -1 for none.
         floor: Offset,
     },
 }

@@ -1,20 +1,18 @@
 //! Consumer groups: the real coordinators on simulated brokers, and members of both protocols.
 //!
 //! ```text
-//! plan.rs      which groups there are, and what differs from a run without
-//! shard.rs     requests to the shards, and what their records and responses mean for the invariants
-//! member.rs    a member: asks, waits, hangs, dies, comes back
-//! classic.rs   what it says in the classic protocol
-//! modern.rs    what it says in the new one (KIP-848)
-//! offsets.rs   what it commits and fetches
+//! plan.rs        which groups there are, and what differs from a run without groups
+//! shard.rs       requests to the shards; reports their records and responses to the invariants
+//! member.rs      a member: sends requests, waits, hangs, dies and restarts
+//! membership.rs  its state machine, for the classic or the consumer protocol (KIP-848)
+//! offsets.rs     what it commits and fetches
 //! ```
 //!
 //! A record of the simulated log stands for one batch of a shard: its number leads to the bytes, which are
 //! what the real code wrote.
 
-pub mod classic;
 pub mod member;
-pub mod modern;
+mod membership;
 pub mod offsets;
 pub mod plan;
 mod shard;
@@ -43,12 +41,12 @@ pub const READ_PARTITIONS: PartitionIndex = 4;
 /// Members are clients of these numbers.
 pub const FIRST_MEMBER: u32 = 700;
 
-/// Everything about groups that is not on a broker.
+/// The group state that is not on a broker.
 #[derive(Debug, Default)]
 pub struct SimGroups {
-    /// By client number.
+    /// The members, by client number.
     pub members: BTreeMap<u32, member::SimGroupMember>,
-    /// What the records of the groups' log stand for.
+    /// The batches that the records of the offsets log stand for.
     pub batches: BTreeMap<u64, SimBatch>,
     next_question: u64,
     next_offset: i64,

@@ -1,4 +1,5 @@
-//! What producers meant, what they were told, and what is committed in each partition.
+//! Records what transactional producers intended, what they were told, and what each partition has
+//! committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -12,15 +13,15 @@ use crate::log::SimBatch;
 use crate::message::SimPartitionKey;
 use crate::transaction::call::{SimTxnContent, SimTxnWrite};
 
-/// What happened to transactions in truth.
+/// The ground truth about transactions.
 #[derive(Debug, Default)]
 pub struct TransactionLedger {
-    /// By number.
+    /// The transactions, by number.
     pub(super) transactions: Vec<LedgerTransaction>,
-    /// By the value of a record: its transaction, and what it is there.
+    /// The transaction and the write of each record value.
     pub(super) writes: BTreeMap<u64, (usize, LedgerWrite)>,
     pub(super) partitions: BTreeMap<SimPartitionKey, CommittedHistory>,
-    /// The client that each answer to `InitProducerId` went to.
+    /// The client that received each `InitProducerId` response.
     pub(super) holders: BTreeMap<ProducerIdAndEpoch, u32>,
     pub(super) ids: BTreeMap<u8, LedgerTransactionalId>,
     pub(super) committed_count: u64,
@@ -33,7 +34,7 @@ pub(super) enum LedgerWrite {
     Position,
 }
 
-/// A transaction as its producer means it.
+/// A transaction as its producer intends it.
 #[derive(Debug)]
 pub(super) struct LedgerTransaction {
     pub(super) id: u8,
@@ -43,7 +44,7 @@ pub(super) struct LedgerTransaction {
     pub(super) inputs: Option<Range<Offset>>,
     /// What its `EndTxn` asks for, and whether a newer producer had its epoch by then.
     pub(super) asked: Option<(Outcome, bool)>,
-    /// From the first marker or acknowledgement.
+    /// The outcome, from the first marker or acknowledgement.
     pub(super) outcome: Option<Outcome>,
     pub(super) is_told: bool,
     /// Its producer has begun another one.
@@ -56,7 +57,7 @@ pub(super) struct LedgerTransaction {
 /// A transactional id.
 #[derive(Debug, Default)]
 pub(super) struct LedgerTransactionalId {
-    /// The newest answer to `InitProducerId`. Producer ids grow.
+    /// The newest `InitProducerId` response. Producer ids increase.
     pub(super) newest: Option<ProducerIdAndEpoch>,
     /// Exclusive end of the inputs of its committed transactions.
     pub(super) position: Offset,
@@ -66,11 +67,11 @@ pub(super) struct LedgerTransactionalId {
 /// What is committed in one partition.
 #[derive(Debug, Default)]
 pub(super) struct CommittedHistory {
-    /// Exclusive.
+    /// The end offset (exclusive).
     pub(super) end: Offset,
     /// Offsets and values of records that wait for a marker.
     pub(super) open: BTreeMap<ProducerId, Vec<(Offset, u64)>>,
-    /// Of the others, by offset.
+    /// The outcomes of the decided records, by offset.
     pub(super) outcomes: BTreeMap<Offset, Outcome>,
     /// For each key, the last offset that counts.
     pub(super) newest: BTreeMap<Bytes, Offset>,

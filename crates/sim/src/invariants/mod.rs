@@ -1,6 +1,6 @@
-//! What must always hold, one module each. They look at the whole world at once, which no node can.
+//! The invariants, one per module. They see the whole simulation at once, which no node can.
 //!
-//! | module | promise (`docs/promises.md`) | looked at |
+//! | module | promise (`docs/promises.md`) | checked |
 //! |---|---|---|
 //! | [`acked`] | R1–R3: what was acknowledged with acks=all is in the log of every new leader | at each election, at the end |
 //! | [`reads`] | R5: what a consumer saw at an offset is there for ever, on every replica | at each read and election, at the end |
@@ -8,7 +8,7 @@
 //! | [`matching`] | R7: logs are equal below the smaller high watermark; epochs grow along a log | twice a second, at the end |
 //! | [`leaders`] | R8: one leader per epoch; R9: elected of ISR ∪ ELR and live; epochs grow | at each commit and election |
 //! | [`candidates`] | every member of ISR and ELR holds what was ever exposed; no replica cuts what it knew as committed | at each commit and cut |
-//! | [`watermark`] | HW ≤ log end of everyone counted, never with too few in sync, never below what was exposed; log start ≤ HW ≤ log end | at each move, at each look at ISRs |
+//! | [`watermark`] | HW ≤ log end of everyone counted, never with too few in sync, never below what was exposed; log start ≤ HW ≤ log end | at each move, at each ISR check |
 //! | [`metadata_log`] | M1–M3, M7: committed entries stay, images at one offset are equal, broker epochs grow, one Raft leader per term | at each commit and image |
 //! | [`register`] | G1, G2: an acknowledged commit stays, and no older one is shown after it; nothing is shown that was not committed | at each answer of a coordinator, at each acknowledgement |
 //! | [`owners`] | G3: one owner per partition and generation; who lost a partition commits nothing more | at each assignment and commit |
@@ -49,10 +49,10 @@ use types::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionIndex};
 
 use crate::message::{SimMetadataEntry, SimPartitionKey};
 
-/// A promise that was broken.
+/// A violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InvariantViolation {
-    /// Which invariant.
+    /// The name of the invariant.
     pub invariant: &'static str,
     /// What was seen.
     pub text: String,
@@ -64,10 +64,10 @@ impl fmt::Display for InvariantViolation {
     }
 }
 
-/// What happened in truth, as no part of the world can know.
+/// The global record of what really happened, which no single node knows.
 #[derive(Debug)]
 pub struct GroundTruth {
-    /// The first promise that was broken.
+    /// The first violation.
     pub violation: Option<InvariantViolation>,
     /// The newest committed image.
     pub newest: MetadataImage,
@@ -75,7 +75,7 @@ pub struct GroundTruth {
     hashes: BTreeMap<Offset, u64>,
     term_leaders: BTreeMap<u64, NodeId>,
     broker_epochs: BTreeMap<NodeId, BrokerEpoch>,
-    /// An operator gave up on what was lost (durable topics after a blackout only).
+    /// Whether an operator has accepted data loss (only for durable topics after a blackout).
     pub may_elect_uncleanly: bool,
     /// Processes that died before they heard of their registration.
     pub unheard: BTreeSet<types::Uuid>,
@@ -83,11 +83,11 @@ pub struct GroundTruth {
     /// it: the cluster takes that for a loss, until an operator says otherwise.
     pub has_spent_claim: bool,
     partitions: BTreeMap<SimPartitionKey, PartitionTruth>,
-    /// What groups committed.
+    /// The offsets that groups committed.
     pub register: OffsetRegister,
-    /// What members own.
+    /// The partitions that members own.
     pub owners: PartitionOwners,
-    /// What became of transactions.
+    /// The outcomes of transactions.
     pub ledger: ledger::TransactionLedger,
     /// Brokers that lost something, and the epoch that they have not replaced since.
     lost: BTreeMap<NodeId, BrokerEpoch>,
@@ -121,12 +121,12 @@ struct PartitionTruth {
 /// What happened to the offsets of one partition of a group.
 type OffsetsOf = (SimPartitionKey, PartitionIndex);
 
-/// What was committed in truth.
+/// The ground truth about committed offsets.
 #[derive(Debug, Default)]
 pub struct OffsetRegister {
-    /// Where each committed offset stands in the log, and the number of its batch.
+    /// The log position of each committed offset, and the number of its batch.
     appended: BTreeMap<(OffsetsOf, Offset), (Offset, u64)>,
-    /// Where the newest one that was acknowledged stands.
+    /// The log position of the newest acknowledged commit.
     acked: BTreeMap<OffsetsOf, Offset>,
     count: u64,
 }
@@ -134,16 +134,16 @@ pub struct OffsetRegister {
 /// A partition of a group.
 type GroupPartition = (u8, PartitionIndex);
 
-/// Who owned what in truth.
+/// The ground truth about which member owned which partition.
 #[derive(Debug, Default)]
 pub struct PartitionOwners {
-    /// To whom partitions of classic groups were given, by generation.
+    /// The assignees of the partitions of classic groups, by generation.
     generations: BTreeMap<(GroupPartition, i32), u32>,
     /// When clients learnt that they own a partition, and in which generation or epoch.
     given: BTreeMap<GroupPartition, Vec<(Duration, u32, i32)>>,
-    /// Who believes to own what now.
+    /// The partitions that each member currently believes it owns.
     owned: BTreeMap<u32, BTreeSet<PartitionIndex>>,
-    /// Member ids that are no members any more.
+    /// The ids of former members.
     buried: BTreeSet<String>,
     /// How often each group has ended.
     lives: BTreeMap<u8, u32>,

@@ -15,9 +15,9 @@ use super::record::{SimBatch, TransactionRole, bit};
 /// One run of the cleaner.
 #[derive(Clone, Copy, Debug)]
 pub struct CleanerPass<'a> {
-    /// What records stand for. The others have no key, and stay.
+    /// The batches that records stand for. Other records have no key and are kept.
     pub batches: &'a BTreeMap<u64, SimBatch>,
-    /// How far it goes. Exclusive.
+    /// The end of the range to compact (exclusive).
     pub end: Offset,
     /// The broker's clock.
     pub now_ms: TimestampMs,

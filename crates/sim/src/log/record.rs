@@ -7,7 +7,7 @@ use bytes::Bytes;
 use protocol::records::{BatchHeader, EndTxnMarker, MAGIC};
 use types::{LeaderEpoch, Offset, ProducerIdAndEpoch, TimestampMs};
 
-/// One batch: keys and values.
+/// The keys and values of one batch.
 pub type SimBatch = Arc<[(Bytes, Option<Bytes>)]>;
 
 /// A batch of one record.
@@ -15,26 +15,26 @@ pub type SimBatch = Arc<[(Bytes, Option<Bytes>)]>;
 pub struct SimRecord {
     /// The epoch of the leader that appended it.
     pub epoch: LeaderEpoch,
-    /// What it says: unique among all that is ever sent.
+    /// A value that is unique within the run.
     pub value: u64,
-    /// The producer; 0 if it does not count its records.
+    /// The producer id, or 0 if the producer is not idempotent.
     pub producer: u32,
-    /// The producer's count.
+    /// The sequence number.
     pub sequence: i32,
-    /// When its producer says that it was made.
+    /// The timestamp that the producer set.
     pub timestamp: TimestampMs,
     /// Whether a power cut left only half of it on disk.
     pub is_torn: bool,
-    /// What it is to transactions, whose producers are not counted in `producer`.
+    /// Its role in a transaction. Transactional producers are named here and not in `producer`.
     pub part: TransactionRole,
     /// What compaction has done to it.
     pub cleaned: CompactionEffect,
 }
 
-/// What a record is to transactions.
+/// The role of a record in a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionRole {
-    /// Nothing.
+    /// The record is not transactional.
     Plain,
     /// It belongs to that producer's transaction.
     Of(ProducerIdAndEpoch),
@@ -47,9 +47,9 @@ pub enum TransactionRole {
 pub struct CompactionEffect {
     /// A bit for each of its first 64 entries that was removed.
     pub(super) removed: u64,
-    /// Not even its header is left.
+    /// Whether the whole batch was removed, including its header.
     pub is_gone: bool,
-    /// When a marker may go.
+    /// The delete horizon of a marker.
     pub(super) horizon_ms: Option<TimestampMs>,
 }
 

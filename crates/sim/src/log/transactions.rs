@@ -5,7 +5,7 @@ use types::{Offset, TimestampMs};
 
 use super::record::{SimRecord, TransactionRole};
 
-/// What a log knows of its transactions.
+/// The transaction state of one log.
 #[derive(Clone, Debug, Default)]
 pub struct LogTransactions {
     /// The transactional producers.

@@ -1,10 +1,11 @@
-//! What may happen to a cluster.
+//! The faults that can be injected into a cluster.
 
 use std::time::Duration;
 
 use types::NodeId;
 
-/// A fault or an administrator's request. Nodes are drawn here; what cannot happen then is skipped.
+/// A fault or an administrator's request. Its nodes are chosen in advance, and it is skipped if it
+/// is impossible when its time comes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SimFault {
     /// The process is killed; the machine stays up.
@@ -16,7 +17,7 @@ pub enum SimFault {
     },
     /// All brokers, or with `controllers` the whole cluster, are killed at once.
     KillAll {
-        /// Whether controllers too.
+        /// Whether the controllers are killed too.
         controllers: bool,
         /// How long the first stays down.
         down: Duration,
@@ -48,7 +49,7 @@ pub enum SimFault {
     FillDisk {
         /// The broker.
         node: NodeId,
-        /// For how long; `None` if only the broker makes room.
+        /// How long it stays full, or `None` if only the broker can free space.
         lasts: Option<Duration>,
     },
     /// The broker's clock is wrong for a while.
@@ -60,7 +61,7 @@ pub enum SimFault {
         /// For how long.
         lasts: Duration,
     },
-    /// The broker's disk is replaced by a copy of what it was after its last orderly stop.
+    /// The broker's disk is rolled back to its state after the last clean shutdown.
     Rollback {
         /// The broker.
         node: NodeId,
@@ -90,12 +91,12 @@ pub enum SimFault {
         /// How long it cannot be reached.
         lasts: Duration,
     },
-    /// All brokers stop in an orderly way, their machines start anew, and the first start of each broker fails.
+    /// All brokers shut down cleanly, their machines reboot, and each broker's first start fails.
     Reboot {
         /// How long they stay down.
         down: Duration,
     },
-    /// The broker is asked to stop in an orderly way.
+    /// The broker performs a controlled shutdown.
     Shutdown {
         /// The broker.
         node: NodeId,
@@ -111,11 +112,11 @@ pub enum SimFault {
     },
     /// Nothing passes from one node to the other.
     Cut {
-        /// From here.
+        /// The sending node.
         from: NodeId,
-        /// To there.
+        /// The receiving node.
         to: NodeId,
-        /// The other way as well.
+        /// Whether the opposite direction is cut too.
         both_ways: bool,
         /// For how long.
         lasts: Duration,
@@ -129,9 +130,9 @@ pub enum SimFault {
     },
     /// Replication streams between two brokers break.
     BreakStreams {
-        /// One.
+        /// One broker.
         a: NodeId,
-        /// The other.
+        /// The other broker.
         b: NodeId,
     },
     /// A heartbeat session breaks although the broker lives.
@@ -141,7 +142,7 @@ pub enum SimFault {
     },
     /// A topic is created.
     Create {
-        /// Which name.
+        /// The topic's number.
         topic: u8,
         /// Replication factor.
         factor: u8,
@@ -150,46 +151,46 @@ pub enum SimFault {
     },
     /// A topic is deleted.
     Delete {
-        /// Which name.
+        /// The topic's number.
         topic: u8,
     },
     /// A partition's replicas move.
     Reassign {
-        /// Which topic.
+        /// The topic's number.
         topic: u8,
-        /// Which partition.
+        /// The partition index.
         index: i32,
         /// Where to start in the list of brokers.
         from: u8,
-        /// How many replicas.
+        /// The number of replicas.
         count: u8,
     },
     /// A reassignment is cancelled.
     Cancel {
-        /// Which topic.
+        /// The topic's number.
         topic: u8,
     },
     /// `min.insync.replicas` changes.
     SetMinIsr {
-        /// Which topic.
+        /// The topic's number.
         topic: u8,
-        /// To what.
+        /// The new value.
         min_isr: u8,
     },
     /// `transaction.version` changes.
     SetTransactionVersion {
-        /// To what.
+        /// The new level.
         level: i16,
     },
     /// Preferred leaders are elected.
     Elect,
     /// Records are deleted up to a share (of 256) of what is committed.
     DeleteRecords {
-        /// Which topic.
+        /// The topic's number.
         topic: u8,
-        /// Which partition.
+        /// The partition index.
         index: i32,
-        /// How much of it.
+        /// The share to delete, of 256.
         share: u8,
     },
 }

@@ -1,11 +1,11 @@
 //! The quorum of controllers: a small Raft around the real engine of the active controller and the real replay.
 //!
 //! ```text
-//! raft.rs    terms, votes, the log, snapshots; a disk that forgets what was not synced
-//! apply.rs   what follows from a commit: replay, snapshots, brokers that wait for entries
-//! active.rs  carries out what the engine of the active controller decides
-//! question.rs  what it is asked, and how the engine answers
-//! seat.rs    who votes, and who only learns
+//! raft.rs          terms, votes, the log, snapshots; a disk that forgets what was not synced
+//! apply.rs         what follows from a commit: replay, snapshots, brokers that wait for entries
+//! active.rs        carries out what the engine of the active controller decides
+//! pending_call.rs  requests to the engine, and their responses
+//! voting_role.rs   voters and learners
 //! ```
 //!
 //! The Raft here is a model (the product's is openraft); it exists so that proposals are lost, answered
@@ -35,43 +35,43 @@ use self::voting_role::VotingRole;
 pub struct SimController {
     /// Its disk.
     pub store: SimQuorumStore,
-    /// What its word counts for.
+    /// Whether it votes.
     pub voting_role: VotingRole,
-    /// What it believes to be.
+    /// Its Raft role, as it sees it.
     pub role: SimRaftRole,
     /// Exclusive end of what it knows to be committed.
     pub committed: Offset,
     /// What is committed and applied.
     pub image: MetadataImage,
-    /// When it stands for election, if it hears nothing.
+    /// When its election timeout expires.
     pub election_at: Duration,
-    /// Decides while it leads.
+    /// The engine that makes the decisions while this controller is active.
     pub engine: ControllerEngine,
     /// Brokers that wait for entries from an offset on.
     pub tails: BTreeMap<(NodeId, u32), Offset>,
 }
 
-/// What a controller believes to be.
+/// A controller's Raft role, as it sees it.
 #[derive(Debug)]
 pub enum SimRaftRole {
-    /// Neither of the others.
+    /// Follows a leader, or waits for one.
     Follower,
-    /// Wants to lead.
+    /// Stands for election.
     Candidate {
-        /// Who voted for it.
+        /// The voters that have granted their votes.
         votes: BTreeSet<NodeId>,
     },
-    /// Leads.
+    /// Leads the quorum.
     Leader(Box<SimRaftLeader>),
 }
 
-/// What a Raft leader knows.
+/// The state of a Raft leader.
 #[derive(Debug)]
 pub struct SimRaftLeader {
     next: BTreeMap<NodeId, Offset>,
     matched: BTreeMap<NodeId, Offset>,
     beat_at: Duration,
-    /// The deciding part.
+    /// The state of the active controller.
     pub active: SimActiveController,
 }
 
@@ -107,7 +107,7 @@ fn image_of(snapshot: &SimSnapshot) -> MetadataImage {
     replayed.expect("a snapshot fits an empty image").0
 }
 
-/// What a controller does while it leads.
+/// The state that a controller has only while it is active.
 #[derive(Debug)]
 pub struct SimActiveController {
     step: Step,

@@ -1,4 +1,4 @@
-//! A question to the active controller: an event for the engine, and the response that comes back.
+//! Requests to the active controller. Each becomes an event for the engine and awaits its response.
 
 use controller::active::{ControllerEvent, ControllerReplyFuture, ControllerRequestError, reply};
 use rpc::alter_partitions::IsrProposals;
@@ -7,14 +7,14 @@ use types::{ErrorCode, NodeId};
 
 use crate::message::{SimControllerRequest, SimControllerResponse};
 
-/// A question that is not answered yet.
+/// A request that has no response yet.
 #[derive(Debug)]
 pub struct PendingControllerCall {
-    /// The node that asked.
+    /// The requesting node.
     pub from: NodeId,
-    /// Its process.
+    /// Its process number.
     pub process: u32,
-    /// Its number of the question.
+    /// Its request number.
     pub number: u64,
     response: Awaited,
 }

@@ -11,7 +11,7 @@ use crate::mutant::{self, ModelMutant};
 /// An image as records, up to but without `end`.
 #[derive(Clone, Debug)]
 pub struct SimSnapshot {
-    /// Exclusive end.
+    /// The end offset (exclusive).
     pub end: Offset,
     /// Term of the last entry in it.
     pub last_term: u64,
@@ -29,10 +29,10 @@ impl Default for SimSnapshot {
     }
 }
 
-/// Vote, log and snapshot.
+/// A controller's persistent state: vote, log and snapshot.
 #[derive(Clone, Debug, Default)]
 pub struct SimQuorumStore {
-    /// The newest term that was heard of, and who got the vote in it.
+    /// The newest known term, and the candidate that got the vote in it.
     pub vote: (u64, Option<NodeId>),
     /// Offset of the first entry.
     pub start: Offset,

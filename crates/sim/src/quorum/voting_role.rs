@@ -1,8 +1,9 @@
-//! Who votes. A voter is a controller and its disk: on another disk it may have forgotten what it promised.
+//! Decides whether a controller votes. A voter is a controller together with its disk: on another
+//! disk it may have forgotten its votes and entries.
 //!
-//! The cluster was begun by one controller, and others came later: the configuration of the first still
-//! names it alone. When its disk is lost, it is formatted to join the others. It learns what is committed
-//! and feeds brokers; it gets no vote again within a run.
+//! One controller bootstrapped the cluster and the others joined later, so the first one's
+//! configuration still names only itself. When its disk is lost, it is formatted to join the
+//! others. It then replicates the log and serves brokers, but does not vote again in that run.
 
 use config::Properties;
 use config::server::{ServerConfig, StartupContext};
@@ -10,14 +11,14 @@ use types::{DirectoryId, NodeId};
 
 use super::store::SimQuorumStore;
 
-/// What a controller's word counts for.
+/// A controller's part in elections and commits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VotingRole {
-    /// One of the votes.
+    /// It has one vote.
     Voter,
-    /// Nothing.
+    /// It replicates the log but does not vote.
     Learner,
-    /// Everything: it has begun a quorum of its own.
+    /// It has bootstrapped a quorum of its own, in which it is the only voter.
     Founder,
 }
 

@@ -1,4 +1,4 @@
-//! What clients and brokers ask of brokers about transactions.
+//! The transaction requests that clients and brokers send to brokers, and their responses.
 
 use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
 use protocol::records::TxnMarkerEntry;
@@ -11,17 +11,17 @@ use crate::message::SimPartitionKey;
 /// A request to a broker.
 #[derive(Clone, Debug)]
 pub enum SimTxnRequest {
-    /// To a coordinator of transactions.
+    /// A request to a transaction coordinator.
     Coordinate {
         /// Its partition.
         key: SimPartitionKey,
         /// The transactional id.
         id: u8,
-        /// What is asked.
+        /// The request.
         request: TransactionRequest,
         /// The number of the transaction that an `EndTxn` is meant for, which no broker knows.
         ends: Option<usize>,
-        /// The topic of a leader that asks, which names it by id.
+        /// The topic id, if the request comes from a partition leader.
         topic: Option<TopicId>,
     },
     /// `Produce` or `TxnOffsetCommit`.
@@ -48,9 +48,9 @@ pub struct SimTxnWrite {
     pub key: SimPartitionKey,
     /// The transactional id.
     pub id: u8,
-    /// Who writes.
+    /// The producer.
     pub producer: ProducerIdAndEpoch,
-    /// By which rules.
+    /// The version of the transaction protocol.
     pub protocol: TransactionVersion,
     /// The number of the transaction, which no broker knows.
     pub transaction: usize,
@@ -58,21 +58,21 @@ pub struct SimTxnWrite {
     pub content: SimTxnContent,
 }
 
-/// What is written.
+/// The content of a transactional write.
 #[derive(Clone, Copy, Debug)]
 pub enum SimTxnContent {
     /// A record with that value and sequence.
     Record(u64, i32),
-    /// How far a chain has consumed. Exclusive.
+    /// The offset up to which a consume-transform-produce chain has consumed (exclusive).
     Position(Offset),
 }
 
-/// The answer to a [`SimTxnRequest`].
+/// The response to a [`SimTxnRequest`].
 #[derive(Clone, Debug)]
 pub enum SimTxnResponse {
-    /// A coordinator's.
+    /// A transaction coordinator's response.
     Coordinated(TransactionResponse),
-    /// A code for each partition.
+    /// An error code for each partition.
     Codes(Vec<ErrorCode>),
     /// The committed offset, -1 if there is none.
     Position(Offset),
@@ -85,12 +85,12 @@ pub enum SimTxnResponse {
     ),
 }
 
-/// The process that waits for an answer.
+/// The process that waits for a response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SimTxnCaller {
     pub(super) node: NodeId,
     pub(super) process: u32,
-    /// Its number of the call.
+    /// Its request number.
     pub(super) number: u64,
 }
 

@@ -1,4 +1,4 @@
-//! What brokers and clients keep of transactions.
+//! The transaction state of brokers and clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,10 +11,10 @@ use crate::coordinators::ShardSlots;
 use crate::message::SimPartitionKey;
 use crate::plan::IdPlan;
 
-/// Everything about transactions that is not on a broker.
+/// The transaction state that is not on a broker.
 #[derive(Debug, Default)]
 pub struct SimTransactions {
-    /// By client number.
+    /// The producers, by client number.
     pub(super) producers: BTreeMap<u32, SimTxnProducer>,
     pub(super) readers: BTreeMap<u32, SimTxnConsumer>,
     /// When the newest markers arrive that one broker has sent to another.
@@ -33,21 +33,21 @@ pub struct BrokerTransactions {
     pub(super) writing: Vec<WriteInReplication>,
 }
 
-/// A write about which the coordinator was asked.
+/// A write that waits for the coordinator's verification.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct WriteInVerification {
     pub(super) caller: SimTxnCaller,
     pub(super) write: SimTxnWrite,
     pub(super) elected_epoch: LeaderEpoch,
-    /// Where the log ended then.
+    /// The log end offset when the verification was requested.
     pub(super) asked_at: Offset,
 }
 
-/// A call that waits for high watermarks.
+/// A request that waits for high watermarks to pass its writes.
 #[derive(Debug)]
 pub(super) struct WriteInReplication {
     pub(super) caller: SimTxnCaller,
-    /// For each of its partitions, where it was appended; or the code that it is answered with.
+    /// For each partition, the offset of the append or the error code to return.
     pub(super) parts: Vec<Result<(SimPartitionKey, Offset), ErrorCode>>,
 }
 
@@ -56,7 +56,7 @@ pub(super) struct WriteInReplication {
 pub(super) struct SimTxnProducer {
     pub(super) id: u8,
     pub(super) plan: IdPlan,
-    /// Chosen with its first call, by the cluster's level.
+    /// Chosen at its first request, from the cluster's `transaction.version`.
     pub(super) protocol: Option<TransactionVersion>,
     pub(super) current: Option<ProducerIdAndEpoch>,
     /// The next sequence for each partition, in this epoch.
@@ -65,12 +65,12 @@ pub(super) struct SimTxnProducer {
     pub(super) position: Option<Offset>,
     pub(super) stage: SimProducerStage,
     pub(super) pending: Vec<PendingTxnRequest>,
-    /// It does and hears nothing until then.
+    /// The process hangs until then, and neither sends nor receives.
     pub(super) hangs_until: Duration,
     pub(super) is_replaced: bool,
 }
 
-/// Where a producer stands.
+/// The state of a transactional producer.
 #[derive(Debug)]
 pub(super) enum SimProducerStage {
     /// It needs an epoch.
@@ -80,21 +80,21 @@ pub(super) enum SimProducerStage {
     Over,
 }
 
-/// A call without an answer.
+/// A request that has no response yet.
 #[derive(Debug)]
 pub(super) struct PendingTxnRequest {
     /// It goes to the leader of this partition.
     pub(super) key: SimPartitionKey,
     pub(super) call: SimTxnRequest,
-    /// The number of its newest copy.
+    /// The request number of the latest attempt.
     pub(super) number: Option<u64>,
     pub(super) again_at: Duration,
 }
 
-/// A transaction that its producer has not heard the end of.
+/// A transaction whose outcome the producer does not know yet.
 #[derive(Debug)]
 pub(super) struct SimOpenTransaction {
-    /// In the ledger.
+    /// Its number in the ledger.
     pub(super) number: usize,
     /// Where it still has to write; a chain's position is last.
     pub(super) todo: Vec<SimPartitionKey>,
@@ -102,12 +102,12 @@ pub(super) struct SimOpenTransaction {
     pub(super) added: BTreeSet<SimPartitionKey>,
     /// A chain's position after it.
     pub(super) position: Option<Offset>,
-    /// A call was given up or refused, so that it cannot commit.
+    /// Whether a request was abandoned or refused, so that the transaction cannot commit.
     pub(super) has_failed: bool,
     pub(super) is_ending: bool,
 }
 
-/// A consumer.
+/// A `read_committed` consumer.
 #[derive(Debug, Default)]
 pub(super) struct SimTxnConsumer {
     pub(super) key: Option<SimPartitionKey>,

@@ -1,4 +1,4 @@
-//! What the voters log, for the trace. It does not say which voter logs it.
+//! Copies the voters' log lines into the trace. A line does not say which voter logged it.
 
 use std::cell::RefCell;
 use std::io;
@@ -13,7 +13,7 @@ thread_local! {
     static READER: RefCell<Option<Rc<VoterGroundTruth>>> = const { RefCell::new(None) };
 }
 
-/// Until it is dropped, the trace gets what this thread logs.
+/// Sends this thread's log lines to the trace until it is dropped.
 pub(super) struct LogCapture {
     _guard: tracing::subscriber::DefaultGuard,
 }

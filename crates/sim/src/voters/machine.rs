@@ -1,4 +1,4 @@
-//! The machines of the voters, and what connects them.
+//! The voters' machines and the links between them.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

@@ -1,4 +1,4 @@
-//! Panics on this thread, in tasks whose end tells nothing.
+//! Captures the panics of tasks on this thread, which would otherwise go unnoticed.
 
 use std::cell::RefCell;
 use std::panic;

@@ -1,4 +1,4 @@
-//! What happens to the voters of a seed.
+//! The faults that a seed generates for the voters.
 
 use std::fmt;
 use std::time::Duration;
@@ -12,32 +12,33 @@ use crate::random::{SimRandom, ms};
 /// How many voters there are: 1, 2 and 3.
 pub const VOTERS: i32 = 3;
 
-/// Whom an accident hits.
+/// The voter that a fault is injected into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VoterFaultTarget {
-    /// That voter.
+    /// The voter with this id.
     Voter(NodeId),
-    /// The leader; that voter if there is none.
+    /// The leader, or the voter with this id if there is no leader.
     LeaderOr(NodeId),
 }
 
-/// Something that happens to one voter, or to all. After it all run and reach each other, with what they have.
+/// A fault of one voter or of all. Afterwards all voters run and are connected again, with whatever
+/// data they have left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VoterFault {
     /// The process is killed at a call to its disk.
     Kill {
-        /// Which.
+        /// The affected voter.
         victim: VoterFaultTarget,
-        /// After so many more.
+        /// The number of disk calls before the fault.
         calls: u64,
         /// How long it stays down.
         down: Duration,
     },
     /// The machine loses power at a call to its disk.
     PowerCut {
-        /// Which.
+        /// The affected voter.
         victim: VoterFaultTarget,
-        /// After so many more.
+        /// The number of disk calls before the fault.
         calls: u64,
         /// Says which of the writes that were not synced survive.
         survives: u64,
@@ -46,9 +47,9 @@ pub enum VoterFault {
     },
     /// All machines lose power when one of them calls its disk.
     Blackout {
-        /// Which.
+        /// The voter whose disk calls are counted.
         victim: VoterFaultTarget,
-        /// After so many more.
+        /// The number of disk calls before the fault.
         calls: u64,
         /// Says which of the writes that were not synced survive.
         survives: u64,
@@ -57,27 +58,27 @@ pub enum VoterFault {
     },
     /// A sync fails, which ends the process.
     FailSync {
-        /// Whose.
+        /// The affected voter.
         victim: VoterFaultTarget,
-        /// After so many that succeed.
+        /// The number of syncs that succeed first.
         syncs: u64,
         /// Whether memory keeps what the disk has lost.
         keeps_lost: bool,
         /// How long it stays down.
         down: Duration,
     },
-    /// The disk has room for so many more bytes. A simulated voter that needs more ends.
+    /// The disk is almost full. A simulated voter that runs out of space stops.
     FillDisk {
-        /// Whose.
+        /// The affected voter.
         victim: VoterFaultTarget,
-        /// How many.
+        /// The number of bytes that still fit.
         bytes: u64,
         /// For how long.
         lasts: Duration,
     },
     /// Nothing passes between a voter and the others.
     CutOff {
-        /// Which.
+        /// The affected voter.
         victim: VoterFaultTarget,
         /// Only between it and this one, if that is another.
         from: Option<NodeId>,
@@ -86,12 +87,12 @@ pub enum VoterFault {
     },
     /// A snapshot of the voter's volume is made.
     Copy {
-        /// Whose.
+        /// The affected voter.
         victim: VoterFaultTarget,
     },
     /// The voter's volume is set back to its last snapshot, if it has one.
     SetBack {
-        /// Whose.
+        /// The affected voter.
         victim: VoterFaultTarget,
         /// Says which of the writes that were not synced are in the snapshot.
         survives: u64,
@@ -102,29 +103,29 @@ pub enum VoterFault {
         /// asked, and sends nothing.
         is_trap: bool,
     },
-    /// The leader lets another one lead.
+    /// The leader transfers its leadership.
     HandOver,
 }
 
-/// An accident, and what goes with it.
+/// One fault, with the pause before it and the client's load.
 #[derive(Clone, Copy, Debug)]
 pub struct VoterPlanStep {
-    /// How long nothing happens before it.
+    /// The pause before the fault.
     pub pause: Duration,
     /// How many topics the client is to create meanwhile.
     pub topics: u32,
-    /// What happens.
+    /// The fault.
     pub accident: VoterFault,
 }
 
-/// A run.
+/// The plan of a run in the voters scene.
 #[derive(Clone, Debug)]
 pub struct VoterPlan {
-    /// Draws what the voters and their client decide.
+    /// The seed for the random decisions of the voters and their client.
     pub seed: u64,
     /// The longest pause of the client between two topics.
     pub topic_pause_max: Duration,
-    /// What happens, one after the other.
+    /// The steps, in order.
     pub steps: Vec<VoterPlanStep>,
 }
 

@@ -1,6 +1,6 @@
-//! What must hold among the voters, and what happened in truth.
+//! The invariants of the voters, and the ground truth that they are checked against.
 //!
-//! | promise | looked at |
+//! | invariant | checked |
 //! |---|---|
 //! | what was acknowledged is in the image of every new leader, and in the end in every image | in each term, at the end |
 //! | images at one offset are equal | at each new image |
@@ -25,7 +25,7 @@ use crate::trace::RunTrace;
 /// Who is to blame for accidents.
 pub(super) const FATE: NodeId = NodeId(0);
 
-/// Shared by all that happens in a run.
+/// The record of what really happened, shared by all tasks of a run.
 #[derive(Debug)]
 pub(super) struct VoterGroundTruth {
     began: Instant,

@@ -1,4 +1,4 @@
-//! The words of rules as people type them.
+//! Parses the parts of an ACL from the command line.
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
@@ -63,7 +63,7 @@ pub(super) fn kind(text: &str) -> Result<ResourceKind, String> {
     })
 }
 
-/// Operations, typed with commas between.
+/// A comma-separated list of ACL operations.
 #[derive(Debug, Clone)]
 pub(super) struct AclOperationList(pub(super) Vec<Operation>);
 

@@ -1,4 +1,4 @@
-//! Stops, upgrades and starts nodes: of the dev cluster, on other machines, or by the user's hands.
+//! Stops, upgrades and starts nodes: in the dev cluster, on other machines, or by asking the user.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

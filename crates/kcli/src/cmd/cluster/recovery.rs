@@ -1,4 +1,5 @@
-//! Waits until a node that was started takes part again: registered, heard by the other voters, in sync, leading.
+//! Waits until a restarted node has recovered: it is registered, reaches the other voters, is in
+//! sync and leads again.
 
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ const CRASHES: u32 = 2;
 /// How often it is said what is waited for.
 const TELL_EVERY: Duration = Duration::from_secs(10);
 
-/// Waits for nodes.
+/// Waits for restarted nodes to recover.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NodeRecoveryWaiter<'a> {
     pub(super) admin: &'a Admin,
@@ -35,7 +36,8 @@ pub(super) struct NodeRecoveryWaiter<'a> {
     pub(super) context: &'a CommandContext,
     /// `--wait`.
     pub(super) max_wait: Duration,
-    /// Whether partitions may stay offline whose brokers are all up: what they had is lost with a disk.
+    /// Whether a partition may stay offline although all its brokers are up, because its data was
+    /// lost with a disk.
     pub(super) gives_up_lost: bool,
 }
 

@@ -1,4 +1,5 @@
-//! `server.properties` for a new machine, after the settings of a broker that runs, and what to do with them there.
+//! Derives `server.properties` for a new machine from the settings of a running broker, with
+//! instructions for installing it.
 
 use client::Admin;
 use client::admin::{ConfigSource, Resource, ResourceKind};

@@ -12,7 +12,6 @@ use super::grep::GrepCondition;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
-use crate::group_records::DecodeFormat;
 use crate::offset_spec::{self, LogPoint, OffsetRangeSpec};
 use crate::output::OutputFormat;
 use crate::template::RecordTemplate;
@@ -20,6 +19,14 @@ use crate::topics::property;
 
 /// How long the group's coordinator may take to answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
+
+/// The values of `consume --decode`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum DecodeFormat {
+    /// Committed offsets and group metadata.
+    #[value(alias = "groups")]
+    Offsets,
+}
 
 /// The arguments of `kcli consume`.
 #[derive(Debug, Args)]
@@ -106,14 +113,14 @@ pub(crate) struct ConsumeArgs {
     group_instance_id: Option<String>,
 }
 
-/// How events are printed.
+/// How records are printed.
 #[derive(Debug, Clone)]
 pub(super) enum RecordPrintStyle {
     /// Field by field, as Kafka's console consumer does.
     Layout(ConsoleFormatter),
     /// By a template.
     Template(RecordTemplate),
-    /// One object a line.
+    /// One JSON object per line.
     JsonLines,
     /// One array of objects.
     Json,

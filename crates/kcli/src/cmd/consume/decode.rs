@@ -1,10 +1,9 @@
-//! `--decode`: prints what a record means instead of its bytes.
+//! `--decode`: prints a record's decoded key and value instead of its bytes.
 
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
+use inspect::group_records::{self, DecodedInternalRecord};
 use serde_json::Value;
-
-use crate::group_records::{self, DecodedInternalRecord};
 
 /// The decoded key and value of a record.
 #[derive(Debug)]

@@ -1,4 +1,4 @@
-//! Prints events field by field, in the order and with the labels of Kafka's console consumer.
+//! Prints records field by field, in the order and with the labels of Kafka's console consumer.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! `--grep`: events whose value, key or header matches.
+//! `--grep`: records whose value, key or header matches.
 
 use client::consumer::ConsumerRecord;
 use regex::bytes::Regex;

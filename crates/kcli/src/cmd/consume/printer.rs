@@ -1,4 +1,4 @@
-//! Writes events to standard output, in chunks.
+//! Writes records to standard output, in chunks.
 
 use std::borrow::Cow;
 
@@ -17,7 +17,7 @@ pub(crate) const CSV_HEADER: &str = "topic,partition,offset,timestamp,key,value\
 /// Bytes that are collected before they are written.
 const CHUNK_BYTES: usize = 64 * 1024;
 
-/// Formats events and buffers them.
+/// Formats records and buffers them.
 #[derive(Debug)]
 pub(super) struct RecordPrinter {
     style: RecordPrintStyle,

@@ -1,4 +1,5 @@
-//! The end of reading, and remarks while no events arrive. Used with and without a group.
+//! Decides when reading ends, and prints notices while no records arrive. Used with and without a
+//! group.
 
 use std::time::Duration;
 

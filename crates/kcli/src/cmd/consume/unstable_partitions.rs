@@ -1,4 +1,5 @@
-//! Says why `read_committed` shows nothing although there are events: they are behind an open transaction.
+//! Explains why `read_committed` shows nothing although there are records: an open transaction
+//! holds back the last stable offset.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,7 +20,8 @@ pub(super) type PartitionEndOffsets<'a> = (&'a TopicPartition, Option<Offset>, O
 #[derive(Debug)]
 pub(super) struct UnstablePartitions {
     is_committed: bool,
-    /// The last stable offset, and since when it is there; `None` once that was told.
+    /// The last stable offset and since when it has not moved; the time is `None` once this was
+    /// reported.
     held: BTreeMap<TopicPartition, (Offset, Option<Instant>)>,
 }
 

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
+use inspect::group_records;
 use protocol::records::{Batch, BatchHeader, ControlRecord, EndTxnMarker, Record, TimestampType};
 use serde_json::{Value, json};
 
@@ -16,7 +17,7 @@ use crate::output::{
     CommandReport, FieldValue, OutputFormat, RowFields, TableCell, TableColumn, TextTable, fact,
     note,
 };
-use crate::{bytes_text, group_records, time_spec};
+use crate::{bytes_text, time_spec};
 
 /// Print the record batches of log segment files, without a broker.
 #[derive(Debug, Args)]
@@ -369,7 +370,7 @@ impl DumpedRecord {
         let key = record.key.as_ref().ok_or("it has no key")?;
         let decode = match what {
             Decode::Offsets => group_records::decode,
-            Decode::Transactions => inspect::group_records::decode_transaction,
+            Decode::Transactions => group_records::decode_transaction,
         };
         if let Some(decoded) = decode(key, record.value.as_ref())? {
             self.key = decoded.key;

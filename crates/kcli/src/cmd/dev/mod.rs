@@ -3,7 +3,6 @@
 //! The cluster itself is [`lab::cluster::SavedCluster`]; here are its options, and what is printed about it.
 
 mod conflict;
-mod failures;
 mod health;
 mod layout;
 mod node_commands;
@@ -14,9 +13,11 @@ mod show;
 mod start;
 
 use clap::Subcommand;
+use lab::cluster::Error;
 
 use crate::context::CommandContext;
-use crate::failure::Result;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
 
 pub(crate) use crate::dev_cluster::{DevClusterDir, login_for};
 
@@ -52,5 +53,37 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Stop(stop) => node_commands::stop(&stop, context).await,
         Command::Restart(restart) => node_commands::restart(&restart, context).await,
         Command::Wipe(place) => node_commands::wipe(&place, context).await,
+    }
+}
+
+impl From<Error> for CommandFailure {
+    fn from(error: Error) -> Self {
+        let message = error.to_string();
+        match error {
+            Error::NoNode { .. } => Self::usage(message),
+            Error::Ended { last, log, .. } => {
+                let failure = last.into_iter().fold(Self::failed(message), Self::hint);
+                failure.hint(format!("its log: {}", log.display()))
+            }
+            Error::Down { node } => {
+                Self::failed(message).hint(format!("start it with `kcli dev restart {node}`"))
+            }
+            Error::StillUp { node, .. } => Self::new(ExitReason::Unreachable, message).hint(
+                format!("wait longer with --timeout, or kill it: `kcli dev kill {node}`"),
+            ),
+            Error::PortsInUse { .. } => Self::failed(message).hint(
+                "stop the program that uses the port, or choose other ports with --base-port, for \
+                 example 19092",
+            ),
+            Error::Locked { .. } => {
+                Self::failed(message).hint("wait for it, then see `kcli dev status`")
+            }
+            Error::File { .. }
+            | Error::Run { .. }
+            | Error::Format { .. }
+            | Error::Signal { .. }
+            | Error::Disobeyed { .. }
+            | Error::PortTaken { .. } => Self::failed(message),
+        }
     }
 }

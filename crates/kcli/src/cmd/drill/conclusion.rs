@@ -1,4 +1,4 @@
-//! Concludes a drill: computes its figures, and reads every acknowledged record back.
+//! Concludes a drill: computes its statistics, and reads every acknowledged record back.
 
 use std::collections::BTreeMap;
 
@@ -20,18 +20,18 @@ pub(super) struct DrillConclusion {
     /// `kill` or `rolling-restart`.
     pub(super) drill: &'static str,
     pub(super) run: u64,
-    /// When it began, for people.
+    /// The start time, formatted for display.
     pub(super) began: String,
     pub(super) plan: DrillPlan,
     pub(super) preflight: PreflightReport,
     pub(super) strikes: Vec<InjectedFault>,
     /// Events that the drill caused itself, in addition to those it observed.
     pub(super) own: Vec<DrillEvent>,
-    /// The leaders before the first strike.
+    /// The leaders before the first fault.
     pub(super) leaders: BTreeMap<PartitionIndex, i32>,
     /// What had not recovered when the drill ended, if anything.
     pub(super) not_healed: Option<String>,
-    /// Nodes that should have been struck, but show no sign of it.
+    /// Target nodes that show no evidence of the fault.
     pub(super) not_struck: Vec<i32>,
 }
 

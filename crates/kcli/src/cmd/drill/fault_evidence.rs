@@ -1,5 +1,5 @@
-//! Whether a node was really struck, judged by what the cluster and the producer observed. A remote command may hit
-//! another process, and a user may press Enter without doing anything.
+//! Checks whether a fault really hit a node, from what the cluster and the producer observed. A
+//! remote command may hit another process, and a user may press Enter without doing anything.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! The outcome of a drill: plan, figures and verdict, as one JSON object. `drill verify` reads it again.
+//! The outcome of a drill: plan, statistics and verdict, as one JSON object. `drill verify` reads
+//! it again.
 
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ pub(super) struct DrillOutcome {
     pub(super) cluster_id: String,
     pub(super) topic: String,
     pub(super) run: u64,
-    /// When it began, for people.
+    /// The start time, formatted for display.
     pub(super) began: String,
     /// The plan: labels and texts.
     pub(super) plan: Vec<(&'static str, String)>,
@@ -35,7 +36,7 @@ pub(super) struct DrillOutcome {
     pub(super) ended: Duration,
     /// What had not recovered when the drill ended, if anything.
     pub(super) not_healed: Option<String>,
-    /// Nodes that should have been struck, but show no sign of it.
+    /// Target nodes that show no evidence of the fault.
     pub(super) not_struck: Vec<i32>,
     /// Whether the drill deleted the topic that it had created.
     pub(super) is_topic_deleted: bool,

@@ -1,5 +1,5 @@
-//! Predicts what a strike will interrupt or lose, from replicas, votes and settings. Checked again just before the
-//! strike.
+//! Predicts what a fault will interrupt or lose, from replicas, votes and settings. The check is
+//! repeated just before the fault is injected.
 
 use client::{Acks, Admin};
 use serde::Serialize;
@@ -32,11 +32,11 @@ pub(super) struct PreflightFinding {
     pub(super) text: String,
 }
 
-/// All findings, and the most serious weight.
+/// All findings, and their highest severity.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct PreflightReport {
-    /// The largest weight of the findings.
+    /// The highest severity among the findings.
     pub(super) weight: PreflightSeverity,
     /// The findings.
     pub(super) findings: Vec<PreflightFinding>,

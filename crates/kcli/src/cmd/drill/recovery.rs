@@ -1,4 +1,4 @@
-//! Waits until struck nodes have recovered: brokers are in sync again, voters fetch again.
+//! Waits until nodes have recovered from a fault: brokers are in sync and voters fetch again.
 
 use std::time::Duration;
 

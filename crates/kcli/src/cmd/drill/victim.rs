@@ -1,4 +1,4 @@
-//! Chooses the nodes to strike.
+//! Chooses the nodes to inject a fault into.
 
 use rand::seq::IndexedRandom as _;
 

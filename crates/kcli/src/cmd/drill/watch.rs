@@ -125,13 +125,13 @@ fn is_out(topic: &MetadataResponseTopic, broker: i32) -> bool {
     hosted.peek().is_some() && hosted.all(|one| one.offline_replicas.contains(&broker))
 }
 
-/// The brokers to ask, and the clock.
+/// Polls the brokers' metadata and records the changes.
 #[derive(Debug, Clone)]
 pub(super) struct MetadataWatcher {
-    /// Whose login the connections have.
+    /// The client whose credentials the connections use.
     pub(super) client: Client,
     pub(super) settings: Settings,
-    /// The brokers' addresses, those that will not be struck first.
+    /// The brokers' addresses, beginning with those that the fault will not hit.
     pub(super) addresses: Vec<Address>,
     pub(super) topic: String,
     pub(super) zero: Instant,

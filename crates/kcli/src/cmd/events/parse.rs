@@ -1,4 +1,4 @@
-//! The words on the command lines of `events`, `history` and `describe --at`.
+//! Parses the arguments of `events`, `history` and `describe --at`.
 
 use inspect::timeline::{EventCode, EventSubject, LIMIT_MAX};
 use types::{Clock as _, SystemClock, TimestampMs};

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 pub(super) struct AlertRule {
     pub(super) name: &'static str,
     severity: &'static str,
-    /// How long the query has to find something.
+    /// How long the query must match before the alert fires (`for`).
     lasting: &'static str,
     pub(super) query: &'static str,
     summary: &'static str,

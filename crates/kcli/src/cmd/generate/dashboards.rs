@@ -1,4 +1,5 @@
-//! What the dashboards show. `tests/monitoring/run` asks a real Prometheus every query.
+//! The contents of the dashboards. `tests/monitoring/run` runs every query against a real
+//! Prometheus.
 
 use super::grafana::DashboardPanel::{Lines, Stat};
 use super::grafana::PanelThreshold::{AboveZero, Any, One, Zero};

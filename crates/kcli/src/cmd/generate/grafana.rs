@@ -13,7 +13,7 @@ pub(super) struct GrafanaDashboard {
     pub(super) name: &'static str,
     pub(super) title: &'static str,
     pub(super) time: TimeSettings,
-    /// What can be chosen beside the cluster.
+    /// The variables besides the cluster.
     pub(super) choices: &'static [DashboardVariable],
     /// The panels of one row share its width.
     pub(super) rows: &'static [&'static [DashboardPanel]],
@@ -38,7 +38,7 @@ pub(super) struct DashboardVariable {
 /// Queries, each with the legend of its series.
 type Queries = &'static [(&'static str, &'static str)];
 
-/// One box of a dashboard. Units are Grafana's ids.
+/// One panel of a dashboard. Units are Grafana's ids.
 pub(super) enum DashboardPanel {
     /// A number: title, unit, which values are good, query.
     Stat(&'static str, &'static str, PanelThreshold, &'static str),
@@ -46,7 +46,7 @@ pub(super) enum DashboardPanel {
     Lines(&'static str, &'static str, Queries),
 }
 
-/// When a number is green, and not red.
+/// The values that a panel shows in green instead of red.
 #[derive(Clone, Copy)]
 pub(super) enum PanelThreshold {
     /// It has no colour.

@@ -1,5 +1,5 @@
-//! The answers for sent events, in the order of sending. Their number is limited: answers are collected while later
-//! events are sent.
+//! Collects the results of sent records, in the order of sending. The number of pending records is
+//! limited, so results are collected while later records are sent.
 
 use std::collections::VecDeque;
 
@@ -30,7 +30,7 @@ struct Open {
     source_line: SourceLine,
 }
 
-/// The answers, and what was counted so far.
+/// The records that await their results, and the counts so far.
 #[derive(Debug)]
 pub(super) struct PendingDeliveries {
     open: VecDeque<Open>,

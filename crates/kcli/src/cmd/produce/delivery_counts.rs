@@ -1,15 +1,17 @@
-//! Counts written, refused and unconfirmed events, and says how to continue without writing any of them twice.
+//! Counts written, refused and unconfirmed records, and says how to continue without writing any of
+//! them twice.
 
 use super::source_lines::{SourceLine, SourceLineRanges};
 
-/// The counts, with the source lines of failed events.
+/// The counts, with the source lines of failed records.
 #[derive(Debug, Default)]
 pub(super) struct DeliveryCounts {
     pub(super) written_count: u64,
-    /// Events that were not sent, or that a broker refused as invalid. They are certainly not in the log.
+    /// Records that were not sent, or that a broker refused as invalid. They are certainly not in
+    /// the log.
     pub(super) refused: SourceLineRanges,
-    /// Events that were sent but not acknowledged. They may be in the log: the answer may be lost, or the leader may
-    /// have written them and timed out waiting for its followers.
+    /// Records that were sent but not acknowledged. They may be in the log: the response may be
+    /// lost, or the leader may have written them and timed out waiting for its followers.
     pub(super) unconfirmed: SourceLineRanges,
 }
 

@@ -1,7 +1,7 @@
 //! Reads lines on a thread, because standard input cannot be read asynchronously.
 //!
-//! Files are first checked to their end, so that a mistake in the last line is found before any event is sent. Pipes
-//! and terminals can be read only once and are not checked.
+//! Files are first checked to their end, so that a mistake in the last line is found before any
+//! record is sent. Pipes and terminals can be read only once and are not checked.
 
 use std::fs::File;
 use std::io::{BufReader, Read, Seek as _, SeekFrom, Write as _};
@@ -85,9 +85,9 @@ pub(super) struct InputChunk {
 /// Options for reading.
 #[derive(Debug)]
 pub(super) struct InputOptions {
-    /// The bytes that end an event.
+    /// The bytes that end a record.
     pub(super) delimiter: Vec<u8>,
-    /// Whether events are typed on a terminal, so that a prompt is shown.
+    /// Whether records are typed on a terminal, so that a prompt is shown.
     pub(super) is_prompting: bool,
     /// Whether remarks are suppressed.
     pub(super) is_quiet: bool,

@@ -1,4 +1,4 @@
-//! The source lines of events, for listing those that were not written.
+//! The source lines of records, for listing those that were not written.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 /// The largest number of line ranges that are listed. Further ones are counted.
 const STRETCHES_MAX: usize = 20;
 
-/// The source file and line of an event.
+/// The source file and line of a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct SourceLine {
     pub(super) source: Arc<str>,
@@ -30,7 +30,7 @@ impl fmt::Display for SourceLine {
 /// Lines collected into ranges: `a.txt, lines 3-5; a.txt, line 9`.
 #[derive(Debug, Default)]
 pub(super) struct SourceLineRanges {
-    /// The first place and the last line of each range.
+    /// The first and the last line of each range.
     stretches: Vec<(SourceLine, usize)>,
     further_count: u64,
 }

@@ -1,7 +1,8 @@
-//! `kcli produce --transaction`: the events count only if the input ends well.
+//! `kcli produce --transaction`: the records are committed only if the whole input succeeds.
 //!
-//! A wrong line, a refused event, Ctrl-C and the timeout all abort the open transaction. So unlike a plain `produce`
-//! this one can say exactly where to go on, unless the answer to a commit is lost.
+//! An invalid line, a refused record, Ctrl-C and the timeout all abort the open transaction. So
+//! unlike a plain `produce`, this one can say exactly where to resume, unless the response to a
+//! commit is lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,7 +43,7 @@ pub(super) async fn check_level(client: &Client) -> Result {
     }
 }
 
-/// Writes events in transactions.
+/// Writes records in transactions.
 pub(super) struct TransactionalWriter<'a> {
     producer: TransactionalProducer,
     config: TransactionConfig,
@@ -51,7 +52,7 @@ pub(super) struct TransactionalWriter<'a> {
     pace: SendPacer,
     deliveries: PendingDeliveries,
     open: Option<Open>,
-    /// The transactions that have ended as asked for, and their events.
+    /// The number of transactions that ended as requested, and of their records.
     ended_count: u64,
     event_count: u64,
     /// The line after the last commit.

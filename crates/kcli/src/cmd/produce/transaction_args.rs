@@ -35,7 +35,7 @@ pub(super) struct TransactionArgs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum CommitInterval {
     Events(u64),
-    /// From its first event on.
+    /// This long after the transaction's first record.
     Time(Duration),
 }
 

@@ -1,4 +1,4 @@
-//! Whom a quota is for, as people type it.
+//! Parses quota entities (users, client ids and IP addresses) from the command line.
 
 use std::net::IpAddr;
 

@@ -1,4 +1,4 @@
-//! Which quota holds for a client, as brokers find it.
+//! Finds the quota that applies to a client, with the same precedence as brokers.
 
 use security::quota::{Clients, Kind, Limit, Quotas};
 

@@ -1,4 +1,4 @@
-//! Calls the registry's routes through a broker that has it switched on.
+//! Sends schema registry requests through a broker that has the registry enabled.
 
 use client::Admin;
 use client::admin::AskError;
@@ -14,7 +14,7 @@ use crate::nearest::did_you_mean;
 const SUBJECT: &str = "registry";
 const NO_SUBJECT: u16 = 40401;
 
-/// The registry, by way of one broker.
+/// A client of the schema registry on one broker.
 #[derive(Debug)]
 pub(super) struct SchemaRegistryClient {
     admin: Admin,

@@ -1,4 +1,4 @@
-//! The issuer of a cluster's certificates, and what it issues.
+//! A cluster's certificate authority, and the certificates that it issues.
 
 use std::path::Path;
 
@@ -23,7 +23,7 @@ pub(super) struct CertificateAuthority {
     issuer: Issuer<'static, KeyPair>,
 }
 
-/// A new issuer, and its files.
+/// A new certificate authority, with its certificate and key.
 pub(super) struct GeneratedAuthority {
     pub(super) authority: CertificateAuthority,
     pub(super) certificate: String,

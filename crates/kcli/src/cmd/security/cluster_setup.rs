@@ -1,4 +1,4 @@
-//! Writes all files of a new cluster that asks its clients and its nodes who they are.
+//! Writes all files of a new cluster that authenticates its clients and nodes.
 
 use std::path::{Path, PathBuf};
 
@@ -20,11 +20,11 @@ const PASSWORD_LETTERS: usize = 24;
 
 /// The files beside the nodes' folders.
 pub(crate) struct SharedSecurityFiles {
-    /// The administrator's, for `--command-config`.
+    /// The administrator's properties file, for `--command-config`.
     pub(crate) admin: PathBuf,
-    /// The certificate of the issuer, which clients need.
+    /// The CA certificate, which clients need.
     pub(crate) issuer: PathBuf,
-    /// The issuer's key.
+    /// The CA's private key.
     pub(crate) key: PathBuf,
 }
 

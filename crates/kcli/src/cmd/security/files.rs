@@ -1,4 +1,4 @@
-//! The texts of the nodes' configuration and of the administrator's.
+//! Generates the configuration files of the nodes and of the administrator.
 
 use std::fmt::{Display, Write as _};
 
@@ -9,7 +9,7 @@ pub(super) const ADMIN: &str = "admin";
 pub(crate) struct SecuredNode {
     /// `node.id`.
     pub(crate) id: i32,
-    /// By what clients and other nodes reach it.
+    /// The host name that clients and other nodes connect to.
     pub(crate) host: String,
     /// The address on which it listens; empty for all of them.
     pub(crate) bind: &'static str,
@@ -39,7 +39,7 @@ pub(super) struct SecuredClusterPlan<'a> {
     pub(super) members: &'a [SecuredNode],
     /// The administrator's password.
     pub(super) password: &'a str,
-    /// What the passwords of delegation tokens follow from.
+    /// The secret from which the HMACs of delegation tokens are derived.
     pub(super) token_secret: &'a str,
 }
 

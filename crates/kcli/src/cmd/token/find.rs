@@ -1,4 +1,4 @@
-//! Tokens by their ids: brokers want the secret, which people should not have to type.
+//! Looks tokens up by id, because brokers need the HMAC, which users should not have to type.
 
 use std::collections::BTreeMap;
 

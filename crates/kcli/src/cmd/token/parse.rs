@@ -1,4 +1,4 @@
-//! The words of tokens as people type them.
+//! Parses the arguments of `kcli token`.
 
 use security::Principal;
 

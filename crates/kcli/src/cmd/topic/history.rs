@@ -11,10 +11,10 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 use crate::time_spec;
 
-/// A topic in the shapes in which it is described today.
+/// A past state of a topic, in the same types as a current description.
 pub(super) struct HistoricalTopic {
     pub(super) topic: TopicDetail,
-    /// Those that were set on the topic.
+    /// The configs that were set on the topic.
     pub(super) configs: Vec<ConfigEntry>,
     pub(super) min_isr: Option<usize>,
     /// Replicas that moves were adding, by partition.

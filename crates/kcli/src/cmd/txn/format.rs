@@ -1,4 +1,4 @@
-//! How the verbs of `kcli txn` name states and failures.
+//! Formats states and failures for `kcli txn`.
 
 use client::Error;
 use types::ErrorCode;

@@ -9,7 +9,7 @@ use crate::compat::client_settings;
 use crate::failure::{CommandFailure, Result};
 use crate::topics::key_value;
 
-/// A key with what becomes of its value.
+/// A config key and the operation on its value.
 pub(super) type ConfigKeyChange = (String, AlterOp);
 
 /// The options that say what is changed.

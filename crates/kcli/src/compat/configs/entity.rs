@@ -1,4 +1,4 @@
-//! What `kafka-configs` is about.
+//! The entities that `kafka-configs` describes or alters.
 
 use clap::Args;
 use client::admin::{Resource, ResourceKind};
@@ -11,11 +11,11 @@ use crate::failure::{CommandFailure, Result};
 pub(super) enum ConfigEntities {
     /// One resource, or all of a kind.
     Configs(ResourceKind, Option<String>),
-    /// Whom quotas are for. Where a name is `None`, all.
+    /// Quota entities. A name of `None` selects all entities of its type.
     Quotas(Vec<(CompatQuotaEntityType, Option<Whom>)>),
 }
 
-/// Who can have a quota.
+/// The type of a quota entity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum CompatQuotaEntityType {
     /// By user.

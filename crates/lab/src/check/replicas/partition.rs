@@ -21,7 +21,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Retention may delete segments that are being compared. Then the comparison starts again, up to so many times.
 const TRIES_MAX: u32 = 3;
 
-/// Is told how far a comparison has come.
+/// Receives the progress of a comparison.
 pub trait AuditProgress {
     /// The comparison of a partition begins, from one offset to another.
     fn begin(&self, partition: i32, from: Offset, end: Offset);
@@ -42,11 +42,11 @@ pub struct PartitionAudit {
     pub notes: Vec<(i32, String)>,
     /// The first offset that was compared.
     pub from: Offset,
-    /// Exclusive.
+    /// The end of the compared range (exclusive).
     pub end: Offset,
     /// The number of batches that were compared.
     pub batches: u64,
-    /// Their size.
+    /// The total size of those batches.
     pub bytes: u64,
     /// The result.
     pub state: ReplicaAuditState,

@@ -186,7 +186,7 @@ impl AuditBroker {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct DigestRange {
     pub(super) from: Offset,
-    /// Exclusive.
+    /// The end offset (exclusive).
     pub(super) end: Offset,
     pub(super) is_deep: bool,
 }

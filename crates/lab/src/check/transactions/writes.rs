@@ -70,7 +70,7 @@ pub struct TransactionStatistics {
     pub committed: usize,
     /// Those that were aborted, refused, or left open by their producers.
     pub aborted: usize,
-    /// Those whose commit had no answer.
+    /// Those whose commit got no response.
     pub unknown: usize,
     /// How often a producer took a transactional id.
     pub inits: usize,

@@ -41,27 +41,27 @@ pub struct LiveReads {
     pub errors: Vec<(Duration, String)>,
 }
 
-/// What to read, and from which offsets.
+/// A consumer of numbered records, with its start offsets.
 #[derive(Debug, Clone)]
 pub struct NumberedReader {
-    /// Whose login the reader's connections have.
+    /// The client whose credentials the reader's connections use.
     pub client: Client,
-    /// How brokers are reached.
+    /// The connection settings.
     pub settings: Settings,
     /// The topic.
     pub topic: String,
     /// Partitions, with the end offsets of their logs before the first record.
     pub starts: BTreeMap<PartitionIndex, Offset>,
-    /// The id that the records have.
+    /// The run id that the records carry.
     pub run: u64,
     /// The start of the clock.
     pub zero: Instant,
 }
 
-/// Why the records cannot be read back. Then nothing is proved.
+/// Why the records cannot be read back, which leaves the run unverified.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadBackError {
-    /// The log begins later than the records.
+    /// The log start offset has moved past the first record.
     #[error(
         "partition {partition} now starts at offset {first}, but the drill started at {start}: \
          records were deleted in the meantime, so nothing can be proved"
@@ -69,12 +69,12 @@ pub enum ReadBackError {
     Deleted {
         /// The partition.
         partition: PartitionIndex,
-        /// Where its log begins.
+        /// The log start offset.
         first: Offset,
-        /// Where the records begin.
+        /// The offset of the first record.
         start: Offset,
     },
-    /// Nothing comes any more.
+    /// No more records arrive.
     #[error("the records cannot be read back: none was received for {} s", STALLED.as_secs())]
     Stalled {
         /// The last error.

@@ -1,4 +1,5 @@
-//! Sends numbered records to all partitions in turn, at a constant rate, and keeps their answers in a ledger.
+//! Sends numbered records to all partitions in turn, at a constant rate, and keeps their outcomes
+//! in a ledger.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,18 +24,18 @@ const DELIVERY_MAX: Duration = Duration::from_secs(120);
 /// The largest number of errors that are recorded.
 const TROUBLES_MAX: usize = 10_000;
 
-/// What to write.
+/// A producer of numbered records, with its settings.
 #[derive(Debug, Clone)]
 pub struct NumberedWriter {
-    /// Whose login the producer's connection has.
+    /// The client whose credentials the producer's connection uses.
     pub client: Client,
     /// The topic.
     pub topic: Arc<str>,
     /// Partitions, with the end offsets of their logs before the first record.
     pub starts: BTreeMap<PartitionIndex, Offset>,
-    /// The id that all records have.
+    /// The run id that the records carry.
     pub run: u64,
-    /// Records a second.
+    /// Records per second.
     pub rate: f64,
     /// The size of each record.
     pub size: usize,
@@ -42,16 +43,16 @@ pub struct NumberedWriter {
     pub acks: Acks,
     /// The start of the clock.
     pub zero: Instant,
-    /// Cancelled to stop sending. Answers are still awaited.
+    /// Cancelled to stop sending. Pending sends are still awaited.
     pub stop: CancellationToken,
-    /// How long to wait for answers after the last record.
+    /// How long to wait for pending sends after the last record.
     pub flush_timeout: Duration,
 }
 
-/// What came of it.
+/// What a [`NumberedWriter`] recorded.
 #[derive(Debug, Default)]
 pub struct NumberedWriteResult {
-    /// All records with their answers.
+    /// All records with their outcomes.
     pub ledger: SendLedger,
     /// Errors that the producer retried, with their times.
     pub troubles: Vec<(Duration, String)>,

@@ -7,7 +7,7 @@ use client::group::member::View;
 use types::PartitionIndex;
 
 use crate::client::node_of;
-use crate::group::{classic, modern};
+use crate::group::membership;
 use crate::say;
 use crate::world::SimWorld;
 
@@ -92,8 +92,8 @@ impl SimWorld {
     fn poll_interval_max(&self, number: u32) -> Duration {
         let is_modern = self.groups.members.get(&number).map(|it| it.plan.is_modern);
         match (&self.plan.groups, is_modern) {
-            (Some(groups), Some(false)) => classic::duration(groups.rebalance_timeout_ms),
-            _ => modern::POLL_INTERVAL_MAX,
+            (Some(groups), Some(false)) => membership::duration(groups.rebalance_timeout_ms),
+            _ => membership::POLL_INTERVAL_MAX,
         }
     }
 

@@ -10,7 +10,7 @@ use super::talk::question;
 use super::{GroupRequestKind, REQUEST_TIMEOUT, SimGroupMember};
 use crate::client::node_of;
 use crate::event::SimEvent;
-use crate::group::{FIRST_MEMBER, READ, READ_PARTITIONS, classic, coordinator, group_name, modern};
+use crate::group::{FIRST_MEMBER, READ, READ_PARTITIONS, coordinator, group_name, membership};
 use crate::plan::{FAULTS_END, MemberPlan, topic_name};
 use crate::random::ms;
 use crate::say;
@@ -33,7 +33,7 @@ impl SimWorld {
             false => String::new(),
         };
         let mut machine = match (&self.plan.groups, plan.is_modern) {
-            (_, true) => modern::machine(group_name(plan.group), id.clone()),
+            (_, true) => membership::modern(group_name(plan.group), id.clone()),
             (groups, false) => {
                 let timeouts = groups
                     .as_ref()
@@ -42,7 +42,7 @@ impl SimWorld {
                 // Most groups stop for every rebalance, and some hand partitions over one by one.
                 let is_cooperative = self.plan.seed.is_multiple_of(3);
                 let group = group_name(plan.group);
-                classic::machine(
+                membership::classic(
                     group,
                     instance,
                     timeouts.unwrap_or_default(),

@@ -1,9 +1,9 @@
-//! What a check of the doctor finds.
+//! The findings of `kcli cluster doctor`.
 
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DoctorSeverity {
-    /// As it should be.
+    /// Healthy.
     Ok,
     /// Will cause trouble later.
     Warn,
@@ -18,7 +18,7 @@ pub(crate) enum DoctorSeverity {
 pub(crate) struct DoctorFinding {
     /// The name of the check, for people and programs.
     pub(crate) check: &'static str,
-    /// How bad it is.
+    /// The severity.
     pub(crate) verdict: DoctorSeverity,
     /// What was found.
     pub(crate) text: String,

@@ -1,7 +1,8 @@
-//! Keeps two calls of `kcli cluster roll` from stopping nodes of one cluster at the same time.
+//! Prevents two runs of `kcli cluster roll` from stopping nodes of one cluster at the same time.
 //!
-//! A call that works says so in the cluster, beside the [record](super::record), and renews it: the last part of the name
-//! counts. A call that was killed renews nothing, so its successor only has to watch for a while.
+//! A run stores a lock in the cluster, beside the [progress record](super::record), and renews it
+//! by incrementing the last part of its name. A run that was killed stops renewing, so its
+//! successor only has to watch the lock for a while.
 
 use std::time::Duration;
 
@@ -23,11 +24,11 @@ const RENEWED_EVERY: Duration = Duration::from_secs(4);
 const GONE_AFTER: Duration = Duration::from_secs(15);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// The right to stop nodes.
+/// The exclusive right to stop nodes.
 #[derive(Debug)]
 pub(super) struct RollLock {
     admin: Admin,
-    /// The beginning of the names under which this call says that it works.
+    /// The prefix of the config names that hold this run's lock.
     own: String,
     renewal: JoinHandle<()>,
 }

@@ -1,4 +1,5 @@
-//! Which nodes a roll is about, in which order, and which of them an earlier call has done. Sends no requests.
+//! Plans which nodes to roll, in which order, and which of them an earlier run has finished. Sends
+//! no requests.
 
 use std::collections::BTreeMap;
 
@@ -11,12 +12,12 @@ use crate::failure::{CommandFailure, Result};
 /// A roll that was left for longer than this has been given up: the next one begins anew.
 const FORGOTTEN_AFTER_MS: TimestampMs = 24 * 60 * 60 * 1000;
 
-/// What a call of `kcli cluster roll` is to do.
+/// The work for one run of `kcli cluster roll`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct RollPlan {
-    /// The nodes that are left, and how far they are.
+    /// The remaining nodes and their stages.
     pub(super) record: RollProgress,
-    /// The nodes that an earlier call has done.
+    /// The nodes that an earlier run has finished.
     pub(super) done: Vec<i32>,
 }
 

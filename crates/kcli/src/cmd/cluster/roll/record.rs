@@ -22,7 +22,7 @@ const NODE: &str = "kcli.roll.node.";
 /// The end of a node's key, if the node drained before it was this roll's turn, and stays so.
 const STAYS_DRAINED: &str = ".drained";
 
-/// How far a node is that is not done.
+/// The stage of a node that is not finished.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum RollStage {
     /// Upgraded and stopped. If it runs, it was started after that.
@@ -49,15 +49,15 @@ impl RollStage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct PendingRollNode {
     pub(super) stage: RollStage,
-    /// Whether it drained before the roll, so that it does afterwards.
+    /// Whether it was draining before the roll, and so keeps draining afterwards.
     pub(super) stays_drained: bool,
 }
 
-/// The record of a roll that has not ended.
+/// The stored progress of an unfinished roll.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct RollProgress {
     pub(super) begun_ms: TimestampMs,
-    /// Stands for the options that say what is done to the nodes.
+    /// A fingerprint of the options that say what is done to the nodes.
     pub(super) what: u32,
     pub(super) nodes: BTreeMap<i32, PendingRollNode>,
 }

@@ -1,4 +1,4 @@
-//! One node of a roll: drained, stopped, upgraded, started, and whole again.
+//! Rolls one node: drains, stops, upgrades and starts it, and waits for it to recover.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::failure::{CommandFailure, Result};
 /// How long the cluster may take to notice that a node has stopped.
 const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 
-/// Takes nodes through a roll, and keeps the record.
+/// Takes nodes through a roll and records the progress.
 #[derive(Debug)]
 pub(super) struct NodeRoller<'a> {
     pub(super) whole: NodeRecoveryWaiter<'a>,
@@ -25,7 +25,7 @@ pub(super) struct NodeRoller<'a> {
     pub(super) hold: &'a RollLock,
 }
 
-/// How a node's turn ended.
+/// How rolling one node ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NodeRollOutcome {
     Done,

@@ -1,4 +1,4 @@
-//! What a bundle is made of, and other programs that are asked for it.
+//! The files of a debug bundle, and the external programs whose output it collects.
 
 use std::ffi::{OsStr, OsString};
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! How a node is struck and restored: through the dev cluster, by a signal on this machine, by a command on another
-//! machine, or by the user.
+//! Injects a fault into a node and restores it: through the dev cluster, by a signal on this
+//! machine, by a command on another machine, or by asking the user.
 
 mod remote_command;
 
@@ -55,7 +55,7 @@ pub(super) struct MethodArgs {
     restore_command: Option<String>,
 }
 
-/// Strikes and restores nodes with the chosen method.
+/// Injects faults and restores nodes with the chosen method.
 #[derive(Debug)]
 pub(super) struct FaultInjector {
     kind: FaultMethod,
@@ -64,7 +64,7 @@ pub(super) struct FaultInjector {
     cluster: Option<SavedCluster>,
     /// The process that `--pid` named when the drill began.
     process: Option<ProcessIdentity>,
-    /// Whether the user strikes nodes of the `kcli dev start` cluster by hand.
+    /// Whether the user injects faults into the `kcli dev start` cluster by hand.
     is_dev_by_hand: bool,
 }
 

@@ -77,7 +77,7 @@ type Offsets = BTreeMap<TopicPartition, Offset>;
 pub(crate) struct PlannedOffset {
     pub(crate) partition: TopicPartition,
     pub(crate) offset: Offset,
-    /// Whether a time was asked for after which there are no events, so that it is the log end offset.
+    /// Whether the requested time is after all records, so that the offset is the log end offset.
     pub(crate) is_after_all_events: bool,
 }
 

@@ -1,15 +1,31 @@
-//! The real client's member of a classic group, with times that suit a run of some seconds.
+//! Creates the real client's membership state machines, with timeouts that suit a short run.
 
 use std::time::Duration;
 
 use client::GroupConfig;
 use client::group::Assignor;
-use client::group::member::{Classic, Member, Patience};
+use client::group::member::{Classic, Member, Modern, Patience};
 
 use crate::random::ms;
 
-/// A member that is in no group yet. `timeouts`: of its session and of a rebalance, in milliseconds.
-pub(super) fn machine(
+/// How long a member of the consumer protocol may take to give up revoked partitions.
+pub(super) const POLL_INTERVAL_MAX: Duration = ms(1500);
+
+/// A new member of the consumer protocol (KIP-848).
+pub(super) fn modern(group_id: String, member_id: String) -> Member {
+    let config = GroupConfig {
+        group_id,
+        heartbeat_interval: ms(200),
+        poll_interval_max: POLL_INTERVAL_MAX,
+        ..GroupConfig::default()
+    };
+    let timeout = Patience::new(ms(30), ms(200));
+    Member::Modern(Modern::new(config, String::new(), member_id, timeout))
+}
+
+/// A new member of the classic protocol. `timeouts` are the session and rebalance timeouts in
+/// milliseconds.
+pub(super) fn classic(
     group_id: String,
     instance_id: Option<String>,
     timeouts: (i32, i32),
