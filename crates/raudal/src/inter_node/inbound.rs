@@ -120,8 +120,9 @@ impl ControllerAuthenticator {
             return Ok(None);
         };
         let connection = connection.put_back(Bytes::copy_from_slice(&[first]));
-        let is_authorized = (principal.as_ref().zip(self.members.as_ref()))
-            .is_none_or(|(caller, members)| members.contains(caller));
+        let is_authorized = self.members.as_ref().is_none_or(|members| {
+            members.contains(principal.as_ref().unwrap_or(&Principal::anonymous()))
+        });
         // A Kafka request begins with its length, and HTTP/2 with a letter.
         if first == 0 {
             // `ControllerApis` authorizes each request, so that the client gets an error that it can show.
