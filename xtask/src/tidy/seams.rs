@@ -80,7 +80,7 @@ const EFFECTS: &[&str] = &[
     "SystemTime::now",
     "Instant::now",
 ];
-/// The one place in the pure ring that reads the machine's clock.
+/// The one place in the pure layer that reads the machine's clock.
 const CLOCK: &str = "crates/types/src/clock.rs";
 
 pub(super) fn check(repo: &Repo) -> Result<Vec<String>> {
