@@ -91,6 +91,8 @@ pub(super) fn build(
     let several_brokers = several_brokers.filter(|_| quorum == QuorumVoters::Embedded);
     warnings.extend(several_brokers.map(missing_quorum_warning));
     warn_about_dirs(&log_dirs, &mut warnings);
+    let groups = Groups::read(&properties);
+    warn_about_assignors(&groups.group_consumer_assignors, &mut warnings);
     Ok(ServerConfig {
         roles,
         node_id,
@@ -115,7 +117,7 @@ pub(super) fn build(
         fetching: Fetching::read(&properties),
         logs: Logs::read(&properties),
         producers: Producers::read(&properties),
-        groups: Groups::read(&properties),
+        groups,
         offsets: Offsets::read(&properties),
         transactions: Transactions::read(&properties),
         replication: Replication::read(&properties),
@@ -457,5 +459,17 @@ fn warn_about_dirs(dirs: &[PathBuf], warnings: &mut Vec<StartupWarning>) {
     for dir in dirs.iter().filter(|dir| dir.starts_with("/tmp")) {
         let message = format!("{} does not survive a reboot", dir.display());
         warnings.push(StartupWarning::new("log.dirs", message));
+    }
+}
+
+fn warn_about_assignors(names: &[String], warnings: &mut Vec<StartupWarning>) {
+    for name in names {
+        if name != "uniform" && name != "range" {
+            let message = format!(
+                "{name} is not a built-in assignor, so groups that select it use uniform; list \
+                 only uniform and range"
+            );
+            warnings.push(StartupWarning::new("group.consumer.assignors", message));
+        }
     }
 }

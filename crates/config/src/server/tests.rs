@@ -36,6 +36,14 @@ fn warned_keys(config: &ServerConfig) -> Vec<&str> {
     config.warnings.iter().map(|it| it.key.as_str()).collect()
 }
 
+#[test]
+fn a_custom_assignor_is_reported() {
+    let with = |names: &str| config(&format!("log.dirs=/d\ngroup.consumer.assignors={names}\n"));
+    let key = "group.consumer.assignors";
+    assert!(!warned_keys(&with("range,uniform")).contains(&key));
+    assert!(warned_keys(&with("range,com.example.Assignor")).contains(&key));
+}
+
 const BOTH: ProcessRoles = ProcessRoles {
     broker: true,
     controller: true,
