@@ -104,7 +104,10 @@ async fn stores_open_as_in_kafka() {
             "{scheme}"
         );
         let error = opens(&keystore("locked.pem", "", "wrong123")).unwrap_err();
-        assert!(error.reason.contains("does not open"), "{scheme}: {error}");
+        assert!(
+            error.reason.contains("does not decrypt"),
+            "{scheme}: {error}"
+        );
     }
 
     // The certificate is of version 1, and signed with SHA-1.
