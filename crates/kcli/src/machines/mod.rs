@@ -22,7 +22,7 @@ pub(crate) const SERVICE: &str = "raudal";
 #[derive(Debug, Clone, Args)]
 pub(crate) struct MachineArgs {
     #[command(flatten)]
-    pub(crate) node_host: dev_cluster::DevClusterDir,
+    pub(crate) dev_dir: dev_cluster::DevClusterDir,
     /// The SSH host, in which {id} and {host} are substituted [default: the broker's advertised host]
     #[arg(long, value_name = "[USER@]HOST")]
     pub(crate) host: Option<String>,
@@ -198,7 +198,7 @@ mod tests {
 
     pub(super) fn gcloud_args(zone: Option<&str>) -> MachineArgs {
         MachineArgs {
-            node_host: dev_cluster::DevClusterDir::default(),
+            dev_dir: dev_cluster::DevClusterDir::default(),
             host: None,
             instance: Some("raudal-{id}".to_owned()),
             zone: zone.map(str::to_owned),

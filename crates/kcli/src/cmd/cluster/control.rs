@@ -80,7 +80,7 @@ impl NodeControl {
         cluster_id: &str,
         members: &[ClusterMember],
     ) -> Result<Self> {
-        let found = reach.machines.node_host.load()?;
+        let found = reach.machines.dev_dir.load()?;
         let is_ours = found.is_some_and(|cluster| cluster.cluster_id == cluster_id);
         let method = match reach.method {
             Some(NodeControlMethod::Dev) if !is_ours => {
@@ -372,7 +372,7 @@ impl NodeControl {
         let dir = self
             .machines
             .args()
-            .node_host
+            .dev_dir
             .dir
             .as_deref()
             .map(Path::display);
@@ -392,7 +392,7 @@ impl NodeControl {
 
     /// Loaded each time, since other commands change its state, too.
     fn dev_cluster(&self) -> Result<SavedCluster> {
-        let cluster = self.machines.args().node_host.load()?;
+        let cluster = self.machines.args().dev_dir.load()?;
         cluster
             .ok_or_else(|| CommandFailure::failed("the dev cluster has been wiped in the meantime"))
     }

@@ -77,7 +77,7 @@ pub(super) async fn run(replace: ClusterReplaceCommand, context: &CommandContext
     };
     let id = lost.id;
     let bootstrap = &context.settings.client.bootstrap;
-    if let Some(login) = dev::login_for(&lost.reach.machines.node_host, bootstrap)? {
+    if let Some(login) = dev::login_for(&lost.reach.machines.dev_dir, bootstrap)? {
         context.log_in_by(login);
     }
     let admin = context.admin().await?;

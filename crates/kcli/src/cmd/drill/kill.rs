@@ -91,7 +91,7 @@ pub(super) fn refuse_compacted(scene: &DrillClusterState) -> Result {
 
 impl DrillKillArgs {
     pub(super) fn cluster_dir(&self) -> &dev::DevClusterDir {
-        &self.method.machines.node_host
+        &self.method.machines.dev_dir
     }
 
     fn before(&self) -> Duration {

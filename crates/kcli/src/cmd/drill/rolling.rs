@@ -104,7 +104,7 @@ fn expected(scene: &DrillClusterState, order: &[i32], load: &LoadArgs) -> Prefli
 
 impl DrillRollingRestartArgs {
     pub(super) fn cluster_dir(&self) -> &dev::DevClusterDir {
-        &self.method.machines.node_host
+        &self.method.machines.dev_dir
     }
 
     async fn carry_out(

@@ -49,7 +49,7 @@ same command again, from any machine. --dry-run shows the plan.";
 /// Shows the plan and asks, then takes node after node.
 pub(super) async fn run(roll: ClusterRollArgs, context: &CommandContext) -> Result {
     let bootstrap = &context.settings.client.bootstrap;
-    if let Some(login) = dev::login_for(&roll.reach.machines.node_host, bootstrap)? {
+    if let Some(login) = dev::login_for(&roll.reach.machines.dev_dir, bootstrap)? {
         context.log_in_by(login);
     }
     let admin = context.admin().await?;

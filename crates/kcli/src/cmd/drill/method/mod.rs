@@ -74,7 +74,7 @@ impl FaultInjector {
     /// # Errors
     /// No method fits, or it lacks an option.
     pub(super) fn new(args: MethodArgs, scene: &DrillClusterState) -> Result<Self> {
-        let found = args.machines.node_host.load()?;
+        let found = args.machines.dev_dir.load()?;
         let is_ours = found
             .as_ref()
             .is_some_and(|cluster| cluster.cluster_id == scene.cluster_id);
@@ -295,7 +295,7 @@ impl FaultInjector {
         let mut words = ["kcli", "dev", verb, &id.to_string()]
             .map(str::to_owned)
             .to_vec();
-        if let Some(dir) = &self.args.machines.node_host.dir {
+        if let Some(dir) = &self.args.machines.dev_dir.dir {
             words.extend(["--dir".to_owned(), dir.display().to_string()]);
         }
         shown(&words)
