@@ -53,7 +53,7 @@ type Failure = watch::Sender<Option<BrokerError>>;
 pub struct Broker {
     state: Arc<BrokerState>,
     addresses: Vec<(String, SocketAddr)>,
-    pulse: Arc<BrokerLifecycleState>,
+    lifecycle_state: Arc<BrokerLifecycleState>,
     failure: Arc<Failure>,
     stage: watch::Sender<BrokerStage>,
     servers: JoinSet<()>,
@@ -117,7 +117,7 @@ impl Broker {
 
         broker.stage.send_replace(BrokerStage::ReadingMetadata);
         let mut observer =
-            BrokerMetadataObserver::new(Arc::clone(&state), Arc::clone(&broker.pulse));
+            BrokerMetadataObserver::new(Arc::clone(&state), Arc::clone(&broker.lifecycle_state));
         observer.catch_up(epoch).await?;
         broker.open_logs(&observer).await?;
         // The image, which has these configs, is published only when the logs are open.
@@ -126,7 +126,7 @@ impl Broker {
         broker.start_timers();
         broker.start_background()?;
         let preface = broker.start_replication();
-        broker.pulse.beat_now();
+        broker.lifecycle_state.beat_now();
         broker.wait_until_unfenced().await?;
 
         let service = Arc::new(KafkaService::new(Arc::clone(&state)));
@@ -141,7 +141,7 @@ impl Broker {
         Self {
             state,
             addresses: Vec::new(),
-            pulse: Arc::new(BrokerLifecycleState::new()),
+            lifecycle_state: Arc::new(BrokerLifecycleState::new()),
             failure: Arc::new(watch::Sender::new(None)),
             stage: watch::Sender::new(BrokerStage::default()),
             servers: JoinSet::new(),
@@ -178,9 +178,12 @@ impl Broker {
         let state = Arc::clone(&self.state);
         // The controller may take that for the end of this process, and let others lead at once.
         let session = session.on_end(move || state.lease.end());
-        let (state, pulse) = (Arc::clone(&self.state), Arc::clone(&self.pulse));
+        let (state, lifecycle_state) = (Arc::clone(&self.state), Arc::clone(&self.lifecycle_state));
         let stop = self.stop_tasks.clone();
-        self.spawn("heartbeat", heartbeat::run(state, pulse, session, stop));
+        self.spawn(
+            "heartbeat",
+            heartbeat::run(state, lifecycle_state, session, stop),
+        );
     }
 
     fn start_observer(&mut self, observer: BrokerMetadataObserver) {
@@ -263,7 +266,7 @@ impl Broker {
     fn start_background(&mut self) -> Result<(), BrokerError> {
         let failure = Arc::clone(&self.failure);
         let on_failure = move |error| fail(&failure, error);
-        let started = BackgroundThreads::start(&self.state, &self.pulse, on_failure);
+        let started = BackgroundThreads::start(&self.state, &self.lifecycle_state, on_failure);
         let no_thread = |error| BrokerError::Metadata(format!("cannot start a thread: {error}"));
         self.background = Some(started.map_err(no_thread)?);
         Ok(())
@@ -315,7 +318,7 @@ impl Broker {
     pub fn liveness(&self) -> BrokerLiveness {
         BrokerLiveness {
             state: Arc::clone(&self.state),
-            pulse: Arc::clone(&self.pulse),
+            lifecycle_state: Arc::clone(&self.lifecycle_state),
         }
     }
 
@@ -353,8 +356,8 @@ impl Broker {
         let is_replaced = matches!(&*self.failure.borrow(), Some(BrokerError::Register(_)));
         if self.state.config.sessions.controlled_shutdown_enable && !is_replaced {
             self.stage.send_replace(BrokerStage::HandingOver);
-            self.pulse.want_shutdown();
-            if timeout(patience, self.pulse.wait_for_shutdown())
+            self.lifecycle_state.want_shutdown();
+            if timeout(patience, self.lifecycle_state.wait_for_shutdown())
                 .await
                 .is_err()
             {

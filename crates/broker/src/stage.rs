@@ -20,7 +20,7 @@ pub enum BrokerStage {
     /// The controller has not unfenced the broker yet.
     Fenced,
     /// The broker's disks are full. Other replicas lead, where there are any.
-    NoRoom,
+    DiskFull,
     /// The broker serves clients.
     Serving,
     /// Controlled shutdown: leaderships are moving to other brokers.
@@ -38,7 +38,7 @@ impl fmt::Display for BrokerStage {
                 return write!(f, "recovering logs: {done} of {found}");
             }
             Self::Fenced => "waiting for the controllers to unfence this broker",
-            Self::NoRoom => {
+            Self::DiskFull => {
                 "not accepting records: no room left on the disk; delete topics, lower their \
                  retention, or enlarge the disk"
             }

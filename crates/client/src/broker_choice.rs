@@ -113,7 +113,7 @@ impl Client {
                 continue;
             }
             let doubt = self.doubts().of(&broker.address, now);
-            let (rank, lane) = match doubt {
+            let (rank, purpose) = match doubt {
                 BrokerSuspicion::None if self.is_connected(ConnectionPurpose::Data, broker.id) => {
                     (Rank::Connected, ConnectionPurpose::Data)
                 }
@@ -122,7 +122,7 @@ impl Client {
                     (Rank::First, ConnectionPurpose::Metadata)
                 }
             };
-            let route = Route::Broker(lane, broker.id, broker.address.clone());
+            let route = Route::Broker(purpose, broker.id, broker.address.clone());
             all.push((doubt, rank, route));
         }
         all.shuffle(&mut rand::rng());
@@ -136,7 +136,7 @@ impl Client {
     pub(crate) async fn reach(&self, candidate: &BrokerCandidate) -> Result<Arc<BrokerConnection>> {
         match &candidate.route {
             Route::Bootstrap(connection) => Ok(Arc::clone(connection)),
-            Route::Broker(lane, node_id, _) => self.broker_on(*lane, *node_id).await,
+            Route::Broker(purpose, node_id, _) => self.broker_on(*purpose, *node_id).await,
             Route::BootstrapAgain => self.bootstrap_again().await,
         }
     }

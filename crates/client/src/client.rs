@@ -295,14 +295,14 @@ impl Client {
     /// As [`Client::broker`], with a connection for this purpose.
     pub(crate) async fn broker_on(
         &self,
-        lane: ConnectionPurpose,
+        purpose: ConnectionPurpose,
         node_id: i32,
     ) -> Result<Arc<BrokerConnection>> {
         let cluster = self.cluster();
         let Some(broker) = cluster.brokers.get(&node_id) else {
             return Err(Error::UnknownBroker { node_id });
         };
-        let slot = self.slot((lane, node_id), &broker.address);
+        let slot = self.slot((purpose, node_id), &broker.address);
         let open = || async { self.open(&slot.address).await.map(Arc::new) };
         let opened = slot.connection.get_or_try_init(open).await;
         opened.cloned().map_err(|error| {
@@ -356,9 +356,9 @@ impl Client {
     }
 
     /// Whether a connection to the broker for this purpose is open.
-    pub(crate) fn is_connected(&self, lane: ConnectionPurpose, node_id: i32) -> bool {
+    pub(crate) fn is_connected(&self, purpose: ConnectionPurpose, node_id: i32) -> bool {
         let connections = self.inner.connections.lock();
-        let slot = connections.get(&(lane, node_id));
+        let slot = connections.get(&(purpose, node_id));
         slot.is_some_and(|slot| slot.connection.get().is_some_and(|c| c.is_open()))
     }
 

@@ -242,20 +242,20 @@ impl BrokerConnection {
         subject: Str,
         body: Bytes,
     ) -> Result<BrokerQueryResponse> {
-        let question = BrokerQuery {
+        let query = BrokerQuery {
             correlation_id: NEGOTIATION_CORRELATION_ID,
             client_id: Some(client_id),
             subject,
             body,
         };
         let asked = async {
-            let message = question.encode()?;
+            let message = query.encode()?;
             self.connection.ready().await?;
-            let sent = self.connection.send_raw(message, question.correlation_id)?;
+            let sent = self.connection.send_raw(message, query.correlation_id)?;
             Ok(BrokerQueryResponse::decode(sent.await?)?)
         };
-        let answer = asked.await;
-        answer.map_err(|error| self.error_of("a Raudal request", &error))
+        let response = asked.await;
+        response.map_err(|error| self.error_of("a Raudal request", &error))
     }
 
     /// Converts an error of the crate `net`.

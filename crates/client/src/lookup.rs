@@ -104,12 +104,15 @@ impl Client {
         if self.is_to_controllers() && topics.is_empty() {
             return self.refresh_controllers().await.map(|()| Vec::new());
         }
-        let answer = self.request_metadata(Some(topics), may_create).await?;
+        let lookup_result = self.request_metadata(Some(topics), may_create).await?;
         let unknown = ErrorCode::UnknownTopicOrPartition.to_wire();
-        let gone = answer.refused.iter().filter(|(_, code)| *code == unknown);
+        let gone = lookup_result
+            .refused
+            .iter()
+            .filter(|(_, code)| *code == unknown);
         let gone: Vec<String> = gone.map(|(name, _)| name.clone()).collect();
-        self.store(answer.cluster, &gone);
-        Ok(answer.refused)
+        self.store(lookup_result.cluster, &gone);
+        Ok(lookup_result.refused)
     }
 
     /// Requests topics by id, and stores the response. Unknown ids are left out.
@@ -137,15 +140,15 @@ impl Client {
     /// No broker answered within `default.api.timeout.ms`.
     pub async fn all_topics(&self) -> Result<Arc<Cluster>> {
         let mut retry = RequestRetry::new(self, "list topics");
-        let answer = loop {
+        let lookup_result = loop {
             match timeout_at(retry.deadline, self.request_metadata(None, false)).await {
-                Ok(Ok(answer)) => break answer,
+                Ok(Ok(lookup_result)) => break lookup_result,
                 Ok(Err(error)) => retry.on_error(error).await?,
                 Err(_elapsed) => return Err(retry.timed_out()),
             }
         };
-        let cluster = Arc::new(answer.cluster.clone());
-        self.store(answer.cluster, &[]);
+        let cluster = Arc::new(lookup_result.cluster.clone());
+        self.store(lookup_result.cluster, &[]);
         Ok(cluster)
     }
 

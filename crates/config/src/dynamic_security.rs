@@ -100,11 +100,11 @@ mod tests {
              sasl.mechanism.inter.broker.protocol=PLAIN\n{key}={}",
             line("username=n password=p user_n=p")
         );
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "here".to_owned(),
             has_file: true,
         };
-        let config = ServerConfig::new(Properties::parse(&file).unwrap(), &surroundings).unwrap();
+        let config = ServerConfig::new(Properties::parse(&file).unwrap(), &context).unwrap();
         let checked = |name: &str, value: &str| {
             check(&config, &overlay(&config.properties, [(name, value)]), name)
         };

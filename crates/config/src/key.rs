@@ -135,8 +135,8 @@ impl ConfigKey {
         self
     }
 
-    pub(crate) const fn with_validator(mut self, rule: ConfigValidator) -> Self {
-        self.validator = rule;
+    pub(crate) const fn with_validator(mut self, validator: ConfigValidator) -> Self {
+        self.validator = validator;
         self
     }
 

@@ -131,12 +131,12 @@ mod tests {
     }
 
     fn start(line: &str) -> Result<ServerConfig, String> {
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "here".to_owned(),
             has_file: true,
         };
         let properties = Properties::parse(&format!("{SECURED}{line}")).unwrap();
-        ServerConfig::new(properties, &surroundings).map_err(|problems| problems.to_string())
+        ServerConfig::new(properties, &context).map_err(|problems| problems.to_string())
     }
 
     #[test]

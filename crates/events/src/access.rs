@@ -6,19 +6,19 @@ use crate::{Event, EventCode, EventSubject};
 
 /// The event as that user may see it; `None` if not at all.
 #[must_use]
-pub fn as_seen_by(guard: Authorizer<'_>, mut event: Event) -> Option<Event> {
-    if !may_see(guard, &event) {
+pub fn as_seen_by(authorizer: Authorizer<'_>, mut event: Event) -> Option<Event> {
+    if !may_see(authorizer, &event) {
         return None;
     }
     if let Some(by) = &mut event.by
-        && !guard.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER)
+        && !authorizer.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER)
     {
         (by.host, by.client_id) = (None, None);
     }
     Some(event)
 }
 
-fn may_see(guard: Authorizer<'_>, event: &Event) -> bool {
+fn may_see(authorizer: Authorizer<'_>, event: &Event) -> bool {
     let operation = match EventCode::named(&event.code) {
         // They name nothing, and tell every user that a list is not complete.
         Some(EventCode::EventsMissed | EventCode::EventsSummarised | EventCode::HistoryBegun) => {
@@ -27,22 +27,24 @@ fn may_see(guard: Authorizer<'_>, event: &Event) -> bool {
         Some(EventCode::ConfigChanged | EventCode::QuotaChanged) => Operation::DescribeConfigs,
         Some(_) => Operation::Describe,
         // Stored by a later version, which may have had a stricter rule.
-        None => return guard.is_disabled(),
+        None => return authorizer.is_disabled(),
     };
     match event.subject() {
         EventSubject::Topic(name) | EventSubject::Partition(name, _) => {
-            guard.authorize(operation, ResourceKind::Topic, name)
+            authorizer.authorize(operation, ResourceKind::Topic, name)
         }
-        EventSubject::Other("group", name) => guard.authorize(operation, ResourceKind::Group, name),
+        EventSubject::Other("group", name) => {
+            authorizer.authorize(operation, ResourceKind::Group, name)
+        }
         EventSubject::Other("token", id) => {
             let owner = event.details.get("owner").and_then(|it| it.as_str());
-            guard.authorize(operation, ResourceKind::DelegationToken, id)
+            authorizer.authorize(operation, ResourceKind::DelegationToken, id)
                 || owner.is_some_and(|it| {
-                    guard.authorize(Operation::DescribeTokens, ResourceKind::User, it)
+                    authorizer.authorize(Operation::DescribeTokens, ResourceKind::User, it)
                 })
         }
         EventSubject::Broker(_) | EventSubject::Other(..) => {
-            guard.authorize(operation, ResourceKind::Cluster, CLUSTER)
+            authorizer.authorize(operation, ResourceKind::Cluster, CLUSTER)
         }
     }
 }

@@ -12,7 +12,7 @@ const ANSWER_BYTES_MAX: usize = 3 << 20;
 
 /// Collects the newest events that match a query and that its user may see.
 pub(crate) struct EventCollector<'a> {
-    question: &'a EventQuery,
+    query: &'a EventQuery,
     sight: &'a EventRedactor,
     events: BTreeMap<(TimestampMs, usize, String), Event>,
     bytes: usize,
@@ -20,9 +20,9 @@ pub(crate) struct EventCollector<'a> {
 }
 
 impl<'a> EventCollector<'a> {
-    pub(crate) const fn new(question: &'a EventQuery, sight: &'a EventRedactor) -> Self {
+    pub(crate) const fn new(query: &'a EventQuery, sight: &'a EventRedactor) -> Self {
         Self {
-            question,
+            query,
             sight,
             events: BTreeMap::new(),
             bytes: 0,
@@ -32,7 +32,7 @@ impl<'a> EventCollector<'a> {
 
     /// Returns whether older events are still of use.
     pub(crate) fn offer(&mut self, event: Event) -> bool {
-        let wanted = Some(event).filter(|event| self.question.wants(event));
+        let wanted = Some(event).filter(|event| self.query.wants(event));
         let Some(event) = wanted.and_then(self.sight) else {
             return true;
         };
@@ -40,9 +40,7 @@ impl<'a> EventCollector<'a> {
         self.bytes += size(&event);
         let (at, length, id) = event.order();
         self.events.insert((at, length, id.to_owned()), event);
-        while self.events.len() > self.question.limit.min(LIMIT_MAX)
-            || self.bytes > ANSWER_BYTES_MAX
-        {
+        while self.events.len() > self.query.limit.min(LIMIT_MAX) || self.bytes > ANSWER_BYTES_MAX {
             self.more = true;
             let Some((_, oldest)) = self.events.pop_first() else {
                 break;

@@ -63,9 +63,9 @@ impl EventRecorder {
     /// may hang: it ends with [`EventRecorder::stop`], or when the recorder is dropped.
     pub fn start(&self, settings: EventStoreConfig, clock: Arc<dyn Clock>) {
         let (queue, works) = sync_channel(WORK_MAX);
-        let keeper = EventWorker::new(settings, Arc::clone(&clock), Arc::clone(&self.shared));
+        let event_worker = EventWorker::new(settings, Arc::clone(&clock), Arc::clone(&self.shared));
         let thread = std::thread::Builder::new().name("events".to_owned());
-        match thread.spawn(move || keeper.run(&works)) {
+        match thread.spawn(move || event_worker.run(&works)) {
             Ok(_unjoined) => drop(self.started.set(Started { queue, clock })),
             Err(error) => warn!(%error, "cannot start the event thread; no events will be stored"),
         }
@@ -122,15 +122,15 @@ impl EventRecorder {
     pub async fn events(
         &self,
         user: &str,
-        mut question: EventQuery,
+        mut query: EventQuery,
         sight: impl Fn(Event) -> Option<Event> + Clone + Send + 'static,
     ) -> Result<EventPage, EventQueryError> {
-        let wait = Duration::from_millis(question.wait_ms).min(WAIT_MAX);
+        let wait = Duration::from_millis(query.wait_ms).min(WAIT_MAX);
         let waited = tokio::time::sleep(wait);
         tokio::pin!(waited);
         let mut cursor = self.shared.cursor.subscribe();
         loop {
-            let (asked, sight) = (question.clone(), Box::new(sight.clone()));
+            let (asked, sight) = (query.clone(), Box::new(sight.clone()));
             let found = self.ask(|reply| EventWorkItem::Events(Box::new((asked, sight, reply))));
             let place = timeout(ANSWER_MAX, self.query_permits_of(user).acquire_owned()).await;
             let place = place.map_err(|_elapsed| EventQueryError)?;
@@ -139,8 +139,8 @@ impl EventRecorder {
             if !found.events.is_empty() || wait.is_zero() {
                 return Ok(found);
             }
-            question.after = Some(found.cursor);
-            let news = async { drop(cursor.wait_for(|it| Some(*it) > question.after).await) };
+            query.after = Some(found.cursor);
+            let news = async { drop(cursor.wait_for(|it| Some(*it) > query.after).await) };
             tokio::select! {
                 biased;
                 () = &mut waited => return Ok(found),

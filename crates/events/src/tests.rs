@@ -116,11 +116,8 @@ fn all() -> EventQuery {
     }
 }
 
-async fn find(recorder: &EventRecorder, question: EventQuery) -> EventPage {
-    recorder
-        .events("ana", question, Some)
-        .await
-        .expect("answered")
+async fn find(recorder: &EventRecorder, query: EventQuery) -> EventPage {
+    recorder.events("ana", query, Some).await.expect("answered")
 }
 
 async fn codes(recorder: &EventRecorder) -> Vec<String> {

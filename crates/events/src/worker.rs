@@ -122,10 +122,10 @@ impl EventWorker {
             }
             EventWorkItem::Local(event) => self.on_local(*event),
             EventWorkItem::Events(work) => {
-                let (question, sight, reply) = *work;
+                let (query, sight, reply) = *work;
                 self.shared.questions.subtract(1);
                 if !reply.is_closed() {
-                    let _is_awaited = reply.send(self.find(&question, &sight));
+                    let _is_awaited = reply.send(self.find(&query, &sight));
                 }
             }
             EventWorkItem::Topic(work) => {
@@ -275,17 +275,17 @@ impl EventWorker {
     }
 
     /// The newest events that are wanted.
-    fn find(&mut self, question: &EventQuery, sight: &EventRedactor) -> EventPage {
+    fn find(&mut self, query: &EventQuery, sight: &EventRedactor) -> EventPage {
         let now = self.clock.wall_ms();
-        let mut newest = EventCollector::new(question, sight);
-        let news = question.after.and_then(|cursor| self.recent.after(cursor));
+        let mut newest = EventCollector::new(query, sight);
+        let news = query.after.and_then(|cursor| self.recent.after(cursor));
         if let Some(news) = news {
             news.for_each(|event| _ = newest.offer(event.clone()));
             return newest.found(self.recent.cursor(), now);
         }
         drop(news);
-        let since = question.since.unwrap_or(0).max(self.settings.horizon(now));
-        let until = question.until.unwrap_or(TimestampMs::MAX);
+        let since = query.since.unwrap_or(0).max(self.settings.horizon(now));
+        let until = query.until.unwrap_or(TimestampMs::MAX);
         self.with_store(|store| store.events(since, until, |event| newest.offer(event)));
         if self.has_unstored {
             let recent = self
@@ -355,7 +355,7 @@ impl EventWorker {
         if !std::mem::replace(&mut self.has_unstored, true) {
             warn!(%error, "cannot store events at the moment; the newest are kept in memory");
         }
-        if self.store.is_some() && matches!(error, store::Error::NoRoom(_)) {
+        if self.store.is_some() && matches!(error, store::Error::DiskFull(_)) {
             return;
         }
         if let Some(store) = self.store.as_ref().filter(|_| error.is_damage()) {

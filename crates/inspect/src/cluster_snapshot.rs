@@ -94,7 +94,7 @@ impl ClusterSnapshot {
         let is_undecided = match &quorum {
             None => false,
             Some(Ok(quorum)) => quorum.leader_id < 0,
-            Some(Err(untold)) => untold.is_silent,
+            Some(Err(query_failure)) => query_failure.is_silent,
         };
         let topics = match is_undecided {
             false => topics,

@@ -121,7 +121,7 @@ impl ControllerAvailability {
     pub async fn ask(admin: &Admin) -> Self {
         match quorum(admin, QUORUM_WITHIN).await {
             Some(Ok(quorum)) if quorum.leader_id >= 0 => Self::Decide(quorum),
-            Some(Err(untold)) if !untold.is_silent => Self::Unknown,
+            Some(Err(query_failure)) if !query_failure.is_silent => Self::Unknown,
             Some(_) => Self::Silent(SilentBrokers::query(admin).await),
             None => Self::Unknown,
         }

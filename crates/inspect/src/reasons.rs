@@ -160,12 +160,12 @@ fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
         HealthReason::new("brokerFenced", format!("broker {id} is fenced")).blames([id])
     }));
     for (id, dirs) in &snapshot.log_dirs {
-        if let Err(untold) = dirs {
-            let what = match untold.is_silent {
+        if let Err(query_failure) = dirs {
+            let what = match query_failure.is_silent {
                 true => "does not respond",
                 false => "did not describe its log directories",
             };
-            let message = format!("broker {id} {what}: {}", untold.why);
+            let message = format!("broker {id} {what}: {}", query_failure.why);
             reasons.push(HealthReason::new("brokerUnreachable", message).blames([*id]));
         }
     }
@@ -240,9 +240,9 @@ fn discarded(records: &[ReplicaDataLoss]) -> Vec<HealthReason> {
 fn quorum(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     match &snapshot.quorum {
         None => Vec::new(),
-        Some(Err(untold)) => {
-            let why = &untold.why;
-            let message = match untold.is_silent {
+        Some(Err(query_failure)) => {
+            let why = &query_failure.why;
+            let message = match query_failure.is_silent {
                 true => format!("the controllers do not respond ({why}): {LOSS}; {REMEDY}"),
                 false => format!("cannot describe the controller quorum: {why}"),
             };

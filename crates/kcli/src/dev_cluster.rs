@@ -56,8 +56,8 @@ pub(crate) fn running_bootstrap() -> Option<String> {
 }
 
 /// The absolute path of the cluster's folder.
-pub(crate) fn dir_of(place: &DevClusterDir) -> Result<PathBuf> {
-    let dir = match &place.dir {
+pub(crate) fn dir_of(cluster_dir: &DevClusterDir) -> Result<PathBuf> {
+    let dir = match &cluster_dir.dir {
         Some(dir) => dir.clone(),
         None => default_dir(),
     };
@@ -87,14 +87,17 @@ pub(crate) fn security_of(cluster: &SavedCluster) -> Result<Option<Security>> {
 
 /// The administrator's login, if these are addresses of the cluster in that place, and it is up: another cluster may have
 /// taken its ports.
-pub(crate) fn login_for(place: &DevClusterDir, bootstrap: &[Address]) -> Result<Option<Security>> {
+pub(crate) fn login_for(
+    cluster_dir: &DevClusterDir,
+    bootstrap: &[Address],
+) -> Result<Option<Security>> {
     let is_up = |cluster: &SavedCluster| {
         cluster
             .nodes
             .iter()
             .any(|node| node.life() == ProcessState::Up)
     };
-    match place.load()? {
+    match cluster_dir.load()? {
         Some(cluster) if is_at(&cluster, bootstrap) && is_up(&cluster) => security_of(&cluster),
         _ => Ok(None),
     }
@@ -144,10 +147,10 @@ mod tests {
     #[test]
     fn a_place_without_a_cluster_is_told() {
         let dir = tempfile::tempdir().expect("a folder");
-        let place = DevClusterDir {
+        let cluster_dir = DevClusterDir {
             dir: Some(dir.path().to_owned()),
         };
-        assert!(place.load().expect("readable").is_none());
-        assert!(place.find().is_err());
+        assert!(cluster_dir.load().expect("readable").is_none());
+        assert!(cluster_dir.find().is_err());
     }
 }

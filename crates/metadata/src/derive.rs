@@ -73,7 +73,7 @@ impl<'a> DerivationContext<'a> {
 /// disk failed. `None` if that changes nothing.
 #[must_use]
 pub fn after_fence(
-    world: DerivationContext<'_>,
+    context: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
     broker: NodeId,
@@ -83,15 +83,15 @@ pub fn after_fence(
     }
     let mut next = partition.clone();
     next.isr.retain(|node| *node != broker);
-    if next.isr.is_empty() && !world.rules.eligible_leader_replicas {
+    if next.isr.is_empty() && !context.rules.eligible_leader_replicas {
         // Without an elr, the last in-sync replica stays in the isr, so that it can be elected later.
         next.isr.push(broker);
-    } else if world.rules.eligible_leader_replicas {
+    } else if context.rules.eligible_leader_replicas {
         next.elr.push(broker);
-        drop_needless_elr(&mut next, world.min_isr(topic, partition));
+        drop_needless_elr(&mut next, context.min_isr(topic, partition));
     }
     if partition.leader == Some(broker) {
-        elect(world, topic, &mut next);
+        elect(context, topic, &mut next);
     }
     finish(partition, next)
 }
@@ -99,7 +99,7 @@ pub fn after_fence(
 /// The partition after its replica on that broker came into service. `None` if that changes nothing.
 #[must_use]
 pub fn after_unfence(
-    world: DerivationContext<'_>,
+    context: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
     broker: NodeId,
@@ -109,7 +109,7 @@ pub fn after_unfence(
         return None;
     }
     let mut next = partition.clone();
-    elect(world, topic, &mut next);
+    elect(context, topic, &mut next);
     finish(partition, next)
 }
 
@@ -117,7 +117,7 @@ pub fn after_unfence(
 /// leadership that no other live in-sync replica can take.
 #[must_use]
 pub fn after_drain(
-    world: DerivationContext<'_>,
+    context: DerivationContext<'_>,
     partition: &PartitionRegistration,
     broker: NodeId,
 ) -> Option<PartitionRegistration> {
@@ -125,7 +125,7 @@ pub fn after_drain(
         return None;
     }
     let may_follow = |node: &NodeId| {
-        *node != broker && world.is_live(partition, *node) && !world.image.is_draining(*node)
+        *node != broker && context.is_live(partition, *node) && !context.image.is_draining(*node)
     };
     let mut next = partition.clone();
     next.leader = Some(partition.isr.iter().copied().find(may_follow)?);
@@ -139,7 +139,7 @@ pub fn after_drain(
 /// follower.
 #[must_use]
 pub fn after_giving_up(
-    world: DerivationContext<'_>,
+    context: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
 ) -> Option<PartitionRegistration> {
@@ -147,7 +147,7 @@ pub fn after_giving_up(
     let mut next = partition.clone();
     next.isr.retain(|node| *node != leader);
     next.elr.retain(|node| *node != leader);
-    elect(world, topic, &mut next);
+    elect(context, topic, &mut next);
     next.leader?;
     finish(partition, next)
 }
@@ -222,20 +222,20 @@ impl BrokerRestart<'_> {
 /// changes nothing.
 #[must_use]
 pub fn after_restart(
-    world: DerivationContext<'_>,
+    context: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
     restart: BrokerRestart<'_>,
 ) -> Option<PartitionRegistration> {
     let broker = restart.broker;
-    let place = partition.replicas.iter().position(|node| *node == broker)?;
+    let index = partition.replicas.iter().position(|node| *node == broker)?;
     let directory = partition.directory_of(broker);
-    let fenced = after_fence(world, topic, partition, broker);
+    let fenced = after_fence(context, topic, partition, broker);
     let mut next = fenced.unwrap_or_else(|| partition.clone());
     if let Some(loss) = restart.loss(directory) {
         next = after_loss(&next, broker, loss).unwrap_or(next);
     }
-    if let Some(slot) = next.directories.get_mut(place) {
+    if let Some(slot) = next.directories.get_mut(index) {
         *slot = restart.directory(directory);
     }
     next.partition_epoch = partition.partition_epoch;
@@ -275,12 +275,12 @@ pub fn after_loss(
 /// is cleared in the same metadata entry.
 #[must_use]
 pub fn after_min_isr_change(
-    world: DerivationContext<'_>,
+    context: DerivationContext<'_>,
     topic: &str,
     partition: &PartitionRegistration,
 ) -> Option<PartitionRegistration> {
     let mut next = partition.clone();
-    drop_needless_elr(&mut next, world.min_isr(topic, partition));
+    drop_needless_elr(&mut next, context.min_isr(topic, partition));
     finish(partition, next)
 }
 
@@ -300,17 +300,17 @@ pub fn without_elr(partition: &PartitionRegistration) -> Option<PartitionRegistr
 }
 
 /// Elects the first live replica of the isr, else of the elr. Without one, the partition has no leader.
-fn elect(world: DerivationContext<'_>, topic: &str, next: &mut PartitionRegistration) {
-    if let Some(leader) = world.first_live(next, &next.isr) {
+fn elect(context: DerivationContext<'_>, topic: &str, next: &mut PartitionRegistration) {
+    if let Some(leader) = context.first_live(next, &next.isr) {
         next.leader = Some(leader);
         return;
     }
-    next.leader = world.first_live(next, &next.elr);
+    next.leader = context.first_live(next, &next.elr);
     let Some(leader) = next.leader else {
         return;
     };
     // No member of the former isr is live. Its members hold what the new leader holds, so they become eligible.
-    let min_isr = world.min_isr(topic, next);
+    let min_isr = context.min_isr(topic, next);
     let stale = std::mem::replace(&mut next.isr, vec![leader]);
     next.elr.extend(stale);
     next.elr.retain(|node| *node != leader);

@@ -65,11 +65,11 @@ impl Replay {
         records: &[MetadataRecord],
     ) -> Result<(MetadataImage, MetadataDelta), ReplayError> {
         for (index, record) in records.iter().enumerate() {
-            self.apply(record).map_err(|misfit| ReplayError {
+            self.apply(record).map_err(|error_kind| ReplayError {
                 offset: self.image.offset,
                 index,
                 kind: record.kind.as_ref().map_or("unknown", Kind::name),
-                misfit,
+                error_kind,
             })?;
         }
         Ok((self.image, self.delta))

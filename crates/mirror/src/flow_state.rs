@@ -36,7 +36,7 @@ pub type FlowNoticeListener = Arc<dyn Fn(FlowNotice) + Send + Sync>;
 /// The state of one flow. The locks are held for map operations only.
 pub(crate) struct FlowState {
     listener: FlowNoticeListener,
-    tracks: Mutex<BTreeMap<TopicPartition, PartitionCopyState>>,
+    copy_states: Mutex<BTreeMap<TopicPartition, PartitionCopyState>>,
     /// The tasks whose last attempt failed, by subject.
     failures: Mutex<HashMap<String, TaskFailure>>,
     /// The offset syncs that were last handed to the journal.
@@ -121,7 +121,7 @@ impl FlowState {
     pub(crate) fn new(listener: FlowNoticeListener) -> Self {
         Self {
             listener,
-            tracks: Mutex::default(),
+            copy_states: Mutex::default(),
             failures: Mutex::default(),
             last_syncs: Mutex::default(),
         }
@@ -133,7 +133,12 @@ impl FlowState {
         partition: &TopicPartition,
         with: impl FnOnce(&mut PartitionCopyState) -> T,
     ) -> T {
-        with(self.tracks.lock().entry(partition.clone()).or_default())
+        with(
+            self.copy_states
+                .lock()
+                .entry(partition.clone())
+                .or_default(),
+        )
     }
 
     /// Looks at the track of a partition that is being copied.
@@ -142,9 +147,11 @@ impl FlowState {
         partition: &TopicPartition,
         look: impl FnOnce(&CopyPosition, &OffsetAnchors) -> T,
     ) -> Option<T> {
-        let tracks = self.tracks.lock();
-        let track = tracks.get(partition).filter(|track| track.is_resumed)?;
-        Some(look(track.position.as_ref()?, &track.anchors))
+        let copy_states = self.copy_states.lock();
+        let copy_state = copy_states
+            .get(partition)
+            .filter(|copy_state| copy_state.is_resumed)?;
+        Some(look(copy_state.position.as_ref()?, &copy_state.anchors))
     }
 
     /// The offset of the source from which on a partition is not copied yet.
@@ -154,18 +161,21 @@ impl FlowState {
 
     /// As [`FlowState::copied_end`], but falls back to the stored position while the partition is not being copied.
     pub(crate) fn known_end(&self, partition: &TopicPartition) -> Option<Offset> {
-        let tracks = self.tracks.lock();
-        Some(tracks.get(partition)?.position.as_ref()?.copied_end())
+        let copy_states = self.copy_states.lock();
+        Some(copy_states.get(partition)?.position.as_ref()?.copied_end())
     }
 
     pub(crate) fn record_count(&self) -> u64 {
-        let tracks = self.tracks.lock();
-        tracks.values().map(|track| track.record_count).sum()
+        let copy_states = self.copy_states.lock();
+        copy_states
+            .values()
+            .map(|copy_state| copy_state.record_count)
+            .sum()
     }
 
     pub(crate) fn stalled_count(&self) -> usize {
-        let tracks = self.tracks.lock();
-        tracks
+        let copy_states = self.copy_states.lock();
+        copy_states
             .values()
             .filter_map(PartitionCopyState::lasting_trouble)
             .count()
@@ -195,23 +205,23 @@ impl FlowState {
     /// What has changed since the last call.
     pub(crate) fn take_changes(&self) -> JournalChanges {
         let mut changes = JournalChanges::default();
-        for (partition, track) in self.tracks.lock().iter_mut() {
-            if let Some(why) = track.lasting_trouble().cloned() {
+        for (partition, copy_state) in self.copy_states.lock().iter_mut() {
+            if let Some(why) = copy_state.lasting_trouble().cloned() {
                 let nowhere = || CopyPosition {
                     offset: -1,
                     ..CopyPosition::default()
                 };
-                let position = track.position.get_or_insert_with(nowhere);
-                track.is_changed |= position.trouble.is_none();
+                let position = copy_state.position.get_or_insert_with(nowhere);
+                copy_state.is_changed |= position.trouble.is_none();
                 position.trouble = Some(why);
             }
-            if std::mem::take(&mut track.is_changed) {
-                let position = track.position.clone();
+            if std::mem::take(&mut copy_state.is_changed) {
+                let position = copy_state.position.clone();
                 let position = position.map(|it| (partition.clone(), it));
                 changes.positions.extend(position);
             }
-            if let Some((first, last)) = track.unsynced.take() {
-                let is_first_needed = std::mem::take(&mut track.is_first_run) && first != last;
+            if let Some((first, last)) = copy_state.unsynced.take() {
+                let is_first_needed = std::mem::take(&mut copy_state.is_first_run) && first != last;
                 let records = is_first_needed.then_some(first).into_iter().chain([last]);
                 changes.syncs.extend(records.map(|record| OffsetSync {
                     partition: partition.clone(),
@@ -237,8 +247,8 @@ impl FlowState {
     /// One line about all partitions that stand still, or that they are copied again.
     pub(crate) fn report_stalled_partitions(&self) {
         let trouble = {
-            let tracks = self.tracks.lock();
-            let stuck = tracks.iter();
+            let copy_states = self.copy_states.lock();
+            let stuck = copy_states.iter();
             let mut stuck = stuck.filter_map(|(key, it)| Some((key, it.lasting_trouble()?)));
             stuck.next().map(|(first, why)| match stuck.count() {
                 0 => format!("{first} is stalled: {why}"),
@@ -318,7 +328,9 @@ mod tests {
     fn an_idle_flow_retries_the_offset_syncs_that_it_failed_to_write() {
         let flow_state = FlowState::new(Arc::new(drop::<FlowNotice>));
         let run = OffsetRun::of_record(OffsetAnchor::new(7, 5));
-        flow_state.track(&TopicPartition::new("t", 0), |track| track.on_copied(run));
+        flow_state.track(&TopicPartition::new("t", 0), |copy_state| {
+            copy_state.on_copied(run)
+        });
         let syncs = flow_state.take_changes().syncs;
         assert_eq!(syncs.len(), 1);
         fail(&flow_state, WRITING_SYNCS, "timeout");

@@ -208,10 +208,12 @@ impl FlowJournal {
         for (partition, position) in
             positions(&pair.target, &pair.source.alias, &pair.rules).await?
         {
-            flow_state.track(&partition, |track| track.position = Some(position));
+            flow_state.track(&partition, |copy_state| {
+                copy_state.position = Some(position)
+            });
         }
         for (partition, anchors) in anchors(pair).await? {
-            flow_state.track(&partition, |track| track.anchors = anchors);
+            flow_state.track(&partition, |copy_state| copy_state.anchors = anchors);
         }
         Ok(Self {
             source_alias: Arc::clone(&pair.source.alias),

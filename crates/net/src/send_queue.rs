@@ -107,15 +107,15 @@ mod tests {
     #[tokio::test]
     async fn responses_are_written_in_order_to_a_socket_that_accepts_three_bytes_at_a_time() {
         let (mut ours, mut theirs) = tokio::io::duplex(3);
-        let mut outbox = SendQueue::default();
+        let mut send_queue = SendQueue::default();
         for pieces in [&["ab", "", "cdefg"][..], &[], &["h"]] {
             let mut message = Segments::default();
             for piece in pieces {
                 message.push(Bytes::from_static(piece.as_bytes()));
             }
-            outbox.push(message);
+            send_queue.push(message);
         }
-        assert_eq!(outbox.queued_bytes(), 8);
+        assert_eq!(send_queue.queued_bytes(), 8);
 
         let reading = tokio::spawn(async move {
             let mut all = String::new();
@@ -123,22 +123,22 @@ mod tests {
                 .await
                 .map(|_| all)
         });
-        poll_fn(|cx| outbox.poll_flush(&mut ours, cx))
+        poll_fn(|cx| send_queue.poll_flush(&mut ours, cx))
             .await
             .expect("written");
-        assert!(outbox.is_empty() && outbox.queued_bytes() == 0);
+        assert!(send_queue.is_empty() && send_queue.queued_bytes() == 0);
         drop(ours);
         assert_eq!(reading.await.expect("joined").expect("read"), "abcdefgh");
     }
 
     #[tokio::test]
     async fn a_write_with_a_limit_ends_there_within_a_message() {
-        let (mut outbox, mut written) = (SendQueue::default(), Vec::new());
+        let (mut send_queue, mut written) = (SendQueue::default(), Vec::new());
         for message in ["abc", "defg", "h"] {
-            outbox.push(Bytes::from_static(message.as_bytes()).into());
+            send_queue.push(Bytes::from_static(message.as_bytes()).into());
         }
         for (bytes_max, all) in [(0, ""), (5, "abcde"), (5, "abcdefgh")] {
-            let write = poll_fn(|cx| outbox.poll_write(&mut written, bytes_max, cx));
+            let write = poll_fn(|cx| send_queue.poll_write(&mut written, bytes_max, cx));
             write.await.expect("written");
             assert_eq!(written, all.as_bytes());
         }

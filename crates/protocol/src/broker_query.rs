@@ -124,29 +124,29 @@ mod tests {
 
     #[test]
     fn the_frames_keep_their_bytes_and_cut_ones_are_errors() {
-        let question = BrokerQuery {
+        let query = BrokerQuery {
             correlation_id: 7,
             client_id: Some(Str::from_static("k")),
             subject: Str::from_static("lag"),
             body: Bytes::from_static(b"{}"),
         };
-        let frame = question.encode().expect("fits").to_bytes().slice(4..);
+        let frame = query.encode().expect("fits").to_bytes().slice(4..);
         assert_eq!(
             &frame[..],
             b"\x7d\0\0\0\0\0\0\x07\0\x01k\0\x03lag\0\0\0\x02{}"
         );
         assert!(BrokerQuery::is_in(&frame));
         assert!((0..frame.len()).all(|end| BrokerQuery::decode(frame.slice(..end)).is_err()));
-        assert_eq!(BrokerQuery::decode(frame), Ok(question));
+        assert_eq!(BrokerQuery::decode(frame), Ok(query));
 
-        let answer = BrokerQueryResponse {
+        let response = BrokerQueryResponse {
             correlation_id: 7,
             error_code: 31,
             body: Bytes::from_static(b"no"),
         };
-        let frame = answer.encode().expect("fits").to_bytes().slice(4..);
+        let frame = response.encode().expect("fits").to_bytes().slice(4..);
         assert_eq!(&frame[..], b"\0\0\0\x07\0\x1f\0\0\0\x02no");
-        assert_eq!(BrokerQueryResponse::decode(frame), Ok(answer));
+        assert_eq!(BrokerQueryResponse::decode(frame), Ok(response));
     }
 
     #[test]

@@ -196,7 +196,7 @@ async fn listen(
 impl Shown {
     fn signs(&self) -> Option<BrokerLiveness> {
         match &*self.phase.lock() {
-            Phase::Started(Some((signs, _))) => Some(signs.clone()),
+            Phase::Started(Some((broker_liveness, _))) => Some(broker_liveness.clone()),
             Phase::Starting | Phase::Started(None) | Phase::Stopping => None,
         }
     }
@@ -221,11 +221,13 @@ impl web::NodeProcess for Shown {
         let (stage, reason) = match phase {
             Phase::Starting => ("starting", self.supervisor.last_status()),
             Phase::Stopping => ("stopping", "shutdown was requested".to_owned()),
-            Phase::Started(broker) => match broker.map(|(signs, _)| signs.stage()) {
-                None | Some(BrokerStage::Serving) => return NodeReadiness::Ready,
-                Some(BrokerStage::NoRoom) => ("diskFull", BrokerStage::NoRoom.to_string()),
-                Some(other) => ("fenced", other.to_string()),
-            },
+            Phase::Started(broker) => {
+                match broker.map(|(broker_liveness, _)| broker_liveness.stage()) {
+                    None | Some(BrokerStage::Serving) => return NodeReadiness::Ready,
+                    Some(BrokerStage::DiskFull) => ("diskFull", BrokerStage::DiskFull.to_string()),
+                    Some(other) => ("fenced", other.to_string()),
+                }
+            }
         };
         NodeReadiness::Not { stage, reason }
     }
@@ -249,7 +251,7 @@ impl web::NodeProcess for Shown {
     fn properties(&self) -> config::Properties {
         self.signs().map_or_else(
             || self.config.properties.clone(),
-            |signs| signs.properties(),
+            |broker_liveness| broker_liveness.properties(),
         )
     }
 
@@ -271,12 +273,12 @@ impl web::NodeProcess for Shown {
         host: IpAddr,
         call: RegistryRequest,
     ) -> BoxFuture<'static, Option<Bytes>> {
-        let Some(signs) = self.signs() else {
+        let Some(broker_liveness) = self.signs() else {
             return Box::pin(async { None });
         };
         let asking = self
             .runtime
-            .spawn(async move { signs.ask_registry(user, host, call).await });
+            .spawn(async move { broker_liveness.ask_registry(user, host, call).await });
         let asking = AbortOnDropHandle::new(asking);
         Box::pin(async move { asking.await.ok() })
     }

@@ -276,22 +276,22 @@ impl Node {
     /// Looks whether the parts get on without which the node does not serve.
     fn watchdog(&self) -> SystemdWatchdog {
         let mut parts = self.quorum.parts();
-        if let Some(signs) = self.broker.as_ref().map(Broker::liveness) {
-            let observer = signs.clone();
+        if let Some(broker_liveness) = self.broker.as_ref().map(Broker::liveness) {
+            let observer = broker_liveness.clone();
             parts.push(WatchedComponent::new(
                 "the broker's heartbeat",
                 HEARTBEAT_SILENCE_MAX,
                 move || {
-                    let signs = signs.clone();
-                    async move { signs.heartbeat().await }
+                    let broker_liveness = broker_liveness.clone();
+                    async move { broker_liveness.heartbeat().await }
                 },
             ));
             parts.push(WatchedComponent::new(
                 "the broker's metadata",
                 METADATA_SILENCE_MAX,
                 move || {
-                    let signs = observer.clone();
-                    async move { signs.observer().await }
+                    let broker_liveness = observer.clone();
+                    async move { broker_liveness.observer().await }
                 },
             ));
         }
@@ -301,12 +301,12 @@ impl Node {
 
     /// Has the status told to the supervisor whenever it is called.
     fn status(&self, supervisor: &SystemdSupervisor) -> impl Fn() + Send + use<> {
-        let (supervisor, signs) = (
+        let (supervisor, broker_liveness) = (
             supervisor.clone(),
             self.broker.as_ref().map(Broker::liveness),
         );
         let serving = format!("serving, in cluster {}", self.directories.cluster_id());
-        move || match signs.as_ref().map(BrokerLiveness::stage) {
+        move || match broker_liveness.as_ref().map(BrokerLiveness::stage) {
             None | Some(BrokerStage::Serving) => supervisor.status(&serving),
             Some(other) => supervisor.status(other),
         }

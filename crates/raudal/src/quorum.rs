@@ -214,18 +214,18 @@ impl NodeQuorum {
 
     /// What has to get on for the controller to serve.
     pub(crate) fn parts(&self) -> Vec<WatchedComponent> {
-        let Some(signs) = self.controller.as_ref().map(Controller::liveness) else {
+        let Some(liveness) = self.controller.as_ref().map(Controller::liveness) else {
             return Vec::new();
         };
-        let decider = signs.clone();
+        let decider = liveness.clone();
         vec![
             WatchedComponent::new("the quorum", SILENCE_MAX, move || {
-                let signs = signs.clone();
-                async move { signs.quorum().await }
+                let liveness = liveness.clone();
+                async move { liveness.quorum().await }
             }),
             WatchedComponent::new("the controller", SILENCE_MAX, move || {
-                let signs = decider.clone();
-                async move { signs.decider().await }
+                let liveness = decider.clone();
+                async move { liveness.decider().await }
             }),
         ]
     }
@@ -314,17 +314,17 @@ async fn listen(
     metrics: &MetricsRegistry,
     admins: AdminSender,
 ) -> Result<BoundListener, FatalError> {
-    let guard = {
+    let authenticator = {
         let (config, listener) = (Arc::clone(config), listener.clone());
         spawn_blocking(move || ControllerAuthenticator::read(&config, &listener)).await
     };
-    let guard = guard.map_err(|error| FatalError::Other(error.to_string()))??;
-    guard.tell_expiry(metrics);
+    let authenticator = authenticator.map_err(|error| FatalError::Other(error.to_string()))??;
+    authenticator.tell_expiry(metrics);
     let (socket, address) = bind(listener).await?;
     Ok(BoundListener {
         address,
-        admits_only_known: guard.admits_only_known(),
-        incoming: guard.incoming(socket, admins),
+        admits_only_known: authenticator.admits_only_known(),
+        incoming: authenticator.incoming(socket, admins),
     })
 }
 

@@ -46,11 +46,11 @@ pub(crate) fn load(file: Option<&Path>, overrides: &[String]) -> Result<ServerCo
             properties.set(key.trim(), value);
         }
     }
-    let surroundings = StartupContext {
+    let context = StartupContext {
         host_name: host_name(),
         has_file: file.is_some(),
     };
-    let mut config = ServerConfig::new(properties, &surroundings).map_err(wrong)?;
+    let mut config = ServerConfig::new(properties, &context).map_err(wrong)?;
     config.warnings.extend(notes);
     config.initial_scram_users = scram_users;
     Ok(config)

@@ -342,8 +342,8 @@ impl<P: Clone> ReplicationReceiver<P> {
         let cut = match reconcile {
             ReconcileAction::Follow { offset, offsets } => {
                 let at = (offset, offsets);
-                let stock = open.leader_ranges.as_ref();
-                let result = followed.follow(&open.partition, open.session, at, stock);
+                let leader_ranges = open.leader_ranges.as_ref();
+                let result = followed.follow(&open.partition, open.session, at, leader_ranges);
                 self.acknowledge_or_refuse(followed, handle, result);
                 return None;
             }

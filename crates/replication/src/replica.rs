@@ -253,14 +253,14 @@ impl<L: FollowerLink> LocalReplica<L> {
     pub fn on_answer(
         &mut self,
         proposal: &IsrProposal,
-        answer: IsrProposalFailure,
+        failure: IsrProposalFailure,
         wakes: &mut L::Wakes,
     ) -> Option<HighWatermarkAdvance> {
         let leading = self.leading_mut()?;
         if leading.leader.leader_epoch() != proposal.leader_epoch {
             return None;
         }
-        let advanced = leading.leader.wake().on_answer(proposal, answer);
+        let advanced = leading.leader.wake().on_answer(proposal, failure);
         self.on_advance(advanced, wakes)
     }
 

@@ -196,7 +196,7 @@ fn question(
         };
     }
     let name = random.of(&words.names);
-    let question = AuthorizationAction {
+    let action = AuthorizationAction {
         principal: &principal,
         host,
         operation,
@@ -205,7 +205,7 @@ fn question(
     };
     Asked {
         text: format!("one\t{about}\t{name}"),
-        is_allowed: acls.decide(policy, &question).is_allowed,
+        is_allowed: acls.decide(policy, &action).is_allowed,
         set,
     }
 }

@@ -172,7 +172,7 @@ impl<S: SimulatedShard> PartitionWriter<S> for SimulatedWriter<'_> {
         } else {
             S::load_max(self.world)
         };
-        let delay = delay + self.world.draw.duration(ms(0), load_max);
+        let delay = delay + self.world.random.duration(ms(0), load_max);
         (self.world).set_timer(
             self.id,
             delay,

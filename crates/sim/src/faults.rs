@@ -27,7 +27,7 @@ impl SimWorld {
             SimFault::Kill { node, down } => self.kill(node, down),
             SimFault::KillAll { controllers, down } => {
                 for node in self.plan.brokers() {
-                    let more = self.draw.duration(Duration::ZERO, ms(400));
+                    let more = self.random.duration(Duration::ZERO, ms(400));
                     self.kill(node, down + more);
                 }
                 for node in self.plan.controllers().filter(|_| controllers) {

@@ -101,30 +101,30 @@ impl RunPlan {
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
-        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed));
-        let broker_count = *draw.of(&[2, 3, 3, 3, 4, 5]);
-        let controller_count = *draw.of(&[1, 3, 3, 3]);
+        let mut random = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed));
+        let broker_count = *random.of(&[2, 3, 3, 3, 4, 5]);
+        let controller_count = *random.of(&[1, 3, 3, 3]);
         let mut plan = Self {
-            seed: draw.number(),
+            seed: random.number(),
             broker_count,
             controller_count,
-            latency_max: *draw.of(&[ms(1), ms(5), ms(50)]),
-            late: *draw.of(&[0, 0, 5, 50, 200]),
-            session_timeout: *draw.of(&[ms(600), ms(1500)]),
-            lag_max: *draw.of(&[ms(300), ms(1000), ms(3000)]),
-            apply_lag_max: *draw.of(&[ms(1), ms(20), ms(300), ms(1500)]),
-            housekeeping_max: *draw.of(&[ms(1000), ms(2000), ms(30_000)]),
-            has_stray_address: draw.one_in(8),
-            is_durable: draw.one_in(5),
-            acks_one: *draw.of(&[0, 0, 4]),
-            producer_count: draw.between(2, 6),
-            produce_pause_max: *draw.of(&[ms(5), ms(30), ms(120)]),
+            latency_max: *random.of(&[ms(1), ms(5), ms(50)]),
+            late: *random.of(&[0, 0, 5, 50, 200]),
+            session_timeout: *random.of(&[ms(600), ms(1500)]),
+            lag_max: *random.of(&[ms(300), ms(1000), ms(3000)]),
+            apply_lag_max: *random.of(&[ms(1), ms(20), ms(300), ms(1500)]),
+            housekeeping_max: *random.of(&[ms(1000), ms(2000), ms(30_000)]),
+            has_stray_address: random.one_in(8),
+            is_durable: random.one_in(5),
+            acks_one: *random.of(&[0, 0, 4]),
+            producer_count: random.between(2, 6),
+            produce_pause_max: *random.of(&[ms(5), ms(30), ms(120)]),
             retention_ms: None,
             groups: None,
             transactions: None,
             faults: Vec::new(),
         };
-        plan.draw_faults(&mut draw);
+        plan.draw_faults(&mut random);
         plan.draw_accident(seed);
         plan
     }
@@ -139,49 +139,49 @@ impl RunPlan {
         (101..101 + self.controller_count).map(NodeId)
     }
 
-    fn draw_faults(&mut self, draw: &mut SimRandom) {
-        for topic in 0..draw.between(1, 2) {
-            let create = self.create(draw, u8::try_from(topic).unwrap_or(0));
+    fn draw_faults(&mut self, random: &mut SimRandom) {
+        for topic in 0..random.between(1, 2) {
+            let create = self.create(random, u8::try_from(topic).unwrap_or(0));
             self.faults.push((ms(1500), create));
         }
-        let weights: Vec<u32> = (0..KINDS + TRAPS).map(|_| swarm_weight(draw)).collect();
-        let count = *draw.of(&[4, 10, 20, 40]);
+        let weights: Vec<u32> = (0..KINDS + TRAPS).map(|_| swarm_weight(random)).collect();
+        let count = *random.of(&[4, 10, 20, 40]);
         let mut times: Vec<Duration> = (0..count)
-            .map(|_| draw.duration(ms(2000), FAULTS_END))
+            .map(|_| random.duration(ms(2000), FAULTS_END))
             .collect();
         times.sort_unstable();
         for at in times {
-            if let Some(kind) = draw.weighted(&weights) {
-                self.draw_at(draw, at, kind);
+            if let Some(kind) = random.weighted(&weights) {
+                self.draw_at(random, at, kind);
             }
         }
         self.faults.sort_by_key(|(at, _)| *at);
     }
 
-    fn draw_at(&mut self, draw: &mut SimRandom, at: Duration, kind: usize) {
+    fn draw_at(&mut self, random: &mut SimRandom, at: Duration, kind: usize) {
         let Some(trap) = kind.checked_sub(KINDS) else {
-            let fault = self.draw_fault(draw, kind);
+            let fault = self.draw_fault(random, kind);
             return self.faults.push((at, fault));
         };
-        let faults = self.draw_trap(draw, at, trap);
+        let faults = self.draw_trap(random, at, trap);
         self.faults.extend(faults);
     }
 
-    fn node(&self, draw: &mut SimRandom) -> NodeId {
-        if draw.one_in(4) {
-            return NodeId(101 + draw.below(self.controller_count));
+    fn node(&self, random: &mut SimRandom) -> NodeId {
+        if random.one_in(4) {
+            return NodeId(101 + random.below(self.controller_count));
         }
-        self.broker(draw)
+        self.broker(random)
     }
 
-    fn broker(&self, draw: &mut SimRandom) -> NodeId {
-        NodeId(1 + draw.below(self.broker_count))
+    fn broker(&self, random: &mut SimRandom) -> NodeId {
+        NodeId(1 + random.below(self.broker_count))
     }
 
-    fn create(&self, draw: &mut SimRandom, topic: u8) -> SimFault {
-        let factor = *draw.of(&[1, 2, 3, 3, 3, 3]);
+    fn create(&self, random: &mut SimRandom, topic: u8) -> SimFault {
+        let factor = *random.of(&[1, 2, 3, 3, 3, 3]);
         let factor = factor.min(u8::try_from(self.broker_count).unwrap_or(u8::MAX));
-        let min_isr = *draw.of(&[1, 2, 2, 2, 2]);
+        let min_isr = *random.of(&[1, 2, 2, 2, 2]);
         SimFault::Create {
             topic,
             factor,
@@ -189,89 +189,89 @@ impl RunPlan {
         }
     }
 
-    fn draw_fault(&self, draw: &mut SimRandom, kind: usize) -> SimFault {
-        let down = *draw.of(&[ms(20), ms(300), ms(2500)]);
-        let lasts = *draw.of(&[ms(100), ms(900), ms(3000)]);
-        let topic = u8::try_from(draw.below(3)).unwrap_or(0);
-        let index = draw.below(2);
-        let survives = *draw.of(&[0, 0, 128, 255]);
+    fn draw_fault(&self, random: &mut SimRandom, kind: usize) -> SimFault {
+        let down = *random.of(&[ms(20), ms(300), ms(2500)]);
+        let lasts = *random.of(&[ms(100), ms(900), ms(3000)]);
+        let topic = u8::try_from(random.below(3)).unwrap_or(0);
+        let index = random.below(2);
+        let survives = *random.of(&[0, 0, 128, 255]);
         match kind {
             0 | 1 => SimFault::Kill {
-                node: self.node(draw),
+                node: self.node(random),
                 down,
             },
             2 => SimFault::KillAll {
-                controllers: draw.one_in(2),
+                controllers: random.one_in(2),
                 down,
             },
             3 | 4 => SimFault::PowerCut {
-                node: self.node(draw),
+                node: self.node(random),
                 down,
                 survives,
-                is_torn: draw.one_in(2),
+                is_torn: random.one_in(2),
             },
             5 => SimFault::Wipe {
-                node: self.broker(draw),
+                node: self.broker(random),
                 down,
             },
             6 => SimFault::Blackout { down, survives },
             7 => SimFault::Shutdown {
-                node: self.broker(draw),
+                node: self.broker(random),
                 down,
             },
             8 | 9 => SimFault::Pause {
-                node: self.node(draw),
+                node: self.node(random),
                 pause: lasts,
             },
             10 | 11 => SimFault::Cut {
-                from: self.node(draw),
-                to: self.node(draw),
-                both_ways: draw.one_in(2),
+                from: self.node(random),
+                to: self.node(random),
+                both_ways: random.one_in(2),
                 lasts,
             },
             12 => SimFault::Isolate {
-                node: self.node(draw),
+                node: self.node(random),
                 lasts,
             },
             13 => SimFault::BreakStreams {
-                a: self.broker(draw),
-                b: self.broker(draw),
+                a: self.broker(random),
+                b: self.broker(random),
             },
             14 => SimFault::BreakSession {
-                node: self.broker(draw),
+                node: self.broker(random),
             },
-            15 => self.create(draw, topic),
+            15 => self.create(random, topic),
             16 => SimFault::Delete { topic },
             17 => SimFault::Reassign {
                 topic,
                 index,
-                from: u8::try_from(draw.below(self.broker_count)).unwrap_or(0),
-                count: *draw.of(&[1, 2, 3, 3]),
+                from: u8::try_from(random.below(self.broker_count)).unwrap_or(0),
+                count: *random.of(&[1, 2, 3, 3]),
             },
             18 => SimFault::Cancel { topic },
             19 => SimFault::SetMinIsr {
                 topic,
-                min_isr: *draw.of(&[1, 2, 2, 3]),
+                min_isr: *random.of(&[1, 2, 2, 3]),
             },
             20 => SimFault::Elect,
             21 => SimFault::Rollback {
-                node: self.broker(draw),
+                node: self.broker(random),
                 down,
             },
             22 => SimFault::FailSync {
-                node: self.broker(draw),
+                node: self.broker(random),
                 down,
                 survives,
             },
             23 => SimFault::Replace {
-                node: self.broker(draw),
+                node: self.broker(random),
                 lasts,
             },
             24 => SimFault::Reboot { down },
             _ => SimFault::DeleteRecords {
                 topic,
                 index,
-                share: *draw.of(&[64, 200, 255]),
+                share: *random.of(&[64, 200, 255]),
             },
         }
     }
@@ -280,8 +280,8 @@ impl RunPlan {
 const KINDS: usize = 26;
 
 /// Most kinds are rare or absent in a run, a few are frequent.
-fn swarm_weight(draw: &mut SimRandom) -> u32 {
-    *draw.of(&[0, 0, 0, 1, 2, 8])
+fn swarm_weight(random: &mut SimRandom) -> u32 {
+    *random.of(&[0, 0, 0, 1, 2, 8])
 }
 
 impl fmt::Display for RunPlan {

@@ -59,7 +59,7 @@ pub struct SimWorld {
     /// The scheduled events.
     pub queue: SimEventQueue,
     /// The random number generator.
-    pub draw: SimRandom,
+    pub random: SimRandom,
     /// The trace of the run.
     pub trace: RunTrace,
     /// Links and streams.
@@ -99,7 +99,7 @@ impl SimWorld {
         let mut world = Self {
             now: Duration::ZERO,
             queue: SimEventQueue::default(),
-            draw: SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed)),
+            random: SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed)),
             trace: RunTrace::new(is_traced),
             net: SimNetwork::default(),
             machines: BTreeMap::new(),

@@ -61,9 +61,9 @@ impl UserAuthorization {
 
     /// Rejects a user who may create no topic of any name.
     pub(crate) fn authorize_topic_creation(&self) -> Result<()> {
-        let guard = self.authorizer();
-        if guard.authorize(Operation::Create, ResourceKind::Cluster, CLUSTER)
-            || guard.authorize_by_resource_type(Operation::Create, ResourceKind::Topic)
+        let authorizer = self.authorizer();
+        if authorizer.authorize(Operation::Create, ResourceKind::Cluster, CLUSTER)
+            || authorizer.authorize_by_resource_type(Operation::Create, ResourceKind::Topic)
         {
             return Ok(());
         }

@@ -65,50 +65,51 @@ impl LoginRoute {
     /// listeners for clients demand. `properties` has the stores that are in use.
     pub(crate) fn of(
         config: &ServerConfig,
-        mut entrances: Vec<BrokerListener>,
+        mut broker_listeners: Vec<BrokerListener>,
         method: Option<LoginMethod>,
         properties: impl Fn() -> Properties,
     ) -> Self {
         let is_for_nodes =
             |listener: &BrokerListener| listener.name == config.listeners.inter_broker_name;
         // Users log in where clients do. The listener between brokers may know other accounts.
-        entrances
+        broker_listeners
             .sort_by_key(|listener| (is_on_loopback(config, listener), is_for_nodes(listener)));
         let matching = method.and_then(|method| match method {
-            LoginMethod::Password => by_sasl(config, &entrances, &BY_PASSWORD),
-            LoginMethod::Token => by_sasl(config, &entrances, &[SaslMechanism::OAuthBearer]),
+            LoginMethod::Password => by_sasl(config, &broker_listeners, &BY_PASSWORD),
+            LoginMethod::Token => by_sasl(config, &broker_listeners, &[SaslMechanism::OAuthBearer]),
             LoginMethod::Certificate => None,
         });
         if let Some(route) = matching {
             return route;
         }
         // Clients need the inter-broker listener if no other one can be reached from as far away.
-        let is_for_clients_too = entrances.first().is_some_and(is_for_nodes);
-        entrances.retain(|listener| {
+        let is_for_clients_too = broker_listeners.first().is_some_and(is_for_nodes);
+        broker_listeners.retain(|listener| {
             is_for_clients_too
                 || !is_for_nodes(listener)
                 || !admits_only_nodes(config, listener, &properties)
         });
         if method == Some(LoginMethod::Certificate)
-            && let Some(route) = by_certificate(config, &entrances, &properties())
+            && let Some(route) = by_certificate(config, &broker_listeners, &properties())
         {
             return route;
         }
-        let sasl = by_sasl(config, &entrances, &BY_PASSWORD);
+        let sasl = by_sasl(config, &broker_listeners, &BY_PASSWORD);
         if let Some(route) =
-            sasl.or_else(|| by_sasl(config, &entrances, &[SaslMechanism::OAuthBearer]))
+            sasl.or_else(|| by_sasl(config, &broker_listeners, &[SaslMechanism::OAuthBearer]))
         {
             return route;
         }
-        if entrances
+        if broker_listeners
             .iter()
             .any(|listener| listener.protocol.has_sasl() || requires_certificate(config, listener))
         {
             return Self::Closed(ONLY_CERTIFICATES);
         }
         // TLS before none; then where nodes reach each other, so that this one gets as far.
-        entrances.sort_by_key(|listener| (!listener.protocol.has_tls(), !is_for_nodes(listener)));
-        entrances
+        broker_listeners
+            .sort_by_key(|listener| (!listener.protocol.has_tls(), !is_for_nodes(listener)));
+        broker_listeners
             .into_iter()
             .next()
             .map_or(Self::Closed(NO_BROKER), Self::Open)
@@ -189,9 +190,9 @@ impl LoginRoute {
             }
         };
         // The node's certificate on the inter-broker listener is the one that `super.users` names.
-        let entrances = node.broker_listeners();
+        let broker_listeners = node.broker_listeners();
         if mechanisms == [SaslMechanism::External] {
-            let inter_broker = entrances
+            let inter_broker = broker_listeners
                 .iter()
                 .find(|other| other.name == config.listeners.inter_broker_name);
             listener = inter_broker
@@ -295,10 +296,10 @@ fn security(
 /// The first listener that offers some of these mechanisms, and needs no certificate besides.
 fn by_sasl(
     config: &ServerConfig,
-    entrances: &[BrokerListener],
+    broker_listeners: &[BrokerListener],
     wanted: &[SaslMechanism],
 ) -> Option<LoginRoute> {
-    let mut usable = entrances
+    let mut usable = broker_listeners
         .iter()
         .filter(|listener| !requires_certificate(config, listener));
     usable.find_map(|listener| {
@@ -315,13 +316,13 @@ fn by_sasl(
 /// The first listener on which a certificate that HTTPS has accepted would name the same user.
 fn by_certificate(
     config: &ServerConfig,
-    entrances: &[BrokerListener],
+    broker_listeners: &[BrokerListener],
     properties: &Properties,
 ) -> Option<LoginRoute> {
     let agrees = |listener: &BrokerListener, key: &str| {
         tls::text(properties, &listener.name, key) == tls::text(properties, "HTTPS", key)
     };
-    let mut certified = entrances
+    let mut certified = broker_listeners
         .iter()
         .filter(|listener| names_by_certificate(config, listener));
     let listener =
@@ -386,12 +387,12 @@ mod tests {
         lines: &[&str],
     ) -> LoginRoute {
         let text = lines.join("\n");
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "here".to_owned(),
             has_file: true,
         };
         let properties = Properties::parse(&text).expect("a properties file");
-        let config = ServerConfig::new(properties, &surroundings).expect("valid");
+        let config = ServerConfig::new(properties, &context).expect("valid");
         let entrances = config.listeners.advertised.iter().map(|it| BrokerListener {
             name: it.name.clone(),
             protocol: it.protocol,
@@ -412,7 +413,9 @@ mod tests {
 
     fn listener(route: &LoginRoute) -> &str {
         match route {
-            LoginRoute::Open(entrance) | LoginRoute::LogIn(entrance, _) => &entrance.name,
+            LoginRoute::Open(broker_listener) | LoginRoute::LogIn(broker_listener, _) => {
+                &broker_listener.name
+            }
             LoginRoute::Closed(reason) => panic!("{reason}"),
         }
     }

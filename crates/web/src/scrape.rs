@@ -55,15 +55,15 @@ pub(crate) async fn get(
     let registry = app.node().metrics();
     let _in_time = timeout(PREPARE_MAX, join_all(registry.prepare())).await;
     let writing = spawn_blocking(move || {
-        let guard = rights
+        let authorizer = rights
             .as_ref()
             .map_or(Authorizer::OPEN, UserAuthorization::authorizer);
         let may_see = |subject: SampleSubject<'_>| match subject {
             SampleSubject::Topic(name) => {
-                guard.authorize(Operation::Describe, ResourceKind::Topic, name)
+                authorizer.authorize(Operation::Describe, ResourceKind::Topic, name)
             }
             SampleSubject::Group(name) => {
-                guard.authorize(Operation::Describe, ResourceKind::Group, name)
+                authorizer.authorize(Operation::Describe, ResourceKind::Group, name)
             }
         };
         let mut text = String::with_capacity(LAST_BYTES.load(Ordering::Relaxed) + 4096);

@@ -165,8 +165,8 @@ pub(super) fn page() -> Result<String> {
     let mut groups: Vec<Vec<&ConfigKey>> = vec![Vec::new(); GROUPS.len()];
     for key in acting(ConfigKeyScope::Broker) {
         let fits = |(_, starts): &(&str, &[&str])| starts.iter().any(|s| key.name().starts_with(s));
-        let place = GROUPS.iter().position(fits);
-        let group = place.and_then(|place| groups.get_mut(place));
+        let index = GROUPS.iter().position(fits);
+        let group = index.and_then(|index| groups.get_mut(index));
         ensure!(
             group.is_some(),
             "{}: give it a group in xtask/src/codegen/configuration.rs",

@@ -189,12 +189,12 @@ impl CredentialProvider for Users {
         let Some((credential, token)) = known else {
             return (self.unknown(hash, id), None);
         };
-        let visitor = AuthenticatedUser {
+        let user = AuthenticatedUser {
             principal: token.owner.clone(),
             expires_ms: Some(token.expires_ms.min(token.expires_at_the_latest_ms)),
             has_delegation_token: true,
         };
-        (credential, Some(visitor))
+        (credential, Some(user))
     }
 
     fn bearer(&self, token: &str) -> Result<BearerIdentity, SaslError> {

@@ -31,11 +31,11 @@ use crate::state::BrokerState;
 type Answering = BoxFuture<'static, Result<Bytes, Refused>>;
 
 /// The subjects, by the names that clients send.
-fn route(asking: Asking, question: &BrokerQuery) -> Result<Answering, Refused> {
-    let body = &question.body;
-    match &*question.subject {
-        "charts" => call(asking, body, |asking, question| {
-            ready(charts::answer(&asking, &question))
+fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
+    let body = &query.body;
+    match &*query.subject {
+        "charts" => call(asking, body, |asking, query| {
+            ready(charts::answer(&asking, &query))
         }),
         "lag" => call(asking, body, lag::answer),
         "registry" => registry::answer(asking, body),
@@ -55,31 +55,31 @@ pub(super) fn handle(
     connection: &ConnectionContext,
     frame: Bytes,
 ) -> ServiceReply {
-    let Ok(question) = BrokerQuery::decode(frame) else {
+    let Ok(query) = BrokerQuery::decode(frame) else {
         return ServiceReply::Close("malformed request");
     };
-    let quota = RequestQuota::of_client(state, connection, question.client_id.as_ref());
+    let quota = RequestQuota::of_client(state, connection, query.client_id.as_ref());
     let asking = Asking {
         state: Arc::clone(state),
         identity: ClientIdentity::of(connection),
     };
-    let answering = route(asking, &question);
+    let answering = route(asking, &query);
     if let Some(quota) = &quota {
         quota.on_dispatched();
     }
-    let correlation_id = question.correlation_id;
+    let correlation_id = query.correlation_id;
     ServiceReply::Later(Box::pin(async move {
         let (code, body) = match async { answering?.await }.await {
             Ok(body) => (ErrorCode::None, body),
             Err(refused) => (refused.code, refused.message.into()),
         };
-        let answer = broker_query::BrokerQueryResponse {
+        let response = broker_query::BrokerQueryResponse {
             correlation_id,
             error_code: code.to_wire(),
             body,
         };
         Some(ResponseFrame {
-            frame: answer.encode().ok()?,
+            frame: response.encode().ok()?,
             pause: quota.map_or(Duration::ZERO, |quota| quota.finish()),
         })
     }))
@@ -139,7 +139,7 @@ impl Asking {
         resource: ResourceKind,
         name: &str,
     ) -> Result<(), Refused> {
-        if self.with_guard(|guard| guard.authorize(operation, resource, name)) {
+        if self.with_guard(|authorizer| authorizer.authorize(operation, resource, name)) {
             return Ok(());
         }
         let code = match resource {

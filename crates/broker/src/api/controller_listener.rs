@@ -125,7 +125,7 @@ impl ControllerApis {
             respond(header, &response)
         });
         match reply {
-            ServiceReply::Now(answer) => Some(answer.frame),
+            ServiceReply::Now(response_frame) => Some(response_frame.frame),
             _ => None,
         }
     }

@@ -45,7 +45,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DeleteRecordsRequest) ->
         unfinished: Vec::new(),
     };
     let topics = request.topics.into_iter().enumerate();
-    let topics = topics.map(|(place, topic)| deletion.topic(place, topic));
+    let topics = topics.map(|(index, topic)| deletion.topic(index, topic));
     let mut answer = DeleteRecordsResponse {
         throttle_time_ms: 0,
         topics: topics.collect(),
@@ -206,14 +206,14 @@ struct Deletion<'a> {
 }
 
 impl Deletion<'_> {
-    fn topic(&mut self, place: usize, topic: DeleteRecordsTopic) -> DeleteRecordsTopicResult {
+    fn topic(&mut self, index: usize, topic: DeleteRecordsTopic) -> DeleteRecordsTopicResult {
         let partitions = topic.partitions.iter().enumerate();
         let partitions = partitions.map(|(partition_place, asked)| {
             let before = (asked.offset != TO_HIGH_WATERMARK).then_some(asked.offset);
             let error = match self.delete(&topic.name, asked.partition_index, before) {
                 Ok((partition, before)) => {
                     self.unfinished.push(Unfinished {
-                        position: (place, partition_place),
+                        position: (index, partition_place),
                         before,
                         there: DeletionWaitGuard::new(partition, &self.wait),
                     });

@@ -31,7 +31,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeClusterRequest) 
     let view = ListenerMetadataView {
         image: &image,
         listener: &ctx.connection.listener,
-        guard: ctx.guard(&image),
+        authorizer: ctx.guard(&image),
     };
     let turn = usize::try_from(ctx.connection.id).unwrap_or_default();
     ctx.respond(&response(view, &request, turn))
@@ -72,7 +72,7 @@ fn response(
         brokers: brokers.collect(),
         cluster_authorized_operations: operations::with_cluster(
             request.include_cluster_authorized_operations,
-            view.guard,
+            view.authorizer,
         ),
         ..DescribeClusterResponse::default()
     }
@@ -89,7 +89,7 @@ mod tests {
         let view = ListenerMetadataView {
             image: &image,
             listener: "PLAINTEXT",
-            guard: security::acl::Authorizer::OPEN,
+            authorizer: security::acl::Authorizer::OPEN,
         };
         let request = DescribeClusterRequest {
             include_fenced_brokers,

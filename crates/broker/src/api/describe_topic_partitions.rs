@@ -22,7 +22,7 @@ pub(crate) fn handle(
     let view = ListenerMetadataView {
         image: &image,
         listener: &ctx.connection.listener,
-        guard: ctx.guard(&image),
+        authorizer: ctx.guard(&image),
     };
     let limit = ctx.state.config.topics.max_request_partition_size_limit;
     ctx.respond(&response(view, &request, limit))
@@ -151,7 +151,7 @@ impl Page<'_> {
                 partitions,
                 topic_authorized_operations: operations::with_topic(
                     true,
-                    self.view.guard,
+                    self.view.authorizer,
                     topic.name(),
                 ),
             });
@@ -163,7 +163,7 @@ impl Page<'_> {
     }
 
     fn add_missing(&mut self, name: &str) -> bool {
-        let operations = operations::with_topic(true, self.view.guard, name);
+        let operations = operations::with_topic(true, self.view.authorizer, name);
         self.add_error(name, missing(name), operations)
     }
 
@@ -227,7 +227,7 @@ mod tests {
         let view = ListenerMetadataView {
             image: &image,
             listener: "PLAINTEXT",
-            guard: security::acl::Authorizer::OPEN,
+            authorizer: security::acl::Authorizer::OPEN,
         };
         let response = response(view, request, 2_000);
         let listed = |topic: &DescribeTopicPartitionsResponseTopic| {

@@ -49,7 +49,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FetchRequest) -> Service
     let fetch = DelayedFetch {
         state: state.clone(),
         plan,
-        terms: terms(ctx, &request),
+        params: terms(ctx, &request),
         listener: ctx.connection.listener.clone(),
         responder: ctx.responder(),
         due: Instant::now() + millis(request.max_wait_ms),

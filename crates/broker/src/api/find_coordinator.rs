@@ -112,7 +112,7 @@ impl CoordinatorLookup {
         let view = ListenerMetadataView {
             image: &image,
             listener: &self.listener,
-            guard: self.identity.guard(state, &image),
+            authorizer: self.identity.guard(state, &image),
         };
         response(
             view,
@@ -131,7 +131,7 @@ fn response(
     version: i16,
     local: NodeId,
 ) -> FindCoordinatorResponse {
-    let may_see = |kind, key: &str| view.guard.authorize(Operation::Describe, kind, key);
+    let may_see = |kind, key: &str| view.authorizer.authorize(Operation::Describe, kind, key);
     let found = |key: &str| {
         // Clients do not retry this code.
         let topic = topic.ok_or(ErrorCode::InvalidRequest)?;
@@ -254,7 +254,7 @@ mod tests {
         let view = ListenerMetadataView {
             image,
             listener: "PLAINTEXT",
-            guard: security::acl::Authorizer::OPEN,
+            authorizer: security::acl::Authorizer::OPEN,
         };
         let config = crate::tests::server_config(&[]);
         let mut topics = [group::topic(&config), transaction::topic(&config)].into_iter();

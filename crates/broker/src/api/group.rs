@@ -103,9 +103,9 @@ fn respond_after_others<M: Message>(
     /// The refusal that is kept ready, and the channel for the response.
     const HELD_BYTES: usize = 1024;
     match respond(ctx, request, finish) {
-        ServiceReply::Later(answer) => ServiceReply::Waiting {
+        ServiceReply::Later(response_frame) => ServiceReply::Waiting {
             held_bytes: HELD_BYTES,
-            answer,
+            response_frame,
         },
         reply => reply,
     }

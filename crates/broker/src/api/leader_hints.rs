@@ -37,7 +37,7 @@ impl<'a> ResponseLeaderHints<'a> {
             view: ListenerMetadataView {
                 image,
                 listener,
-                guard: Authorizer::OPEN,
+                authorizer: Authorizer::OPEN,
             },
             named: Vec::new(),
         }

@@ -72,7 +72,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: ListOffsetsRequest) -> S
     let mut searches = Vec::new();
     let topics = request.topics.into_iter().enumerate();
     let topics = topics
-        .map(|(place, topic)| identity.topic(place, topic, &mut searches))
+        .map(|(index, topic)| identity.topic(index, topic, &mut searches))
         .collect();
     let response = ListOffsetsResponse {
         topics,
@@ -181,7 +181,7 @@ struct ClientIdentity<'a> {
 impl ClientIdentity<'_> {
     fn topic(
         &self,
-        place: usize,
+        index: usize,
         topic: ListOffsetsTopic,
         searches: &mut Vec<Search>,
     ) -> ListOffsetsTopicResponse {
@@ -189,7 +189,7 @@ impl ClientIdentity<'_> {
         let partitions = topic.partitions.iter().enumerate();
         let partitions = partitions
             .map(|(partition_place, wanted)| {
-                let place = (place, partition_place);
+                let place = (index, partition_place);
                 let result = match may_see {
                     true => self.partition(&topic.name, wanted, place, searches),
                     false => Err(ErrorCode::TopicAuthorizationFailed),

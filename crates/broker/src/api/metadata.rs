@@ -51,8 +51,8 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: MetadataRequest) -> Serv
         !state.recently_lost.may_answer_at_once(ctx.connection) && asked.is_about_others(state);
     let is_small = asked.is_small(&state.image());
     if is_small && !waits {
-        let answer = asked.answer(state, &responder);
-        return answer.map_or(
+        let response_frame = asked.answer(state, &responder);
+        return response_frame.map_or(
             ServiceReply::Close("response cannot be encoded"),
             ServiceReply::Now,
         );
@@ -103,8 +103,8 @@ impl Asked {
         let mut response = response
             .inspect_err(|error| error!(%error, "a topic cannot be encoded"))
             .ok()?;
-        if self.creates_topics(state) && !view.guard.is_disabled() {
-            refuse_creation(view.guard, &mut response);
+        if self.creates_topics(state) && !view.authorizer.is_disabled() {
+            refuse_creation(view.authorizer, &mut response);
         }
         responder.encode(&response)
     }
@@ -117,7 +117,7 @@ impl Asked {
         ListenerMetadataView {
             image,
             listener: &self.listener,
-            guard: self.identity.guard(state, image),
+            authorizer: self.identity.guard(state, image),
         }
     }
 
@@ -227,8 +227,10 @@ impl Listing<'_> {
                 port: address.port,
                 rack: address.rack.filter(|_| self.version >= 1),
             });
-        let cluster_operations =
-            operations::with_cluster(request.include_cluster_authorized_operations, view.guard);
+        let cluster_operations = operations::with_cluster(
+            request.include_cluster_authorized_operations,
+            view.authorizer,
+        );
         let cluster = MetadataResponse {
             brokers: brokers.collect(),
             cluster_id: view.image.cluster_id().map(Str::from),
@@ -301,7 +303,11 @@ impl Listing<'_> {
                 .to_wire(),
                 name: Some(name.into()),
                 is_internal: self.version >= 1 && is_internal_topic(name),
-                topic_authorized_operations: operations::with_topic(asked, self.view.guard, name),
+                topic_authorized_operations: operations::with_topic(
+                    asked,
+                    self.view.authorizer,
+                    name,
+                ),
                 ..MetadataResponseTopic::default()
             }))
         };
@@ -310,7 +316,7 @@ impl Listing<'_> {
 
     fn listed(&self, topic: &TopicImage) -> Result<MetadataTopicEntry, EncodeError> {
         let operations =
-            operations::with_topic(self.includes_operations, self.view.guard, topic.name());
+            operations::with_topic(self.includes_operations, self.view.authorizer, topic.name());
         let form = TopicListingFormat {
             listener: Arc::clone(self.listener),
             version: self.version,
@@ -367,17 +373,17 @@ fn has_ids(wanted: &[MetadataRequestTopic]) -> bool {
     wanted.iter().any(|topic| !topic.topic_id.is_zero())
 }
 
-fn authorize_create(guard: Authorizer<'_>, name: &str) -> bool {
-    guard.authorize(Operation::Create, ResourceKind::Cluster, CLUSTER)
-        || guard.authorize(Operation::Create, ResourceKind::Topic, name)
+fn authorize_create(authorizer: Authorizer<'_>, name: &str) -> bool {
+    authorizer.authorize(Operation::Create, ResourceKind::Cluster, CLUSTER)
+        || authorizer.authorize(Operation::Create, ResourceKind::Topic, name)
 }
 
 /// Says of topics that do not exist that the client may not create them, where that is so.
-fn refuse_creation(guard: Authorizer<'_>, response: &mut EncodedMetadataResponse) {
+fn refuse_creation(authorizer: Authorizer<'_>, response: &mut EncodedMetadataResponse) {
     for entry in &mut response.topics {
         if let MetadataTopicEntry::Refused(topic) = entry
             && topic.error_code == ErrorCode::UnknownTopicOrPartition.to_wire()
-            && !authorize_create(guard, topic.name.as_deref().unwrap_or_default())
+            && !authorize_create(authorizer, topic.name.as_deref().unwrap_or_default())
         {
             topic.error_code = ErrorCode::TopicAuthorizationFailed.to_wire();
         }
@@ -396,7 +402,7 @@ fn creatable(view: ListenerMetadataView<'_>, request: &MetadataRequest) -> Vec<S
             && !is_internal_topic(name)
             && name_problem(name).is_none()
             && view.can_describe(name)
-            && authorize_create(view.guard, name)
+            && authorize_create(view.authorizer, name)
     };
     let names: BTreeSet<&Str> = names.filter(is_creatable).collect();
     names.into_iter().cloned().collect()

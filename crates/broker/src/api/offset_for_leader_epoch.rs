@@ -22,8 +22,8 @@ pub(crate) fn handle(
     request: OffsetForLeaderEpochRequest,
 ) -> ServiceReply {
     let image = ctx.image();
-    let guard = ctx.guard(&image);
-    let is_replica = guard.authorize(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
+    let authorizer = ctx.guard(&image);
+    let is_replica = authorizer.authorize(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
     let may_see = |topic: &str| match is_replica {
         true => Ok(()),
         false => ctx.check_topic(Operation::Describe, TopicRef::Name(topic)),

@@ -169,7 +169,7 @@ impl RequestContext<'_> {
     /// Responds at once.
     pub(crate) fn respond<M: Message>(&self, response: &M) -> ServiceReply {
         match self.responder().encode(response) {
-            Some(answer) => ServiceReply::Now(answer),
+            Some(response_frame) => ServiceReply::Now(response_frame),
             None => ServiceReply::Close("response cannot be encoded"),
         }
     }

@@ -127,15 +127,15 @@ fn described(
             .filter_map(|text| Principal::parse(&text))
             .collect::<BTreeSet<_>>()
     });
-    let guard = ctx.guard(image);
+    let authorizer = ctx.guard(image);
     let may_see = |token: &TokenInformation| {
         holders(token).any(|holder| holder == ctx.principal())
-            || guard.authorize(
+            || authorizer.authorize(
                 Operation::Describe,
                 ResourceKind::DelegationToken,
                 &token.id,
             )
-            || guard.authorize(
+            || authorizer.authorize(
                 Operation::DescribeTokens,
                 ResourceKind::User,
                 token.owner.as_str(),

@@ -67,13 +67,14 @@ pub(crate) fn create_partitions(ctx: &RequestContext<'_>, body: Bytes) -> Servic
 pub(crate) fn delete(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply {
     judged(ctx, body, |ctx, request: &mut DeleteTopicsRequest| {
         let image = ctx.image();
-        let guard = ctx.guard(&image);
-        if guard.authorize(Operation::Delete, ResourceKind::Cluster, CLUSTER) {
+        let authorizer = ctx.guard(&image);
+        if authorizer.authorize(Operation::Delete, ResourceKind::Cluster, CLUSTER) {
             return Vec::new();
         }
         let check = |topic: TopicRef<'_>| ctx.check_topic(Operation::Delete, topic);
         // Those who may not see a topic are told neither its name nor whether it exists.
-        let may_see = |name: &str| guard.authorize(Operation::Describe, ResourceKind::Topic, name);
+        let may_see =
+            |name: &str| authorizer.authorize(Operation::Describe, ResourceKind::Topic, name);
         let name_of = |id: TopicId| {
             let name = image.topic_by_id(id)?.name();
             may_see(name).then(|| Str::from(&**name))
@@ -151,9 +152,10 @@ impl PartialForward for CreateTopicsRequest {
     }
 
     /// How a new topic is configured is told only to those who may see that.
-    fn hide(response: &mut CreateTopicsResponse, guard: Authorizer<'_>) {
-        let may_see =
-            |name: &str| guard.authorize(Operation::DescribeConfigs, ResourceKind::Topic, name);
+    fn hide(response: &mut CreateTopicsResponse, authorizer: Authorizer<'_>) {
+        let may_see = |name: &str| {
+            authorizer.authorize(Operation::DescribeConfigs, ResourceKind::Topic, name)
+        };
         let hidden = response
             .topics
             .iter_mut()

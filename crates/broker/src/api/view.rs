@@ -15,7 +15,7 @@ pub(super) struct ListenerMetadataView<'a> {
     /// The listener's name.
     pub(super) listener: &'a str,
     /// What the client may see.
-    pub(super) guard: Authorizer<'a>,
+    pub(super) authorizer: Authorizer<'a>,
 }
 
 /// Where clients of the listener reach a broker.
@@ -64,7 +64,7 @@ impl<'a> ListenerMetadataView<'a> {
 
     /// Whether the client may know that the topic exists.
     pub(super) fn can_describe(self, topic: &str) -> bool {
-        self.guard
+        self.authorizer
             .authorize(Operation::Describe, ResourceKind::Topic, topic)
     }
 
@@ -164,23 +164,33 @@ pub(super) mod operations {
     const CLUSTER: i32 = 0b1_1111_1010_0000;
 
     /// What the client may do with the topic, if it asked for that.
-    pub(crate) fn with_topic(asked: bool, guard: Authorizer<'_>, name: &str) -> i32 {
-        allowed(asked, guard, TOPIC, (ResourceKind::Topic, name))
+    pub(crate) fn with_topic(asked: bool, authorizer: Authorizer<'_>, name: &str) -> i32 {
+        allowed(asked, authorizer, TOPIC, (ResourceKind::Topic, name))
     }
 
     /// What the client may do with the group, if it asked for that.
-    pub(crate) fn with_group(asked: bool, guard: Authorizer<'_>, name: &str) -> i32 {
-        allowed(asked, guard, GROUP, (ResourceKind::Group, name))
+    pub(crate) fn with_group(asked: bool, authorizer: Authorizer<'_>, name: &str) -> i32 {
+        allowed(asked, authorizer, GROUP, (ResourceKind::Group, name))
     }
 
     /// What the client may do with the cluster, if it asked for that.
-    pub(crate) fn with_cluster(asked: bool, guard: Authorizer<'_>) -> i32 {
-        allowed(asked, guard, CLUSTER, (ResourceKind::Cluster, CLUSTER_NAME))
+    pub(crate) fn with_cluster(asked: bool, authorizer: Authorizer<'_>) -> i32 {
+        allowed(
+            asked,
+            authorizer,
+            CLUSTER,
+            (ResourceKind::Cluster, CLUSTER_NAME),
+        )
     }
 
-    fn allowed(asked: bool, guard: Authorizer<'_>, field: i32, named: (ResourceKind, &str)) -> i32 {
+    fn allowed(
+        asked: bool,
+        authorizer: Authorizer<'_>,
+        field: i32,
+        named: (ResourceKind, &str),
+    ) -> i32 {
         match asked {
-            true => guard.authorized_operations(field, named.0, named.1),
+            true => authorizer.authorized_operations(field, named.0, named.1),
             false => OMITTED,
         }
     }

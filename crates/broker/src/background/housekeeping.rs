@@ -36,7 +36,7 @@ impl HousekeepingThreads {
     /// If the system cannot start a thread.
     pub(crate) fn start(
         state: &Arc<BrokerState>,
-        pulse: &Arc<BrokerLifecycleState>,
+        lifecycle_state: &Arc<BrokerLifecycleState>,
         on_failure: &ThreadFailureHandler,
     ) -> io::Result<Self> {
         state.log_dirs.set_intervals(intervals(&state.config));
@@ -47,9 +47,9 @@ impl HousekeepingThreads {
             threads: ThreadGroup::new("housekeeping", directory_count + 1),
         };
         for directory in (0..directory_count).map(Some).chain([None]) {
-            let (state, pulse) = (Arc::clone(state), Arc::clone(pulse));
+            let (state, lifecycle_state) = (Arc::clone(state), Arc::clone(lifecycle_state));
             let signal = Arc::clone(&housekeeping.signal);
-            let work = move |_| keep_house(&state, &pulse, &signal, directory);
+            let work = move |_| keep_house(&state, &lifecycle_state, &signal, directory);
             // Without it logs are not flushed, and a failed disk goes unnoticed.
             housekeeping.threads.start_essential(on_failure, work)?;
         }
@@ -89,7 +89,7 @@ fn intervals(config: &ServerConfig) -> HousekeepingIntervals {
 /// Works for one directory, or on what concerns none in particular, until stopped.
 fn keep_house(
     state: &Arc<BrokerState>,
-    pulse: &BrokerLifecycleState,
+    lifecycle_state: &BrokerLifecycleState,
     signal: &StopSignal,
     directory: Option<usize>,
 ) -> Result<(), BrokerError> {
@@ -100,7 +100,7 @@ fn keep_house(
     }
     while signal.wait(INTERVAL).is_continue() {
         if let Some(directory) = directory {
-            keep_directory(state, pulse, directory)?;
+            keep_directory(state, lifecycle_state, directory)?;
             continue;
         }
         if state.disk_space.is_full() {
@@ -116,7 +116,7 @@ fn keep_house(
 /// One round for one directory.
 pub(crate) fn keep_directory(
     state: &Arc<BrokerState>,
-    pulse: &BrokerLifecycleState,
+    lifecycle_state: &BrokerLifecycleState,
     directory: usize,
 ) -> Result<(), BrokerError> {
     let high_watermark = |partition: &TopicPartition| high_watermark(state, partition);
@@ -138,7 +138,7 @@ pub(crate) fn keep_directory(
     if report.newly_offline.is_empty() {
         return Ok(());
     }
-    on_offline(state, pulse, &report.newly_offline);
+    on_offline(state, lifecycle_state, &report.newly_offline);
     let mut directories = log_dirs.status().into_iter();
     if directories.all(|dir| dir.offline.is_some()) {
         return Err(BrokerError::NoLogDir);
@@ -159,7 +159,11 @@ pub(crate) fn high_watermark(state: &BrokerState, partition: &TopicPartition) ->
 }
 
 /// The replicas in a failed directory serve nothing until the next start.
-fn on_offline(state: &Arc<BrokerState>, pulse: &BrokerLifecycleState, failed: &[DirStatus]) {
+fn on_offline(
+    state: &Arc<BrokerState>,
+    lifecycle_state: &BrokerLifecycleState,
+    failed: &[DirStatus],
+) {
     for dir in failed {
         error!(path = %dir.path.display(), reason = ?dir.offline, "log directory is offline");
     }
@@ -167,7 +171,7 @@ fn on_offline(state: &Arc<BrokerState>, pulse: &BrokerLifecycleState, failed: &[
     let known = failed
         .iter()
         .filter(|dir| dir.directory_id != DirectoryId::ZERO);
-    pulse.on_offline(known.map(|dir| dir.directory_id));
+    lifecycle_state.on_offline(known.map(|dir| dir.directory_id));
     let failed: Vec<_> = failed.iter().map(|dir| dir.directory_id).collect();
     let stop = {
         let state = Arc::clone(state);

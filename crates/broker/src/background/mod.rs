@@ -33,12 +33,12 @@ impl BackgroundThreads {
     /// If the system cannot start a thread.
     pub(crate) fn start(
         state: &Arc<BrokerState>,
-        pulse: &Arc<BrokerLifecycleState>,
+        lifecycle_state: &Arc<BrokerLifecycleState>,
         on_failure: impl FnOnce(BrokerError) + Send + 'static,
     ) -> io::Result<Self> {
         let on_failure = ThreadFailureHandler::new(on_failure);
         Ok(Self {
-            housekeeping: HousekeepingThreads::start(state, pulse, &on_failure)?,
+            housekeeping: HousekeepingThreads::start(state, lifecycle_state, &on_failure)?,
             cleaner: LogCleanerThreads::start(state, on_failure.clone())?,
             flusher: LogFlusherThreads::start(state, &on_failure)?,
         })

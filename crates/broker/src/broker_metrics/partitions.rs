@@ -40,11 +40,15 @@ pub(super) fn write(page: &mut MetricsPage<'_>, partitions: &[ScannedReplica<'_>
         let name: &str = of_topic[0].topic.name();
         if page.may_see(SampleSubject::Topic(name)) {
             let labels = |index: i32| LabelSet::of(&names::LOG_SIZE, &[name.into(), index.into()]);
-            shown.extend(of_topic.iter().map(|seen| (labels(seen.index), seen)));
+            shown.extend(
+                of_topic
+                    .iter()
+                    .map(|scanned_replica| (labels(scanned_replica.index), scanned_replica)),
+            );
         }
     }
     write_families(page, &OF_LOG, &shown);
-    shown.retain(|(_, seen)| seen.is_fully_exported);
+    shown.retain(|(_, scanned_replica)| scanned_replica.is_fully_exported);
     write_families(page, &OF_WHOLE, &shown);
 }
 
@@ -55,8 +59,8 @@ fn write_families(
 ) {
     for (family, figure) in families {
         let mut samples = page.family(family);
-        for (labels, seen) in shown {
-            if let Some(value) = figure(seen) {
+        for (labels, scanned_replica) in shown {
+            if let Some(value) = figure(scanned_replica) {
                 samples.add_with(labels, value);
             }
         }

@@ -87,7 +87,7 @@ impl<'a> ReplicaMetricsScan<'a> {
                         image.min_insync_replicas(topic.name(), replica_count),
                     );
                 }
-                let mut seen = ScannedReplica {
+                let mut scanned_replica = ScannedReplica {
                     topic,
                     index,
                     registration,
@@ -97,9 +97,9 @@ impl<'a> ReplicaMetricsScan<'a> {
                     high_watermark: None,
                 };
                 if is_here {
-                    census.look_at_replica(state, &mut seen, has_failed_disk, now);
+                    census.look_at_replica(state, &mut scanned_replica, has_failed_disk, now);
                 }
-                census.partitions.push(seen);
+                census.partitions.push(scanned_replica);
             }
         }
         census
@@ -108,12 +108,14 @@ impl<'a> ReplicaMetricsScan<'a> {
     fn look_at_replica(
         &mut self,
         state: &BrokerState,
-        seen: &mut ScannedReplica<'a>,
+        scanned_replica: &mut ScannedReplica<'a>,
         has_failed_disk: bool,
         now: Duration,
     ) {
         self.replica_count += 1;
-        let partition = state.partitions.get(seen.topic.id(), seen.index);
+        let partition = state
+            .partitions
+            .get(scanned_replica.topic.id(), scanned_replica.index);
         let Some(partition) =
             partition.filter(|it| !has_failed_disk || !state.is_on_failed_disk(it))
         else {
@@ -123,10 +125,10 @@ impl<'a> ReplicaMetricsScan<'a> {
         if self
             .topics
             .last()
-            .is_none_or(|(last, _)| last.id() != seen.topic.id())
+            .is_none_or(|(last, _)| last.id() != scanned_replica.topic.id())
         {
             self.topics
-                .push((seen.topic, Arc::clone(partition.traffic())));
+                .push((scanned_replica.topic, Arc::clone(partition.traffic())));
         }
         let replica = partition.replica_stats(|follower, progress, leader_end| {
             let (records, time) = self.lags.entry(follower).or_default();
@@ -141,14 +143,17 @@ impl<'a> ReplicaMetricsScan<'a> {
             return;
         };
         self.offline_count += usize::from(replica.is_stopped);
-        let leads = seen.registration.leader == Some(state.node_id());
-        seen.high_watermark = leads.then_some(replica.high_watermark);
-        seen.log = partition.log_stats();
+        let leads = scanned_replica.registration.leader == Some(state.node_id());
+        scanned_replica.high_watermark = leads.then_some(replica.high_watermark);
+        scanned_replica.log = partition.log_stats();
     }
 
     /// Bytes in all logs.
     pub(super) fn log_bytes(&self) -> u64 {
-        let logs = self.partitions.iter().filter_map(|seen| seen.log);
+        let logs = self
+            .partitions
+            .iter()
+            .filter_map(|scanned_replica| scanned_replica.log);
         logs.map(|log| log.size_bytes).sum()
     }
 

@@ -50,7 +50,7 @@ impl BrokerMetricsExporter {
         let stage = match *self.stage.borrow() {
             BrokerStage::Registering | BrokerStage::ReadingMetadata => 1,
             BrokerStage::OpeningLogs { .. } | BrokerStage::Fenced => 2,
-            BrokerStage::Serving | BrokerStage::NoRoom => 3,
+            BrokerStage::Serving | BrokerStage::DiskFull => 3,
             BrokerStage::HandingOver => 6,
             BrokerStage::ClosingLogs => 7,
         };

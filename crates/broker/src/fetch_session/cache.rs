@@ -24,7 +24,7 @@ pub(crate) struct FetchSessionLimits {
 #[derive(Debug)]
 pub(crate) struct FetchContext {
     /// What to fetch, in this order.
-    pub(crate) interests: Vec<FetchPartitionParams>,
+    pub(crate) params: Vec<FetchPartitionParams>,
     kind: Kind,
 }
 
@@ -113,7 +113,7 @@ impl FetchSessionCache {
                 }
             };
             return Ok(FetchContext {
-                interests: partition_params::of_request(request, version),
+                params: partition_params::of_request(request, version),
                 kind,
             });
         }
@@ -147,12 +147,12 @@ impl FetchSessionCache {
         if session.is_empty() {
             sessions.remove(&request.session_id);
             return Ok(FetchContext {
-                interests: Vec::new(),
+                params: Vec::new(),
                 kind: Kind::Sessionless,
             });
         }
         Ok(FetchContext {
-            interests: session.interests(),
+            params: session.interests(),
             kind: Kind::Incremental {
                 id: request.session_id,
             },
@@ -170,32 +170,29 @@ impl FetchSessionCache {
         draw: impl FnMut() -> i32,
     ) -> (i32, Vec<(FetchPartitionParams, PartitionData)>) {
         debug_assert_eq!(
-            plan.interests.len(),
+            plan.params.len(),
             answers.len(),
             "one answer for each interest"
         );
         match plan.kind {
-            Kind::Sessionless => (
-                NO_SESSION,
-                plan.interests.into_iter().zip(answers).collect(),
-            ),
+            Kind::Sessionless => (NO_SESSION, plan.params.into_iter().zip(answers).collect()),
             Kind::Full { by_id, privileged } => {
                 let session = CachedFetchSession::new(NO_SESSION, by_id, privileged, now);
-                let id = self.open(session, &plan.interests, &answers, draw);
-                (id, plan.interests.into_iter().zip(answers).collect())
+                let id = self.open(session, &plan.params, &answers, draw);
+                (id, plan.params.into_iter().zip(answers).collect())
             }
             Kind::Incremental { id } => {
                 let mut sessions = self.sessions.lock();
                 let answers = answers.drain(..);
                 // Pushed out meanwhile: the client gets everything and learns of it with its next request.
                 let Some(session) = sessions.get_mut(&id) else {
-                    return (id, plan.interests.into_iter().zip(answers).collect());
+                    return (id, plan.params.into_iter().zip(answers).collect());
                 };
                 let told = plan
-                    .interests
+                    .params
                     .into_iter()
                     .zip(answers)
-                    .filter(|(interest, answer)| session.note(interest, answer))
+                    .filter(|(params, answer)| session.note(params, answer))
                     .collect();
                 (id, told)
             }
@@ -206,20 +203,20 @@ impl FetchSessionCache {
     fn open(
         &self,
         mut session: CachedFetchSession,
-        interests: &[FetchPartitionParams],
+        params: &[FetchPartitionParams],
         answers: &[PartitionData],
         mut draw: impl FnMut() -> i32,
     ) -> i32 {
-        let (rank, now) = ((session.privileged, interests.len()), session.created);
+        let (rank, now) = ((session.privileged, params.len()), session.created);
         let no_room = *self.last_full.lock();
         let is_hopeless = no_room.is_some_and(|it| now < it.until && rank <= it.rank)
             && self.len() >= self.limits.slots;
-        if interests.is_empty() || self.limits.slots == 0 || is_hopeless {
+        if params.is_empty() || self.limits.slots == 0 || is_hopeless {
             return NO_SESSION;
         }
-        for (interest, answer) in interests.iter().zip(answers) {
-            session.want(interest.clone());
-            session.note(interest, answer);
+        for (params, answer) in params.iter().zip(answers) {
+            session.want(params.clone());
+            session.note(params, answer);
         }
         let mut sessions = self.sessions.lock();
         if sessions.len() >= self.limits.slots && !self.try_evict(&mut sessions, &session) {

@@ -19,7 +19,7 @@ struct Told {
 
 #[derive(Debug)]
 struct Cached {
-    interest: FetchPartitionParams,
+    params: FetchPartitionParams,
     last_sent: Option<Told>,
 }
 
@@ -64,16 +64,16 @@ impl CachedFetchSession {
     }
 
     /// Adds the partition, or changes what the client wants of it; its place stays.
-    pub(super) fn want(&mut self, interest: FetchPartitionParams) {
-        let position = *self.positions.entry(interest.key()).or_insert_with(|| {
+    pub(super) fn want(&mut self, params: FetchPartitionParams) {
+        let position = *self.positions.entry(params.key()).or_insert_with(|| {
             self.next_position += 1;
             self.next_position
         });
         self.order
             .entry(position)
-            .and_modify(|cached| cached.interest = interest.clone())
+            .and_modify(|cached| cached.params = params.clone())
             .or_insert(Cached {
-                interest,
+                params,
                 last_sent: None,
             });
     }
@@ -87,14 +87,14 @@ impl CachedFetchSession {
     pub(super) fn interests(&self) -> Vec<FetchPartitionParams> {
         self.order
             .values()
-            .map(|cached| cached.interest.clone())
+            .map(|cached| cached.params.clone())
             .collect()
     }
 
     /// Takes note of an answer. Returns whether the client must be told: it brings records, an error,
     /// a hint, or an offset that the client does not know yet.
-    pub(super) fn note(&mut self, interest: &FetchPartitionParams, answer: &PartitionData) -> bool {
-        let key = interest.key();
+    pub(super) fn note(&mut self, params: &FetchPartitionParams, answer: &PartitionData) -> bool {
+        let key = params.key();
         let Some(position) = self.positions.get_mut(&key) else {
             return true;
         };

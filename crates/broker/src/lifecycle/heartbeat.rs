@@ -138,11 +138,11 @@ impl BrokerLifecycleState {
 /// [`BrokerError::Register`] if the registration is not this broker's any more.
 pub(crate) async fn run(
     state: Arc<BrokerState>,
-    pulse: Arc<BrokerLifecycleState>,
+    lifecycle_state: Arc<BrokerLifecycleState>,
     mut session: BrokerSession,
     stop: CancellationToken,
 ) -> Result<(), BrokerError> {
-    let _over = pulse.over.clone().drop_guard();
+    let _over = lifecycle_state.over.clone().drop_guard();
     // Enough for a few controllers to be asked before the session is over.
     let deadline = state.config.sessions.broker_session_timeout / 3;
     let mut hash_due = Instant::now() + FIRST_HASH_AFTER;
@@ -151,10 +151,10 @@ pub(crate) async fn run(
     loop {
         if hash_due <= Instant::now() && hashed_offset != state.image().offset() {
             (hash_due, hashed_offset) = (Instant::now() + HASH_INTERVAL, state.image().offset());
-            hash_image(&state, &pulse);
+            hash_image(&state, &lifecycle_state);
         }
         metadata_cache.mark_unchanged();
-        let status = pulse.state(&state);
+        let status = lifecycle_state.state(&state);
         let began = Instant::now();
         if status.want_fence {
             // The answer to it may be that others lead already.
@@ -170,7 +170,7 @@ pub(crate) async fn run(
             Ok(answer) => {
                 debug!(?status, ?answer, "heartbeat");
                 renew_lease(&state, sent, &answer);
-                pulse.answer.send_replace(Some(answer));
+                lifecycle_state.answer.send_replace(Some(answer));
             }
             Err(error) if is_final(&error) => return Err(BrokerError::Register(error)),
             Err(error) => {
@@ -181,12 +181,12 @@ pub(crate) async fn run(
         }
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
-            () = pulse.news.notified() => {}
-            () = pulse.heartbeat_probe.give() => {}
+            () = lifecycle_state.news.notified() => {}
+            () = lifecycle_state.heartbeat_probe.give() => {}
             () = state.disk_space.changed() => {}
             () = session.broken() => {}
             () = newer_metadata(&mut metadata_cache, began) => {}
-            () = sleep(pulse.interval(&state)) => {}
+            () = sleep(lifecycle_state.interval(&state)) => {}
         }
     }
 }
@@ -214,10 +214,10 @@ pub(crate) fn renew_lease(state: &BrokerState, sent: Duration, answer: &Heartbea
 }
 
 /// Works out on another thread what the image amounts to.
-fn hash_image(state: &BrokerState, pulse: &Arc<BrokerLifecycleState>) {
-    let (image, pulse) = (Arc::clone(&state.image()), Arc::clone(pulse));
+fn hash_image(state: &BrokerState, lifecycle_state: &Arc<BrokerLifecycleState>) {
+    let (image, lifecycle_state) = (Arc::clone(&state.image()), Arc::clone(lifecycle_state));
     let hash = move || {
-        pulse.on_image_hash(ImageHash {
+        lifecycle_state.on_image_hash(ImageHash {
             offset: image.offset(),
             hash: metadata::content_hash(&image),
         });
@@ -241,12 +241,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn nobody_waits_to_be_let_go_when_no_heartbeat_is_sent_any_more() {
-        let pulse = BrokerLifecycleState::new();
-        let beating = pulse.over.clone().drop_guard();
-        let waited = timeout(HASH_INTERVAL, pulse.wait_for_shutdown()).await;
+        let lifecycle_state = BrokerLifecycleState::new();
+        let beating = lifecycle_state.over.clone().drop_guard();
+        let waited = timeout(HASH_INTERVAL, lifecycle_state.wait_for_shutdown()).await;
         assert!(waited.is_err());
         drop(beating);
-        let waited = timeout(HASH_INTERVAL, pulse.wait_for_shutdown()).await;
+        let waited = timeout(HASH_INTERVAL, lifecycle_state.wait_for_shutdown()).await;
         assert!(waited.is_ok());
     }
 

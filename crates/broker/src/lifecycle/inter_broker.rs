@@ -59,8 +59,9 @@ impl InterBrokerAcceptor {
         is_encrypted: bool,
     ) -> Option<InterBrokerAccess> {
         let image = self.state.image();
-        let guard = access::guard_of(&self.state, &image, connection);
-        let is_member = guard.authorize(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
+        let authorizer = access::guard_of(&self.state, &image, connection);
+        let is_member =
+            authorizer.authorize(Operation::ClusterAction, ResourceKind::Cluster, CLUSTER);
         let may_be_known = is_encrypted || connection.principal.is_some();
         let has_authorizer = self.state.config.access.is_some();
         match self.is_own_listener {
@@ -89,7 +90,7 @@ impl PrefaceHandler for InterBrokerAcceptor {
         &self,
         socket: PrefixedStream<ServerSocket>,
         connection: ConnectionContext,
-        place: ConnectionPermit,
+        permit: ConnectionPermit,
     ) {
         let (preface, socket) = socket.into_parts();
         let is_encrypted = matches!(socket, ServerSocket::Encrypted(_));
@@ -106,7 +107,7 @@ impl PrefaceHandler for InterBrokerAcceptor {
             // It takes some seconds at most until the caller has read that, and the connection counts until then.
             tokio::spawn(async move {
                 refuse_node(socket).await;
-                drop(place);
+                drop(permit);
             });
             return;
         };
@@ -116,7 +117,7 @@ impl PrefaceHandler for InterBrokerAcceptor {
                 RpcConnection::encrypted(tls::FlushingTlsStream::new(stream))
             }
         };
-        let taken_over = taken_over.put_back(preface).holding(place);
+        let taken_over = taken_over.put_back(preface).holding(permit);
         let taken_over = match rights {
             InterBrokerAccess::All => taken_over,
             InterBrokerAccess::AllButAudits => taken_over.without_audits(),

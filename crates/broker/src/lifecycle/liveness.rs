@@ -48,7 +48,7 @@ impl LoopLivenessProbe {
 #[derive(Clone, Debug)]
 pub struct BrokerLiveness {
     pub(crate) state: Arc<BrokerState>,
-    pub(crate) pulse: Arc<BrokerLifecycleState>,
+    pub(crate) lifecycle_state: Arc<BrokerLifecycleState>,
 }
 
 impl BrokerLiveness {
@@ -57,7 +57,7 @@ impl BrokerLiveness {
     pub fn stage(&self) -> BrokerStage {
         match self.state.is_in_service() {
             // One that is not fenced then still serves reads.
-            _ if self.state.disk_space.is_full() => BrokerStage::NoRoom,
+            _ if self.state.disk_space.is_full() => BrokerStage::DiskFull,
             true => BrokerStage::Serving,
             false => BrokerStage::Fenced,
         }
@@ -99,7 +99,7 @@ impl BrokerLiveness {
     /// # Cancel safety
     /// Cancel-safe.
     pub async fn heartbeat(&self) {
-        self.pulse.heartbeat_probe.ask().await;
+        self.lifecycle_state.heartbeat_probe.ask().await;
     }
 
     /// Waits until the loop has turned that acts on what the cluster decides. It may wait for the disks.
@@ -107,7 +107,7 @@ impl BrokerLiveness {
     /// # Cancel safety
     /// Cancel-safe.
     pub async fn observer(&self) {
-        self.pulse.observer_probe.ask().await;
+        self.lifecycle_state.observer_probe.ask().await;
     }
 }
 

@@ -33,7 +33,7 @@ const SMALL_REPLAY_MAX: usize = 2000;
 #[derive(Debug)]
 pub(crate) struct BrokerMetadataObserver {
     state: Arc<BrokerState>,
-    pulse: Arc<BrokerLifecycleState>,
+    lifecycle_state: Arc<BrokerLifecycleState>,
     tail: MetadataTail,
     /// The newest image, shown to requests or not.
     image: MetadataImage,
@@ -41,11 +41,11 @@ pub(crate) struct BrokerMetadataObserver {
 
 impl BrokerMetadataObserver {
     /// Begins at the first entry.
-    pub(crate) fn new(state: Arc<BrokerState>, pulse: Arc<BrokerLifecycleState>) -> Self {
+    pub(crate) fn new(state: Arc<BrokerState>, lifecycle_state: Arc<BrokerLifecycleState>) -> Self {
         let tail = state.controllers.tail(0, state.node_id());
         Self {
             state,
-            pulse,
+            lifecycle_state,
             tail,
             image: MetadataImage::empty(),
         }
@@ -96,20 +96,20 @@ impl BrokerMetadataObserver {
             run_blocking(move || state.apply(image, &delta)).await?;
             if somebody_leaves {
                 // It waits until everybody has seen who leads in its place.
-                self.pulse.beat_now();
+                self.lifecycle_state.beat_now();
             }
         }
     }
 
     /// As [`BrokerMetadataObserver::next`], and gives signs of life meanwhile.
     async fn next_while_asked(&mut self) -> Result<Option<MetadataDelta>, BrokerError> {
-        let pulse = Arc::clone(&self.pulse);
+        let lifecycle_state = Arc::clone(&self.lifecycle_state);
         let next = self.next();
         tokio::pin!(next);
         loop {
             tokio::select! {
                 delta = &mut next => return delta,
-                () = pulse.observer_probe.give() => {}
+                () = lifecycle_state.observer_probe.give() => {}
             }
         }
     }

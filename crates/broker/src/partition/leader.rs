@@ -254,10 +254,10 @@ impl Partition {
     }
 
     /// The controller answered a proposal, or did not.
-    pub(crate) fn on_isr_answer(&self, proposal: &IsrProposal, answer: IsrProposalFailure) {
+    pub(crate) fn on_isr_answer(&self, proposal: &IsrProposal, failure: IsrProposalFailure) {
         let mut state = self.state.lock();
         let mut wakes = PendingWakeups::new();
-        let moved = state.replica.on_answer(proposal, answer, &mut wakes);
+        let moved = state.replica.on_answer(proposal, failure, &mut wakes);
         let effects = state.effects(moved, wakes);
         drop(state);
         effects.carry_out();

@@ -122,7 +122,7 @@ pub(super) struct CachedAppendRun {
 #[derive(Debug)]
 pub(super) struct LogTailCache {
     budget: Arc<TailBudget>,
-    kept: VecDeque<CachedAppend>,
+    cached_append: VecDeque<CachedAppend>,
     kept_bytes: usize,
     /// Log ends, each [`MARK_BYTES`] after the one before: the oldest is the horizon.
     marks: SmallVec<[Offset; 2]>,
@@ -133,7 +133,7 @@ impl LogTailCache {
     pub(super) fn new(budget: Arc<TailBudget>) -> Self {
         Self {
             budget,
-            kept: VecDeque::new(),
+            cached_append: VecDeque::new(),
             kept_bytes: 0,
             marks: SmallVec::new(),
             since_mark_bytes: 0,
@@ -151,7 +151,7 @@ impl LogTailCache {
     /// This broker leads no more: the memory is given back.
     pub(super) fn end(&mut self) {
         self.clear();
-        self.kept = VecDeque::new();
+        self.cached_append = VecDeque::new();
     }
 
     /// Replicas whose log ends below are far behind.
@@ -173,16 +173,16 @@ impl LogTailCache {
     }
 
     /// Keeps what was appended, if there is room for it.
-    pub(super) fn keep(&mut self, kept: CachedAppend) {
-        let len = kept.held_bytes();
+    pub(super) fn keep(&mut self, cached_append: CachedAppend) {
+        let len = cached_append.held_bytes();
         if self
-            .kept
+            .cached_append
             .back()
-            .is_some_and(|last| last.end_offset != kept.start_offset)
+            .is_some_and(|last| last.end_offset != cached_append.start_offset)
         {
             self.clear();
         }
-        while self.kept_bytes + len > PARTITION_BYTES_MAX && !self.kept.is_empty() {
+        while self.kept_bytes + len > PARTITION_BYTES_MAX && !self.cached_append.is_empty() {
             self.drop_first();
         }
         if len > PARTITION_BYTES_MAX || !self.budget.take(len) {
@@ -190,28 +190,33 @@ impl LogTailCache {
             return;
         }
         self.kept_bytes += len;
-        self.kept.push_back(kept);
+        self.cached_append.push_back(cached_append);
     }
 
     /// Appends from that log end on, at most `bytes_max` unless the first alone is larger; `None` if
     /// they are not here.
     pub(super) fn run(&self, from: Offset, bytes_max: usize) -> Option<CachedAppendRun> {
-        let first = self.kept.partition_point(|kept| kept.start_offset < from);
-        if self.kept.get(first)?.start_offset != from {
+        let first = self
+            .cached_append
+            .partition_point(|cached_append| cached_append.start_offset < from);
+        if self.cached_append.get(first)?.start_offset != from {
             return None;
         }
         let mut run = CachedAppendRun {
             end_offset: from,
             ..CachedAppendRun::default()
         };
-        for kept in self.kept.range(first..) {
-            if !run.pieces.is_empty() && run.len + kept.len() > bytes_max {
+        for cached_append in self.cached_append.range(first..) {
+            if !run.pieces.is_empty() && run.len + cached_append.len() > bytes_max {
                 break;
             }
-            run.len += kept.len();
-            run.end_offset = kept.end_offset;
+            run.len += cached_append.len();
+            run.end_offset = cached_append.end_offset;
             // Followers refuse empty pieces.
-            let pieces = kept.pieces.iter().filter(|piece| !piece.is_empty());
+            let pieces = cached_append
+                .pieces
+                .iter()
+                .filter(|piece| !piece.is_empty());
             run.pieces.extend(pieces.cloned());
         }
         Some(run)
@@ -220,24 +225,24 @@ impl LogTailCache {
     /// No follower needs what ends at or below `offset` any more.
     pub(super) fn release(&mut self, offset: Offset) {
         while self
-            .kept
+            .cached_append
             .front()
-            .is_some_and(|kept| kept.end_offset <= offset)
+            .is_some_and(|cached_append| cached_append.end_offset <= offset)
         {
             self.drop_first();
         }
     }
 
     pub(super) fn clear(&mut self) {
-        self.kept.clear();
+        self.cached_append.clear();
         self.budget.give_back(self.kept_bytes);
         self.kept_bytes = 0;
     }
 
     fn drop_first(&mut self) {
-        if let Some(kept) = self.kept.pop_front() {
-            self.kept_bytes -= kept.held_bytes();
-            self.budget.give_back(kept.held_bytes());
+        if let Some(cached_append) = self.cached_append.pop_front() {
+            self.kept_bytes -= cached_append.held_bytes();
+            self.budget.give_back(cached_append.held_bytes());
         }
     }
 }

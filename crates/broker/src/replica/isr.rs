@@ -295,7 +295,7 @@ fn on_answer(
     changed_count: &AtomicUsize,
 ) {
     let partition = one.partition.topic_partition();
-    let answer = match answer {
+    let failure = match answer {
         Ok(changed) => {
             // Else another broker leads by now.
             if changed.leader == Some(state.node_id())
@@ -317,7 +317,7 @@ fn on_answer(
             }
         }
     };
-    one.partition.on_isr_answer(&one.proposal, answer);
+    one.partition.on_isr_answer(&one.proposal, failure);
 }
 
 fn list(nodes: &[NodeId]) -> String {

@@ -108,14 +108,14 @@ fn decide(
             *host,
         )
     });
-    let guard = identity
+    let authorizer = identity
         .as_ref()
         .map_or(Authorizer::OPEN, |client| client.guard(state, &image));
     let RegistryDecision {
         reply,
         records,
         warnings,
-    } = registry::decide(&loaded.state, &question.call, guard);
+    } = registry::decide(&loaded.state, &question.call, authorizer);
     if records.is_empty() {
         let is_safe = is_sure || (reply.status == 200 && question.bears_old_state());
         return is_safe

@@ -212,7 +212,7 @@ async fn what_the_cluster_does_not_have_is_told_only_to_those_who_may_ask() {
     };
     assert_eq!(codes().await, [31, 53, 30]);
     let all = |resource_type, resource_name: &str| {
-        let rule = v1::Acl {
+        let acl = v1::Acl {
             resource_type,
             pattern_type: 3,
             resource_name: resource_name.to_owned(),
@@ -221,7 +221,7 @@ async fn what_the_cluster_does_not_have_is_told_only_to_those_who_may_ask() {
             operation: 2,
             permission_type: 3,
         };
-        MetadataRecord::from(rule)
+        MetadataRecord::from(acl)
     };
     let rules = vec![all(4, "kafka-cluster"), all(5, "t"), all(3, "g")];
     broker.apply(rules).await;

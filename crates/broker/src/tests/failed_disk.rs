@@ -86,9 +86,12 @@ async fn a_partition_that_waits_for_a_failed_disk_keeps_no_other_from_being_stop
     let id = broker.create_topic("t", PARTITION_COUNT).await;
     let _release = hang(&broker, id);
     fail(&broker, id);
-    let pulse = Arc::new(BrokerLifecycleState::new());
-    let housekeeping =
-        HousekeepingThreads::start(&broker.state, &pulse, &ThreadFailureHandler::new(drop));
+    let lifecycle_state = Arc::new(BrokerLifecycleState::new());
+    let housekeeping = HousekeepingThreads::start(
+        &broker.state,
+        &lifecycle_state,
+        &ThreadFailureHandler::new(drop),
+    );
     let others = (1..PARTITION_COUNT).map(|index| broker.state.partitions.get(id, index));
     let others: Vec<_> = others.map(|it| it.expect("a replica")).collect();
     let stopped = async {

@@ -71,14 +71,14 @@ async fn a_fetch_that_has_waited_takes_only_what_is_left_when_it_reads() {
         max_wait_ms: 600_000,
         ..client.fetch_request("t", 0, 0)
     };
-    let ServiceReply::Later(answer) = broker.dispatch(frame_of(&request, 17), None) else {
+    let ServiceReply::Later(response_frame) = broker.dispatch(frame_of(&request, 17), None) else {
         panic!("there are no records yet");
     };
     let _unread = unread(&broker);
     for _ in 0..2 {
         client.produce("t", batch(&[&"x".repeat(300_000)])).await;
     }
-    let size = answer.await.expect("answered").frame.len();
+    let size = response_frame.await.expect("answered").frame.len();
     assert!((300_000..600_000).contains(&size), "one batch: {size}");
     assert_eq!(broker.state.response_budget.cut_short_count(), 1);
 }

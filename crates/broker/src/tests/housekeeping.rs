@@ -64,9 +64,12 @@ async fn a_broker_that_could_not_begin_to_lead_does_so_once_it_can() {
     broker.apply(vec![elect(id, 1, 1)]).await;
     let partition = broker.state.partitions.get(id, 0).expect("a replica");
     assert!(partition.is_waiting_to_lead() && !broker.state.disk_space.is_full());
-    let pulse = Arc::new(BrokerLifecycleState::new());
-    let thread =
-        HousekeepingThreads::start(&broker.state, &pulse, &ThreadFailureHandler::new(drop));
+    let lifecycle_state = Arc::new(BrokerLifecycleState::new());
+    let thread = HousekeepingThreads::start(
+        &broker.state,
+        &lifecycle_state,
+        &ThreadFailureHandler::new(drop),
+    );
     let leads = async {
         while partition.elected_epoch() != Some(LeaderEpoch(1)) {
             tokio::task::yield_now().await;

@@ -281,11 +281,11 @@ pub(crate) fn server_config(properties: &[(&str, &str)]) -> ServerConfig {
     for (key, value) in properties {
         all.set(*key, *value);
     }
-    let surroundings = StartupContext {
+    let context = StartupContext {
         host_name: "localhost".to_owned(),
         has_file: false,
     };
-    ServerConfig::new(all, &surroundings).expect("a good configuration")
+    ServerConfig::new(all, &context).expect("a good configuration")
 }
 
 fn register(id: i32) -> MetadataRecord {

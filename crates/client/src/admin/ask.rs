@@ -70,12 +70,12 @@ impl Admin {
         })?;
         let client_id = Str::from(self.client.config().client_id.as_str());
         let asked = connection.ask(client_id, Str::from(subject.as_str()), Bytes::from(body));
-        let answer = asked.await?;
-        if answer.error_code != 0 {
-            let message = String::from_utf8_lossy(&answer.body);
-            return Err(Error::refused(answer.error_code, Some(&message), what()).into());
+        let response = asked.await?;
+        if response.error_code != 0 {
+            let message = String::from_utf8_lossy(&response.body);
+            return Err(Error::refused(response.error_code, Some(&message), what()).into());
         }
-        let answer = serde_json::from_slice(&answer.body).map_err(|error| Error::Malformed {
+        let answer = serde_json::from_slice(&response.body).map_err(|error| Error::Malformed {
             what: what(),
             reason: error.to_string(),
         });

@@ -116,16 +116,16 @@ impl Consumer {
     /// As [`Consumer::assign`], with the epoch of the leader that appended the previous record, -1 if unknown. With
     /// the epoch the consumer notices if that record has been truncated, and does not fetch from an older leader.
     pub fn assign_after(&mut self, partition: TopicPartition, offset: Offset, leader_epoch: i32) {
-        let place = FetchPosition {
+        let position = FetchPosition {
             leader_epoch,
             ..FetchPosition::from(offset)
         };
-        self.reading.assign(partition, place);
+        self.reading.assign(partition, position);
     }
 
     /// As [`Consumer::assign_after`], with the topic's id.
-    pub(crate) fn assign_at(&mut self, partition: TopicPartition, place: FetchPosition) {
-        self.reading.assign(partition, place);
+    pub(crate) fn assign_at(&mut self, partition: TopicPartition, position: FetchPosition) {
+        self.reading.assign(partition, position);
     }
 
     /// The position of the next record that `poll` will return.
@@ -285,7 +285,7 @@ impl Consumer {
     fn fetch(&mut self, node_id: i32, asked: Vec<TopicPartition>) {
         self.in_flight.insert(node_id, Instant::now());
         let request_id = self.reading.next_request_id();
-        let wanted: Vec<_> = asked
+        let to_fetch: Vec<_> = asked
             .iter()
             .filter_map(|partition| {
                 let topic = self.client.cached_topic(&partition.topic)?;
@@ -307,7 +307,7 @@ impl Consumer {
                 &client,
                 &config,
                 (ConnectionPurpose::Data, node_id),
-                &wanted,
+                &to_fetch,
             )
             .await;
             ConsumerEvent::Fetched {
@@ -340,15 +340,15 @@ impl Consumer {
 async fn fetch(
     client: &Client,
     config: &ConsumerConfig,
-    (lane, node_id): (ConnectionPurpose, i32),
-    wanted: &[wire::PartitionToFetch],
+    (purpose, node_id): (ConnectionPurpose, i32),
+    to_fetch: &[wire::PartitionToFetch],
 ) -> Result<FetchResponse> {
-    let connection = client.broker_on(lane, node_id).await?;
-    let (address, cap) = (&connection.address, wire::version_cap(wanted));
+    let connection = client.broker_on(purpose, node_id).await?;
+    let (address, cap) = (&connection.address, wire::version_cap(to_fetch));
     let version = connection
         .versions
         .choose_up_to(ApiKey::Fetch, cap, address)?;
-    let request = wire::request(wanted, config, version);
+    let request = wire::request(to_fetch, config, version);
     let timeout = client.config().request_timeout + config.fetch_wait_max;
     let answer = connection.send_within(&request, version, timeout)?.await;
     answer.map_err(|error| connection.error(ApiKey::Fetch, &error))

@@ -96,11 +96,11 @@ impl Client {
     ) -> Result<FetchOutcome> {
         // The response names topics by id. They are looked up among those asked for, however many the client knows.
         let mut known = wire::TopicNamesById::new();
-        let mut wanted = Vec::with_capacity(asked.len());
+        let mut to_fetch = Vec::with_capacity(asked.len());
         for request in asked {
             let topic = Arc::clone(&request.topic);
             let partition = topic.partition(request.partition);
-            wanted.push(wire::PartitionToFetch {
+            to_fetch.push(wire::PartitionToFetch {
                 leader_epoch: partition.map_or(-1, |it| it.leader_epoch),
                 topic: Arc::clone(&topic),
                 partition: request.partition,
@@ -109,8 +109,13 @@ impl Client {
             });
             known.insert(topic.id, Arc::clone(&topic.name));
         }
-        let response =
-            super::fetch(self, config, (ConnectionPurpose::Browse, node_id), &wanted).await?;
+        let response = super::fetch(
+            self,
+            config,
+            (ConnectionPurpose::Browse, node_id),
+            &to_fetch,
+        )
+        .await?;
         let what = || format!("fetch from broker {node_id}");
         Error::check(response.error_code, None, what)?;
         let pause = response.pause();

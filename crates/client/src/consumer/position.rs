@@ -79,13 +79,13 @@ pub(super) struct PartitionFetchState {
 }
 
 impl PartitionFetchState {
-    pub(super) fn new(place: FetchPosition) -> Self {
+    pub(super) fn new(position: FetchPosition) -> Self {
         Self {
-            topic_id: place.topic_id,
-            next_offset: place.offset,
-            fetch_offset: place.offset,
-            leader_epoch: place.leader_epoch,
-            fetched_epoch: place.leader_epoch,
+            topic_id: position.topic_id,
+            next_offset: position.offset,
+            fetch_offset: position.offset,
+            leader_epoch: position.leader_epoch,
+            fetched_epoch: position.leader_epoch,
             validated_epoch: -1,
             high_watermark: None,
             last_stable_offset: None,

@@ -27,10 +27,10 @@ pub(super) struct SubscriptionState {
 
 impl SubscriptionState {
     /// Reads the partition from this position on. Replaces an earlier position.
-    pub(super) fn assign(&mut self, partition: TopicPartition, place: FetchPosition) {
+    pub(super) fn assign(&mut self, partition: TopicPartition, position: FetchPosition) {
         self.unassign(&partition);
         self.positions
-            .insert(partition, PartitionFetchState::new(place));
+            .insert(partition, PartitionFetchState::new(position));
     }
 
     pub(super) fn unassign(&mut self, partition: &TopicPartition) {

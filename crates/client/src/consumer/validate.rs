@@ -94,11 +94,11 @@ impl Consumer {
     pub(super) fn cut_off(
         &mut self,
         partition: TopicPartition,
-        place: FetchPosition,
+        position: FetchPosition,
     ) -> Result<()> {
         let error = Error::CutOff {
             partition: partition.clone(),
-            end: place.offset,
+            end: position.offset,
         };
         if self.config.reset.is_none() {
             return Err(error);
@@ -108,7 +108,7 @@ impl Consumer {
             %error,
             "log truncation detected; resuming at the divergent offset"
         );
-        self.reading.assign(partition, place);
+        self.reading.assign(partition, position);
         Ok(())
     }
 }

@@ -54,26 +54,26 @@ impl PartitionFetchResult {
 }
 
 /// The highest version for these topics. Brokers before 2.8 have no topic ids.
-pub(super) fn version_cap(wanted: &[PartitionToFetch]) -> i16 {
-    match wanted.iter().any(|w| w.topic.id.is_zero()) {
+pub(super) fn version_cap(to_fetch: &[PartitionToFetch]) -> i16 {
+    match to_fetch.iter().any(|w| w.topic.id.is_zero()) {
         true => TOPIC_IDS_SINCE - 1,
         false => i16::MAX,
     }
 }
 
 pub(super) fn request(
-    wanted: &[PartitionToFetch],
+    to_fetch: &[PartitionToFetch],
     config: &ConsumerConfig,
     version: i16,
 ) -> FetchRequest {
     let mut topics: Vec<FetchTopic> = Vec::new();
     let mut places: HashMap<&str, usize> = HashMap::new();
-    for partition in wanted {
-        let place = *places.entry(&partition.topic.name).or_insert_with(|| {
+    for partition in to_fetch {
+        let index = *places.entry(&partition.topic.name).or_insert_with(|| {
             topics.push(fetch_topic(&partition.topic, version));
             topics.len() - 1
         });
-        topics[place].partitions.push(FetchPartition {
+        topics[index].partitions.push(FetchPartition {
             partition: partition.partition,
             current_leader_epoch: partition.leader_epoch,
             fetch_offset: partition.offset,

@@ -34,13 +34,13 @@ pub(crate) struct ConsumedPosition {
 }
 
 impl From<FetchPosition> for ConsumedPosition {
-    fn from(place: FetchPosition) -> Self {
+    fn from(position: FetchPosition) -> Self {
         Self {
             new: NewOffset {
-                leader_epoch: place.leader_epoch,
-                ..NewOffset::from(place.offset)
+                leader_epoch: position.leader_epoch,
+                ..NewOffset::from(position.offset)
             },
-            topic_id: place.topic_id,
+            topic_id: position.topic_id,
         }
     }
 }

@@ -135,8 +135,8 @@ impl GroupConsumer {
 
     pub(super) fn positions_of(&self, partitions: &BTreeSet<TopicPartition>) -> OffsetsToCommit {
         let read = partitions.iter().filter_map(|partition| {
-            let place = self.consumer.fetch_position(partition)?;
-            Some((partition.clone(), place.into()))
+            let position = self.consumer.fetch_position(partition)?;
+            Some((partition.clone(), position.into()))
         });
         read.collect()
     }

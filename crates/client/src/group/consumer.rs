@@ -222,9 +222,9 @@ impl GroupConsumer {
         if self.assigned.contains(partition) {
             self.starting.remove(partition);
             let former = self.consumer.fetch_position(partition);
-            let place =
+            let position =
                 former.map_or_else(|| FetchPosition::from(offset), |it| it.moved_to(offset));
-            self.consumer.assign_at(partition.clone(), place);
+            self.consumer.assign_at(partition.clone(), position);
         }
     }
 
@@ -307,10 +307,10 @@ impl GroupConsumer {
         let deadline = Instant::now() + self.client.config().api_timeout;
         self.finish_commits(deadline).await?;
         let offsets = offsets.iter().map(|(partition, new)| {
-            let place = self.consumer.fetch_position(partition);
+            let position = self.consumer.fetch_position(partition);
             let progress = ConsumedPosition {
                 new: new.clone(),
-                topic_id: place.map_or(Uuid::ZERO, |place| place.topic_id),
+                topic_id: position.map_or(Uuid::ZERO, |position| position.topic_id),
             };
             (partition.clone(), progress)
         });

@@ -147,13 +147,13 @@ impl HeartbeatTask {
             _ => usual,
         };
         // A join may still wait for the other members on the usual connection.
-        let lane = if is_busy {
+        let purpose = if is_busy {
             ConnectionPurpose::Data
         } else {
             ConnectionPurpose::Group
         };
         Box::pin(async move {
-            let answer = exchange(&client, &group, lane, timeout, request).await;
+            let answer = exchange(&client, &group, purpose, timeout, request).await;
             if let Err(error) = &answer
                 && error.code() != Some(types::ErrorCode::CoordinatorLoadInProgress)
             {

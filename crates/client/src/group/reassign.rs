@@ -186,17 +186,17 @@ impl GroupConsumer {
     }
 
     fn begin(&mut self, partition: TopicPartition, start: InitialPosition) {
-        let place = match start.is_committed {
+        let position = match start.is_committed {
             true => start.position,
             false => self.unsent.first_position(&partition, start.position),
         };
-        if !place.topic_id.is_zero() {
+        if !position.topic_id.is_zero() {
             let name = Arc::clone(&partition.topic);
-            self.first_ids.entry(name).or_insert(place.topic_id);
+            self.first_ids.entry(name).or_insert(position.topic_id);
         }
         if start.is_committed {
-            self.committed.on_found(partition.clone(), place.into());
+            self.committed.on_found(partition.clone(), position.into());
         }
-        self.consumer.assign_at(partition, place);
+        self.consumer.assign_at(partition, position);
     }
 }

@@ -22,7 +22,7 @@ use crate::transaction::state::TransactionManager;
 pub(super) struct DrainPass {
     pub(super) now: Instant,
     pub(super) wake_at: Instant,
-    pub(super) parcels: BatchesByBroker,
+    pub(super) drained_batches: BatchesByBroker,
     pub(super) request_bytes: HashMap<i32, usize>,
     pub(super) to_connect: HashSet<i32>,
     pub(super) wants_identity: bool,
@@ -50,7 +50,7 @@ impl DrainPass {
         Self {
             now,
             wake_at: now + IDLE_INTERVAL,
-            parcels: BatchesByBroker::new(),
+            drained_batches: BatchesByBroker::new(),
             request_bytes: HashMap::new(),
             to_connect: HashSet::new(),
             wants_identity: false,
@@ -61,9 +61,12 @@ impl DrainPass {
         }
     }
 
-    fn add(&mut self, node_id: i32, parcel: DrainedBatch) {
-        *self.request_bytes.entry(node_id).or_default() += parcel.bytes.len();
-        self.parcels.entry(node_id).or_default().push(parcel);
+    fn add(&mut self, node_id: i32, drained_batch: DrainedBatch) {
+        *self.request_bytes.entry(node_id).or_default() += drained_batch.bytes.len();
+        self.drained_batches
+            .entry(node_id)
+            .or_default()
+            .push(drained_batch);
     }
 }
 

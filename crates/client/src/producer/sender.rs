@@ -95,8 +95,8 @@ impl ProducerSender {
         let mut pass = DrainPass::new(now);
         self.visit_queues(&mut pass);
         self.check_silent(&mut pass);
-        for (node_id, parcels) in std::mem::take(&mut pass.parcels) {
-            self.dispatch(node_id, parcels, &mut pass);
+        for (node_id, drained_batches) in std::mem::take(&mut pass.drained_batches) {
+            self.dispatch(node_id, drained_batches, &mut pass);
         }
         for node_id in std::mem::take(&mut pass.to_connect) {
             self.connect(node_id);
@@ -120,23 +120,23 @@ impl ProducerSender {
     }
 
     /// Sends a request. It is queued in the connection when this returns, so requests to one broker keep their order.
-    fn dispatch(&mut self, node_id: i32, parcels: Vec<DrainedBatch>, pass: &mut DrainPass) {
+    fn dispatch(&mut self, node_id: i32, drained_batches: Vec<DrainedBatch>, pass: &mut DrainPass) {
         let config = &self.shared.config;
         let Some(connection) = self.routes.connection(node_id) else {
-            return self.on_answer(node_id, parcels, Err(Error::Closed), pass.now);
+            return self.on_answer(node_id, drained_batches, Err(Error::Closed), pass.now);
         };
         let timeout = self.shared.client.config().request_timeout;
         let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
         let (transactional_id, protocol) = pass.transaction.clone().unzip();
-        let cap = wire::version_cap(&parcels, protocol);
+        let cap = wire::version_cap(&drained_batches, protocol);
         let versions = &connection.versions;
         let version = versions.choose_up_to(ApiKey::Produce, cap, &connection.address);
         let version = match version {
             Ok(version) => version,
-            Err(error) => return self.on_answer(node_id, parcels, Err(error), pass.now),
+            Err(error) => return self.on_answer(node_id, drained_batches, Err(error), pass.now),
         };
         let request = wire::request(
-            &parcels,
+            &drained_batches,
             transactional_id,
             config.acks.to_wire(),
             timeout_ms,
@@ -144,14 +144,17 @@ impl ProducerSender {
         );
         // The broker may use all of the request's timeout, and the response needs some more time.
         let within = timeout + IDLE_INTERVAL;
-        let partitions = parcels
-            .iter()
-            .map(|parcel| TopicPartition::new(Arc::clone(&parcel.topic.name), parcel.partition));
+        let partitions = drained_batches.iter().map(|drained_batch| {
+            TopicPartition::new(
+                Arc::clone(&drained_batch.topic.name),
+                drained_batch.partition,
+            )
+        });
         let partitions = partitions.collect();
         let answer = match config.acks {
             Acks::None => connection
                 .send_unanswered(&request, version)
-                .map(|()| written(connection, wire::unanswered(&parcels), within).boxed()),
+                .map(|()| written(connection, wire::unanswered(&drained_batches), within).boxed()),
             _ => connection
                 .send_within(&request, version, within)
                 .map(|response| {
@@ -162,10 +165,10 @@ impl ProducerSender {
         match answer {
             Ok(answer) => {
                 self.routes.on_sent(node_id, pass.now, partitions);
-                let answered = move |answer| Event::Answered(node_id, parcels, answer);
+                let answered = move |answer| Event::Answered(node_id, drained_batches, answer);
                 self.events.push(answer.map(answered).boxed());
             }
-            Err(error) => self.on_answer(node_id, parcels, Err(error), pass.now),
+            Err(error) => self.on_answer(node_id, drained_batches, Err(error), pass.now),
         }
     }
 
@@ -182,14 +185,14 @@ impl ProducerSender {
                 self.forget_topics();
                 self.note_error(node_id, &error);
             }
-            Event::Answered(node_id, parcels, answer) => {
+            Event::Answered(node_id, drained_batches, answer) => {
                 self.routes.on_answered(node_id);
                 match &answer {
                     Err(_) => self.routes.on_failed(node_id, now + rest),
                     Ok(response) if response.pause().is_zero() => {}
                     Ok(response) => self.routes.on_pause(node_id, now + response.pause()),
                 }
-                self.on_answer(node_id, parcels, answer, now);
+                self.on_answer(node_id, drained_batches, answer, now);
             }
             Event::Identified(result) => {
                 self.is_identifying = false;
@@ -221,14 +224,14 @@ impl ProducerSender {
     fn on_answer(
         &self,
         node_id: i32,
-        parcels: Vec<DrainedBatch>,
+        drained_batches: Vec<DrainedBatch>,
         answer: Result<ProduceResponse>,
         now: Instant,
     ) {
         let client = &self.shared.client;
         let backoff = client.config().retry_backoff;
         let hints = match &answer {
-            Ok(response) => wire::hints(&parcels, response),
+            Ok(response) => wire::hints(&drained_batches, response),
             Err(_) => Vec::new(),
         };
         client.learn_leaders(&hints);
@@ -240,25 +243,25 @@ impl ProducerSender {
         let mut freed_bytes = 0;
         {
             let mut accumulator = self.shared.accumulator.lock();
-            for (parcel, result) in wire::results(parcels, answer, now) {
-                let topic = &parcel.topic.name;
-                let has_moved = is_led_elsewhere(topic, parcel.partition) == Some(true);
+            for (drained_batch, result) in wire::results(drained_batches, answer, now) {
+                let topic = &drained_batch.topic.name;
+                let has_moved = is_led_elsewhere(topic, drained_batch.partition) == Some(true);
                 if let Err(error) = &result {
                     tracing::debug!(
                         node_id,
                         %topic,
-                        partition = parcel.partition,
+                        partition = drained_batch.partition,
                         %error,
                         "produce failed"
                     );
-                    let partition = TopicPartition::new(Arc::clone(topic), parcel.partition);
+                    let partition = TopicPartition::new(Arc::clone(topic), drained_batch.partition);
                     self.shared
                         .note_trouble(now, node_id, Some(partition), error);
                     if !has_moved {
                         client.forget_topic(topic);
                     }
                 }
-                let Some(queue) = accumulator.queue(topic, parcel.partition) else {
+                let Some(queue) = accumulator.queue(topic, drained_batch.partition) else {
                     continue;
                 };
                 let pause = match result.as_ref().err().and_then(Error::code) {
@@ -266,7 +269,7 @@ impl ProducerSender {
                     Some(ErrorCode::ConcurrentTransactions) => MARKERS_PAUSE,
                     _ => backoff,
                 };
-                let settled = queue.on_result(parcel.batch, result, now, pause);
+                let settled = queue.on_result(drained_batch.batch, result, now, pause);
                 accumulator.settle(&settled);
                 freed_bytes += settled.freed_bytes;
             }

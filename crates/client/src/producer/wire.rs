@@ -33,11 +33,18 @@ pub(super) struct DrainedBatch {
 }
 
 /// The highest version for these topics. Brokers before 2.8 have no topic ids.
-pub(super) fn version_cap(parcels: &[DrainedBatch], protocol: Option<TransactionProtocol>) -> i16 {
+pub(super) fn version_cap(
+    drained_batches: &[DrainedBatch],
+    protocol: Option<TransactionProtocol>,
+) -> i16 {
     if protocol == Some(TransactionProtocol::V1) {
         return FIRST_PROTOCOL_MAX;
     }
-    cap_for(parcels.iter().map(|parcel| &*parcel.topic))
+    cap_for(
+        drained_batches
+            .iter()
+            .map(|drained_batch| &*drained_batch.topic),
+    )
 }
 
 /// The highest version for these topics outside of transactions.
@@ -49,13 +56,13 @@ pub(super) fn cap_for<'a>(mut topics: impl Iterator<Item = &'a Topic>) -> i16 {
 }
 
 pub(super) fn request(
-    parcels: &[DrainedBatch],
+    drained_batches: &[DrainedBatch],
     transactional_id: Option<Str>,
     acks: i16,
     timeout_ms: i32,
     version: i16,
 ) -> ProduceRequest {
-    let batches = parcels.iter();
+    let batches = drained_batches.iter();
     let batches = batches.map(|it| (&*it.topic, it.partition, RecordSet::from(it.bytes.clone())));
     ProduceRequest {
         transactional_id,
@@ -98,7 +105,10 @@ fn topic_data(topic: &Topic, version: i16) -> TopicProduceData {
 }
 
 /// New leaders that the response names (KIP-951).
-pub(super) fn hints(parcels: &[DrainedBatch], response: &ProduceResponse) -> Vec<NewLeaderHint> {
+pub(super) fn hints(
+    drained_batches: &[DrainedBatch],
+    response: &ProduceResponse,
+) -> Vec<NewLeaderHint> {
     let endpoint = |leader: i32| {
         let endpoints = &response.node_endpoints;
         let found = endpoints.iter().find(|e| e.node_id == leader)?;
@@ -110,17 +120,17 @@ pub(super) fn hints(parcels: &[DrainedBatch], response: &ProduceResponse) -> Vec
     };
     let mut hints = Vec::new();
     for topic in &response.responses {
-        let is_asked = |parcel: &&DrainedBatch| match topic.topic_id.is_zero() {
-            true => *parcel.topic.name == *topic.name,
-            false => parcel.topic.id == topic.topic_id,
+        let is_asked = |drained_batch: &&DrainedBatch| match topic.topic_id.is_zero() {
+            true => *drained_batch.topic.name == *topic.name,
+            false => drained_batch.topic.id == topic.topic_id,
         };
-        let Some(parcel) = parcels.iter().find(is_asked) else {
+        let Some(drained_batch) = drained_batches.iter().find(is_asked) else {
             continue;
         };
         let elsewhere = topic.partition_responses.iter();
         let elsewhere = elsewhere.filter(|p| p.error_code != 0 && p.current_leader.leader_id >= 0);
         hints.extend(elsewhere.map(|partition| NewLeaderHint {
-            topic: Arc::clone(&parcel.topic.name),
+            topic: Arc::clone(&drained_batch.topic.name),
             partition: partition.index,
             leader: partition.current_leader.leader_id,
             leader_epoch: partition.current_leader.leader_epoch,
@@ -132,47 +142,49 @@ pub(super) fn hints(parcels: &[DrainedBatch], response: &ProduceResponse) -> Vec
 
 /// Each batch with its result from the response.
 pub(super) fn results(
-    parcels: Vec<DrainedBatch>,
+    drained_batches: Vec<DrainedBatch>,
     answer: Result<ProduceResponse>,
     now: Instant,
 ) -> Vec<(DrainedBatch, Result<BatchOutcome>)> {
     let response = match answer {
         Ok(response) => response,
         Err(error) => {
-            let failed = parcels
+            let failed = drained_batches
                 .into_iter()
-                .map(|parcel| (parcel, Err(error.clone())));
+                .map(|drained_batch| (drained_batch, Err(error.clone())));
             return failed.collect();
         }
     };
     let answers = ProduceResults::of(&response);
-    let result_of = |parcel: &DrainedBatch| {
-        let answer = answers.accepted(&parcel.topic, parcel.partition)?;
+    let result_of = |drained_batch: &DrainedBatch| {
+        let answer = answers.accepted(&drained_batch.topic, drained_batch.partition)?;
         Ok(BatchOutcome::Written(WrittenBatch {
             base_offset: answer.base_offset,
             append_time_ms: answer.log_append_time_ms,
             at: now,
         }))
     };
-    let judged = parcels.into_iter().map(|parcel| {
-        let result = result_of(&parcel);
-        (parcel, result)
+    let judged = drained_batches.into_iter().map(|drained_batch| {
+        let result = result_of(&drained_batch);
+        (drained_batch, result)
     });
     judged.collect()
 }
 
 /// A response for requests with `acks=0`, to which brokers send none.
-pub(super) fn unanswered(parcels: &[DrainedBatch]) -> ProduceResponse {
-    let responses = parcels.iter().map(|parcel| TopicProduceResponse {
-        name: Str::from(&*parcel.topic.name),
-        partition_responses: vec![PartitionProduceResponse {
-            index: parcel.partition,
-            base_offset: -1,
-            log_append_time_ms: -1,
-            ..PartitionProduceResponse::default()
-        }],
-        ..TopicProduceResponse::default()
-    });
+pub(super) fn unanswered(drained_batches: &[DrainedBatch]) -> ProduceResponse {
+    let responses = drained_batches
+        .iter()
+        .map(|drained_batch| TopicProduceResponse {
+            name: Str::from(&*drained_batch.topic.name),
+            partition_responses: vec![PartitionProduceResponse {
+                index: drained_batch.partition,
+                base_offset: -1,
+                log_append_time_ms: -1,
+                ..PartitionProduceResponse::default()
+            }],
+            ..TopicProduceResponse::default()
+        });
     ProduceResponse {
         responses: responses.collect(),
         ..ProduceResponse::default()

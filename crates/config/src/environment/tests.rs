@@ -18,11 +18,11 @@ fn set(variables: &[(&str, &str)]) -> (Vec<String>, Vec<String>) {
 fn start(variables: &[(&str, &str)]) -> Result<ServerConfig, String> {
     let mut properties = Properties::new();
     properties.set_environment(variables.iter().copied());
-    let surroundings = StartupContext {
+    let context = StartupContext {
         host_name: "4f5e6d".to_owned(),
         has_file: false,
     };
-    ServerConfig::new(properties, &surroundings).map_err(|problems| problems.to_string())
+    ServerConfig::new(properties, &context).map_err(|problems| problems.to_string())
 }
 
 #[test]

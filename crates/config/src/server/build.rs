@@ -35,19 +35,19 @@ const LONE_NODE_ID: &str = "1";
 
 pub(super) fn build(
     mut properties: Properties,
-    surroundings: &StartupContext,
+    context: &StartupContext,
 ) -> Result<ServerConfig, StartupProblems> {
     let findings = checks::check(&properties);
     if !findings.problems.is_empty() {
         return Err(StartupProblems(findings.problems));
     }
     let several_brokers = sign_of_several_brokers(|key| properties.get(key));
-    let worked_out = choose_defaults(&mut properties, surroundings);
+    let worked_out = choose_defaults(&mut properties, context);
     let reader = BrokerConfigReader::new(&properties);
     let roles = ProcessRoles::read(&reader)?;
     let node_id = read_node_id(&reader)?;
     let quorum = QuorumVoters::read(&reader)?;
-    let listeners = listen::read(&reader, roles, &surroundings.host_name)?;
+    let listeners = listen::read(&reader, roles, &context.host_name)?;
     check_quorum(&reader, roles, node_id, &quorum, &listeners)?;
     let log_dirs = read_log_dirs(&reader)?;
     let metadata_log_dir = reader
@@ -134,7 +134,7 @@ pub(super) fn build(
 /// Sets the defaults of a single node. Returns a warning if one of them may be unexpected.
 fn choose_defaults(
     properties: &mut Properties,
-    surroundings: &StartupContext,
+    context: &StartupContext,
 ) -> Option<StartupWarning> {
     let mut worked_out = None;
     let is_set = |properties: &Properties, name: &str| {
@@ -142,7 +142,7 @@ fn choose_defaults(
             .get(name)
             .is_some_and(|text| !text.trim().is_empty())
     };
-    if !surroundings.has_file {
+    if !context.has_file {
         if !is_set(properties, "listeners") {
             if let Some(variable) = properties.variable(ADVERTISED) {
                 if let Some(everywhere) = listeners_like(properties.get(ADVERTISED)) {

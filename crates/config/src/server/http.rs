@@ -173,13 +173,13 @@ mod tests {
     use crate::server::{ServerConfig, StartupContext, StartupProblems};
 
     fn config(lines: &str) -> Result<ServerConfig, StartupProblems> {
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "here".to_owned(),
             has_file: false,
         };
         ServerConfig::new(
             Properties::parse(lines).expect("a properties file"),
-            &surroundings,
+            &context,
         )
     }
 

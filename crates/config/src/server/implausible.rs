@@ -61,8 +61,8 @@ pub(super) fn check(properties: &Properties) -> impl Iterator<Item = StartupWarn
 
 /// Why the value makes no sense; `None` if it does.
 pub(crate) fn why_implausible(name: &str, value: &ConfigValue) -> Option<String> {
-    let (_, rule) = SENSIBLE.iter().find(|(key, _)| *key == name)?;
-    rule.check(value).err()
+    let (_, validator) = SENSIBLE.iter().find(|(key, _)| *key == name)?;
+    validator.check(value).err()
 }
 
 #[cfg(test)]
@@ -80,12 +80,12 @@ mod tests {
              offset.metadata.max.bytes=-1\nreplica.high.watermark.checkpoint.interval.ms=-1\n\
              replica.lag.time.max.ms=-1\nrequest.timeout.ms=-1\nsocket.receive.buffer.bytes=0\n\
              socket.send.buffer.bytes=0\nlistener.name.external.max.connections=x\n";
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: true,
         };
         let properties = Properties::parse(text).expect("a properties file");
-        let config = ServerConfig::new(properties, &surroundings).expect("starts");
+        let config = ServerConfig::new(properties, &context).expect("starts");
         assert!(config.groups.group_initial_rebalance_delay.is_zero());
         assert!(config.sockets.connections_max_idle.is_zero());
         assert!(config.sockets.request_timeout.is_zero());

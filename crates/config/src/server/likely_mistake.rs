@@ -22,12 +22,12 @@ mod tests {
 
     fn start(line: &str) -> Result<ServerConfig, StartupProblems> {
         let text = format!("listeners=PLAINTEXT://localhost:1\nlog.dirs=/d\n{line}\n");
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: true,
         };
         let properties = Properties::parse(&text).expect("a properties file");
-        ServerConfig::new(properties, &surroundings)
+        ServerConfig::new(properties, &context)
     }
 
     #[test]
@@ -58,11 +58,11 @@ mod tests {
     fn a_refusal_names_the_variable_that_the_value_comes_from() {
         let mut properties = Properties::new();
         properties.set_environment([("KAFKA_NODE_ID", "1 # one")]);
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: false,
         };
-        let error = ServerConfig::new(properties, &surroundings).expect_err("no number");
+        let error = ServerConfig::new(properties, &context).expect_err("no number");
         let text = error.to_string();
         assert!(
             text.contains("(set by KAFKA_NODE_ID); the text after #"),

@@ -71,12 +71,12 @@ mod tests {
     use crate::server::{QuorumVoters, ServerConfig, StartupContext};
 
     fn build(text: &str) -> ServerConfig {
-        let surroundings = StartupContext {
+        let context = StartupContext {
             host_name: "box.example".to_owned(),
             has_file: true,
         };
         let properties = Properties::parse(text).expect("a properties file");
-        ServerConfig::new(properties, &surroundings).unwrap_or_else(|problems| panic!("{problems}"))
+        ServerConfig::new(properties, &context).unwrap_or_else(|problems| panic!("{problems}"))
     }
 
     #[test]

@@ -150,13 +150,10 @@ impl ServerConfig {
     ///
     /// # Errors
     /// All reasons why the node cannot start, each with key, value and remedy.
-    pub fn new(
-        properties: Properties,
-        surroundings: &StartupContext,
-    ) -> Result<Self, StartupProblems> {
+    pub fn new(properties: Properties, context: &StartupContext) -> Result<Self, StartupProblems> {
         let secrets = ResolvedSecrets::of(&properties);
         let given = properties.clone();
-        match build::build(properties, surroundings) {
+        match build::build(properties, context) {
             Ok(mut config) => {
                 let warnings = config.warnings.iter_mut();
                 warnings.for_each(|warning| secrets.hide_in_warning(warning));

@@ -51,11 +51,11 @@ const BOTH: ProcessRoles = ProcessRoles {
 
 #[test]
 fn without_a_file_a_single_node_serves_only_this_machine() {
-    let surroundings = StartupContext {
+    let context = StartupContext {
         has_file: false,
         ..surroundings()
     };
-    let config = ServerConfig::new(Properties::new(), &surroundings).expect("starts");
+    let config = ServerConfig::new(Properties::new(), &context).expect("starts");
     assert_eq!(config.roles, BOTH);
     assert_eq!(config.node_id, NodeId(1));
     assert_eq!(config.quorum, QuorumVoters::Embedded);
@@ -441,13 +441,13 @@ fn values_that_contradict_each_other_are_named_and_the_node_starts() {
 
 #[test]
 fn an_empty_log_dirs_is_refused_without_a_file_too() {
-    let surroundings = StartupContext {
+    let context = StartupContext {
         has_file: false,
         ..surroundings()
     };
     for text in ["log.dirs=", "log.dir= "] {
         let properties = Properties::parse(text).expect("a properties file");
-        let problems = ServerConfig::new(properties, &surroundings).expect_err(text);
+        let problems = ServerConfig::new(properties, &context).expect_err(text);
         assert!(problems.to_string().contains("it is empty"), "{problems}");
     }
 }
@@ -544,11 +544,11 @@ fn with_only_advertised_listeners_a_container_listens_on_their_ports() {
         ("KAFKA_NO_SUCH_KEY", "1"),
     ];
     assert_eq!(properties.set_environment(variables), []);
-    let surroundings = StartupContext {
+    let context = StartupContext {
         has_file: false,
         ..surroundings()
     };
-    let config = ServerConfig::new(properties, &surroundings).expect("starts");
+    let config = ServerConfig::new(properties, &context).expect("starts");
     let bound: Vec<String> = config
         .listeners
         .broker

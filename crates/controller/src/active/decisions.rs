@@ -84,7 +84,7 @@ impl ControllerEngine {
                 assignments,
                 reply,
             } => on_assign_directories(batch, sender, &assignments, reply),
-            ControllerEvent::TellLogs {
+            ControllerEvent::ReportReplicaLogs {
                 sender,
                 report,
                 reply,
@@ -286,7 +286,7 @@ impl ControllerEngine {
                 );
             }
         };
-        if let (Some(share), Some(used)) = (&share, evaluated.allowance) {
+        if let (Some(share), Some(used)) = (&share, evaluated.mutation_quota) {
             let now = now.monotonic;
             self.mutations
                 .keep(Kind::Mutations, share, used.bucket, now, saved);

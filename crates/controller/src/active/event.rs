@@ -84,7 +84,7 @@ pub enum ControllerEvent {
         reply: ControllerReplySender<Vec<AssignDirectoryOutcome>>,
     },
     /// A broker reports its logs of partitions that lack a complete replica.
-    TellLogs {
+    ReportReplicaLogs {
         /// The broker.
         sender: ProposingBroker,
         /// Its logs and its recovery state.
@@ -119,7 +119,7 @@ impl ControllerEvent {
             Self::Forward { reply, .. } => answer(reply, Err(error)),
             Self::AlterPartitions { reply, .. } => answer(reply, Err(error)),
             Self::AssignDirectories { reply, .. } => answer(reply, Err(error)),
-            Self::TellLogs { reply, .. } => answer(reply, Err(error)),
+            Self::ReportReplicaLogs { reply, .. } => answer(reply, Err(error)),
             Self::AllocateProducerIds { reply, .. } => answer(reply, Err(error)),
             Self::DescribeQuorum { reply, .. } => answer(reply, Err(error)),
             Self::SessionBroken { .. } | Self::DialRefused { .. } => {}

@@ -55,7 +55,7 @@ pub struct EvaluatedRequest {
     /// The body of the response, valid once the records are committed.
     pub response: Bytes,
     /// The client's controller mutation quota after the request, if it has one.
-    pub allowance: Option<ControllerMutationQuota>,
+    pub mutation_quota: Option<ControllerMutationQuota>,
 }
 
 /// Why a request has no response. Its connection should be closed.
@@ -165,9 +165,9 @@ fn run<A: AdminApi>(
 ) -> Result<EvaluatedRequest, Error> {
     let request = decode::<A>(version, body)?;
     let refuse = |code| ControllerResult::only(A::refuse(version, &request, code));
-    let mut allowance = context.mutation_quota.filter(|_| A::REFUSES_FROM.is_some());
+    let mut mutation_quota = context.mutation_quota.filter(|_| A::REFUSES_FROM.is_some());
     let is_strict = A::REFUSES_FROM.is_some_and(|from| version >= from);
-    let mut pause = allowance
+    let mut pause = mutation_quota
         .as_mut()
         .map_or(Duration::ZERO, ControllerMutationQuota::pause);
     let mut decision = match A::timeout_ms(&request) {
@@ -179,19 +179,19 @@ fn run<A: AdminApi>(
     if bytes(&decision.records) > RECORDS_BYTES_MAX {
         decision = refuse(ErrorCode::PolicyViolation);
     }
-    if let Some(allowance) = &mut allowance {
+    if let Some(mutation_quota) = &mut mutation_quota {
         if !is_strict {
-            pause = allowance.take(mutation_quota::mutations(image, &decision.records));
-        } else if let Some(kept) = allowance.take_by_topic(image, &mut decision.records) {
+            pause = mutation_quota.take(mutation_quota::mutations(image, &decision.records));
+        } else if let Some(kept) = mutation_quota.take_by_topic(image, &mut decision.records) {
             A::throttle_after(version, &mut decision.response, kept);
-            pause = allowance.pause();
+            pause = mutation_quota.pause();
         }
         decision.response.set_pause(pause);
     }
     Ok(EvaluatedRequest {
         records: decision.records,
         response: encode::<A>(version, &decision.response)?,
-        allowance,
+        mutation_quota,
     })
 }
 

@@ -92,18 +92,18 @@ pub fn create_acls(
     if creations.len() > NAMED_MAX {
         return all(AclChangeError::TooMany);
     }
-    let rules: Vec<Result<Acl, AclChangeError>> = creations.iter().map(parse_acl).collect();
-    let valid = rules.iter().filter_map(|rule| rule.as_ref().ok());
-    let new: BTreeSet<&Acl> = valid.filter(|rule| !image.acls().contains(rule)).collect();
+    let acls: Vec<Result<Acl, AclChangeError>> = creations.iter().map(parse_acl).collect();
+    let valid = acls.iter().filter_map(|acl| acl.as_ref().ok());
+    let new: BTreeSet<&Acl> = valid.filter(|acl| !image.acls().contains(acl)).collect();
     if new.len() > ACLS_MAX {
         return all(AclChangeError::TooMany);
     }
     ControllerResult {
         records: new
             .into_iter()
-            .map(|rule| v1::Acl::from(rule).into())
+            .map(|acl| v1::Acl::from(acl).into())
             .collect(),
-        response: rules.into_iter().map(|rule| rule.map(drop)).collect(),
+        response: acls.into_iter().map(|acl| acl.map(drop)).collect(),
     }
 }
 
@@ -178,21 +178,21 @@ pub fn delete_acls<'a>(
                 continue;
             }
         };
-        let mut rules = Vec::new();
-        for rule in image.acls().candidates(filter) {
+        let mut acls = Vec::new();
+        for acl in image.acls().candidates(filter) {
             looks += 1;
             if looks > ACL_COMPARISONS_MAX {
                 return all(AclChangeError::TooSlow);
             }
-            if filter.has(rule) {
-                rules.push(rule);
+            if filter.has(acl) {
+                acls.push(acl);
             }
         }
-        found += rules.len();
+        found += acls.len();
         if found > ACLS_MAX {
             return all(AclChangeError::TooManyRemoved);
         }
-        results.push(Ok(rules));
+        results.push(Ok(acls));
     }
     let removed: BTreeSet<&Acl> = results.iter().flatten().flatten().copied().collect();
     ControllerResult {

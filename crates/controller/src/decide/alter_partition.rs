@@ -64,8 +64,8 @@ fn alter(
     let has_elr = image.feature_level(metadata::feature::ELIGIBLE_LEADER_REPLICAS) > 0;
     let mut accepted = with_isr(partition, update, has_elr);
     if gives_up(sender, update) {
-        let world = derive::DerivationContext::of(image);
-        let Some(given_up) = derive::after_giving_up(world, topic.name(), &accepted) else {
+        let context = derive::DerivationContext::of(image);
+        let Some(given_up) = derive::after_giving_up(context, topic.name(), &accepted) else {
             return Ok(((**partition).clone(), None));
         };
         accepted = given_up;

@@ -69,9 +69,11 @@ impl ConfigOwner {
 
     /// The value as it is recorded. Controllers of the released version accept only -1 for "never".
     pub(super) fn recorded(&self, name: &str, value: &str) -> String {
-        let rule = config::key(self.scope, name).map(config::ConfigKey::validator);
-        let is_never = matches!(rule, Some(config::ConfigValidator::AtLeastOrNegative(_)))
-            && value.trim().parse().is_ok_and(|n: i64| n < 0);
+        let validator = config::key(self.scope, name).map(config::ConfigKey::validator);
+        let is_never = matches!(
+            validator,
+            Some(config::ConfigValidator::AtLeastOrNegative(_))
+        ) && value.trim().parse().is_ok_and(|n: i64| n < 0);
         (if is_never { "-1" } else { value }).to_owned()
     }
 

@@ -91,12 +91,14 @@ impl TokenRequestContext<'_> {
 pub fn create_token(
     image: &MetadataImage,
     random: &mut dyn rand::Rng,
-    asked: TokenRequestContext<'_>,
+    context: TokenRequestContext<'_>,
     request: &CreateDelegationTokenRequest,
 ) -> ControllerResult<Result<(TokenInformation, Vec<u8>), DelegationTokenError>> {
     let made = (|| {
-        let secret = asked.secret(image)?;
-        let own = image.tokens().filter(|token| token.requester == *asked.by);
+        let secret = context.secret(image)?;
+        let own = image
+            .tokens()
+            .filter(|token| token.requester == *context.by);
         if image.token_count() >= TOKENS_MAX || own.count() >= TOKENS_OF_ONE_MAX {
             return Err(DelegationTokenError::TooMany);
         }
@@ -104,7 +106,7 @@ pub fn create_token(
             return Err(DelegationTokenError::Renewers);
         }
         let owner = match request.owner_principal_name.as_deref() {
-            None | Some("") => asked.by.clone(),
+            None | Some("") => context.by.clone(),
             Some(name) => {
                 let kind = request.owner_principal_type.as_deref();
                 user(kind.unwrap_or_default(), name)?
@@ -112,19 +114,19 @@ pub fn create_token(
         };
         let renewers = request.renewers.iter();
         let renewers = renewers.map(|it| user(&it.principal_type, &it.principal_name));
-        let latest_ms = asked.after(
+        let latest_ms = context.after(
             request.max_lifetime_ms,
-            asked.tokens.delegation_token_max_lifetime,
+            context.tokens.delegation_token_max_lifetime,
         );
-        let expires_ms = asked.after(0, asked.tokens.delegation_token_expiry_time);
+        let expires_ms = context.after(0, context.tokens.delegation_token_expiry_time);
         let id: Arc<str> = new_uuid(random).to_string().into();
         let password = secret.password_of(&id);
         let token = TokenInformation {
             id,
             owner,
-            requester: asked.by.clone(),
+            requester: context.by.clone(),
             renewers: renewers.collect::<Result<_, _>>()?,
-            issued_ms: asked.now_ms,
+            issued_ms: context.now_ms,
             expires_ms: expires_ms.min(latest_ms),
             expires_at_the_latest_ms: latest_ms,
             fingerprint: TokenFingerprint::of(&password),
@@ -151,17 +153,17 @@ fn user(kind: &str, name: &str) -> Result<Principal, DelegationTokenError> {
 #[must_use]
 pub fn renew_token(
     image: &MetadataImage,
-    asked: TokenRequestContext<'_>,
+    context: TokenRequestContext<'_>,
     password: &[u8],
     period_ms: i64,
 ) -> ControllerResult<Result<TimestampMs, DelegationTokenError>> {
     let found =
-        find(image, asked, password).and_then(|token| match token.has_expired(asked.now_ms) {
+        find(image, context, password).and_then(|token| match token.has_expired(context.now_ms) {
             true => Err(DelegationTokenError::Expired),
-            false => own(token, asked),
+            false => own(token, context),
         });
     changed(found.map(|token| {
-        let expires_ms = asked.after(period_ms, asked.tokens.delegation_token_expiry_time);
+        let expires_ms = context.after(period_ms, context.tokens.delegation_token_expiry_time);
         until(token, expires_ms)
     }))
 }
@@ -170,15 +172,15 @@ pub fn renew_token(
 #[must_use]
 pub fn expire_token(
     image: &MetadataImage,
-    asked: TokenRequestContext<'_>,
+    context: TokenRequestContext<'_>,
     password: &[u8],
     period_ms: i64,
 ) -> ControllerResult<Result<TimestampMs, DelegationTokenError>> {
-    let found = find(image, asked, password).and_then(|token| own(token, asked));
+    let found = find(image, context, password).and_then(|token| own(token, context));
     changed(found.and_then(|token| match period_ms {
-        ..0 => Ok((removal(token), asked.now_ms)),
-        _ if token.has_expired(asked.now_ms) => Err(DelegationTokenError::Expired),
-        period_ms => Ok(until(token, asked.now_ms.saturating_add(period_ms))),
+        ..0 => Ok((removal(token), context.now_ms)),
+        _ if token.has_expired(context.now_ms) => Err(DelegationTokenError::Expired),
+        period_ms => Ok(until(token, context.now_ms.saturating_add(period_ms))),
     }))
 }
 
@@ -204,10 +206,10 @@ fn changed(
 /// The token with that password.
 fn find<'a>(
     image: &'a MetadataImage,
-    asked: TokenRequestContext<'_>,
+    context: TokenRequestContext<'_>,
     password: &[u8],
 ) -> Result<&'a TokenInformation, DelegationTokenError> {
-    asked.secret(image)?;
+    context.secret(image)?;
     let token = image.token_with(password);
     token
         .map(|token| &**token)
@@ -217,9 +219,9 @@ fn find<'a>(
 /// The token, if the client may change it.
 fn own<'a>(
     token: &'a TokenInformation,
-    asked: TokenRequestContext<'_>,
+    context: TokenRequestContext<'_>,
 ) -> Result<&'a TokenInformation, DelegationTokenError> {
-    match token.may_be_renewed_by(asked.by) {
+    match token.may_be_renewed_by(context.by) {
         true => Ok(token),
         false => Err(DelegationTokenError::NotOwner),
     }

@@ -29,12 +29,12 @@ pub fn relieve_draining(image: &MetadataImage) -> Vec<MetadataRecord> {
     if draining.next().is_none() {
         return Vec::new();
     }
-    let world = derive::DerivationContext::of(image);
+    let context = derive::DerivationContext::of(image);
     changes(image, |_topic, partition| {
         let leader = partition
             .leader
             .filter(|leader| image.is_draining(*leader))?;
-        derive::after_drain(world, partition, leader)
+        derive::after_drain(context, partition, leader)
     })
 }
 

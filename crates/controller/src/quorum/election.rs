@@ -212,8 +212,11 @@ fn may_stand(local: &LocalQuorumNode, metrics: &ServerMetrics) -> bool {
         node.directory_id == local.identity.directory_id || node.directory_id == DirectoryId::ZERO
     });
     let votes = membership.voter_ids().any(|id| id == own);
-    let standing = &local.probation;
-    votes && is_own_disk && standing.votes() && standing.is_enough(local.last_log_id())
+    let voter_probation = &local.probation;
+    votes
+        && is_own_disk
+        && voter_probation.votes()
+        && voter_probation.is_enough(local.last_log_id())
 }
 
 /// Asks all other voters at once. Returns as soon as a majority is sure.
@@ -248,7 +251,7 @@ async fn ask_one(local: &LocalQuorumNode, vote: Vote, id: u64, node: &VoterNode)
     };
     let mut client = local
         .peers
-        .client(id, &node.address, QuorumChannelKind::Signs);
+        .client(id, &node.address, QuorumChannelKind::Liveness);
     let patience = local.timing.election_timeout_min;
     match timeout(patience, client.pre_vote(request)).await {
         Ok(Ok(reply)) => reply.into_inner().granted,

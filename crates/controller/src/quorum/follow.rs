@@ -131,9 +131,10 @@ async fn listen(local: &LocalQuorumNode, leader: &Leader) -> Result<Heard, Statu
         beat_sent_ms: 0,
     };
     let _is_room = answers.try_send(request.clone());
-    let mut client = local
-        .peers
-        .client(leader.id, &leader.node.address, QuorumChannelKind::Signs);
+    let mut client =
+        local
+            .peers
+            .client(leader.id, &leader.node.address, QuorumChannelKind::Liveness);
     let opening = client.follow(ReceiverStream::new(requests));
     let opened = timeout(OPEN_TIMEOUT, opening).await;
     let opened =

@@ -25,7 +25,7 @@ pub(crate) enum QuorumChannelKind {
     /// Votes and entries.
     Log,
     /// Heartbeats, and requests that need no disk access.
-    Signs,
+    Liveness,
     /// Snapshots.
     Snapshots,
 }
@@ -72,10 +72,10 @@ impl QuorumPeers {
         &self,
         id: u64,
         address: &str,
-        lane: QuorumChannelKind,
+        channel_kind: QuorumChannelKind,
     ) -> QuorumClient<Channel> {
         let size = self.0.transport.message_bytes_max;
-        QuorumClient::new(self.channel(id, address, lane))
+        QuorumClient::new(self.channel(id, address, channel_kind))
             .max_decoding_message_size(size)
             .max_encoding_message_size(size)
     }
@@ -121,7 +121,7 @@ impl QuorumPeers {
         self.envelope(to, node.directory_id)
     }
 
-    fn channel(&self, id: u64, address: &str, lane: QuorumChannelKind) -> Channel {
+    fn channel(&self, id: u64, address: &str, channel_kind: QuorumChannelKind) -> Channel {
         let mut ways = self.0.ways.lock();
         if ways.get(&id).is_none_or(|way| way.address != address) {
             if ways.len() >= WAYS_MAX {
@@ -136,9 +136,9 @@ impl QuorumPeers {
             ways.insert(id, way);
         }
         let lanes = &ways.get(&id).expect("it is there now").channels;
-        match lane {
+        match channel_kind {
             QuorumChannelKind::Log => lanes[0].clone(),
-            QuorumChannelKind::Signs => lanes[1].clone(),
+            QuorumChannelKind::Liveness => lanes[1].clone(),
             QuorumChannelKind::Snapshots => lanes[2].clone(),
         }
     }

@@ -276,11 +276,13 @@ impl Control for ControlService {
     ) -> Result<Response<wire::TellLogsResponse>, Status> {
         let request = server::replica_log_report(&request.into_inner());
         let (broker, epoch, report) = request.map_err(|e| invalid(&e))?;
-        let asked = self.mailbox.ask(|reply| ControllerEvent::TellLogs {
-            sender: ProposingBroker { broker, epoch },
-            report,
-            reply,
-        });
+        let asked = self
+            .mailbox
+            .ask(|reply| ControllerEvent::ReportReplicaLogs {
+                sender: ProposingBroker { broker, epoch },
+                report,
+                reply,
+            });
         let blockers = asked.await.map_err(|error| self.refused(error))?;
         Ok(Response::new(wire::TellLogsResponse { blockers }))
     }

@@ -20,11 +20,11 @@ fn server_config(dir: &Path) -> Arc<ServerConfig> {
     properties.set("process.roles", "broker,controller");
     properties.set("node.id", "1");
     properties.set("log.dirs", dir.to_string_lossy());
-    let surroundings = StartupContext {
+    let context = StartupContext {
         host_name: "localhost".to_owned(),
         has_file: false,
     };
-    let config = ServerConfig::new(properties, &surroundings);
+    let config = ServerConfig::new(properties, &context);
     Arc::new(config.unwrap_or_else(|problems| panic!("{problems}")))
 }
 

@@ -20,22 +20,27 @@ pub(crate) fn compute(
     image: &MetadataImage,
 ) -> Vec<(Arc<str>, PartitionAssignment)> {
     let nothing = PartitionAssignment::new();
-    let wants_racks = group.members.values().any(|m| m.about.rack_id.is_some());
+    let wants_racks = group
+        .members
+        .values()
+        .any(|m| m.member_metadata.rack_id.is_some());
     let (topics, places) = topics(group, image, wants_racks);
     let mut shared: Option<(&ConsumerMemberMetadata, Arc<[usize]>)> = None;
     let mut members = Vec::with_capacity(group.members.len());
     for (id, member) in &group.members {
-        let about = &*member.about;
+        let member_metadata = &*member.member_metadata;
         // Neighbours mostly subscribe the same: one list serves them all.
         let list = match &shared {
-            Some((other, list)) if has_same_subscription(about, other) => Arc::clone(list),
-            _ => subscription(group, about, &places),
+            Some((other, list)) if has_same_subscription(member_metadata, other) => {
+                Arc::clone(list)
+            }
+            _ => subscription(group, member_metadata, &places),
         };
-        shared = Some((about, Arc::clone(&list)));
+        shared = Some((member_metadata, Arc::clone(&list)));
         members.push(MemberSpec {
             id,
-            instance_id: about.instance_id.as_deref(),
-            rack_id: about.rack_id.as_deref(),
+            instance_id: member_metadata.instance_id.as_deref(),
+            rack_id: member_metadata.rack_id.as_deref(),
             topics: list,
             target: group.targets.get(id).map_or(&nothing, |target| target),
         });
@@ -48,18 +53,18 @@ pub(crate) fn compute(
 pub(crate) fn preferred(group: &ConsumerGroup, configured: &[String]) -> ServerAssignor {
     let mut votes: BTreeMap<usize, usize> = BTreeMap::new();
     for member in group.members.values() {
-        let asked = member.about.server_assignor.as_deref();
-        let place = asked.and_then(|name| configured.iter().position(|known| known == name));
-        if let Some(place) = place {
-            *votes.entry(place).or_default() += 1;
+        let asked = member.member_metadata.server_assignor.as_deref();
+        let index = asked.and_then(|name| configured.iter().position(|known| known == name));
+        if let Some(index) = index {
+            *votes.entry(index).or_default() += 1;
         }
     }
     let most = votes.values().max().copied();
     // Among equals, the one that is configured first.
     let winner = votes.iter().find(|(_, count)| Some(**count) == most);
-    let place = winner.map_or(0, |(place, _)| *place);
+    let index = winner.map_or(0, |(index, _)| *index);
     configured
-        .get(place)
+        .get(index)
         .and_then(|name| ServerAssignor::from_name(name))
         .unwrap_or_default()
 }
@@ -116,12 +121,14 @@ fn has_same_subscription(a: &ConsumerMemberMetadata, b: &ConsumerMemberMetadata)
 
 fn subscription(
     group: &ConsumerGroup,
-    about: &ConsumerMemberMetadata,
+    member_metadata: &ConsumerMemberMetadata,
     places: &BTreeMap<&str, usize>,
 ) -> Arc<[usize]> {
-    let matched = about.regex().and_then(|regex| group.matched.get(regex));
+    let matched = member_metadata
+        .regex()
+        .and_then(|regex| group.matched.get(regex));
     let matched = matched.into_iter().flat_map(|matched| &matched.topics);
-    let names = about.topic_names.iter().chain(matched);
+    let names = member_metadata.topic_names.iter().chain(matched);
     let mut list: Vec<usize> = names
         .filter_map(|name| places.get(&**name).copied())
         .collect();

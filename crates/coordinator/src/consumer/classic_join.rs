@@ -80,9 +80,9 @@ fn try_join(
         return Err(ErrorCode::UnknownMemberId);
     };
     check_join(group, call, env, request)?;
-    let place = look_up_member(group, call, request)?;
+    let member_lookup = look_up_member(group, call, request)?;
     let (name, subscription) = preferred(request)?;
-    if let MemberLookup::Successor { of, .. } = &place {
+    if let MemberLookup::Successor { of, .. } = &member_lookup {
         // The last one of the consumer protocol gives way to a classic member.
         let leaving = BTreeSet::from([Arc::clone(of)]);
         if is_last_of_consumers(group, of) && env.settings.consumer_migration.downgrade {
@@ -95,8 +95,8 @@ fn try_join(
     };
     let id = call.id;
     let mut work = ConsumerGroupUpdate { id, group, env };
-    let epoch = work.classic_joined(call, &place, request, &subscription)?;
-    let member_id = place.id();
+    let epoch = work.classic_joined(call, &member_lookup, request, &subscription)?;
+    let member_id = member_lookup.id();
     Ok(Joined::Here(JoinGroupResponse {
         generation_id: epoch,
         protocol_type: Some(CONSUMER.into()),
@@ -150,7 +150,7 @@ fn is_supported(group: &ConsumerGroup, request: &JoinGroupRequest) -> bool {
     let classic: Vec<&ClassicMemberInfo> = group
         .members
         .values()
-        .filter_map(|member| member.about.classic.as_ref())
+        .filter_map(|member| member.member_metadata.classic.as_ref())
         .collect();
     request.protocols.iter().any(|offered| {
         let knows = |member: &&ClassicMemberInfo| {
@@ -197,7 +197,7 @@ fn preferred(
 }
 
 fn is_last_of_consumers(group: &ConsumerGroup, member: &str) -> bool {
-    let is_consumer = |member: &ConsumerGroupMember| !member.about.is_classic();
+    let is_consumer = |member: &ConsumerGroupMember| !member.member_metadata.is_classic();
     let others = group.members.iter().filter(|(id, _)| ***id != *member);
     group.members.get(member).is_some_and(is_consumer)
         && others
@@ -209,17 +209,17 @@ impl ConsumerGroupUpdate<'_, '_> {
     fn classic_joined(
         &mut self,
         call: &GroupCall<'_>,
-        place: &MemberLookup,
+        member_lookup: &MemberLookup,
         request: &JoinGroupRequest,
         subscription: &ConsumerProtocolSubscription,
     ) -> Result<i32, ErrorCode> {
-        let id = place.id();
-        let before = self.group.members.get(match place {
+        let id = member_lookup.id();
+        let before = self.group.members.get(match member_lookup {
             MemberLookup::Successor { of, .. } => of,
             MemberLookup::Member(id) | MemberLookup::Newcomer(id) => id,
         });
         let before = before
-            .map(|member| Arc::clone(&member.about))
+            .map(|member| Arc::clone(&member.member_metadata))
             .unwrap_or_default();
         let protocols = request.protocols.iter();
         let rack = subscription
@@ -247,7 +247,7 @@ impl ConsumerGroupUpdate<'_, '_> {
             }),
         };
         let rebalance_timeout = after.rebalance_timeout();
-        let has_new_subscription = self.take_in(place, &before, &Arc::new(after), None);
+        let has_new_subscription = self.take_in(member_lookup, &before, &Arc::new(after), None);
         self.raise_epoch_if(has_new_subscription);
         self.assign_when_due();
         let claimed = self.claimed(subscription);

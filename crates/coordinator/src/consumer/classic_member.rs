@@ -132,7 +132,7 @@ impl ConsumerGroupUpdate<'_, '_> {
             .members
             .get(id)
             .ok_or(ErrorCode::UnknownMemberId)?;
-        let classic = member.about.classic.clone();
+        let classic = member.member_metadata.classic.clone();
         let classic = classic.ok_or(ErrorCode::UnknownMemberId)?;
         if member.current.epoch != generation {
             return Err(ErrorCode::IllegalGeneration);
@@ -144,7 +144,11 @@ impl ConsumerGroupUpdate<'_, '_> {
     fn expect_join(&mut self, id: &Arc<str>, member: &ConsumerGroupMember) {
         let key = GroupTimerKey::member(self.id, id, GroupTimerKind::Join);
         if self.env.timers.deadline(&key).is_none() {
-            self.arm(id, GroupTimerKind::Join, member.about.rebalance_timeout());
+            self.arm(
+                id,
+                GroupTimerKind::Join,
+                member.member_metadata.rebalance_timeout(),
+            );
         }
     }
 

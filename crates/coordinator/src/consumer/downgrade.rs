@@ -34,7 +34,7 @@ pub(crate) fn is_due(
     settings.consumer_migration.downgrade
         && staying_count > 0
         && staying_count <= settings.max_size
-        && staying.all(|(_, member)| member.about.is_classic())
+        && staying.all(|(_, member)| member.member_metadata.is_classic())
 }
 
 /// Replaces the group in the slot by a classic one of those who are not `leaving`. They rebalance.
@@ -120,8 +120,8 @@ fn member_of(
     member: &ConsumerGroupMember,
     image: &MetadataImage,
 ) -> ClassicMemberSnapshot {
-    let about = &*member.about;
-    let classic = about.classic.as_ref();
+    let member_metadata = &*member.member_metadata;
+    let classic = member_metadata.classic.as_ref();
     let protocols = classic
         .map(|classic| classic.protocols.clone())
         .unwrap_or_default();
@@ -133,10 +133,10 @@ fn member_of(
     let topics = named(&held, image);
     ClassicMemberSnapshot {
         id: Arc::clone(id),
-        instance_id: about.instance_id.clone(),
-        client_id: Arc::clone(&about.client_id),
-        client_host: Arc::clone(&about.client_host),
-        rebalance_timeout_ms: about.rebalance_timeout_ms,
+        instance_id: member_metadata.instance_id.clone(),
+        client_id: Arc::clone(&member_metadata.client_id),
+        client_host: Arc::clone(&member_metadata.client_host),
+        rebalance_timeout_ms: member_metadata.rebalance_timeout_ms,
         session_timeout_ms: classic.map_or(0, |classic| classic.session_timeout_ms),
         protocols,
         assignment: embedded::assign(topics, &subscribed.unwrap_or_default()),

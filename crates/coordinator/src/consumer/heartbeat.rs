@@ -79,13 +79,13 @@ pub(crate) fn decide(
         _ => return Err(ConsumerGroupError::no_group(call.id)),
     };
     check_size(group, request, env.settings.consumer_max_size)?;
-    let place = look_up_member(group, call, request)?;
-    let before = group.members.get(match &place {
+    let member_lookup = look_up_member(group, call, request)?;
+    let before = group.members.get(match &member_lookup {
         MemberLookup::Successor { of, .. } => of,
         MemberLookup::Member(id) | MemberLookup::Newcomer(id) => id,
     });
     let before = before
-        .map(|member| Arc::clone(&member.about))
+        .map(|member| Arc::clone(&member.member_metadata))
         .unwrap_or_default();
     let news = said::merge(&before, request, call.caller);
     let compiled = compile_new_regex(group, &before, news.as_ref())?;
@@ -113,19 +113,19 @@ pub(crate) fn decide(
             work.match_soon();
         }
     }
-    work.member_said(&place, &before, news, compiled, request)
+    work.member_said(&member_lookup, &before, news, compiled, request)
 }
 
 impl ConsumerGroupUpdate<'_, '_> {
     fn member_said(
         &mut self,
-        place: &MemberLookup,
+        member_lookup: &MemberLookup,
         before: &Arc<ConsumerMemberMetadata>,
         news: Option<ConsumerMemberMetadata>,
         compiled: Option<CompiledPattern>,
         request: &ConsumerGroupHeartbeatRequest,
     ) -> Result<ConsumerGroupHeartbeatResponse, ConsumerGroupError> {
-        let id = place.id();
+        let id = member_lookup.id();
         let claimed = request.topic_partitions.as_deref();
         let had = self
             .group
@@ -139,7 +139,7 @@ impl ConsumerGroupUpdate<'_, '_> {
             votes_anew.then(|| assign::preferred(work.group, configured))
         };
         let former_assignor = assignor(self);
-        let has_new_subscription = self.take_in(place, before, &after, compiled);
+        let has_new_subscription = self.take_in(member_lookup, before, &after, compiled);
         self.raise_epoch_if(has_new_subscription || assignor(self) != former_assignor);
         self.assign_when_due();
         self.reconcile(id, claimed, has_new_subscription);
@@ -165,13 +165,13 @@ impl ConsumerGroupUpdate<'_, '_> {
     /// `compiled` is the expression of `after`, if the caller has compiled it already.
     pub(crate) fn take_in(
         &mut self,
-        place: &MemberLookup,
+        member_lookup: &MemberLookup,
         before: &Arc<ConsumerMemberMetadata>,
         after: &Arc<ConsumerMemberMetadata>,
         compiled: Option<CompiledPattern>,
     ) -> bool {
-        let id = place.id();
-        if let MemberLookup::Successor { of, id } = place {
+        let id = member_lookup.id();
+        if let MemberLookup::Successor { of, id } = member_lookup {
             self.succeed(of, id, after);
         } else if before != after || !self.group.members.contains_key(id) {
             let value = after.to_record();
@@ -195,13 +195,20 @@ impl ConsumerGroupUpdate<'_, '_> {
     }
 
     /// The topics that the member's expression matches.
-    fn matched_by(&self, about: &ConsumerMemberMetadata) -> BTreeSet<Arc<str>> {
-        let matched = about.regex().and_then(|it| self.group.matched.get(it));
+    fn matched_by(&self, member_metadata: &ConsumerMemberMetadata) -> BTreeSet<Arc<str>> {
+        let matched = member_metadata
+            .regex()
+            .and_then(|it| self.group.matched.get(it));
         matched.map(|it| it.topics.clone()).unwrap_or_default()
     }
 
     /// A static member comes back under another id: it gets what the old one had.
-    fn succeed(&mut self, old: &Arc<str>, new: &Arc<str>, about: &ConsumerMemberMetadata) {
+    fn succeed(
+        &mut self,
+        old: &Arc<str>,
+        new: &Arc<str>,
+        member_metadata: &ConsumerMemberMetadata,
+    ) {
         let Some(member) = self.group.members.get(old).cloned() else {
             return;
         };
@@ -216,7 +223,7 @@ impl ConsumerGroupUpdate<'_, '_> {
         let target = assign::to_record(&target);
         self.write(ConsumerGroupPart::Member(
             Arc::clone(new),
-            Some(about.to_record()),
+            Some(member_metadata.to_record()),
         ));
         self.write(ConsumerGroupPart::Target(Arc::clone(new), Some(target)));
         self.write(ConsumerGroupPart::Current(
@@ -294,7 +301,7 @@ fn look_up_member(
         });
     };
     if is_joining {
-        if member.current.epoch != LEFT_FOR_NOW && !member.about.is_classic() {
+        if member.current.epoch != LEFT_FOR_NOW && !member.member_metadata.is_classic() {
             let message = format!("The instance id {instance} is owned by member {owner}.");
             return Err(ConsumerGroupError::new(
                 ErrorCode::UnreleasedInstanceId,

@@ -23,7 +23,7 @@ pub(crate) const LEFT: i32 = -1;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ConsumerGroupMember {
     /// Changes seldom; shared so that a changed epoch does not copy it.
-    pub(crate) about: Arc<ConsumerMemberMetadata>,
+    pub(crate) member_metadata: Arc<ConsumerMemberMetadata>,
     pub(crate) current: CurrentAssignment,
 }
 

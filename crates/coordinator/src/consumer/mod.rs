@@ -255,9 +255,9 @@ impl ConsumerGroup {
             .members
             .iter()
             .filter(|(_, m)| {
-                m.current.state == ConsumerMemberState::Unrevoked && !m.about.is_classic()
+                m.current.state == ConsumerMemberState::Unrevoked && !m.member_metadata.is_classic()
             })
-            .map(|(id, member)| (Arc::clone(id), member.about.rebalance_timeout()))
+            .map(|(id, member)| (Arc::clone(id), member.member_metadata.rebalance_timeout()))
             .collect();
         let has_expressions = !self.expressions.is_empty();
         let mut work = ConsumerGroupUpdate {
@@ -288,7 +288,7 @@ impl ConsumerGroup {
     ) {
         let known = self.members.get_key_value(member_id);
         let id = known
-            .filter(|(_, member)| member.about.is_classic())
+            .filter(|(_, member)| member.member_metadata.is_classic())
             .map(|(id, _)| Arc::clone(id));
         if let Some(id) = id {
             let mut work = ConsumerGroupUpdate {

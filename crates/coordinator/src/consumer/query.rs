@@ -88,11 +88,11 @@ impl ConsumerGroup {
         let member = member.ok_or(ErrorCode::UnknownMemberId)?;
         let knows_epochs =
             committer.is_transactional || committer.version >= COMMITS_BY_EPOCH_VERSION;
-        if !member.about.is_classic() && !knows_epochs {
+        if !member.member_metadata.is_classic() && !knows_epochs {
             return Err(ErrorCode::UnsupportedVersion);
         }
         if epoch > member.current.epoch {
-            return Err(stale(&member.about));
+            return Err(stale(&member.member_metadata));
         }
         Ok(())
     }
@@ -117,7 +117,7 @@ impl ConsumerGroup {
         let since = since.or_else(|| current.revoking.since(topic, partition));
         match since {
             Some(since) if epoch >= since && epoch < current.epoch => Ok(()),
-            _ => Err(stale(&member.about)),
+            _ => Err(stale(&member.member_metadata)),
         }
     }
 
@@ -132,7 +132,7 @@ impl ConsumerGroup {
         let member = self.members.get(member_id.unwrap_or_default());
         let member = member.ok_or(ErrorCode::UnknownMemberId)?;
         if member_epoch != member.current.epoch {
-            return Err(stale(&member.about));
+            return Err(stale(&member.member_metadata));
         }
         Ok(())
     }
@@ -157,8 +157,8 @@ impl ConsumerGroup {
     }
 }
 
-fn stale(about: &ConsumerMemberMetadata) -> ErrorCode {
-    match about.is_classic() {
+fn stale(member_metadata: &ConsumerMemberMetadata) -> ErrorCode {
+    match member_metadata.is_classic() {
         true => ErrorCode::IllegalGeneration,
         false => ErrorCode::StaleMemberEpoch,
     }
@@ -179,17 +179,17 @@ fn describe_member(
     version: i16,
     env: &GroupEnvironment<'_>,
 ) -> DescribedMember {
-    let about = &*member.about;
+    let member_metadata = &*member.member_metadata;
     DescribedMember {
-        instance_id: about.instance_id.as_ref().map(word),
-        rack_id: about.rack_id.as_ref().map(word),
+        instance_id: member_metadata.instance_id.as_ref().map(word),
+        rack_id: member_metadata.rack_id.as_ref().map(word),
         member_epoch: member.current.epoch,
-        client_id: word(&about.client_id),
-        client_host: word(&about.client_host),
-        subscribed_topic_names: about.topic_names.iter().map(word).collect(),
-        subscribed_topic_regex: about.topic_regex.as_ref().map(word),
+        client_id: word(&member_metadata.client_id),
+        client_host: word(&member_metadata.client_host),
+        subscribed_topic_names: member_metadata.topic_names.iter().map(word).collect(),
+        subscribed_topic_regex: member_metadata.topic_regex.as_ref().map(word),
         assignment: described(&held(&member.current), env),
-        member_type: match (version >= MEMBER_TYPE_VERSION, about.is_classic()) {
+        member_type: match (version >= MEMBER_TYPE_VERSION, member_metadata.is_classic()) {
             (false, _) => DescribedMember::default().member_type,
             (true, true) => 0,
             (true, false) => 1,

@@ -94,7 +94,7 @@ pub(crate) fn is_full(request: &ConsumerGroupHeartbeatRequest) -> bool {
 
 /// What the member is after the heartbeat; `None` if it said nothing new. What it leaves out stays.
 pub(crate) fn merge(
-    about: &ConsumerMemberMetadata,
+    member_metadata: &ConsumerMemberMetadata,
     request: &ConsumerGroupHeartbeatRequest,
     caller: &GroupCaller,
 ) -> Option<ConsumerMemberMetadata> {
@@ -102,41 +102,50 @@ pub(crate) fn merge(
         new.is_none_or(|new| old.is_some_and(|old| **old == **new))
     };
     let names = request.subscribed_topic_names.as_deref();
-    let is_unchanged = *about.client_id == *caller.client_id
-        && *about.client_host == *caller.client_host
-        && !about.is_classic()
-        && is_same(about.instance_id.as_ref(), request.instance_id.as_ref())
-        && is_same(about.rack_id.as_ref(), request.rack_id.as_ref())
+    let is_unchanged = *member_metadata.client_id == *caller.client_id
+        && *member_metadata.client_host == *caller.client_host
+        && !member_metadata.is_classic()
         && is_same(
-            about.topic_regex.as_ref(),
+            member_metadata.instance_id.as_ref(),
+            request.instance_id.as_ref(),
+        )
+        && is_same(member_metadata.rack_id.as_ref(), request.rack_id.as_ref())
+        && is_same(
+            member_metadata.topic_regex.as_ref(),
             request.subscribed_topic_regex.as_ref(),
         )
         && is_same(
-            about.server_assignor.as_ref(),
+            member_metadata.server_assignor.as_ref(),
             request.server_assignor.as_ref(),
         )
         && (request.rebalance_timeout_ms == -1
-            || request.rebalance_timeout_ms == about.rebalance_timeout_ms)
-        && names.is_none_or(|names| has_names(&about.topic_names, names));
+            || request.rebalance_timeout_ms == member_metadata.rebalance_timeout_ms)
+        && names.is_none_or(|names| has_names(&member_metadata.topic_names, names));
     if is_unchanged {
         return None;
     }
     let newer = |old: &Option<Arc<str>>, new: Option<&Str>| new.map(own).or_else(|| old.clone());
     Some(ConsumerMemberMetadata {
-        instance_id: newer(&about.instance_id, request.instance_id.as_ref()),
-        rack_id: newer(&about.rack_id, request.rack_id.as_ref()),
+        instance_id: newer(&member_metadata.instance_id, request.instance_id.as_ref()),
+        rack_id: newer(&member_metadata.rack_id, request.rack_id.as_ref()),
         client_id: own(&caller.client_id),
         client_host: own(&caller.client_host),
         topic_names: match names {
             Some(names) => names.iter().map(own).collect(),
-            None => about.topic_names.clone(),
+            None => member_metadata.topic_names.clone(),
         },
-        topic_regex: newer(&about.topic_regex, request.subscribed_topic_regex.as_ref()),
+        topic_regex: newer(
+            &member_metadata.topic_regex,
+            request.subscribed_topic_regex.as_ref(),
+        ),
         rebalance_timeout_ms: match request.rebalance_timeout_ms {
-            -1 => about.rebalance_timeout_ms,
+            -1 => member_metadata.rebalance_timeout_ms,
             timeout_ms => timeout_ms,
         },
-        server_assignor: newer(&about.server_assignor, request.server_assignor.as_ref()),
+        server_assignor: newer(
+            &member_metadata.server_assignor,
+            request.server_assignor.as_ref(),
+        ),
         classic: None,
     })
 }

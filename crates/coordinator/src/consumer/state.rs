@@ -136,9 +136,15 @@ impl ConsumerGroup {
     }
 
     /// Whether the member subscribed the topic.
-    pub(crate) fn is_member_subscribed(&self, about: &ConsumerMemberMetadata, topic: &str) -> bool {
-        let matched = about.regex().and_then(|regex| self.matched.get(regex));
-        about.topic_names.contains(topic)
+    pub(crate) fn is_member_subscribed(
+        &self,
+        member_metadata: &ConsumerMemberMetadata,
+        topic: &str,
+    ) -> bool {
+        let matched = member_metadata
+            .regex()
+            .and_then(|regex| self.matched.get(regex));
+        member_metadata.topic_names.contains(topic)
             || matched.is_some_and(|matched| matched.topics.contains(topic))
     }
 
@@ -176,7 +182,7 @@ impl ConsumerGroup {
             ConsumerGroupPart::Member(id, None) => self.set_member(id, None),
             ConsumerGroupPart::Member(id, Some(value)) => {
                 let mut member = self.members.get(id).cloned().unwrap_or_default();
-                member.about = Arc::new(ConsumerMemberMetadata::from_record(value));
+                member.member_metadata = Arc::new(ConsumerMemberMetadata::from_record(value));
                 self.set_member(id, Some(member));
             }
             ConsumerGroupPart::Current(id, value) => {
@@ -227,11 +233,11 @@ impl ConsumerGroup {
     fn set_member(&mut self, id: &Arc<str>, newer: Option<ConsumerGroupMember>) {
         let older = self.members.remove(id);
         let abouts = (older.as_ref(), newer.as_ref());
-        let is_same = matches!(abouts, (Some(a), Some(b)) if Arc::ptr_eq(&a.about, &b.about));
+        let is_same = matches!(abouts, (Some(a), Some(b)) if Arc::ptr_eq(&a.member_metadata, &b.member_metadata));
         if let Some(older) = &older {
             self.disown(id, &older.current);
             if !is_same {
-                self.forget(id, &older.about);
+                self.forget(id, &older.member_metadata);
             }
         }
         let Some(newer) = newer else { return };
@@ -239,7 +245,7 @@ impl ConsumerGroup {
             self.owners.insert((topic, partition), Arc::clone(id));
         }
         if !is_same {
-            self.learn(id, &newer.about);
+            self.learn(id, &newer.member_metadata);
         }
         self.members.insert(Arc::clone(id), newer);
     }
@@ -252,29 +258,29 @@ impl ConsumerGroup {
         }
     }
 
-    fn learn(&mut self, id: &Arc<str>, about: &ConsumerMemberMetadata) {
-        if let Some(instance) = &about.instance_id {
+    fn learn(&mut self, id: &Arc<str>, member_metadata: &ConsumerMemberMetadata) {
+        if let Some(instance) = &member_metadata.instance_id {
             self.static_members
                 .insert(Arc::clone(instance), Arc::clone(id));
         }
-        for name in &about.topic_names {
+        for name in &member_metadata.topic_names {
             *self.names.entry(Arc::clone(name)).or_default() += 1;
         }
-        if let Some(regex) = about.regex() {
+        if let Some(regex) = member_metadata.regex() {
             *self.expressions.entry(Arc::clone(regex)).or_default() += 1;
         }
     }
 
-    fn forget(&mut self, id: &Arc<str>, about: &ConsumerMemberMetadata) {
-        if let Some(instance) = &about.instance_id
+    fn forget(&mut self, id: &Arc<str>, member_metadata: &ConsumerMemberMetadata) {
+        if let Some(instance) = &member_metadata.instance_id
             && self.static_members.get(instance) == Some(id)
         {
             self.static_members.remove(instance);
         }
-        for name in &about.topic_names {
+        for name in &member_metadata.topic_names {
             count_down(&mut self.names, name);
         }
-        if let Some(regex) = about.regex() {
+        if let Some(regex) = member_metadata.regex() {
             count_down(&mut self.expressions, regex);
         }
     }

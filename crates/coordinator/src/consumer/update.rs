@@ -221,10 +221,10 @@ impl ConsumerGroupUpdate<'_, '_> {
             return;
         }
         let image = self.env.image;
-        let about = &*member.about;
+        let member_metadata = &*member.member_metadata;
         let is_subscribed = |topic: TopicId| {
             let topic = image.topic_by_id(topic);
-            topic.is_some_and(|topic| group.is_member_subscribed(about, topic.name()))
+            topic.is_some_and(|topic| group.is_member_subscribed(member_metadata, topic.name()))
         };
         let next = ReconciliationInput {
             target_epoch: group.target_epoch,
@@ -238,8 +238,8 @@ impl ConsumerGroupUpdate<'_, '_> {
         if next == member.current {
             return;
         }
-        let is_classic = about.is_classic();
-        let timeout = about.rebalance_timeout();
+        let is_classic = member_metadata.is_classic();
+        let timeout = member_metadata.rebalance_timeout();
         let must_revoke = next.state == ConsumerMemberState::Unrevoked;
         let value = next.to_record();
         self.write(ConsumerGroupPart::Current(
@@ -267,7 +267,7 @@ impl ConsumerGroupUpdate<'_, '_> {
     /// The member was heard of.
     pub(crate) fn restart_session(&mut self, member_id: &Arc<str>) {
         let member = self.group.members.get(member_id);
-        let classic = member.and_then(|member| member.about.classic.as_ref());
+        let classic = member.and_then(|member| member.member_metadata.classic.as_ref());
         let timeout = match classic {
             Some(classic) => classic.session_timeout(),
             None => group_config::session_timeout(self.id, self.env),
@@ -280,7 +280,7 @@ impl ConsumerGroupUpdate<'_, '_> {
         let mut expressions = BTreeSet::new();
         for id in members {
             let member = self.group.members.get(id);
-            expressions.extend(member.and_then(|member| member.about.regex().cloned()));
+            expressions.extend(member.and_then(|member| member.member_metadata.regex().cloned()));
             self.bury(id);
             for kind in MEMBER_TIMERS {
                 self.disarm(id, kind);

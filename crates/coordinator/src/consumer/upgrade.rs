@@ -100,11 +100,14 @@ impl GroupUpgrade {
         let mut taken = BTreeSet::new();
         let mut targets = BTreeMap::new();
         for member in &portrait.members {
-            let about = about(member, portrait.protocol.as_deref())?;
+            let member_metadata = about(member, portrait.protocol.as_deref())?;
             let target = assigned(&member.assignment, image, &mut taken)?;
             let id = Arc::clone(&member.id);
             targets.insert(Arc::clone(&id), target);
-            self.push(ConsumerGroupPart::Member(id, Some(about.to_record())));
+            self.push(ConsumerGroupPart::Member(
+                id,
+                Some(member_metadata.to_record()),
+            ));
         }
         let metadata_hash = hash::of_topics(self.group.subscribed(), image);
         self.push(ConsumerGroupPart::Metadata(Some(

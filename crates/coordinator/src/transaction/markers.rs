@@ -147,7 +147,7 @@ impl PendingTxnMarkers {
         let Some(delivery) = self.by_id.get_mut(&markers.id) else {
             return;
         };
-        for (place, partition) in markers.partitions.iter().enumerate() {
+        for (index, partition) in markers.partitions.iter().enumerate() {
             let Some(sent) = delivery.lacking.get_mut(partition) else {
                 continue;
             };
@@ -155,7 +155,7 @@ impl PendingTxnMarkers {
                 continue;
             }
             // A partition that has seen a higher epoch has nothing open of this one.
-            if let Some(ErrorCode::None | ErrorCode::InvalidProducerEpoch) = codes.get(place) {
+            if let Some(ErrorCode::None | ErrorCode::InvalidProducerEpoch) = codes.get(index) {
                 delivery.lacking.remove(partition);
                 continue;
             }

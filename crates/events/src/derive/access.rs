@@ -13,7 +13,7 @@ use super::ControllerDecision;
 use super::derived_events::{DerivedEvents, from_to};
 use crate::{EventCode, EventSubject};
 
-pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
     let ControllerDecision {
         before,
         after,
@@ -22,25 +22,25 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut Derive
     } = decision;
     if delta.acls {
         for acl in before.acls().iter().filter(|it| !after.acls().contains(it)) {
-            acl_event(EventCode::AclDeleted, "removed", acl, told);
+            acl_event(EventCode::AclDeleted, "removed", acl, derived_events);
         }
         for acl in after.acls().iter().filter(|it| !before.acls().contains(it)) {
-            acl_event(EventCode::AclCreated, "added", acl, told);
+            acl_event(EventCode::AclCreated, "added", acl, derived_events);
         }
     }
     for name in &delta.scram_users {
-        user(before, after, name, told);
+        user(before, after, name, derived_events);
     }
     if delta.quotas {
-        quotas(before, after, told);
+        quotas(before, after, derived_events);
     }
     if delta.tokens {
-        tokens(before, after, told);
+        tokens(before, after, derived_events);
     }
 }
 
-fn acl_event(code: EventCode, what: &str, acl: &Acl, told: &mut DerivedEvents) {
-    told.add(
+fn acl_event(code: EventCode, what: &str, acl: &Acl, derived_events: &mut DerivedEvents) {
+    derived_events.add(
         code,
         EventSubject::Other("acl", acl.principal.as_str()),
         || {
@@ -58,7 +58,12 @@ fn acl_event(code: EventCode, what: &str, acl: &Acl, told: &mut DerivedEvents) {
     );
 }
 
-fn user(before: &MetadataImage, after: &MetadataImage, name: &str, told: &mut DerivedEvents) {
+fn user(
+    before: &MetadataImage,
+    after: &MetadataImage,
+    name: &str,
+    derived_events: &mut DerivedEvents,
+) {
     for hash in [Hash::Sha256, Hash::Sha512] {
         let credentials = (
             before.scram_credential(hash, name),
@@ -73,7 +78,7 @@ fn user(before: &MetadataImage, after: &MetadataImage, name: &str, told: &mut De
             _ => continue,
         };
         let mechanism = SaslMechanism::Scram(hash).name();
-        told.add(code, EventSubject::Other("user", name), || {
+        derived_events.add(code, EventSubject::Other("user", name), || {
             (
                 format!("{what} {mechanism}"),
                 json!({ "mechanism": mechanism }),
@@ -82,7 +87,7 @@ fn user(before: &MetadataImage, after: &MetadataImage, name: &str, told: &mut De
     }
 }
 
-fn quotas(before: &MetadataImage, after: &MetadataImage, told: &mut DerivedEvents) {
+fn quotas(before: &MetadataImage, after: &MetadataImage, derived_events: &mut DerivedEvents) {
     let both = before.quotas().iter().chain(after.quotas().iter());
     let both: BTreeSet<_> = both.map(|(clients, kind, _)| (clients, kind)).collect();
     for (clients, kind) in both {
@@ -94,7 +99,7 @@ fn quotas(before: &MetadataImage, after: &MetadataImage, told: &mut DerivedEvent
         let parts =
             parts.map(|(word, whom)| format!("{word}={}", whom.name().unwrap_or("<default>")));
         let name = parts.collect::<Vec<_>>().join(",");
-        told.add(
+        derived_events.add(
             EventCode::QuotaChanged,
             EventSubject::Other("quota", &name),
             || {
@@ -106,10 +111,10 @@ fn quotas(before: &MetadataImage, after: &MetadataImage, told: &mut DerivedEvent
     }
 }
 
-fn tokens(before: &MetadataImage, after: &MetadataImage, told: &mut DerivedEvents) {
+fn tokens(before: &MetadataImage, after: &MetadataImage, derived_events: &mut DerivedEvents) {
     let mut add =
         |code, what: &str, token: &TokenInformation, former: Option<&TokenInformation>| {
-            told.add(code, EventSubject::Other("token", &token.id), || {
+            derived_events.add(code, EventSubject::Other("token", &token.id), || {
                 let details = json!({
                     "owner": token.owner.as_str(),
                     "expiresAt": token.expires_ms,

@@ -9,24 +9,26 @@ use super::ControllerDecision;
 use super::derived_events::{DerivedEvents, from_to};
 use crate::{EventCode, EventSubject};
 
-pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
-    controller(decision, told);
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
+    controller(decision, derived_events);
     for record in decision.records {
         if let Some(Kind::VoterChange(change)) = &record.kind {
-            voter(change, told);
+            voter(change, derived_events);
         }
     }
     if decision.delta.features {
-        features(decision, told);
+        features(decision, derived_events);
     }
     for id in decision.delta.brokers.keys() {
         match (decision.before.broker(*id), decision.after.broker(*id)) {
             (Some(before), Some(after)) if before.epoch == after.epoch => {
-                changed(decision, before, after, told);
+                changed(decision, before, after, derived_events);
             }
-            (before, Some(after)) => registered(decision, before.map(|it| &**it), after, told),
+            (before, Some(after)) => {
+                registered(decision, before.map(|it| &**it), after, derived_events)
+            }
             (_, None) => {
-                told.add(
+                derived_events.add(
                     EventCode::BrokerUnregistered,
                     EventSubject::Broker(id.0),
                     || {
@@ -39,7 +41,7 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut Derive
     }
 }
 
-fn controller(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
+fn controller(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
     let elected = decision.after.controller();
     let Some(elected) = elected.filter(|_| decision.delta.controller) else {
         return;
@@ -47,7 +49,7 @@ fn controller(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
     let id = elected.node_id;
     let former = decision.before.controller().map(|it| it.node_id.0);
     let name = id.to_string();
-    told.add(
+    derived_events.add(
         EventCode::ControllerElected,
         EventSubject::Other("controller", &name),
         || {
@@ -58,7 +60,7 @@ fn controller(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
     );
 }
 
-fn voter(change: &v1::VoterChange, told: &mut DerivedEvents) {
+fn voter(change: &v1::VoterChange, derived_events: &mut DerivedEvents) {
     let word = |role| match role {
         v1::QuorumRole::None => "none",
         v1::QuorumRole::Observer => "observer",
@@ -66,7 +68,7 @@ fn voter(change: &v1::VoterChange, told: &mut DerivedEvents) {
     };
     let (before, after) = (word(change.before()), word(change.after()));
     let name = change.node_id.to_string();
-    told.add(
+    derived_events.add(
         EventCode::VoterChanged,
         EventSubject::Other("controller", &name),
         || {
@@ -76,13 +78,13 @@ fn voter(change: &v1::VoterChange, told: &mut DerivedEvents) {
     );
 }
 
-fn features(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
+fn features(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
     let both = decision.before.features().chain(decision.after.features());
     for name in both.map(|(name, _)| name).collect::<BTreeSet<_>>() {
         let before = decision.before.feature_level(name);
         let after = decision.after.feature_level(name);
         if before != after {
-            told.add(
+            derived_events.add(
                 EventCode::FeatureChanged,
                 EventSubject::Other("feature", name),
                 || {
@@ -99,14 +101,14 @@ fn registered(
     decision: &ControllerDecision<'_>,
     former: Option<&BrokerRegistration>,
     broker: &BrokerRegistration,
-    told: &mut DerivedEvents,
+    derived_events: &mut DerivedEvents,
 ) {
     let id = broker.id;
     if let Some(former) = former.filter(|it| !it.fenced) {
         fenced(
             former,
             Some("a new process registered with its broker id"),
-            told,
+            derived_events,
         );
     }
     let restart = decision
@@ -125,7 +127,7 @@ fn registered(
             ", and may lack records that were not flushed",
         ),
     };
-    told.add(
+    derived_events.add(
         EventCode::BrokerRegistered,
         EventSubject::Broker(id.0),
         || {
@@ -140,7 +142,7 @@ fn changed(
     decision: &ControllerDecision<'_>,
     before: &BrokerRegistration,
     after: &BrokerRegistration,
-    told: &mut DerivedEvents,
+    derived_events: &mut DerivedEvents,
 ) {
     let (id, about) = (after.id, EventSubject::Broker(after.id.0));
     let say = |what: &str| (format!("broker {id} {what}"), json!({ "broker": id.0 }));
@@ -149,7 +151,7 @@ fn changed(
         .iter()
         .filter(|it| !after.log_dirs.contains(it))
     {
-        told.add(EventCode::DiskFailed, about, || {
+        derived_events.add(EventCode::DiskFailed, about, || {
             let message = format!("log directory {directory} of broker {id} is offline");
             (
                 message,
@@ -158,36 +160,36 @@ fn changed(
         });
     }
     if after.in_controlled_shutdown && !before.in_controlled_shutdown {
-        told.add(EventCode::BrokerStopping, about, || {
+        derived_events.add(EventCode::BrokerStopping, about, || {
             say("began a controlled shutdown")
         });
     }
     if before.fenced && !after.fenced {
-        told.add(EventCode::BrokerUnfenced, about, || say("is in service"));
+        derived_events.add(EventCode::BrokerUnfenced, about, || say("is in service"));
     }
     if after.fenced && !before.fenced {
         let lost_at = decision.cause.and_then(|cause| cause.lost_at_ms);
         if let Some(lost_at) = lost_at.filter(|_| !before.in_controlled_shutdown)
-            && let Some(event) = told.add(EventCode::BrokerLost, about, || {
+            && let Some(event) = derived_events.add(EventCode::BrokerLost, about, || {
                 say("lost contact with the controller")
             })
         {
             event.at = lost_at.min(decision.at);
         }
-        fenced(before, decision.reason(), told);
+        fenced(before, decision.reason(), derived_events);
     }
 }
 
-fn fenced(before: &BrokerRegistration, reason: Option<&str>, told: &mut DerivedEvents) {
+fn fenced(before: &BrokerRegistration, reason: Option<&str>, derived_events: &mut DerivedEvents) {
     let (id, about) = (before.id, EventSubject::Broker(before.id.0));
     if before.in_controlled_shutdown {
         let message = format!("broker {id} has stopped");
-        told.add(EventCode::BrokerStopped, about, || {
+        derived_events.add(EventCode::BrokerStopped, about, || {
             (message, json!({ "broker": id.0 }))
         });
         return;
     }
-    told.add(EventCode::BrokerFenced, about, || {
+    derived_events.add(EventCode::BrokerFenced, about, || {
         let why = reason.map(|it| format!(": {it}")).unwrap_or_default();
         let details = json!({ "broker": id.0, "reason": reason });
         (format!("broker {id} is fenced{why}"), details)

@@ -117,13 +117,13 @@ fn cause_of(records: &[MetadataRecord]) -> Option<&v1::Cause> {
 
 /// In the order in which they read best: causes before their effects.
 fn events_of(decision: &ControllerDecision<'_>) -> Vec<Event> {
-    let mut told = DerivedEvents::default();
-    brokers::derive_events(decision, &mut told);
-    topics::derive_events(decision, &mut told);
-    partitions::derive_events(decision, &mut told);
-    access::derive_events(decision, &mut told);
+    let mut derived_events = DerivedEvents::default();
+    brokers::derive_events(decision, &mut derived_events);
+    topics::derive_events(decision, &mut derived_events);
+    partitions::derive_events(decision, &mut derived_events);
+    access::derive_events(decision, &mut derived_events);
     let by = decision.author();
-    let mut events = told.finish();
+    let mut events = derived_events.finish();
     for event in &mut events {
         // Only the loss of a broker has a time of its own.
         if event.at == 0 {

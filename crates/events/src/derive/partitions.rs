@@ -19,7 +19,7 @@ struct Changed<'a> {
     after: &'a PartitionRegistration,
 }
 
-pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
     let mut caught_up = BTreeSet::new();
     for (id, topic) in &decision.delta.topics {
         let topics = (
@@ -40,9 +40,9 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut Derive
                 before,
                 after,
             };
-            changed.derive_replica_events(decision.reason(), told);
-            changed.derive_leader_events(decision.reason(), told);
-            changed.derive_isr_events(told);
+            changed.derive_replica_events(decision.reason(), derived_events);
+            changed.derive_leader_events(decision.reason(), derived_events);
+            changed.derive_isr_events(derived_events);
             // A replica that a move has added was never missed.
             let added = without(&after.isr, &before.isr);
             caught_up.extend(added.filter(|it| !before.adding_replicas.contains(it)));
@@ -50,7 +50,7 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut Derive
     }
     for id in caught_up {
         if is_in_sync(decision.after, id) {
-            told.add(EventCode::BrokerInSync, EventSubject::Broker(id.0), || {
+            derived_events.add(EventCode::BrokerInSync, EventSubject::Broker(id.0), || {
                 let message = format!("all replicas of broker {id} are in sync");
                 (message, json!({ "broker": id.0 }))
             });
@@ -59,7 +59,7 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut Derive
 }
 
 impl Changed<'_> {
-    fn derive_leader_events(&self, reason: Option<&str>, told: &mut DerivedEvents) {
+    fn derive_leader_events(&self, reason: Option<&str>, derived_events: &mut DerivedEvents) {
         let Self { before, after, .. } = self;
         let former = before.leader.map(|it| it.0);
         match after.leader {
@@ -71,14 +71,14 @@ impl Changed<'_> {
                         json!({ "formerLeader": former }),
                     )
                 };
-                told.add(EventCode::LeaderLost, self.about, make);
+                derived_events.add(EventCode::LeaderLost, self.about, make);
             }
             Some(leader) => {
                 let is_unclean = !before.isr.contains(&leader)
                     && !before.elr.contains(&leader)
                     && !before.adding_replicas.contains(&leader)
                     && reason != Some(LOSSLESS_REASON);
-                let event = told.add(EventCode::LeaderElected, self.about, || {
+                let event = derived_events.add(EventCode::LeaderElected, self.about, || {
                     let instead = former
                         .map(|id| format!(" instead of {id}"))
                         .unwrap_or_default();
@@ -110,14 +110,14 @@ impl Changed<'_> {
         }
     }
 
-    fn derive_isr_events(&self, told: &mut DerivedEvents) {
+    fn derive_isr_events(&self, derived_events: &mut DerivedEvents) {
         let Self { before, after, .. } = self;
         let isr = &after.isr;
         // A replica that a move has taken away is not out of sync.
         let removed = without(&before.isr, isr).filter(|it| after.replicas.contains(it));
         let removed: Vec<_> = removed.collect();
         if !removed.is_empty() {
-            told.add(EventCode::IsrShrunk, self.about, || {
+            derived_events.add(EventCode::IsrShrunk, self.about, || {
                 let message = format!("left the ISR: {}; ISR: {}", list(&removed), list(isr));
                 (
                     message,
@@ -127,14 +127,14 @@ impl Changed<'_> {
         }
         let added: Vec<_> = without(isr, &before.isr).collect();
         if !added.is_empty() {
-            told.add(EventCode::IsrExpanded, self.about, || {
+            derived_events.add(EventCode::IsrExpanded, self.about, || {
                 let message = format!("joined the ISR: {}; ISR: {}", list(&added), list(isr));
                 (message, json!({ "isr": ids(isr), "added": ids(&added) }))
             });
         }
     }
 
-    fn derive_replica_events(&self, reason: Option<&str>, told: &mut DerivedEvents) {
+    fn derive_replica_events(&self, reason: Option<&str>, derived_events: &mut DerivedEvents) {
         let Self { before, after, .. } = self;
         let is_same = before.replicas == after.replicas
             && before.adding_replicas == after.adding_replicas
@@ -146,7 +146,7 @@ impl Changed<'_> {
             true => (EventCode::ReassignmentStarted, "reassignment started"),
             false => (EventCode::ReplicasChanged, "replicas"),
         };
-        told.add(code, self.about, || {
+        derived_events.add(code, self.about, || {
             let from: Vec<_> = without(&before.replicas, &before.adding_replicas).collect();
             let to: Vec<_> = without(&after.replicas, &after.removing_replicas).collect();
             let details = json!({ "before": ids(&from), "after": ids(&to), "reason": reason });

@@ -249,7 +249,7 @@ fn a_user_sees_events_about_what_that_user_may_describe() {
     let seen = |user| {
         let principal = Principal::user(user);
         let host = [127, 0, 0, 1].into();
-        let guard = Authorizer::of(AuthorizationContext {
+        let authorizer = Authorizer::of(AuthorizationContext {
             acls: log.image.acls(),
             policy: &policy,
             principal: &principal,
@@ -257,7 +257,7 @@ fn a_user_sees_events_about_what_that_user_may_describe() {
         });
         let seen = told
             .iter()
-            .filter_map(|event| as_seen_by(guard, event.clone()));
+            .filter_map(|event| as_seen_by(authorizer, event.clone()));
         seen.collect::<Vec<_>>()
     };
     let codes = |user| seen(user).into_iter().map(|it| it.code).collect::<Vec<_>>();

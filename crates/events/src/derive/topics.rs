@@ -13,7 +13,7 @@ const VALUE_BYTES_MAX: usize = 1024;
 /// Stands for a value that `DescribeConfigs` does not show either.
 const HIDDEN: &str = "[hidden]";
 
-pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut DerivedEvents) {
+pub(super) fn derive_events(decision: &ControllerDecision<'_>, derived_events: &mut DerivedEvents) {
     for (id, change) in &decision.delta.topics {
         let about = EventSubject::Topic(&change.name);
         let topics = (
@@ -22,14 +22,14 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut Derive
         );
         match topics {
             (None, Some(topic)) => {
-                told.add(EventCode::TopicCreated, about, || whole("created", topic))
+                derived_events.add(EventCode::TopicCreated, about, || whole("created", topic))
             }
             (Some(topic), None) => {
-                told.add(EventCode::TopicDeleted, about, || whole("deleted", topic))
+                derived_events.add(EventCode::TopicDeleted, about, || whole("deleted", topic))
             }
             (Some(before), Some(after)) if before.partition_count() != after.partition_count() => {
                 let (before, after) = (before.partition_count(), after.partition_count());
-                told.add(EventCode::PartitionsAdded, about, || {
+                derived_events.add(EventCode::PartitionsAdded, about, || {
                     let message = from_to("partitions", Some(before), Some(after));
                     (message, json!({ "before": before, "after": after }))
                 })
@@ -40,7 +40,7 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, told: &mut Derive
     for (resource, keys) in &decision.delta.configs {
         if !is_of_deleted_topic(decision, resource) {
             keys.iter()
-                .for_each(|key| config(decision, resource, key, told));
+                .for_each(|key| config(decision, resource, key, derived_events));
         }
     }
 }
@@ -70,7 +70,7 @@ fn config(
     decision: &ControllerDecision<'_>,
     resource: &ConfigResource,
     key: &str,
-    told: &mut DerivedEvents,
+    derived_events: &mut DerivedEvents,
 ) {
     let name = &*resource.name;
     let (about, scope) = match resource.kind {
@@ -96,7 +96,7 @@ fn config(
             _ => value.to_owned(),
         })
     };
-    told.add(EventCode::ConfigChanged, about, || {
+    derived_events.add(EventCode::ConfigChanged, about, || {
         let (before, after) = (value(decision.before), value(decision.after));
         let message = from_to(key, before.as_ref(), after.as_ref());
         (

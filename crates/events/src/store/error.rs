@@ -9,7 +9,7 @@ pub(crate) enum Error {
     Io(#[from] std::io::Error),
     /// Nothing was changed, and the store can still be read.
     #[error("the disk has only {0} bytes free")]
-    NoRoom(u64),
+    DiskFull(u64),
     #[error("{0}")]
     Damaged(String),
 }

@@ -134,7 +134,7 @@ impl EventStoreDir {
         // Some network file systems do not tell their size.
         match space.total_bytes > 0 && space.usable_bytes < space.kept_bytes() + self.free_bytes_min
         {
-            true => Err(Error::NoRoom(space.usable_bytes)),
+            true => Err(Error::DiskFull(space.usable_bytes)),
             false => Ok(()),
         }
     }

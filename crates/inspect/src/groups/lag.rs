@@ -176,12 +176,12 @@ pub(super) fn group_lag(
     starts: &OffsetLookupResults,
 ) -> GroupLag {
     let mut readers = BTreeMap::new();
-    for (place, member) in group.members.iter().enumerate() {
+    for (index, member) in group.members.iter().enumerate() {
         readers.extend(
             member
                 .assignment
                 .iter()
-                .map(|partition| (partition.clone(), place)),
+                .map(|partition| (partition.clone(), index)),
         );
     }
     let all: BTreeSet<_> = committed.keys().chain(readers.keys()).cloned().collect();

@@ -38,7 +38,7 @@ pub struct EventUpdate {
 /// Follows the events of all brokers. Dropping it closes its connections.
 pub struct EventFollower {
     admin: Admin,
-    question: EventQuery,
+    query: EventQuery,
     asking: FuturesUnordered<BoxFuture<'static, (Source, Result<EventPage, AskError>)>>,
     /// The brokers in `asking`.
     asked: BTreeSet<i32>,
@@ -64,10 +64,10 @@ impl EventFollower {
 
     /// Follows the events that the question wants, from its `since` on.
     #[must_use]
-    pub fn new(admin: Admin, question: EventQuery) -> Self {
+    pub fn new(admin: Admin, query: EventQuery) -> Self {
         Self {
             admin,
-            question,
+            query,
             asking: FuturesUnordered::new(),
             asked: BTreeSet::new(),
             since: BTreeMap::new(),
@@ -165,12 +165,12 @@ impl EventFollower {
 
     fn ask(&mut self, mut source: Source) {
         let wait = WAIT.min(self.admin.client().config().request_timeout / 2);
-        let question = EventQuery {
+        let query = EventQuery {
             since: self
                 .since
                 .get(&source.broker.id)
                 .copied()
-                .max(self.question.since),
+                .max(self.query.since),
             until: None,
             limit: LIMIT_MAX,
             after: source.cursor,
@@ -178,19 +178,19 @@ impl EventFollower {
             wait_ms: source
                 .cursor
                 .map_or(0, |_| u64::try_from(wait.as_millis()).unwrap_or(0)),
-            ..self.question.clone()
+            ..self.query.clone()
         };
         let admin = self.admin.clone();
         self.asking.push(Box::pin(async move {
             let id = source.broker.id;
-            let answer = within(wait + ANSWER_MAX, id, source.ask(&admin, &question)).await;
+            let answer = within(wait + ANSWER_MAX, id, source.ask(&admin, &query)).await;
             (source, answer)
         }));
     }
 }
 
 impl Source {
-    async fn ask(&mut self, admin: &Admin, question: &EventQuery) -> Result<EventPage, AskError> {
+    async fn ask(&mut self, admin: &Admin, query: &EventQuery) -> Result<EventPage, AskError> {
         let own = match &self.own {
             Some(own) => own,
             None => {
@@ -202,7 +202,7 @@ impl Source {
                 self.own.insert(Admin::new(client))
             }
         };
-        own.ask(self.broker.id, EVENTS, question).await
+        own.ask(self.broker.id, EVENTS, query).await
     }
 }
 

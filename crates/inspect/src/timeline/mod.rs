@@ -54,11 +54,11 @@ pub struct EventTimeline {
 ///
 /// # Cancel safety
 /// Cancel-safe.
-pub async fn find(admin: &Admin, question: &EventQuery) -> Result<EventTimeline, AskError> {
-    let (answers, unheard) = ask_all::<EventPage>(admin, EVENTS, question).await?;
+pub async fn find(admin: &Admin, query: &EventQuery) -> Result<EventTimeline, AskError> {
+    let (answers, unheard) = ask_all::<EventPage>(admin, EVENTS, query).await?;
     Ok(EventTimeline {
         unheard,
-        ..merge(answers, question.limit)
+        ..merge(answers, query.limit)
     })
 }
 

@@ -143,12 +143,12 @@ impl Options {
 
     async fn list(&self, admin: &Admin) -> Result {
         if self.principal.is_empty() {
-            let rules = self.found(None, admin).await?;
-            return print_text(&format_acls("Current ACLs", &rules));
+            let acls = self.found(None, admin).await?;
+            return print_text(&format_acls("Current ACLs", &acls));
         }
         for name in &self.principal {
-            let rules = self.found(Some(principal(name)?), admin).await?;
-            let text = format_acls("Current ACLs", &rules);
+            let acls = self.found(Some(principal(name)?), admin).await?;
+            let text = format_acls("Current ACLs", &acls);
             print_text(&format!("ACLs for principal `{name}`\n{text}"))?;
         }
         Ok(())
@@ -162,48 +162,48 @@ impl Options {
             principal,
             ..AclFilter::default()
         };
-        let mut rules = admin.describe_acls(&filter).await.map_err(refused)?.acls;
-        rules.retain(|rule| {
+        let mut acls = admin.describe_acls(&filter).await.map_err(refused)?.acls;
+        acls.retain(|acl| {
             resources.is_empty()
                 || resources
                     .iter()
-                    .any(|(kind, name)| *kind == rule.resource && matching.has(rule, name))
+                    .any(|(kind, name)| *kind == acl.resource && matching.has(acl, name))
         });
-        Ok(rules)
+        Ok(acls)
     }
 
     async fn add(&self, admin: &Admin) -> Result {
-        let rules = self.rules()?;
-        if rules.is_empty() {
+        let acls = self.rules()?;
+        if acls.is_empty() {
             return Err(CommandFailure::usage(
                 "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.",
             ));
         }
-        print_text(&format_acls("Adding ACLs", &rules))?;
-        let created = admin.create_acls(&rules).await.map_err(refused)?;
+        print_text(&format_acls("Adding ACLs", &acls))?;
+        let created = admin.create_acls(&acls).await.map_err(refused)?;
         created
             .into_iter()
             .try_for_each(|result| result.map_err(refused))
     }
 
     async fn remove(&self, admin: &Admin) -> Result {
-        let mut rules = self.rules()?;
-        if rules.is_empty() {
-            rules = self.found(None, admin).await?;
+        let mut acls = self.rules()?;
+        if acls.is_empty() {
+            acls = self.found(None, admin).await?;
         }
         if !self.force {
-            rules.iter().for_each(|rule| note(&rule.to_string()));
-            let what = format!("remove {} ACLs", rules.len());
+            acls.iter().for_each(|acl| note(&acl.to_string()));
+            let what = format!("remove {} ACLs", acls.len());
             let asked = confirmation::confirm(&what, &CancellationToken::new()).await;
             asked.map_err(|failure| CommandFailure {
                 hints: vec!["--force removes them without confirmation".to_owned()],
                 ..failure
             })?;
         }
-        if rules.is_empty() {
+        if acls.is_empty() {
             return Ok(());
         }
-        let removed = admin.delete_acls(&rules).await.map_err(refused)?;
+        let removed = admin.delete_acls(&acls).await.map_err(refused)?;
         removed
             .into_iter()
             .try_for_each(|result| result.map(|_was_there| ()).map_err(refused))
@@ -219,13 +219,13 @@ impl Options {
                 false => Ok(Vec::new()),
             };
         };
-        let mut rules = Vec::new();
+        let mut acls = Vec::new();
         for ((resource, name), operations) in self.rights()? {
             for operation in operations {
                 check(operation, resource)?;
                 for (permission, principal, host) in self.whose.all()? {
                     let name = name.as_str().into();
-                    rules.push(Acl {
+                    acls.push(Acl {
                         resource,
                         pattern,
                         name,
@@ -237,9 +237,9 @@ impl Options {
                 }
             }
         }
-        rules.sort();
-        rules.dedup();
-        Ok(rules)
+        acls.sort();
+        acls.dedup();
+        Ok(acls)
     }
 
     /// The operations on each resource.
@@ -338,14 +338,14 @@ impl Resources {
 }
 
 impl Matching {
-    fn has(self, rule: &Acl, name: &str) -> bool {
+    fn has(self, acl: &Acl, name: &str) -> bool {
         match self {
             Self::Name(pattern) => {
-                &*rule.name == name && pattern.is_none_or(|pattern| pattern == rule.pattern)
+                &*acl.name == name && pattern.is_none_or(|pattern| pattern == acl.pattern)
             }
-            Self::Effect => match rule.pattern {
-                PatternKind::Literal => [name, ANY].contains(&&*rule.name),
-                PatternKind::Prefixed => name.starts_with(&*rule.name),
+            Self::Effect => match acl.pattern {
+                PatternKind::Literal => [name, ANY].contains(&&*acl.name),
+                PatternKind::Prefixed => name.starts_with(&*acl.name),
             },
         }
     }
@@ -392,17 +392,17 @@ fn principal(text: &str) -> Result<Principal> {
 /// Rules by what they are about, in Kafka's layout.
 fn format_acls(title: &str, rules: &[Acl]) -> String {
     let mut by_resource: BTreeMap<_, Vec<&Acl>> = BTreeMap::new();
-    for rule in rules {
+    for acl in rules {
         by_resource
-            .entry((rule.resource, rule.pattern, &*rule.name))
+            .entry((acl.resource, acl.pattern, &*acl.name))
             .or_default()
-            .push(rule);
+            .push(acl);
     }
     // Kafka has a blank at these places where it adds, and none where it lists.
     let blank = if title.starts_with("Adding") { " " } else { "" };
     let resources = by_resource.into_iter().map(|((kind, pattern, name), rules)| {
-        let rules = rules.iter().map(|rule| {
-            let Acl { principal, host, operation, permission, .. } = rule;
+        let rules = rules.iter().map(|acl| {
+            let Acl { principal, host, operation, permission, .. } = acl;
             format!("\t(principal={principal}, host={host}, operation={operation}, permissionType={permission})\n")
         });
         let rules: String = rules.collect();

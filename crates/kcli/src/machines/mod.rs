@@ -105,7 +105,7 @@ impl NodeMachines {
             let has_same_host =
                 |(other, at): (&i32, &Address)| other != id && at.host == address.host;
             let has_neighbours = nodes.iter().any(has_same_host);
-            let place = NodeHost {
+            let node_host = NodeHost {
                 host: address.host.clone(),
                 port: address.port,
                 service: remote_command::filled(service, *id, &address.host),
@@ -113,7 +113,7 @@ impl NodeMachines {
                 is_alone: has_own_machines || !has_neighbours,
                 rack: racks.get(id).cloned(),
             };
-            (*id, place)
+            (*id, node_host)
         });
         let node_hosts = places.collect();
         Ok(Self { args, node_hosts })
@@ -131,8 +131,8 @@ impl NodeMachines {
 
     /// The host of a node.
     pub(crate) fn host(&self, id: i32) -> String {
-        let place = self.node_host(id);
-        place.map_or_else(|| format!("node-{id}"), |place| place.host.clone())
+        let node_host = self.node_host(id);
+        node_host.map_or_else(|| format!("node-{id}"), |node_host| node_host.host.clone())
     }
 
     /// These machines, with the zone of one node looked up if the options leave it open.

@@ -81,10 +81,10 @@ fn gather(history: &[HistoryEvent]) -> All {
 
 impl All {
     fn seen(&self) -> Vec<ObservedRecord> {
-        let mut seen: Vec<ObservedRecord> =
+        let mut observed_record: Vec<ObservedRecord> =
             self.runs.iter().flat_map(|run| run.2.clone()).collect();
-        seen.extend(self.scans.iter().flat_map(|scan| scan.3.clone()));
-        seen
+        observed_record.extend(self.scans.iter().flat_map(|scan| scan.3.clone()));
+        observed_record
     }
 
     fn acked(&self) -> Vec<(HistoryValue, u32, u64, u64, Option<i64>)> {
@@ -115,11 +115,14 @@ fn brute(history: &[HistoryEvent]) -> Found {
             }
         }
     }
-    for seen in all.seen() {
-        let send = all.sends.iter().find(|send| send.value == seen.value);
+    for observed_record in all.seen() {
+        let send = all
+            .sends
+            .iter()
+            .find(|send| send.value == observed_record.value);
         let phase = send.map(|send| send.ends.map_or(OperationPhase::Info, |end| end.1));
         if matches!(phase, None | Some(OperationPhase::Fail)) {
-            found.insert((AnomalyKind::Invented, seen.value.to_string()));
+            found.insert((AnomalyKind::Invented, observed_record.value.to_string()));
         }
     }
     lost(&all, &mut found);
@@ -130,9 +133,16 @@ fn brute(history: &[HistoryEvent]) -> Found {
 
 fn lost(all: &All, found: &mut Found) {
     for (value, _, _, _, offset) in all.acked() {
-        let is_read = all.seen().iter().any(|seen| seen.value == value);
+        let is_read = all
+            .seen()
+            .iter()
+            .any(|observed_record| observed_record.value == value);
         let of_run = |run: &(u32, i64, Vec<ObservedRecord>), at: i64| {
-            at >= run.1 && run.2.iter().any(|seen| seen.offset >= at)
+            at >= run.1
+                && run
+                    .2
+                    .iter()
+                    .any(|observed_record| observed_record.offset >= at)
         };
         if let Some(at) = offset {
             let by_run = all.runs.iter().any(|run| of_run(run, at));
@@ -143,7 +153,11 @@ fn lost(all: &All, found: &mut Found) {
         }
         for (replica, from, _, records) in &all.scans {
             let expected = offset.map_or(*from == 0, |offset| offset >= *from);
-            if expected && !records.iter().any(|seen| seen.value == value) {
+            if expected
+                && !records
+                    .iter()
+                    .any(|observed_record| observed_record.value == value)
+            {
                 found.insert((AnomalyKind::Lost, format!("{value} in {replica}")));
             }
         }
@@ -151,9 +165,9 @@ fn lost(all: &All, found: &mut Found) {
 }
 
 fn read_in_order(all: &All, found: &mut Found) {
-    for (client, start, seen) in &all.runs {
+    for (client, start, observed_record) in &all.runs {
         let mut expected = *start;
-        for one in seen {
+        for one in observed_record {
             let passed = all
                 .seen()
                 .iter()
@@ -164,7 +178,7 @@ fn read_in_order(all: &All, found: &mut Found) {
             expected = one.offset + 1;
         }
         for (replica, from, _, records) in &all.scans {
-            for one in seen.iter().filter(|one| one.offset >= *from) {
+            for one in observed_record.iter().filter(|one| one.offset >= *from) {
                 let is_there =
                     |other: &ObservedRecord| other.offset == one.offset && other.value == one.value;
                 if !records.iter().any(is_there) {
@@ -214,10 +228,10 @@ fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<HistoryEvent> {
     let mut next_value = 1;
     for (at, (kind, client, phase, offset, records)) in steps.into_iter().enumerate() {
         let t_ns = u64::try_from(at).expect("small") / 2;
-        let mut seen: Vec<ObservedRecord> = Vec::new();
+        let mut observed_record: Vec<ObservedRecord> = Vec::new();
         for (offset, value) in records {
-            if seen.iter().all(|other| other.offset != offset) {
-                seen.push(ObservedRecord {
+            if observed_record.iter().all(|other| other.offset != offset) {
+                observed_record.push(ObservedRecord {
                     offset,
                     epoch: 0,
                     value,
@@ -267,10 +281,16 @@ fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<HistoryEvent> {
                     offset: offset / 3,
                 },
             ),
-            7 => (client + 10, HistoryEventKind::Poll { tp, records: seen }),
+            7 => (
+                client + 10,
+                HistoryEventKind::Poll {
+                    tp,
+                    records: observed_record,
+                },
+            ),
             _ => {
                 let (from, to) = (offset / 4, 6);
-                seen.retain(|one| one.offset >= from);
+                observed_record.retain(|one| one.offset >= from);
                 let replica = i32::try_from(at).expect("small");
                 (
                     0,
@@ -279,7 +299,7 @@ fn build(steps: Vec<Step>, picks: &[Index]) -> Vec<HistoryEvent> {
                         replica,
                         from,
                         to,
-                        records: seen,
+                        records: observed_record,
                     },
                 )
             }

@@ -38,7 +38,7 @@ struct CommitHistory {
 
 #[derive(Debug, Default)]
 struct Places {
-    places: BTreeMap<Key, CommitHistory>,
+    commit_histories: BTreeMap<Key, CommitHistory>,
 }
 
 impl Places {
@@ -74,13 +74,13 @@ impl Places {
                 ),
                 _ => continue,
             };
-            let place = places.places.entry(key.clone()).or_default();
+            let commit_history = places.commit_histories.entry(key.clone()).or_default();
             let who = (event.client, is_commit, key.clone());
             if phase == OperationPhase::Invoke {
                 if let Some(offset) = offset.filter(|_| is_commit) {
-                    place.attempts.insert(offset);
+                    commit_history.attempts.insert(offset);
                 }
-                begun.insert(who, place.acked.max(place.fetched));
+                begun.insert(who, commit_history.acked.max(commit_history.fetched));
                 continue;
             }
             let certain = begun.remove(&who).flatten();
@@ -91,16 +91,18 @@ impl Places {
                 findings.push(went_back(&key, is_commit, offset, certain));
             }
             match is_commit {
-                true => place.acked = place.acked.max(offset),
-                false => place.fetched = place.fetched.max(offset),
+                true => commit_history.acked = commit_history.acked.max(offset),
+                false => commit_history.fetched = commit_history.fetched.max(offset),
             }
             if let Some(offset) = offset.filter(|_| !is_commit) {
                 answers.push((key, offset));
             }
         }
         for (key, offset) in answers {
-            let place = places.places.get(&key);
-            if place.is_none_or(|place| !place.attempts.contains(&offset)) {
+            let commit_history = places.commit_histories.get(&key);
+            if commit_history
+                .is_none_or(|commit_history| !commit_history.attempts.contains(&offset))
+            {
                 let detail = format!(
                     "group {} is at {offset}, which no member has committed",
                     key.0
@@ -220,15 +222,15 @@ fn at_least_once(
                     let given = given
                         .entry((HistoryPartition::clone(group), HistoryPartition::clone(tp)))
                         .or_default();
-                    given.extend(records.iter().map(|seen| seen.offset));
+                    given.extend(records.iter().map(|observed_record| observed_record.offset));
                 }
             }
             _ => {}
         }
     }
     let none = BTreeSet::new();
-    for (key, place) in &places.places {
-        let Some(end) = place.acked.max(place.fetched) else {
+    for (key, commit_history) in &places.commit_histories {
+        let Some(end) = commit_history.acked.max(commit_history.fetched) else {
             continue;
         };
         let given = given.get(key).unwrap_or(&none);

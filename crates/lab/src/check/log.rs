@@ -50,7 +50,7 @@ pub(super) struct ReaderRun {
     pub(super) client: u32,
     pub(super) is_read_committed: bool,
     pub(super) start: i64,
-    pub(super) seen: Vec<ObservedRecord>,
+    pub(super) observed_record: Vec<ObservedRecord>,
 }
 
 #[derive(Debug)]
@@ -110,15 +110,18 @@ impl PartitionHistory {
 
     /// All records that readers and scans got.
     pub(super) fn all_seen(&self) -> impl Iterator<Item = &ObservedRecord> {
-        let polled = self.runs.iter().flat_map(|run| &run.seen);
+        let polled = self.runs.iter().flat_map(|run| &run.observed_record);
         let scanned = self.scans.iter().flat_map(|scan| scan.records.values());
         polled.chain(scanned).chain(&self.shown)
     }
 
     fn index_by_offset(&mut self) {
-        let seen: Vec<ObservedRecord> = self.all_seen().copied().collect();
-        for seen in seen {
-            self.read.entry(seen.offset).or_default().insert(seen.value);
+        let observed_record: Vec<ObservedRecord> = self.all_seen().copied().collect();
+        for observed_record in observed_record {
+            self.read
+                .entry(observed_record.offset)
+                .or_default()
+                .insert(observed_record.value);
         }
         self.placed = self.read.clone();
         for send in &self.sends {
@@ -179,7 +182,7 @@ impl PartitionHistories {
                     client: event.client,
                     is_read_committed: open.isolated.contains(&event.client),
                     start: *offset,
-                    seen: Vec::new(),
+                    observed_record: Vec::new(),
                 });
             }
             HistoryEventKind::Poll { tp, records } => {
@@ -189,7 +192,7 @@ impl PartitionHistories {
                     .copied();
                 let runs = &mut self.log(tp).runs;
                 if let Some(run) = run.and_then(|at| runs.get_mut(at)) {
-                    run.seen.extend(records);
+                    run.observed_record.extend(records);
                 }
             }
             HistoryEventKind::OutOfRange { tp, offset } => self.log(tp).out_of_range.push(*offset),
@@ -217,7 +220,10 @@ impl PartitionHistories {
                 replica: *replica,
                 from: *from,
                 to: *to,
-                records: records.iter().map(|seen| (seen.offset, *seen)).collect(),
+                records: records
+                    .iter()
+                    .map(|observed_record| (observed_record.offset, *observed_record))
+                    .collect(),
             }),
             HistoryEventKind::Leader {
                 tp,

@@ -94,8 +94,14 @@ fn one_leader_per_epoch(log: &PartitionHistory, findings: &mut Vec<AnomalyFindin
 
 fn epochs_never_go_down(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
     let mut epochs: BTreeMap<i64, BTreeSet<i32>> = BTreeMap::new();
-    for seen in log.all_seen().filter(|seen| seen.epoch >= 0) {
-        epochs.entry(seen.offset).or_default().insert(seen.epoch);
+    for observed_record in log
+        .all_seen()
+        .filter(|observed_record| observed_record.epoch >= 0)
+    {
+        epochs
+            .entry(observed_record.offset)
+            .or_default()
+            .insert(observed_record.epoch);
     }
     let mut highest = i32::MIN;
     for (offset, epochs) in &epochs {

@@ -48,7 +48,11 @@ fn passed_over(
 /// The offsets that readers and scans have passed, as disjoint ranges: start to exclusive end.
 fn covered(log: &PartitionHistory) -> std::collections::BTreeMap<i64, i64> {
     let of_run = |run: &ReaderRun| {
-        let last = run.seen.iter().map(|seen| seen.offset).max()?;
+        let last = run
+            .observed_record
+            .iter()
+            .map(|observed_record| observed_record.offset)
+            .max()?;
         Some((run.start, last + 1))
     };
     let mut ranges: Vec<(i64, i64)> = log.runs.iter().filter_map(of_run).collect();
@@ -67,7 +71,11 @@ fn covered(log: &PartitionHistory) -> std::collections::BTreeMap<i64, i64> {
 /// `Lost`: every replica that was read at the end has all acknowledged records.
 fn missing_at_the_end(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
     for scan in &log.scans {
-        let there: BTreeSet<HistoryValue> = scan.records.values().map(|seen| seen.value).collect();
+        let there: BTreeSet<HistoryValue> = scan
+            .records
+            .values()
+            .map(|observed_record| observed_record.value)
+            .collect();
         for send in log.sends.iter().filter(|send| send.is_ok()) {
             // Records below the log start may be deleted.
             let is_expected = match send.offset {
@@ -97,13 +105,20 @@ fn missing_at_the_end(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>
 fn vanished(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
     for scan in &log.scans {
         for run in &log.runs {
-            for seen in run.seen.iter().filter(|seen| seen.offset >= scan.from) {
-                let now = scan.records.get(&seen.offset).map(|seen| seen.value);
-                if now != Some(seen.value) {
-                    let (offset, replica) = (seen.offset, scan.replica);
+            for observed_record in run
+                .observed_record
+                .iter()
+                .filter(|observed_record| observed_record.offset >= scan.from)
+            {
+                let now = scan
+                    .records
+                    .get(&observed_record.offset)
+                    .map(|observed_record| observed_record.value);
+                if now != Some(observed_record.value) {
+                    let (offset, replica) = (observed_record.offset, scan.replica);
                     let detail = format!(
                         "{:x} was read at {offset}; replica {replica} has {now:x?} there",
-                        seen.value
+                        observed_record.value
                     );
                     let subject = format!("{offset} in {replica}");
                     findings.push(AnomalyFinding::new(
@@ -132,8 +147,8 @@ fn vanished(log: &PartitionHistory, findings: &mut Vec<AnomalyFinding>) {
 /// skip is checked with the transactions.
 fn skips_and_returns(log: &PartitionHistory, run: &ReaderRun, findings: &mut Vec<AnomalyFinding>) {
     let mut next = run.start;
-    for seen in &run.seen {
-        let (client, offset) = (run.client, seen.offset);
+    for observed_record in &run.observed_record {
+        let (client, offset) = (run.client, observed_record.offset);
         let subject = format!("{client} at {offset}");
         if offset < next {
             let detail = format!("reader {client} expected {next} and was sent back to {offset}");

@@ -59,8 +59,10 @@ pub fn figures(
             },
             HistoryEventKind::Poll { records, .. } => {
                 figures.polled += records.len();
-                for seen in records {
-                    first_read.entry(seen.value).or_insert(event.t_ns);
+                for observed_record in records {
+                    first_read
+                        .entry(observed_record.value)
+                        .or_insert(event.t_ns);
                 }
             }
             HistoryEventKind::Commit {

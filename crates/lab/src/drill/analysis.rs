@@ -146,7 +146,7 @@ pub struct DrillRecording<'a> {
     /// The producer's errors.
     pub troubles: &'a [(Duration, String)],
     /// The injected faults, in order.
-    pub strikes: &'a [InjectedFault],
+    pub injected_faults: &'a [InjectedFault],
     /// The leaders before the first fault.
     pub leaders: &'a BTreeMap<PartitionIndex, i32>,
     /// When the last record was sent.
@@ -158,7 +158,10 @@ impl DrillRecording<'_> {
     #[must_use]
     pub fn analyse(mut self) -> DrillAnalysis {
         self.events.sort_by_key(|event| event.at);
-        let first_strike = self.strikes.first().map(|strike| strike.at);
+        let first_strike = self
+            .injected_faults
+            .first()
+            .map(|injected_fault| injected_fault.at);
         let partitions: Vec<_> = self
             .ledger
             .iter()
@@ -185,10 +188,10 @@ impl DrillRecording<'_> {
     /// The longest gap of a partition after each strike.
     fn gaps_after_strikes(&self, ledger: &PartitionSendLedger) -> Vec<DrillGap> {
         let gaps = gaps(&ledger.ack_times(), self.ended);
-        let torn = self.strikes.iter().filter_map(|strike| {
-            let felt_until = strike.at + GAP_BEGINS_WITHIN;
+        let torn = self.injected_faults.iter().filter_map(|injected_fault| {
+            let felt_until = injected_fault.at + GAP_BEGINS_WITHIN;
             let torn = gaps.iter().copied();
-            let torn = torn.filter(|gap| gap.end >= strike.at && gap.start <= felt_until);
+            let torn = torn.filter(|gap| gap.end >= injected_fault.at && gap.start <= felt_until);
             torn.max_by_key(DrillGap::length)
         });
         torn.collect()
@@ -229,9 +232,9 @@ impl DrillRecording<'_> {
         let delivered = self.live.by_partition.get(&partition);
         let reads = delivered.map(|all| all.iter().map(|it| it.at).collect::<Vec<_>>());
         let is_struck = self
-            .strikes
+            .injected_faults
             .iter()
-            .any(|strike| strike.node == leader_before);
+            .any(|injected_fault| injected_fault.node == leader_before);
         PartitionStatistics {
             partition,
             leader_before,
@@ -257,11 +260,11 @@ impl DrillRecording<'_> {
             at: *at,
             what: DrillEventKind::Reader { text: text.clone() },
         }));
-        for strike in self.strikes {
+        for injected_fault in self.injected_faults {
             let first = self
                 .troubles
                 .iter()
-                .filter(|(at, _)| *at >= strike.at)
+                .filter(|(at, _)| *at >= injected_fault.at)
                 .min();
             if let Some((at, text)) = first {
                 let what = DrillEventKind::FirstError { text: text.clone() };
@@ -312,7 +315,7 @@ impl DrillRecording<'_> {
                 bucket.sent += 1;
             }
             let acked = entry.acked_at().map(place);
-            if let Some(bucket) = acked.and_then(|place| buckets.get_mut(place)) {
+            if let Some(bucket) = acked.and_then(|index| buckets.get_mut(index)) {
                 bucket.acked += 1;
             }
         }

@@ -20,7 +20,7 @@ fn ledger(total_ms: u64, outage: std::ops::Range<u64>) -> PartitionSendLedger {
         };
         SendLedgerEntry {
             sent: at(sent),
-            answer: SendOutcome::Acked {
+            send_outcome: SendOutcome::Acked {
                 offset: i64::try_from(i).expect("small"),
                 at: at(answered),
             },
@@ -33,7 +33,7 @@ fn ledger(total_ms: u64, outage: std::ops::Range<u64>) -> PartitionSendLedger {
 }
 
 fn analyse(ledger: &SendLedger, events: Vec<DrillEvent>, struck_at: u64) -> DrillAnalysis {
-    let strikes = [InjectedFault {
+    let injected_faults = [InjectedFault {
         node: 1,
         how: "killed",
         at: at(struck_at),
@@ -48,7 +48,7 @@ fn analyse(ledger: &SendLedger, events: Vec<DrillEvent>, struck_at: u64) -> Dril
             (at(100), "before".to_owned()),
             (at(1003), "refused".to_owned()),
         ],
-        strikes: &strikes,
+        injected_faults: &injected_faults,
         leaders: &leaders,
         ended: at(3000),
     };
@@ -116,7 +116,7 @@ fn a_partition_that_never_answers_again_has_an_open_gap() {
     let mut dead = ledger(3000, 0..0);
     for entry in &mut dead.entries {
         if entry.sent >= at(1000) {
-            entry.answer = SendOutcome::None;
+            entry.send_outcome = SendOutcome::None;
         }
     }
     let analysis = analyse(&SendLedger::from([(0, dead)]), vec![], 1000);

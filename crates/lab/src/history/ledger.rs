@@ -34,14 +34,14 @@ pub struct SendLedgerEntry {
     /// When it was sent.
     pub sent: Duration,
     /// The outcome of the send.
-    pub answer: SendOutcome,
+    pub send_outcome: SendOutcome,
 }
 
 impl SendLedgerEntry {
     /// When it was acknowledged.
     #[must_use]
     pub fn acked_at(&self) -> Option<Duration> {
-        match self.answer {
+        match self.send_outcome {
             SendOutcome::Acked { at, .. } => Some(at),
             _ => None,
         }
@@ -116,10 +116,10 @@ mod tests {
             at: Duration::ZERO,
         };
         let failed = SendOutcome::Failed { at: Duration::ZERO };
-        let answers = [acked, acked, failed, acked, SendOutcome::None, acked];
-        let entries = answers.map(|answer| SendLedgerEntry {
+        let send_outcomes = [acked, acked, failed, acked, SendOutcome::None, acked];
+        let entries = send_outcomes.map(|send_outcome| SendLedgerEntry {
             sent: Duration::ZERO,
-            answer,
+            send_outcome,
         });
         let ledger = PartitionSendLedger {
             start_offset: 0,

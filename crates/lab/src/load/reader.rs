@@ -81,12 +81,15 @@ impl Reader {
     fn on_records(&self, records: &[client::consumer::ConsumerRecord]) {
         let mut by_partition: BTreeMap<i32, Vec<ObservedRecord>> = BTreeMap::new();
         for record in records {
-            let seen = ObservedRecord {
+            let observed_record = ObservedRecord {
                 offset: record.offset,
                 epoch: record.leader_epoch,
                 value: from_bytes(record.value.as_deref()),
             };
-            by_partition.entry(record.partition).or_default().push(seen);
+            by_partition
+                .entry(record.partition)
+                .or_default()
+                .push(observed_record);
         }
         for (index, records) in by_partition {
             let tp = self.spec.tp(index);

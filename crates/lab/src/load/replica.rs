@@ -50,7 +50,11 @@ impl ReplicaReader<'_> {
             }
             // A batch may start below the requested offset.
             let wanted = next..to;
-            all.extend(records.iter().filter(|seen| wanted.contains(&seen.offset)));
+            all.extend(
+                records
+                    .iter()
+                    .filter(|observed_record| wanted.contains(&observed_record.offset)),
+            );
             next = end.min(to);
             deadline = Instant::now() + FOLLOWER_WITHIN;
         }

@@ -76,7 +76,7 @@ impl FaultProxy {
         let port = ReservedPort::reserve();
         let number = port.number();
         let (is_up, up) = tokio::sync::watch::channel(false);
-        let gate = ProxyListener {
+        let proxy_listener = ProxyListener {
             shared: Arc::clone(&self.shared),
             node,
             plane,
@@ -84,7 +84,7 @@ impl FaultProxy {
             upstream,
         };
         let stop = self.stop.clone();
-        self._tasks.spawn(gate.run(up, stop));
+        self._tasks.spawn(proxy_listener.run(up, stop));
         self.gates
             .insert((node, plane), GateHandle { _port: port, is_up });
         number

@@ -29,8 +29,8 @@ impl Replay {
                 former: known.as_ref().map(|former| former.log_dirs.as_slice()),
                 log_dirs: &broker.log_dirs,
             };
-            self.derive_for(id, |world, topic, partition| {
-                derive::after_restart(world, topic, partition, restart)
+            self.derive_for(id, |context, topic, partition| {
+                derive::after_restart(context, topic, partition, restart)
             });
         }
         self.on_liveness(id);
@@ -141,11 +141,11 @@ impl Replay {
 
     /// Derives the leaders and ISRs of its partitions after a broker was fenced, unfenced or lost a disk.
     fn on_liveness(&mut self, broker: NodeId) {
-        self.derive_for(broker, |world, topic, partition| {
-            if world.is_live(partition, broker) {
-                derive::after_unfence(world, topic, partition, broker)
+        self.derive_for(broker, |context, topic, partition| {
+            if context.is_live(partition, broker) {
+                derive::after_unfence(context, topic, partition, broker)
             } else {
-                derive::after_fence(world, topic, partition, broker)
+                derive::after_fence(context, topic, partition, broker)
             }
         });
     }
@@ -160,10 +160,10 @@ impl Replay {
             &PartitionRegistration,
         ) -> Option<PartitionRegistration>,
     ) {
-        let world = DerivationContext::of(&self.image);
+        let context = DerivationContext::of(&self.image);
         let own = self.image.partitions_of(broker);
         let changed = own.filter_map(|(topic, index, partition)| {
-            Some(((topic.id, index), next(world, &topic.name, partition)?))
+            Some(((topic.id, index), next(context, &topic.name, partition)?))
         });
         for (key, partition) in changed.collect::<Vec<_>>() {
             self.put_partition(key, partition);
@@ -199,10 +199,10 @@ impl Replay {
         let Some(topic) = self.image.topics.get(&topic_id) else {
             return;
         };
-        let world = DerivationContext::of(&self.image);
+        let context = DerivationContext::of(&self.image);
         let changed: Vec<(PartitionIndex, PartitionRegistration)> = topic
             .partitions()
-            .filter_map(|(index, partition)| Some((index, next(world, &topic.name, partition)?)))
+            .filter_map(|(index, partition)| Some((index, next(context, &topic.name, partition)?)))
             .collect();
         for (index, partition) in changed {
             self.put_partition((topic_id, index), partition);

@@ -81,8 +81,8 @@ impl Replay {
         };
         // When draining ends nothing changes at once: a preferred election brings the leaderships back.
         if self.image.is_draining(broker) {
-            self.derive_for(broker, |world, _topic, partition| {
-                derive::after_drain(world, partition, broker)
+            self.derive_for(broker, |context, _topic, partition| {
+                derive::after_drain(context, partition, broker)
             });
         }
     }

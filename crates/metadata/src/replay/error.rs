@@ -16,7 +16,7 @@ pub struct ReplayError {
     /// The record's kind.
     pub kind: &'static str,
     /// What is wrong with it.
-    pub misfit: ReplayErrorKind,
+    pub error_kind: ReplayErrorKind,
 }
 
 impl ReplayError {
@@ -25,7 +25,7 @@ impl ReplayError {
             offset,
             index: 0,
             kind: "entry",
-            misfit: ReplayErrorKind::NotNewer { image_offset },
+            error_kind: ReplayErrorKind::NotNewer { image_offset },
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::{
 
 fn refused(image: &MetadataImage, record: impl Into<MetadataRecord>) -> ReplayErrorKind {
     let error = replay(image, image.offset() + 1, &[record.into()]);
-    error.expect_err("a record that does not fit").misfit
+    error.expect_err("a record that does not fit").error_kind
 }
 
 fn isr_change(index: i32, partition_epoch: i32, isr: &[i32]) -> v1::PartitionChange {

@@ -414,8 +414,8 @@ impl FlowCopier {
         else {
             return;
         };
-        let (lane, now) = (&mut started.partition_copy, self.begun.elapsed());
-        self.held_bytes -= lane.held_bytes();
+        let (partition_copy, now) = (&mut started.partition_copy, self.begun.elapsed());
+        self.held_bytes -= partition_copy.held_bytes();
         // Whether the partition got on: a batch is acknowledged, or there is nothing to write.
         let has_progress = match step {
             Step::Fetched(slice) => slice.and_then(|Slice { span, batches }| {
@@ -423,18 +423,20 @@ impl FlowCopier {
                     .into_iter()
                     .map(|batch| batch.into_batch())
                     .collect();
-                lane.on_fetched(&batches, span.map_or(0, |span| span.end))?;
-                Ok(lane.held_bytes() == 0)
+                partition_copy.on_fetched(&batches, span.map_or(0, |span| span.end))?;
+                Ok(partition_copy.held_bytes() == 0)
             }),
             Step::Written(sequence, written) => written.and_then(|base_offset| {
-                self.flow_state.track(partition, |track| {
-                    lane.on_written((sequence, base_offset), now, |run| track.on_copied(run))?;
+                self.flow_state.track(partition, |copy_state| {
+                    partition_copy.on_written((sequence, base_offset), now, |run| {
+                        copy_state.on_copied(run)
+                    })?;
                     Ok(true)
                 })
             }),
         };
-        self.held_bytes += lane.held_bytes();
-        if lane.has_waiting()
+        self.held_bytes += partition_copy.held_bytes();
+        if partition_copy.has_waiting()
             && let Some(writer) = self.writers.get_mut(&started.target.partition.leader)
         {
             writer.waiting.insert(ticket);
@@ -442,7 +444,8 @@ impl FlowCopier {
         match has_progress {
             Ok(false) => {}
             Ok(true) => {
-                let (anchor, leader_epoch) = (lane.position(), lane.leader_epoch());
+                let (anchor, leader_epoch) =
+                    (partition_copy.position(), partition_copy.leader_epoch());
                 self.flow_state
                     .track(partition, |it| it.on_progress(anchor, leader_epoch));
                 if let Some(slot) = self.slots.get_mut(partition) {

@@ -102,24 +102,24 @@ impl BatchPacker {
 
     /// Packs the records from this offset on. After an error the packer must not be used again.
     pub(super) fn pack(&mut self, batches: &[Batch], from: Offset) -> Result<Vec<OutboundBatch>> {
-        let mut parcels = Vec::new();
+        let mut outbound_batches = Vec::new();
         let mut left_bytes: usize = batches.iter().map(|batch| batch.bytes.len()).sum();
         for batch in batches {
             let (header, expected_bytes) = (&batch.header, left_bytes);
             left_bytes -= batch.bytes.len();
             let is_worth_joining = batches.len() > 1 && self.is_small(header);
             if header.base_offset < from || is_worth_joining || !self.may_pass(header) {
-                self.rebuild(batch, from, expected_bytes, &mut parcels)?;
+                self.rebuild(batch, from, expected_bytes, &mut outbound_batches)?;
                 continue;
             }
-            self.close(&mut parcels)?;
+            self.close(&mut outbound_batches)?;
             let checked = batch.check_crc();
             checked.map_err(|error| Error::batch(header.base_offset, &error))?;
             let offsets = std::iter::once(header.base_offset..header.next_offset()).collect();
-            parcels.push(self.seal(batch, offsets, header.partition_leader_epoch.0));
+            outbound_batches.push(self.seal(batch, offsets, header.partition_leader_epoch.0));
         }
-        self.close(&mut parcels)?;
-        Ok(parcels)
+        self.close(&mut outbound_batches)?;
+        Ok(outbound_batches)
     }
 
     /// Whether its records cost less to write again than a request of their own does.
@@ -148,7 +148,7 @@ impl BatchPacker {
         batch: &Batch,
         from: Offset,
         expected_bytes: usize,
-        parcels: &mut Vec<OutboundBatch>,
+        outbound_batches: &mut Vec<OutboundBatch>,
     ) -> Result<()> {
         let header = &batch.header;
         let compression = header.compression();
@@ -167,7 +167,7 @@ impl BatchPacker {
             let open = open.filter(|it| it.builder.size_in_bytes() + size <= room);
             // A time that is too far from the first one's needs a batch of its own, too.
             if open.is_none_or(|open| open.add(&item, header).is_err()) {
-                self.close(parcels)?;
+                self.close(outbound_batches)?;
                 let open = Open::new(compression, expected_bytes.min(room));
                 let added = self.open.insert(open).add(&item, header);
                 added.map_err(|error| Error::batch(header.base_offset, &error))?;
@@ -176,14 +176,14 @@ impl BatchPacker {
         Ok(())
     }
 
-    fn close(&mut self, parcels: &mut Vec<OutboundBatch>) -> Result<()> {
+    fn close(&mut self, outbound_batches: &mut Vec<OutboundBatch>) -> Result<()> {
         let Some(open) = self.open.take() else {
             return Ok(());
         };
         let offset = open.offsets.first().map_or(-1, |first| first.start);
         let batch = open.builder.build();
         let batch = batch.map_err(|error| Error::batch(offset, &error))?;
-        parcels.push(self.seal(&batch, open.offsets, open.leader_epoch));
+        outbound_batches.push(self.seal(&batch, open.offsets, open.leader_epoch));
         Ok(())
     }
 
@@ -254,9 +254,12 @@ mod tests {
         }
         let original = builder.build().unwrap();
         let mut packer = packer(1 << 20);
-        let parcels = packer.pack(std::slice::from_ref(&original), 70).unwrap();
-        assert_eq!(parcels[0].payload.as_ptr(), original.payload().as_ptr());
-        let sent = whole(&parcels[0]);
+        let outbound_batches = packer.pack(std::slice::from_ref(&original), 70).unwrap();
+        assert_eq!(
+            outbound_batches[0].payload.as_ptr(),
+            original.payload().as_ptr()
+        );
+        let sent = whole(&outbound_batches[0]);
         sent.check_crc().unwrap();
         assert!(!sent.header.is_transactional());
         assert_eq!((sent.header.producer_id.0, sent.header.base_offset), (9, 0));
@@ -266,17 +269,17 @@ mod tests {
     #[test]
     fn small_batches_are_joined_from_the_position_on() {
         let batches = [batch(0, &["a", "b"]), batch(5, &["c"])];
-        let parcels = packer(1 << 20).pack(&batches, 1).unwrap();
-        assert_eq!(parcels.len(), 1);
-        assert_eq!(parcels[0].offsets, [1..2, 5..6]);
-        assert_eq!(values(&[whole(&parcels[0])]), ["b", "c"]);
+        let outbound_batches = packer(1 << 20).pack(&batches, 1).unwrap();
+        assert_eq!(outbound_batches.len(), 1);
+        assert_eq!(outbound_batches[0].offsets, [1..2, 5..6]);
+        assert_eq!(values(&[whole(&outbound_batches[0])]), ["b", "c"]);
     }
 
     #[test]
     fn a_batch_that_the_target_would_refuse_for_its_size_is_split() {
         let value = "v".repeat(100);
-        let parcels = packer(1000).pack(&[batch(0, &[&*value; 50])], 0).unwrap();
-        let sent: Vec<Batch> = parcels.iter().map(whole).collect();
+        let outbound_batches = packer(1000).pack(&[batch(0, &[&*value; 50])], 0).unwrap();
+        let sent: Vec<Batch> = outbound_batches.iter().map(whole).collect();
         assert!(sent.iter().all(|batch| batch.bytes.len() <= 1000));
         assert_eq!(values(&sent).len(), 50);
     }
@@ -284,8 +287,8 @@ mod tests {
     #[test]
     fn the_time_of_the_sources_broker_becomes_that_of_each_record() {
         let stamped = protocol::records::with_log_append_time(&batch(0, &["a", "b"]), 777);
-        let parcels = packer(1 << 20).pack(&[stamped], 0).unwrap();
-        let items = PositionedRecords::of(&whole(&parcels[0])).unwrap();
+        let outbound_batches = packer(1 << 20).pack(&[stamped], 0).unwrap();
+        let items = PositionedRecords::of(&whole(&outbound_batches[0])).unwrap();
         let times = items.map(|item| item.map(|it| (it.timestamp_ms, it.is_stamped)).unwrap());
         assert_eq!(times.collect::<Vec<_>>(), [(777, false); 2]);
     }

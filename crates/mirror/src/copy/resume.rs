@@ -65,31 +65,32 @@ pub(super) struct ResumePoint {
 /// copied.
 pub(super) async fn resume(
     family: MirrorProducerIds,
-    known: ResumeInput,
+    resume_input: ResumeInput,
     mut source: RecordCursor<impl BatchSource>,
     target: impl BatchSource,
 ) -> Result<ResumePoint> {
-    let ResumeInput { anchor, .. } = known;
+    let ResumeInput { anchor, .. } = resume_input;
     let watched = Watched {
         batches: target,
         family,
         writer: None,
     };
-    let mut target = RecordCursor::new(watched, anchor.downstream..known.target_end);
+    let mut target = RecordCursor::new(watched, anchor.downstream..resume_input.target_end);
     let compared = compare(&mut source, &mut target, TargetRemainder::Read).await?;
     // With a key's values a, b, a of which the source has kept only the last, the first copy would pass for it, and b
     // would stay the newest. So compacted logs have to agree in every record, or all since the anchor is copied again.
-    let is_doubtful = known.is_compacted && compared.earlier_count + compared.other_count > 0;
+    let is_doubtful =
+        resume_input.is_compacted && compared.earlier_count + compared.other_count > 0;
     let reached = compared.reached.filter(|_| !is_doubtful).unwrap_or(anchor);
     let writer = target.into_batches().writer;
-    let is_found = compared.reached == Some(reached) && reached.upstream >= known.copied_end;
+    let is_found = compared.reached == Some(reached) && reached.upstream >= resume_input.copied_end;
     Ok(ResumePoint {
         leader_epoch: if is_found { compared.leader_epoch } else { -1 },
-        anchor: match reached.upstream < known.copied_end {
-            true => OffsetAnchor::new(known.copied_end, reached.downstream),
+        anchor: match reached.upstream < resume_input.copied_end {
+            true => OffsetAnchor::new(resume_input.copied_end, reached.downstream),
             false => reached,
         },
-        writer: writer.unwrap_or_else(|| family.beginning_at(known.target_end)),
+        writer: writer.unwrap_or_else(|| family.beginning_at(resume_input.target_end)),
     })
 }
 

@@ -92,12 +92,12 @@ impl CopyStartAttempt {
             here: here.clone(),
             there: there.clone(),
         };
-        let (known, leader_epoch) = self.known((&source, &target), &logs).await?;
-        let originals = logs.originals(logs.comparison_start(known.anchor).await?..here.end);
-        let downstream = (known.anchor.downstream - 1).max(there.start)..there.end;
+        let (resume_input, leader_epoch) = self.known((&source, &target), &logs).await?;
+        let originals = logs.originals(logs.comparison_start(resume_input.anchor).await?..here.end);
+        let downstream = (resume_input.anchor.downstream - 1).max(there.start)..there.end;
         let copies = LogRangeReader::of_copy(pair, partition, downstream);
         let family = MirrorProducerIds::of(&pair.source.alias);
-        let mut resumed = resume(family, known, originals, copies).await?;
+        let mut resumed = resume(family, resume_input, originals, copies).await?;
         // The comparison reads by name. Its result must not be stored under the ID of a topic that it did not read.
         if PartitionEndpoint::find(reading, partition).await?.topic.id != source.topic.id {
             let alias = &pair.source.alias;
@@ -128,7 +128,7 @@ impl CopyStartAttempt {
                 resumed.anchor.downstream = there.end;
             }
         }
-        let is_moved = resumed.anchor.upstream != known.anchor.upstream;
+        let is_moved = resumed.anchor.upstream != resume_input.anchor.upstream;
         let leader_epoch = match is_moved {
             true => resumed.leader_epoch,
             false => leader_epoch,
@@ -165,7 +165,7 @@ impl CopyStartAttempt {
             position, anchors, ..
         } = self
             .flow_state
-            .track(&self.partition, |track| track.clone());
+            .track(&self.partition, |copy_state| copy_state.clone());
         let position = position.unwrap_or_else(|| CopyPosition {
             offset: -1,
             ..CopyPosition::default()
@@ -179,7 +179,8 @@ impl CopyStartAttempt {
         };
         let begin_again = |why: &str, anchor| {
             self.warn(why);
-            let forget = |track: &mut PartitionCopyState| track.anchors = OffsetAnchors::default();
+            let forget =
+                |copy_state: &mut PartitionCopyState| copy_state.anchors = OffsetAnchors::default();
             self.flow_state.track(&self.partition, forget);
             Ok((from(anchor), -1))
         };
@@ -199,7 +200,7 @@ impl CopyStartAttempt {
             );
         }
         let mut leader_epoch = position.leader_epoch.unwrap_or(-1);
-        let mut known = match position.anchor() {
+        let mut resume_input = match position.anchor() {
             Some(anchor) if anchor.downstream <= target_end => from(anchor),
             Some(_) => {
                 self.warn(&format!(
@@ -220,9 +221,9 @@ impl CopyStartAttempt {
         };
         // The epoch is that of the last record. The markers after it may be of a later one, and are read again.
         if let Some(end) = self.epoch_end(source, leader_epoch).await?
-            && end < known.copied_end
+            && end < resume_input.copied_end
         {
-            let downstream = known.anchor.downstream;
+            let downstream = resume_input.anchor.downstream;
             let newest = anchors.newest();
             if newest.is_some_and(|place| end < place.upstream && place.downstream <= downstream) {
                 self.warn(&format!(
@@ -230,12 +231,12 @@ impl CopyStartAttempt {
                      target"
                 ));
             }
-            known = from(OffsetAnchor::new(end, downstream));
+            resume_input = from(OffsetAnchor::new(end, downstream));
         }
         // Only the two IDs and the epoch together prove that the logs are still those of the position.
         let is_proven = is_same_source.and(is_same_target).is_some() && leader_epoch >= 0;
-        let copied_end = known.copied_end;
-        if !is_proven && lacks_last_record(logs, &known).await? {
+        let copied_end = resume_input.copied_end;
+        if !is_proven && lacks_last_record(logs, &resume_input).await? {
             let why = format!(
                 "the target partition lacks the last record before offset {copied_end}, so one of \
                  the topics was recreated or truncated; the logs are compared from their start"
@@ -248,7 +249,7 @@ impl CopyStartAttempt {
             );
             return begin_again(&why, OffsetAnchor::ORIGIN);
         }
-        Ok((known, leader_epoch))
+        Ok((resume_input, leader_epoch))
     }
 
     /// Where the records of this leader epoch end, if there has been an election since.
@@ -297,16 +298,16 @@ async fn last_confirmed(logs: &PartitionLogs<'_>, anchors: &OffsetAnchors) -> Re
 
 /// Whether the logs disprove that the source is copied up to `known.copied_end`. A copy that retention has emptied
 /// disproves nothing.
-async fn lacks_last_record(logs: &PartitionLogs<'_>, known: &ResumeInput) -> Result<bool> {
+async fn lacks_last_record(logs: &PartitionLogs<'_>, resume_input: &ResumeInput) -> Result<bool> {
     let there = &logs.there;
     if there.is_empty() && there.start > 0 {
         return Ok(false);
     }
-    let Some(last) = logs.last_original_before(known.copied_end).await? else {
+    let Some(last) = logs.last_original_before(resume_input.copied_end).await? else {
         return Ok(false);
     };
     // The copy is just before the anchor, unless the source was truncated or compacted since.
-    let expected = known.anchor.downstream - 1;
+    let expected = resume_input.anchor.downstream - 1;
     Ok(!logs.has_copy(&last, expected..there.end).await?
         && !logs.has_copy(&last, there.start..expected).await?)
 }

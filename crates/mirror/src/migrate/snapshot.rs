@@ -72,8 +72,8 @@ impl SourceSnapshot {
             if let Some(copied_end) = self.copied_end(flow_state, partition) {
                 return (end - copied_end).max(0);
             }
-            let stored = flow_state.track(partition, |track| {
-                track.position.as_ref().map(CopyPosition::copied_end)
+            let stored = flow_state.track(partition, |copy_state| {
+                copy_state.position.as_ref().map(CopyPosition::copied_end)
             });
             (end - stored.unwrap_or(0)).max(1)
         };

@@ -143,7 +143,7 @@ pub(super) struct ConnectionDriver<IO> {
     io: IO,
     shared: Arc<ClientConnectionState>,
     frames: FrameReader,
-    outbox: SendQueue,
+    send_queue: SendQueue,
 }
 
 impl<IO: AsyncRead + AsyncWrite + Unpin> ConnectionDriver<IO> {
@@ -156,7 +156,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin> ConnectionDriver<IO> {
             io,
             shared,
             frames: FrameReader::new(Arc::new(BufferPool::new()), max_response_bytes),
-            outbox: SendQueue::default(),
+            send_queue: SendQueue::default(),
         }
     }
 
@@ -175,7 +175,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin> ConnectionDriver<IO> {
     fn poll_io(&mut self, cx: &mut Context<'_>) -> Poll<Result<std::convert::Infallible, Error>> {
         loop {
             self.take_outgoing(cx);
-            match self.outbox.poll_flush(&mut self.io, cx) {
+            match self.send_queue.poll_flush(&mut self.io, cx) {
                 Poll::Ready(result) => result?,
                 Poll::Pending => {}
             }
@@ -192,9 +192,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin> ConnectionDriver<IO> {
     fn take_outgoing(&mut self, cx: &Context<'_>) {
         let mut state = self.shared.state.lock();
         for message in state.outgoing.drain(..) {
-            self.outbox.push(message);
+            self.send_queue.push(message);
         }
-        state.is_writing = !self.outbox.is_empty();
+        state.is_writing = !self.send_queue.is_empty();
         match &mut state.waker {
             Some(waker) => waker.clone_from(cx.waker()),
             none => *none = Some(cx.waker().clone()),
@@ -202,7 +202,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin> ConnectionDriver<IO> {
     }
 
     fn note_flushed(&mut self) {
-        if !self.outbox.is_empty() {
+        if !self.send_queue.is_empty() {
             return;
         }
         let mut state = self.shared.state.lock();

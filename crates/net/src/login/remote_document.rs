@@ -84,11 +84,11 @@ impl RemoteDocument {
                 reading.await.map_err(|error| error.to_string())?
             }
             OAuthEndpoint::Web(uri) => {
-                let answer = self
+                let response = self
                     .ask(uri, Request::get(target(uri)), Bytes::new())
                     .await?;
-                match answer.status {
-                    StatusCode::OK => Ok(answer.body),
+                match response.status {
+                    StatusCode::OK => Ok(response.body),
                     other if other.is_redirection() => Err(format!(
                         "the server responded with {other}, and redirects are not followed: \
                          configure the final URL"

@@ -128,17 +128,17 @@ impl TokenSource {
             .header(AUTHORIZATION, secret)
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         let asked = Instant::now();
-        let answer = self.remote.ask(uri, request, Bytes::from(form)).await;
-        let answer = answer.map_err(|reason| self.failed(reason, false))?;
-        if answer.status != StatusCode::OK {
-            let denied: Option<Denied> = serde_json::from_slice(&answer.body).ok();
+        let response = self.remote.ask(uri, request, Bytes::from(form)).await;
+        let response = response.map_err(|reason| self.failed(reason, false))?;
+        if response.status != StatusCode::OK {
+            let denied: Option<Denied> = serde_json::from_slice(&response.body).ok();
             let why = denied.map_or_else(String::new, |it| format!(": {}", shown(&it.error)));
-            let reason = format!("the server responded with {}{why}", answer.status);
+            let reason = format!("the server responded with {}{why}", response.status);
             let passes = [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS];
-            let is_final = answer.status.is_client_error() && !passes.contains(&answer.status);
+            let is_final = response.status.is_client_error() && !passes.contains(&response.status);
             return Err(self.failed(reason, is_final));
         }
-        let granted: Result<Granted, _> = serde_json::from_slice(&answer.body);
+        let granted: Result<Granted, _> = serde_json::from_slice(&response.body);
         let granted = granted
             .map_err(|_error| self.failed("the response has no access_token".to_owned(), true))?;
         let token = self.checked(&granted.access_token, true)?;

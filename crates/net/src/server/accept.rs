@@ -113,11 +113,11 @@ impl<S: RequestService> SocketServer<S> {
 
     /// Lets clients in only after a login.
     #[must_use]
-    pub fn with_authenticator(self, gate: SaslAuthenticator) -> Self {
+    pub fn with_authenticator(self, authenticator: SaslAuthenticator) -> Self {
         self.configured(|shared| {
             // The end of a session is not kept while a connection rests.
-            shared.may_rest &= gate.session_max.is_none();
-            shared.authenticator = Some(gate);
+            shared.may_rest &= authenticator.session_max.is_none();
+            shared.authenticator = Some(authenticator);
         })
     }
 
@@ -474,8 +474,8 @@ fn hand_over<S: RequestService>(
     // Without a descriptor the connection ends here.
     let end = TokenExpiry::new(connection.token_until(), &connection.io).ok()?;
     let (socket, context) = connection.into_preface();
-    let (place, is_free) = ConnectionPermit::take();
-    handler.take_over(socket.map(ServerSocket::Plain), context, place);
+    let (permit, is_free) = ConnectionPermit::take();
+    handler.take_over(socket.map(ServerSocket::Plain), context, permit);
     Some(Box::pin(async move {
         let guarding = TokenExpiry::guard(end, is_free);
         let _free = stop.run_until_cancelled(guarding).await;

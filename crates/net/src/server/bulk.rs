@@ -138,12 +138,12 @@ mod tests {
             let shared = Arc::clone(&shared);
             tokio::spawn(async move {
                 for _ in 0..10 {
-                    let mut place = if is_large {
+                    let mut queue_state = if is_large {
                         BulkQueueState::Due
                     } else {
                         BulkQueueState::Outside
                     };
-                    let permit = poll_fn(|cx| place.poll_turn(&shared.0, cx)).await;
+                    let permit = poll_fn(|cx| queue_state.poll_turn(&shared.0, cx)).await;
                     shared.1.lock().push(name);
                     drop(permit);
                     yield_now().await;

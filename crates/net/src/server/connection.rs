@@ -118,8 +118,8 @@ impl ListenerState {
 
     fn authenticator_of(&self, principal: Option<&Principal>) -> Option<&SaslAuthenticator> {
         self.authenticator.as_ref().or_else(|| {
-            let (allowed, gate) = self.impersonation.as_ref()?;
-            allowed.contains(principal?).then_some(gate)
+            let (allowed, authenticator) = self.impersonation.as_ref()?;
+            allowed.contains(principal?).then_some(authenticator)
         })
     }
 }
@@ -130,7 +130,7 @@ pub(super) struct ServerConnection<IO, S> {
     service: Arc<S>,
     shared: Arc<ListenerState>,
     frames: FrameReader,
-    outbox: SendQueue,
+    send_queue: SendQueue,
     /// Requests in flight, oldest first.
     slots: VecDeque<Slot>,
     /// Bytes of the responses among them that wait for an earlier one.
@@ -207,7 +207,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
             context,
             service,
             frames,
-            outbox: SendQueue::default(),
+            send_queue: SendQueue::default(),
             slots: VecDeque::new(),
             held_back_bytes: 0,
             charges: MemoryCharges::new(shared.budgets.clone()),
@@ -226,9 +226,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
     pub(super) async fn run(&mut self, stop: &CancellationToken) -> ConnectionExit {
         let mut stopped = std::pin::pin!(stop.cancelled());
         let mut timer = std::pin::pin!(sleep_until(self.deadline()));
-        let mut place = BulkQueueState::default();
+        let mut queue_state = BulkQueueState::default();
         poll_fn(|cx| {
-            let permit = ready!(place.poll_turn(&self.shared.bulk, cx));
+            let permit = ready!(queue_state.poll_turn(&self.shared.bulk, cx));
             if self.may_read() && stopped.as_mut().poll(cx).is_ready() {
                 self.stage = Stage::Closing(None);
             }
@@ -237,7 +237,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
                 return Poll::Ready(end);
             }
             if turn.is_next_large() {
-                place = BulkQueueState::Due;
+                queue_state = BulkQueueState::Due;
             }
             self.poll_timer(timer.as_mut(), cx)
         })
@@ -357,18 +357,21 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
     /// Gives a reply its place behind those in flight.
     fn queue(&mut self, reply: ServiceReply, mut charge: MemoryCharge) {
         let reply = match reply {
-            ServiceReply::Now(answer) if self.slots.is_empty() => {
-                self.push(answer);
+            ServiceReply::Now(response_frame) if self.slots.is_empty() => {
+                self.push(response_frame);
                 return self.charges.release(charge);
             }
-            ServiceReply::Now(answer) => {
-                self.held_back_bytes += answer.frame.len();
-                Pending::Ready(answer)
+            ServiceReply::Now(response_frame) => {
+                self.held_back_bytes += response_frame.frame.len();
+                Pending::Ready(response_frame)
             }
             ServiceReply::Later(future) => Pending::Later(future),
-            ServiceReply::Waiting { held_bytes, answer } => {
+            ServiceReply::Waiting {
+                held_bytes,
+                response_frame,
+            } => {
                 self.charges.keep_only(&mut charge, held_bytes);
-                Pending::Later(answer)
+                Pending::Later(response_frame)
             }
             ServiceReply::Deferred(future) => Pending::Deferred(future),
             ServiceReply::None => return self.charges.release(charge),
@@ -404,14 +407,14 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
 
     /// As [`RequestService::dispatch`], where clients have to log in.
     fn dispatch_sasl(&mut self, frame: Bytes, head: &RequestPrefix) -> ServiceReply {
-        let gate = self
+        let authenticator = self
             .shared
             .authenticator_of(self.context.principal.as_deref());
-        let (Some(gate), Some(visitor)) = (gate, &mut self.sasl_state) else {
+        let (Some(authenticator), Some(sasl_state)) = (authenticator, &mut self.sasl_state) else {
             return self.service.dispatch(&self.context, frame);
         };
-        let (is_bare, counters) = (visitor.is_bare(), &self.shared.counters);
-        match gate.on_frame(visitor, self.context.principal.as_deref(), frame) {
+        let (is_bare, counters) = (sasl_state.is_bare(), &self.shared.counters);
+        match authenticator.on_frame(sasl_state, self.context.principal.as_deref(), frame) {
             SaslFrameOutcome::Pass(frame) => self.service.dispatch(&self.context, frame),
             SaslFrameOutcome::Answer(answer) => ServiceReply::Now(answer.into()),
             SaslFrameOutcome::Failing(answer, reason) => {
@@ -428,7 +431,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
                     if self.shared.accepts_preface {
                         self.stage = Stage::First;
                     }
-                } else if gate.is_for_impersonation() {
+                } else if authenticator.is_for_impersonation() {
                     log_impersonation(&self.context, &user.principal);
                     self.context.principal = Some(Arc::new(user.principal));
                 }
@@ -446,7 +449,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
                 }
                 self.stage = Stage::Closing(Some("not authenticated"));
                 // Those who guess passwords wait, too.
-                let delay = gate.failure_delay;
+                let delay = authenticator.failure_delay;
                 ServiceReply::Later(Box::pin(async move {
                     sleep(delay).await;
                     answer.map(ResponseFrame::from)
@@ -456,10 +459,10 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
     }
 
     /// Sends a response as soon as the socket takes it.
-    fn push(&mut self, answer: ResponseFrame) {
-        self.outbox.push(answer.frame);
-        if answer.pause > Duration::ZERO {
-            let until = Instant::now() + answer.pause;
+    fn push(&mut self, response_frame: ResponseFrame) {
+        self.send_queue.push(response_frame.frame);
+        if response_frame.pause > Duration::ZERO {
+            let until = Instant::now() + response_frame.pause;
             // Requests that were in flight may each have a pause, and the last one to end counts.
             let longest = self
                 .paused
@@ -492,9 +495,9 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
     fn complete_replies(&mut self, cx: &mut Context<'_>) {
         while let Some(slot) = self.slots.front_mut() {
             let polled = match &mut slot.reply {
-                Pending::Ready(answer) => {
-                    self.held_back_bytes -= answer.frame.len();
-                    Poll::Ready(Some(std::mem::take(answer)))
+                Pending::Ready(response_frame) => {
+                    self.held_back_bytes -= response_frame.frame.len();
+                    Poll::Ready(Some(std::mem::take(response_frame)))
                 }
                 Pending::Later(future) => future.as_mut().poll(cx),
                 Pending::Deferred(_) => Poll::Pending,
@@ -505,7 +508,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
             self.charges.release(slot.charge);
             self.slots.pop_front();
             match reply {
-                Some(answer) => self.push(answer),
+                Some(response_frame) => self.push(response_frame),
                 None => return self.abandon("request was abandoned"),
             }
         }
@@ -539,15 +542,15 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
 
     /// Writes as much as the socket accepts. In a crowd, large responses go piece by piece, each after a wait in the queue.
     fn flush(&mut self, turn: &mut YieldBudget, cx: &mut Context<'_>) -> io::Result<()> {
-        if self.outbox.is_empty() {
+        if self.send_queue.is_empty() {
             return Ok(());
         }
-        let before = self.outbox.queued_bytes();
+        let before = self.send_queue.queued_bytes();
         let bytes_max = self.shared.bulk.writable_bytes(before, turn.has_waited);
-        let polled = self.outbox.poll_write(&mut self.io, bytes_max, cx);
-        turn.is_cut_short = polled.is_ready() && !self.outbox.is_empty();
-        if self.outbox.queued_bytes() < before {
-            turn.moved_bytes += before - self.outbox.queued_bytes();
+        let polled = self.send_queue.poll_write(&mut self.io, bytes_max, cx);
+        turn.is_cut_short = polled.is_ready() && !self.send_queue.is_empty();
+        if self.send_queue.queued_bytes() < before {
+            turn.moved_bytes += before - self.send_queue.queued_bytes();
             self.last_traffic = Instant::now();
         }
         match polled {
@@ -571,11 +574,11 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
             && !self.is_deferring()
             && self.slots.len() < limits.max_in_flight_count
             && self.charges.in_flight_bytes < limits.max_in_flight_bytes
-            && self.outbox.queued_bytes() + self.held_back_bytes < limits.max_unsent_bytes
+            && self.send_queue.queued_bytes() + self.held_back_bytes < limits.max_unsent_bytes
     }
 
     fn is_done(&self) -> bool {
-        !self.may_read() && self.slots.is_empty() && self.outbox.is_empty()
+        !self.may_read() && self.slots.is_empty() && self.send_queue.is_empty()
     }
 
     fn reason(&self) -> CloseReason {
@@ -600,7 +603,7 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
                 .sasl_state
                 .as_ref()
                 .is_some_and(|it| it.is_logging_in())
-            && self.outbox.is_empty()
+            && self.send_queue.is_empty()
             && self.waiting_for_budget.is_none()
             && self.paused.is_none()
         {
@@ -670,7 +673,7 @@ impl<IO, S> fmt::Debug for ServerConnection<IO, S> {
         f.debug_struct("ServerConnection")
             .field("in_flight_count", &self.slots.len())
             .field("in_flight_bytes", &self.charges.in_flight_bytes)
-            .field("unsent_bytes", &self.outbox.queued_bytes())
+            .field("unsent_bytes", &self.send_queue.queued_bytes())
             .finish_non_exhaustive()
     }
 }

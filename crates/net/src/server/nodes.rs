@@ -42,7 +42,7 @@ impl SaslAuthenticator {
     where
         IO: AsyncRead + AsyncWrite + Unpin,
     {
-        let mut visitor = SaslState::default();
+        let mut sasl_state = SaslState::default();
         loop {
             let frame = match read(io).await {
                 Ok(Some(frame)) => frame,
@@ -53,7 +53,7 @@ impl SaslAuthenticator {
                     return Err(reason);
                 }
             };
-            let entry = match self.on_frame(&mut visitor, None, frame) {
+            let entry = match self.on_frame(&mut sasl_state, None, frame) {
                 SaslFrameOutcome::Pass(frame) => api_versions(frame).map(SaslFrameOutcome::Answer),
                 entry => Some(entry),
             };
@@ -188,8 +188,9 @@ mod tests {
                 caller.write_all(b"PRI ").await.expect("open");
                 answer.is_ok()
             };
-            let gate = gate();
-            let admitting = gate.admit_node(&mut called, |_| Some(Bytes::from("v").into()));
+            let authenticator = gate();
+            let admitting =
+                authenticator.admit_node(&mut called, |_| Some(Bytes::from("v").into()));
             let (is_in, admitted) = tokio::join!(calling, admitting);
             assert_eq!(is_in, password == "secret");
             if is_in {
@@ -217,14 +218,15 @@ mod tests {
         ] {
             let (mut caller, mut called) = duplex(1 << 10);
             caller.write_all(first).await.expect("open");
-            let gate = gate();
+            let authenticator = gate();
             let reading = async {
                 let mut answer = Vec::new();
                 caller.read_to_end(&mut answer).await.expect("closed");
                 drop(caller);
                 answer
             };
-            let (refused, answered) = tokio::join!(gate.admit_node(&mut called, |_| None), reading);
+            let (refused, answered) =
+                tokio::join!(authenticator.admit_node(&mut called, |_| None), reading);
             let refused = refused.expect_err(reason);
             assert!(refused.contains(reason), "{refused}");
             assert_eq!(answered, answer);

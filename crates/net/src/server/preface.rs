@@ -29,7 +29,7 @@ pub trait PrefaceHandler: fmt::Debug + Send + Sync + 'static {
         &self,
         socket: PrefixedStream<ServerSocket>,
         connection: ConnectionContext,
-        place: ConnectionPermit,
+        permit: ConnectionPermit,
     );
 }
 

@@ -129,12 +129,12 @@ impl SaslAuthenticator {
     /// Takes a frame of a client that is this principal, or `None` as long as it is outside.
     pub(super) fn on_frame(
         &self,
-        visitor: &mut SaslState,
+        sasl_state: &mut SaslState,
         principal: Option<&Principal>,
         frame: Bytes,
     ) -> SaslFrameOutcome {
-        if visitor.is_bare() {
-            return self.on_message(visitor, principal, &frame, None);
+        if sasl_state.is_bare() {
+            return self.on_message(sasl_state, principal, &frame, None);
         }
         let key = frame
             .first_chunk()
@@ -147,21 +147,21 @@ impl SaslAuthenticator {
                 {
                     SaslFrameOutcome::Pass(frame)
                 }
-                Ok((header, request)) => self.on_handshake(visitor, &header, &request),
+                Ok((header, request)) => self.on_handshake(sasl_state, &header, &request),
                 Err(reason) => SaslFrameOutcome::Refused(None, reason),
             },
             Some(ApiKey::SaslAuthenticate)
-                if self.is_for_impersonation() && !visitor.is_logging_in() =>
+                if self.is_for_impersonation() && !sasl_state.is_logging_in() =>
             {
                 SaslFrameOutcome::Pass(frame)
             }
             Some(ApiKey::SaslAuthenticate) => match read::<SaslAuthenticateRequest>(frame) {
                 Ok((header, request)) => {
-                    self.on_message(visitor, principal, &request.auth_bytes, Some(&header))
+                    self.on_message(sasl_state, principal, &request.auth_bytes, Some(&header))
                 }
                 Err(reason) => SaslFrameOutcome::Refused(None, reason),
             },
-            Some(ApiKey::ApiVersions) if visitor.is_logging_in() => {
+            Some(ApiKey::ApiVersions) if sasl_state.is_logging_in() => {
                 let response = ApiVersionsResponse {
                     error_code: ErrorCode::IllegalSaslState.to_wire(),
                     ..ApiVersionsResponse::default()
@@ -175,7 +175,7 @@ impl SaslAuthenticator {
             }
             Some(ApiKey::ApiVersions) => SaslFrameOutcome::Pass(frame),
             _ if principal.is_none() => SaslFrameOutcome::Refused(None, self.hint()),
-            _ if visitor.is_over() => {
+            _ if sasl_state.is_over() => {
                 let reason = "its session expired (connections.max.reauth.ms, or its token), and \
                      it did not re-authenticate";
                 SaslFrameOutcome::Refused(None, reason.to_owned())
@@ -205,12 +205,12 @@ impl SaslAuthenticator {
 
     fn on_handshake(
         &self,
-        visitor: &mut SaslState,
+        sasl_state: &mut SaslState,
         header: &RequestHeader,
         request: &SaslHandshakeRequest,
     ) -> SaslFrameOutcome {
         // Each login costs the server some work, and a failed one has to end the connection.
-        if visitor.login.is_some() {
+        if sasl_state.login.is_some() {
             let reason = "it started a second SASL exchange before the first was complete";
             return SaslFrameOutcome::Refused(None, reason.to_owned());
         }
@@ -228,7 +228,7 @@ impl SaslAuthenticator {
             );
             return SaslFrameOutcome::Refused(encode(header, &response), reason);
         };
-        visitor.login = Some(Attempt {
+        sasl_state.login = Some(Attempt {
             login: SaslServer::new(mechanism, nonce()),
             mechanism,
             is_bare: header.api_version == 0,
@@ -240,7 +240,7 @@ impl SaslAuthenticator {
     /// Takes a message of the mechanism. Without a header, so is the answer.
     fn on_message(
         &self,
-        visitor: &mut SaslState,
+        sasl_state: &mut SaslState,
         principal: Option<&Principal>,
         message: &[u8],
         header: Option<&RequestHeader>,
@@ -257,7 +257,7 @@ impl SaslAuthenticator {
             };
             encode(header, &response)
         };
-        let Some(attempt) = visitor.login.take() else {
+        let Some(attempt) = sasl_state.login.take() else {
             let reason = "SaslAuthenticate came before SaslHandshake".to_owned();
             let answer = reply(
                 ErrorCode::IllegalSaslState,
@@ -276,7 +276,7 @@ impl SaslAuthenticator {
         match attempt.login.on_message(message, &*self.accounts) {
             Ok(SaslServerStep::Next(login, message)) => {
                 let failure = login.failure().map(ToString::to_string);
-                visitor.login = Some(Attempt {
+                sasl_state.login = Some(Attempt {
                     login,
                     has_failed: failure.is_some(),
                     ..attempt
@@ -300,8 +300,8 @@ impl SaslAuthenticator {
                     );
                 }
                 let lifetime = self.lifetime(user.expires_ms);
-                visitor.until = lifetime.map(|lifetime| Instant::now() + lifetime);
-                visitor.token_until = visitor.until.filter(|_| user.expires_ms.is_some());
+                sasl_state.until = lifetime.map(|lifetime| Instant::now() + lifetime);
+                sasl_state.token_until = sasl_state.until.filter(|_| user.expires_ms.is_some());
                 let lifetime = lifetime.unwrap_or_default().as_millis();
                 let lifetime_ms = i64::try_from(lifetime).unwrap_or(i64::MAX);
                 match reply(ErrorCode::None, None, answer, lifetime_ms) {

@@ -86,7 +86,7 @@ pub enum ServiceReply {
         /// About how much memory the wait takes.
         held_bytes: usize,
         /// The response.
-        answer: ReplyFuture,
+        response_frame: ReplyFuture,
     },
     /// The request cannot take effect yet. The future is polled at once, and no later request of the connection is
     /// dispatched before it has returned the reply: records that wait for their transaction are not overtaken.

@@ -69,7 +69,7 @@ impl RequestService for TestService {
             }
             Some(b'w') => ServiceReply::Waiting {
                 held_bytes: 10,
-                answer: Box::pin(std::future::pending()),
+                response_frame: Box::pin(std::future::pending()),
             },
             Some(b'D') => {
                 let (sender, receiver) = oneshot::channel();

@@ -132,10 +132,10 @@ async fn serve<S: RequestService>(
                 return;
             };
             let (stream, context) = connection.into_preface();
-            let (place, is_free) = ConnectionPermit::take();
+            let (permit, is_free) = ConnectionPermit::take();
             let socket =
                 stream.map(|stream| ServerSocket::Encrypted(Box::new(stream.into_inner())));
-            handler.take_over(socket, context, place);
+            handler.take_over(socket, context, permit);
             let guarding = TokenExpiry::guard(end, is_free);
             let _free = stop.run_until_cancelled(guarding).await;
             return;

@@ -244,7 +244,7 @@ fn add_access(
             *image = next;
             Ok(())
         }
-        Err(error) => Err(error.misfit.to_string()),
+        Err(error) => Err(error.error_kind.to_string()),
     };
     for acl in state.acls.values() {
         let rule = v1::Acl {

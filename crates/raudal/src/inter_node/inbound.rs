@@ -30,7 +30,7 @@ pub(crate) type AdminSender = mpsc::Sender<AdmittedConnection<RpcConnection>>;
 pub(crate) struct ControllerAuthenticator {
     listener: Arc<str>,
     tls: Option<Arc<ReloadingTlsAcceptor>>,
-    gate: Option<SaslAuthenticator>,
+    authenticator: Option<SaslAuthenticator>,
     /// The principals that may act as nodes. `None` without an authorizer: every accepted
     /// connection may.
     members: Option<BTreeSet<Principal>>,
@@ -48,7 +48,7 @@ impl ControllerAuthenticator {
         Ok(Self {
             listener: name.as_str().into(),
             tls: listener.protocol.has_tls().then(acceptor).transpose()?,
-            gate: logins.map(|logins| SaslAuthenticator {
+            authenticator: logins.map(|logins| SaslAuthenticator {
                 mechanisms: logins.mechanisms.clone(),
                 accounts: Arc::new(Nodes(logins.users.clone())),
                 failure_delay: logins.failure_delay,
@@ -64,7 +64,7 @@ impl ControllerAuthenticator {
             .tls
             .as_ref()
             .is_some_and(|it| it.admits_only_certified());
-        certified || self.gate.is_some()
+        certified || self.authenticator.is_some()
     }
 
     /// Has the expiry of the listener's certificate told, if it has one.
@@ -82,16 +82,16 @@ impl ControllerAuthenticator {
             let listener = Arc::clone(&self.listener);
             following.spawn(async move { match tls.follow(&listener).await {} });
         }
-        let guard = Arc::new(self);
+        let authenticator = Arc::new(self);
         let accept = move |socket: TcpStream, peer: SocketAddr| -> AcceptFuture {
             // It ends with this function.
             let _following = &following;
-            let (guard, admins) = (Arc::clone(&guard), admins.clone());
+            let (authenticator, admins) = (Arc::clone(&authenticator), admins.clone());
             Box::pin(async move {
-                match guard.admit(socket, peer, &admins).await {
+                match authenticator.admit(socket, peer, &admins).await {
                     Ok(connection) => connection,
                     Err(reason) => {
-                        let (listener, peer) = (&guard.listener, peer.ip());
+                        let (listener, peer) = (&authenticator.listener, peer.ip());
                         if should_log(&peer.to_string(), &reason) {
                             tracing::warn!(%listener, %peer, reason, "rejected a connection from another node");
                         }
@@ -165,11 +165,12 @@ impl ControllerAuthenticator {
                 (RpcConnection::encrypted(stream), Some(principal))
             }
         };
-        let Some(gate) = &self.gate else {
+        let Some(authenticator) = &self.authenticator else {
             return Ok(Some((connection, certified)));
         };
         // A caller that logs in is known by that, and not by a certificate.
-        let login = gate.admit_node(&mut connection, ControllerApis::versions_before_login);
+        let login =
+            authenticator.admit_node(&mut connection, ControllerApis::versions_before_login);
         Ok(login.await?.map(|user| (connection, Some(user))))
     }
 }

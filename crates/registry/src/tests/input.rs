@@ -47,7 +47,7 @@ fn status_for(bench: &mut Bench, user: &str, method: &str, path: &str, body: &st
         });
     }
     let policy = AuthorizerConfig::default();
-    let guard = Authorizer::of(AuthorizationContext {
+    let authorizer = Authorizer::of(AuthorizationContext {
         acls: &acls,
         policy: &policy,
         principal: &principal,
@@ -55,7 +55,7 @@ fn status_for(bench: &mut Bench, user: &str, method: &str, path: &str, body: &st
     });
     let mut call = RegistryRequest::new(method, &path.split('/').collect::<Vec<_>>());
     call.body = body.to_owned();
-    let decision = decide(&bench.state, &call, guard);
+    let decision = decide(&bench.state, &call, authorizer);
     decision
         .records
         .into_iter()

@@ -77,15 +77,17 @@ impl LeaderState {
             let Some(progress) = self.followers.get_mut(&node) else {
                 continue;
             };
-            let look = progress.look(now, leader_end);
+            let lag_check = progress.look(now, leader_end);
             let progress = *progress;
             let epoch = progress
                 .session()
                 .map_or(BrokerEpoch::NONE, |s| s.broker_epoch);
             let belongs = if self.registration.isr.contains(&node) {
-                let is_late = look.behind_for > limits.lag_max
-                    || look.disconnected_for > limits.disconnected_max;
-                !progress.is_incomplete && !progress.cannot_write && (look.is_at_end || !is_late)
+                let is_late = lag_check.behind_for > limits.lag_max
+                    || lag_check.disconnected_for > limits.disconnected_max;
+                !progress.is_incomplete
+                    && !progress.cannot_write
+                    && (lag_check.is_at_end || !is_late)
             } else {
                 self.may_join(progress) && is_eligible(node, epoch)
             };
@@ -165,11 +167,11 @@ impl LeaderState {
     pub fn on_answer(
         &mut self,
         proposal: &IsrProposal,
-        answer: IsrProposalFailure,
+        failure: IsrProposalFailure,
     ) -> Option<Offset> {
         self.assert_awake();
         let is_current = self.in_flight.as_ref() == Some(proposal);
-        match answer {
+        match failure {
             IsrProposalFailure::NotApplied if is_current => self.forget_proposal(),
             IsrProposalFailure::NotApplied | IsrProposalFailure::Unknown => None,
         }

@@ -230,7 +230,7 @@ mod tests {
 
     #[test]
     fn refusals_survive_the_status() {
-        let refusals = [
+        let errors = [
             AuditError::Absent,
             AuditError::OutOfRange {
                 log_start_offset: 5,
@@ -239,7 +239,7 @@ mod tests {
             AuditError::Unreadable("segment 0 is torn".to_owned()),
             AuditError::Busy,
         ];
-        for error in refusals {
+        for error in errors {
             let status = refusal_to_status(&error);
             assert_eq!(refusal_from_status(&status), Some(error));
         }

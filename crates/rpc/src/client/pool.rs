@@ -169,11 +169,11 @@ impl ControllerPeer {
     /// The controller belongs to another cluster, or does not know its cluster yet.
     pub(super) async fn stub(
         &self,
-        lane: ControllerCallKind,
+        call_kind: ControllerCallKind,
         pool: &ControllerPool,
     ) -> Result<ControllerStub, Status> {
         let config = &pool.config.transport;
-        let channel = self.lanes[lane as usize].get_or_init(|| self.connector.channel(config));
+        let channel = self.lanes[call_kind as usize].get_or_init(|| self.connector.channel(config));
         let cluster = pool.cluster.get();
         if let Some(cluster) = cluster {
             self.check_cluster(channel, cluster).await?;

@@ -50,7 +50,7 @@ pub(super) struct Http2Call {
     role: Role,
     /// Always true for the client. A server accepts few bytes before it has accepted the call.
     is_accepted: bool,
-    pub(super) outbox: Http2SendQueue,
+    pub(super) send_queue: Http2SendQueue,
     messages: GrpcMessageBuffer,
     data: Option<Data>,
     /// How much of its window the peer has used.
@@ -73,7 +73,7 @@ impl Http2Call {
     ) -> Self {
         let mut call = Self::new(Role::Client, config);
         let block = headers::request(method, authority);
-        call.outbox
+        call.send_queue
             .control(|out| put_headers(out, flag::END_HEADERS, &block));
         call
     }
@@ -84,8 +84,8 @@ impl Http2Call {
     }
 
     fn new(role: Role, config: &TransportConfig) -> Self {
-        let mut outbox = Http2SendQueue::default();
-        outbox.control(|out| {
+        let mut send_queue = Http2SendQueue::default();
+        send_queue.control(|out| {
             if role == Role::Client {
                 out.extend_from_slice(frame::PREFACE);
             }
@@ -99,7 +99,7 @@ impl Http2Call {
         Self {
             role,
             is_accepted,
-            outbox,
+            send_queue,
             messages,
             data: None,
             used_window: 0,
@@ -152,7 +152,7 @@ impl Http2Call {
         let Ok(free) = u32::try_from(free) else {
             return;
         };
-        self.outbox.control(|out| {
+        self.send_queue.control(|out| {
             for stream in [CONNECTION, STREAM] {
                 frame::put(out, kind::WINDOW_UPDATE, 0, stream, &free.to_be_bytes());
             }
@@ -174,7 +174,7 @@ impl Http2Call {
         self.is_accepted = true;
         self.messages.allow(self.message_bytes_max);
         let block = headers::response();
-        self.outbox
+        self.send_queue
             .control(|out| put_headers(out, flag::END_HEADERS, &block));
     }
 
@@ -182,7 +182,7 @@ impl Http2Call {
     pub(super) fn refuse(&mut self, status: &Status) {
         let mut block = headers::response();
         block.unsplit(headers::trailers(status));
-        self.outbox.finish(last_headers(&block));
+        self.send_queue.finish(last_headers(&block));
     }
 
     /// Ends this side of the stream after everything else was sent. Only a server sends the status.
@@ -194,7 +194,7 @@ impl Http2Call {
             }
             Role::Server => end = last_headers(&headers::trailers(status)),
         }
-        self.outbox.finish(end);
+        self.send_queue.finish(end);
     }
 
     /// How long the peer may be silent before it is pinged. The server waits longer, because the client's ping is a
@@ -208,7 +208,7 @@ impl Http2Call {
 
     /// Sends a ping.
     pub(super) fn ping(&mut self) {
-        self.outbox
+        self.send_queue
             .control(|out| frame::put(out, kind::PING, 0, CONNECTION, &[0; 8]));
     }
 
@@ -300,7 +300,7 @@ impl Http2Call {
             }
             kind::WINDOW_UPDATE if matches!(header.stream, CONNECTION | STREAM) => {
                 let more = frame::number(payload).unwrap_or(0) & (u32::MAX >> 1);
-                self.outbox.on_window(header.stream == STREAM, more);
+                self.send_queue.on_window(header.stream == STREAM, more);
             }
             kind::RST_STREAM if header.stream == STREAM => {
                 self.end_with(match frame::number(payload) {
@@ -327,7 +327,7 @@ impl Http2Call {
     /// # Errors
     /// The peer requests answers without reading them, which would need more and more memory.
     fn answer(&mut self, kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Result<(), Status> {
-        if !self.outbox.frames().has_remaining() {
+        if !self.send_queue.frames().has_remaining() {
             self.answers_count = 0;
         }
         self.answers_count += 1;
@@ -339,7 +339,7 @@ impl Http2Call {
             let reason = "the peer is not reading the responses that it requests";
             return Err(Status::resource_exhausted(reason));
         }
-        self.outbox
+        self.send_queue
             .control(|out| frame::put(out, kind, flags, stream, payload));
         Ok(())
     }
@@ -347,8 +347,8 @@ impl Http2Call {
     fn on_settings(&mut self, payload: &[u8]) -> Result<(), Status> {
         for (name, value) in frame::settings(payload) {
             match name {
-                setting::INITIAL_WINDOW_SIZE => self.outbox.on_initial_window(value),
-                setting::MAX_FRAME_SIZE => self.outbox.on_frame_bytes_max(value),
+                setting::INITIAL_WINDOW_SIZE => self.send_queue.on_initial_window(value),
+                setting::MAX_FRAME_SIZE => self.send_queue.on_frame_bytes_max(value),
                 _ => {}
             }
         }
@@ -427,7 +427,7 @@ mod tests {
         }
         let refused = call.on_bytes(&mut ping()).expect_err("enough");
         assert_eq!(refused.code(), Code::ResourceExhausted);
-        let frames = call.outbox.frames();
+        let frames = call.send_queue.frames();
         assert!(frames.remaining() < 20 * ANSWERS_MAX);
         frames.advance(frames.remaining());
         call.on_bytes(&mut ping()).expect("it has listened");
@@ -436,7 +436,7 @@ mod tests {
     #[test]
     fn a_proxy_learns_that_there_is_one_stream_and_where_it_goes() {
         let first = |mut call: Http2Call| {
-            let frames = call.outbox.frames();
+            let frames = call.send_queue.frames();
             frames.copy_to_bytes(frames.remaining())
         };
         let config = TransportConfig::bulk();

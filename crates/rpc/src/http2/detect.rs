@@ -87,7 +87,7 @@ mod tests {
             "kafka-1:9092",
             &TransportConfig::bulk(),
         );
-        let frames = call.outbox.frames();
+        let frames = call.send_queue.frames();
         let all = frames.copy_to_bytes(frames.remaining());
         for len in 0..all.len() {
             assert_eq!(first_call(&all[..len]), None, "{len}");

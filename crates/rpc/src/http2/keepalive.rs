@@ -60,7 +60,7 @@ impl Http2Link {
         let mut state = self.state.lock();
         loop {
             ready!(state.poll_flush(cx));
-            if state.call.end().is_some() || state.call.outbox.is_empty() {
+            if state.call.end().is_some() || state.call.send_queue.is_empty() {
                 break;
             }
             ready!(state.poll_read(cx));

@@ -121,7 +121,7 @@ impl Http2Link {
             if state.is_broken || state.call.end().is_some() {
                 return Poll::Ready(Err(()));
             }
-            if state.call.outbox.is_empty() {
+            if state.call.send_queue.is_empty() {
                 return Poll::Ready(Ok(()));
             }
             // The peer may have enlarged its window.
@@ -137,7 +137,7 @@ impl Http2Link {
     /// Sends a message of `len` bytes.
     pub(crate) fn send(&self, len: usize, write: impl FnOnce(&mut SliceQueue)) {
         let mut state = self.state.lock();
-        state.call.outbox.message(len, write);
+        state.call.send_queue.message(len, write);
         state.flush();
     }
 
@@ -271,7 +271,7 @@ impl Http2LinkState {
 
     /// Writes as much as the socket accepts. The keeper writes the rest.
     pub(super) fn flush(&mut self) {
-        if self.call.outbox.frames().has_remaining() {
+        if self.call.send_queue.frames().has_remaining() {
             let keeper = self.keeper.take().unwrap_or(Waker::noop().clone());
             let _left = self.poll_flush(&mut Context::from_waker(&keeper));
             self.keeper = Some(keeper);
@@ -280,13 +280,13 @@ impl Http2LinkState {
 
     /// Ready once the socket has taken everything that the peer's windows allow, or has failed.
     pub(super) fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        while !self.is_broken && self.call.outbox.frames().has_remaining() {
-            let frames = self.call.outbox.frames();
+        while !self.is_broken && self.call.send_queue.frames().has_remaining() {
+            let frames = self.call.send_queue.frames();
             let written = ready!(pin!(self.connection.write_buf(frames)).poll(cx));
             // The receiver finds out the reason, because the peer may have sent one before.
             self.is_broken = !written.is_ok_and(|count| count > 0);
         }
-        if self.is_broken || self.call.outbox.is_empty() {
+        if self.is_broken || self.call.send_queue.is_empty() {
             wake(&mut self.sender);
         }
         Poll::Ready(())

@@ -147,8 +147,8 @@ mod tests {
     use super::*;
 
     /// The payloads of the DATA frames that are ready.
-    fn written(outbox: &mut Http2SendQueue) -> Vec<Bytes> {
-        let frames = outbox.frames();
+    fn written(send_queue: &mut Http2SendQueue) -> Vec<Bytes> {
+        let frames = send_queue.frames();
         let mut bytes = frames.copy_to_bytes(frames.remaining());
         let mut payloads = Vec::new();
         while let Some(header) = Http2FrameHeader::parse(&bytes) {
@@ -160,58 +160,58 @@ mod tests {
         payloads
     }
 
-    fn put(outbox: &mut Http2SendQueue, len: usize) {
-        outbox.message(len, |out| out.push(vec![7; len].into()));
+    fn put(send_queue: &mut Http2SendQueue, len: usize) {
+        send_queue.message(len, |out| out.push(vec![7; len].into()));
     }
 
     #[test]
     fn a_small_message_is_one_frame() {
-        let mut outbox = Http2SendQueue::default();
-        put(&mut outbox, 3);
-        put(&mut outbox, 0);
-        let frames = written(&mut outbox);
+        let mut send_queue = Http2SendQueue::default();
+        put(&mut send_queue, 3);
+        put(&mut send_queue, 0);
+        let frames = written(&mut send_queue);
         assert_eq!(frames[0][..], [0, 0, 0, 0, 3, 7, 7, 7]);
         assert_eq!(frames[1][..], [0; 5]);
-        assert!(outbox.is_empty());
+        assert!(send_queue.is_empty());
     }
 
     #[test]
     fn frames_are_as_large_as_the_peer_takes_and_wait_for_its_windows() {
-        let mut outbox = Http2SendQueue::default();
-        put(&mut outbox, 100_000);
-        put(&mut outbox, 1);
+        let mut send_queue = Http2SendQueue::default();
+        put(&mut send_queue, 100_000);
+        put(&mut send_queue, 1);
         let lens = |frames: Vec<Bytes>| frames.iter().map(Bytes::len).collect::<Vec<_>>();
-        let first = written(&mut outbox);
+        let first = written(&mut send_queue);
         assert_eq!(lens(first), [16_384, 16_384, 16_384, 16_383]);
-        assert!(!outbox.is_empty());
-        outbox.on_window(true, 10);
+        assert!(!send_queue.is_empty());
+        send_queue.on_window(true, 10);
         assert_eq!(
-            lens(written(&mut outbox)),
+            lens(written(&mut send_queue)),
             [0; 0],
             "the connection's is empty"
         );
-        outbox.on_window(false, 1 << 20);
-        assert_eq!(lens(written(&mut outbox)), [10]);
-        outbox.on_frame_bytes_max(1 << 20);
-        outbox.on_initial_window(WINDOW_BYTES_DEFAULT + 34_461);
-        assert_eq!(lens(written(&mut outbox)), [34_461]);
+        send_queue.on_window(false, 1 << 20);
+        assert_eq!(lens(written(&mut send_queue)), [10]);
+        send_queue.on_frame_bytes_max(1 << 20);
+        send_queue.on_initial_window(WINDOW_BYTES_DEFAULT + 34_461);
+        assert_eq!(lens(written(&mut send_queue)), [34_461]);
         // The last byte of the first message, and the whole second one.
-        outbox.on_window(true, 100);
-        assert_eq!(lens(written(&mut outbox)), [5 + 1 + 5 - 6]);
-        assert!(outbox.is_empty());
+        send_queue.on_window(true, 100);
+        assert_eq!(lens(written(&mut send_queue)), [5 + 1 + 5 - 6]);
+        assert!(send_queue.is_empty());
     }
 
     #[test]
     fn data_waits_after_the_peer_has_reduced_the_window() {
-        let mut outbox = Http2SendQueue::default();
-        put(&mut outbox, 60_000);
-        let _sent = written(&mut outbox);
-        outbox.on_initial_window(0);
-        outbox.on_window(false, 1 << 20);
-        put(&mut outbox, 1);
-        outbox.on_window(true, 60_005);
-        assert!(written(&mut outbox).is_empty());
-        outbox.on_window(true, 6);
-        assert_eq!(written(&mut outbox).len(), 1);
+        let mut send_queue = Http2SendQueue::default();
+        put(&mut send_queue, 60_000);
+        let _sent = written(&mut send_queue);
+        send_queue.on_initial_window(0);
+        send_queue.on_window(false, 1 << 20);
+        put(&mut send_queue, 1);
+        send_queue.on_window(true, 60_005);
+        assert!(written(&mut send_queue).is_empty());
+        send_queue.on_window(true, 6);
+        assert_eq!(written(&mut send_queue).len(), 1);
     }
 }

@@ -25,8 +25,8 @@ impl AclSet {
             .by_resource
             .entry((acl.resource, acl.pattern))
             .or_default();
-        let rules = names.entry(Arc::clone(&acl.name)).or_default();
-        let is_new = rules.insert(acl).is_none();
+        let acls = names.entry(Arc::clone(&acl.name)).or_default();
+        let is_new = acls.insert(acl).is_none();
         self.count += usize::from(is_new);
         is_new
     }
@@ -37,11 +37,11 @@ impl AclSet {
         let Some(names) = self.by_resource.get_mut(&key) else {
             return false;
         };
-        let Some(rules) = names.get_mut(&acl.name) else {
+        let Some(acls) = names.get_mut(&acl.name) else {
             return false;
         };
-        let was_there = rules.remove(acl).is_some();
-        if rules.is_empty() {
+        let was_there = acls.remove(acl).is_some();
+        if acls.is_empty() {
             names.remove(&acl.name);
         }
         if names.is_empty() {
@@ -55,8 +55,8 @@ impl AclSet {
     #[must_use]
     pub fn contains(&self, acl: &Acl) -> bool {
         let names = self.by_resource.get(&(acl.resource, acl.pattern));
-        let rules = names.and_then(|names| names.get(&acl.name));
-        rules.is_some_and(|rules| rules.contains(acl))
+        let acls = names.and_then(|names| names.get(&acl.name));
+        acls.is_some_and(|acls| acls.contains(acl))
     }
 
     /// All rules, in their order.
@@ -102,8 +102,8 @@ impl AclSet {
         principal: Option<Principal>,
     ) -> impl Iterator<Item = &'a Acl> + use<'a> {
         let names = self.by_resource.get(&(kind, pattern));
-        let rules = names.and_then(|names| names.get_key_value(name));
-        let found = rules.map(|(name, rules)| {
+        let acls = names.and_then(|names| names.get_key_value(name));
+        let found = acls.map(|(name, acls)| {
             // Sorts before all other rules of the principal.
             let first = principal.clone().map(|principal| Acl {
                 resource: kind,
@@ -115,8 +115,8 @@ impl AclSet {
                 permission: Permission::ALL[0],
             });
             let from = first.map_or(Bound::Unbounded, Bound::Included);
-            let rules = rules.range((from, Bound::Unbounded));
-            rules.take_while(move |acl| principal.as_ref().is_none_or(|it| *it == acl.principal))
+            let acls = acls.range((from, Bound::Unbounded));
+            acls.take_while(move |acl| principal.as_ref().is_none_or(|it| *it == acl.principal))
         });
         found.into_iter().flatten()
     }
@@ -167,12 +167,12 @@ impl<'a> Iterator for Prefixes<'a> {
         loop {
             let rest = self.rest?;
             let upto = (Bound::Unbounded, Bound::Included(rest));
-            let (prefix, rules) = self.names.range::<_, str>(upto).next_back()?;
+            let (prefix, acls) = self.names.range::<_, str>(upto).next_back()?;
             let common = common_len(self.name, prefix);
             if common == prefix.len() {
                 // Nothing begins with less than one character.
                 self.rest = shortened(&self.name[..common]);
-                return Some(rules);
+                return Some(acls);
             }
             self.rest = Some(&self.name[..common]).filter(|rest| !rest.is_empty());
         }

@@ -50,14 +50,14 @@ impl<'a> Authorizer<'a> {
         let Some(caller) = self.0 else {
             return true;
         };
-        let question = AuthorizationAction {
+        let action = AuthorizationAction {
             principal: caller.principal,
             host: caller.host,
             operation,
             resource,
             name,
         };
-        caller.acls.decide(caller.policy, &question).is_allowed
+        caller.acls.decide(caller.policy, &action).is_allowed
     }
 
     /// Whether they may do this with anything of that kind.

@@ -64,16 +64,16 @@ impl AclSet {
     pub fn decide<'a>(
         &'a self,
         policy: &AuthorizerConfig,
-        question: &AuthorizationAction<'a>,
+        action: &AuthorizationAction<'a>,
     ) -> AuthorizationResult<'a> {
         let decision = |is_allowed, reason| AuthorizationResult { is_allowed, reason };
-        if policy.super_users.contains(question.principal) {
+        if policy.super_users.contains(action.principal) {
             return decision(true, AuthorizationReason::SuperUser);
         }
         let (mut allowing, mut is_known) = (None, false);
-        for acl in self.about(question.resource, question.name) {
+        for acl in self.about(action.resource, action.name) {
             is_known = true;
-            match acl.says(question.principal, question.host, question.operation) {
+            match acl.says(action.principal, action.host, action.operation) {
                 Some(Permission::Deny) => return decision(false, AuthorizationReason::Acl(acl)),
                 Some(Permission::Allow) => allowing = Some(acl),
                 None => {}
@@ -155,14 +155,14 @@ mod tests {
     use super::*;
 
     fn may(acls: &AclSet, user: &str, operation: Operation, topic: &str) -> bool {
-        let question = AuthorizationAction {
+        let action = AuthorizationAction {
             principal: &Principal::user(user),
             host: [10, 0, 0, 1].into(),
             operation,
             resource: ResourceKind::Topic,
             name: topic,
         };
-        acls.decide(&AuthorizerConfig::default(), &question)
+        acls.decide(&AuthorizerConfig::default(), &action)
             .is_allowed
     }
 
@@ -206,7 +206,7 @@ mod tests {
                 super_users: BTreeSet::from([Principal::user("root")]),
             };
             let principal = &Principal::user("bob");
-            let question = AuthorizationAction {
+            let action = AuthorizationAction {
                 principal,
                 host: [10, 0, 0, 1].into(),
                 operation: Operation::Read,
@@ -215,13 +215,13 @@ mod tests {
             };
             let root = AuthorizationAction {
                 principal: &Principal::user("root"),
-                ..question
+                ..action
             };
             assert_eq!(
                 acls.decide(&policy, &root).reason,
                 AuthorizationReason::SuperUser
             );
-            acls.decide(&policy, &question).is_allowed
+            acls.decide(&policy, &action).is_allowed
         };
         assert!(decide("other", true) && !decide("other", false) && !decide("known", true));
     }

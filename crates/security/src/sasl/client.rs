@@ -159,9 +159,12 @@ mod tests {
                     server = next;
                     (client, message) = client.on_answer(&answer)?.expect("not complete");
                 }
-                SaslServerStep::Done { visitor, answer } => {
+                SaslServerStep::Done {
+                    visitor: user,
+                    answer,
+                } => {
                     assert!(client.on_answer(&answer)?.is_none());
-                    return Ok(visitor);
+                    return Ok(user);
                 }
             }
         }
@@ -194,10 +197,10 @@ mod tests {
                 let begun = SaslClient::with_delegation_token(hash, id, password, "one");
                 talk(SaslMechanism::Scram(hash), begun)
             };
-            let visitor = log_in("id", "secret").expect("hers");
-            assert_eq!(visitor.principal, Principal::user("alice"));
-            assert_eq!(visitor.expires_ms, Some(8));
-            assert!(visitor.has_delegation_token);
+            let user = log_in("id", "secret").expect("hers");
+            assert_eq!(user.principal, Principal::user("alice"));
+            assert_eq!(user.expires_ms, Some(8));
+            assert!(user.has_delegation_token);
             assert_eq!(log_in("id", "Secret"), Err(SaslError::Invalid));
             // A user's name is no token, even with the right password.
             assert_eq!(log_in("alice", "secret"), Err(SaslError::Invalid));

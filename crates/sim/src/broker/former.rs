@@ -108,7 +108,7 @@ impl SimWorld {
     /// Where a client's request to that broker arrives: some are still connected to its former machine.
     pub fn reached_by_clients(&mut self, broker: NodeId) -> NodeId {
         let former = former_of(broker);
-        if self.is_up(former) && self.draw.one_in(3) {
+        if self.is_up(former) && self.random.one_in(3) {
             former
         } else {
             broker

@@ -54,7 +54,7 @@ impl SimWorld {
             ..
         } = envelope;
         match message {
-            SimMessage::Answer(number, answer) => self.on_answer(to, number, answer),
+            SimMessage::Answer(number, response) => self.on_answer(to, number, response),
             SimMessage::Entries(offset, entries) => self.on_entries(to, offset, &entries),
             SimMessage::Snapshot(offset, records) => self.on_snapshot(to, offset, &records),
             SimMessage::Produce {
@@ -81,17 +81,17 @@ impl SimWorld {
             } => {
                 self.on_fetch(to, from, key, offset, from_follower);
             }
-            SimMessage::AskGroup(question) => self.on_ask_group(to, from, question),
+            SimMessage::AskGroup(group_request) => self.on_ask_group(to, from, group_request),
             SimMessage::Call(number, call) => self.on_call(to, (from, from_process), number, *call),
             SimMessage::Reply(number, reply) => self.on_broker_reply(to, number, Some(*reply)),
             _ => {}
         }
     }
 
-    fn on_answer(&mut self, node: NodeId, number: u64, answer: Option<SimControllerResponse>) {
+    fn on_answer(&mut self, node: NodeId, number: u64, response: Option<SimControllerResponse>) {
         let now = self.now;
         let asked = self.broker(node).asked.remove(&number);
-        let Some(answer) = answer else {
+        let Some(response) = response else {
             self.try_next_controller(node);
             if let Some((_, proposals)) = asked {
                 self.on_isr_unanswered(node, proposals);
@@ -99,7 +99,7 @@ impl SimWorld {
             return;
         };
         self.broker(node).heard_at = now;
-        match answer {
+        match response {
             SimControllerResponse::Registered(epoch) => self.on_registered(node, epoch),
             SimControllerResponse::RegistrationRefused | SimControllerResponse::Done => {}
             SimControllerResponse::Beat(answer) => {
@@ -123,6 +123,6 @@ impl SimWorld {
     /// The controller it asked does not decide.
     pub fn try_next_controller(&mut self, node: NodeId) {
         let controllers: Vec<NodeId> = self.plan.controllers().collect();
-        self.broker(node).controller = *self.draw.of(&controllers);
+        self.broker(node).controller = *self.random.of(&controllers);
     }
 }

@@ -63,11 +63,11 @@ impl SimWorld {
         id: NodeId,
         key: SimPartitionKey,
         proposal: &IsrProposal,
-        answer: IsrProposalFailure,
+        failure: IsrProposalFailure,
     ) {
         let mut marks = SendMarks::new();
         if let Some((replica, _)) = self.replica(id, key) {
-            let moved = replica.state.on_answer(proposal, answer, &mut marks);
+            let moved = replica.state.on_answer(proposal, failure, &mut marks);
             self.on_moved(id, key, moved, marks);
         }
     }

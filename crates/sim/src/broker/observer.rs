@@ -34,11 +34,11 @@ fn is_of_another_cluster(image: &MetadataImage) -> bool {
 impl SimWorld {
     /// Asks some controller for what follows.
     pub fn on_tail_timer(&mut self, id: NodeId) {
-        if self.plan.has_stray_address && self.now < FAULTS_END && self.draw.one_in(8) {
+        if self.plan.has_stray_address && self.now < FAULTS_END && self.random.one_in(8) {
             self.ask_stranger(id);
         }
         let controllers: Vec<NodeId> = self.plan.controllers().collect();
-        let controller = *self.draw.of(&controllers);
+        let controller = *self.random.of(&controllers);
         let next = self.broker(id).received.offset() + 1;
         self.send(id, controller, None, SimMessage::Tail(next));
         self.set_timer(id, ms(400), SimTimer::Tail);
@@ -74,7 +74,7 @@ impl SimWorld {
         let next = self.broker(id).received.offset() + 1;
         if next > from {
             let controllers: Vec<NodeId> = self.plan.controllers().collect();
-            let controller = *self.draw.of(&controllers);
+            let controller = *self.random.of(&controllers);
             self.send(id, controller, None, SimMessage::Tail(next));
         }
     }
@@ -122,12 +122,12 @@ impl SimWorld {
         let is_light = next.is_some_and(|(_, delta)| delta.topics.is_empty());
         let lag_max = self.plan.apply_lag_max;
         // Most entries take a moment; some that delete or create logs take long.
-        let lag_max = if !is_light && self.draw.one_in(4) {
+        let lag_max = if !is_light && self.random.one_in(4) {
             lag_max
         } else {
             lag_max.min(Duration::from_micros(100))
         };
-        let lag = self.draw.duration(ms(0), lag_max);
+        let lag = self.random.duration(ms(0), lag_max);
         self.set_timer(id, lag, SimTimer::Apply);
     }
 

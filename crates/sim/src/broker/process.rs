@@ -41,7 +41,7 @@ impl SimWorld {
         let directory = machine.directory;
         let incarnation_id = self.uuid();
         let controllers: Vec<NodeId> = self.plan.controllers().collect();
-        let controller = *self.draw.of(&controllers);
+        let controller = *self.random.of(&controllers);
         say!(
             self,
             id,
@@ -80,7 +80,7 @@ impl SimWorld {
     /// An id that no broker has.
     pub fn uuid(&mut self) -> Uuid {
         loop {
-            let (high, low) = (self.draw.number(), self.draw.number());
+            let (high, low) = (self.random.number(), self.random.number());
             let bytes = ((u128::from(high) << 64) | u128::from(low)).to_be_bytes();
             if let Some(id) = Uuid::from_random(bytes) {
                 return id;
@@ -260,11 +260,11 @@ impl SimWorld {
 
     /// Writes what is written now and then: the page cache to disk, high watermarks to their files.
     pub fn on_housekeeping(&mut self, id: NodeId) {
-        let flushes = self.draw.one_in(3);
+        let flushes = self.random.one_in(3);
         self.apply_retention(id);
         self.checkpoint(id, flushes);
         let pause_max = self.plan.housekeeping_max;
-        let pause = self.draw.duration(ms(200), pause_max);
+        let pause = self.random.duration(ms(200), pause_max);
         self.set_timer(id, pause, SimTimer::Housekeeping);
     }
 

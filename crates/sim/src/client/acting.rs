@@ -55,12 +55,12 @@ impl SimWorld {
         }
         if number >= FIRST_CONSUMER {
             self.consume(number);
-            let pause = self.draw.duration(ms(5), ms(60));
+            let pause = self.random.duration(ms(5), ms(60));
             return self.queue.push(self.now + pause, SimEvent::Client(number));
         }
         self.produce(number);
         let pause_max = self.plan.produce_pause_max;
-        let pause = self.draw.duration(ms(1), pause_max);
+        let pause = self.random.duration(ms(1), pause_max);
         self.queue.push(self.now + pause, SimEvent::Client(number));
     }
 
@@ -119,7 +119,7 @@ impl SimWorld {
     /// begins anew with another.
     fn choose(&mut self, number: u32) -> Option<(SimPartitionKey, NodeId)> {
         let serving: Vec<NodeId> = self.serving_brokers();
-        let broker = *self.draw.maybe_of(&serving)?;
+        let broker = *self.random.maybe_of(&serving)?;
         let image = self.broker(broker).image.clone();
         let producer = self.clients.producers.get(&number)?;
         // The topic may be gone, or not known there yet; in doubt the newest metadata decide.
@@ -133,7 +133,7 @@ impl SimWorld {
                 .filter(|key| self.truth.newest.partition(key.0, key.1).is_some())
                 .filter(|key| !self.is_internal(*key))
                 .collect();
-            let key = self.draw.maybe_of(&keys).copied();
+            let key = self.random.maybe_of(&keys).copied();
             self.clients.next_producer += 1;
             let id = self.clients.next_producer;
             let producer = self.clients.producers.get_mut(&number)?;
@@ -168,7 +168,7 @@ impl SimWorld {
 
     fn consume(&mut self, number: u32) {
         let serving = self.serving_brokers();
-        let Some(broker) = self.draw.maybe_of(&serving).copied() else {
+        let Some(broker) = self.random.maybe_of(&serving).copied() else {
             return;
         };
         let image = self.broker(broker).image.clone();
@@ -176,13 +176,13 @@ impl SimWorld {
             .topics()
             .flat_map(|topic| topic.partitions().map(|(index, _)| (topic.id(), index)))
             .collect();
-        let changes = self.draw.one_in(40);
+        let changes = self.random.one_in(40);
         let Some(consumer) = self.clients.consumers.get_mut(&number) else {
             return;
         };
         let is_lost = consumer.key.is_none_or(|key| !keys.contains(&key));
         if is_lost || changes {
-            consumer.key = self.draw.maybe_of(&keys).copied();
+            consumer.key = self.random.maybe_of(&keys).copied();
             consumer.offset = 0;
         }
         let offset = consumer.offset;
@@ -192,9 +192,9 @@ impl SimWorld {
         let Some(partition) = image.partition(key.0, key.1) else {
             return;
         };
-        let from_follower = self.draw.one_in(3);
+        let from_follower = self.random.one_in(3);
         let reader = if from_follower {
-            self.draw.maybe_of(&partition.replicas).copied()
+            self.random.maybe_of(&partition.replicas).copied()
         } else {
             partition.leader
         };

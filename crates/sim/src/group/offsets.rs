@@ -19,11 +19,11 @@ use crate::world::SimWorld;
 impl SimWorld {
     pub(super) fn use_offsets(&mut self, number: u32) {
         let owned: Vec<PartitionIndex> = self.member(number).owned.iter().copied().collect();
-        let commits = self.draw.one_in(2);
-        let partition = match self.draw.maybe_of(&owned) {
+        let commits = self.random.one_in(2);
+        let partition = match self.random.maybe_of(&owned) {
             Some(partition) if commits => return self.commit_offset(number, *partition),
             Some(partition) => *partition,
-            None => self.draw.below(READ_PARTITIONS),
+            None => self.random.below(READ_PARTITIONS),
         };
         self.fetch_offset(number, partition);
     }

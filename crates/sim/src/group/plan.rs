@@ -17,12 +17,12 @@ impl RunPlan {
     #[must_use]
     pub fn with_groups(seed: u64) -> Self {
         let mut plan = Self::of(seed);
-        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
+        let mut random = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
         plan.producer_count = 1;
         // The groups' log is as good a target as any other, but for what would take records from it.
         for (_, fault) in &mut plan.faults {
             if let SimFault::Reassign { topic, .. } | SimFault::Cancel { topic } = fault
-                && draw.one_in(2)
+                && random.one_in(2)
             {
                 *topic = OFFSETS;
             }
@@ -42,13 +42,13 @@ impl RunPlan {
             // Twice, since there may be no active controller at that moment.
             plan.faults.extend([1500, 2300].map(|at| (ms(at), create)));
         }
-        for _ in 0..draw.below(7) {
-            let fault = plan.trouble_for_coordinators(&mut draw);
+        for _ in 0..random.below(7) {
+            let fault = plan.trouble_for_coordinators(&mut random);
             plan.faults
-                .push((draw.duration(ms(3000), FAULTS_END), fault));
+                .push((random.duration(ms(3000), FAULTS_END), fault));
         }
         plan.faults.sort_by_key(|(at, _)| *at);
-        plan.groups = Some(GroupPlan::of(&mut draw));
+        plan.groups = Some(GroupPlan::of(&mut random));
         plan
     }
 }
@@ -57,9 +57,9 @@ impl RunPlan {
     /// The topic is created when one broker is left: its coordinators hear of it, and have too few replicas in sync
     /// to act on it.
     fn create_while_nothing_can_be_written(&mut self, topic: u8) {
-        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(self.seed ^ !SALT));
-        let at = draw.duration(ms(4000), FAULTS_END - ms(3000));
-        let left = NodeId(1 + draw.below(self.broker_count));
+        let mut random = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(self.seed ^ !SALT));
+        let at = random.duration(ms(4000), FAULTS_END - ms(3000));
+        let left = NodeId(1 + random.below(self.broker_count));
         let down = ms(2500);
         let others = self.brokers().filter(|node| *node != left);
         let kills: Vec<_> = others
@@ -77,10 +77,10 @@ impl RunPlan {
     }
 
     /// What makes coordinators move, or believe that they are still needed.
-    fn trouble_for_coordinators(&self, draw: &mut SimRandom) -> SimFault {
-        let node = NodeId(1 + draw.below(self.broker_count));
-        let lasts = *draw.of(&[ms(300), ms(1500), ms(3000)]);
-        match draw.below(6) {
+    fn trouble_for_coordinators(&self, random: &mut SimRandom) -> SimFault {
+        let node = NodeId(1 + random.below(self.broker_count));
+        let lasts = *random.of(&[ms(300), ms(1500), ms(3000)]);
+        match random.below(6) {
             0 | 1 => SimFault::Kill {
                 node,
                 down: ms(300),
@@ -94,12 +94,12 @@ impl RunPlan {
 }
 
 impl GroupPlan {
-    fn of(draw: &mut SimRandom) -> Self {
+    fn of(random: &mut SimRandom) -> Self {
         let mut members = Vec::new();
         for group in 0..2 {
             let is_modern = group == 1;
-            for _ in 0..draw.between(2, 3) {
-                let is_static = !is_modern && draw.one_in(2);
+            for _ in 0..random.between(2, 3) {
+                let is_static = !is_modern && random.one_in(2);
                 members.push(MemberPlan {
                     group,
                     is_modern,
@@ -109,17 +109,17 @@ impl GroupPlan {
         }
         Self {
             members,
-            settings: settings(draw),
-            session_timeout_ms: *draw.of(&[1500, 5000]),
-            rebalance_timeout_ms: *draw.of(&[800, 2000]),
-            load_max: *draw.of(&[ms(1), ms(50), ms(800), ms(3000)]),
-            trouble: *draw.of(&[40, 150, 1000]),
+            settings: settings(random),
+            session_timeout_ms: *random.of(&[1500, 5000]),
+            rebalance_timeout_ms: *random.of(&[800, 2000]),
+            load_max: *random.of(&[ms(1), ms(50), ms(800), ms(3000)]),
+            trouble: *random.of(&[40, 150, 1000]),
         }
     }
 }
 
 /// Everything ten times as fast as usual, so that a run of some seconds has many generations.
-fn settings(draw: &mut SimRandom) -> GroupCoordinatorConfig {
+fn settings(random: &mut SimRandom) -> GroupCoordinatorConfig {
     let choice = |default| GroupConfigBounds {
         default,
         min: ms(0),
@@ -127,10 +127,10 @@ fn settings(draw: &mut SimRandom) -> GroupCoordinatorConfig {
     };
     GroupCoordinatorConfig {
         min_session_timeout: ms(100),
-        initial_rebalance_delay: *draw.of(&[ms(0), ms(300)]),
-        consumer_session_timeout: choice(*draw.of(&[ms(900), ms(1800)])),
+        initial_rebalance_delay: *random.of(&[ms(0), ms(300)]),
+        consumer_session_timeout: choice(*random.of(&[ms(900), ms(1800)])),
         consumer_heartbeat_interval: choice(ms(200)),
-        consumer_assignment_interval: choice(*draw.of(&[ms(0), ms(200)])),
+        consumer_assignment_interval: choice(*random.of(&[ms(0), ms(200)])),
         commit_timeout: ms(1000),
         ..GroupCoordinatorConfig::default()
     }

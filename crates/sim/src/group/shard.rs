@@ -105,14 +105,14 @@ impl SimWorld {
     }
 
     /// A client asks a group.
-    pub fn on_ask_group(&mut self, id: NodeId, client: NodeId, question: SimGroupRequest) {
+    pub fn on_ask_group(&mut self, id: NodeId, client: NodeId, group_request: SimGroupRequest) {
         let caller = self.groups.members.get(&client_of(client));
-        if caller.is_some_and(|member| question.number < member.newest_question) {
+        if caller.is_some_and(|member| group_request.number < member.newest_question) {
             // A client that does not wait any more closes its connection, and the request with it. Kafka's
             // protocols rely on that: a late first heartbeat would say that its member owns nothing.
             return;
         }
-        self.ask_shard(id, client, question, None);
+        self.ask_shard(id, client, group_request, None);
     }
 
     /// A question reaches its shard. Offsets of a transaction come with their admission, and its number in the ledger.
@@ -120,31 +120,31 @@ impl SimWorld {
         &mut self,
         id: NodeId,
         client: NodeId,
-        question: SimGroupRequest,
+        group_request: SimGroupRequest,
         admitted: Option<(TxnVerification, usize)>,
     ) {
-        let SimGroupRequest { number, key, .. } = question;
+        let SimGroupRequest { number, key, .. } = group_request;
         let caller = GroupCaller {
-            client_id: question.client_id.into(),
+            client_id: group_request.client_id.into(),
             client_host: "/client".into(),
-            version: question.version,
+            version: group_request.version,
             fresh_id: self.uuid(),
             topic_filter: None,
         };
         let waiting = GroupClient {
             id: client,
             number,
-            request: question.request.clone(),
+            request: group_request.request.clone(),
         };
         let mut handled = Err(ErrorCode::NotCoordinator);
         if self.broker(id).epoch.is_some() {
             self.with_shard::<GroupShard>(id, key, |runtime, writer, cx| {
                 writer.admitted = admitted;
-                handled = runtime.handle(writer, cx, (&caller, &question.request), waiting);
+                handled = runtime.handle(writer, cx, (&caller, &group_request.request), waiting);
             });
         }
         if let Err(code) = handled {
-            self.answer_group(id, client, number, question.request.rejected(code));
+            self.answer_group(id, client, number, group_request.request.rejected(code));
         }
     }
 

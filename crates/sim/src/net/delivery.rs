@@ -19,9 +19,9 @@ impl SimWorld {
     pub fn send(&mut self, from: NodeId, to: NodeId, to_process: Option<u32>, message: SimMessage) {
         let mut delay = self.latency();
         // A Raft message that is so late is as good as lost; nothing is learnt from it.
-        let is_late = self.now < FAULTS_END && self.draw.per_mille(self.plan.late);
+        let is_late = self.now < FAULTS_END && self.random.per_mille(self.plan.late);
         if is_late && !matches!(message, SimMessage::Raft(_)) {
-            delay += self.draw.duration(Duration::ZERO, ms(3000));
+            delay += self.random.duration(Duration::ZERO, ms(3000));
         }
         self.send_at(self.now + delay, from, to, to_process, message);
     }
@@ -49,7 +49,7 @@ impl SimWorld {
     /// The usual delay of a message.
     pub fn latency(&mut self) -> Duration {
         let max = self.plan.latency_max;
-        self.draw.duration(Duration::from_micros(100), max)
+        self.random.duration(Duration::from_micros(100), max)
     }
 
     /// A message arrives, unless its link is cut or no process is there.
@@ -167,7 +167,7 @@ impl SimWorld {
         let is_cut = self.net.is_cut(nodes[0], nodes[1]) || self.net.is_cut(nodes[1], nodes[0]);
         for node in nodes {
             let longest = if is_cut { ms(2000) } else { ms(3) };
-            let delay = self.draw.duration(Duration::ZERO, longest);
+            let delay = self.random.duration(Duration::ZERO, longest);
             self.queue
                 .push(self.now + delay, SimEvent::Broken(id, node));
         }
@@ -232,7 +232,7 @@ impl SimWorld {
             .push(self.now + lasts, SimEvent::Heal(FaultEnd::Link(from, to)));
         // Keep-alives give up on streams that stay cut.
         for id in self.conns_between(from, to) {
-            let timeout = self.draw.duration(ms(300), ms(3000));
+            let timeout = self.random.duration(ms(300), ms(3000));
             self.queue.push(self.now + timeout, SimEvent::KeepAlive(id));
         }
     }

@@ -16,62 +16,62 @@ const RUNS: i32 = 12;
 impl RunPlan {
     /// The accident of that seed, if it has one.
     pub(super) fn draw_accident(&mut self, seed: u64) {
-        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
-        match draw.below(RUNS) {
-            0 => self.lose_first_controller(&mut draw),
-            1 => self.let_clocks_be_wrong(&mut draw),
-            2 => self.fill_disks(&mut draw),
+        let mut random = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
+        match random.below(RUNS) {
+            0 => self.lose_first_controller(&mut random),
+            1 => self.let_clocks_be_wrong(&mut random),
+            2 => self.fill_disks(&mut random),
             _ => return,
         }
         self.faults.sort_by_key(|(at, _)| *at);
     }
 
-    fn lose_first_controller(&mut self, draw: &mut SimRandom) {
+    fn lose_first_controller(&mut self, random: &mut SimRandom) {
         self.controller_count = 3;
-        let down = *draw.of(&[ms(20), ms(300), ms(2500)]);
-        let at = draw.duration(ms(2000), FAULTS_END);
+        let down = *random.of(&[ms(20), ms(300), ms(2500)]);
+        let at = random.duration(ms(2000), FAULTS_END);
         self.faults
             .push((at, SimFault::LoseFirstController { down }));
     }
 
     /// Old records go, and some clocks do not know what is old.
-    fn let_clocks_be_wrong(&mut self, draw: &mut SimRandom) {
-        self.retention_ms = Some(*draw.of(&[2000, 5000]));
-        for _ in 0..draw.between(1, 5) {
+    fn let_clocks_be_wrong(&mut self, random: &mut SimRandom) {
+        self.retention_ms = Some(*random.of(&[2000, 5000]));
+        for _ in 0..random.between(1, 5) {
             // Up to an hour is a difference that a record's timestamp may have.
-            let off_ms = *draw.of(&[-6_000, -1_800_000, -10_800_000, 6_000, 10_800_000]);
+            let off_ms = *random.of(&[-6_000, -1_800_000, -10_800_000, 6_000, 10_800_000]);
             let wrong = SimFault::WrongClock {
-                node: self.broker(draw),
+                node: self.broker(random),
                 off_ms,
-                lasts: *draw.of(&[ms(500), ms(2000), ms(5000)]),
+                lasts: *random.of(&[ms(500), ms(2000), ms(5000)]),
             };
             self.faults
-                .push((draw.duration(ms(1500), FAULTS_END), wrong));
+                .push((random.duration(ms(1500), FAULTS_END), wrong));
         }
     }
 
     /// Disks are full, and their brokers may be stopped meanwhile. Old records go, which often is all that makes
     /// room.
-    fn fill_disks(&mut self, draw: &mut SimRandom) {
-        self.retention_ms = Some(*draw.of(&[2000, 5000]));
+    fn fill_disks(&mut self, random: &mut SimRandom) {
+        self.retention_ms = Some(*random.of(&[2000, 5000]));
         self.produce_pause_max = ms(5);
         // Producers that wait for no replica write on with too few in sync. None of that is committed, so retention would
         // leave it, and it may be more than a disk holds.
         self.acks_one = 0;
         self.housekeeping_max = ms(1000);
-        for _ in 0..draw.between(1, 3) {
-            let node = self.broker(draw);
-            let at = draw.duration(ms(4000), FAULTS_END);
-            let lasts = draw.one_in(3).then_some(ms(2500));
+        for _ in 0..random.between(1, 3) {
+            let node = self.broker(random);
+            let at = random.duration(ms(4000), FAULTS_END);
+            let lasts = random.one_in(3).then_some(ms(2500));
             self.faults.push((at, SimFault::FillDisk { node, lasts }));
-            let down = *draw.of(&[ms(20), ms(300)]);
-            let stop = match draw.below(4) {
+            let down = *random.of(&[ms(20), ms(300)]);
+            let stop = match random.below(4) {
                 0 | 1 => SimFault::Kill { node, down },
                 2 => SimFault::Shutdown { node, down },
                 _ => continue,
             };
             self.faults
-                .push((at + draw.duration(ms(20), ms(1500)), stop));
+                .push((at + random.duration(ms(20), ms(1500)), stop));
         }
     }
 }

@@ -37,7 +37,7 @@ impl SimWorld {
             new_cluster_id: None,
             session_timeout: self.plan.session_timeout,
         };
-        let seed = self.draw.random().random();
+        let seed = self.random.random().random();
         ControllerEngine::new(id, config, seed, self.now)
     }
 
@@ -58,8 +58,8 @@ impl SimWorld {
         ask: SimControllerRequest,
     ) {
         if let Some((_, active)) = self.active(id) {
-            let (question, event) = PendingControllerCall::new(from, number, ask);
-            active.questions.push(question);
+            let (controller_call, event) = PendingControllerCall::new(from, number, ask);
+            active.controller_calls.push(controller_call);
             active.mailbox.push_back(event);
             self.run_active(id);
         } else {
@@ -179,10 +179,10 @@ impl SimWorld {
     /// Sends what the engine has answered.
     fn deliver(&mut self, id: NodeId) {
         if let Some((_, active)) = self.active(id) {
-            let questions = std::mem::take(&mut active.questions);
-            let left = self.answer_all(id, questions);
+            let controller_calls = std::mem::take(&mut active.controller_calls);
+            let left = self.answer_all(id, controller_calls);
             if let Some((_, active)) = self.active(id) {
-                active.questions = left;
+                active.controller_calls = left;
             }
         }
     }
@@ -191,16 +191,20 @@ impl SimWorld {
     fn answer_all(
         &mut self,
         id: NodeId,
-        questions: Vec<PendingControllerCall>,
+        controller_calls: Vec<PendingControllerCall>,
     ) -> Vec<PendingControllerCall> {
         let mut left = Vec::new();
-        for mut question in questions {
-            let Some(answer) = question.answer() else {
-                left.push(question);
+        for mut controller_call in controller_calls {
+            let Some(response) = controller_call.answer() else {
+                left.push(controller_call);
                 continue;
             };
-            let (from, process, number) = (question.from, question.process, question.number);
-            if let Err(refusal) = &answer {
+            let (from, process, number) = (
+                controller_call.from,
+                controller_call.process,
+                controller_call.number,
+            );
+            if let Err(refusal) = &response {
                 say!(self, id, "does not answer {from}: {refusal}");
                 if !matches!(
                     refusal,
@@ -213,7 +217,7 @@ impl SimWorld {
                 id,
                 from,
                 Some(process),
-                SimMessage::Answer(number, answer.ok()),
+                SimMessage::Answer(number, response.ok()),
             );
         }
         left
@@ -228,10 +232,11 @@ impl SimWorld {
         let Some((_, active)) = self.active(id) else {
             return;
         };
-        let mut questions = std::mem::take(&mut active.questions);
+        let mut controller_calls = std::mem::take(&mut active.controller_calls);
         let mut mailbox = std::mem::take(&mut active.mailbox);
-        questions.retain(|question| {
-            self.is_up(question.from) && self.process_number(question.from) == question.process
+        controller_calls.retain(|controller_call| {
+            self.is_up(controller_call.from)
+                && self.process_number(controller_call.from) == controller_call.process
         });
         mailbox.retain(|event| match event {
             ControllerEvent::Register {
@@ -244,7 +249,7 @@ impl SimWorld {
             _ => true,
         });
         if let Some((_, active)) = self.active(id) {
-            (active.questions, active.mailbox) = (questions, mailbox);
+            (active.controller_calls, active.mailbox) = (controller_calls, mailbox);
         }
     }
 
@@ -256,7 +261,7 @@ impl SimWorld {
         for event in active.mailbox {
             event.refuse(ControllerRequestError::NotActive);
         }
-        self.answer_all(id, active.questions);
+        self.answer_all(id, active.controller_calls);
     }
 
     fn start_checks(&mut self, id: NodeId, checks: Vec<BackgroundCheck>) {
@@ -307,7 +312,7 @@ impl SimWorld {
         };
         for id in self.plan.controllers() {
             if self.is_up(id) {
-                let delay = self.draw.duration(Duration::ZERO, ms(20));
+                let delay = self.random.duration(Duration::ZERO, ms(20));
                 self.set_timer(id, delay, SimTimer::SessionBroken(id_of(broker), epoch));
             }
         }

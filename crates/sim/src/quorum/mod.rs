@@ -114,7 +114,7 @@ pub struct SimActiveController {
     /// The step ends once everything below that offset is committed.
     until: Offset,
     mailbox: VecDeque<ControllerEvent>,
-    questions: Vec<PendingControllerCall>,
+    controller_calls: Vec<PendingControllerCall>,
     stalls: StallDetector,
 }
 
@@ -138,7 +138,7 @@ impl SimActiveController {
             step: Step::CatchingUp,
             until: first + 1,
             mailbox: VecDeque::new(),
-            questions: Vec::new(),
+            controller_calls: Vec::new(),
             stalls: StallDetector::new(now),
         }
     }

@@ -35,13 +35,13 @@ impl PendingControllerCall {
         ask: SimControllerRequest,
     ) -> (Self, ControllerEvent) {
         let (response, event) = event(number, ask);
-        let question = Self {
+        let controller_call = Self {
             from,
             process,
             number,
             response,
         };
-        (question, event)
+        (controller_call, event)
     }
 
     /// What the engine has answered, if it has.
@@ -129,10 +129,10 @@ fn is_final(error: &ControllerRequestError) -> bool {
 
 /// A broker that is refused is not the registered process.
 fn known(
-    answer: Result<SimControllerResponse, ControllerRequestError>,
+    response: Result<SimControllerResponse, ControllerRequestError>,
 ) -> Result<SimControllerResponse, ControllerRequestError> {
-    match answer {
+    match response {
         Err(error) if is_final(&error) => Ok(SimControllerResponse::Unknown),
-        answer => answer,
+        response => response,
     }
 }

@@ -33,17 +33,17 @@ impl SimWorld {
     pub fn start_controller(&mut self, id: NodeId) {
         let election_at = self.election_time();
         let store = std::mem::take(&mut self.controller(id).store);
-        let seat = VotingRole::on(&store, id);
+        let voting_role = VotingRole::on(&store, id);
         let engine = self.engine(id);
-        *self.controller(id) = SimController::start(store, seat, election_at, engine);
+        *self.controller(id) = SimController::start(store, voting_role, election_at, engine);
         self.set_timer(id, ms(5), SimTimer::Tick);
-        if seat == VotingRole::Founder {
+        if voting_role == VotingRole::Founder {
             self.stand(id);
         }
     }
 
     fn election_time(&mut self) -> Duration {
-        self.now + self.draw.duration(ms(250), ms(600))
+        self.now + self.random.duration(ms(250), ms(600))
     }
 
     /// Something arrived at a controller.

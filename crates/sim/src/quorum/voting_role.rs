@@ -49,9 +49,9 @@ fn first_configuration(id: NodeId) -> ServerConfig {
     properties.set("controller.quorum.voters", format!("{id}@{host}:9093"));
     properties.set("controller.listener.names", "CONTROLLER");
     properties.set("listeners", format!("CONTROLLER://{host}:9093"));
-    let surroundings = StartupContext {
+    let context = StartupContext {
         host_name: host,
         has_file: true,
     };
-    ServerConfig::new(properties, &surroundings).expect("a configuration that the server takes")
+    ServerConfig::new(properties, &context).expect("a configuration that the server takes")
 }

@@ -35,7 +35,7 @@ const START_MS: TimestampMs = 1_800_000_000_000;
 pub(super) struct RecoveryCluster<'a> {
     pub(super) plan: &'a RecoveryPlan,
     pub(super) mutant: Option<Mutant>,
-    pub(super) draw: SimRandom,
+    pub(super) random: SimRandom,
     pub(super) clock: Arc<ManualClock>,
     pub(super) image: MetadataImage,
     pub(super) settings: ControllerSettings,
@@ -131,7 +131,7 @@ impl<'a> RecoveryCluster<'a> {
         Self {
             plan,
             mutant,
-            draw: draw_of(!plan.seed),
+            random: draw_of(!plan.seed),
             clock: Arc::new(ManualClock::at(START_MS)),
             image: MetadataImage::empty(),
             settings,
@@ -170,7 +170,7 @@ impl<'a> RecoveryCluster<'a> {
     }
 
     pub(super) fn uuid(&mut self) -> Uuid {
-        let bits = (u128::from(self.draw.number()) << 64) | u128::from(self.draw.number());
+        let bits = (u128::from(self.random.number()) << 64) | u128::from(self.random.number());
         Uuid::from_bytes(bits.to_be_bytes())
     }
 

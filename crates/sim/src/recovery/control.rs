@@ -21,7 +21,7 @@ use super::ledger::{ElectionClaim, PartitionLedger};
 
 impl RecoveryCluster<'_> {
     pub(super) fn activate(&mut self) {
-        let (random, id) = (self.draw.random(), Some(CLUSTER_ID));
+        let (random, id) = (self.random.random(), Some(CLUSTER_ID));
         let decision = decide::activate(&self.image, &self.settings, random, CONTROLLER, id);
         self.commit(&decision.expect("a new cluster").records);
     }
@@ -201,7 +201,7 @@ impl RecoveryCluster<'_> {
     }
 
     pub(super) fn create_topic(&mut self, name: &str) {
-        let factor = self.running().len().min(*self.draw.of(&[1, 2, 3, 3, 3]));
+        let factor = self.running().len().min(*self.random.of(&[1, 2, 3, 3, 3]));
         let min_isr = CreatableTopicConfig {
             name: Str::from("min.insync.replicas"),
             value: Some(Str::from(self.plan.min_isr.to_string())),
@@ -216,7 +216,7 @@ impl RecoveryCluster<'_> {
             }],
             ..CreateTopicsRequest::default()
         };
-        let random = self.draw.random();
+        let random = self.random.random();
         let decision = decide::create_topics(&self.image, &self.settings, random, &request);
         self.commit(&decision.records);
     }
@@ -253,7 +253,7 @@ impl RecoveryCluster<'_> {
             }],
             ..CreatePartitionsRequest::default()
         };
-        let random = self.draw.random();
+        let random = self.random.random();
         let decision = decide::create_partitions(&self.image, &self.settings, random, &request);
         if !decision.records.is_empty()
             && let Some(mut former) = self.ledgers.remove(&key)
@@ -286,7 +286,7 @@ impl RecoveryCluster<'_> {
 
     /// Replaces the metadata by one of the backups. No broker runs.
     pub(super) fn restore(&mut self) {
-        let Some((taken_ms, backup)) = self.draw.maybe_of(&self.backups).cloned() else {
+        let Some((taken_ms, backup)) = self.random.maybe_of(&self.backups).cloned() else {
             return;
         };
         self.say(

@@ -34,7 +34,7 @@ impl RecoveryCluster<'_> {
         };
         self.machines.insert(id, machine);
         self.damage.has_joined_restore |= self.image.is_restore_pending();
-        for _ in 0..self.draw.between(1, 2) {
+        for _ in 0..self.random.between(1, 2) {
             let path = self.new_directory(id);
             self.machine(id).paths.push(path);
         }
@@ -44,7 +44,7 @@ impl RecoveryCluster<'_> {
     pub(super) fn replace_disk(&mut self, id: NodeId) {
         let path = self.new_directory(id);
         let paths = self.machine(id).paths.clone();
-        let lost = self.draw.of(&paths).clone();
+        let lost = self.random.of(&paths).clone();
         self.say(id, format_args!("loses {lost:?} of {paths:?}"));
         let paths = &mut self.machine(id).paths;
         paths.retain(|kept| *kept != lost);
@@ -164,7 +164,7 @@ impl RecoveryCluster<'_> {
     /// Ends the broker's process, if it runs. The controller does not notice.
     pub(super) fn end_process(&mut self, id: NodeId, end: ProcessEnd) {
         self.say(id, format_args!("{end:?}"));
-        let survivors = self.draw.one_in(2).then(|| self.draw.number());
+        let survivors = self.random.one_in(2).then(|| self.random.number());
         let image = self.image.clone();
         let machine = self.machine(id);
         if let Some(process) = machine.process.take()

@@ -114,59 +114,60 @@ impl RecoveryPlan {
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
-        let draw = &mut draw_of(seed);
+        let random = &mut draw_of(seed);
         // Each run lacks some actions, so that the others pile up.
         let weights = HISTORY.map(|(action, weight)| {
-            let is_absent = action != RecoveryAction::WriteToAll && draw.one_in(3);
+            let is_absent = action != RecoveryAction::WriteToAll && random.one_in(3);
             if is_absent { 0 } else { weight }
         });
-        let history = |draw: &mut SimRandom, count_max| -> Vec<_> {
-            let indexes = (0..draw.between(0, count_max)).filter_map(|_| draw.weighted(&weights));
+        let history = |random: &mut SimRandom, count_max| -> Vec<_> {
+            let indexes =
+                (0..random.between(0, count_max)).filter_map(|_| random.weighted(&weights));
             indexes.map(|index| HISTORY[index].0).collect()
         };
         let mut actions = Vec::new();
-        if draw.one_in(4) {
+        if random.one_in(4) {
             // This backup does not know the topic.
             actions.push(RecoveryAction::Backup);
         }
         actions.push(RecoveryAction::RecreateTopic);
-        actions.extend(history(draw, 6));
+        actions.extend(history(random, 6));
         actions.push(RecoveryAction::Backup);
-        let grows = draw.one_in(4);
+        let grows = random.one_in(4);
         if grows {
             actions.extend(GROWTH);
         }
-        for count_max in [30, 12, 12].into_iter().take(*draw.of(&[1, 1, 2, 2, 3])) {
-            actions.extend(history(draw, count_max));
-            actions.extend(disaster(draw));
-            for _ in 0..draw.between(0, 4) {
-                actions.push(*draw.of(&RETURNS));
-                actions.extend(history(draw, 1));
+        for count_max in [30, 12, 12].into_iter().take(*random.of(&[1, 1, 2, 2, 3])) {
+            actions.extend(history(random, count_max));
+            actions.extend(disaster(random));
+            for _ in 0..random.between(0, 4) {
+                actions.push(*random.of(&RETURNS));
+                actions.extend(history(random, 1));
             }
-            if draw.one_in(6) {
+            if random.one_in(6) {
                 actions.push(RecoveryAction::ElectUnclean);
-                actions.extend(history(draw, 5));
+                actions.extend(history(random, 5));
             }
             if grows {
                 actions.extend(GROWTH);
             }
-            if !draw.one_in(5) {
+            if !random.one_in(5) {
                 actions.push(RecoveryAction::ReturnAll);
             }
         }
-        actions.extend(history(draw, 6));
+        actions.extend(history(random, 6));
         let steps = actions.into_iter().map(|action| RecoveryStep {
             action,
-            seed: draw.number(),
+            seed: random.number(),
         });
         Self {
             seed,
             steps: steps.collect(),
-            broker_count: *draw.of(&[1, 2, 3, 3, 3, 4]),
-            min_isr: *draw.of(&[1, 2, 2]),
-            is_durable: draw.one_in(2),
-            auto_recovery_enable: draw.one_in(2),
-            has_group: draw.one_in(3),
+            broker_count: *random.of(&[1, 2, 3, 3, 3, 4]),
+            min_isr: *random.of(&[1, 2, 2]),
+            is_durable: random.one_in(2),
+            auto_recovery_enable: random.one_in(2),
+            has_group: random.one_in(3),
         }
     }
 }
@@ -188,13 +189,13 @@ const RETURNS: [RecoveryAction; 5] = [
     RecoveryAction::Restart,
 ];
 
-fn disaster(draw: &mut SimRandom) -> Vec<RecoveryAction> {
-    let mut actions = match draw.below(5) {
+fn disaster(random: &mut SimRandom) -> Vec<RecoveryAction> {
+    let mut actions = match random.below(5) {
         0 | 1 => vec![RecoveryAction::Restore],
         2 | 3 => vec![RecoveryAction::PowerCut],
         _ => vec![RecoveryAction::PowerCut, RecoveryAction::Restore],
     };
-    if draw.one_in(5) {
+    if random.one_in(5) {
         actions.push(RecoveryAction::ReplaceDisk);
     }
     actions

@@ -208,7 +208,7 @@ impl RecoveryCluster<'_> {
             return;
         };
         let high_watermark = self.leading(id, key).high_watermark();
-        let before = (high_watermark - Offset::from(self.draw.below(3))).max(0);
+        let before = (high_watermark - Offset::from(self.random.below(3))).max(0);
         let name = self.name(key);
         self.say(id, format_args!("deletes {name} before {before}"));
         let moved = self

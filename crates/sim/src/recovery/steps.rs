@@ -23,7 +23,7 @@ impl RecoveryCluster<'_> {
             self.create_topic(OFFSETS_TOPIC);
         }
         for step in &self.plan.steps {
-            self.draw = draw_of(step.seed);
+            self.random = draw_of(step.seed);
             self.step(step.action);
         }
         self.step(RecoveryAction::ReturnAll);
@@ -53,9 +53,9 @@ impl RecoveryCluster<'_> {
     }
 
     fn act(&mut self, action: RecoveryAction) {
-        let running = self.draw.maybe_of(&self.running()).copied();
-        let stopped = self.draw.maybe_of(&self.stopped()).copied();
-        let key = self.draw.maybe_of(&self.topic_keys()).copied();
+        let running = self.random.maybe_of(&self.running()).copied();
+        let stopped = self.random.maybe_of(&self.stopped()).copied();
+        let key = self.random.maybe_of(&self.topic_keys()).copied();
         match (action, key, running, stopped) {
             (RecoveryAction::WriteToAll, Some(key), ..) => {
                 self.write(key);
@@ -75,7 +75,7 @@ impl RecoveryCluster<'_> {
             (RecoveryAction::LoseTwoLeaders, Some(key), ..) => self.lose_two_leaders(key),
             (RecoveryAction::Housekeep, _, Some(id), _) => {
                 self.clock
-                    .advance(Duration::from_secs(*self.draw.of(&[6, 61])));
+                    .advance(Duration::from_secs(*self.random.of(&[6, 61])));
                 self.housekeep(id);
             }
             (RecoveryAction::Expire, ..) => {
@@ -109,7 +109,7 @@ impl RecoveryCluster<'_> {
             (RecoveryAction::PowerCut, ..) => self.cut_power(),
             (RecoveryAction::Restore, ..) if !self.backups.is_empty() => {
                 for id in self.running() {
-                    let end = *self.draw.of(&[ProcessEnd::Kill, ProcessEnd::Shutdown]);
+                    let end = *self.random.of(&[ProcessEnd::Kill, ProcessEnd::Shutdown]);
                     self.end_process(id, end);
                 }
                 self.restore();
@@ -131,7 +131,7 @@ impl RecoveryCluster<'_> {
 
     fn write(&mut self, key: PartitionKey) {
         if let Some(id) = self.leader_of(key) {
-            for _ in 0..self.draw.between(1, 3) {
+            for _ in 0..self.random.between(1, 3) {
                 self.append((id, key), None, Some(b"v"));
             }
         }
@@ -140,8 +140,8 @@ impl RecoveryCluster<'_> {
     fn write_to_some(&mut self, key: PartitionKey) {
         self.write(key);
         for follower in self.followers_of(key) {
-            if self.draw.one_in(2) {
-                let count_max = *self.draw.of(&[1, 2, Offset::MAX]);
+            if self.random.one_in(2) {
+                let count_max = *self.random.of(&[1, 2, Offset::MAX]);
                 self.replicate(key, follower, count_max);
             }
         }
@@ -163,7 +163,7 @@ impl RecoveryCluster<'_> {
     }
 
     fn stop(&mut self, id: NodeId) {
-        let end = *(self.draw).of(&[ProcessEnd::Kill, ProcessEnd::Kill, ProcessEnd::Shutdown]);
+        let end = *(self.random).of(&[ProcessEnd::Kill, ProcessEnd::Kill, ProcessEnd::Shutdown]);
         self.end_process(id, end);
         self.fence(id);
     }
@@ -182,11 +182,11 @@ impl RecoveryCluster<'_> {
 
     fn reassign_at_random(&mut self, key: PartitionKey) {
         let mut brokers = self.running();
-        brokers.sort_by_cached_key(|_| self.draw.number());
+        brokers.sort_by_cached_key(|_| self.random.number());
         let factor = self.partition(key).replication_factor();
-        brokers.truncate(*self.draw.of(&[factor, factor, 1, 2, 3]));
+        brokers.truncate(*self.random.of(&[factor, factor, 1, 2, 3]));
         self.reassign(key, &brokers);
-        if !self.draw.one_in(4) {
+        if !self.random.one_in(4) {
             self.catch_up(key);
         }
     }
@@ -200,14 +200,14 @@ impl RecoveryCluster<'_> {
         self.damage.has_lost_unflushed |= !self.plan.is_durable;
         // The controller returns first, and some sessions expire before their brokers are back.
         for id in ids {
-            if self.draw.one_in(2) {
+            if self.random.one_in(2) {
                 self.fence(id);
             }
         }
     }
 
     fn return_all(&mut self) {
-        while let Some(id) = self.draw.maybe_of(&self.stopped()).copied() {
+        while let Some(id) = self.random.maybe_of(&self.stopped()).copied() {
             self.start(id);
         }
         // A backup may know brokers that have been retired since.

@@ -47,8 +47,8 @@ impl SimWorld {
 
     fn delay_of_call(&mut self) -> Duration {
         let late = self.plan.late + self.transaction_plan().late;
-        match self.now < FAULTS_END && self.draw.per_mille(late) {
-            true => self.draw.duration(ms(1), ms(2000)),
+        match self.now < FAULTS_END && self.random.per_mille(late) {
+            true => self.random.duration(ms(1), ms(2000)),
             false => self.latency(),
         }
     }
@@ -149,7 +149,7 @@ impl SimWorld {
     /// The leader of a partition, as some broker says.
     pub(super) fn look_up_leader(&mut self, key: SimPartitionKey) -> Option<NodeId> {
         let serving = self.serving_brokers();
-        let broker = *self.draw.maybe_of(&serving)?;
+        let broker = *self.random.maybe_of(&serving)?;
         self.broker(broker).image.partition(key.0, key.1)?.leader
     }
 }

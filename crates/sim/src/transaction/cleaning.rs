@@ -17,7 +17,7 @@ impl SimWorld {
     /// The cleaner of a broker runs in a while, in a run with transactions.
     pub fn clean_later(&mut self, id: NodeId) {
         if self.plan.transactions.is_some() {
-            let pause = self.draw.duration(ms(100), ms(1500));
+            let pause = self.random.duration(ms(100), ms(1500));
             self.set_timer(id, pause, SimTimer::Clean);
         }
     }
@@ -34,7 +34,7 @@ impl SimWorld {
                 producers.on_high_watermark(replica.state.high_watermark());
                 producers.expire(now_ms, expiration_ms.unwrap_or(i64::MAX));
             }
-            if compacts && self.draw.one_in(2) {
+            if compacts && self.random.one_in(2) {
                 self.compact(id, key);
             }
         }

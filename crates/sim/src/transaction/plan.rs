@@ -18,11 +18,11 @@ impl RunPlan {
     #[must_use]
     pub fn with_transactions(seed: u64) -> Self {
         let mut plan = Self::with_groups(seed);
-        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
-        let transactions = TransactionPlan::of(&mut draw);
+        let mut random = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed ^ SALT));
+        let transactions = TransactionPlan::of(&mut random);
         if let Some(groups) = &mut plan.groups {
             groups.load_max = transactions.load_max;
-            if !draw.one_in(8) {
+            if !random.one_in(8) {
                 groups.members.clear();
             }
         }
@@ -37,22 +37,22 @@ impl RunPlan {
             let times = [ms(1500), ms(2300), FAULTS_END];
             plan.faults.extend(times.map(|at| (at, create)));
         }
-        if draw.one_in(6) {
-            let level = *draw.of(&[0, 1]);
-            let raised_at = draw.duration(ms(4000), FAULTS_END);
+        if random.one_in(6) {
+            let level = *random.of(&[0, 1]);
+            let raised_at = random.duration(ms(4000), FAULTS_END);
             plan.faults.extend([
                 (ms(1500), SimFault::SetTransactionVersion { level }),
                 (raised_at, SimFault::SetTransactionVersion { level: 2 }),
             ]);
         }
-        for _ in 0..draw.below(5) {
-            plan.move_leader(&mut draw, factor);
+        for _ in 0..random.below(5) {
+            plan.move_leader(&mut random, factor);
         }
-        for _ in 0..draw.below(6) {
-            plan.leave_the_one_that_is_behind(&mut draw);
+        for _ in 0..random.below(6) {
+            plan.leave_the_one_that_is_behind(&mut random);
         }
-        if draw.one_in(4) {
-            plan.recreate(&mut draw, factor);
+        if random.one_in(4) {
+            plan.recreate(&mut random, factor);
         }
         plan.faults.sort_by_key(|(at, _)| *at);
         plan.transactions = Some(transactions);
@@ -60,9 +60,9 @@ impl RunPlan {
     }
 
     /// One broker hears nothing from the others, which die one after the other: what they had not committed is gone.
-    fn leave_the_one_that_is_behind(&mut self, draw: &mut SimRandom) {
-        let at = draw.duration(ms(2500), FAULTS_END - ms(1000));
-        let (left, lasts) = (NodeId(1 + draw.below(self.broker_count)), ms(500));
+    fn leave_the_one_that_is_behind(&mut self, random: &mut SimRandom) {
+        let at = random.duration(ms(2500), FAULTS_END - ms(1000));
+        let (left, lasts) = (NodeId(1 + random.below(self.broker_count)), ms(500));
         for node in self.brokers().filter(|node| *node != left) {
             let cut = SimFault::Cut {
                 from: node,
@@ -70,15 +70,15 @@ impl RunPlan {
                 both_ways: false,
                 lasts,
             };
-            let dies_at = at + draw.duration(ms(10), ms(250));
+            let dies_at = at + random.duration(ms(10), ms(250));
             let kill = SimFault::Kill { node, down: lasts };
             self.faults.extend([(at, cut), (dies_at, kill)]);
         }
     }
 
     /// A topic is deleted, and another one gets its name: transactions know partitions by name.
-    fn recreate(&mut self, draw: &mut SimRandom, factor: u8) {
-        let at = draw.duration(ms(3000), FAULTS_END - ms(500));
+    fn recreate(&mut self, random: &mut SimRandom, factor: u8) {
+        let at = random.duration(ms(3000), FAULTS_END - ms(500));
         let create = SimFault::Create {
             topic: 0,
             factor,
@@ -89,12 +89,12 @@ impl RunPlan {
     }
 
     /// A partition gets another leader while the former one is alive and well.
-    fn move_leader(&mut self, draw: &mut SimRandom, count: u8) {
-        let at = draw.duration(ms(3000), FAULTS_END - ms(500));
+    fn move_leader(&mut self, random: &mut SimRandom, count: u8) {
+        let at = random.duration(ms(3000), FAULTS_END - ms(500));
         let reassign = SimFault::Reassign {
-            topic: *draw.of(&[TRANSACTIONS, TRANSACTIONS, OFFSETS, OUTPUT]),
-            index: draw.below(2),
-            from: u8::try_from(draw.below(self.broker_count)).unwrap_or(0),
+            topic: *random.of(&[TRANSACTIONS, TRANSACTIONS, OFFSETS, OUTPUT]),
+            index: random.below(2),
+            from: u8::try_from(random.below(self.broker_count)).unwrap_or(0),
             count,
         };
         self.faults
@@ -103,31 +103,31 @@ impl RunPlan {
 }
 
 impl TransactionPlan {
-    fn of(draw: &mut SimRandom) -> Self {
-        let protocols: &[TransactionVersion] = match draw.below(3) {
+    fn of(random: &mut SimRandom) -> Self {
+        let protocols: &[TransactionVersion] = match random.below(3) {
             0 => &[TransactionVersion::V1],
             1 => &[TransactionVersion::V2],
             _ => &[TransactionVersion::V1, TransactionVersion::V2],
         };
-        let count = draw.between(2, 4);
+        let count = random.between(2, 4);
         let ids = (0..count).map(|_| IdPlan {
-            protocol: *draw.of(protocols),
-            is_chain: draw.one_in(2),
-            timeout_ms: *draw.of(&[600, 1500, 4000]),
-            old_epoch: *draw.of(&[None, None, Some(i16::MAX - 4), Some(i16::MAX - 12)]),
+            protocol: *random.of(protocols),
+            is_chain: random.one_in(2),
+            timeout_ms: *random.of(&[600, 1500, 4000]),
+            old_epoch: *random.of(&[None, None, Some(i16::MAX - 4), Some(i16::MAX - 12)]),
         });
         Self {
             ids: ids.collect(),
             settings: TransactionSettings {
                 timeout_max: ms(60_000),
-                id_expiration: *draw.of(&[ms(1500), ms(3_600_000), ms(3_600_000)]),
+                id_expiration: *random.of(&[ms(1500), ms(3_600_000), ms(3_600_000)]),
                 commit_timeout: ms(1000),
             },
-            load_max: *draw.of(&[ms(1), ms(1), ms(50), ms(800)]),
-            trouble: *draw.of(&[15, 60, 400]),
-            late: *draw.of(&[0, 10, 50]),
-            compacts: draw.one_in(2),
-            producer_expiration_ms: draw.one_in(4).then_some(500),
+            load_max: *random.of(&[ms(1), ms(1), ms(50), ms(800)]),
+            trouble: *random.of(&[15, 60, 400]),
+            late: *random.of(&[0, 10, 50]),
+            compacts: random.one_in(2),
+            producer_expiration_ms: random.one_in(4).then_some(500),
         }
     }
 }

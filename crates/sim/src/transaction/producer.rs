@@ -81,7 +81,7 @@ impl SimWorld {
             return;
         }
         self.advance(number);
-        let pause = self.draw.duration(ms(10), ms(70));
+        let pause = self.random.duration(ms(10), ms(70));
         self.queue.push(self.now + pause, SimEvent::Client(number));
     }
 
@@ -98,7 +98,7 @@ impl SimWorld {
         let mut gives_up = false;
         for it in pending.iter_mut().filter(|it| it.again_at <= now) {
             let is_gone = self.truth.newest.partition(it.key.0, it.key.1).is_none();
-            let is_tired = it.number.is_some() && self.now < FAULTS_END && self.draw.one_in(6);
+            let is_tired = it.number.is_some() && self.now < FAULTS_END && self.random.one_in(6);
             gives_up |= is_gone || is_tired;
             self.send_pending(number, it);
         }
@@ -120,7 +120,7 @@ impl SimWorld {
         }
         let copy = *pending.number.insert(self.groups.question());
         let timeout = match self.now < FAULTS_END {
-            true => *self.draw.of(&[ms(100), ms(400), ms(1200)]),
+            true => *self.random.of(&[ms(100), ms(400), ms(1200)]),
             false => ms(1200),
         };
         pending.again_at = self.now + timeout + self.plan.latency_max * 4;
@@ -129,19 +129,19 @@ impl SimWorld {
 
     fn has_trouble(&mut self) -> bool {
         let once_in = self.transaction_plan().trouble * 3;
-        self.now < FAULTS_END && self.draw.one_in(once_in)
+        self.now < FAULTS_END && self.random.one_in(once_in)
     }
 
     /// One that hangs may be taken for dead. It does not know that, and goes on later.
     fn hang_or_die(&mut self, number: u32) {
-        if self.draw.one_in(3) {
+        if self.random.one_in(3) {
             say!(self, node_of(number), "dies");
             return self.end_producer(number);
         }
-        let lasts = *self.draw.of(&[ms(50), ms(300), ms(1000), ms(2000)]);
+        let lasts = *self.random.of(&[ms(50), ms(300), ms(1000), ms(2000)]);
         say!(self, node_of(number), "hangs for {lasts:?}");
         self.producer(number).hangs_until = self.now + lasts;
-        if self.draw.one_in(2) {
+        if self.random.one_in(2) {
             self.replace_producer(number);
         }
     }
@@ -158,7 +158,7 @@ impl SimWorld {
     }
 
     fn replace_producer(&mut self, number: u32) {
-        let delay = *self.draw.of(&[ms(1), ms(1), ms(100), ms(1800)]);
+        let delay = *self.random.of(&[ms(1), ms(1), ms(100), ms(1800)]);
         let producer = self.producer(number);
         if !std::mem::replace(&mut producer.is_replaced, true) {
             let (id, plan) = (producer.id, producer.plan);

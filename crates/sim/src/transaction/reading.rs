@@ -38,16 +38,16 @@ impl SimWorld {
 
     /// A consumer acts, and again a little later.
     pub(super) fn on_reader(&mut self, number: u32) {
-        match self.draw.one_in(8) {
+        match self.random.one_in(8) {
             true => self.look_at_position(number),
             false => self.read(number),
         };
-        let pause = self.draw.duration(ms(5), ms(60));
+        let pause = self.random.duration(ms(5), ms(60));
         self.queue.push(self.now + pause, SimEvent::Client(number));
     }
 
     fn look_at_position(&mut self, number: u32) -> Option<()> {
-        let id = *self.draw.of(&[0, 1, 2, 3]);
+        let id = *self.random.of(&[0, 1, 2, 3]);
         let key = key_in(&self.truth.newest, OFFSETS, id)?;
         let leader = self.look_up_leader(key)?;
         let call = SimTxnRequest::Position {
@@ -61,17 +61,17 @@ impl SimWorld {
 
     fn read(&mut self, number: u32) -> Option<()> {
         let reader = self.transactions.readers.get_mut(&number)?;
-        if reader.key.is_none() || self.draw.one_in(25) {
-            let key = *self.draw.maybe_of(&self.truth.ledger.keys())?;
+        if reader.key.is_none() || self.random.one_in(25) {
+            let key = *self.random.maybe_of(&self.truth.ledger.keys())?;
             // Also in the middle of a transaction.
-            let behind = *self.draw.of(&[3, 10, 40, 1000]);
+            let behind = *self.random.of(&[3, 10, 40, 1000]);
             reader.offset = (self.truth.exposed(key) - behind).max(0);
             reader.key = Some(key);
         }
         let (key, offset) = (reader.key?, reader.offset);
         let partition = self.truth.newest.partition(key.0, key.1)?;
-        let broker = match self.draw.one_in(2) {
-            true => *self.draw.maybe_of(&partition.replicas)?,
+        let broker = match self.random.one_in(2) {
+            true => *self.random.maybe_of(&partition.replicas)?,
             false => self.look_up_leader(key)?,
         };
         self.call(
@@ -90,7 +90,7 @@ impl SimWorld {
         key: SimPartitionKey,
         at: Offset,
     ) {
-        let count_max = *self.draw.of(&[1, 3, 20]);
+        let count_max = *self.random.of(&[1, 3, 20]);
         let Some((replica, log)) = self.replica(id, key) else {
             return;
         };

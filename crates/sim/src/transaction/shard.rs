@@ -82,7 +82,7 @@ impl SimulatedShard for TransactionShard {
     ) {
         match action {
             TransactionAction::AllocateProducerId(allocated) => {
-                if world.now >= FAULTS_END || !world.draw.one_in(4) {
+                if world.now >= FAULTS_END || !world.random.one_in(4) {
                     let last = &mut world.transactions.last_producer_id;
                     *last = FIRST_PRODUCER_ID.max(*last + 1);
                     *allocated = Some(ProducerId(*last));

@@ -53,9 +53,9 @@ impl SimWorld {
             SimTxnContent::Position(_) if self.is_late_position(write.transaction) => {}
             SimTxnContent::Position(offset) => {
                 let request = commit(write, offset);
-                let question = question(caller, write.key, 5, request);
+                let group_request = question(caller, write.key, 5, request);
                 let admitted = Some((admission, write.transaction));
-                self.ask_shard(id, caller.node, question, admitted);
+                self.ask_shard(id, caller.node, group_request, admitted);
             }
         }
     }

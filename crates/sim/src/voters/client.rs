@@ -16,14 +16,16 @@ const POLL_INTERVAL: Duration = ms(10);
 
 /// Creates a topic as soon as a voter leads, as an active controller begins with a decision, and then as many as are
 /// ordered, one after the other. Notes which were acknowledged.
-pub(super) async fn decide(cluster: &VoterCluster, mut draw: SimRandom, pause_max: Duration) {
+pub(super) async fn decide(cluster: &VoterCluster, mut random: SimRandom, pause_max: Duration) {
     let mut number = 0;
     let mut active = None;
     loop {
         let leaders = cluster.reigns().into_iter().filter(|(_, it)| it.is_self);
-        let leaders: Vec<_> = leaders.map(|(node, reign)| (node, reign.term)).collect();
+        let leaders: Vec<_> = leaders
+            .map(|(node, leadership)| (node, leadership.term))
+            .collect();
         // One that was deposed and has not noticed must not get anything committed either.
-        let leader = draw.maybe_of(&leaders).copied();
+        let leader = random.maybe_of(&leaders).copied();
         let is_new = leader != active;
         let voter = leader.and_then(|(node, _)| cluster.voter(node));
         let (Some((node, term)), Some(voter)) = (leader, voter) else {
@@ -41,13 +43,13 @@ pub(super) async fn decide(cluster: &VoterCluster, mut draw: SimRandom, pause_ma
             active = leader;
         } else if let Ok(order) = cluster.orders.try_acquire() {
             order.forget();
-            sleep(draw.duration(ms(0), pause_max)).await;
+            sleep(random.duration(ms(0), pause_max)).await;
         } else {
             sleep(POLL_INTERVAL).await;
             continue;
         }
         number += 1;
-        let (name, topic) = topic(number, &mut draw);
+        let (name, topic) = topic(number, &mut random);
         let decided = timeout(REQUEST_TIMEOUT, voter.decide(term, vec![topic.into()])).await;
         match decided {
             Ok(Ok(())) => {
@@ -75,8 +77,8 @@ pub(super) async fn decide(cluster: &VoterCluster, mut draw: SimRandom, pause_ma
 }
 
 /// Names differ in length, and so do the entries.
-fn topic(number: u64, draw: &mut SimRandom) -> (String, v1::Topic) {
-    let length = *draw.of(&[1, 1, 1, 30, 200]);
+fn topic(number: u64, random: &mut SimRandom) -> (String, v1::Topic) {
+    let length = *random.of(&[1, 1, 1, 30, 200]);
     let name = format!("{number:0length$}");
     let id = Uuid::from_bytes((u128::from(number) + 1).to_be_bytes());
     let topic = v1::Topic {

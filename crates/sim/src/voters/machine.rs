@@ -240,15 +240,18 @@ impl VoterCluster {
     /// Who leads, as far as each running voter knows.
     pub(super) fn reigns(&self) -> Vec<(NodeId, VoterLeadership)> {
         let reign = |node| Some((node, self.voter(node)?.known_leadership()));
-        let reigns: Vec<_> = nodes().filter_map(reign).collect();
-        self.truth.on_reigns(&reigns);
-        reigns
+        let leaderships: Vec<_> = nodes().filter_map(reign).collect();
+        self.truth.on_reigns(&leaderships);
+        leaderships
     }
 
     /// The leader of the highest term.
     pub(super) fn leader(&self) -> Option<NodeId> {
-        let leaders = self.reigns().into_iter().filter(|(_, reign)| reign.is_self);
-        let newest = leaders.max_by_key(|(_, reign)| reign.term);
+        let leaders = self
+            .reigns()
+            .into_iter()
+            .filter(|(_, leadership)| leadership.is_self);
+        let newest = leaders.max_by_key(|(_, leadership)| leadership.term);
         newest.map(|(node, _)| node)
     }
 }

@@ -93,8 +93,8 @@ async fn play(
     panics: &panics::PanicCapture,
     errands: Arc<DeferredStoreJobs>,
 ) {
-    let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed));
-    let cluster = match VoterCluster::new(Rc::clone(truth), draw.number(), errands) {
+    let mut random = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(plan.seed));
+    let cluster = match VoterCluster::new(Rc::clone(truth), random.number(), errands) {
         Ok(cluster) => cluster,
         Err(error) => return truth.violated("an empty disk can be formatted", error),
     };
@@ -107,7 +107,7 @@ async fn play(
         () = truth.broken() => {}
         panic = panics.first() => truth.violated("no panic", panic),
         () = story => {}
-        () = client::decide(&cluster, draw, plan.topic_pause_max) => {}
+        () = client::decide(&cluster, random, plan.topic_pause_max) => {}
     }
     for node in machine::nodes() {
         cluster.end(node).await;

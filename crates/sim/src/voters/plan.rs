@@ -136,20 +136,20 @@ impl VoterPlan {
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
-        let mut draw = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed));
-        let weights: Vec<u32> = (0..KINDS).map(|_| *draw.of(&[0, 1, 1, 2, 8])).collect();
-        let pause_max = *draw.of(&[ms(10), ms(100), ms(500)]);
+        let mut random = SimRandom::new(Xoshiro256PlusPlus::seed_from_u64(seed));
+        let weights: Vec<u32> = (0..KINDS).map(|_| *random.of(&[0, 1, 1, 2, 8])).collect();
+        let pause_max = *random.of(&[ms(10), ms(100), ms(500)]);
         let mut plan = Self {
-            seed: draw.number(),
-            topic_pause_max: *draw.of(&[ms(5), ms(20), ms(60)]),
+            seed: random.number(),
+            topic_pause_max: *random.of(&[ms(5), ms(20), ms(60)]),
             steps: Vec::new(),
         };
-        let topics_max = *draw.of(&[3, 10]);
-        for _ in 0..draw.between(30, 60) {
-            let pause = draw.duration(ms(0), pause_max);
-            let topics = draw.between(0, topics_max);
-            if let Some(kind) = draw.weighted(&weights) {
-                let accident = accident(&mut draw, kind);
+        let topics_max = *random.of(&[3, 10]);
+        for _ in 0..random.between(30, 60) {
+            let pause = random.duration(ms(0), pause_max);
+            let topics = random.between(0, topics_max);
+            if let Some(kind) = random.weighted(&weights) {
+                let accident = accident(&mut random, kind);
                 plan.steps.push(VoterPlanStep {
                     pause,
                     topics,
@@ -161,62 +161,62 @@ impl VoterPlan {
     }
 }
 
-fn accident(draw: &mut SimRandom, kind: usize) -> VoterFault {
-    let voter = NodeId(1 + draw.below(VOTERS));
-    let victim = match draw.one_in(2) {
+fn accident(random: &mut SimRandom, kind: usize) -> VoterFault {
+    let voter = NodeId(1 + random.below(VOTERS));
+    let victim = match random.one_in(2) {
         true => VoterFaultTarget::LeaderOr(voter),
         false => VoterFaultTarget::Voter(voter),
     };
     let down =
-        |draw: &mut SimRandom| *draw.of(&[ms(1), ms(1), ms(100), ms(100), ms(700), ms(1500)]);
-    let calls = *draw.of(&[0, 3, 10, 40]) + u64::from(draw.between(0, 10));
-    let survives = draw.number();
+        |random: &mut SimRandom| *random.of(&[ms(1), ms(1), ms(100), ms(100), ms(700), ms(1500)]);
+    let calls = *random.of(&[0, 3, 10, 40]) + u64::from(random.between(0, 10));
+    let survives = random.number();
     match kind {
         0 => VoterFault::Kill {
             victim,
             calls,
-            down: down(draw),
+            down: down(random),
         },
         1 => VoterFault::PowerCut {
             victim,
             calls,
             survives,
-            down: down(draw),
+            down: down(random),
         },
         2 => VoterFault::Blackout {
             victim,
             calls,
             survives,
-            downs: [down(draw), down(draw), down(draw)],
+            downs: [down(random), down(random), down(random)],
         },
         3 => VoterFault::FailSync {
             victim,
             syncs: calls / 4,
-            keeps_lost: draw.one_in(2),
-            down: down(draw),
+            keeps_lost: random.one_in(2),
+            down: down(random),
         },
         4 => VoterFault::FillDisk {
             victim,
             bytes: calls * 40,
-            lasts: down(draw),
+            lasts: down(random),
         },
         5 => VoterFault::CutOff {
             victim,
-            from: draw.one_in(3).then(|| NodeId(1 + draw.below(VOTERS))),
-            lasts: *draw.of(&[ms(100), ms(900), ms(1500)]),
+            from: random.one_in(3).then(|| NodeId(1 + random.below(VOTERS))),
+            lasts: *random.of(&[ms(100), ms(900), ms(1500)]),
         },
         6 => VoterFault::Copy { victim },
-        7 if draw.one_in(3) => VoterFault::SetBack {
+        7 if random.one_in(3) => VoterFault::SetBack {
             victim,
             survives,
             // Alone the leader steps down after a while, and forgets what the voter had.
-            down: *draw.of(&[ms(1), ms(100)]),
+            down: *random.of(&[ms(1), ms(100)]),
             is_trap: true,
         },
         7 => VoterFault::SetBack {
             victim,
             survives,
-            down: down(draw),
+            down: down(random),
             is_trap: false,
         },
         _ => VoterFault::HandOver,

@@ -109,22 +109,28 @@ impl VoterGroundTruth {
     }
 
     /// What all voters think of who leads, at one moment.
-    pub(super) fn on_reigns(&self, reigns: &[(NodeId, VoterLeadership)]) {
-        for (node, reign) in reigns.iter().filter(|(_, reign)| reign.is_self) {
+    pub(super) fn on_reigns(&self, leaderships: &[(NodeId, VoterLeadership)]) {
+        for (node, leadership) in leaderships
+            .iter()
+            .filter(|(_, leadership)| leadership.is_self)
+        {
             let known = *self
                 .leaders
                 .borrow_mut()
-                .entry(reign.term)
+                .entry(leadership.term)
                 .or_insert_with(|| {
-                    self.note(*node, &format_args!("leads in term {}", reign.term));
+                    self.note(*node, &format_args!("leads in term {}", leadership.term));
                     *node
                 });
             if known != *node {
-                let text = format!("{known} and {node} lead in term {}", reign.term);
+                let text = format!("{known} and {node} lead in term {}", leadership.term);
                 self.violated("one leader in a term", text);
             }
         }
-        let sure: Vec<_> = reigns.iter().filter(|(_, reign)| reign.is_sure).collect();
+        let sure: Vec<_> = leaderships
+            .iter()
+            .filter(|(_, leadership)| leadership.is_sure)
+            .collect();
         if sure.len() > 1 {
             self.violated("one leader is sure of itself", format!("{sure:?}"));
         }

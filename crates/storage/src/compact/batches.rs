@@ -53,14 +53,14 @@ impl SegmentBatches {
     /// The next batch, `None` at the end.
     pub(super) fn next(
         &mut self,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<Option<Batch>, CleaningAborted> {
         if self.position >= self.end {
             return Ok(None);
         }
         let batch = match Batch::parse(&self.buffer) {
             Err(BatchError::Incomplete { needed, .. }) => {
-                self.fill(needed, pace)?;
+                self.fill(needed, throttler)?;
                 Batch::parse(&self.buffer)
             }
             parsed => parsed,
@@ -68,7 +68,7 @@ impl SegmentBatches {
         // The first read may have ended within the batch, so that only its header was complete.
         let batch = match batch {
             Err(BatchError::Incomplete { needed, .. }) => {
-                self.fill(needed, pace)?;
+                self.fill(needed, throttler)?;
                 Batch::parse(&self.buffer)
             }
             parsed => parsed,
@@ -85,7 +85,7 @@ impl SegmentBatches {
     fn fill(
         &mut self,
         needed: usize,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         let rest = usize::try_from(self.end - self.position).unwrap_or(usize::MAX);
         if needed > rest {
@@ -99,7 +99,7 @@ impl SegmentBatches {
             return Err(self.bad("unexpected end of file"));
         }
         self.buffer = buffer.into();
-        pace.spend(read)
+        throttler.spend(read)
     }
 
     fn check(&self, batch: &Batch) -> Result<(), CleaningAborted> {

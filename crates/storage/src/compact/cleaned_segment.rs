@@ -71,10 +71,10 @@ impl CleanedSegment {
     pub(super) fn change(
         &mut self,
         files: CleanedFiles,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         if let Some(segment) = self.unchanged.take() {
-            self.copy_prefix(&segment, &files, pace)?;
+            self.copy_prefix(&segment, &files, throttler)?;
         }
         self.files = Some(files);
         Ok(())
@@ -84,7 +84,7 @@ impl CleanedSegment {
         &mut self,
         segment: &LogSegment,
         to: &CleanedFiles,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         let path = segment.path(LogFileKind::Log);
         let from = segment.file().map_err(|e| Error::io(&path, e))?;
@@ -99,7 +99,7 @@ impl CleanedSegment {
             }
             write_log(to, buffer, self.written_bytes)?;
             self.written_bytes += step as u64;
-            pace.spend(step)?;
+            throttler.spend(step)?;
         }
         Ok(())
     }
@@ -109,7 +109,7 @@ impl CleanedSegment {
         &mut self,
         header: &BatchHeader,
         bytes: &[u8],
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         if let Some(entries) = self.builder.on_batch(self.size_bytes, header) {
             self.indexes.push(entries);
@@ -124,12 +124,12 @@ impl CleanedSegment {
         }
         self.buffer.extend_from_slice(bytes);
         if self.buffer.len() >= self.buffer_bytes {
-            self.flush(pace)?;
+            self.flush(throttler)?;
         }
         Ok(())
     }
 
-    fn flush(&mut self, pace: &mut CleanerThrottler<'_>) -> Result<(), CleaningAborted> {
+    fn flush(&mut self, throttler: &mut CleanerThrottler<'_>) -> Result<(), CleaningAborted> {
         let Some(files) = &self.files else {
             return Ok(());
         };
@@ -137,7 +137,7 @@ impl CleanedSegment {
         self.written_bytes += self.buffer.len() as u64;
         let spent = self.buffer.len();
         self.buffer.clear();
-        pace.spend(spent)
+        throttler.spend(spent)
     }
 
     /// Writes the rest and syncs all files. The inner result is that of the sync.
@@ -148,9 +148,9 @@ impl CleanedSegment {
         &mut self,
         aborts_file: Option<&Arc<dyn DiskFile>>,
         modified_ms: TimestampMs,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<Result<(), io::Error>, CleaningAborted> {
-        self.flush(pace)?;
+        self.flush(throttler)?;
         self.indexes.push_time(self.builder.max());
         let Some(files) = &self.files else {
             return Ok(Ok(()));

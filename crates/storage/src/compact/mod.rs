@@ -98,13 +98,13 @@ pub fn clean(
     high_watermark: Offset,
     now_ms: TimestampMs,
     options: &CleanOptions,
-    pace: &mut CleanerThrottler<'_>,
+    throttler: &mut CleanerThrottler<'_>,
 ) -> Result<Option<CleanReport>, CleaningAborted> {
     let Some(view) = log.lock().begin_cleaning(high_watermark) else {
         return Ok(None);
     };
     let mut running = Running { log, result: None };
-    let result = round::run(log, &view, now_ms, options, pace);
+    let result = round::run(log, &view, now_ms, options, throttler);
     if let Ok(Some(report)) = &result {
         running.result = Some(report.clean_offset);
     }

@@ -23,9 +23,9 @@ impl CleanerWorker<'_> {
         &mut self,
         group: &SegmentGroup,
         round: &CleaningRound,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
-        let result = self.try_group(group, round, pace);
+        let result = self.try_group(group, round, throttler);
         if result.is_err() {
             self.log.lock().discard_cleaned(group.base_offset());
         }
@@ -36,7 +36,7 @@ impl CleanerWorker<'_> {
         &mut self,
         group: &SegmentGroup,
         round: &CleaningRound,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         let mut task = Task {
             last_dropped_marker: None,
@@ -46,19 +46,19 @@ impl CleanerWorker<'_> {
             round,
         };
         if !task.cleaned.is_unchanged() {
-            self.change(&mut task, pace)?;
+            self.change(&mut task, throttler)?;
         }
         let last = group.segments.iter().rposition(|s| !s.is_empty());
         for (i, segment) in group.segments.iter().enumerate() {
             let base = segment.base_offset();
             let mut batches = SegmentBatches::new(segment, 0, base, self.io_buffer_bytes)?;
-            while let Some(batch) = batches.next(pace)? {
+            while let Some(batch) = batches.next(throttler)? {
                 self.report.read_bytes += batch.bytes.len() as u64;
                 let is_last = Some(i) == last && batches.position() >= segment.size_bytes();
                 let must_stay = is_last || task.last_batches.contains(&batch.header);
                 match batch.header.is_control() {
-                    true => self.clean_marker(&mut task, &batches, &batch, must_stay, pace)?,
-                    false => self.clean_batch(&mut task, &batches, &batch, must_stay, pace)?,
+                    true => self.clean_marker(&mut task, &batches, &batch, must_stay, throttler)?,
+                    false => self.clean_batch(&mut task, &batches, &batch, must_stay, throttler)?,
                 }
             }
         }
@@ -68,7 +68,7 @@ impl CleanerWorker<'_> {
         if task.cleaned.is_unchanged() {
             return Ok(());
         }
-        self.swap(task, pace)
+        self.swap(task, throttler)
     }
 
     /// `must_stay`: the batch is the last one of its group or of its producer.
@@ -78,15 +78,15 @@ impl CleanerWorker<'_> {
         batches: &SegmentBatches,
         batch: &Batch,
         must_stay: bool,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         let (header, round) = (&batch.header, task.round);
         if header.base_offset >= round.end_offset {
-            return task.cleaned.put(header, &batch.bytes, pace);
+            return task.cleaned.put(header, &batch.bytes, throttler);
         }
         if self.outcomes.is_aborted(header)? && header.record_count > 0 {
             self.report.dropped_count += u64::try_from(header.record_count).unwrap_or(0);
-            return self.drop_records(task, header, must_stay, pace);
+            return self.drop_records(task, header, must_stay, throttler);
         }
         let (mut keyless_count, mut has_waiting) = (0, false);
         let selected = self.filter.select(batch, |record| {
@@ -103,12 +103,12 @@ impl CleanerWorker<'_> {
             && horizon.is_none()
             && (selected.kept_count > 0 || must_stay)
         {
-            return task.cleaned.put(header, &batch.bytes, pace);
+            return task.cleaned.put(header, &batch.bytes, throttler);
         }
         if selected.kept_count == 0 {
-            return self.drop_records(task, header, must_stay, pace);
+            return self.drop_records(task, header, must_stay, throttler);
         }
-        self.put_selected(task, batches, batch, horizon, pace)
+        self.put_selected(task, batches, batch, horizon, throttler)
     }
 
     /// Writes the batch with the records that the filter has selected.
@@ -118,12 +118,12 @@ impl CleanerWorker<'_> {
         batches: &SegmentBatches,
         batch: &Batch,
         horizon: Option<TimestampMs>,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
-        self.change(task, pace)?;
+        self.change(task, throttler)?;
         let rewritten = self.filter.rewrite(batch, horizon);
         let (header, bytes) = rewritten.map_err(|e| bad(batches, batch, &e.to_string()))?;
-        task.cleaned.put(&header, bytes, pace)
+        task.cleaned.put(&header, bytes, throttler)
     }
 
     fn drop_records(
@@ -131,14 +131,14 @@ impl CleanerWorker<'_> {
         task: &mut Task<'_>,
         header: &BatchHeader,
         must_stay: bool,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
-        self.change(task, pace)?;
+        self.change(task, throttler)?;
         if !must_stay {
             return Ok(());
         }
         let (header, bytes) = empty_batch(header);
-        task.cleaned.put(&header, &bytes, pace)
+        task.cleaned.put(&header, &bytes, throttler)
     }
 
     /// A marker that must stay keeps its record, which has the coordinator's epoch. Kafka leaves an empty batch.
@@ -148,7 +148,7 @@ impl CleanerWorker<'_> {
         batches: &SegmentBatches,
         batch: &Batch,
         must_stay: bool,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         let (header, round) = (&batch.header, task.round);
         let is_kept = header.base_offset >= round.end_offset || self.view.has_missing();
@@ -167,35 +167,36 @@ impl CleanerWorker<'_> {
             (MarkerFate::Spent, Some(horizon)) => {
                 let selected = self.filter.select(batch, |_| true);
                 selected.map_err(|e| bad(batches, batch, &e.to_string()))?;
-                return self.put_selected(task, batches, batch, Some(horizon), pace);
+                return self.put_selected(task, batches, batch, Some(horizon), throttler);
             }
             (MarkerFate::Expired, _) if !must_stay => {
                 task.last_dropped_marker = Some(header.last_offset());
-                return self.change(task, pace);
+                return self.change(task, throttler);
             }
             (MarkerFate::Spent | MarkerFate::Expired, _) => {}
         }
-        task.cleaned.put(header, &batch.bytes, pace)
+        task.cleaned.put(header, &batch.bytes, throttler)
     }
 
     /// Called before the first change to the group: creates the files of the new segment.
     fn change(
         &self,
         task: &mut Task<'_>,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         if task.cleaned.files().is_some() {
             return Ok(());
         }
         let base = task.group.base_offset();
         let files = self.log.lock().create_cleaned(base);
-        task.cleaned.change(files.map_err(gone_if_offline)?, pace)
+        task.cleaned
+            .change(files.map_err(gone_if_offline)?, throttler)
     }
 
     fn swap(
         &self,
         mut task: Task<'_>,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<(), CleaningAborted> {
         let group = task.group;
         let Some(newest) = group.segments.last() else {
@@ -209,7 +210,8 @@ impl CleanerWorker<'_> {
         };
         let aborts_file = has_transactions.then(create).transpose();
         let aborts_file = aborts_file.map_err(gone_if_offline)?;
-        let synced = (task.cleaned).finish(aborts_file.as_ref(), newest.modified_ms(), pace)?;
+        let synced =
+            (task.cleaned).finish(aborts_file.as_ref(), newest.modified_ms(), throttler)?;
         synced.map_err(|e| self.on_failed_sync(newest, e))?;
         if let Some(offset) = task.last_dropped_marker {
             let removed = self.log.lock().remove_snapshots_up_to(offset);

@@ -26,7 +26,7 @@ pub(super) fn run(
     view: &CleaningView,
     now_ms: TimestampMs,
     options: &CleanOptions,
-    pace: &mut CleanerThrottler<'_>,
+    throttler: &mut CleanerThrottler<'_>,
 ) -> Result<Option<CleanReport>, CleaningAborted> {
     let bound = view.upper_bound(now_ms).map_err(|e| stopped(view, e))?;
     if bound <= view.first_dirty_offset {
@@ -44,13 +44,13 @@ pub(super) fn run(
             ..CleanReport::default()
         },
     };
-    let round = worker.collect_keys(bound, now_ms, options, pace)?;
+    let round = worker.collect_keys(bound, now_ms, options, throttler)?;
     worker.report.clean_offset = round.end_offset;
     worker.outcomes = TxnOutcomeReader::new(log);
     let sealed = view.sealed();
     let cleaned = sealed.take_while(|(segment, _)| segment.base_offset() < round.end_offset);
     for group in group(cleaned, view) {
-        worker.clean_group(&group, &round, pace)?;
+        worker.clean_group(&group, &round, throttler)?;
     }
     Ok(Some(worker.report))
 }
@@ -81,7 +81,7 @@ impl CleanerWorker<'_> {
         bound: Offset,
         now_ms: TimestampMs,
         options: &CleanOptions,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<CleaningRound, CleaningAborted> {
         let first = self.view.first_dirty_offset;
         let dirty = self.view.sealed();
@@ -97,7 +97,7 @@ impl CleanerWorker<'_> {
             delete_retention_ms: self.view.config.delete_retention_ms,
         };
         for segment in &dirty {
-            if let Some(end) = self.collect_segment(segment, &mut round.keys, pace)? {
+            if let Some(end) = self.collect_segment(segment, &mut round.keys, throttler)? {
                 round.end_offset = end;
                 break;
             }
@@ -136,12 +136,12 @@ impl CleanerWorker<'_> {
         &mut self,
         segment: &Arc<LogSegment>,
         keys: &mut OffsetMap,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<Option<Offset>, CleaningAborted> {
         let first = self.view.first_dirty_offset;
         let base = segment.base_offset();
         let mut batches = SegmentBatches::new(segment, 0, base, self.io_buffer_bytes)?;
-        while let Some(batch) = batches.next(pace)? {
+        while let Some(batch) = batches.next(throttler)? {
             self.report.read_bytes += batch.bytes.len() as u64;
             let header = &batch.header;
             if header.is_control()

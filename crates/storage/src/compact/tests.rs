@@ -92,9 +92,9 @@ impl Bench {
         options: &CleanOptions,
     ) -> Result<Option<CleanReport>, CleaningAborted> {
         let mut spend = |_| ControlFlow::Continue(());
-        let mut pace = CleanerThrottler::new(&mut spend);
+        let mut throttler = CleanerThrottler::new(&mut spend);
         let now_ms = types::Clock::wall_ms(&*self.clock);
-        clean(&self.log, high_watermark, now_ms, options, &mut pace)
+        clean(&self.log, high_watermark, now_ms, options, &mut throttler)
     }
 
     /// Rolls and compacts the log.

@@ -82,9 +82,9 @@ impl LogDirs {
         dirty: &LogToClean,
         now_ms: TimestampMs,
         options: &CleanOptions,
-        pace: &mut CleanerThrottler<'_>,
+        throttler: &mut CleanerThrottler<'_>,
     ) -> Result<Option<CleanReport>, CleaningAborted> {
-        let report = clean(&dirty.log, dirty.high_watermark, now_ms, options, pace)?;
+        let report = clean(&dirty.log, dirty.high_watermark, now_ms, options, throttler)?;
         if report.is_some() {
             let dir = {
                 let logs = self.logs.read();

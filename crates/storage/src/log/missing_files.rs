@@ -63,12 +63,12 @@ impl Log {
         // The segment that was read last, and the end of its records.
         let mut before: Option<(Offset, Option<Offset>)> = None;
         for (i, base) in known.bases.iter().copied().enumerate() {
-            let place = self.segments.partition_point(|s| s.base_offset() <= base);
-            let Some(next) = self.segments.get(place) else {
+            let index = self.segments.partition_point(|s| s.base_offset() <= base);
+            let Some(next) = self.segments.get(index) else {
                 break;
             };
             let next = next.base_offset();
-            if let Some(segment) = place.checked_sub(1).and_then(|i| self.segments.get(i)) {
+            if let Some(segment) = index.checked_sub(1).and_then(|i| self.segments.get(i)) {
                 let first = segment.base_offset();
                 let end = match before {
                     _ if first == base => continue,

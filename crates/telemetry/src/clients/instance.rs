@@ -122,7 +122,7 @@ enum Due {
 #[derive(Debug)]
 pub(super) struct ClientMetricsInstance {
     pub(super) who: Arc<ClientInstanceMetadata>,
-    pub(super) terms: Arc<MergedSubscription>,
+    pub(super) subscription: Arc<MergedSubscription>,
     pub(super) values: Arc<SeriesValues>,
     /// The version of the subscriptions from which `terms` was computed.
     version: u64,
@@ -140,7 +140,7 @@ impl ClientMetricsInstance {
         now: Duration,
     ) -> Self {
         Self {
-            terms: Arc::new(MergedSubscription::of(&who, subscriptions)),
+            subscription: Arc::new(MergedSubscription::of(&who, subscriptions)),
             who: Arc::new(who),
             values: Arc::default(),
             version,
@@ -155,9 +155,9 @@ impl ClientMetricsInstance {
         if std::mem::replace(&mut self.version, version) == version {
             return;
         }
-        let terms = MergedSubscription::of(&self.who, subscriptions);
-        let has_changed = terms.subscription_id != self.terms.subscription_id;
-        self.terms = Arc::new(terms);
+        let subscription = MergedSubscription::of(&self.who, subscriptions);
+        let has_changed = subscription.subscription_id != self.subscription.subscription_id;
+        self.subscription = Arc::new(subscription);
         if has_changed {
             (self.values, self.due) = (Arc::default(), Due::Any);
         }
@@ -194,12 +194,12 @@ impl ClientMetricsInstance {
     }
 
     pub(super) fn is_gone(&self, now: Duration) -> bool {
-        now.saturating_sub(self.served) >= SILENCE_MIN.max(3 * self.terms.interval)
+        now.saturating_sub(self.served) >= SILENCE_MIN.max(3 * self.subscription.interval)
     }
 
     fn take_turn(&mut self, request: Due, now: Duration) -> Result<(), TelemetryError> {
         let is_due = self.due == Due::Any || self.due == request;
-        if !is_due && now.saturating_sub(self.served) < self.terms.interval {
+        if !is_due && now.saturating_sub(self.served) < self.subscription.interval {
             return Err(TelemetryError::TooEarly);
         }
         self.served = now;

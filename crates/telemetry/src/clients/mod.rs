@@ -110,7 +110,7 @@ pub struct TelemetryPush {
 #[derive(Debug)]
 pub struct AdmittedPush {
     who: Arc<ClientInstanceMetadata>,
-    terms: Arc<MergedSubscription>,
+    subscription: Arc<MergedSubscription>,
     before: Arc<SeriesValues>,
     compression: Compression,
     metrics: Bytes,
@@ -191,11 +191,11 @@ impl ClientMetricsManager {
     ) -> Result<Arc<MergedSubscription>, TelemetryError> {
         let now = self.clock.monotonic();
         let mut state = self.state.lock();
-        let terms = state.with_instance(caller, now, |instance| {
+        let subscription = state.with_instance(caller, now, |instance| {
             instance.on_subscribe(now)?;
-            Ok(Arc::clone(&instance.terms))
+            Ok(Arc::clone(&instance.subscription))
         });
-        state.count(terms)
+        state.count(subscription)
     }
 
     /// Checks a push without reading it. `None` if there is nothing to read: it is the last one, or the client was asked
@@ -239,7 +239,7 @@ impl AdmittedPush {
             BatchError::DecompressedTooLarge { .. } => TelemetryError::TooLarge,
             _ => TelemetryError::Malformed,
         })?;
-        series::read(&data, &self.terms, &self.before)
+        series::read(&data, &self.subscription, &self.before)
             .map_err(|_malformed| TelemetryError::Malformed)
     }
 }
@@ -258,7 +258,7 @@ impl State {
         self.with_instance(caller, now, |instance| {
             instance.on_push(push.is_last, now)?;
             let compression = match push.compression {
-                _ if push.subscription_id != instance.terms.subscription_id => {
+                _ if push.subscription_id != instance.subscription.subscription_id => {
                     Err(TelemetryError::UnknownSubscription)
                 }
                 known => known.ok_or(TelemetryError::UnknownCompression),
@@ -267,10 +267,10 @@ impl State {
             if push.metrics.len() > limits.push_bytes {
                 return Err(TelemetryError::TooLarge);
             }
-            let is_wanted = !push.is_last && instance.terms.asks_for_any();
+            let is_wanted = !push.is_last && instance.subscription.asks_for_any();
             Ok(is_wanted.then(|| AdmittedPush {
                 who: Arc::clone(&instance.who),
-                terms: Arc::clone(&instance.terms),
+                subscription: Arc::clone(&instance.subscription),
                 before: Arc::clone(&instance.values),
                 compression,
                 metrics: push.metrics,
@@ -304,7 +304,8 @@ impl State {
     fn store(&mut self, push: &AdmittedPush, values: SeriesValues, series_max: usize) {
         // The client may have ended, or got other terms, while its push was read.
         let is_current = |it: &ClientMetricsInstance| {
-            !it.is_terminated() && it.terms.subscription_id == push.terms.subscription_id
+            !it.is_terminated()
+                && it.subscription.subscription_id == push.subscription.subscription_id
         };
         let instance = self.instances.get(&push.who.user, push.who.id);
         if instance.is_some_and(is_current) {

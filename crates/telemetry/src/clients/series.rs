@@ -26,13 +26,13 @@ pub(super) type SeriesValues = BTreeMap<SeriesKey, f64>;
 /// The values in a push that the terms ask for, and how many of them did not fit. Growth is added to `before`.
 pub(super) fn read(
     data: &[u8],
-    terms: &MergedSubscription,
+    subscription: &MergedSubscription,
     before: &SeriesValues,
 ) -> Result<(SeriesValues, usize), OtlpDecodeError> {
     let (mut values, mut dropped_count) = (SeriesValues::new(), 0);
     read::points(data, |point| match point {
         // Java tells NaN for the mean of nothing.
-        Some(point) if !point.value.is_finite() || !terms.asks_for(point.name) => {}
+        Some(point) if !point.value.is_finite() || !subscription.asks_for(point.name) => {}
         Some(point) if values.len() < SERIES_MAX && text_bytes(&point) <= TEXT_BYTES_MAX => {
             let series = series_of(&point);
             let base = before

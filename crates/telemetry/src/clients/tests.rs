@@ -399,10 +399,10 @@ fn the_push_of_a_client_that_was_asked_for_nothing_is_not_read() {
 #[test]
 fn clients_share_the_names_of_their_subscriptions() {
     let broker = Broker::new(100);
-    let terms = [1, 2].map(|it| broker.clients.subscribe(&caller(it)).expect("first"));
+    let subscription = [1, 2].map(|it| broker.clients.subscribe(&caller(it)).expect("first"));
     assert_eq!(
-        terms[0].metrics()[0].as_ptr(),
-        terms[1].metrics()[0].as_ptr()
+        subscription[0].metrics()[0].as_ptr(),
+        subscription[1].metrics()[0].as_ptr()
     );
 }
 

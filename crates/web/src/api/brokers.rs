@@ -149,8 +149,8 @@ async fn one(
     let (id, address) = (described.broker.id, &described.broker.address);
     let dirs = snapshot.log_dirs.get(&id);
     let is_fenced = described.is_fenced == Some(true);
-    let is_silent = matches!(dirs, Some(Err(untold)) if untold.is_silent);
-    let about = match is_fenced || is_silent {
+    let is_silent = matches!(dirs, Some(Err(query_failure)) if query_failure.is_silent);
+    let self_report = match is_fenced || is_silent {
         true => BrokerSelfReport::default(),
         false => timeout(ANSWER_WITHIN, about(user.admin(), &described.broker))
             .await
@@ -162,13 +162,13 @@ async fn one(
         host: address.host.clone(),
         port: address.port,
         is_fenced,
-        is_draining: about.is_draining,
+        is_draining: self_report.is_draining,
         is_silent,
         leads: leads(&snapshot.topics, id),
         replicas: replicas(&snapshot.topics, id),
         rack: described.broker.rack.clone(),
-        version: about.version,
-        console_url: about.console_url,
+        version: self_report.version,
+        console_url: self_report.console_url,
         log_dirs: dirs.map(|dir| log_dir(id, dir)).collect(),
     }
 }

@@ -65,13 +65,13 @@ pub(super) async fn events(
     Query(selection): Query<EventFilterParams>,
 ) -> Result<Json<EventListView>> {
     let end = span.until.unwrap_or_else(|| app.clock().wall_ms());
-    let question = EventQuery {
+    let query = EventQuery {
         since: span.since.or(Some(end.saturating_sub(SPAN_DEFAULT_MS))),
         until: span.until,
         limit: span.limit.unwrap_or(LIMIT_DEFAULT).min(LIMIT_MAX),
         ..selection.question()
     };
-    let found = timeline::find(user.admin(), &question).await?;
+    let found = timeline::find(user.admin(), &query).await?;
     Ok(Json(EventListView {
         events: found.events,
         more: found.more,

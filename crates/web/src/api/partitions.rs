@@ -56,7 +56,7 @@ struct PartitionOfTopic {
 #[utoipa::path(get, path = "/partitions", params(PartitionListParams), responses((status = OK, body = PartitionListView)))]
 pub(super) async fn partitions(
     user: RequestUser,
-    Query(wanted): Query<PartitionListParams>,
+    Query(params): Query<PartitionListParams>,
 ) -> Result<Json<PartitionListView>> {
     let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
     let is_internal = |name: &str| {
@@ -66,17 +66,17 @@ pub(super) async fn partitions(
             .get(name)
             .is_some_and(|it| it.is_internal)
     };
-    let is_wanted = |name: &str| match &wanted.topic {
+    let is_wanted = |name: &str| match &params.topic {
         Some(names) => names.split(',').any(|it| it.trim() == name),
-        None => wanted.internal == Some(true) || !is_internal(name),
+        None => params.internal == Some(true) || !is_internal(name),
     };
     let mut all = snapshot.partitions();
     all.retain(|(topic, _, state)| {
-        (wanted.trouble != Some(true) || *state != PartitionHealth::Ok) && is_wanted(topic)
+        (params.trouble != Some(true) || *state != PartitionHealth::Ok) && is_wanted(topic)
     });
     // The snapshot lists internal topics last, but this route is documented to sort by name.
     all.sort_by_key(|(topic, _, _)| *topic);
-    let limit = wanted.limit.unwrap_or(LIMIT_DEFAULT).min(LIMIT_MAX);
+    let limit = params.limit.unwrap_or(LIMIT_DEFAULT).min(LIMIT_MAX);
     let listed = all
         .iter()
         .take(limit)

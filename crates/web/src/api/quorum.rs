@@ -67,7 +67,9 @@ pub(super) async fn quorum(
     let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
     let quorum = match &snapshot.quorum {
         Some(Ok(quorum)) => quorum,
-        Some(Err(untold)) if !untold.is_silent => return Err(ApiError::forbidden(&untold.why)),
+        Some(Err(query_failure)) if !query_failure.is_silent => {
+            return Err(ApiError::forbidden(&query_failure.why));
+        }
         _ => {
             let message = format!("the controllers are not responding; until they do, {LOSS}");
             return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).hint(REMEDY));

@@ -66,15 +66,20 @@ pub(super) async fn session(
     peer: HttpPeer,
     headers: HeaderMap,
 ) -> Json<SessionView> {
-    let visit = Box::pin(logged_in(&app, &peer, &headers))
+    let user_session = Box::pin(logged_in(&app, &peer, &headers))
         .await
         .ok()
         .flatten();
-    let route = app.login_route_from(&peer, visit.as_ref().and_then(|visit| visit.method));
+    let route = app.login_route_from(
+        &peer,
+        user_session
+            .as_ref()
+            .and_then(|user_session| user_session.method),
+    );
     Json(SessionView::of(
         &app,
         &route,
-        visit.and_then(|visit| visit.user.clone()),
+        user_session.and_then(|user_session| user_session.user.clone()),
     ))
 }
 

@@ -75,9 +75,9 @@ pub(super) async fn subjects(user: RequestUser) -> Result<Json<SubjectListView>>
 #[utoipa::path(get, path = "/subject", params(SubjectVersionParams), responses((status = OK, body = SubjectDetail)))]
 pub(super) async fn subject(
     user: RequestUser,
-    Query(wanted): Query<SubjectVersionParams>,
+    Query(params): Query<SubjectVersionParams>,
 ) -> Result<Json<SubjectDetail>> {
-    let name = wanted.name.as_str();
+    let name = params.name.as_str();
     let get = |number: i32| {
         RegistryRequest::new("GET", &["subjects", name, "versions", &number.to_string()])
     };
@@ -86,8 +86,8 @@ pub(super) async fn subject(
         RegistryRequest::new("GET", &["subjects", name, "versions"]),
     )
     .await?;
-    let number = wanted.version.or(versions.last().copied()).unwrap_or(-1);
-    let against = wanted
+    let number = params.version.or(versions.last().copied()).unwrap_or(-1);
+    let against = params
         .against
         .or(versions.iter().copied().rfind(|it| *it < number));
     let config = RegistryRequest::new("GET", &["config", name]).with("defaultToGlobal", "true");

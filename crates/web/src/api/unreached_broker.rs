@@ -28,8 +28,8 @@ impl UnreachedBroker {
             .into_iter()
             .map(|node| (node, "it is fenced"));
         let silent = snapshot.log_dirs.iter().filter_map(|(node, dirs)| {
-            let untold = dirs.as_ref().err().filter(|it| it.is_silent)?;
-            Some((*node, &*untold.why))
+            let query_failure = dirs.as_ref().err().filter(|it| it.is_silent)?;
+            Some((*node, &*query_failure.why))
         });
         let all = fenced.chain(silent);
         all.map(|(node, why)| Self {

@@ -92,29 +92,29 @@ fn is_consumer_group(group: &ListedGroup) -> bool {
 
 async fn find(cluster: &RestCluster, id: &str) -> Result<(ListedGroup, GroupLag)> {
     let survey = ClusterSurvey::of_cluster(cluster.user.admin()).await?;
-    let (listed, standing) = Box::pin(find_group(&survey, id)).await?;
+    let (listed, group_lag) = Box::pin(find_group(&survey, id)).await?;
     if !is_consumer_group(&listed) {
         return Err(RestError::new(
             404,
             format_args!("Group {id} is not a consumer group"),
         ));
     }
-    Ok((listed, standing))
+    Ok((listed, group_lag))
 }
 
-fn member<'s>(standing: &'s GroupLag, id: &str) -> Result<&'s GroupMember> {
-    let mut members = standing.group.members.iter();
+fn member<'s>(group_lag: &'s GroupLag, id: &str) -> Result<&'s GroupMember> {
+    let mut members = group_lag.group.members.iter();
     let found = members.find(|member| member.member_id == id);
     found.ok_or_else(|| RestError::new(404, format_args!("The group has no consumer {id}")))
 }
 
 /// Fails if a log end offset is unknown, because a total without it would understate the lag.
 fn lags(
-    standing: &GroupLag,
+    group_lag: &GroupLag,
     is_wanted: impl Fn(&TopicPartition) -> bool,
 ) -> Result<Vec<CommittedLag<'_>>> {
     let mut lags = Vec::new();
-    for progress in &standing.partitions {
+    for progress in &group_lag.partitions {
         let key = &progress.partition;
         let committed = progress.committed.as_ref();
         let Some(committed) = committed.filter(|_| !progress.is_gone && is_wanted(key)) else {
@@ -126,7 +126,7 @@ fn lags(
         };
         lags.push(CommittedLag {
             key,
-            member: standing.reader(progress),
+            member: group_lag.reader(progress),
             current_offset: committed.offset,
             log_end_offset,
             lag,
@@ -266,16 +266,16 @@ async fn get_consumer_group(
     cluster: RestCluster,
     Path(at): Path<GroupPath>,
 ) -> Result<Json<Value>> {
-    let (listed, standing) = find(&cluster, &at.group).await?;
-    Ok(Json(group_json(&cluster, &listed, &standing.group)))
+    let (listed, group_lag) = find(&cluster, &at.group).await?;
+    Ok(Json(group_json(&cluster, &listed, &group_lag.group)))
 }
 
 /// Lists the members of a consumer group.
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/consumers", params(GroupPath),
     responses((status = OK, body = Object)))]
 async fn list_consumers(cluster: RestCluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
-    let (_listed, standing) = find(&cluster, &at.group).await?;
-    let members = standing.group.members.iter();
+    let (_listed, group_lag) = find(&cluster, &at.group).await?;
+    let members = group_lag.group.members.iter();
     let consumers = members.map(|member| consumer_json(&cluster, &at.group, member));
     let path = [GROUPS, &at.group, "consumers"];
     Ok(cluster.list("KafkaConsumerList", &path, consumers))
@@ -289,8 +289,8 @@ async fn get_consumer(
     Path(at): Path<GroupPath>,
     Path(ConsumerPath { consumer }): Path<ConsumerPath>,
 ) -> Result<Json<Value>> {
-    let (_listed, standing) = find(&cluster, &at.group).await?;
-    let member = member(&standing, &consumer)?;
+    let (_listed, group_lag) = find(&cluster, &at.group).await?;
+    let member = member(&group_lag, &consumer)?;
     Ok(Json(consumer_json(&cluster, &at.group, member)))
 }
 
@@ -302,8 +302,8 @@ async fn list_consumer_assignments(
     Path(at): Path<GroupPath>,
     Path(ConsumerPath { consumer }): Path<ConsumerPath>,
 ) -> Result<Json<Value>> {
-    let (_listed, standing) = find(&cluster, &at.group).await?;
-    let keys = member(&standing, &consumer)?.assignment.iter();
+    let (_listed, group_lag) = find(&cluster, &at.group).await?;
+    let keys = member(&group_lag, &consumer)?.assignment.iter();
     let assignments = keys.map(|key| assignment_json(&cluster, &at.group, &consumer, key));
     let path = [GROUPS, &at.group, "consumers", &consumer, "assignments"];
     Ok(cluster.list("KafkaConsumerAssignmentList", &path, assignments))
@@ -319,8 +319,8 @@ async fn get_consumer_assignment(
     Path(ConsumerPath { consumer }): Path<ConsumerPath>,
     Path(wanted): Path<PartitionPath>,
 ) -> Result<Json<Value>> {
-    let (_listed, standing) = find(&cluster, &at.group).await?;
-    let mut keys = member(&standing, &consumer)?.assignment.iter();
+    let (_listed, group_lag) = find(&cluster, &at.group).await?;
+    let mut keys = member(&group_lag, &consumer)?.assignment.iter();
     let key = keys.find(|key| wanted.is(key));
     let key =
         key.ok_or_else(|| RestError::new(404, "The partition is not assigned to this consumer"))?;
@@ -334,8 +334,8 @@ async fn list_consumer_lags(
     cluster: RestCluster,
     Path(at): Path<GroupPath>,
 ) -> Result<Json<Value>> {
-    let (_listed, standing) = find(&cluster, &at.group).await?;
-    let mut lags = lags(&standing, |_key| true)?;
+    let (_listed, group_lag) = find(&cluster, &at.group).await?;
+    let mut lags = lags(&group_lag, |_key| true)?;
     if lags.is_empty() {
         return Err(no_offsets());
     }
@@ -352,8 +352,8 @@ async fn get_consumer_lag(
     Path(at): Path<GroupPath>,
     Path(wanted): Path<PartitionPath>,
 ) -> Result<Json<Value>> {
-    let (_listed, standing) = find(&cluster, &at.group).await?;
-    let lags = lags(&standing, |key| wanted.is(key))?;
+    let (_listed, group_lag) = find(&cluster, &at.group).await?;
+    let lags = lags(&group_lag, |key| wanted.is(key))?;
     let lag = lags.first().ok_or_else(no_offsets)?;
     Ok(Json(lag_json(&cluster, &at.group, lag)))
 }
@@ -362,8 +362,8 @@ async fn get_consumer_lag(
 #[utoipa::path(get, path = "/v3/clusters/{cluster}/consumer-groups/{group}/lag-summary", params(GroupPath),
     responses((status = OK, body = Object)))]
 async fn get_lag_summary(cluster: RestCluster, Path(at): Path<GroupPath>) -> Result<Json<Value>> {
-    let (_listed, standing) = find(&cluster, &at.group).await?;
-    let lags = lags(&standing, |_key| true)?;
+    let (_listed, group_lag) = find(&cluster, &at.group).await?;
+    let lags = lags(&group_lag, |_key| true)?;
     let max = lags.iter().min_by_key(|lag| Reverse(lag.lag));
     let max = max.ok_or_else(no_offsets)?;
     let (group, topic) = (at.group.as_str(), &*max.key.topic);
@@ -376,7 +376,7 @@ async fn get_lag_summary(cluster: RestCluster, Path(at): Path<GroupPath>) -> Res
         "max_lag_topic_name": topic,
         "max_lag_partition_id": max.key.partition,
         "max_lag": max.lag,
-        "total_lag": standing.total_lag().known,
+        "total_lag": group_lag.total_lag().known,
         "max_lag_consumer": cluster.related(&[GROUPS, group, "consumers", consumer_id]),
         "max_lag_partition": cluster.related(&["topics", topic, "partitions", &max.key.partition.to_string()]),
     });

@@ -178,9 +178,9 @@ fn configuration(dir: &Path) -> ServerConfig {
     ] {
         properties.set(key, value);
     }
-    let surroundings = StartupContext {
+    let context = StartupContext {
         host_name: "localhost".to_owned(),
         has_file: false,
     };
-    ServerConfig::new(properties, &surroundings).expect("a good configuration")
+    ServerConfig::new(properties, &context).expect("a good configuration")
 }

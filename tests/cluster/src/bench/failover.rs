@@ -150,7 +150,9 @@ fn consumed_again(run: &Run, load: &LoadSpec, at_ns: u64) -> Option<Duration> {
     let mut first: HashMap<&HistoryPartition, u64> = HashMap::new();
     for event in later {
         if let HistoryEventKind::Poll { tp, records } = &event.what
-            && records.iter().any(|seen| sent.contains_key(&seen.value))
+            && records
+                .iter()
+                .any(|observed_record| sent.contains_key(&observed_record.value))
         {
             first.entry(tp).or_insert(event.t_ns);
         }

@@ -27,12 +27,9 @@ struct Series {
 }
 
 /// For a client that may describe the cluster, as `/metrics` is.
-pub(super) fn answer(
-    asking: &Asking,
-    question: &ChartsQuery,
-) -> Result<ChartsQueryResponse, Refused> {
+pub(super) fn answer(asking: &Asking, query: &ChartsQuery) -> Result<ChartsQueryResponse, Refused> {
     asking.require(Operation::Describe, ResourceKind::Cluster, CLUSTER)?;
-    let samples = asking.state.metrics.charts.since(question.since);
+    let samples = asking.state.metrics.charts.since(query.since);
     let series = FIGURES.into_iter().enumerate().map(|(i, (name, unit))| {
         // More digits would only make the answer twice as long.
         let rounded = |values: &ChartSampleValues| (values[i] * 1000.0).round() / 1000.0;

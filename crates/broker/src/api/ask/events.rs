@@ -12,18 +12,18 @@ use super::{Asking, Refused};
 const CODES_MAX: usize = 100;
 
 /// Any client may ask, and gets the events about what it may describe.
-pub(super) async fn events(asking: Asking, question: EventQuery) -> Result<EventPage, Refused> {
-    if question.codes.len() > CODES_MAX {
+pub(super) async fn events(asking: Asking, query: EventQuery) -> Result<EventPage, Refused> {
+    if query.codes.len() > CODES_MAX {
         let message = format!("a request can name at most {CODES_MAX} event codes");
         return Err(Refused::new(ErrorCode::InvalidRequest, message));
     }
     let (user, _host) = asking.identity.named();
     let viewer = asking.clone();
-    let sight = move |event| viewer.with_guard(|guard| as_seen_by(guard, event));
+    let sight = move |event| viewer.with_guard(|authorizer| as_seen_by(authorizer, event));
     let found = asking
         .state
         .events
-        .events(user.as_str(), question, sight)
+        .events(user.as_str(), query, sight)
         .await;
     found.map_err(unanswered)
 }
@@ -35,8 +35,8 @@ pub(super) async fn history(
 ) -> Result<TopicHistoryResult, Refused> {
     let (kind, name) = (ResourceKind::Topic, &question.topic);
     asking.require(Operation::Describe, kind, name)?;
-    let sees_configs =
-        asking.with_guard(|guard| guard.authorize(Operation::DescribeConfigs, kind, name));
+    let sees_configs = asking
+        .with_guard(|authorizer| authorizer.authorize(Operation::DescribeConfigs, kind, name));
     let mut known = asking
         .state
         .events

@@ -43,9 +43,9 @@ struct Point {
 /// describe all of them.
 pub(super) async fn answer(
     asking: Asking,
-    question: LagHistoryQuery,
+    query: LagHistoryQuery,
 ) -> Result<Option<LagHistoryResponse>, Refused> {
-    let (state, id) = (&asking.state, &*question.group);
+    let (state, id) = (&asking.state, &*query.group);
     asking.require(Operation::Describe, ResourceKind::Group, id)?;
     let coordinator = partition_of(&state.image(), id).and_then(|(_, it)| it.leader);
     if coordinator != Some(state.node_id()) {
@@ -80,7 +80,7 @@ pub(super) async fn answer(
     let unknown = offsets.iter().filter(|it| it.lag().is_none());
     Ok(Some(LagHistoryResponse {
         every_ms: EVERY_MS,
-        points: with_gaps(&lags.look_at(id, question.since, now)),
+        points: with_gaps(&lags.look_at(id, query.since, now)),
         silent_leaders: unknown
             .filter_map(|it| it.leader)
             .map(|NodeId(id)| id)

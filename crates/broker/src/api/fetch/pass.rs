@@ -67,7 +67,7 @@ pub(super) struct FetchPartitionStatus {
 pub(super) struct FetchPass {
     /// One for each partition of the fetch context, in its order.
     pub(super) answers: Vec<PartitionData>,
-    pub(super) seen: Vec<FetchPartitionStatus>,
+    pub(super) status: Vec<FetchPartitionStatus>,
     pub(super) record_bytes: usize,
     /// Must be answered at once: an error, a diverging epoch, a better replica, or a backlog, which does
     /// not become more by waiting. Kafka waits if a backlog in the newest segment is held back by the
@@ -85,37 +85,37 @@ impl FetchPass {
     pub(super) fn run(
         state: &BrokerState,
         hints: &mut ResponseLeaderHints<'_>,
-        interests: &[FetchPartitionParams],
+        params: &[FetchPartitionParams],
         led: &[bool],
-        terms: &FetchParams,
+        params: &FetchParams,
         reading: FetchReadMode,
     ) -> Result<Self, PageCacheMiss> {
-        let mut round = Self {
-            answers: Vec::with_capacity(interests.len()),
-            seen: Vec::with_capacity(interests.len()),
+        let mut fetch_pass = Self {
+            answers: Vec::with_capacity(params.len()),
+            status: Vec::with_capacity(params.len()),
             ..Self::default()
         };
         let look = Look {
             state,
             view: hints.view(),
-            terms,
+            params,
             reading,
-            max_bytes: terms.max_bytes.min(state.response_budget.allowed_bytes()),
+            max_bytes: params.max_bytes.min(state.response_budget.allowed_bytes()),
         };
-        for (i, interest) in interests.iter().enumerate() {
-            let must_lead = !terms.may_follow || led.get(i).is_some_and(|led| *led);
-            round.visit(look, hints, interest, must_lead)?;
+        for (i, params) in params.iter().enumerate() {
+            let must_lead = !params.may_follow || led.get(i).is_some_and(|led| *led);
+            fetch_pass.visit(look, hints, params, must_lead)?;
         }
-        round.is_cut_short =
-            look.max_bytes < terms.max_bytes && round.seen.iter().any(|seen| seen.has_more);
-        Ok(round)
+        fetch_pass.is_cut_short = look.max_bytes < params.max_bytes
+            && fetch_pass.status.iter().any(|status| status.has_more);
+        Ok(fetch_pass)
     }
 
     fn visit(
         &mut self,
         look: Look<'_>,
         hints: &mut ResponseLeaderHints<'_>,
-        interest: &FetchPartitionParams,
+        params: &FetchPartitionParams,
         must_lead: bool,
     ) -> Result<(), PageCacheMiss> {
         let max_bytes = look.max_bytes.saturating_sub(self.record_bytes);
@@ -123,22 +123,22 @@ impl FetchPass {
         let mut looks_left = LOOKS_MAX;
         let mut answer = loop {
             looks_left -= 1;
-            match look.at(interest, must_lead, max_bytes, is_first) {
-                Ok((answer, seen)) => {
-                    self.is_urgent |= seen.has_more;
-                    self.seen.push(seen);
+            match look.at(params, must_lead, max_bytes, is_first) {
+                Ok((answer, status)) => {
+                    self.is_urgent |= status.has_more;
+                    self.status.push(status);
                     break answer;
                 }
                 Err(Refusal::Cold) => return Err(PageCacheMiss),
                 Err(Refusal::Changed) if looks_left > 0 => {}
                 Err(Refusal::Changed) => {
                     let code = ErrorCode::NotLeaderOrFollower;
-                    break failed(look.terms, hints, interest, code);
+                    break failed(look.params, hints, params, code);
                 }
-                Err(Refusal::Code(code)) => break failed(look.terms, hints, interest, code),
+                Err(Refusal::Code(code)) => break failed(look.params, hints, params, code),
             }
         };
-        answer.partition_index = interest.partition;
+        answer.partition_index = params.partition;
         self.record_bytes += answer.records.as_ref().map_or(0, RecordSet::len);
         self.is_urgent |= answer.error_code != 0
             || answer.diverging_epoch.epoch >= 0
@@ -166,7 +166,7 @@ impl From<ErrorCode> for Refusal {
 struct Look<'a> {
     state: &'a BrokerState,
     view: ListenerMetadataView<'a>,
-    terms: &'a FetchParams,
+    params: &'a FetchParams,
     reading: FetchReadMode,
     /// Soft bound on the bytes of the round: what the request allows, and the broker's budget now.
     max_bytes: usize,
@@ -175,22 +175,22 @@ struct Look<'a> {
 impl Look<'_> {
     fn at(
         self,
-        interest: &FetchPartitionParams,
+        params: &FetchPartitionParams,
         must_lead: bool,
         max_bytes: usize,
         is_first: bool,
     ) -> Result<(PartitionData, FetchPartitionStatus), Refusal> {
-        let topic = topic_ref(&interest.topic);
+        let topic = topic_ref(&params.topic);
         self.check_access(topic)?;
-        let partition = lookup::find(self.state, self.view.image, topic, interest.partition)?;
-        let current = interest.current_leader_epoch;
+        let partition = lookup::find(self.state, self.view.image, topic, params.partition)?;
+        let current = params.current_leader_epoch;
         let readable = if must_lead {
             partition.readable(current)
         } else {
             partition.readable_anywhere(current)
         };
         let readable = readable.map_err(lookup::code_of)?;
-        let mut seen = FetchPartitionStatus {
+        let mut status = FetchPartitionStatus {
             leader_epoch: readable.leader_epoch,
             up_to: self.up_to(&readable),
             is_leader: readable.is_leader,
@@ -207,35 +207,36 @@ impl Look<'_> {
             preferred_read_replica: -1,
             ..PartitionData::default()
         };
-        if let Some(replica) = self.nearest(interest, &seen.partition, &readable) {
+        if let Some(replica) = self.nearest(params, &status.partition, &readable) {
             answer.preferred_read_replica = replica.0;
-            return Ok((answer, seen));
+            return Ok((answer, status));
         }
-        if let Some(diverging) = self.diverging(interest, &seen.partition)? {
+        if let Some(diverging) = self.diverging(params, &status.partition)? {
             answer.diverging_epoch = diverging;
-            return Ok((answer, seen));
+            return Ok((answer, status));
         }
-        self.check_range(interest.fetch_offset, &readable)?;
-        let partition_bytes = usize::try_from(interest.max_bytes).unwrap_or(0);
+        self.check_range(params.fetch_offset, &readable)?;
+        let partition_bytes = usize::try_from(params.max_bytes).unwrap_or(0);
         let read = FetchReadParams {
-            offset: interest.fetch_offset,
+            offset: params.fetch_offset,
             max_bytes: max_bytes.min(partition_bytes),
-            up_to: seen.up_to,
+            up_to: status.up_to,
             is_first,
-            is_committed_only: self.terms.is_committed_only,
+            is_committed_only: self.params.is_committed_only,
         };
-        let (records, next_offset, aborted) = self.read(&readable.reader, read, &seen.partition)?;
+        let (records, next_offset, aborted) =
+            self.read(&readable.reader, read, &status.partition)?;
         answer.aborted_transactions = read.is_committed_only.then_some(aborted);
         // What does not fit behind other partitions' records comes first the next time.
-        seen.has_more = next_offset < read.up_to && (!records.is_empty() || !read.is_first);
-        seen.record_bytes = records.len();
+        status.has_more = next_offset < read.up_to && (!records.is_empty() || !read.is_first);
+        status.record_bytes = records.len();
         answer.records = Some(records);
-        Ok((answer, seen))
+        Ok((answer, status))
     }
 
     /// Whether the consumer may read the topic.
     fn check_access(&self, topic: TopicRef<'_>) -> Result<(), ErrorCode> {
-        let Some(identity) = &self.terms.identity else {
+        let Some(identity) = &self.params.identity else {
             return Ok(());
         };
         let image = self.view.image;
@@ -260,18 +261,18 @@ impl Look<'_> {
     /// Where the consumer should go instead.
     fn nearest(
         self,
-        interest: &FetchPartitionParams,
+        params: &FetchPartitionParams,
         partition: &Partition,
         readable: &PartitionReadView,
     ) -> Option<NodeId> {
-        let rack = self.terms.rack.as_deref()?;
-        let (leader, offset) = (self.state.node_id(), interest.fetch_offset);
+        let rack = self.params.rack.as_deref()?;
+        let (leader, offset) = (self.state.node_id(), params.fetch_offset);
         nearest::replica(self.view, partition, readable, leader, rack, offset)
     }
 
     /// End (exclusive) of what this reader may see.
     fn up_to(self, readable: &PartitionReadView) -> Offset {
-        if self.terms.is_committed_only {
+        if self.params.is_committed_only {
             readable.last_stable_offset
         } else {
             readable.high_watermark
@@ -281,23 +282,23 @@ impl Look<'_> {
     /// Where the reader's history leaves ours, if it does (KIP-595).
     fn diverging(
         self,
-        interest: &FetchPartitionParams,
+        params: &FetchPartitionParams,
         partition: &Partition,
     ) -> Result<Option<EpochEndOffset>, ErrorCode> {
-        if !interest.last_fetched_epoch.is_known() {
+        if !params.last_fetched_epoch.is_known() {
             return Ok(None);
         }
         let ours = partition
-            .epoch_end(interest.current_leader_epoch, interest.last_fetched_epoch)
+            .epoch_end(params.current_leader_epoch, params.last_fetched_epoch)
             .map_err(lookup::code_of)?;
         if !ours.leader_epoch.is_known() || ours.end_offset < 0 {
             return Err(self.out_of_range());
         }
-        if interest.fetch_offset < partition.log_start_offset() {
+        if params.fetch_offset < partition.log_start_offset() {
             return Err(self.out_of_range());
         }
-        let is_diverging = ours.leader_epoch < interest.last_fetched_epoch
-            || ours.end_offset < interest.fetch_offset;
+        let is_diverging =
+            ours.leader_epoch < params.last_fetched_epoch || ours.end_offset < params.fetch_offset;
         Ok(is_diverging.then_some(EpochEndOffset {
             epoch: ours.leader_epoch.0,
             end_offset: ours.end_offset,
@@ -368,14 +369,14 @@ pub(super) fn topic_ref(topic: &FetchTopicKey) -> TopicRef<'_> {
 }
 
 fn failed(
-    terms: &FetchParams,
+    params: &FetchParams,
     hints: &mut ResponseLeaderHints<'_>,
-    interest: &FetchPartitionParams,
+    params: &FetchPartitionParams,
     code: ErrorCode,
 ) -> PartitionData {
     let code = match code {
         // They look for another leader, as they should, and do not take it for a fault that stays.
-        ErrorCode::KafkaStorageError if terms.version < FIRST_VERSION_WITH_STORAGE_ERROR => {
+        ErrorCode::KafkaStorageError if params.version < FIRST_VERSION_WITH_STORAGE_ERROR => {
             ErrorCode::NotLeaderOrFollower
         }
         code => code,
@@ -402,8 +403,8 @@ fn failed(
         ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch
     );
     if is_elsewhere
-        && terms.version >= FIRST_VERSION_WITH_LEADER
-        && let Some(hint) = hints.leader_of(topic_ref(&interest.topic), interest.partition)
+        && params.version >= FIRST_VERSION_WITH_LEADER
+        && let Some(hint) = hints.leader_of(topic_ref(&params.topic), params.partition)
     {
         answer.current_leader = LeaderIdAndEpoch {
             leader_id: hint.leader.0,

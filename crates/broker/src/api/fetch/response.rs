@@ -18,10 +18,10 @@ pub(super) fn by_topic(
 ) -> Vec<FetchableTopicResponse> {
     let mut topics: Vec<FetchableTopicResponse> = Vec::new();
     let mut current: Option<FetchTopicKey> = None;
-    for (interest, answer) in answers {
-        if current.as_ref() != Some(&interest.topic) {
-            topics.push(entry_of(&interest.topic));
-            current = Some(interest.topic);
+    for (params, answer) in answers {
+        if current.as_ref() != Some(&params.topic) {
+            topics.push(entry_of(&params.topic));
+            current = Some(params.topic);
         }
         if let Some(topic) = topics.last_mut() {
             topic.partitions.push(answer);

@@ -38,13 +38,13 @@ pub(crate) fn handle(
         .map(GroupRequest::ConsumerDescribe);
     respond_all(ctx, requests, move |answers| {
         let image = state.image();
-        let guard = identity.guard(&state, &image);
+        let authorizer = identity.guard(&state, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
-            GroupResponse::ConsumerDescribe(group) if reads_hidden_topics(&group, guard) => {
+            GroupResponse::ConsumerDescribe(group) if reads_hidden_topics(&group, authorizer) => {
                 Some(without_members(group))
             }
             GroupResponse::ConsumerDescribe(group) => {
-                let allowed = operations::with_group(is_asked, guard, &group.group_id);
+                let allowed = operations::with_group(is_asked, authorizer, &group.group_id);
                 Some(with_operations(group, allowed))
             }
             _ => None,
@@ -54,15 +54,15 @@ pub(crate) fn handle(
 }
 
 /// Whether the description names topics that the client may not see.
-fn reads_hidden_topics(group: &DescribedGroup, guard: Authorizer<'_>) -> bool {
+fn reads_hidden_topics(group: &DescribedGroup, authorizer: Authorizer<'_>) -> bool {
     let mut named = group.members.iter().flat_map(|member| {
         let both = [&member.assignment, &member.target_assignment];
         let topics = both.into_iter().flat_map(|it| &it.topic_partitions);
         let assigned = topics.map(|topic| &topic.topic_name);
         assigned.chain(&member.subscribed_topic_names)
     });
-    let may_see = |name: &Str| guard.authorize(Operation::Describe, ResourceKind::Topic, name);
-    !guard.is_disabled() && !named.all(may_see)
+    let may_see = |name: &Str| authorizer.authorize(Operation::Describe, ResourceKind::Topic, name);
+    !authorizer.is_disabled() && !named.all(may_see)
 }
 
 fn without_members(group: DescribedGroup) -> DescribedGroup {

@@ -20,10 +20,10 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeGroupsRequest) -
     let requests = request.groups.into_iter().map(GroupRequest::Describe);
     respond_all(ctx, requests, move |answers| {
         let image = state.image();
-        let guard = identity.guard(&state, &image);
+        let authorizer = identity.guard(&state, &image);
         let groups = answers.into_iter().filter_map(|answer| match answer {
             GroupResponse::Describe(group) => {
-                let allowed = operations::with_group(is_asked, guard, &group.group_id);
+                let allowed = operations::with_group(is_asked, authorizer, &group.group_id);
                 Some(with_operations(group, allowed))
             }
             _ => None,

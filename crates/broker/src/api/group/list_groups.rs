@@ -11,10 +11,11 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: ListGroupsRequest) -> Se
     let (code, groups) = match ctx.state.groups.list(&request) {
         Ok(mut groups) => {
             let image = ctx.image();
-            let guard = ctx.guard(&image);
-            if !guard.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER) {
-                let may_see =
-                    |name: &str| guard.authorize(Operation::Describe, ResourceKind::Group, name);
+            let authorizer = ctx.guard(&image);
+            if !authorizer.authorize(Operation::Describe, ResourceKind::Cluster, CLUSTER) {
+                let may_see = |name: &str| {
+                    authorizer.authorize(Operation::Describe, ResourceKind::Group, name)
+                };
                 groups.retain(|group| may_see(&group.group_id));
             }
             (ErrorCode::None, groups)

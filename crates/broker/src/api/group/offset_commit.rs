@@ -182,11 +182,11 @@ pub(super) fn merged(
 ) -> OffsetCommitResponse {
     let answered = response.topics.iter().enumerate();
     let places: HashMap<_, _> = answered
-        .map(|(place, topic)| ((topic.name.clone(), topic.topic_id), place))
+        .map(|(index, topic)| ((topic.name.clone(), topic.topic_id), index))
         .collect();
     for topic in unknown {
         let place = places.get(&(topic.name.clone(), topic.topic_id));
-        match place.and_then(|place| response.topics.get_mut(*place)) {
+        match place.and_then(|index| response.topics.get_mut(*index)) {
             Some(answered) => answered.partitions.extend(topic.partitions),
             None => response.topics.push(topic),
         }

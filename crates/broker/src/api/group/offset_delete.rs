@@ -75,11 +75,11 @@ fn merged(
     // A request may name any number of topics that do not exist: each is looked up once.
     let answered = response.topics.iter().enumerate();
     let places: HashMap<_, _> = answered
-        .map(|(place, topic)| (topic.name.clone(), place))
+        .map(|(index, topic)| (topic.name.clone(), index))
         .collect();
     for topic in unknown {
         let place = places.get(&topic.name);
-        match place.and_then(|place| response.topics.get_mut(*place)) {
+        match place.and_then(|index| response.topics.get_mut(*index)) {
             Some(answered) => answered.partitions.extend(topic.partitions),
             None => response.topics.push(topic),
         }

@@ -51,9 +51,9 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: OffsetFetchRequest) -> S
     let (state, identity) = (Arc::clone(ctx.state), ClientIdentity::of(ctx.connection));
     respond_all(ctx, asked.into_iter(), move |answers| {
         let image = state.image();
-        let guard = identity.guard(&state, &image);
+        let authorizer = identity.guard(&state, &image);
         let answers = answers.into_iter().filter_map(|answer| match answer {
-            GroupResponse::OffsetFetch(group) => Some(visible(group, guard)),
+            GroupResponse::OffsetFetch(group) => Some(visible(group, authorizer)),
             _ => None,
         });
         let mut groups: Vec<_> = answers.zip(unknown).map(merged).collect();
@@ -105,8 +105,11 @@ fn take_denied(
 }
 
 /// Leaves out what was not asked for by name and the client may not see.
-fn visible(mut group: OffsetFetchResponseGroup, guard: Authorizer<'_>) -> OffsetFetchResponseGroup {
-    let may_see = |name: &str| guard.authorize(Operation::Describe, ResourceKind::Topic, name);
+fn visible(
+    mut group: OffsetFetchResponseGroup,
+    authorizer: Authorizer<'_>,
+) -> OffsetFetchResponseGroup {
+    let may_see = |name: &str| authorizer.authorize(Operation::Describe, ResourceKind::Topic, name);
     group.topics.retain(|topic| may_see(&topic.name));
     group
 }

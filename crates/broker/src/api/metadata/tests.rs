@@ -12,7 +12,7 @@ fn view<'a>(image: &'a MetadataImage, listener: &'a str) -> ListenerMetadataView
     ListenerMetadataView {
         image,
         listener,
-        guard: Authorizer::OPEN,
+        authorizer: Authorizer::OPEN,
     }
 }
 

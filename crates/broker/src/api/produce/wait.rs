@@ -62,7 +62,7 @@ pub(super) fn respond_when_acknowledged(
         }
         held_bytes += topic.name.len() + topic.partition_responses.len() * PARTITION_BYTES;
     }
-    let answer = Box::pin(async move {
+    let response_frame = Box::pin(async move {
         // The partitions go away only with the broker.
         let outcomes = done.await.ok()?;
         drop(deadline);
@@ -85,7 +85,10 @@ pub(super) fn respond_when_acknowledged(
         }
         responder.encode(&response)
     });
-    ServiceReply::Waiting { held_bytes, answer }
+    ServiceReply::Waiting {
+        held_bytes,
+        response_frame,
+    }
 }
 
 fn finish(response: &mut PartitionProduceResponse, outcome: AckOutcome) {

@@ -53,11 +53,11 @@ pub(crate) fn describe(
     ctx.respond_later(async move {
         let answers = asked.await;
         let image = state.image();
-        let guard = identity.guard(&state, &image);
+        let authorizer = identity.guard(&state, &image);
         let states = ids
             .into_iter()
             .zip(answers)
-            .map(|(id, answer)| described(id, answer, guard));
+            .map(|(id, answer)| described(id, answer, authorizer));
         DescribeTransactionsResponse {
             transaction_states: states.collect(),
             ..DescribeTransactionsResponse::default()
@@ -68,7 +68,7 @@ pub(crate) fn describe(
 fn described(
     transactional_id: Str,
     answer: TransactionResponse,
-    guard: Authorizer<'_>,
+    authorizer: Authorizer<'_>,
 ) -> describe_transactions::TransactionState {
     let mut state = describe_transactions::TransactionState {
         transactional_id,
@@ -78,7 +78,7 @@ fn described(
         TransactionResponse::Described(transaction) => {
             let topics = by_topic(&transaction.partitions).into_iter();
             let topics = topics.filter(|(name, _)| {
-                guard.authorize(Operation::Describe, ResourceKind::Topic, name)
+                authorizer.authorize(Operation::Describe, ResourceKind::Topic, name)
             });
             state.topics = topics
                 .map(|(topic, partitions)| TopicData { topic, partitions })
@@ -137,11 +137,11 @@ type Listed = Result<Vec<list_transactions::TransactionState>, ErrorCode>;
 fn listed(ctx: &RequestContext<'_>, request: &ListTransactionsRequest) -> Listed {
     let filter = ListTransactionsFilter::new(request, ctx.state.clock.wall_ms());
     let image = ctx.image();
-    let guard = ctx.guard(&image);
+    let authorizer = ctx.guard(&image);
     let mut states = Vec::new();
     ctx.state.transactions.for_each(|id, transaction| {
         if filter.passes(transaction)
-            && guard.authorize(Operation::Describe, ResourceKind::TransactionalId, id)
+            && authorizer.authorize(Operation::Describe, ResourceKind::TransactionalId, id)
         {
             states.push(list_transactions::TransactionState {
                 transactional_id: id.into(),

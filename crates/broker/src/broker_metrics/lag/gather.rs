@@ -104,18 +104,18 @@ pub(super) fn gather(state: &BrokerState, before: Option<&LagMeasurement>) -> La
         }
     };
     let mut groups = BTreeMap::new();
-    state.groups.for_each(|standing| {
-        let Some(count) = chosen.get(standing.id) else {
+    state.groups.for_each(|summary| {
+        let Some(count) = chosen.get(summary.id) else {
             return;
         };
-        let mut positions = standing.positions(&image);
+        let mut positions = summary.positions(&image);
         let group = MeasuredGroup {
-            id: Arc::clone(standing.id),
-            member_count: standing.member_count,
+            id: Arc::clone(summary.id),
+            member_count: summary.member_count,
             offsets: positions.by_ref().take(*count).map(behind).collect(),
             is_whole: positions.next().is_none(),
         };
-        groups.insert(Arc::clone(standing.id), group);
+        groups.insert(Arc::clone(summary.id), group);
     });
     measurement.groups = groups.into_values().collect();
     measurement
@@ -130,13 +130,13 @@ fn choose(
     let groups_max = limit(state.config.metrics.groups_max);
     let mut chosen = BTreeMap::<GroupId, usize>::new();
     let states = &mut measurement.states;
-    measurement.loading_count = state.groups.for_each(|standing: GroupSummary<'_>| {
-        *states.entry(standing.state).or_default() += 1;
+    measurement.loading_count = state.groups.for_each(|summary: GroupSummary<'_>| {
+        *states.entry(summary.state).or_default() += 1;
         let is_earlier = chosen
             .last_key_value()
-            .is_some_and(|(last, _)| standing.id < last);
-        if standing.id.len() <= ID_BYTES_MAX && (chosen.len() < groups_max || is_earlier) {
-            chosen.insert(Arc::clone(standing.id), standing.positions(image).count());
+            .is_some_and(|(last, _)| summary.id < last);
+        if summary.id.len() <= ID_BYTES_MAX && (chosen.len() < groups_max || is_earlier) {
+            chosen.insert(Arc::clone(summary.id), summary.positions(image).count());
         }
         if chosen.len() > groups_max {
             chosen.pop_last();

@@ -41,7 +41,7 @@ impl PartitionEndSource for LeaderLagService {
 /// A timestamp to read.
 struct Wanted {
     /// The index in the request's positions.
-    place: usize,
+    index: usize,
     lag: i64,
     offset: Offset,
     reader: LogReader,
@@ -65,12 +65,12 @@ pub(super) async fn ends(state: Arc<BrokerState>, positions: Vec<LagPosition>) -
     let read = on_thread(&lags.reading, move || {
         let in_time = wanted.iter().take_while(|_| clock.monotonic() <= until);
         in_time
-            .map(|it| (it.place, it.timestamp()))
+            .map(|it| (it.index, it.timestamp()))
             .collect::<Vec<_>>()
     });
     let read = timeout(TIMESTAMPS_WITHIN, read).await.ok().flatten();
-    for (place, timestamp_ms) in read.unwrap_or_default() {
-        ends[place].timestamp_ms = timestamp_ms;
+    for (index, timestamp_ms) in read.unwrap_or_default() {
+        ends[index].timestamp_ms = timestamp_ms;
     }
     ends
 }
@@ -94,7 +94,7 @@ fn high_watermarks(state: &BrokerState, positions: &[LagPosition]) -> (Vec<End>,
     let mut wanted = Vec::new();
     // Many groups may read a partition whose lock is not free: it is waited for once.
     let mut seen = HashMap::new();
-    for (place, position) in positions.iter().enumerate() {
+    for (index, position) in positions.iter().enumerate() {
         let end = seen
             .entry((position.topic_id, position.partition))
             .or_insert_with(|| {
@@ -106,11 +106,11 @@ fn high_watermarks(state: &BrokerState, positions: &[LagPosition]) -> (Vec<End>,
         let Some((high_watermark, reader)) = end else {
             continue;
         };
-        ends[place].high_watermark = Some(*high_watermark);
+        ends[index].high_watermark = Some(*high_watermark);
         let lag = high_watermark.saturating_sub(position.offset);
         if position.wants_timestamp && lag > 0 {
             wanted.push(Wanted {
-                place,
+                index,
                 lag,
                 offset: position.offset,
                 reader: reader.clone(),

@@ -75,9 +75,9 @@ fn fetch(
 ) -> Result<(i32, Vec<i32>), ErrorCode> {
     let plan = cache.begin(request, VERSION, now)?;
     let answers = plan
-        .interests
+        .params
         .iter()
-        .map(|interest| answer_for(interest.partition))
+        .map(|params| answer_for(params.partition))
         .collect();
     let mut next = 100 + i32::try_from(cache.len()).expect("few sessions");
     let draw = || {
@@ -88,7 +88,7 @@ fn fetch(
     Ok((
         id,
         told.into_iter()
-            .map(|(interest, _)| interest.partition)
+            .map(|(params, _)| params.partition)
             .collect(),
     ))
 }
@@ -138,11 +138,7 @@ fn partitions_with_records_go_to_the_end() {
     let plan = cache
         .begin(&request(id, 2, &[]), VERSION, NOW)
         .expect("next epoch");
-    let order: Vec<_> = plan
-        .interests
-        .iter()
-        .map(|interest| interest.partition)
-        .collect();
+    let order: Vec<_> = plan.params.iter().map(|params| params.partition).collect();
     assert_eq!(order, [1, 2, 0]);
 }
 
@@ -192,7 +188,7 @@ fn interests_are_added_changed_and_forgotten() {
     }];
     let plan = cache.begin(&next, VERSION, NOW).expect("next epoch");
     let now: Vec<_> = plan
-        .interests
+        .params
         .iter()
         .map(|i| (i.partition, i.fetch_offset))
         .collect();

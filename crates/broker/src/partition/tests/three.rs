@@ -317,11 +317,11 @@ impl Cluster {
         };
         let (start, end) = (readable.log_start_offset, readable.high_watermark);
         for (offset, batch) in (start..).zip(batches(&readable.reader, start, end)) {
-            let place = usize::try_from(offset).expect("small");
-            match self.committed.get(place) {
+            let index = usize::try_from(offset).expect("small");
+            match self.committed.get(index) {
                 Some(known) => assert_eq!(*known, batch, "node {node} shows something else"),
                 None => {
-                    assert_eq!(place, self.committed.len(), "node {node} shows no gap");
+                    assert_eq!(index, self.committed.len(), "node {node} shows no gap");
                     self.committed.push(batch);
                 }
             }

@@ -114,7 +114,7 @@ impl FollowedPartitions for StreamFollowerPartitions {
         leader: Option<&LeaderRanges>,
     ) -> Result<Option<FollowerAck>, FollowerRejection> {
         // A leader of a former version may have what the one before it lacked.
-        let missing = leader.map(|stock| &stock.missing[..]);
+        let missing = leader.map(|leader_ranges| &leader_ranges.missing[..]);
         partition.on_missing_at_leader(missing.unwrap_or_default());
         let followed = partition.follow(session, offset, offsets);
         followed.map_err(|failure| self.reason_of(partition, &failure))

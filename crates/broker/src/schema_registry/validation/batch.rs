@@ -208,10 +208,10 @@ impl Side {
         payload: SchemaPayload<'_>,
         known: &dyn Fn(SchemaId) -> Option<Arc<CachedValidationSchema>>,
     ) -> Result<Arc<CachedValidationSchema>, String> {
-        let known = known(id)
+        let schema = known(id)
             .ok_or_else(|| format!("names schema {id}, which the registry does not have"))?;
         let record_name = || {
-            known
+            schema
                 .schema
                 .as_ref()
                 .and_then(|it| it.record_name(payload))
@@ -219,18 +219,20 @@ impl Side {
         };
         // A schema that cannot be parsed has no record's name, so any name has to do.
         let has_any_name = |prefix: &str| {
-            let mut subjects = known.bundle.subjects.iter();
-            known.schema.is_none() && subjects.any(|it| it.starts_with(prefix))
+            let mut subjects = schema.bundle.subjects.iter();
+            schema.schema.is_none() && subjects.any(|it| it.starts_with(prefix))
         };
         let subject = match self.strategy {
             SubjectStrategy::Topic => format!("{topic}-{}", self.name),
-            SubjectStrategy::Record if has_any_name("") => return Ok(known),
-            SubjectStrategy::TopicRecord if has_any_name(&format!("{topic}-")) => return Ok(known),
+            SubjectStrategy::Record if has_any_name("") => return Ok(schema),
+            SubjectStrategy::TopicRecord if has_any_name(&format!("{topic}-")) => {
+                return Ok(schema);
+            }
             SubjectStrategy::Record => record_name(),
             SubjectStrategy::TopicRecord => format!("{topic}-{}", record_name()),
         };
-        match known.bundle.subjects.contains(&subject) {
-            true => Ok(known),
+        match schema.bundle.subjects.contains(&subject) {
+            true => Ok(schema),
             false => Err(format!(
                 "names schema {id}, which is not a version of the subject {subject:.300}"
             )),

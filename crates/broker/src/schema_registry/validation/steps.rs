@@ -72,21 +72,22 @@ pub(crate) async fn in_full(
         _ => Err(sent.refuse(stop)),
     });
     let ids = ids.await??;
-    let (mut known, mut size_bytes) = (HashMap::new(), 0);
+    let (mut schema, mut size_bytes) = (HashMap::new(), 0);
     for id in ids {
         let Some(found) = fetch(state, &sent, id, is_answering).await? else {
             break;
         };
         size_bytes += found.size_bytes();
-        if known.len() == IDS_MAX || size_bytes > KNOWN_BYTES_MAX {
+        if schema.len() == IDS_MAX || size_bytes > KNOWN_BYTES_MAX {
             return Err(SchemaValidationError::Record(
                 0,
                 "The batch names too many schemas.".to_owned(),
             ));
         }
-        known.insert(id, found);
+        schema.insert(id, found);
     }
-    let fetched = move |_: &BrokerState, _: &BatchToValidate, id: SchemaId| known.get(&id).cloned();
+    let fetched =
+        move |_: &BrokerState, _: &BatchToValidate, id: SchemaId| schema.get(&id).cloned();
     match check(state, &sent, Arc::new(fetched), deadline).await? {
         Ok(()) => Ok(()),
         Err(stop) if stop.cause == RecordRejectionCause::Unregistered && !*is_answering => {
@@ -133,8 +134,8 @@ fn fresh(
     sent: &BatchToValidate,
     id: SchemaId,
 ) -> Option<Arc<CachedValidationSchema>> {
-    let known = state.validator.get(sent.context(), id);
-    known.filter(|it| state.clock.monotonic() < it.asked_at + FRESH_FOR)
+    let schema = state.validator.get(sent.context(), id);
+    schema.filter(|it| state.clock.monotonic() < it.asked_at + FRESH_FOR)
 }
 
 /// Asks the registry. `None`: it has no such schema.
@@ -171,14 +172,14 @@ async fn fetch(
                     .bundle,
             )),
         };
-        let known =
+        let schema =
             bundle.map(|it| Arc::new(learn(id, it, former.as_deref(), state.clock.monotonic())));
-        state.validator.set(sent.context(), id, known.clone());
-        Ok((known, is_answered))
+        state.validator.set(sent.context(), id, schema.clone());
+        Ok((schema, is_answered))
     });
     let learned = learning.await?;
     *is_answering &= learned.as_ref().is_ok_and(|(_, is_answered)| *is_answered);
-    learned.map(|(known, _)| known)
+    learned.map(|(schema, _)| schema)
 }
 
 fn learn(

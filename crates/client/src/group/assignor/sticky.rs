@@ -39,8 +39,8 @@ pub(super) fn assign_cooperatively(
 fn assign(members: &[AssignorMember], topics: &PartitionCounts) -> PartitionsByMember {
     let mut shares = Shares::new(in_order(members));
     let owners = owners(&shares.members, topics);
-    for (partition, place) in &owners {
-        shares.give(*place, partition.clone());
+    for (partition, index) in &owners {
+        shares.give(*index, partition.clone());
     }
     let mut free: Vec<TopicPartition> = topics
         .iter()
@@ -50,8 +50,8 @@ fn assign(members: &[AssignorMember], topics: &PartitionCounts) -> PartitionsByM
     // Partitions that few members subscribe to come first. The others can even out the difference.
     free.sort_by_cached_key(|partition| shares.eligible(partition).count());
     for partition in free {
-        if let Some(place) = shares.least_loaded(&partition) {
-            shares.give(place, partition);
+        if let Some(index) = shares.least_loaded(&partition) {
+            shares.give(index, partition);
         }
     }
     shares.even_out();
@@ -65,25 +65,25 @@ fn owners(
     topics: &PartitionCounts,
 ) -> BTreeMap<TopicPartition, usize> {
     let mut claims: BTreeMap<TopicPartition, (i32, Option<usize>)> = BTreeMap::new();
-    for (place, member) in members.iter().enumerate() {
+    for (index, member) in members.iter().enumerate() {
         for partition in member.owned.iter().collect::<BTreeSet<_>>() {
             let count = topics.get(&partition.topic).copied().unwrap_or(0);
             let exists = (0..count).contains(&partition.partition);
             if !exists || !member.topics.contains(&partition.topic) {
                 continue;
             }
-            let claim = (member.generation, Some(place));
+            let claim = (member.generation, Some(index));
             let best = claims.entry(partition.clone()).or_insert(claim);
             match member.generation.cmp(&best.0) {
                 std::cmp::Ordering::Greater => *best = claim,
-                std::cmp::Ordering::Equal if best.1 != Some(place) => best.1 = None,
+                std::cmp::Ordering::Equal if best.1 != Some(index) => best.1 = None,
                 _ => {}
             }
         }
     }
     let believed = claims.into_iter();
     believed
-        .filter_map(|(partition, (_, place))| Some((partition, place?)))
+        .filter_map(|(partition, (_, index))| Some((partition, index?)))
         .collect()
 }
 
@@ -104,30 +104,30 @@ impl<'a> Shares<'a> {
         }
     }
 
-    fn give(&mut self, place: usize, partition: TopicPartition) {
+    fn give(&mut self, index: usize, partition: TopicPartition) {
         let was_owned = self
             .owned
-            .get(place)
+            .get(index)
             .is_some_and(|it| it.contains(&partition));
-        if let Some(partitions) = self.partitions.get_mut(place) {
+        if let Some(partitions) = self.partitions.get_mut(index) {
             partitions.insert((was_owned, partition));
         }
     }
 
-    fn load(&self, place: usize) -> usize {
-        self.partitions.get(place).map_or(0, BTreeSet::len)
+    fn load(&self, index: usize) -> usize {
+        self.partitions.get(index).map_or(0, BTreeSet::len)
     }
 
     fn eligible(&self, partition: &TopicPartition) -> impl Iterator<Item = usize> {
         let members = self.members.iter().enumerate();
         members
             .filter(|(_, member)| member.topics.contains(&partition.topic))
-            .map(|(place, _)| place)
+            .map(|(index, _)| index)
     }
 
     fn least_loaded(&self, partition: &TopicPartition) -> Option<usize> {
         self.eligible(partition)
-            .min_by_key(|place| self.load(*place))
+            .min_by_key(|index| self.load(*index))
     }
 
     /// Moves partitions until no member has two more than another member that could take one. Each move brings two
@@ -143,8 +143,8 @@ impl<'a> Shares<'a> {
 
     fn next_move(&self) -> Option<(usize, usize, (bool, TopicPartition))> {
         let mut places: Vec<usize> = (0..self.members.len()).collect();
-        places.sort_by_key(|place| std::cmp::Reverse(self.load(*place)));
-        let least = places.last().map_or(0, |place| self.load(*place));
+        places.sort_by_key(|index| std::cmp::Reverse(self.load(*index)));
+        let least = places.last().map_or(0, |index| self.load(*index));
         for from in places {
             if self.load(from) <= least + 1 {
                 return None;

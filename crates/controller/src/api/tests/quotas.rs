@@ -161,10 +161,10 @@ fn a_client_without_an_allowance_changes_nothing_and_older_ones_pause() {
     assert_eq!(created(&first, 7), (0, 0));
     cluster.commit(&first.records);
     let exceeded = ErrorCode::ThrottlingQuotaExceeded.to_wire();
-    let second = cluster.evaluate_with(7, &topic("b", 1), first.allowance);
+    let second = cluster.evaluate_with(7, &topic("b", 1), first.mutation_quota);
     assert_eq!(created(&second, 7), (exceeded, 5000));
     assert!(second.records.is_empty());
-    let older = cluster.evaluate_with(5, &topic("b", 2), second.allowance);
+    let older = cluster.evaluate_with(5, &topic("b", 2), second.mutation_quota);
     assert_eq!(created(&older, 5), (0, 6000));
     let partitions = older.records.iter();
     let is_partition = |it: &&MetadataRecord| matches!(it.kind, Some(RecordKind::Partition(_)));

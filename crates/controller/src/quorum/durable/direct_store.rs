@@ -81,9 +81,9 @@ impl Open {
 
     fn save_snapshot(&self, snapshot: &StoredSnapshot) -> io::Result<()> {
         self.check_process()?;
-        let room = Arc::clone(&self.files.lock().disk_reserve);
+        let disk_reserve = Arc::clone(&self.files.lock().disk_reserve);
         let save = || snapshot_file::save(&*self.disk, &self.dir, snapshot);
-        room.wait_for_spare(snapshot.data.len() as u64, save)
+        disk_reserve.wait_for_spare(snapshot.data.len() as u64, save)
     }
 }
 

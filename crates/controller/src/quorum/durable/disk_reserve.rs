@@ -46,22 +46,25 @@ enum Reserve {
 
 impl QuorumDiskReserve {
     pub(super) fn new(disk: Arc<dyn Disk>, dir: PathBuf) -> Self {
-        let room = Self {
+        let disk_reserve = Self {
             disk,
             dir,
             reserve: Mutex::new(Reserve::Spent),
             is_closed: AtomicBool::new(false),
         };
         // What a former process reserved may have lost its blocks to a copy of the folder, so it is reserved again.
-        room.restore();
-        let mut reserve = room.reserve.lock();
+        disk_reserve.restore();
+        let mut reserve = disk_reserve.reserve.lock();
         if *reserve == Reserve::Spent
-            && room.disk.exists(&room.dir.join(FILE_NAME)).unwrap_or(false)
+            && disk_reserve
+                .disk
+                .exists(&disk_reserve.dir.join(FILE_NAME))
+                .unwrap_or(false)
         {
             *reserve = Reserve::Kept;
         }
         drop(reserve);
-        room
+        disk_reserve
     }
 
     /// Writes what must not wait. After an error the write is begun anew, so it has to undo what it did.
@@ -192,11 +195,11 @@ mod tests {
     fn the_reserve_is_spent_once_and_made_again_when_there_is_room() {
         let disk = FaultDisk::new(Arc::new(ManualClock::default()));
         let reserved = || disk.reserved_bytes(Path::new(FILE_NAME)) as u64;
-        let room = QuorumDiskReserve::new(Arc::new(disk.clone()), PathBuf::new());
+        let disk_reserve = QuorumDiskReserve::new(Arc::new(disk.clone()), PathBuf::new());
         assert_eq!(reserved(), RESERVE_BYTES);
-        room.close();
+        disk_reserve.close();
         let mut tries = 0;
-        let written = room.wait_for(|| {
+        let written = disk_reserve.wait_for(|| {
             tries += 1;
             match tries {
                 1 => Err(full()),
@@ -204,10 +207,11 @@ mod tests {
             }
         });
         assert_eq!((written.expect("room in the reserve"), reserved()), (2, 0));
-        room.wait_for(|| Err::<(), _>(full()))
+        disk_reserve
+            .wait_for(|| Err::<(), _>(full()))
             .expect_err("the reserve is spent");
         disk.set_capacity(Some(RESERVE_BYTES * 2));
-        room.restore();
+        disk_reserve.restore();
         assert_eq!(reserved(), RESERVE_BYTES * 2 / SHARE_OF_DISK);
     }
 
@@ -217,10 +221,10 @@ mod tests {
         let open = || QuorumDiskReserve::new(Arc::new(disk.clone()), PathBuf::new());
         drop(open());
         disk.set_capacity(Some(0));
-        let room = open();
-        room.close();
+        let disk_reserve = open();
+        disk_reserve.close();
         let mut tries = 0..2;
-        let written = room.wait_for(|| match tries.next() {
+        let written = disk_reserve.wait_for(|| match tries.next() {
             Some(0) => Err(full()),
             _ => Ok(()),
         });
@@ -231,9 +235,9 @@ mod tests {
     fn a_write_waits_for_room_and_other_errors_do_not() {
         let disk = FaultDisk::new(Arc::new(ManualClock::default()));
         disk.set_capacity(Some(0));
-        let room = QuorumDiskReserve::new(Arc::new(disk), PathBuf::new());
+        let disk_reserve = QuorumDiskReserve::new(Arc::new(disk), PathBuf::new());
         let mut tries = 0;
-        let written = room.wait_for(|| {
+        let written = disk_reserve.wait_for(|| {
             tries += 1;
             match tries {
                 ..3 => Err(full()),
@@ -241,7 +245,7 @@ mod tests {
             }
         });
         assert!(written.is_ok() && tries == 3);
-        let failed = room.wait_for(|| Err::<(), _>(io::ErrorKind::PermissionDenied.into()));
+        let failed = disk_reserve.wait_for(|| Err::<(), _>(io::ErrorKind::PermissionDenied.into()));
         assert_eq!(
             failed.expect_err("no room problem").kind(),
             io::ErrorKind::PermissionDenied

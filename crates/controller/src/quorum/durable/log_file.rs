@@ -183,14 +183,14 @@ impl RecoveredLogFile {
         self,
         disk: Arc<dyn Disk>,
         dir: &Path,
-        room: &QuorumDiskReserve,
+        disk_reserve: &QuorumDiskReserve,
     ) -> io::Result<LogFile> {
         let path = dir.join(FILE_NAME);
         let whole = &self.bytes[..self.read.end];
         let file = disk.create_vital(&path)?;
         file.set_len(whole.len() as u64)?;
         // In place, which takes no new blocks but on file systems that copy on write.
-        room.with_reserve(|| write_all_at(&*file, &mut [IoSlice::new(whole)], 0))?;
+        disk_reserve.with_reserve(|| write_all_at(&*file, &mut [IoSlice::new(whole)], 0))?;
         file.sync()?;
         let entries = self.read.contents.entries.iter();
         let needed_bytes = entries.map(|entry| size_bytes(entry) as u64).sum();
@@ -336,8 +336,8 @@ mod tests {
         let indexes = left.contents().entries.iter().map(|e| e.log_id.index);
         let indexes = indexes.collect();
         let shared: Arc<dyn Disk> = Arc::new(disk.clone());
-        let room = QuorumDiskReserve::new(Arc::clone(&shared), PathBuf::new());
-        let log = left.take_over(shared, Path::new(""), &room);
+        let disk_reserve = QuorumDiskReserve::new(Arc::clone(&shared), PathBuf::new());
+        let log = left.take_over(shared, Path::new(""), &disk_reserve);
         (log.expect("a healthy disk"), indexes)
     }
 

@@ -128,7 +128,7 @@ impl VoteFile {
     pub(super) fn open(
         disk: &dyn Disk,
         dir: &Path,
-        room: &QuorumDiskReserve,
+        disk_reserve: &QuorumDiskReserve,
     ) -> Result<(Self, Option<Vote>, StoreMark), OpenStoreError> {
         let path = Self::path(dir);
         let bytes =
@@ -138,7 +138,7 @@ impl VoteFile {
         let (vote_sequence, vote) = newest(votes).ok_or_else(unreadable)?;
         let (mark_sequence, mark) = newest(marks).ok_or_else(unreadable)?;
         let file = disk.create_vital(&path)?;
-        room.with_reserve(|| write_all_at(&*file, &mut [IoSlice::new(&bytes)], 0))?;
+        disk_reserve.with_reserve(|| write_all_at(&*file, &mut [IoSlice::new(&bytes)], 0))?;
         file.sync()?;
         let pair = |first_page, sequence| Pair {
             first_page,
@@ -273,8 +273,8 @@ mod tests {
     }
 
     fn open(disk: &FaultDisk) -> Result<(VoteFile, Option<Vote>, StoreMark), OpenStoreError> {
-        let room = QuorumDiskReserve::new(Arc::new(disk.clone()), PathBuf::new());
-        VoteFile::open(disk, Path::new(""), &room)
+        let disk_reserve = QuorumDiskReserve::new(Arc::new(disk.clone()), PathBuf::new());
+        VoteFile::open(disk, Path::new(""), &disk_reserve)
     }
 
     #[test]

@@ -151,13 +151,13 @@ impl StoreFiles {
             }
             rest = later;
         }
-        let (room, vote, held) = (&self.disk_reserve, &mut self.vote, &self.held);
-        room.wait_for(|| vote.mark(held))
+        let (disk_reserve, vote, held) = (&self.disk_reserve, &mut self.vote, &self.held);
+        disk_reserve.wait_for(|| vote.mark(held))
     }
 
     fn write_vote(&mut self, vote: &Vote) -> io::Result<()> {
-        let (room, file) = (&self.disk_reserve, &mut self.vote);
-        room.wait_for(|| file.save(vote))?;
+        let (disk_reserve, file) = (&self.disk_reserve, &mut self.vote);
+        disk_reserve.wait_for(|| file.save(vote))?;
         self.held.vote = Some(*vote);
         Ok(())
     }

@@ -184,10 +184,10 @@ fn fields_that_a_heartbeat_leaves_out_stay_as_they_were() {
     };
     room.tell(&first);
     room.tell(&beat("a", 2));
-    let about = &room.group().members["a"].about;
-    assert_eq!(about.rack_id.as_deref(), Some("r"));
-    assert_eq!(about.server_assignor.as_deref(), Some("range"));
-    assert_eq!(about.rebalance_timeout_ms, 30_000);
+    let member_metadata = &room.group().members["a"].member_metadata;
+    assert_eq!(member_metadata.rack_id.as_deref(), Some("r"));
+    assert_eq!(member_metadata.server_assignor.as_deref(), Some("range"));
+    assert_eq!(member_metadata.rebalance_timeout_ms, 30_000);
 }
 
 #[test]

@@ -59,17 +59,17 @@ pub(crate) async fn run(explain: AclExplainArgs, context: &CommandContext) -> Re
     let listing = admin.describe_acls(&filter).await?;
     list::tell_unknown(listing.unknown_count);
     let acls: AclSet = listing.acls.into_iter().collect();
-    let question = AuthorizationAction {
+    let action = AuthorizationAction {
         principal: &explain.principal,
         host: explain.host.unwrap_or(Ipv4Addr::UNSPECIFIED.into()),
         operation: explain.operation,
         resource: explain.resource.kind,
         name,
     };
-    let decision = acls.decide(&AuthorizerConfig::default(), &question);
+    let decision = acls.decide(&AuthorizerConfig::default(), &action);
     let wider = match decision.is_allowed {
         true => None,
-        false => explain.allowed_otherwise(&question, &admin).await?,
+        false => explain.allowed_otherwise(&action, &admin).await?,
     };
     context
         .output
@@ -89,7 +89,7 @@ impl AclExplainArgs {
     /// For some operations, brokers are content with another permission. Explains it, if there is a rule that gives it.
     async fn allowed_otherwise(
         &self,
-        question: &AuthorizationAction<'_>,
+        action: &AuthorizationAction<'_>,
         admin: &Admin,
     ) -> Result<Option<CommandReport>> {
         let policy = AuthorizerConfig::default();
@@ -106,7 +106,7 @@ impl AclExplainArgs {
                 let of_cluster = AuthorizationAction {
                     resource: ResourceKind::Cluster,
                     name: CLUSTER,
-                    ..*question
+                    ..*action
                 };
                 let acls = acls(ResourceKind::Cluster).await?;
                 let decision = acls.decide(&policy, &of_cluster);
@@ -114,7 +114,7 @@ impl AclExplainArgs {
             }
             (Operation::IdempotentWrite, ResourceKind::Cluster) => {
                 let acls = acls(ResourceKind::Topic).await?;
-                let (principal, host) = (question.principal, question.host);
+                let (principal, host) = (action.principal, action.host);
                 let (write, topic) = (Operation::Write, ResourceKind::Topic);
                 let may_write = acls.allows_any(&policy, principal, host, write, topic);
                 let why = "the principal may write to a topic, which implies this permission";

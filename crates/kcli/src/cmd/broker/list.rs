@@ -27,8 +27,8 @@ pub(crate) async fn run(context: &CommandContext) -> Result {
             (Arc::new(silent.corrected(&topics)), silent.brokers)
         }
     };
-    let standing = &BrokerStatus { drains, silent };
-    let report = rows(&topics, standing).report(&description.brokers);
+    let broker_status = &BrokerStatus { drains, silent };
+    let report = rows(&topics, broker_status).report(&description.brokers);
     context.output.print(&report)
 }
 
@@ -51,9 +51,12 @@ pub(super) fn status(broker: &DescribedBroker, drains: Option<bool>) -> TableCel
 }
 
 /// The fields of a broker's row.
-fn rows<'a>(topics: &'a Cluster, standing: &'a BrokerStatus) -> RowFields<'a, DescribedBroker> {
-    let drains = |it: &DescribedBroker| standing.drains.get(&it.broker.id).copied();
-    let is_silent = |it: &DescribedBroker| standing.silent.contains(&it.broker.id);
+fn rows<'a>(
+    topics: &'a Cluster,
+    broker_status: &'a BrokerStatus,
+) -> RowFields<'a, DescribedBroker> {
+    let drains = |it: &DescribedBroker| broker_status.drains.get(&it.broker.id).copied();
+    let is_silent = |it: &DescribedBroker| broker_status.silent.contains(&it.broker.id);
     RowFields::new(|it: &DescribedBroker| it.broker.id.to_string())
         .number("BROKER", "id", |it| fact(it.broker.id))
         .json_only("host", |it| fact(&it.broker.address.host))
@@ -79,16 +82,16 @@ fn rows<'a>(topics: &'a Cluster, standing: &'a BrokerStatus) -> RowFields<'a, De
 pub(crate) fn table(
     description: &ClusterDescription,
     topics: &Cluster,
-    standing: &BrokerStatus,
+    broker_status: &BrokerStatus,
 ) -> TextTable {
-    rows(topics, standing).table(&description.brokers)
+    rows(topics, broker_status).table(&description.brokers)
 }
 
 /// Brokers for programs.
 pub(crate) fn json(
     description: &ClusterDescription,
     topics: &Cluster,
-    standing: &BrokerStatus,
+    broker_status: &BrokerStatus,
 ) -> Vec<Value> {
-    rows(topics, standing).objects(&description.brokers)
+    rows(topics, broker_status).objects(&description.brokers)
 }

@@ -139,8 +139,8 @@ impl NodeControl {
         };
         let is_far = matches!(method, NodeControlMethod::Ssh | NodeControlMethod::Gcloud);
         let mut shared = members.iter().filter(|member| {
-            let place = control.machines.node_host(member.id);
-            place.is_some_and(|place| place.has_neighbours)
+            let node_host = control.machines.node_host(member.id);
+            node_host.is_some_and(|node_host| node_host.has_neighbours)
         });
         if let Some(member) = shared.next().filter(|_| is_far) {
             return Err(CommandFailure::usage(format!(
@@ -334,8 +334,8 @@ impl NodeControl {
     }
 
     fn service(&self, id: i32) -> &str {
-        let place = self.machines.node_host(id);
-        place.map_or(crate::machines::SERVICE, |place| &place.service)
+        let node_host = self.machines.node_host(id);
+        node_host.map_or(crate::machines::SERVICE, |node_host| &node_host.service)
     }
 
     fn stop_command(&self, id: i32) -> String {

@@ -27,8 +27,8 @@ pub(crate) async fn run(context: &CommandContext) -> Result {
         }
     };
     let counts = ClusterCounts::new(&topics);
-    let standing = &list::BrokerStatus { drains, silent };
-    let brokers = list::json(&description, &topics, standing);
+    let broker_status = &list::BrokerStatus { drains, silent };
+    let brokers = list::json(&description, &topics, broker_status);
     let worry = |n: usize, tone| fact(n).toned(if n == 0 { ColorTone::Plain } else { tone });
     let topics_text = format!("{} and {} internal", counts.topics, counts.internal_topics);
     let (json, facts) = ObjectFields::default()
@@ -52,6 +52,6 @@ pub(crate) async fn run(context: &CommandContext) -> Result {
     let page =
         ReportPage::default()
             .facts(facts)
-            .table(list::table(&description, &topics, standing));
+            .table(list::table(&description, &topics, broker_status));
     context.output.print(&CommandReport::new(&json, page))
 }

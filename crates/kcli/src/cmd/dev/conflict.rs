@@ -40,7 +40,7 @@ const SPARE_BASE_PORTS: [u16; 4] = [31_092, 30_092, 28_092, 27_092];
 pub(super) fn check(
     cluster: &SavedCluster,
     wanted: &ClusterOptions,
-    place: &DevClusterDir,
+    cluster_dir: &DevClusterDir,
 ) -> Result {
     let existing = ClusterOptions::of(cluster);
     let changed = changed_keys(cluster, wanted)?;
@@ -58,7 +58,7 @@ pub(super) fn check(
             cluster.dir.display(),
             differences.join("; ")
         ));
-        return with_remedies(failure, cluster, &wanted.or(&existing), place);
+        return with_remedies(failure, cluster, &wanted.or(&existing), cluster_dir);
     }
     match changed.iter().find(|(key, _)| key == MIN_INSYNC_REPLICAS) {
         Some((key, value)) => {
@@ -137,7 +137,7 @@ fn with_remedies(
     failure: CommandFailure,
     cluster: &SavedCluster,
     options: &ClusterOptions,
-    place: &DevClusterDir,
+    cluster_dir: &DevClusterDir,
 ) -> Result {
     // Options that describe no cluster at all get their own error, instead of advice to delete data for nothing.
     let nodes = options.nodes(&cluster.dir)?;
@@ -168,7 +168,7 @@ fn with_remedies(
         let start = start(Some(&dir), &options);
         format!("to keep it and start a second cluster: {start}")
     });
-    let dir = place.dir.as_deref();
+    let dir = cluster_dir.dir.as_deref();
     Err(failure.hint_if(beside).hint(format!(
         "to delete it with its data and replace it: {} && {}",
         command("wipe", dir, Vec::new()),

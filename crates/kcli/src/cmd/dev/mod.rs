@@ -46,13 +46,13 @@ pub(crate) enum Command {
 pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::Start(start) => start::run(start, context).await,
-        Command::Status(place) => show::status(&place, context),
+        Command::Status(cluster_dir) => show::status(&cluster_dir, context),
         Command::Kill(kill) => node_commands::kill(&kill, context).await,
         Command::Pause(node) => node_commands::pause(&node, context).await,
         Command::Resume(node) => node_commands::resume(&node, context).await,
         Command::Stop(stop) => node_commands::stop(&stop, context).await,
         Command::Restart(restart) => node_commands::restart(&restart, context).await,
-        Command::Wipe(place) => node_commands::wipe(&place, context).await,
+        Command::Wipe(cluster_dir) => node_commands::wipe(&cluster_dir, context).await,
     }
 }
 

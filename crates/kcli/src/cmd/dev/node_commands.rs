@@ -125,8 +125,8 @@ pub(super) async fn restart(restart: &DevRestartArgs, context: &CommandContext) 
 }
 
 /// `kcli dev wipe`.
-pub(super) async fn wipe(place: &DevClusterDir, context: &CommandContext) -> Result {
-    let cluster = place.find()?;
+pub(super) async fn wipe(cluster_dir: &DevClusterDir, context: &CommandContext) -> Result {
+    let cluster = cluster_dir.find()?;
     let dir = cluster.dir.display().to_string();
     context.remark(&match cluster.nodes.len() {
         1 => format!("its one node will be killed and {dir} deleted"),

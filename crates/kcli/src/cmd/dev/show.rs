@@ -13,8 +13,8 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::{ColorTone, CommandReport, ReportPage, RowFields, TableCell, fact};
 
 /// `kcli dev status`.
-pub(super) fn status(place: &DevClusterDir, context: &CommandContext) -> Result {
-    let cluster = place.find()?;
+pub(super) fn status(cluster_dir: &DevClusterDir, context: &CommandContext) -> Result {
+    let cluster = cluster_dir.find()?;
     print(&cluster, context)?;
     match cluster
         .nodes

@@ -65,29 +65,30 @@ impl DrillClusterState {
             .collect();
         let racks = cluster.brokers.iter().map(|it| &it.broker);
         let racks = racks.filter_map(|broker| Some((broker.id, broker.rack.clone()?)));
-        let mut scene = Self {
+        let mut cluster_state = Self {
             cluster_id: cluster.cluster_id.clone(),
             racks: racks.collect(),
             brokers,
             ..Self::default()
         };
         match &found {
-            Some(found) => scene.look_at_topic(admin, found, context).await?,
-            None => scene.plan_topic(&inspect::brokers::draining(admin, &cluster).await),
+            Some(found) => cluster_state.look_at_topic(admin, found, context).await?,
+            None => cluster_state.plan_topic(&inspect::brokers::draining(admin, &cluster).await),
         }
         match admin.describe_quorum().await {
             Ok(quorum) => {
-                scene.voters = quorum.voters.iter().map(|voter| voter.node_id).collect();
-                scene.lagging_voters = reasons::lagging(&quorum, context.now_ms());
-                scene.active_controller = (quorum.leader_id >= 0).then_some(quorum.leader_id);
-                scene.listeners = quorum.listeners;
+                cluster_state.voters = quorum.voters.iter().map(|voter| voter.node_id).collect();
+                cluster_state.lagging_voters = reasons::lagging(&quorum, context.now_ms());
+                cluster_state.active_controller =
+                    (quorum.leader_id >= 0).then_some(quorum.leader_id);
+                cluster_state.listeners = quorum.listeners;
             }
             // Clusters before KRaft have no quorum.
             Err(Error::Unsupported { .. }) => {}
-            Err(error) => scene.quorum_trouble = Some(error.to_string()),
+            Err(error) => cluster_state.quorum_trouble = Some(error.to_string()),
         }
-        scene.look_at_internal(admin).await?;
-        Ok(scene)
+        cluster_state.look_at_internal(admin).await?;
+        Ok(cluster_state)
     }
 
     fn plan_topic(&mut self, drains: &BTreeMap<i32, bool>) {

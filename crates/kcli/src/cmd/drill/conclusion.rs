@@ -24,7 +24,7 @@ pub(super) struct DrillConclusion {
     pub(super) began: String,
     pub(super) plan: DrillPlan,
     pub(super) preflight: PreflightReport,
-    pub(super) strikes: Vec<InjectedFault>,
+    pub(super) injected_faults: Vec<InjectedFault>,
     /// Events that the drill caused itself, in addition to those it observed.
     pub(super) own: Vec<DrillEvent>,
     /// The leaders before the first fault.
@@ -39,7 +39,7 @@ impl DrillConclusion {
     /// Reads all records back and computes the outcome.
     pub(super) async fn conclude(
         mut self,
-        scene: &DrillClusterState,
+        cluster_state: &DrillClusterState,
         notes: DrillObservations,
         reader: &NumberedReader,
         context: &CommandContext,
@@ -53,20 +53,20 @@ impl DrillConclusion {
             live: &notes.live,
             events,
             troubles: &notes.loaded.troubles,
-            strikes: &self.strikes,
+            injected_faults: &self.injected_faults,
             leaders: &self.leaders,
             ended: notes.loaded.ended,
         };
         let analysis = recorded.analyse();
         DrillOutcome {
             drill: self.drill,
-            cluster_id: scene.cluster_id.clone(),
-            topic: scene.topic.clone(),
+            cluster_id: cluster_state.cluster_id.clone(),
+            topic: cluster_state.topic.clone(),
             run: self.run,
             began: self.began,
             plan: self.plan,
             preflight: self.preflight,
-            strikes: self.strikes,
+            injected_faults: self.injected_faults,
             analysis,
             ended: notes.loaded.ended,
             not_healed: self.not_healed,
@@ -80,7 +80,8 @@ impl DrillConclusion {
     /// Removes strikes that hit no node, so that no figure is computed from them.
     fn forget_missed_strikes(&mut self) {
         let missed = &self.not_struck;
-        self.strikes.retain(|strike| !missed.contains(&strike.node));
+        self.injected_faults
+            .retain(|injected_fault| !missed.contains(&injected_fault.node));
         self.own.retain(|event| {
             let node = event.what.node();
             !node.is_some_and(|node| missed.contains(&node))

@@ -19,12 +19,12 @@ const LISTED_FOR: Duration = Duration::from_secs(5);
 /// The nodes that show no sign of having been struck, if the method is not certain to hit the intended process.
 pub(super) fn missed(
     striker: &FaultInjector,
-    strikes: &[InjectedFault],
-    scene: &DrillClusterState,
+    injected_faults: &[InjectedFault],
+    cluster_state: &DrillClusterState,
     notes: &DrillObservations,
 ) -> Vec<i32> {
     let signs = Signs {
-        scene,
+        cluster_state,
         events: &notes.events,
         broken: &notes.loaded.broken,
         ledger: &notes.loaded.ledger,
@@ -32,7 +32,7 @@ pub(super) fn missed(
     };
     match striker.is_certain() {
         true => Vec::new(),
-        false => signs.unhurt(strikes),
+        false => signs.unhurt(injected_faults),
     }
 }
 
@@ -40,7 +40,7 @@ pub(super) fn missed(
 #[derive(Debug)]
 struct Signs<'a> {
     /// The cluster before the drill.
-    scene: &'a DrillClusterState,
+    cluster_state: &'a DrillClusterState,
     /// Events from the brokers' metadata.
     events: &'a [DrillEvent],
     /// Brokers whose connection to the producer broke, with the times.
@@ -52,14 +52,16 @@ struct Signs<'a> {
 }
 
 impl Signs<'_> {
-    fn unhurt(&self, strikes: &[InjectedFault]) -> Vec<i32> {
-        let unhurt = strikes.iter().filter(|strike| !self.shows(strike));
-        unhurt.map(|strike| strike.node).collect()
+    fn unhurt(&self, injected_faults: &[InjectedFault]) -> Vec<i32> {
+        let unhurt = injected_faults
+            .iter()
+            .filter(|injected_fault| !self.shows(injected_fault));
+        unhurt.map(|injected_fault| injected_fault.node).collect()
     }
 
-    fn shows(&self, strike: &InjectedFault) -> bool {
-        let node = strike.node;
-        if self.would_leave_no_sign(strike) || self.made_wait(strike) {
+    fn shows(&self, injected_fault: &InjectedFault) -> bool {
+        let node = injected_fault.node;
+        if self.would_leave_no_sign(injected_fault) || self.made_wait(injected_fault) {
             return true;
         }
         let is_sign = |event: &DrillEvent| match &event.what {
@@ -68,44 +70,51 @@ impl Signs<'_> {
             DrillEventKind::Isr { partition, isr } => {
                 !isr.contains(&node) && self.was_in_sync(*partition, node)
             }
-            DrillEventKind::Controller { .. } => self.scene.active_controller == Some(node),
+            DrillEventKind::Controller { .. } => self.cluster_state.active_controller == Some(node),
             _ => false,
         };
-        let mut events = self.events.iter().filter(|event| event.at >= strike.at);
-        let mut broken = self.broken.iter().filter(|(at, _)| *at >= strike.at);
+        let mut events = self
+            .events
+            .iter()
+            .filter(|event| event.at >= injected_fault.at);
+        let mut broken = self
+            .broken
+            .iter()
+            .filter(|(at, _)| *at >= injected_fault.at);
         events.any(is_sign) || broken.any(|(_, broker)| *broker == node)
     }
 
     /// Whether the node's death would leave no sign: it is the only controller, or it has no part in the topic and is
     /// back before the brokers remove it from their lists.
-    fn would_leave_no_sign(&self, strike: &InjectedFault) -> bool {
-        let node = strike.node;
-        let until = strike.restored_at.unwrap_or(self.ended);
-        let is_short = until.saturating_sub(strike.at) < LISTED_FOR;
-        let is_only_controller = self.scene.voters == [node] && self.scene.address(node).is_none();
-        let mut partitions = self.scene.partitions.iter();
+    fn would_leave_no_sign(&self, injected_fault: &InjectedFault) -> bool {
+        let node = injected_fault.node;
+        let until = injected_fault.restored_at.unwrap_or(self.ended);
+        let is_short = until.saturating_sub(injected_fault.at) < LISTED_FOR;
+        let is_only_controller =
+            self.cluster_state.voters == [node] && self.cluster_state.address(node).is_none();
+        let mut partitions = self.cluster_state.partitions.iter();
         let has_replica = partitions.any(|it| it.replicas.contains(&node));
-        let is_idle = !has_replica && self.scene.active_controller != Some(node);
+        let is_idle = !has_replica && self.cluster_state.active_controller != Some(node);
         is_only_controller || (is_idle && is_short)
     }
 
     /// Whether records waited for the node's replica.
-    fn made_wait(&self, strike: &InjectedFault) -> bool {
+    fn made_wait(&self, injected_fault: &InjectedFault) -> bool {
         let waits = |entry: &SendLedgerEntry| {
-            let until = match entry.answer {
+            let until = match entry.send_outcome {
                 SendOutcome::Acked { at, .. } | SendOutcome::Failed { at } => at,
                 SendOutcome::None => self.ended,
             };
-            until.saturating_sub(entry.sent.max(strike.at)) >= MISSED_AFTER
+            until.saturating_sub(entry.sent.max(injected_fault.at)) >= MISSED_AFTER
         };
         let mut partitions = self.ledger.iter();
         partitions.any(|(index, it)| {
-            self.was_in_sync(*index, strike.node) && it.entries.iter().any(waits)
+            self.was_in_sync(*index, injected_fault.node) && it.entries.iter().any(waits)
         })
     }
 
     fn was_in_sync(&self, partition: i32, node: i32) -> bool {
-        let mut partitions = self.scene.partitions.iter();
+        let mut partitions = self.cluster_state.partitions.iter();
         partitions.any(|it| it.index == partition && it.isr.contains(&node))
     }
 }
@@ -130,14 +139,14 @@ mod tests {
     ) -> Vec<i32> {
         let ms = Duration::from_millis;
         let address = |id: i32| (id, client::Address::new("h", 9092));
-        let scene = DrillClusterState {
+        let cluster_state = DrillClusterState {
             brokers: vec![address(1), address(2), address(3), address(4), address(5)],
             partitions: topic_plan::partitions(&[1, 2, 3]),
             voters: vec![1, 2, 3],
             active_controller: Some(3),
             ..DrillClusterState::default()
         };
-        let strike = InjectedFault {
+        let injected_fault = InjectedFault {
             node,
             how: "killed",
             at: ms(1000),
@@ -148,13 +157,13 @@ mod tests {
             .into_iter()
             .collect();
         let signs = Signs {
-            scene: &scene,
+            cluster_state: &cluster_state,
             events: &events,
             broken,
             ledger,
             ended: ms(9000),
         };
-        signs.unhurt(&[strike])
+        signs.unhurt(&[injected_fault])
     }
 
     #[test]
@@ -193,7 +202,7 @@ mod tests {
         let ms = Duration::from_millis;
         let acked = |sent, at| SendLedgerEntry {
             sent: ms(sent),
-            answer: SendOutcome::Acked {
+            send_outcome: SendOutcome::Acked {
                 offset: 0,
                 at: ms(at),
             },
@@ -212,7 +221,7 @@ mod tests {
         assert!(unhurt_with(2, None, &[], &ledger(acked(1200, 7000))).is_empty());
         let open = SendLedgerEntry {
             sent: ms(1200),
-            answer: SendOutcome::None,
+            send_outcome: SendOutcome::None,
         };
         assert!(unhurt_with(2, None, &[], &ledger(open)).is_empty());
     }

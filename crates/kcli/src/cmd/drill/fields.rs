@@ -9,13 +9,13 @@ use serde_json::json;
 use crate::output::{ColorTone, FieldValue, RowFields, TableCell, TableColumn, fact};
 
 /// The fields of an event.
-pub(super) fn events(strikes: &[InjectedFault]) -> RowFields<'_, DrillEvent> {
+pub(super) fn events(injected_faults: &[InjectedFault]) -> RowFields<'_, DrillEvent> {
     RowFields::new(|event: &DrillEvent| event.what.kind().to_owned())
         .number("SECONDS", "atMs", |event| {
             fact(ms(event.at)).shown(format!("{:.3}", event.at.as_secs_f64()))
         })
         .column_only(TableColumn::number("SINCE BLOW"), |event| {
-            let since = since_strike(strikes, event.at);
+            let since = since_strike(injected_faults, event.at);
             TableCell::optional(since.map(|since| format!("{:.0} ms", ms(since))))
         })
         .json_only("kind", |event| fact(event.what.kind()))
@@ -34,7 +34,7 @@ pub(super) fn events(strikes: &[InjectedFault]) -> RowFields<'_, DrillEvent> {
 
 /// The fields of a partition.
 pub(super) fn partitions<'a>(
-    strikes: &'a [InjectedFault],
+    injected_faults: &'a [InjectedFault],
     ledger: &'a SendLedger,
 ) -> RowFields<'a, PartitionStatistics> {
     let ledger = |it: &PartitionStatistics| ledger.get(&it.partition);
@@ -47,7 +47,7 @@ pub(super) fn partitions<'a>(
         .number("ACKED", "acknowledgedCount", |it| fact(it.acked))
         .number("NEW LEADER", "newLeaderAtMs", |it| {
             let at = it.new_leader_at;
-            let since = at.and_then(|at| since_strike(strikes, at));
+            let since = at.and_then(|at| since_strike(injected_faults, at));
             fact(at.map(ms)).shown(TableCell::optional(since.map(shown)))
         })
         .json_only("failoverGap", |it| gap(it.failover_gap))
@@ -78,8 +78,10 @@ fn gap(gap: Option<DrillGap>) -> FieldValue {
 }
 
 /// The time since the latest strike before `at`.
-pub(super) fn since_strike(strikes: &[InjectedFault], at: Duration) -> Option<Duration> {
-    let before = strikes.iter().map(|strike| strike.at);
+pub(super) fn since_strike(injected_faults: &[InjectedFault], at: Duration) -> Option<Duration> {
+    let before = injected_faults
+        .iter()
+        .map(|injected_fault| injected_fault.at);
     let latest = before.filter(|strike| *strike <= at).max();
     latest.map(|strike| at - strike)
 }

@@ -57,34 +57,42 @@ pub(crate) struct DrillKillArgs {
 pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result {
     kill.load.check()?;
     let admin = context.admin().await?;
-    let scene = DrillClusterState::snapshot(&admin, kill.load.topic.as_deref(), context).await?;
-    refuse_compacted(&scene)?;
-    let victims = kill.target.choose(&scene)?;
-    let striker = FaultInjector::new(kill.method.clone(), &scene)?;
+    let cluster_state =
+        DrillClusterState::snapshot(&admin, kill.load.topic.as_deref(), context).await?;
+    refuse_compacted(&cluster_state)?;
+    let victims = kill.target.choose(&cluster_state)?;
+    let striker = FaultInjector::new(kill.method.clone(), &cluster_state)?;
     for id in victims.iter().filter(|_| kill.restore) {
         let known = striker.check_restore(*id, kill.mode);
         known.map_err(|failure| failure.at(&"--restore"))?;
     }
-    let expected = preflight(&scene, &victims, kill.load.acks);
-    let plan = kill.plan(&scene, &victims, &striker);
+    let expected = preflight(&cluster_state, &victims, kill.load.acks);
+    let plan = kill.plan(&cluster_state, &victims, &striker);
     if !plan::confirm(&plan, &expected, context).await? {
         return Ok(());
     }
-    own_topic::make(&scene, &admin).await?;
+    own_topic::make(&cluster_state, &admin).await?;
     let mut carried_out = kill
-        .carry_out(&admin, &scene, &victims, striker, (plan, expected), context)
+        .carry_out(
+            &admin,
+            &cluster_state,
+            &victims,
+            striker,
+            (plan, expected),
+            context,
+        )
         .await;
-    own_topic::clear_up(&scene, &admin, &mut carried_out).await;
+    own_topic::clear_up(&cluster_state, &admin, &mut carried_out).await;
     report::finish(&carried_out?, &kill.load.reports, context)
 }
 
-pub(super) fn refuse_compacted(scene: &DrillClusterState) -> Result {
-    if !scene.is_compacted {
+pub(super) fn refuse_compacted(cluster_state: &DrillClusterState) -> Result {
+    if !cluster_state.is_compacted {
         return Ok(());
     }
     let message = format!(
         "{} is compacted, so a lost record cannot be told from a compacted one",
-        scene.topic
+        cluster_state.topic
     );
     Err(CommandFailure::usage(message).hint("use a topic with cleanup.policy=delete"))
 }
@@ -106,11 +114,11 @@ impl DrillKillArgs {
 
     fn plan(
         &self,
-        scene: &DrillClusterState,
+        cluster_state: &DrillClusterState,
         victims: &[i32],
         striker: &FaultInjector,
     ) -> DrillPlan {
-        let mut plan = plan::load_lines(&self.load, scene);
+        let mut plan = plan::load_lines(&self.load, cluster_state);
         for id in victims {
             let how = format!(
                 "node {id} is {} after {}: {}",
@@ -135,21 +143,22 @@ impl DrillKillArgs {
     async fn carry_out(
         &self,
         admin: &Admin,
-        scene: &DrillClusterState,
+        cluster_state: &DrillClusterState,
         victims: &[i32],
         mut striker: FaultInjector,
         (plan, preflight): (DrillPlan, PreflightReport),
         context: &CommandContext,
     ) -> Result<DrillOutcome> {
         let began = crate::time_spec::display(context.now_ms());
-        let mut session = DrillSession::start(admin, scene, &self.load, victims, context).await?;
+        let mut session =
+            DrillSession::start(admin, cluster_state, &self.load, victims, context).await?;
         let interrupt = context.interrupt.clone();
         let mut own = Vec::new();
-        let mut strikes: Vec<InjectedFault> = Vec::new();
+        let mut injected_faults: Vec<InjectedFault> = Vec::new();
         let mut is_going = session.go_on(self.before(), &interrupt).await;
         let leaders = session.leaders();
         if is_going {
-            let planned = (scene, &preflight);
+            let planned = (cluster_state, &preflight);
             look_again(admin, planned, victims, self.load.acks, context).await?;
         }
         for id in victims.iter().filter(|_| is_going) {
@@ -165,7 +174,7 @@ impl DrillKillArgs {
                 },
                 context,
             );
-            strikes.push(InjectedFault {
+            injected_faults.push(InjectedFault {
                 node: *id,
                 how: self.mode.verb(),
                 // With a slow method, the time of the strike is found from its effects: see `move_to_first_sign`.
@@ -178,16 +187,20 @@ impl DrillKillArgs {
         }
         // A struck node is restored even if Ctrl-C came in between.
         if self.restore {
-            for strike in &mut strikes {
-                striker.restore(strike.node, self.mode, &interrupt).await?;
+            for injected_fault in &mut injected_faults {
+                striker
+                    .restore(injected_fault.node, self.mode, &interrupt)
+                    .await?;
                 let at = session.zero.elapsed();
                 tell(
                     &mut own,
                     at,
-                    DrillEventKind::Restored { node: strike.node },
+                    DrillEventKind::Restored {
+                        node: injected_fault.node,
+                    },
                     context,
                 );
-                strike.restored_at = Some(at);
+                injected_fault.restored_at = Some(at);
             }
         }
         if is_going {
@@ -195,9 +208,9 @@ impl DrillKillArgs {
         }
         session.stop_writing();
         let mut not_healed = None;
-        if self.restore && is_going && !strikes.is_empty() {
+        if self.restore && is_going && !injected_faults.is_empty() {
             context.remark("waiting until all replicas are in sync");
-            let place = (admin, scene);
+            let place = (admin, cluster_state);
             if !are_back(victims, RECOVERY_TIMEOUT, &mut session, place, context).await {
                 let nodes: Vec<_> = victims.iter().map(ToString::to_string).collect();
                 let text = format!("node {} has not fully recovered", nodes.join(" and "));
@@ -207,29 +220,31 @@ impl DrillKillArgs {
         }
         let run = session.run;
         let (notes, reader) = session.finish().await?;
-        let not_struck = fault_evidence::missed(&striker, &strikes, scene, &notes);
+        let not_struck = fault_evidence::missed(&striker, &injected_faults, cluster_state, &notes);
         if striker.is_slow() {
             move_to_first_sign(
-                &mut strikes,
+                &mut injected_faults,
                 &mut own,
                 &notes.events,
                 &notes.loaded.troubles,
             );
         }
-        let is_untouched = strikes.is_empty();
+        let is_untouched = injected_faults.is_empty();
         let ending = DrillConclusion {
             drill: "kill",
             run,
             began,
             plan,
             preflight,
-            strikes,
+            injected_faults,
             own,
             leaders,
             not_healed,
             not_struck,
         };
-        let outcome = ending.conclude(scene, notes, &reader, context).await;
+        let outcome = ending
+            .conclude(cluster_state, notes, &reader, context)
+            .await;
         if interrupt.is_cancelled() && is_untouched {
             return Err(CommandFailure::reported(ExitReason::Interrupted));
         }
@@ -252,24 +267,24 @@ pub(super) fn tell(
 /// Corrects the time of a strike. A remote command or a person takes a while, so the strike is dated to the first
 /// sign of trouble. Until then it has the earliest possible time.
 fn move_to_first_sign(
-    strikes: &mut [InjectedFault],
+    injected_faults: &mut [InjectedFault],
     own: &mut [DrillEvent],
     events: &[DrillEvent],
     troubles: &[(Duration, String)],
 ) {
-    for strike in strikes {
+    for injected_fault in injected_faults {
         let told = own
             .iter_mut()
-            .find(|event| matches!(event.what, DrillEventKind::Struck { node, .. } if node == strike.node));
+            .find(|event| matches!(event.what, DrillEventKind::Struck { node, .. } if node == injected_fault.node));
         let Some(told) = told else { continue };
         let signs = troubles.iter().map(|(at, _)| *at);
         let fenced = events.iter().filter(
-            |event| matches!(event.what, DrillEventKind::Fenced { node } if node == strike.node),
+            |event| matches!(event.what, DrillEventKind::Fenced { node } if node == injected_fault.node),
         );
         let signs = signs.chain(fenced.map(|event| event.at));
-        let first = signs.filter(|at| *at >= strike.at).min();
+        let first = signs.filter(|at| *at >= injected_fault.at).min();
         let at = first.map_or(told.at, |first| first.min(told.at));
-        strike.at = at;
+        injected_fault.at = at;
         told.at = at;
     }
 }
@@ -281,7 +296,7 @@ mod tests {
     #[test]
     fn a_slow_hand_is_timed_by_its_first_effect() {
         let ms = Duration::from_millis;
-        let mut strikes = [InjectedFault {
+        let mut injected_faults = [InjectedFault {
             node: 2,
             how: "killed",
             at: ms(1000),
@@ -300,11 +315,11 @@ mod tests {
             what: DrillEventKind::Fenced { node: 2 },
         }];
         let troubles = [(ms(500), "old".to_owned()), (ms(4000), "reset".to_owned())];
-        move_to_first_sign(&mut strikes, &mut own, &events, &troubles);
-        assert_eq!((strikes[0].at, own[0].at), (ms(4000), ms(4000)));
-        strikes[0].at = ms(5000);
+        move_to_first_sign(&mut injected_faults, &mut own, &events, &troubles);
+        assert_eq!((injected_faults[0].at, own[0].at), (ms(4000), ms(4000)));
+        injected_faults[0].at = ms(5000);
         own[0].at = ms(9000);
-        move_to_first_sign(&mut strikes, &mut own, &events, &troubles);
-        assert_eq!(strikes[0].at, ms(9000));
+        move_to_first_sign(&mut injected_faults, &mut own, &events, &troubles);
+        assert_eq!(injected_faults[0].at, ms(9000));
     }
 }

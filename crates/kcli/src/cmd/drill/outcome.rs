@@ -29,7 +29,7 @@ pub(super) struct DrillOutcome {
     /// The plan: labels and texts.
     pub(super) plan: Vec<(&'static str, String)>,
     pub(super) preflight: PreflightReport,
-    pub(super) strikes: Vec<InjectedFault>,
+    pub(super) injected_faults: Vec<InjectedFault>,
     pub(super) ledger: SendLedger,
     pub(super) analysis: DrillAnalysis,
     /// When the last record was sent.
@@ -180,13 +180,13 @@ impl DrillOutcome {
     /// The JSON report.
     pub(super) fn to_json(&self) -> Value {
         let optional_ms = |at: Option<Duration>| at.map(ms);
-        let partitions = fields::partitions(&self.strikes, &self.ledger);
-        let strikes = self.strikes.iter().map(|strike| {
+        let partitions = fields::partitions(&self.injected_faults, &self.ledger);
+        let strikes = self.injected_faults.iter().map(|injected_fault| {
             json!({
-                "node": strike.node,
-                "how": strike.how,
-                "atMs": ms(strike.at),
-                "restoredAtMs": optional_ms(strike.restored_at),
+                "node": injected_fault.node,
+                "how": injected_fault.how,
+                "atMs": ms(injected_fault.at),
+                "restoredAtMs": optional_ms(injected_fault.restored_at),
             })
         });
         let plan = self
@@ -206,7 +206,7 @@ impl DrillOutcome {
             "exitCode": self.exit().code(),
             "notHealed": self.not_healed,
             "strikes": strikes.collect::<Vec<_>>(),
-            "timeline": fields::events(&self.strikes).objects(&self.analysis.timeline),
+            "timeline": fields::events(&self.injected_faults).objects(&self.analysis.timeline),
             "notStruck": self.not_struck,
             "isTopicDeleted": self.is_topic_deleted,
             "failoverGapMs": self.failover_gap().map(|gap| ms(gap.length())),

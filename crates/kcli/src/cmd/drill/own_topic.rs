@@ -22,8 +22,8 @@ const RETENTION_MS: &str = "604800000";
 const DELETED_WITHIN: Duration = Duration::from_secs(10);
 
 /// Creates the topic, unless the drill uses an existing one.
-pub(super) async fn make(scene: &DrillClusterState, admin: &Admin) -> Result {
-    if !scene.is_own {
+pub(super) async fn make(cluster_state: &DrillClusterState, admin: &Admin) -> Result {
+    if !cluster_state.is_own {
         return Ok(());
     }
     let configs = [
@@ -31,12 +31,12 @@ pub(super) async fn make(scene: &DrillClusterState, admin: &Admin) -> Result {
         ("retention.ms", RETENTION_MS.to_owned()),
         ("retention.bytes", "-1".to_owned()),
         ("unclean.leader.election.enable", "false".to_owned()),
-        (min_isr::KEY, scene.min_isr.to_string()),
+        (min_isr::KEY, cluster_state.min_isr.to_string()),
     ];
     let configs = configs.map(|(key, value)| (key.to_owned(), value));
     let topic = NewTopic {
-        name: scene.topic.clone(),
-        assignment: scene
+        name: cluster_state.topic.clone(),
+        assignment: cluster_state
             .partitions
             .iter()
             .map(|it| it.replicas.clone())
@@ -50,7 +50,7 @@ pub(super) async fn make(scene: &DrillClusterState, admin: &Admin) -> Result {
         // The name is random, so an existing topic means that the answer to an earlier try was lost.
         Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {}
         Err(error) => {
-            delete(&scene.topic, admin).await;
+            delete(&cluster_state.topic, admin).await;
             return Err(CommandFailure::from(error).hint("use an existing topic with --topic"));
         }
         Ok(()) => {}
@@ -58,30 +58,30 @@ pub(super) async fn make(scene: &DrillClusterState, admin: &Admin) -> Result {
     // The nodes to strike were chosen by the planned leaders, so these must lead.
     let is_as_planned = |topic: Option<&client::metadata::Topic>| {
         let leaders = topic.map(|it| it.partitions.iter().map(|it| it.leader));
-        leaders.is_some_and(|it| it.eq(scene.partitions.iter().map(|it| it.leader)))
+        leaders.is_some_and(|it| it.eq(cluster_state.partitions.iter().map(|it| it.leader)))
     };
-    if topics::wait_until(admin.client(), &scene.topic, is_as_planned).await {
+    if topics::wait_until(admin.client(), &cluster_state.topic, is_as_planned).await {
         return Ok(());
     }
-    delete(&scene.topic, admin).await;
+    delete(&cluster_state.topic, admin).await;
     let message = format!(
         "a partition of the drill's topic {} is not led by its planned leader",
-        scene.topic
+        cluster_state.topic
     );
     Err(CommandFailure::failed(message).hint("see `kcli cluster health`"))
 }
 
 /// Deletes the topic after the drill, unless its records are still needed. Records the deletion in the outcome.
 pub(super) async fn clear_up(
-    scene: &DrillClusterState,
+    cluster_state: &DrillClusterState,
     admin: &Admin,
     carried_out: &mut Result<DrillOutcome>,
 ) {
-    if !scene.is_own {
+    if !cluster_state.is_own {
         return;
     }
     let is_needed = matches!(carried_out, Ok(outcome) if !outcome.is_proved());
-    if !is_needed && delete(&scene.topic, admin).await {
+    if !is_needed && delete(&cluster_state.topic, admin).await {
         if let Ok(outcome) = carried_out {
             outcome.is_topic_deleted = true;
         }
@@ -90,7 +90,7 @@ pub(super) async fn clear_up(
     let why = if is_needed { " for inspection" } else { "" };
     note(&format!(
         "topic {0} was kept{why}; delete it with `kcli topic delete {0}`",
-        scene.topic
+        cluster_state.topic
     ));
 }
 

@@ -14,20 +14,20 @@ use crate::output::{ColorTone, CommandReport, ReportPage, TableCell, note};
 pub(super) type DrillPlan = Vec<(&'static str, String)>;
 
 /// The lines about the load and its topic.
-pub(super) fn load_lines(args: &LoadArgs, scene: &DrillClusterState) -> DrillPlan {
+pub(super) fn load_lines(args: &LoadArgs, cluster_state: &DrillClusterState) -> DrillPlan {
     let load = format!(
         "{} records/s of {} bytes to {} partition(s) of {}, acks={}",
         args.rate,
         args.size,
-        scene.partitions.len(),
-        scene.topic,
+        cluster_state.partitions.len(),
+        cluster_state.topic,
         args.acks_name()
     );
-    let topic = match scene.is_own {
+    let topic = match cluster_state.is_own {
         true => "created for this drill, and deleted afterwards".to_owned(),
         false => format!(
             "the records remain in {}, and its consumers will read them",
-            scene.topic
+            cluster_state.topic
         ),
     };
     vec![("load", load), ("topic", topic)]

@@ -69,8 +69,8 @@ pub(super) async fn look_again(
     acks: Acks,
     context: &CommandContext,
 ) -> Result {
-    let (scene, expected) = planned;
-    let now = DrillClusterState::snapshot(admin, Some(&scene.topic), context).await?;
+    let (cluster_state, expected) = planned;
+    let now = DrillClusterState::snapshot(admin, Some(&cluster_state.topic), context).await?;
     refuse_worse(expected, &preflight(&now, victims, acks))
 }
 
@@ -86,11 +86,15 @@ fn refuse_worse(expected: &PreflightReport, now: &PreflightReport) -> Result {
 }
 
 /// Predicts the effect of striking these nodes.
-pub(super) fn preflight(scene: &DrillClusterState, victims: &[i32], acks: Acks) -> PreflightReport {
+pub(super) fn preflight(
+    cluster_state: &DrillClusterState,
+    victims: &[i32],
+    acks: Acks,
+) -> PreflightReport {
     let mut findings = Vec::new();
     let mut found = |weight, text: String| findings.push(PreflightFinding { weight, text });
-    quorum(scene, victims, &mut found);
-    partitions(scene, victims, acks, &mut found);
+    quorum(cluster_state, victims, &mut found);
+    partitions(cluster_state, victims, acks, &mut found);
     match acks {
         Acks::All => {}
         Acks::Leader => found(
@@ -104,14 +108,14 @@ pub(super) fn preflight(scene: &DrillClusterState, victims: &[i32], acks: Acks) 
             "acks=0: nothing is acknowledged, so nothing can be proved".to_owned(),
         ),
     }
-    if scene.may_elect_unclean {
+    if cluster_state.may_elect_unclean {
         found(
             PreflightSeverity::MayLose,
             "unclean.leader.election.enable=true: a replica that lacks records may become leader"
                 .to_owned(),
         );
     }
-    for (topic, replicas) in &scene.weak_internal {
+    for (topic, replicas) in &cluster_state.weak_internal {
         found(
             PreflightSeverity::Note,
             format!(
@@ -128,13 +132,16 @@ pub(super) fn preflight(scene: &DrillClusterState, victims: &[i32], acks: Acks) 
 }
 
 fn quorum(
-    scene: &DrillClusterState,
+    cluster_state: &DrillClusterState,
     victims: &[i32],
     found: &mut impl FnMut(PreflightSeverity, String),
 ) {
-    let (total, needed) = (scene.voters.len(), scene.voters.len() / 2 + 1);
+    let (total, needed) = (
+        cluster_state.voters.len(),
+        cluster_state.voters.len() / 2 + 1,
+    );
     let remedy = "no leader can be elected until";
-    if let Some(why) = &scene.quorum_trouble {
+    if let Some(why) = &cluster_state.quorum_trouble {
         let text = format!("the metadata quorum does not respond: {remedy} it does ({why})");
         return found(PreflightSeverity::Stops, text);
     }
@@ -144,28 +151,28 @@ fn quorum(
             "the state of the metadata quorum is unknown".to_owned(),
         );
     }
-    if scene.active_controller.is_none() {
+    if cluster_state.active_controller.is_none() {
         let text = format!("the metadata quorum already has no leader: {remedy} it has one");
         return found(PreflightSeverity::Stops, text);
     }
-    for (id, why) in &scene.lagging_voters {
+    for (id, why) in &cluster_state.lagging_voters {
         let text = format!("voter {id} {why}, so it does not count");
         found(PreflightSeverity::Note, text);
     }
     let is_struck = |id: &&i32| victims.contains(id);
     let is_lagging = |id: &&i32| {
-        scene
+        cluster_state
             .lagging_voters
             .iter()
             .any(|(lagging, _)| lagging == *id)
     };
-    let struck = scene.voters.iter().filter(is_struck).count();
-    let left = scene
+    let struck = cluster_state.voters.iter().filter(is_struck).count();
+    let left = cluster_state
         .voters
         .iter()
         .filter(|id| !is_struck(id) && !is_lagging(id));
     let left = left.count();
-    let is_active = scene
+    let is_active = cluster_state
         .active_controller
         .is_some_and(|id| victims.contains(&id));
     if struck == 0 && left >= needed {
@@ -202,14 +209,14 @@ fn quorum(
 }
 
 fn partitions(
-    scene: &DrillClusterState,
+    cluster_state: &DrillClusterState,
     victims: &[i32],
     acks: Acks,
     found: &mut impl FnMut(PreflightSeverity, String),
 ) {
     let (mut moving, mut well) = (Vec::new(), 0);
-    for partition in &scene.partitions {
-        let name = format!("{}-{}", scene.topic, partition.index);
+    for partition in &cluster_state.partitions {
+        let name = format!("{}-{}", cluster_state.topic, partition.index);
         let left: Vec<i32> = partition
             .isr
             .iter()
@@ -234,12 +241,12 @@ fn partitions(
             );
             continue;
         }
-        if acks == Acks::All && left.len() < scene.min_isr {
+        if acks == Acks::All && left.len() < cluster_state.min_isr {
             let text = format!(
                 "{name} keeps {} replica(s) in sync, min.insync.replicas={}: reads continue, \
                  writes with acks=all are rejected",
                 left.len(),
-                scene.min_isr
+                cluster_state.min_isr
             );
             found(PreflightSeverity::Stops, text);
             continue;
@@ -271,8 +278,11 @@ fn partitions(
         );
     }
     if acks == Acks::All
-        && scene.min_isr < 2
-        && scene.partitions.iter().any(|p| p.replicas.len() > 1)
+        && cluster_state.min_isr < 2
+        && cluster_state
+            .partitions
+            .iter()
+            .any(|p| p.replicas.len() > 1)
     {
         found(
             PreflightSeverity::Note,
@@ -339,14 +349,14 @@ mod tests {
 
     #[test]
     fn a_voter_that_is_down_already_does_not_remain() {
-        let mut scene = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
-        scene.lagging_voters = vec![(3, "has not fetched for 12 s".to_owned())];
-        let other = preflight(&scene, &[2], Acks::All);
+        let mut cluster_state = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
+        cluster_state.lagging_voters = vec![(3, "has not fetched for 12 s".to_owned())];
+        let other = preflight(&cluster_state, &[2], Acks::All);
         assert_eq!(other.weight, PreflightSeverity::Stops, "{other:?}");
         assert!(says(&other, "1 of 3 voters remain"), "{other:?}");
         assert!(says(&other, "voter 3 has not fetched"), "{other:?}");
         // The node is down already, so striking it changes nothing.
-        let same = preflight(&scene, &[3], Acks::All);
+        let same = preflight(&cluster_state, &[3], Acks::All);
         assert!(says(&same, "2 of 3 voters remain"), "{same:?}");
         assert!(same.weight < PreflightSeverity::Stops, "{same:?}");
     }
@@ -363,9 +373,9 @@ mod tests {
             active_controller: None,
             ..known
         };
-        for scene in [silent, leaderless] {
+        for cluster_state in [silent, leaderless] {
             assert_eq!(
-                preflight(&scene, &[1], Acks::All).weight,
+                preflight(&cluster_state, &[1], Acks::All).weight,
                 PreflightSeverity::Stops
             );
         }
@@ -380,20 +390,20 @@ mod tests {
 
     #[test]
     fn below_min_isr_writing_stops_and_reading_does_not() {
-        let scene = scene(&[1, 2, 3], &[1, 2], &[101], 2);
-        let all = preflight(&scene, &[1], Acks::All);
+        let cluster_state = scene(&[1, 2, 3], &[1, 2], &[101], 2);
+        let all = preflight(&cluster_state, &[1], Acks::All);
         assert!(says(&all, "writes with acks=all are rejected"), "{all:?}");
-        let leader = preflight(&scene, &[1], Acks::Leader);
+        let leader = preflight(&cluster_state, &[1], Acks::Leader);
         assert_eq!(leader.weight, PreflightSeverity::MayLose);
         assert!(!says(&leader, "refused"), "{leader:?}");
     }
 
     #[test]
     fn an_unclean_election_may_lose_records() {
-        let mut scene = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
-        scene.may_elect_unclean = true;
+        let mut cluster_state = scene(&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], 2);
+        cluster_state.may_elect_unclean = true;
         assert_eq!(
-            preflight(&scene, &[1], Acks::All).weight,
+            preflight(&cluster_state, &[1], Acks::All).weight,
             PreflightSeverity::MayLose
         );
     }

@@ -18,18 +18,20 @@ pub(super) async fn are_back(
     nodes: &[i32],
     timeout: Duration,
     session: &mut DrillSession,
-    (admin, scene): (&Admin, &DrillClusterState),
+    (admin, cluster_state): (&Admin, &DrillClusterState),
     context: &CommandContext,
 ) -> bool {
     let until = Instant::now() + timeout;
     let is_healed = |picture: &ObservedCluster| {
-        let mut brokers = nodes.iter().filter(|id| scene.address(**id).is_some());
+        let mut brokers = nodes
+            .iter()
+            .filter(|id| cluster_state.address(**id).is_some());
         brokers.all(|id| picture.brokers.contains(id)) && picture.is_whole()
     };
     if !session.wait_until(timeout, is_healed).await {
         return false;
     }
-    let voters = nodes.iter().filter(|id| scene.voters.contains(id));
+    let voters = nodes.iter().filter(|id| cluster_state.voters.contains(id));
     let voters: Vec<i32> = voters.copied().collect();
     let mut listening = VoterObservation::default();
     while !voters.is_empty() {

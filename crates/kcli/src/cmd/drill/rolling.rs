@@ -42,15 +42,16 @@ pub(crate) struct DrillRollingRestartArgs {
 pub(crate) async fn run(rolling: DrillRollingRestartArgs, context: &CommandContext) -> Result {
     rolling.load.check()?;
     let admin = context.admin().await?;
-    let scene = DrillClusterState::snapshot(&admin, rolling.load.topic.as_deref(), context).await?;
-    refuse_compacted(&scene)?;
-    let striker = FaultInjector::new(rolling.method.clone(), &scene)?;
-    let order = order(&scene);
+    let cluster_state =
+        DrillClusterState::snapshot(&admin, rolling.load.topic.as_deref(), context).await?;
+    refuse_compacted(&cluster_state)?;
+    let striker = FaultInjector::new(rolling.method.clone(), &cluster_state)?;
+    let order = order(&cluster_state);
     for id in &order {
         striker.check_restore(*id, FaultMode::Stop)?;
     }
-    let expected = expected(&scene, &order, &rolling.load);
-    let mut plan = plan::load_lines(&rolling.load, &scene);
+    let expected = expected(&cluster_state, &order, &rolling.load);
+    let mut plan = plan::load_lines(&rolling.load, &cluster_state);
     plan.extend(order.iter().map(|id| {
         let how = format!(
             "broker {id} is stopped and started: {}",
@@ -69,29 +70,36 @@ pub(crate) async fn run(rolling: DrillRollingRestartArgs, context: &CommandConte
     if !plan::confirm(&plan, &expected, context).await? {
         return Ok(());
     }
-    own_topic::make(&scene, &admin).await?;
+    own_topic::make(&cluster_state, &admin).await?;
     let mut carried_out = rolling
-        .carry_out(&admin, &scene, &order, striker, (plan, expected), context)
+        .carry_out(
+            &admin,
+            &cluster_state,
+            &order,
+            striker,
+            (plan, expected),
+            context,
+        )
         .await;
-    own_topic::clear_up(&scene, &admin, &mut carried_out).await;
+    own_topic::clear_up(&cluster_state, &admin, &mut carried_out).await;
     report::finish(&carried_out?, &rolling.load.reports, context)
 }
 
 /// Brokers by id, the active controller last, so that the controller moves only once.
-fn order(scene: &DrillClusterState) -> Vec<i32> {
-    let mut order: Vec<i32> = scene.brokers.iter().map(|(id, _)| *id).collect();
-    order.sort_by_key(|id| (scene.active_controller == Some(*id), *id));
+fn order(cluster_state: &DrillClusterState) -> Vec<i32> {
+    let mut order: Vec<i32> = cluster_state.brokers.iter().map(|(id, _)| *id).collect();
+    order.sort_by_key(|id| (cluster_state.active_controller == Some(*id), *id));
     order
 }
 
 /// The findings for striking each broker alone, without repetitions.
-fn expected(scene: &DrillClusterState, order: &[i32], load: &LoadArgs) -> PreflightReport {
+fn expected(cluster_state: &DrillClusterState, order: &[i32], load: &LoadArgs) -> PreflightReport {
     let mut all = PreflightReport {
         weight: PreflightSeverity::Good,
         findings: Vec::new(),
     };
     for id in order {
-        let one = preflight(scene, &[*id], load.acks);
+        let one = preflight(cluster_state, &[*id], load.acks);
         all.weight = all.weight.max(one.weight);
         for finding in one.findings {
             if finding.weight > PreflightSeverity::Good && !all.findings.contains(&finding) {
@@ -110,16 +118,17 @@ impl DrillRollingRestartArgs {
     async fn carry_out(
         &self,
         admin: &Admin,
-        scene: &DrillClusterState,
+        cluster_state: &DrillClusterState,
         order: &[i32],
         mut striker: FaultInjector,
         (plan, preflight): (DrillPlan, PreflightReport),
         context: &CommandContext,
     ) -> Result<DrillOutcome> {
         let began = crate::time_spec::display(context.now_ms());
-        let mut session = DrillSession::start(admin, scene, &self.load, &[], context).await?;
+        let mut session =
+            DrillSession::start(admin, cluster_state, &self.load, &[], context).await?;
         let interrupt = context.interrupt.clone();
-        let (mut own, mut strikes) = (Vec::new(), Vec::new());
+        let (mut own, mut injected_faults) = (Vec::new(), Vec::new());
         let mut not_healed = None;
         let mut is_going = session.go_on(CALM, &interrupt).await;
         let leaders = session.leaders();
@@ -127,7 +136,7 @@ impl DrillRollingRestartArgs {
             if !is_going {
                 break;
             }
-            let planned = (scene, &preflight);
+            let planned = (cluster_state, &preflight);
             if let Err(failure) = look_again(admin, planned, &[*id], self.load.acks, context).await
             {
                 not_healed = Some(left_alone(&failure.message));
@@ -150,7 +159,7 @@ impl DrillRollingRestartArgs {
                 DrillEventKind::Restored { node: *id },
                 context,
             );
-            strikes.push(InjectedFault {
+            injected_faults.push(InjectedFault {
                 node: *id,
                 how,
                 at,
@@ -162,7 +171,7 @@ impl DrillRollingRestartArgs {
                 &[*id],
                 RECOVERY_TIMEOUT,
                 &mut session,
-                (admin, scene),
+                (admin, cluster_state),
                 context,
             )
             .await
@@ -174,20 +183,22 @@ impl DrillRollingRestartArgs {
         }
         let run = session.run;
         let (notes, reader) = session.finish().await?;
-        let not_struck = fault_evidence::missed(&striker, &strikes, scene, &notes);
+        let not_struck = fault_evidence::missed(&striker, &injected_faults, cluster_state, &notes);
         let ending = DrillConclusion {
             drill: "rolling-restart",
             run,
             began,
             plan,
             preflight,
-            strikes,
+            injected_faults,
             own,
             leaders,
             not_healed,
             not_struck,
         };
-        Ok(ending.conclude(scene, notes, &reader, context).await)
+        Ok(ending
+            .conclude(cluster_state, notes, &reader, context)
+            .await)
     }
 }
 
@@ -205,11 +216,11 @@ mod tests {
     #[test]
     fn the_active_controller_is_restarted_last() {
         let address = |id: i32| (id, client::Address::new("h", 9092));
-        let scene = DrillClusterState {
+        let cluster_state = DrillClusterState {
             brokers: vec![address(1), address(2), address(3)],
             active_controller: Some(2),
             ..DrillClusterState::default()
         };
-        assert_eq!(order(&scene), [1, 3, 2]);
+        assert_eq!(order(&cluster_state), [1, 3, 2]);
     }
 }

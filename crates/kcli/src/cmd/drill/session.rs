@@ -49,17 +49,17 @@ impl DrillSession {
     /// Starts the tasks. Metadata requests go to the victims last.
     pub(super) async fn start(
         admin: &Admin,
-        scene: &DrillClusterState,
+        cluster_state: &DrillClusterState,
         args: &LoadArgs,
         victims: &[i32],
         context: &CommandContext,
     ) -> Result<Self> {
-        let starts = ends(admin, scene).await?;
+        let starts = ends(admin, cluster_state).await?;
         let (zero, run) = (Instant::now(), rand::rng().random());
         let (stop_load, stop_rest) = (CancellationToken::new(), CancellationToken::new());
         let writer = NumberedWriter {
             client: admin.client().clone(),
-            topic: scene.topic.as_str().into(),
+            topic: cluster_state.topic.as_str().into(),
             starts: starts.clone(),
             run,
             rate: args.rate,
@@ -72,18 +72,18 @@ impl DrillSession {
         let reader = NumberedReader {
             client: admin.client().clone(),
             settings: context.settings.clone(),
-            topic: scene.topic.clone(),
+            topic: cluster_state.topic.clone(),
             starts,
             run,
             zero,
         };
-        let mut brokers = scene.brokers.clone();
+        let mut brokers = cluster_state.brokers.clone();
         brokers.sort_by_key(|(id, _)| victims.contains(id));
         let watched = MetadataWatcher {
             client: admin.client().clone(),
             settings: context.settings.clone(),
             addresses: brokers.into_iter().map(|(_, address)| address).collect(),
-            topic: scene.topic.clone(),
+            topic: cluster_state.topic.clone(),
             zero,
             stop: stop_rest.clone(),
             is_quiet: context.is_quiet,
@@ -171,13 +171,13 @@ impl DrillSession {
 
 async fn ends(
     admin: &Admin,
-    scene: &DrillClusterState,
+    cluster_state: &DrillClusterState,
 ) -> Result<BTreeMap<PartitionIndex, Offset>> {
-    let asked: Vec<_> = scene
+    let asked: Vec<_> = cluster_state
         .partitions
         .iter()
         .map(|it| {
-            let key = TopicPartition::new(scene.topic.as_str(), it.index);
+            let key = TopicPartition::new(cluster_state.topic.as_str(), it.index);
             (key, OffsetSpec::Latest)
         })
         .collect();

@@ -107,7 +107,7 @@ pub(super) async fn read_back(
     let mut verdict = ClaimsVerdict::default();
     for (partition, ledger) in ledger {
         let answers = (0..).zip(&ledger.entries);
-        let offsets = answers.filter_map(|(sequence, entry)| match entry.answer {
+        let offsets = answers.filter_map(|(sequence, entry)| match entry.send_outcome {
             SendOutcome::Acked { offset, .. } => Some((sequence, offset)),
             SendOutcome::None | SendOutcome::Failed { .. } => None,
         });

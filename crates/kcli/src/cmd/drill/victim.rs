@@ -45,14 +45,14 @@ impl DrillTarget {
     }
 
     /// The ids of the nodes to strike.
-    pub(super) fn choose(self, scene: &DrillClusterState) -> Result<Vec<i32>> {
+    pub(super) fn choose(self, cluster_state: &DrillClusterState) -> Result<Vec<i32>> {
         let controller = || {
             let none = "the active controller is not known";
-            scene
+            cluster_state
                 .active_controller
                 .ok_or_else(|| CommandFailure::failed(none))
         };
-        let first = scene.partitions.first();
+        let first = cluster_state.partitions.first();
         let leader = || {
             let leader = first.map(|p| p.leader).filter(|leader| *leader >= 0);
             leader.ok_or_else(|| CommandFailure::failed("the first partition has no leader"))
@@ -60,7 +60,11 @@ impl DrillTarget {
         match self {
             Self::Leader => Ok(vec![leader()?]),
             Self::Controller => Ok(vec![controller()?]),
-            Self::Broker(id) => match scene.brokers.iter().any(|(broker, _)| *broker == id) {
+            Self::Broker(id) => match cluster_state
+                .brokers
+                .iter()
+                .any(|(broker, _)| *broker == id)
+            {
                 true => Ok(vec![id]),
                 false => Err(CommandFailure::usage(format!(
                     "broker {id} is not a live broker"
@@ -68,40 +72,46 @@ impl DrillTarget {
             },
             Self::Both => {
                 let controller = controller()?;
-                if scene.led_by(controller) > 0 {
+                if cluster_state.led_by(controller) > 0 {
                     return Ok(vec![controller]);
                 }
-                if scene.address(controller).is_none() {
+                if cluster_state.address(controller).is_none() {
                     return Ok(vec![leader()?, controller]);
                 }
                 let message = format!(
                     "node {controller} is the active controller and leads no partition of {}",
-                    scene.topic
+                    cluster_state.topic
                 );
-                Err(CommandFailure::failed(message).hint(match scene.is_own {
-                    true => "use --topic with a topic in which it leads a partition".to_owned(),
-                    false => format!(
-                        "make it a leader (kcli partition transfer {}/0 --to {controller}), or \
+                Err(
+                    CommandFailure::failed(message).hint(match cluster_state.is_own {
+                        true => "use --topic with a topic in which it leads a partition".to_owned(),
+                        false => format!(
+                            "make it a leader (kcli partition transfer {}/0 --to {controller}), or \
                          use a topic with more partitions",
-                        scene.topic
-                    ),
-                }))
+                            cluster_state.topic
+                        ),
+                    }),
+                )
             }
             Self::Follower => {
                 let leader = leader()?;
-                let others = scene
+                let others = cluster_state
                     .replica_brokers()
                     .into_iter()
                     .filter(|id| *id != leader);
-                let follower = others
-                    .min_by_key(|id| (scene.led_by(*id), scene.active_controller == Some(*id)));
+                let follower = others.min_by_key(|id| {
+                    (
+                        cluster_state.led_by(*id),
+                        cluster_state.active_controller == Some(*id),
+                    )
+                });
                 let none = || {
                     CommandFailure::failed("there is no follower: the leader is the only replica")
                 };
                 Ok(vec![follower.ok_or_else(none)?])
             }
             Self::Random => {
-                let all = scene.replica_brokers();
+                let all = cluster_state.replica_brokers();
                 let one = all.choose(&mut rand::rng());
                 one.map(|id| vec![*id])
                     .ok_or_else(|| CommandFailure::failed("there is no replica"))
@@ -138,7 +148,7 @@ mod tests {
 
     #[test]
     fn each_target_selects_a_node() {
-        let scene = scene(&[2, 3], &[1, 2, 3], 3);
+        let cluster_state = scene(&[2, 3], &[1, 2, 3], 3);
         for (text, expected) in [
             ("leader", 2),
             ("controller", 3),
@@ -147,18 +157,25 @@ mod tests {
             ("broker:1", 1),
         ] {
             let target = DrillTarget::parse(text).expect(text);
-            assert_eq!(target.choose(&scene).expect(text), [expected], "{text}");
+            assert_eq!(
+                target.choose(&cluster_state).expect(text),
+                [expected],
+                "{text}"
+            );
         }
-        let random = DrillTarget::Random.choose(&scene).expect("a node");
+        let random = DrillTarget::Random.choose(&cluster_state).expect("a node");
         assert!([1, 2, 3].contains(&random[0]));
         assert!(DrillTarget::parse("broker:x").is_err());
-        assert!(DrillTarget::Broker(9).choose(&scene).is_err());
+        assert!(DrillTarget::Broker(9).choose(&cluster_state).is_err());
     }
 
     #[test]
     fn controllers_apart_and_a_leader_are_two_victims() {
-        let scene = scene(&[2], &[1, 2, 3], 101);
-        assert_eq!(DrillTarget::Both.choose(&scene).expect("both"), [2, 101]);
+        let cluster_state = scene(&[2], &[1, 2, 3], 101);
+        assert_eq!(
+            DrillTarget::Both.choose(&cluster_state).expect("both"),
+            [2, 101]
+        );
     }
 
     #[test]

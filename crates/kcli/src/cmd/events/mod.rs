@@ -110,15 +110,15 @@ impl Span {
 
 /// Lists events, or follows them.
 pub(crate) async fn run(events: EventsArgs, context: &CommandContext) -> Result {
-    let question = events
+    let query = events
         .span
         .question(events.about, events.kind.into_iter())?;
     let admin = context.admin().await?;
     if events.follow {
-        return follow(admin, question, context).await;
+        return follow(admin, query, context).await;
     }
-    let found = find(&admin, &question, context).await?;
-    let rows = newest_rows(found, &question, context);
+    let found = find(&admin, &query, context).await?;
+    let rows = newest_rows(found, &query, context);
     context.output.print(&rows::events().report(&rows))
 }
 
@@ -128,20 +128,20 @@ pub(crate) async fn history(history: HistoryArgs, context: &CommandContext) -> R
         .iter()
         .copied()
         .filter(|code| code.is_change());
-    let question = history
+    let query = history
         .span
         .question(Some(history.resource.clone()), changes)?;
-    let found = find(&context.admin().await?, &question, context).await?;
+    let found = find(&context.admin().await?, &query, context).await?;
     if found.events.is_empty() {
         context.remark(&format!("no changes found for {}", history.resource));
     }
-    let rows = newest_rows(found, &question, context);
+    let rows = newest_rows(found, &query, context);
     context.output.print(&rows::events().report(&rows))
 }
 
 /// Whether the output folds the events of internal topics. Only the default table does.
-fn is_folded(question: &EventQuery, context: &CommandContext) -> bool {
-    let about = question.about.as_deref();
+fn is_folded(query: &EventQuery, context: &CommandContext) -> bool {
+    let about = query.about.as_deref();
     context.output.format == OutputFormat::Table
         && !about.is_some_and(fold::is_about_internal_topic)
 }
@@ -149,21 +149,21 @@ fn is_folded(question: &EventQuery, context: &CommandContext) -> bool {
 /// Requests enough events for `question.limit` rows.
 async fn find(
     admin: &Admin,
-    question: &EventQuery,
+    query: &EventQuery,
     context: &CommandContext,
 ) -> Result<EventTimeline> {
-    let mut question = question.clone();
-    if question.limit > 0 && is_folded(&question, context) {
-        question.limit = LIMIT_MAX.min(question.limit + FOLDED_EVENTS_MAX);
+    let mut query = query.clone();
+    if query.limit > 0 && is_folded(&query, context) {
+        query.limit = LIMIT_MAX.min(query.limit + FOLDED_EVENTS_MAX);
     }
-    let found = timeline::find(admin, &question).await?;
+    let found = timeline::find(admin, &query).await?;
     tell_unheard(&found.unheard, &[], context);
     Ok(found)
 }
 
 /// The rows that show these events.
-fn to_rows(events: Vec<Event>, question: &EventQuery, context: &CommandContext) -> Vec<Event> {
-    if is_folded(question, context) {
+fn to_rows(events: Vec<Event>, query: &EventQuery, context: &CommandContext) -> Vec<Event> {
+    if is_folded(query, context) {
         fold::internal_topics(events)
     } else {
         events
@@ -171,15 +171,11 @@ fn to_rows(events: Vec<Event>, question: &EventQuery, context: &CommandContext) 
 }
 
 /// The newest `question.limit` rows. Prints a remark if there are older ones.
-fn newest_rows(
-    found: EventTimeline,
-    question: &EventQuery,
-    context: &CommandContext,
-) -> Vec<Event> {
-    let mut rows = to_rows(found.events, question, context);
-    let left_out = rows.len().saturating_sub(question.limit);
+fn newest_rows(found: EventTimeline, query: &EventQuery, context: &CommandContext) -> Vec<Event> {
+    let mut rows = to_rows(found.events, query, context);
+    let left_out = rows.len().saturating_sub(query.limit);
     rows.drain(..left_out);
-    if (found.more || left_out > 0) && question.limit > 0 {
+    if (found.more || left_out > 0) && query.limit > 0 {
         context.remark(&format!(
             "only the latest {} events are shown: narrow the time range, or raise --limit (at \
              most {LIMIT_MAX})",
@@ -190,23 +186,23 @@ fn newest_rows(
 }
 
 /// Prints the events since `--since`, and then each new one.
-async fn follow(admin: Admin, question: EventQuery, context: &CommandContext) -> Result {
+async fn follow(admin: Admin, query: EventQuery, context: &CommandContext) -> Result {
     let now = context.now_ms();
     // Also without --since, to refuse at once where no broker keeps events.
-    let limit = question.since.map_or(0, |_| question.limit);
+    let limit = query.since.map_or(0, |_| query.limit);
     let initial = EventQuery {
         limit,
-        ..question.clone()
+        ..query.clone()
     };
     let past = find(&admin, &initial, context).await?;
-    let since = question
+    let since = query
         .since
         .map_or(now, |since| since.max(now - EventFollower::OVERLAP_MS));
     let mut follower = EventFollower::new(
         admin,
         EventQuery {
             since: Some(since),
-            ..question
+            ..query
         },
     );
     past.events.iter().for_each(|event| _ = follower.see(event));

@@ -16,7 +16,7 @@ pub(super) const JOBS: &str = "raudal.*";
 pub(super) const RUNBOOKS: &str = "docs/monitoring.md";
 
 pub(super) fn board_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(BOARDS.iter().map(|board| board.name))
+    PossibleValuesParser::new(BOARDS.iter().map(|dashboard| dashboard.name))
 }
 
 /// Writes that dashboard or all of them: into a folder, else to standard output.
@@ -25,11 +25,14 @@ pub(super) fn dashboards(name: Option<&str>, dir: Option<&Path>) -> Result {
         .iter()
         .filter(|it| name.is_none_or(|name| it.name == name));
     let Some(dir) = dir else {
-        return chosen.try_for_each(|board| write_stdout(board_text(board).as_bytes()));
+        return chosen.try_for_each(|dashboard| write_stdout(board_text(dashboard).as_bytes()));
     };
     std::fs::create_dir_all(dir)?;
-    for board in chosen {
-        std::fs::write(dir.join(format!("{}.json", board.name)), board_text(board))?;
+    for dashboard in chosen {
+        std::fs::write(
+            dir.join(format!("{}.json", dashboard.name)),
+            board_text(dashboard),
+        )?;
     }
     Ok(())
 }
@@ -38,8 +41,8 @@ pub(super) fn rules(jobs: &str, runbooks: &str) -> Result {
     write_stdout(rules_text(jobs, runbooks).as_bytes())
 }
 
-fn board_text(board: &GrafanaDashboard) -> String {
-    format!("{:#}\n", board.to_json())
+fn board_text(dashboard: &GrafanaDashboard) -> String {
+    format!("{:#}\n", dashboard.to_json())
 }
 
 fn rules_text(jobs: &str, runbooks: &str) -> String {
@@ -67,10 +70,10 @@ mod tests {
             in_repository("deploy/monitoring/rules.yml") == rules_text(JOBS, RUNBOOKS),
             "run: kcli generate prometheus-rules > deploy/monitoring/rules.yml"
         );
-        for board in BOARDS {
-            let path = format!("deploy/monitoring/dashboards/{}.json", board.name);
+        for dashboard in BOARDS {
+            let path = format!("deploy/monitoring/dashboards/{}.json", dashboard.name);
             assert!(
-                in_repository(&path) == board_text(board),
+                in_repository(&path) == board_text(dashboard),
                 "run: kcli generate grafana --dir deploy/monitoring/dashboards"
             );
         }
@@ -78,8 +81,8 @@ mod tests {
 
     #[test]
     fn the_charts_of_the_failover_dashboard_have_a_step_of_one_second() {
-        let board = BOARDS.iter().find(|board| board.name == "failover");
-        let board = board.expect("a dashboard").to_json();
+        let dashboard = BOARDS.iter().find(|dashboard| dashboard.name == "failover");
+        let board = dashboard.expect("a dashboard").to_json();
         let panels = board["panels"].as_array().expect("panels").iter();
         let steps: BTreeSet<_> = panels
             .filter(|panel| panel["type"] == "timeseries")

@@ -89,9 +89,9 @@ impl GroupDescribeArgs {
         let (mut page, mut json, mut failures) = (ReportPage::default(), Vec::new(), Vec::new());
         for (name, result) in group_lags(admin, &names).await? {
             match result {
-                Ok(standing) => {
-                    page = page.followed_by(self.page(&standing));
-                    json.push(to_json(&standing));
+                Ok(group_lag) => {
+                    page = page.followed_by(self.page(&group_lag));
+                    json.push(to_json(&group_lag));
                 }
                 Err(error) => {
                     let failure = names::explain(admin, &name, error).await;
@@ -116,15 +116,15 @@ impl GroupDescribeArgs {
         is_all || asked(part)
     }
 
-    fn page(&self, standing: &GroupLag) -> ReportPage {
-        let group = &standing.group;
+    fn page(&self, group_lag: &GroupLag) -> ReportPage {
+        let group = &group_lag.group;
         let mut page = ReportPage::default();
         if self.shows(Part::State) {
             let title = format!("group {}", group.group_id);
-            page = page.title(title).facts(facts(standing).into_parts().1);
+            page = page.title(title).facts(facts(group_lag).into_parts().1);
         }
-        if self.shows(Part::Lag) && (!standing.partitions.is_empty() || !self.section.is_empty()) {
-            page = page.table(lag::table(standing));
+        if self.shows(Part::Lag) && (!group_lag.partitions.is_empty() || !self.section.is_empty()) {
+            page = page.table(lag::table(group_lag));
         }
         if self.shows(Part::Members) && (!group.members.is_empty() || !self.section.is_empty()) {
             page = page.table(members::table(group));
@@ -134,9 +134,9 @@ impl GroupDescribeArgs {
 }
 
 /// The state of a group. For people the epoch is left out if the group has none.
-fn facts(standing: &GroupLag) -> ObjectFields {
-    let group = &standing.group;
-    let total_lag = standing.total_lag();
+fn facts(group_lag: &GroupLag) -> ObjectFields {
+    let group = &group_lag.group;
+    let total_lag = group_lag.total_lag();
     let named = |name: &str| fact(name).shown(named(name));
     let state = fact(&group.state).shown(state_cell(&group.state));
     let facts = ObjectFields::default()
@@ -161,10 +161,10 @@ fn facts(standing: &GroupLag) -> ObjectFields {
     facts.json_only("assignmentEpoch", fact(group.assignment_epoch))
 }
 
-fn to_json(standing: &GroupLag) -> Value {
-    let partitions = fact(lag::partitions_json(standing));
-    let members = fact(members::json(&standing.group));
-    facts(standing)
+fn to_json(group_lag: &GroupLag) -> Value {
+    let partitions = fact(lag::partitions_json(group_lag));
+    let members = fact(members::json(&group_lag.group));
+    facts(group_lag)
         .json_only("partitions", partitions)
         .json_only("members", members)
         .into_parts()

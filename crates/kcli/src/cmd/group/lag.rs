@@ -41,9 +41,9 @@ pub(crate) async fn run(lag: GroupLagArgs, context: &CommandContext) -> Result {
     let (mut json, mut failures, mut shown) = (Vec::new(), Vec::new(), Vec::new());
     for (name, result) in group_lags(&admin, &names).await? {
         match result {
-            Ok(standing) => {
-                json.push(to_json(&standing));
-                shown.push(standing);
+            Ok(group_lag) => {
+                json.push(to_json(&group_lag));
+                shown.push(group_lag);
             }
             Err(error) => {
                 let failure = names::explain(&admin, &name, error).await;
@@ -83,13 +83,13 @@ pub(super) fn finish(
     }
 }
 
-fn page(standings: &[GroupLag]) -> ReportPage {
-    let all: Vec<_> = standings.iter().flat_map(partitions).collect();
+fn page(group_lags: &[GroupLag]) -> ReportPage {
+    let all: Vec<_> = group_lags.iter().flat_map(partitions).collect();
     let page = ReportPage::default().table(rows().table(&all));
-    match standings {
+    match group_lags {
         [] => page,
         _ => {
-            let totals = standings.iter().map(GroupLag::total_lag);
+            let totals = group_lags.iter().map(GroupLag::total_lag);
             let total = totals.fold(TotalLag::default(), TotalLag::plus);
             page.facts(vec![("total lag", total_cell(total))])
         }
@@ -99,17 +99,17 @@ fn page(standings: &[GroupLag]) -> ReportPage {
 /// A group and one of its partitions.
 type Read<'a> = (&'a GroupLag, &'a PartitionProgress);
 
-fn partitions(standing: &GroupLag) -> Vec<Read<'_>> {
-    let partitions = standing.partitions.iter();
-    partitions.map(|progress| (standing, progress)).collect()
+fn partitions(group_lag: &GroupLag) -> Vec<Read<'_>> {
+    let partitions = group_lag.partitions.iter();
+    partitions.map(|progress| (group_lag, progress)).collect()
 }
 
 /// The fields of a partition's row.
 fn rows<'a>() -> RowFields<'a, Read<'a>> {
-    let reader = |(standing, it): &Read<'a>| standing.reader(it);
+    let reader = |(group_lag, it): &Read<'a>| group_lag.reader(it);
     RowFields::new(|(_, it): &Read<'_>| it.partition.to_string())
-        .column_only(TableColumn::new("GROUP"), |(standing, _)| {
-            TableCell::from(standing.group.group_id.as_str())
+        .column_only(TableColumn::new("GROUP"), |(group_lag, _)| {
+            TableCell::from(group_lag.group.group_id.as_str())
         })
         .text("TOPIC", "topic", |(_, it)| fact(&*it.partition.topic))
         .number("PARTITION", "partition", |(_, it)| {
@@ -147,8 +147,8 @@ fn rows<'a>() -> RowFields<'a, Read<'a>> {
 }
 
 /// The partitions for people.
-pub(super) fn table(standing: &GroupLag) -> TextTable {
-    rows().table(&partitions(standing))
+pub(super) fn table(group_lag: &GroupLag) -> TextTable {
+    rows().table(&partitions(group_lag))
 }
 
 /// The lag in colour: green if there is none.
@@ -177,19 +177,19 @@ pub(super) fn total_cell(total: TotalLag) -> TableCell {
     }
 }
 
-fn to_json(standing: &GroupLag) -> Value {
+fn to_json(group_lag: &GroupLag) -> Value {
     json!({
-        "group": standing.group.group_id,
-        "state": standing.group.state,
-        "totalLag": standing.total_lag().known,
-        "unknownPartitions": standing.total_lag().unknown_count,
-        "partitions": partitions_json(standing),
+        "group": group_lag.group.group_id,
+        "state": group_lag.group.state,
+        "totalLag": group_lag.total_lag().known,
+        "unknownPartitions": group_lag.total_lag().unknown_count,
+        "partitions": partitions_json(group_lag),
     })
 }
 
 /// The partitions for programs.
-pub(super) fn partitions_json(standing: &GroupLag) -> Vec<Value> {
-    rows().objects(&partitions(standing))
+pub(super) fn partitions_json(group_lag: &GroupLag) -> Vec<Value> {
+    rows().objects(&partitions(group_lag))
 }
 
 #[cfg(test)]

@@ -161,9 +161,9 @@ impl PendingDeliveries {
     }
 
     /// Counts an event that could not be sent.
-    pub(super) fn refuse(&mut self, place: &SourceLine, failure: &CommandFailure) {
-        self.tally.refused.add(place);
-        self.tell(place, failure);
+    pub(super) fn refuse(&mut self, source_line: &SourceLine, failure: &CommandFailure) {
+        self.tally.refused.add(source_line);
+        self.tell(source_line, failure);
     }
 
     /// Prints a failed event, up to the limit.

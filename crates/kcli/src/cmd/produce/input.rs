@@ -155,8 +155,10 @@ impl InputOptions {
                 count = number;
                 has_returns = line.contains(&b'\r');
                 events.check(line).map_err(|failure| {
-                    let place = SourceLine::new(name, number);
-                    let failure = failure.at(&place).hint_if(has_returns.then(old_lines));
+                    let source_line = SourceLine::new(name, number);
+                    let failure = failure
+                        .at(&source_line)
+                        .hint_if(has_returns.then(old_lines));
                     failure.hint("nothing was written")
                 })?;
             }

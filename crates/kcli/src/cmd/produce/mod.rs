@@ -168,21 +168,21 @@ impl Sending<'_> {
 
     async fn send_all(&mut self, chunk: InputChunk, deliveries: &mut PendingDeliveries) -> Result {
         for (line, number) in chunk.lines?.into_iter().zip(chunk.first_line..) {
-            let place = SourceLine {
+            let source_line = SourceLine {
                 source: Arc::clone(&chunk.source),
                 line: number,
             };
-            self.next = Some(place.clone());
+            self.next = Some(source_line.clone());
             if self.interrupt.is_cancelled() {
                 return Ok(());
             }
             if self.is_dry_run {
                 let checked = self.events.check(line.clone());
-                checked.map_err(|failure| failure.at(&place))?;
+                checked.map_err(|failure| failure.at(&source_line))?;
             }
             let record = self.events.record(line);
-            if let Some(record) = record.map_err(|failure| failure.at(&place))? {
-                self.send(&record, place, deliveries).await?;
+            if let Some(record) = record.map_err(|failure| failure.at(&source_line))? {
+                self.send(&record, source_line, deliveries).await?;
             }
             self.next = Some(SourceLine::new(Arc::clone(&chunk.source), number + 1));
         }
@@ -192,7 +192,7 @@ impl Sending<'_> {
     async fn send(
         &mut self,
         record: &Record,
-        place: SourceLine,
+        source_line: SourceLine,
         deliveries: &mut PendingDeliveries,
     ) -> Result {
         if self.is_dry_run {
@@ -201,12 +201,12 @@ impl Sending<'_> {
         }
         self.pace.wait().await;
         match self.producer.send(record).await {
-            Ok(delivery) => deliveries.push(delivery, record, place).await,
+            Ok(delivery) => deliveries.push(delivery, record, source_line).await,
             Err(error @ client::Error::RecordTooLarge { .. }) => {
-                deliveries.refuse(&place, &too_large(error));
+                deliveries.refuse(&source_line, &too_large(error));
                 Ok(())
             }
-            Err(error) => Err(CommandFailure::from(error).at(&place)),
+            Err(error) => Err(CommandFailure::from(error).at(&source_line)),
         }
     }
 }

@@ -36,14 +36,16 @@ pub(super) struct SourceLineRanges {
 }
 
 impl SourceLineRanges {
-    pub(super) fn add(&mut self, place: &SourceLine) {
+    pub(super) fn add(&mut self, source_line: &SourceLine) {
         let has_room = self.stretches.len() < STRETCHES_MAX;
         match self.stretches.last_mut() {
-            Some((first, last)) if first.source == place.source && *last + 1 == place.line => {
-                *last = place.line;
+            Some((first, last))
+                if first.source == source_line.source && *last + 1 == source_line.line =>
+            {
+                *last = source_line.line;
             }
             _ if has_room => {
-                self.stretches.push((place.clone(), place.line));
+                self.stretches.push((source_line.clone(), source_line.line));
             }
             _ => self.further_count += 1,
         }

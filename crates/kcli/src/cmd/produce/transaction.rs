@@ -139,9 +139,9 @@ impl<'a> TransactionalWriter<'a> {
 
     async fn send_all(&mut self, chunk: InputChunk) -> Result {
         for (line, number) in chunk.lines?.into_iter().zip(chunk.first_line..) {
-            let place = SourceLine::new(Arc::clone(&chunk.source), number);
+            let source_line = SourceLine::new(Arc::clone(&chunk.source), number);
             let record = self.events.record(line);
-            let Some(record) = record.map_err(|failure| failure.at(&place))? else {
+            let Some(record) = record.map_err(|failure| failure.at(&source_line))? else {
                 continue;
             };
             self.pace.wait().await;
@@ -152,18 +152,18 @@ impl<'a> TransactionalWriter<'a> {
             let open = self.open.get_or_insert_with(|| Open {
                 began: Instant::now(),
                 event_count: 0,
-                last: place.clone(),
+                last: source_line.clone(),
             });
             let delivery = match self.producer.send(&record).await {
                 Ok(delivery) => delivery,
                 Err(TransactionError::MustAbort(error @ client::Error::RecordTooLarge { .. })) => {
-                    return Err(too_large(error).at(&place));
+                    return Err(too_large(error).at(&source_line));
                 }
                 Err(error) => return Err(failure_of(error)),
             };
             open.event_count += 1;
-            open.last = place.clone();
-            self.deliveries.push(delivery, &record, place).await?;
+            open.last = source_line.clone();
+            self.deliveries.push(delivery, &record, source_line).await?;
             self.maybe_end().await?;
         }
         self.deliveries.settle_ready().await

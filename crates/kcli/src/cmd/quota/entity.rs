@@ -154,12 +154,12 @@ mod tests {
         literal: bool,
     ) -> Result<String> {
         let client = client.map(str::to_owned);
-        let whom = QuotaEntityArgs {
+        let entity_args = QuotaEntityArgs {
             kind: of,
             name: name.to_owned(),
             more: QuotaEntityOptions { client, literal },
         };
-        Ok(rows::name(&whom.clients()?))
+        Ok(rows::name(&entity_args.clients()?))
     }
 
     #[test]

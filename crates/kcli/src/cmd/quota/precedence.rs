@@ -60,14 +60,14 @@ mod tests {
         let places: Vec<Clients> = Clients::places("alice", "billing").collect();
         for set in 0_u32..1 << ORDER.len() {
             let mut quotas = Quotas::default();
-            let is_set = |place: usize| set >> place & 1 == 1;
-            for (place, clients) in places.iter().enumerate().filter(|(it, _)| is_set(*it)) {
-                quotas.set(clients, Kind::Produce, limit(1 << place));
+            let is_set = |index: usize| set >> index & 1 == 1;
+            for (index, clients) in places.iter().enumerate().filter(|(it, _)| is_set(*it)) {
+                quotas.set(clients, Kind::Produce, limit(1 << index));
             }
             let found = holding(&quotas, &caller, Kind::Produce);
-            let expected = (0..ORDER.len()).find(|place| is_set(*place));
+            let expected = (0..ORDER.len()).find(|index| is_set(*index));
             let names = found.as_ref().map(|(clients, _)| name(clients));
-            assert_eq!(names.as_deref(), expected.map(|place| ORDER[place]));
+            assert_eq!(names.as_deref(), expected.map(|index| ORDER[index]));
             let of_brokers = quotas.of_client(Kind::Produce, "alice", "billing");
             assert_eq!(found.map(|it| it.1), of_brokers.map(|it| it.limit));
         }

@@ -236,11 +236,11 @@ mod tests {
             };
             for node in members {
                 let properties = Properties::parse(&plan.node(node)).expect("a properties file");
-                let surroundings = StartupContext {
+                let context = StartupContext {
                     host_name: "here".to_owned(),
                     has_file: true,
                 };
-                let config = ServerConfig::new(properties, &surroundings).expect("a configuration");
+                let config = ServerConfig::new(properties, &context).expect("a configuration");
                 assert!(config.warnings.is_empty(), "{:?}", config.warnings);
                 let access = config.access.as_ref().expect("an authorizer");
                 assert_eq!(access.super_users.len(), 1 + members.len());

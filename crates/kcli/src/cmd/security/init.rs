@@ -70,7 +70,7 @@ pub(super) fn run(init: &SecurityInitArgs, context: &CommandContext) -> Result {
 }
 
 fn check(hosts: &[String]) -> Result {
-    for (place, host) in hosts.iter().enumerate() {
+    for (index, host) in hosts.iter().enumerate() {
         let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | ':' | '_');
         if host.is_empty() || !host.chars().all(is_name) {
             let message = format!("{host:?} is neither a host name nor an IP address");
@@ -82,7 +82,7 @@ fn check(hosts: &[String]) -> Result {
             let message = format!("{host} includes a port, but the ports are always 9092 to 9094");
             return Err(CommandFailure::usage(message).hint("omit the port"));
         }
-        if hosts[..place].contains(host) {
+        if hosts[..index].contains(host) {
             return Err(CommandFailure::usage(format!("{host} is specified twice")));
         }
     }

@@ -127,7 +127,7 @@ pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContex
         describe.topics = cluster.topics.keys().map(ToString::to_string).collect();
         describe.topics.sort();
     }
-    let standings = match describe.section.contains(&Part::Groups) {
+    let group_lags = match describe.section.contains(&Part::Groups) {
         true if describe.at.is_some() => {
             return Err(CommandFailure::usage(
                 "no history is kept for groups: omit --at or the groups section",
@@ -144,7 +144,7 @@ pub(crate) async fn run(mut describe: TopicDescribeArgs, context: &CommandContex
     for (name, result) in all {
         match result {
             Ok(mut described) => {
-                described.readers = standings.as_ref().map(|all| groups::readers(&name, all));
+                described.readers = group_lags.as_ref().map(|all| groups::readers(&name, all));
                 if describe.has_something(&described) {
                     page = page.followed_by(describe.page(&described));
                     json.push(to_json(&described, &describe.filter));

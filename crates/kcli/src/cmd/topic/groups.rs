@@ -31,9 +31,9 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<GroupLag>> {
         .collect();
     let standings = group_lags(admin, &names).await?.into_iter();
     let mut all = Vec::new();
-    for (_, standing) in standings {
-        match standing {
-            Ok(standing) => all.push(standing),
+    for (_, group_lag) in standings {
+        match group_lag {
+            Ok(group_lag) => all.push(group_lag),
             // A coordinator that does not answer may have groups that read the topic. That must be known before the
             // topic is deleted.
             Err(error) if error.is_retriable() => return Err(error.into()),
@@ -46,9 +46,9 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<GroupLag>> {
 
 /// The groups that read this topic.
 pub(super) fn readers(topic: &str, all: &[GroupLag]) -> Vec<TopicConsumerGroup> {
-    let reader = |standing: &GroupLag| {
-        let parts = standing.in_topic(topic);
-        let members = standing.group.members.iter();
+    let reader = |group_lag: &GroupLag| {
+        let parts = group_lag.in_topic(topic);
+        let members = group_lag.group.members.iter();
         let reads = |member: &&client::admin::GroupMember| {
             member
                 .assignment
@@ -56,8 +56,8 @@ pub(super) fn readers(topic: &str, all: &[GroupLag]) -> Vec<TopicConsumerGroup> 
                 .any(|partition| *partition.topic == *topic)
         };
         (!parts.is_empty()).then(|| TopicConsumerGroup {
-            group: standing.group.group_id.clone(),
-            state: standing.group.state.clone(),
+            group: group_lag.group.group_id.clone(),
+            state: group_lag.group.state.clone(),
             member_count: members.filter(reads).count(),
             partition_count: parts.len(),
             lag: parts.into_iter().collect(),

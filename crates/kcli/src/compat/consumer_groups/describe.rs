@@ -14,10 +14,10 @@ use crate::output::{note, print_text};
 
 /// How far groups have read.
 pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> Result {
-    for (_, standing) in group_lags(admin, groups).await? {
-        let standing = standing.map_err(refused)?;
-        remark(&standing.group);
-        if standing.partitions.is_empty() {
+    for (_, group_lag) in group_lags(admin, groups).await? {
+        let group_lag = group_lag.map_err(refused)?;
+        remark(&group_lag.group);
+        if group_lag.partitions.is_empty() {
             continue;
         }
         let title = [
@@ -34,9 +34,9 @@ pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> 
         ];
         let mut rows = vec![row(title)];
         rows.extend(
-            in_order(&standing)
+            in_order(&group_lag)
                 .into_iter()
-                .map(|progress| of_partition(&standing, progress)),
+                .map(|progress| of_partition(&group_lag, progress)),
         );
         print(
             &[15, 15, 10, 15, 15, 15, 15, 15, 15, 0],
@@ -48,10 +48,10 @@ pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> 
 }
 
 /// First what members read, the busiest first, then what none of them reads.
-fn in_order(standing: &GroupLag) -> Vec<&PartitionProgress> {
-    let mut partitions: Vec<&PartitionProgress> = standing.partitions.iter().collect();
+fn in_order(group_lag: &GroupLag) -> Vec<&PartitionProgress> {
+    let mut partitions: Vec<&PartitionProgress> = group_lag.partitions.iter().collect();
     partitions.sort_by_key(|progress| {
-        let reader = standing.reader(progress);
+        let reader = group_lag.reader(progress);
         let count = reader.map_or(0, |member| member.assignment.len());
         (
             std::cmp::Reverse(count),
@@ -61,11 +61,11 @@ fn in_order(standing: &GroupLag) -> Vec<&PartitionProgress> {
     partitions
 }
 
-fn of_partition(standing: &GroupLag, progress: &PartitionProgress) -> Vec<String> {
-    let reader = standing.reader(progress);
+fn of_partition(group_lag: &GroupLag, progress: &PartitionProgress) -> Vec<String> {
+    let reader = group_lag.reader(progress);
     let committed = progress.committed.as_ref();
     vec![
-        standing.group.group_id.clone(),
+        group_lag.group.group_id.clone(),
         progress.partition.topic.to_string(),
         progress.partition.partition.to_string(),
         or_dash(

@@ -16,11 +16,11 @@ fn configure(mut properties: Properties, translation: &ZooKeeperTranslation) -> 
     for text in &translation.overrides {
         properties.set_override(text).expect("key=value");
     }
-    let surroundings = StartupContext {
+    let context = StartupContext {
         host_name: "vm1".to_owned(),
         has_file: true,
     };
-    ServerConfig::new(properties, &surroundings).unwrap_or_else(|problems| panic!("{problems}"))
+    ServerConfig::new(properties, &context).unwrap_or_else(|problems| panic!("{problems}"))
 }
 
 fn translate_broker(more: &str) -> Result<ZooKeeperTranslation> {

@@ -29,10 +29,10 @@ pub struct ReplicaDifference {
 #[must_use]
 pub fn first(replicas: &[(i32, Vec<BatchSummary>)]) -> Option<ReplicaDifference> {
     let length = replicas.iter().map(|(_, batches)| batches.len()).max()?;
-    (0..length).find_map(|place| {
+    (0..length).find_map(|index| {
         let mut versions: Vec<BatchVariant> = Vec::new();
         for (broker, batches) in replicas {
-            let batch = batches.get(place).copied();
+            let batch = batches.get(index).copied();
             match versions.iter_mut().find(|version| version.batch == batch) {
                 Some(version) => version.brokers.push(*broker),
                 None => versions.push(BatchVariant {

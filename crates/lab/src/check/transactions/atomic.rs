@@ -123,8 +123,8 @@ fn readers_skip_only_what_is_aborted(
     let due: BTreeSet<i64> = due.map(|(offset, _)| *offset).collect();
     for run in log.runs.iter().filter(|run| run.is_read_committed) {
         let mut next = run.start;
-        for seen in &run.seen {
-            let (client, offset) = (run.client, seen.offset);
+        for observed_record in &run.observed_record {
+            let (client, offset) = (run.client, observed_record.offset);
             if let Some(between) = due.range(next..offset.max(next)).next() {
                 let subject = format!("{client} at {offset}");
                 let detail = format!("reader {client} went to {offset} past {between}");

@@ -113,5 +113,5 @@ impl<'a> CommittedReads<'a> {
 }
 
 fn values(records: &[ObservedRecord]) -> impl Iterator<Item = HistoryValue> {
-    records.iter().map(|seen| seen.value)
+    records.iter().map(|observed_record| observed_record.value)
 }

@@ -173,7 +173,7 @@ impl Books {
         let ledger = self.written.ledger.entry(partition).or_default();
         ledger.entries.push(SendLedgerEntry {
             sent,
-            answer: SendOutcome::None,
+            send_outcome: SendOutcome::None,
         });
     }
 
@@ -185,7 +185,7 @@ impl Books {
             written,
         } = self;
         answers.take_ready(|(partition, sequence), answer| {
-            let answer = match answer {
+            let send_outcome = match answer {
                 Ok(receipt) => SendOutcome::Acked {
                     offset: receipt.offset,
                     at: receipt.acked_at.saturating_duration_since(*zero),
@@ -197,9 +197,9 @@ impl Books {
                 }
             };
             let ledger = written.ledger.get_mut(&partition);
-            let place = usize::try_from(sequence).unwrap_or(usize::MAX);
-            if let Some(entry) = ledger.and_then(|ledger| ledger.entries.get_mut(place)) {
-                entry.answer = answer;
+            let index = usize::try_from(sequence).unwrap_or(usize::MAX);
+            if let Some(entry) = ledger.and_then(|ledger| ledger.entries.get_mut(index)) {
+                entry.send_outcome = send_outcome;
             }
         });
         for trouble in producer.take_troubles() {

@@ -52,8 +52,8 @@ fn gate() -> SaslAuthenticator {
     }
 }
 
-fn start_guarded(limits: ListenerLimits, gate: SaslAuthenticator) -> Running {
-    start_server(limits, |server| server.with_authenticator(gate))
+fn start_guarded(limits: ListenerLimits, authenticator: SaslAuthenticator) -> Running {
+    start_server(limits, |server| server.with_authenticator(authenticator))
 }
 
 impl Peer {
@@ -215,11 +215,11 @@ async fn a_client_stays_who_it_is_when_it_rests_and_when_it_logs_in_again() {
 
 #[tokio::test]
 async fn a_session_ends_unless_the_client_logs_in_again() {
-    let gate = SaslAuthenticator {
+    let authenticator = SaslAuthenticator {
         session_max: Some(Duration::from_millis(100)),
         ..gate()
     };
-    let server = start_guarded(ListenerLimits::default(), gate);
+    let server = start_guarded(ListenerLimits::default(), authenticator);
     let mut peer = Peer::connect(&server).await;
     peer.shake_hands(1, "PLAIN").await;
     assert_eq!(
@@ -262,12 +262,14 @@ async fn http2_is_handed_over_after_a_login_only() {
 async fn what_was_handed_over_ends_with_the_token_of_the_client() {
     let (sender, receiver) = oneshot::channel();
     let handler = Arc::new(TestHandler(Mutex::new(Some(sender))));
-    let gate = SaslAuthenticator {
+    let authenticator = SaslAuthenticator {
         session_max: Some(Duration::MAX),
         ..gate()
     };
     let server = start_server(ListenerLimits::default(), |server| {
-        server.with_preface(handler).with_authenticator(gate)
+        server
+            .with_preface(handler)
+            .with_authenticator(authenticator)
     });
     let mut peer = Peer::connect(&server).await;
     let login = peer.log_in(SaslMechanism::OAuthBearer, "", "ana.300").await;
@@ -280,11 +282,11 @@ async fn what_was_handed_over_ends_with_the_token_of_the_client() {
 
 /// How long the session of a client lasts that shows this token.
 async fn lifetime(session_max: Duration, token: &str) -> i64 {
-    let gate = SaslAuthenticator {
+    let authenticator = SaslAuthenticator {
         session_max: Some(session_max),
         ..gate()
     };
-    let server = start_guarded(ListenerLimits::default(), gate);
+    let server = start_guarded(ListenerLimits::default(), authenticator);
     let mut peer = Peer::connect(&server).await;
     peer.shake_hands(1, "OAUTHBEARER").await;
     let message = format!("n,,\x01auth=Bearer {token}\x01\x01");
@@ -299,11 +301,11 @@ async fn a_session_ends_with_its_token_or_before() {
         let lifetime = lifetime(max, "ana.60000").await;
         assert!((1..=60_000).contains(&lifetime), "{lifetime}");
     }
-    let gate = SaslAuthenticator {
+    let authenticator = SaslAuthenticator {
         session_max: Some(Duration::MAX),
         ..gate()
     };
-    let server = start_guarded(ListenerLimits::default(), gate);
+    let server = start_guarded(ListenerLimits::default(), authenticator);
     let mut peer = Peer::connect(&server).await;
     assert_eq!(
         peer.log_in(SaslMechanism::OAuthBearer, "", "ana.-1").await,

@@ -12,10 +12,10 @@ impl PrefaceHandler for TestHandler {
         &self,
         socket: PrefixedStream<ServerSocket>,
         _connection: ConnectionContext,
-        place: ConnectionPermit,
+        permit: ConnectionPermit,
     ) {
         let sender = self.0.lock().take().expect("one connection");
-        sender.send((socket, place)).expect("the test waits");
+        sender.send((socket, permit)).expect("the test waits");
     }
 }
 
@@ -59,10 +59,10 @@ async fn a_connection_that_was_handed_over_counts_until_it_ends() {
     let server = start_with(limits, Some(handler));
     let mut peer = Peer::connect(&server).await;
     peer.0.write_all(b"PRI * HTTP/2.0").await.expect("written");
-    let (socket, place) = receiver.await.expect("handed over");
+    let (socket, permit) = receiver.await.expect("handed over");
     let mut refused = Peer::connect(&server).await;
     assert!(refused.is_closed().await);
-    drop((socket, place));
+    drop((socket, permit));
     while server.counters.open.load(Ordering::Relaxed) > 0 {
         tokio::task::yield_now().await;
     }

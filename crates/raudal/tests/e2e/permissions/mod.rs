@@ -170,13 +170,13 @@ async fn prepare(port: u16) -> Admin {
     let topics: Vec<NewTopic> = topics.collect();
     let created = admin.create_topics(&topics, false).await;
     assert!(created.expect("answered").iter().all(|it| it.1.is_ok()));
-    let rules: Vec<Acl> = rules().collect();
-    let created = admin.create_acls(&rules).await;
+    let acls: Vec<Acl> = rules().collect();
+    let created = admin.create_acls(&acls).await;
     assert!(created.expect("answered").iter().all(Result::is_ok));
     loop {
         let known = admin.describe_acls(&AclFilter::default()).await;
         let listed = client.all_topics().await.expect("listed");
-        if known.expect("listed").acls.len() == rules.len() && listed.topics.len() >= topics.len() {
+        if known.expect("listed").acls.len() == acls.len() && listed.topics.len() >= topics.len() {
             return admin;
         }
         sleep(Duration::from_millis(50)).await;

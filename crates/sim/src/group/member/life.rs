@@ -68,7 +68,7 @@ impl SimWorld {
 
     /// A member looks around.
     pub fn on_member(&mut self, number: u32) {
-        let pause = self.draw.duration(ms(10), ms(100));
+        let pause = self.random.duration(ms(10), ms(100));
         self.queue.push(self.now + pause, SimEvent::Client(number));
         self.trouble(number);
         let now = self.now;
@@ -102,7 +102,7 @@ impl SimWorld {
         if self.may_commit(number) {
             self.use_offsets(number);
         } else {
-            let partition = self.draw.below(READ_PARTITIONS);
+            let partition = self.random.below(READ_PARTITIONS);
             self.fetch_offset(number, partition);
         }
     }
@@ -114,11 +114,11 @@ impl SimWorld {
             .groups
             .as_ref()
             .map_or(1000, |groups| groups.trouble);
-        if self.now > FAULTS_END || !self.draw.one_in(once_in) {
+        if self.now > FAULTS_END || !self.random.one_in(once_in) {
             return;
         }
-        let silence = *self.draw.of(&[ms(200), ms(1000), ms(3000)]);
-        let kind = self.draw.below(4);
+        let silence = *self.random.of(&[ms(200), ms(1000), ms(3000)]);
+        let kind = self.random.below(4);
         let now = self.now;
         let member = self.member(number);
         if now < member.silent_until {

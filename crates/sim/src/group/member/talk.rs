@@ -48,13 +48,13 @@ impl SimWorld {
 
     /// What some broker knows of the topic, if the member needs it, and now and then.
     fn tell_topics(&mut self, number: u32) {
-        let looks = self.draw.one_in(10);
+        let looks = self.random.one_in(10);
         let (names, ids) = self.member(number).machine.wanted();
         if !looks && names.is_empty() && ids.is_empty() {
             return;
         }
         let serving = self.serving_brokers();
-        let Some(broker) = self.draw.maybe_of(&serving).copied() else {
+        let Some(broker) = self.random.maybe_of(&serving).copied() else {
             return;
         };
         let name = topic_name(READ);
@@ -95,7 +95,7 @@ impl SimWorld {
         };
         member.asked = Some(asked);
         member.newest_question = question;
-        let question = SimGroupRequest {
+        let group_request = SimGroupRequest {
             number: question,
             key,
             client_id: format!("c{number}"),
@@ -106,7 +106,7 @@ impl SimWorld {
             node_of(number),
             leader,
             None,
-            SimMessage::AskGroup(question),
+            SimMessage::AskGroup(group_request),
         );
     }
 
@@ -116,7 +116,7 @@ impl SimWorld {
             return Some(known);
         }
         let serving = self.serving_brokers();
-        let broker = *self.draw.maybe_of(&serving)?;
+        let broker = *self.random.maybe_of(&serving)?;
         let group = self.member(number).plan.group;
         let image = &self.broker(broker).image;
         let (key, leader) = coordinator(image, group)?;

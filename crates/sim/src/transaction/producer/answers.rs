@@ -67,7 +67,8 @@ impl SimWorld {
             _ => self.give_up(number),
         }
         // Some begin the next transaction at once, which meets the markers of this one.
-        if matches!(self.producer(number).stage, SimProducerStage::Open(_)) || self.draw.one_in(3) {
+        if matches!(self.producer(number).stage, SimProducerStage::Open(_)) || self.random.one_in(3)
+        {
             self.advance(number);
         }
     }
@@ -84,7 +85,7 @@ impl SimWorld {
 
     fn on_ended(&mut self, number: u32, outcome: Outcome, next: ProducerIdAndEpoch) {
         // As after a rebalance.
-        let forgets_position = self.draw.one_in(3);
+        let forgets_position = self.random.one_in(3);
         let producer = self.producer(number);
         let SimProducerStage::Open(open) =
             std::mem::replace(&mut producer.stage, SimProducerStage::Idle)

@@ -39,10 +39,10 @@ impl SimWorld {
         let topics = topics.filter(|it| from.is_some() || self.is_worth_writing(it));
         let keys = topics.flat_map(|it| it.partitions().map(|(index, _)| (it.id(), index)));
         let keys: Vec<SimPartitionKey> = keys.collect();
-        let count = self.draw.between(1, 4);
+        let count = self.random.between(1, 4);
         let mut todo = Vec::new();
         for _ in 0..count {
-            todo.push(*self.draw.maybe_of(&keys)?);
+            todo.push(*self.random.maybe_of(&keys)?);
         }
         let inputs = from.map(|from| from..from + Offset::from(count));
         if inputs.is_some() {
@@ -136,7 +136,7 @@ impl SimWorld {
         transaction: usize,
     ) -> SimTxnContent {
         let value = self.clients.fresh_value();
-        let name = u8::try_from(self.draw.below(KEYS.into())).unwrap_or(0);
+        let name = u8::try_from(self.random.below(KEYS.into())).unwrap_or(0);
         let entry = (Bytes::from(vec![name]), Some(Bytes::new()));
         self.groups.batches.insert(value, [entry].into());
         self.truth.ledger.on_record(value, transaction);
@@ -147,13 +147,13 @@ impl SimWorld {
 
     fn end(&mut self, number: u32) -> Option<()> {
         let id = self.producer(number).id;
-        if self.is_done(id) && self.draw.one_in(2) {
+        if self.is_done(id) && self.random.one_in(2) {
             say!(self, node_of(number), "leaves its last transaction open");
             self.retire(number);
             return Some(());
         }
         let key = key_in(&self.truth.newest, TRANSACTIONS, id)?;
-        let aborts = self.draw.one_in(4);
+        let aborts = self.random.one_in(4);
         let producer = self.producer(number);
         let SimProducerStage::Open(open) = &mut producer.stage else {
             return None;

@@ -89,15 +89,15 @@ pub(super) async fn reset_offsets(
 ) -> Result<Json<ResetOffsetsResponse>> {
     // Finding the group first rejects a user who may not describe it before the body is parsed.
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
-    let (_, standing) = Box::pin(find::group_lag(&survey, &name)).await?;
+    let (_, group_lag) = Box::pin(find::group_lag(&survey, &name)).await?;
     let (reset, _reservation) =
         read_json::<ResetOffsetsRequest>(&user, request, BODY_BYTES_MAX).await?;
     let target = target(&reset.to, app.clock().wall_ms())?;
-    let has_members = !standing.group.members.is_empty();
+    let has_members = !group_lag.group.members.is_empty();
     if has_members && !reset.dry_run {
         return Err(is_active(&name));
     }
-    let facts = facts(&survey, &standing, &target, reset.topics.as_deref());
+    let facts = facts(&survey, &group_lag, &target, reset.topics.as_deref());
     let (keys, facts) = Box::pin(facts).await?;
     let planned = keys
         .into_iter()
@@ -160,11 +160,11 @@ fn is_active(name: &str) -> ApiError {
 /// The partitions to reset, and what is known of them.
 async fn facts(
     survey: &ClusterSurvey,
-    standing: &GroupLag,
+    group_lag: &GroupLag,
     target: &ResetTarget,
     topics: Option<&[ResetTopic]>,
 ) -> Result<(BTreeSet<TopicPartition>, ResetFacts)> {
-    let before = committed(standing);
+    let before = committed(group_lag);
     let elsewhere = match target {
         ResetTarget::Group(other) => Some(committed(&find::group_lag(survey, other).await?.1)),
         _ => None,
@@ -198,8 +198,8 @@ async fn facts(
     Ok((keys, facts))
 }
 
-fn committed(standing: &GroupLag) -> BTreeMap<TopicPartition, Offset> {
-    let all = standing.partitions.iter();
+fn committed(group_lag: &GroupLag) -> BTreeMap<TopicPartition, Offset> {
+    let all = group_lag.partitions.iter();
     let all = all.filter_map(|it| Some((it.partition.clone(), it.committed.as_ref()?.offset)));
     all.collect()
 }

@@ -107,31 +107,31 @@ pub(super) async fn group(
     GroupName(name): GroupName,
 ) -> Result<Json<GroupDetail>> {
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
-    let (listed, standing) = Box::pin(find::group_lag(&survey, &name)).await?;
-    let unread = oldest_unread(&survey, &standing).await;
+    let (listed, group_lag) = Box::pin(find::group_lag(&survey, &name)).await?;
+    let unread = oldest_unread(&survey, &group_lag).await;
     let now_ms = app.clock().wall_ms();
-    let partitions = standing.partitions.iter().map(|progress| {
+    let partitions = group_lag.partitions.iter().map(|progress| {
         let age_ms = match progress.lag() {
             Some(0) => Some(0),
             _ => unread
                 .get(&progress.partition)
                 .map(|ms| (now_ms - ms).max(0)),
         };
-        partition(progress, standing.reader(progress), age_ms)
+        partition(progress, group_lag.reader(progress), age_ms)
     });
     let partitions: Vec<_> = partitions.collect();
     let largest = partitions
         .iter()
         .filter_map(|it| it.lag_seconds)
         .reduce(f64::max);
-    let is_behind = standing.total_lag().known > Some(0);
+    let is_behind = group_lag.total_lag().known > Some(0);
     Ok(Json(GroupDetail {
-        facts: GroupFacts::new(listed, Some(&standing)),
+        facts: GroupFacts::new(listed, Some(&group_lag)),
         lag_seconds: largest.filter(|_| !is_behind || !unread.is_empty()),
-        members: standing.group.members.iter().map(member).collect(),
-        assignor: standing.group.assignor,
-        group_epoch: standing.group.group_epoch,
-        assignment_epoch: standing.group.assignment_epoch,
+        members: group_lag.group.members.iter().map(member).collect(),
+        assignor: group_lag.group.assignor,
+        group_epoch: group_lag.group.group_epoch,
+        assignment_epoch: group_lag.group.assignment_epoch,
         partitions,
         unreachable: UnreachedBroker::all(survey.unreached()),
     }))
@@ -140,9 +140,9 @@ pub(super) async fn group(
 /// The timestamp of the oldest record that the group has not read, in partitions with lag.
 async fn oldest_unread(
     survey: &ClusterSurvey,
-    standing: &GroupLag,
+    group_lag: &GroupLag,
 ) -> HashMap<TopicPartition, TimestampMs> {
-    let all = standing.partitions.iter();
+    let all = group_lag.partitions.iter();
     let mut behind: Vec<_> = all.filter(|it| it.lag() > Some(0)).collect();
     behind.sort_by_key(|it| Reverse(it.lag()));
     behind.truncate(AGED_COUNT_MAX);

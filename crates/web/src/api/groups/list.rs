@@ -60,12 +60,12 @@ pub(super) struct GroupFacts {
 pub(super) async fn groups(user: RequestUser) -> Result<Json<GroupListView>> {
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
     let listed = survey.groups().await;
-    let mut standings = Box::pin(survey.group_lags(&listed)).await;
+    let mut group_lags = Box::pin(survey.group_lags(&listed)).await;
     let groups = listed.into_iter().map(|group| {
-        let standing = standings.remove(&group.group_id).and_then(|it| it.ok());
+        let group_lag = group_lags.remove(&group.group_id).and_then(|it| it.ok());
         GroupSummaryView {
-            members: standing.as_ref().map(|it| it.group.members.len()),
-            facts: GroupFacts::new(group, standing.as_ref()),
+            members: group_lag.as_ref().map(|it| it.group.members.len()),
+            facts: GroupFacts::new(group, group_lag.as_ref()),
         }
     });
     Ok(Json(GroupListView {
@@ -75,14 +75,14 @@ pub(super) async fn groups(user: RequestUser) -> Result<Json<GroupListView>> {
 }
 
 impl GroupFacts {
-    pub(super) fn new(listed: ListedGroup, standing: Option<&GroupLag>) -> Self {
-        let lag = standing.map(GroupLag::total_lag).unwrap_or_default();
-        let partitions = standing.into_iter().flat_map(|it| &it.partitions);
+    pub(super) fn new(listed: ListedGroup, group_lag: Option<&GroupLag>) -> Self {
+        let lag = group_lag.map(GroupLag::total_lag).unwrap_or_default();
+        let partitions = group_lag.into_iter().flat_map(|it| &it.partitions);
         let topics: BTreeSet<_> = partitions.map(|it| &*it.partition.topic).collect();
         Self {
             group: listed.group_id,
             group_type: listed.group_type.to_string(),
-            state: standing.map_or(listed.state, |it| it.group.state.clone()),
+            state: group_lag.map_or(listed.state, |it| it.group.state.clone()),
             protocol_type: listed.protocol_type,
             coordinator: listed.coordinator,
             total_lag: lag.known,

@@ -48,10 +48,10 @@ enum RecordPartParam {
 pub(super) async fn record(
     user: RequestUser,
     Extension(permits): Extension<RecordReadPermits>,
-    Path(place): Path<RecordPathParams>,
+    Path(params): Path<RecordPathParams>,
 ) -> Result<Response> {
     let permit = permits.brief().await?;
-    let shown = RecordView::new(&read(&user, &place).await?, DisplayLimits::WHOLE);
+    let shown = RecordView::new(&read(&user, &params).await?, DisplayLimits::WHOLE);
     tokio::task::yield_now().await;
     let json = serde_json::to_vec(&shown)
         .map_err(|error| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
@@ -70,11 +70,11 @@ pub(super) async fn record(
 pub(super) async fn download_record(
     user: RequestUser,
     Extension(permits): Extension<RecordReadPermits>,
-    Path(place): Path<RecordPathParams>,
+    Path(params): Path<RecordPathParams>,
     Query(download): Query<DownloadParams>,
 ) -> Result<Response> {
     let permit = permits.brief().await?;
-    let record = read(&user, &place).await?;
+    let record = read(&user, &params).await?;
     let (part, bytes) = match download.part {
         Some(RecordPartParam::Key) => ("key", record.key),
         Some(RecordPartParam::Value) | None => ("value", record.value),
@@ -95,7 +95,7 @@ pub(super) async fn download_record(
     Ok((headers, with_permit(bytes, permit)).into_response())
 }
 
-async fn read(user: &RequestUser, place: &RecordPathParams) -> Result<ConsumerRecord> {
-    let (survey, topic) = ClusterSurvey::of_topic(user.admin(), &place.topic).await?;
-    read_one(&survey, &topic, place.partition, place.offset).await
+async fn read(user: &RequestUser, params: &RecordPathParams) -> Result<ConsumerRecord> {
+    let (survey, topic) = ClusterSurvey::of_topic(user.admin(), &params.topic).await?;
+    read_one(&survey, &topic, params.partition, params.offset).await
 }

@@ -153,13 +153,13 @@ pub(super) async fn configs(admin: &Admin, name: &str) -> Vec<ConfigEntry> {
 }
 
 async fn readers(survey: &ClusterSurvey, topic: &str) -> Vec<TopicReader> {
-    let standings = survey.group_lags(&survey.groups().await).await;
-    let readers = standings.into_values().flatten().filter_map(|standing| {
-        let read = Some(standing.in_topic(topic)).filter(|it| !it.is_empty())?;
+    let group_lags = survey.group_lags(&survey.groups().await).await;
+    let readers = group_lags.into_values().flatten().filter_map(|group_lag| {
+        let read = Some(group_lag.in_topic(topic)).filter(|it| !it.is_empty())?;
         Some(TopicReader {
             lag: TotalLag::from_iter(read).known,
-            group: standing.group.group_id,
-            state: standing.group.state,
+            group: group_lag.group.group_id,
+            state: group_lag.group.state,
         })
     });
     readers.collect()

@@ -86,12 +86,12 @@ pub(super) struct TopicLogReports {
 #[utoipa::path(get, path = "/topics", params(TopicListParams), responses((status = OK, body = TopicListView)))]
 pub(super) async fn topics(
     user: RequestUser,
-    Query(wanted): Query<TopicListParams>,
+    Query(params): Query<TopicListParams>,
 ) -> Result<Json<TopicListView>> {
     let survey = ClusterSurvey::of_cluster(user.admin()).await?;
     let all = survey.cluster().topics.values().map(AsRef::as_ref);
     let mut all: Vec<&Topic> = all.collect();
-    all.retain(|topic| wanted.internal == Some(true) || !topic.is_internal);
+    all.retain(|topic| params.internal == Some(true) || !topic.is_internal);
     all.sort_by(|a, b| a.name.cmp(&b.name));
     let names: Vec<_> = all.iter().map(|topic| topic.name.to_string()).collect();
     let configs = user

@@ -17,11 +17,14 @@ pub(super) fn voters(snapshot: &ClusterSnapshot, now_ms: TimestampMs) -> Vec<Doc
     const CHECK: &str = "voters";
     let quorum = match &snapshot.quorum {
         None => return vec![DoctorFinding::ok(CHECK, "the cluster has no KRaft quorum")],
-        Some(Err(untold)) if !untold.is_silent => {
-            return vec![DoctorFinding::unknown(CHECK, untold.why.clone())];
+        Some(Err(query_failure)) if !query_failure.is_silent => {
+            return vec![DoctorFinding::unknown(CHECK, query_failure.why.clone())];
         }
-        Some(Err(untold)) => {
-            let text = format!("the controllers do not respond ({}): {LOSS}", untold.why);
+        Some(Err(query_failure)) => {
+            let text = format!(
+                "the controllers do not respond ({}): {LOSS}",
+                query_failure.why
+            );
             let remedy = format!("{REMEDY}; {PREVENTION}");
             return vec![DoctorFinding::bad(CHECK, text, remedy)];
         }

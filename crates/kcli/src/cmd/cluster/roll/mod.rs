@@ -132,8 +132,8 @@ async fn look_at_all(admin: &Admin) -> Result<ClusterSnapshot> {
     loop {
         let snapshot = ClusterSnapshot::take(admin).await?;
         match &snapshot.quorum {
-            Some(Err(untold)) if Instant::now() >= until => {
-                let message = format!("cannot list the controllers: {}", untold.why);
+            Some(Err(query_failure)) if Instant::now() >= until => {
+                let message = format!("cannot list the controllers: {}", query_failure.why);
                 return Err(CommandFailure::new(ExitReason::Unhealthy, message)
                     .hint("see `kcli quorum status`; start any node that is down manually"));
             }

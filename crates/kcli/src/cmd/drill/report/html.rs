@@ -156,8 +156,8 @@ fn timeline(outcome: &DrillOutcome, out: &mut String) {
             DrillEventKind::FirstAck { .. } | DrillEventKind::Whole => "good",
             _ => "",
         };
-        let since =
-            since_strike(&outcome.strikes, event.at).map(|since| format!("{:.0} ms", ms(since)));
+        let since = since_strike(&outcome.injected_faults, event.at)
+            .map(|since| format!("{:.0} ms", ms(since)));
         push(
             out,
             format_args!(
@@ -187,7 +187,7 @@ fn partitions(outcome: &DrillOutcome, out: &mut String) {
         };
         let new_leader = it
             .new_leader_at
-            .and_then(|at| since_strike(&outcome.strikes, at));
+            .and_then(|at| since_strike(&outcome.injected_faults, at));
         let cells = [
             it.partition.to_string(),
             it.leader_before.to_string(),

@@ -16,7 +16,7 @@ fn outcome() -> DrillOutcome {
     let ms = Duration::from_millis;
     let entries = (0..300u64).map(|i| SendLedgerEntry {
         sent: ms(i * 10),
-        answer: SendOutcome::Acked {
+        send_outcome: SendOutcome::Acked {
             offset: i64::try_from(i).expect("small"),
             at: ms(if (100..150).contains(&i) {
                 1500
@@ -30,7 +30,7 @@ fn outcome() -> DrillOutcome {
         entries: entries.collect(),
     };
     let ledger = SendLedger::from([(0, ledger)]);
-    let strikes = vec![InjectedFault {
+    let injected_faults = vec![InjectedFault {
         node: 2,
         how: "killed (SIGKILL)",
         at: ms(1000),
@@ -48,7 +48,7 @@ fn outcome() -> DrillOutcome {
             what: struck,
         }],
         troubles: &[(ms(1002), "<refused> & \"gone\"".to_owned())],
-        strikes: &strikes,
+        injected_faults: &injected_faults,
         leaders: &BTreeMap::from([(0, 2)]),
         ended: ms(3000),
     };
@@ -64,7 +64,7 @@ fn outcome() -> DrillOutcome {
             weight: PreflightSeverity::Good,
             findings: vec![],
         },
-        strikes,
+        injected_faults,
         ledger,
         analysis,
         ended: ms(3000),

@@ -65,10 +65,10 @@ fn page(outcome: &DrillOutcome) -> ReportPage {
         ExitReason::Broken => ColorTone::Bad,
         _ => ColorTone::Warn,
     };
-    let partitions = fields::partitions(&outcome.strikes, &outcome.ledger);
+    let partitions = fields::partitions(&outcome.injected_faults, &outcome.ledger);
     let mut page = ReportPage::default()
         .title("timeline")
-        .table(fields::events(&outcome.strikes).table(shown_events(outcome)))
+        .table(fields::events(&outcome.injected_faults).table(shown_events(outcome)))
         .title("partitions")
         .table(partitions.table(by_gap(outcome)))
         .title("latency in ms")

@@ -211,7 +211,7 @@ pub(super) fn overview(outcome: &DrillOutcome) -> String {
 
 /// The detailed view of the first outage, with labels and a lane for each partition.
 pub(super) fn close_look(outcome: &DrillOutcome) -> Option<String> {
-    let blow = outcome.strikes.first()?.at;
+    let blow = outcome.injected_faults.first()?.at;
     let recovered = outcome.analysis.recovered_at.unwrap_or(blow).max(blow);
     let length = recovered
         .saturating_sub(blow)
