@@ -63,7 +63,7 @@ fn a_command_line_that_makes_no_sense_exits_with_2_and_a_hint() {
             "sasl.mechanism is missing",
         ),
         ("topic list -X oops", "KEY=VALUE"),
-        ("topic list -b a:b:c:d", "expected host:port"),
+        ("topic list -b a:b:c:d", "list of host:port"),
         ("config get cities", "topic/NAME"),
         ("consume t -g group -p 1", "-p cannot be used with a group"),
         (

@@ -63,7 +63,7 @@ async fn clients_produce_and_consume_over_tls_while_the_certificate_changes() {
     assert_eq!(produce(&former, "verde").await, 0);
 
     certify(dir.path(), "second.pem");
-    server.wait_for("reloaded the certificate");
+    server.wait_for("reloaded the certificate for new connections");
     let refused = connect(&server, &issuer("first.pem")).await;
     let refused = refused.expect_err("the issuer is another one").to_string();
     assert!(refused.contains("but a different key"), "{refused}");

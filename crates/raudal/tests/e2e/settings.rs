@@ -36,7 +36,7 @@ fn a_file_that_is_no_text_is_refused() {
     let output = run(dir.path(), &["check-config", "f"]);
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(3), "{said}");
-    assert!(said.contains("line 2: a zero byte"), "{said}");
+    assert!(said.contains("line 2: contains a zero byte"), "{said}");
 }
 
 #[test]

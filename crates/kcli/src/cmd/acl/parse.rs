@@ -161,7 +161,7 @@ mod tests {
             refused.message,
             "the operation write does not apply to a group"
         );
-        assert!(refused.hints[0].starts_with("there is read, delete,"));
+        assert!(refused.hints[0].starts_with("valid operations: read, delete,"));
         assert!(check(Operation::All, ResourceKind::Group).is_ok());
     }
 }

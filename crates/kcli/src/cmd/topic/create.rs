@@ -145,7 +145,7 @@ impl TopicCreateArgs {
             .collect();
         let alive = cluster.brokers.len() - fenced.len();
         let asked = self.replication_factor.map_or(String::new(), |n| {
-            format!("the replication factor is {n}, ")
+            format!("the replication factor is {n}, and ")
         });
         let brokers = match alive {
             1 => "broker is",

@@ -37,7 +37,8 @@ pub(crate) fn a_line_is_an_event(cluster: &Cluster) {
 }
 
 pub(crate) fn keys_headers_and_nulls_survive(cluster: &Cluster) {
-    create(cluster, "event-parts", 1);
+    // Retention would delete the first record, which has an old timestamp.
+    run(cluster, "topic create event-parts -p 1 -r 1 -c retention.ms=-1").ok();
     produce(
         cluster,
         "event-parts -K : -H source=test -H n=1 --timestamp 1700000000000",
@@ -148,7 +149,7 @@ pub(crate) fn json_lines_are_the_inverse_of_jsonl(cluster: &Cluster) {
         .args(["produce", "event-json-1", "--json-lines"])
         .input("{\"value\":1}\nx\n");
     let stderr = bad.run().fails(1);
-    assert!(stderr.contains("line 2: no JSON"), "{stderr}");
+    assert!(stderr.contains("line 2: invalid JSON"), "{stderr}");
 }
 
 pub(crate) fn a_key_goes_where_every_kafka_client_sends_it(cluster: &Cluster) {

@@ -39,7 +39,7 @@ pub(crate) fn a_file_with_a_mistake_is_refused_before_anything_is_written(cluste
         (
             "input-whole --json-lines",
             "{\"value\":1}\nx\n",
-            "line 2: no JSON",
+            "line 2: invalid JSON",
         ),
         (
             "input-whole --json-lines",

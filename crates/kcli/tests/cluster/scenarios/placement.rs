@@ -48,7 +48,7 @@ pub(crate) fn three_replicas_lie_on_three_brokers_and_four_do_not_fit(cluster: &
         "{refused}"
     );
     assert!(
-        refused.contains("asked for 4, 3 brokers are alive"),
+        refused.contains("the replication factor is 4, and 3 brokers are alive"),
         "{refused}"
     );
 }

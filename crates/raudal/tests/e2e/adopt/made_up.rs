@@ -232,7 +232,7 @@ fn what_would_be_lost_or_opened_without_a_word_stands_in_the_way() {
     put(dir.path(), &format!("t-0/{SEGMENT}"), old);
     check(&dir, 5, "retention.bytes would delete");
     fs::remove_dir_all(dir.path().join("data/t-0")).expect("there");
-    check(&dir, 5, "the folder t-0 is gone");
+    check(&dir, 5, "the directory t-0 is missing");
 
     let metadata = dir.path().join("data/__cluster_metadata-0").join(SEGMENT);
     let mut bytes = fs::read(&metadata).expect("there");

@@ -136,7 +136,7 @@ fn nodes_with_certificates_answer_only_each_other() {
     std::fs::write(renewed, issuer.issue("127.0.0.1")).expect("written");
     // Both ends of both listeners read it.
     for _ in 0..4 {
-        server.wait_for("reloaded the certificate");
+        server.wait_for("reloaded the certificate for new connections");
     }
 }
 

@@ -194,6 +194,6 @@ mod tests {
     #[test]
     fn a_node_that_is_not_there_is_refused() {
         let refused = RollPlan::new(&members(&[1, 2]), &[9], &[], None, (0, 0));
-        assert_eq!(refused.expect_err("refused").hints, ["nodes are 1, 2"]);
+        assert_eq!(refused.expect_err("refused").hints, ["the nodes are 1, 2"]);
     }
 }

@@ -187,7 +187,7 @@ fn the_pause_at_the_blow_comes_first_and_a_longer_one_says_where_it_was() {
 #[test]
 fn the_lines_over_the_whole_drill_have_words() {
     let whole = svg::overview(&outcome());
-    assert!(whole.contains(">node 2 struck</text>"), "{whole}");
+    assert!(whole.contains(">fault on node 2</text>"), "{whole}");
     let lines = whole.matches("class=\"mark").count();
     assert_eq!(lines, whole.matches("class=\"label").count(), "{whole}");
 }
