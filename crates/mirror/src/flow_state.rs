@@ -329,7 +329,7 @@ mod tests {
         let flow_state = FlowState::new(Arc::new(drop::<FlowNotice>));
         let run = OffsetRun::of_record(OffsetAnchor::new(7, 5));
         flow_state.track(&TopicPartition::new("t", 0), |copy_state| {
-            copy_state.on_copied(run)
+            copy_state.on_copied(run);
         });
         let syncs = flow_state.take_changes().syncs;
         assert_eq!(syncs.len(), 1);

@@ -209,7 +209,7 @@ impl FlowJournal {
             positions(&pair.target, &pair.source.alias, &pair.rules).await?
         {
             flow_state.track(&partition, |copy_state| {
-                copy_state.position = Some(position)
+                copy_state.position = Some(position);
             });
         }
         for (partition, anchors) in anchors(pair).await? {

@@ -49,7 +49,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FetchRequest) -> Service
     let fetch = DelayedFetch {
         state: state.clone(),
         plan,
-        params: terms(ctx, &request),
+        params: params(ctx, &request),
         listener: ctx.connection.listener.clone(),
         responder: ctx.responder(),
         due: Instant::now() + millis(request.max_wait_ms),
@@ -69,7 +69,7 @@ fn refuse(ctx: &RequestContext<'_>, code: ErrorCode) -> ServiceReply {
 /// Since which version a consumer may read from followers, and says where it stands (KIP-392).
 const FIRST_VERSION_WITH_RACK: i16 = 11;
 
-fn terms(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
+fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
     let fetching = &ctx.state.config.fetching;
     let max_bytes = usize::try_from(max_bytes(ctx, request)).unwrap_or(0);
     let is_by_rack = nearest::is_by_rack(fetching.replica_selector_class.as_deref());

@@ -24,7 +24,7 @@ pub(crate) struct FetchSessionLimits {
 #[derive(Debug)]
 pub(crate) struct FetchContext {
     /// What to fetch, in this order.
-    pub(crate) params: Vec<FetchPartitionParams>,
+    pub(crate) requested_partitions: Vec<FetchPartitionParams>,
     kind: Kind,
 }
 
@@ -113,7 +113,7 @@ impl FetchSessionCache {
                 }
             };
             return Ok(FetchContext {
-                params: partition_params::of_request(request, version),
+                requested_partitions: partition_params::of_request(request, version),
                 kind,
             });
         }
@@ -147,12 +147,12 @@ impl FetchSessionCache {
         if session.is_empty() {
             sessions.remove(&request.session_id);
             return Ok(FetchContext {
-                params: Vec::new(),
+                requested_partitions: Vec::new(),
                 kind: Kind::Sessionless,
             });
         }
         Ok(FetchContext {
-            params: session.interests(),
+            requested_partitions: session.requested_partitions(),
             kind: Kind::Incremental {
                 id: request.session_id,
             },
@@ -170,29 +170,40 @@ impl FetchSessionCache {
         draw: impl FnMut() -> i32,
     ) -> (i32, Vec<(FetchPartitionParams, PartitionData)>) {
         debug_assert_eq!(
-            plan.params.len(),
+            plan.requested_partitions.len(),
             answers.len(),
-            "one answer for each interest"
+            "one answer for each requested_partition"
         );
         match plan.kind {
-            Kind::Sessionless => (NO_SESSION, plan.params.into_iter().zip(answers).collect()),
+            Kind::Sessionless => (
+                NO_SESSION,
+                plan.requested_partitions.into_iter().zip(answers).collect(),
+            ),
             Kind::Full { by_id, privileged } => {
                 let session = CachedFetchSession::new(NO_SESSION, by_id, privileged, now);
-                let id = self.open(session, &plan.params, &answers, draw);
-                (id, plan.params.into_iter().zip(answers).collect())
+                let id = self.open(session, &plan.requested_partitions, &answers, draw);
+                (
+                    id,
+                    plan.requested_partitions.into_iter().zip(answers).collect(),
+                )
             }
             Kind::Incremental { id } => {
                 let mut sessions = self.sessions.lock();
                 let answers = answers.drain(..);
                 // Pushed out meanwhile: the client gets everything and learns of it with its next request.
                 let Some(session) = sessions.get_mut(&id) else {
-                    return (id, plan.params.into_iter().zip(answers).collect());
+                    return (
+                        id,
+                        plan.requested_partitions.into_iter().zip(answers).collect(),
+                    );
                 };
                 let told = plan
-                    .params
+                    .requested_partitions
                     .into_iter()
                     .zip(answers)
-                    .filter(|(params, answer)| session.note(params, answer))
+                    .filter(|(requested_partition, answer)| {
+                        session.note(requested_partition, answer)
+                    })
                     .collect();
                 (id, told)
             }
@@ -203,20 +214,23 @@ impl FetchSessionCache {
     fn open(
         &self,
         mut session: CachedFetchSession,
-        params: &[FetchPartitionParams],
+        requested_partitions: &[FetchPartitionParams],
         answers: &[PartitionData],
         mut draw: impl FnMut() -> i32,
     ) -> i32 {
-        let (rank, now) = ((session.privileged, params.len()), session.created);
+        let (rank, now) = (
+            (session.privileged, requested_partitions.len()),
+            session.created,
+        );
         let no_room = *self.last_full.lock();
         let is_hopeless = no_room.is_some_and(|it| now < it.until && rank <= it.rank)
             && self.len() >= self.limits.slots;
-        if params.is_empty() || self.limits.slots == 0 || is_hopeless {
+        if requested_partitions.is_empty() || self.limits.slots == 0 || is_hopeless {
             return NO_SESSION;
         }
-        for (params, answer) in params.iter().zip(answers) {
-            session.want(params.clone());
-            session.note(params, answer);
+        for (requested_partition, answer) in requested_partitions.iter().zip(answers) {
+            session.want(requested_partition.clone());
+            session.note(requested_partition, answer);
         }
         let mut sessions = self.sessions.lock();
         if sessions.len() >= self.limits.slots && !self.try_evict(&mut sessions, &session) {

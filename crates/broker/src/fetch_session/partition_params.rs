@@ -60,7 +60,7 @@ pub(super) fn of_request(request: &FetchRequest, version: i16) -> Vec<FetchParti
         .iter()
         .map(|topic| topic.partitions.len())
         .sum();
-    let mut params = Vec::with_capacity(count);
+    let mut requested_partitions = Vec::with_capacity(count);
     for FetchTopic {
         topic: name,
         topic_id,
@@ -68,13 +68,13 @@ pub(super) fn of_request(request: &FetchRequest, version: i16) -> Vec<FetchParti
     } in &request.topics
     {
         let topic = FetchTopicKey::read(by_id, name, *topic_id);
-        params.extend(
+        requested_partitions.extend(
             partitions
                 .iter()
                 .map(|partition| of_partition(&topic, partition)),
         );
     }
-    params
+    requested_partitions
 }
 
 fn of_partition(topic: &FetchTopicKey, partition: &FetchPartition) -> FetchPartitionParams {

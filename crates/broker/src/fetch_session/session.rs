@@ -19,7 +19,7 @@ struct Told {
 
 #[derive(Debug)]
 struct Cached {
-    params: FetchPartitionParams,
+    requested_partition: FetchPartitionParams,
     last_sent: Option<Told>,
 }
 
@@ -64,16 +64,19 @@ impl CachedFetchSession {
     }
 
     /// Adds the partition, or changes what the client wants of it; its place stays.
-    pub(super) fn want(&mut self, params: FetchPartitionParams) {
-        let position = *self.positions.entry(params.key()).or_insert_with(|| {
-            self.next_position += 1;
-            self.next_position
-        });
+    pub(super) fn want(&mut self, requested_partition: FetchPartitionParams) {
+        let position = *self
+            .positions
+            .entry(requested_partition.key())
+            .or_insert_with(|| {
+                self.next_position += 1;
+                self.next_position
+            });
         self.order
             .entry(position)
-            .and_modify(|cached| cached.params = params.clone())
+            .and_modify(|cached| cached.requested_partition = requested_partition.clone())
             .or_insert(Cached {
-                params,
+                requested_partition,
                 last_sent: None,
             });
     }
@@ -84,17 +87,21 @@ impl CachedFetchSession {
         }
     }
 
-    pub(super) fn interests(&self) -> Vec<FetchPartitionParams> {
+    pub(super) fn requested_partitions(&self) -> Vec<FetchPartitionParams> {
         self.order
             .values()
-            .map(|cached| cached.params.clone())
+            .map(|cached| cached.requested_partition.clone())
             .collect()
     }
 
     /// Takes note of an answer. Returns whether the client must be told: it brings records, an error,
     /// a hint, or an offset that the client does not know yet.
-    pub(super) fn note(&mut self, params: &FetchPartitionParams, answer: &PartitionData) -> bool {
-        let key = params.key();
+    pub(super) fn note(
+        &mut self,
+        requested_partition: &FetchPartitionParams,
+        answer: &PartitionData,
+    ) -> bool {
+        let key = requested_partition.key();
         let Some(position) = self.positions.get_mut(&key) else {
             return true;
         };

@@ -25,7 +25,7 @@ pub(super) fn derive_events(decision: &ControllerDecision<'_>, derived_events: &
                 changed(decision, before, after, derived_events);
             }
             (before, Some(after)) => {
-                registered(decision, before.map(|it| &**it), after, derived_events)
+                registered(decision, before.map(|it| &**it), after, derived_events);
             }
             (_, None) => {
                 derived_events.add(

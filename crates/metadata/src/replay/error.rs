@@ -7,7 +7,7 @@ use crate::{InvalidPartition, MetadataOffset};
 /// A record that does not fit the image. On a node that replays committed entries this is fatal: its image would
 /// differ from those of the other nodes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("record {index} ({kind}) of the metadata entry at offset {offset}: {misfit}")]
+#[error("record {index} ({kind}) of the metadata entry at offset {offset}: {error_kind}")]
 pub struct ReplayError {
     /// The entry's offset.
     pub offset: MetadataOffset,

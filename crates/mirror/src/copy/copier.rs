@@ -429,7 +429,7 @@ impl FlowCopier {
             Step::Written(sequence, written) => written.and_then(|base_offset| {
                 self.flow_state.track(partition, |copy_state| {
                     partition_copy.on_written((sequence, base_offset), now, |run| {
-                        copy_state.on_copied(run)
+                        copy_state.on_copied(run);
                     })?;
                     Ok(true)
                 })

@@ -67,7 +67,7 @@ pub(super) struct FetchPartitionStatus {
 pub(super) struct FetchPass {
     /// One for each partition of the fetch context, in its order.
     pub(super) answers: Vec<PartitionData>,
-    pub(super) status: Vec<FetchPartitionStatus>,
+    pub(super) seen: Vec<FetchPartitionStatus>,
     pub(super) record_bytes: usize,
     /// Must be answered at once: an error, a diverging epoch, a better replica, or a backlog, which does
     /// not become more by waiting. Kafka waits if a backlog in the newest segment is held back by the
@@ -85,14 +85,14 @@ impl FetchPass {
     pub(super) fn run(
         state: &BrokerState,
         hints: &mut ResponseLeaderHints<'_>,
-        params: &[FetchPartitionParams],
+        requested_partitions: &[FetchPartitionParams],
         led: &[bool],
         params: &FetchParams,
         reading: FetchReadMode,
     ) -> Result<Self, PageCacheMiss> {
-        let mut fetch_pass = Self {
-            answers: Vec::with_capacity(params.len()),
-            status: Vec::with_capacity(params.len()),
+        let mut round = Self {
+            answers: Vec::with_capacity(requested_partitions.len()),
+            seen: Vec::with_capacity(requested_partitions.len()),
             ..Self::default()
         };
         let look = Look {
@@ -102,20 +102,20 @@ impl FetchPass {
             reading,
             max_bytes: params.max_bytes.min(state.response_budget.allowed_bytes()),
         };
-        for (i, params) in params.iter().enumerate() {
+        for (i, requested_partition) in requested_partitions.iter().enumerate() {
             let must_lead = !params.may_follow || led.get(i).is_some_and(|led| *led);
-            fetch_pass.visit(look, hints, params, must_lead)?;
+            round.visit(look, hints, requested_partition, must_lead)?;
         }
-        fetch_pass.is_cut_short = look.max_bytes < params.max_bytes
-            && fetch_pass.status.iter().any(|status| status.has_more);
-        Ok(fetch_pass)
+        round.is_cut_short =
+            look.max_bytes < params.max_bytes && round.seen.iter().any(|seen| seen.has_more);
+        Ok(round)
     }
 
     fn visit(
         &mut self,
         look: Look<'_>,
         hints: &mut ResponseLeaderHints<'_>,
-        params: &FetchPartitionParams,
+        requested_partition: &FetchPartitionParams,
         must_lead: bool,
     ) -> Result<(), PageCacheMiss> {
         let max_bytes = look.max_bytes.saturating_sub(self.record_bytes);
@@ -123,22 +123,24 @@ impl FetchPass {
         let mut looks_left = LOOKS_MAX;
         let mut answer = loop {
             looks_left -= 1;
-            match look.at(params, must_lead, max_bytes, is_first) {
-                Ok((answer, status)) => {
-                    self.is_urgent |= status.has_more;
-                    self.status.push(status);
+            match look.at(requested_partition, must_lead, max_bytes, is_first) {
+                Ok((answer, seen)) => {
+                    self.is_urgent |= seen.has_more;
+                    self.seen.push(seen);
                     break answer;
                 }
                 Err(Refusal::Cold) => return Err(PageCacheMiss),
                 Err(Refusal::Changed) if looks_left > 0 => {}
                 Err(Refusal::Changed) => {
                     let code = ErrorCode::NotLeaderOrFollower;
-                    break failed(look.params, hints, params, code);
+                    break failed(look.params, hints, requested_partition, code);
                 }
-                Err(Refusal::Code(code)) => break failed(look.params, hints, params, code),
+                Err(Refusal::Code(code)) => {
+                    break failed(look.params, hints, requested_partition, code);
+                }
             }
         };
-        answer.partition_index = params.partition;
+        answer.partition_index = requested_partition.partition;
         self.record_bytes += answer.records.as_ref().map_or(0, RecordSet::len);
         self.is_urgent |= answer.error_code != 0
             || answer.diverging_epoch.epoch >= 0
@@ -175,22 +177,27 @@ struct Look<'a> {
 impl Look<'_> {
     fn at(
         self,
-        params: &FetchPartitionParams,
+        requested_partition: &FetchPartitionParams,
         must_lead: bool,
         max_bytes: usize,
         is_first: bool,
     ) -> Result<(PartitionData, FetchPartitionStatus), Refusal> {
-        let topic = topic_ref(&params.topic);
+        let topic = topic_ref(&requested_partition.topic);
         self.check_access(topic)?;
-        let partition = lookup::find(self.state, self.view.image, topic, params.partition)?;
-        let current = params.current_leader_epoch;
+        let partition = lookup::find(
+            self.state,
+            self.view.image,
+            topic,
+            requested_partition.partition,
+        )?;
+        let current = requested_partition.current_leader_epoch;
         let readable = if must_lead {
             partition.readable(current)
         } else {
             partition.readable_anywhere(current)
         };
         let readable = readable.map_err(lookup::code_of)?;
-        let mut status = FetchPartitionStatus {
+        let mut seen = FetchPartitionStatus {
             leader_epoch: readable.leader_epoch,
             up_to: self.up_to(&readable),
             is_leader: readable.is_leader,
@@ -207,31 +214,30 @@ impl Look<'_> {
             preferred_read_replica: -1,
             ..PartitionData::default()
         };
-        if let Some(replica) = self.nearest(params, &status.partition, &readable) {
+        if let Some(replica) = self.nearest(requested_partition, &seen.partition, &readable) {
             answer.preferred_read_replica = replica.0;
-            return Ok((answer, status));
+            return Ok((answer, seen));
         }
-        if let Some(diverging) = self.diverging(params, &status.partition)? {
+        if let Some(diverging) = self.diverging(requested_partition, &seen.partition)? {
             answer.diverging_epoch = diverging;
-            return Ok((answer, status));
+            return Ok((answer, seen));
         }
-        self.check_range(params.fetch_offset, &readable)?;
-        let partition_bytes = usize::try_from(params.max_bytes).unwrap_or(0);
+        self.check_range(requested_partition.fetch_offset, &readable)?;
+        let partition_bytes = usize::try_from(requested_partition.max_bytes).unwrap_or(0);
         let read = FetchReadParams {
-            offset: params.fetch_offset,
+            offset: requested_partition.fetch_offset,
             max_bytes: max_bytes.min(partition_bytes),
-            up_to: status.up_to,
+            up_to: seen.up_to,
             is_first,
             is_committed_only: self.params.is_committed_only,
         };
-        let (records, next_offset, aborted) =
-            self.read(&readable.reader, read, &status.partition)?;
+        let (records, next_offset, aborted) = self.read(&readable.reader, read, &seen.partition)?;
         answer.aborted_transactions = read.is_committed_only.then_some(aborted);
         // What does not fit behind other partitions' records comes first the next time.
-        status.has_more = next_offset < read.up_to && (!records.is_empty() || !read.is_first);
-        status.record_bytes = records.len();
+        seen.has_more = next_offset < read.up_to && (!records.is_empty() || !read.is_first);
+        seen.record_bytes = records.len();
         answer.records = Some(records);
-        Ok((answer, status))
+        Ok((answer, seen))
     }
 
     /// Whether the consumer may read the topic.
@@ -261,12 +267,12 @@ impl Look<'_> {
     /// Where the consumer should go instead.
     fn nearest(
         self,
-        params: &FetchPartitionParams,
+        requested_partition: &FetchPartitionParams,
         partition: &Partition,
         readable: &PartitionReadView,
     ) -> Option<NodeId> {
         let rack = self.params.rack.as_deref()?;
-        let (leader, offset) = (self.state.node_id(), params.fetch_offset);
+        let (leader, offset) = (self.state.node_id(), requested_partition.fetch_offset);
         nearest::replica(self.view, partition, readable, leader, rack, offset)
     }
 
@@ -282,23 +288,26 @@ impl Look<'_> {
     /// Where the reader's history leaves ours, if it does (KIP-595).
     fn diverging(
         self,
-        params: &FetchPartitionParams,
+        requested_partition: &FetchPartitionParams,
         partition: &Partition,
     ) -> Result<Option<EpochEndOffset>, ErrorCode> {
-        if !params.last_fetched_epoch.is_known() {
+        if !requested_partition.last_fetched_epoch.is_known() {
             return Ok(None);
         }
         let ours = partition
-            .epoch_end(params.current_leader_epoch, params.last_fetched_epoch)
+            .epoch_end(
+                requested_partition.current_leader_epoch,
+                requested_partition.last_fetched_epoch,
+            )
             .map_err(lookup::code_of)?;
         if !ours.leader_epoch.is_known() || ours.end_offset < 0 {
             return Err(self.out_of_range());
         }
-        if params.fetch_offset < partition.log_start_offset() {
+        if requested_partition.fetch_offset < partition.log_start_offset() {
             return Err(self.out_of_range());
         }
-        let is_diverging =
-            ours.leader_epoch < params.last_fetched_epoch || ours.end_offset < params.fetch_offset;
+        let is_diverging = ours.leader_epoch < requested_partition.last_fetched_epoch
+            || ours.end_offset < requested_partition.fetch_offset;
         Ok(is_diverging.then_some(EpochEndOffset {
             epoch: ours.leader_epoch.0,
             end_offset: ours.end_offset,
@@ -371,7 +380,7 @@ pub(super) fn topic_ref(topic: &FetchTopicKey) -> TopicRef<'_> {
 fn failed(
     params: &FetchParams,
     hints: &mut ResponseLeaderHints<'_>,
-    params: &FetchPartitionParams,
+    requested_partition: &FetchPartitionParams,
     code: ErrorCode,
 ) -> PartitionData {
     let code = match code {
@@ -404,7 +413,10 @@ fn failed(
     );
     if is_elsewhere
         && params.version >= FIRST_VERSION_WITH_LEADER
-        && let Some(hint) = hints.leader_of(topic_ref(&params.topic), params.partition)
+        && let Some(hint) = hints.leader_of(
+            topic_ref(&requested_partition.topic),
+            requested_partition.partition,
+        )
     {
         answer.current_leader = LeaderIdAndEpoch {
             leader_id: hint.leader.0,

@@ -46,12 +46,12 @@ impl DelayedFetch {
     pub(super) fn start(self) -> ServiceReply {
         match self.round(FetchReadMode::Cached) {
             Ok(found) if self.is_enough(&found.0) => match self.finish(found) {
-                Some(response_frame) => ServiceReply::Now(response_frame),
+                Some(answer) => ServiceReply::Now(answer),
                 None => ServiceReply::Close("response cannot be encoded"),
             },
-            Ok((fetch_pass, _)) => ServiceReply::Later(Box::pin(
-                self.wait(fetch_pass.status, fetch_pass.record_bytes),
-            )),
+            Ok((round, _)) => {
+                ServiceReply::Later(Box::pin(self.wait(round.seen, round.record_bytes)))
+            }
             Err(PageCacheMiss) => {
                 // It is under way before the reply is polled for.
                 let reading = self.read_on_worker();
@@ -67,22 +67,22 @@ impl DelayedFetch {
         let image = self.state.image();
         let mut hints =
             ResponseLeaderHints::new(&self.state.metadata_cache, &image, &self.listener);
-        let params = &self.plan.params;
-        let fetch_pass = FetchPass::run(
+        let requested_partitions = &self.plan.requested_partitions;
+        let round = FetchPass::run(
             &self.state,
             &mut hints,
-            params,
+            requested_partitions,
             &self.led,
             &self.params,
             reading,
         )?;
-        Ok((fetch_pass, response::endpoints(&hints)))
+        Ok((round, response::endpoints(&hints)))
     }
 
-    fn is_enough(&self, fetch_pass: &FetchPass) -> bool {
-        fetch_pass.is_urgent
-            || fetch_pass.record_bytes >= self.min_bytes
-            || self.plan.params.is_empty()
+    fn is_enough(&self, round: &FetchPass) -> bool {
+        round.is_urgent
+            || round.record_bytes >= self.min_bytes
+            || self.plan.requested_partitions.is_empty()
             || Instant::now() + TIMER_GRAIN > self.due
     }
 
@@ -113,21 +113,21 @@ impl DelayedFetch {
         if self.is_enough(&found.0) {
             return self.finish(found);
         }
-        self.wait(found.0.status, found.0.record_bytes).await
+        self.wait(found.0.seen, found.0.record_bytes).await
     }
 
     /// Waits for more, looks again, and so on.
     async fn wait(
         mut self,
-        mut status: Vec<FetchPartitionStatus>,
+        mut seen: Vec<FetchPartitionStatus>,
         mut record_bytes: usize,
     ) -> Option<ResponseFrame> {
         // Errors do not wait, so there is one for each of the plan's interests.
-        self.led = status.iter().map(|one| one.is_leader).collect();
+        self.led = seen.iter().map(|one| one.is_leader).collect();
         loop {
             let missing_bytes = self.min_bytes.saturating_sub(record_bytes);
             let (wait, woken) = FetchWait::new(missing_bytes);
-            let watching = Watching::begin(status, wait, self.params.is_committed_only);
+            let watching = Watching::begin(seen, wait, self.params.is_committed_only);
             let left = self.due.saturating_duration_since(Instant::now());
             let deadline = PurgatoryGuard::new(&self.state.timers, left, watching.wait.clone());
             // The sender lives as long as `watching`.
@@ -140,22 +140,21 @@ impl DelayedFetch {
             if self.is_enough(&found.0) {
                 return self.finish(found);
             }
-            (status, record_bytes) = (found.0.status, found.0.record_bytes);
+            (seen, record_bytes) = (found.0.seen, found.0.record_bytes);
         }
     }
 
-    fn finish(self, (fetch_pass, node_endpoints): Found) -> Option<ResponseFrame> {
-        self.responder.count_fetched(fetch_pass.record_bytes);
-        if fetch_pass.is_cut_short {
+    fn finish(self, (round, node_endpoints): Found) -> Option<ResponseFrame> {
+        self.responder.count_fetched(round.record_bytes);
+        if round.is_cut_short {
             self.state.response_budget.on_cut_short();
         }
-        for status in &fetch_pass.status {
-            status.partition.traffic().on_fetched(status.record_bytes);
+        for seen in &round.seen {
+            seen.partition.traffic().on_fetched(seen.record_bytes);
         }
         let now = self.state.clock.monotonic();
         let sessions = &self.state.fetch_sessions;
-        let (session_id, answers) =
-            sessions.finish(self.plan, fetch_pass.answers, now, rand::random);
+        let (session_id, answers) = sessions.finish(self.plan, round.answers, now, rand::random);
         let response = FetchResponse {
             session_id,
             responses: response::by_topic(answers),
@@ -169,17 +168,17 @@ impl DelayedFetch {
 /// Watches partitions for as long as it lives.
 struct Watching {
     wait: Arc<FetchWait>,
-    status: Vec<FetchPartitionStatus>,
+    seen: Vec<FetchPartitionStatus>,
 }
 
 impl Watching {
     /// Begins where the round left off; a partition that has moved on since wakes the wait at once.
     fn begin(
-        mut status: Vec<FetchPartitionStatus>,
+        mut seen: Vec<FetchPartitionStatus>,
         wait: Arc<FetchWait>,
         is_committed_only: bool,
     ) -> Self {
-        status.retain(|one| {
+        seen.retain(|one| {
             let (partition, epoch) = (&one.partition, one.leader_epoch);
             let is_watched = match is_committed_only {
                 true => partition.watch_stable(&wait, epoch, one.up_to),
@@ -190,13 +189,13 @@ impl Watching {
             }
             is_watched
         });
-        Self { wait, status }
+        Self { wait, seen }
     }
 }
 
 impl Drop for Watching {
     fn drop(&mut self) {
-        for one in &self.status {
+        for one in &self.seen {
             one.partition.unwatch(&self.wait);
         }
     }

@@ -18,10 +18,10 @@ pub(super) fn by_topic(
 ) -> Vec<FetchableTopicResponse> {
     let mut topics: Vec<FetchableTopicResponse> = Vec::new();
     let mut current: Option<FetchTopicKey> = None;
-    for (params, answer) in answers {
-        if current.as_ref() != Some(&params.topic) {
-            topics.push(entry_of(&params.topic));
-            current = Some(params.topic);
+    for (requested_partition, answer) in answers {
+        if current.as_ref() != Some(&requested_partition.topic) {
+            topics.push(entry_of(&requested_partition.topic));
+            current = Some(requested_partition.topic);
         }
         if let Some(topic) = topics.last_mut() {
             topic.partitions.push(answer);

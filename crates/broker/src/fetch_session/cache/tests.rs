@@ -75,9 +75,9 @@ fn fetch(
 ) -> Result<(i32, Vec<i32>), ErrorCode> {
     let plan = cache.begin(request, VERSION, now)?;
     let answers = plan
-        .params
+        .requested_partitions
         .iter()
-        .map(|params| answer_for(params.partition))
+        .map(|requested_partition| answer_for(requested_partition.partition))
         .collect();
     let mut next = 100 + i32::try_from(cache.len()).expect("few sessions");
     let draw = || {
@@ -88,7 +88,7 @@ fn fetch(
     Ok((
         id,
         told.into_iter()
-            .map(|(params, _)| params.partition)
+            .map(|(requested_partition, _)| requested_partition.partition)
             .collect(),
     ))
 }
@@ -138,7 +138,11 @@ fn partitions_with_records_go_to_the_end() {
     let plan = cache
         .begin(&request(id, 2, &[]), VERSION, NOW)
         .expect("next epoch");
-    let order: Vec<_> = plan.params.iter().map(|params| params.partition).collect();
+    let order: Vec<_> = plan
+        .requested_partitions
+        .iter()
+        .map(|requested_partition| requested_partition.partition)
+        .collect();
     assert_eq!(order, [1, 2, 0]);
 }
 
@@ -188,7 +192,7 @@ fn interests_are_added_changed_and_forgotten() {
     }];
     let plan = cache.begin(&next, VERSION, NOW).expect("next epoch");
     let now: Vec<_> = plan
-        .params
+        .requested_partitions
         .iter()
         .map(|i| (i.partition, i.fetch_offset))
         .collect();
