@@ -14,6 +14,7 @@
 
 mod avro;
 mod budget;
+mod dependency;
 mod findings;
 mod json;
 mod json_document;
@@ -28,10 +29,11 @@ pub mod wire;
 mod xml;
 
 pub use budget::{Error, Result, WorkBudget};
+pub use dependency::SchemaDependency;
 pub use findings::Incompatibility;
 pub use pattern::PatternReport;
 pub use protobuf::protobuf_element_count;
-pub use schema::{ParsedSchema, SchemaDependency, SchemaFormat};
+pub use schema::{ParsedSchema, SchemaFormat};
 
 #[cfg(test)]
 mod parse_tests;

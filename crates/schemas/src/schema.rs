@@ -1,9 +1,8 @@
 //! A schema of any format.
 
-use std::sync::Arc;
-
 use serde_json::value::RawValue;
 
+use crate::dependency::SchemaDependency;
 use crate::findings::CompatibilityFindings;
 use crate::pattern::PatternReport;
 use crate::wire::SchemaPayload;
@@ -46,16 +45,6 @@ impl SchemaFormat {
         let mut all = Self::ALL.into_iter();
         all.find(|format| format.name().eq_ignore_ascii_case(name))
     }
-}
-
-/// A schema that another one refers to.
-#[derive(Clone, Debug)]
-pub struct SchemaDependency {
-    /// The name under which it is referenced: a type's full name, a `$ref`, an imported file or a
-    /// `schemaLocation`.
-    pub name: String,
-    /// The schema's text, in the format of the referring schema.
-    pub text: Arc<str>,
 }
 
 /// A valid schema with all that it refers to.

@@ -38,7 +38,11 @@ pub(crate) fn a_line_is_an_event(cluster: &Cluster) {
 
 pub(crate) fn keys_headers_and_nulls_survive(cluster: &Cluster) {
     // Retention would delete the first record, which has an old timestamp.
-    run(cluster, "topic create event-parts -p 1 -r 1 -c retention.ms=-1").ok();
+    run(
+        cluster,
+        "topic create event-parts -p 1 -r 1 -c retention.ms=-1",
+    )
+    .ok();
     produce(
         cluster,
         "event-parts -K : -H source=test -H n=1 --timestamp 1700000000000",

@@ -54,7 +54,9 @@ pub(crate) fn a_killed_broker_shows_until_it_is_back(cluster: &mut Cluster) {
     );
     let refused = run(cluster, "topic create too-many -p 1 -r 4").fails(1);
     assert!(
-        refused.contains("the replication factor is 4, and 2 brokers are alive (1 is fenced: broker 3)"),
+        refused.contains(
+            "the replication factor is 4, and 2 brokers are alive (1 is fenced: broker 3)"
+        ),
         "{refused}"
     );
     cluster.restart(3);
