@@ -237,6 +237,9 @@ impl World {
         let answer = self.room.say(&client.request());
         if is_lost {
             client.is_unsure = true;
+            // The coordinator may give away whatever the request did not list as owned, so an
+            // assignment that is not applied yet is void. The next response repeats it.
+            client.told = None;
         } else {
             client.on_answer(&answer);
         }
@@ -344,6 +347,30 @@ fn event() -> impl Strategy<Value = Event> {
             .prop_map(|ms| Event::Pass { ms }),
         1 => Just(Event::FailOver),
     ]
+}
+
+#[test]
+fn a_lost_heartbeat_response_voids_an_assignment_that_is_not_applied_yet() {
+    let mut world = World::new();
+    let beat = |client, is_lost| Event::Beat { client, is_lost };
+    for event in [
+        beat(3, false),
+        Event::Subscribe {
+            client: 3,
+            topics: vec![],
+            regex: None,
+        },
+        beat(2, false),
+        Event::Pass { ms: 1_000 },
+        beat(3, true),
+        beat(2, false),
+        Event::Follow { client: 3 },
+        Event::Follow { client: 2 },
+    ] {
+        world.on(&event);
+    }
+    world.settle(10);
+    world.assert_settled();
 }
 
 proptest! {
