@@ -133,7 +133,7 @@ impl InterBrokerClients {
     }
 }
 
-/// The address of a broker's listener, in the form that a [`NodeDialler`](rpc::transport::NodeDialler) takes.
+/// The address of a broker's listener, in the form that a [`NodeDialler`] takes.
 pub(crate) fn address_of(broker: &BrokerRegistration, listener_name: &str) -> Option<String> {
     let listener = broker.listener(listener_name)?;
     let host_and_port = if listener.host.contains(':') {

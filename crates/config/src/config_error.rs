@@ -71,7 +71,7 @@ impl ConfigKey {
     /// Checks a value against this key's type and range.
     ///
     /// # Errors
-    /// [`ConfigError::ConfigValue`].
+    /// [`ConfigError::Value`].
     pub fn validate(&self, text: &str) -> Result<ConfigValue, ConfigError> {
         let refused = |reason| ConfigError::refused(self, text, reason);
         let value = ConfigValue::parse(self.kind(), text).map_err(refused)?;

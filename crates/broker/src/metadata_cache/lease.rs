@@ -1,4 +1,4 @@
-//! The broker's [`replication::Lease`], shared by all threads.
+//! The broker's [`replication::BrokerLease`], shared by all threads.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -86,7 +86,7 @@ impl Partition {
     }
 
     /// The least log start offset of the replicas whose brokers are alive, as far as this leader knows them; `None`
-    /// while it does not know that of one of them. See [`replication::Leader::low_watermark`].
+    /// while it does not know that of one of them. See [`replication::LeaderState::low_watermark`].
     ///
     /// # Errors
     /// This broker does not answer for the partition.

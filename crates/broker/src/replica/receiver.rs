@@ -1,5 +1,5 @@
 //! One task per stream that a leader has opened to this broker: writes what it pushes, acknowledges. What is answered is
-//! decided by [`replication::Receiver`]; here are the clock, the threads that wait for the disk, and the stream.
+//! decided by [`replication::ReplicationReceiver`]; here are the clock, the threads that wait for the disk, and the stream.
 //!
 //! ```text
 //!  Open ─► Position ─► Reconcile (on workers) ─► Append … ─► one Ack per frame

@@ -110,7 +110,7 @@ impl ClientConnection {
     /// take as long as `connect_timeout`.
     ///
     /// # Errors
-    /// Those of [`ClientConnection::connect_encrypted`], and [`Error::SaslServer`].
+    /// Those of [`ClientConnection::connect_encrypted`], and [`Error::Login`].
     ///
     /// # Cancel safety
     /// Dropping the future abandons the attempt.

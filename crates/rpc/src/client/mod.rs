@@ -162,7 +162,7 @@ impl ControllerClient {
     ///
     /// # Errors
     /// `StaleBrokerEpoch`, `BrokerIdNotRegistered`: no update was considered. [`Error::NoController`] after `timeout`,
-    /// [`Error::MalformedFrameError`]: the updates may have been applied.
+    /// [`Error::Malformed`]: the updates may have been applied.
     ///
     /// # Cancel safety
     /// A dropped call may have been carried out.

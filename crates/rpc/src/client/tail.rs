@@ -94,7 +94,7 @@ impl MetadataTail {
     /// The next event. Waits without a time limit, and keeps trying while no controller can be reached.
     ///
     /// # Errors
-    /// [`Error::MalformedFrameError`] if a controller sends records that cannot be decoded. The caller must not continue, because
+    /// [`Error::Malformed`] if a controller sends records that cannot be decoded. The caller must not continue, because
     /// it would skip them.
     ///
     /// # Cancel safety

@@ -217,7 +217,7 @@ impl ClientMetricsManager {
     /// [`TelemetryLimits::push_bytes`]: not for a thread that serves connections.
     ///
     /// # Errors
-    /// [`TelemetryError::TooLarge`], [`TelemetryError::OtlpDecodeError`]. The former values stay.
+    /// [`TelemetryError::TooLarge`], [`TelemetryError::Malformed`]. The former values stay.
     pub fn keep(&self, push: &AdmittedPush) -> Result<(), TelemetryError> {
         let read = push.read(self.limits.push_bytes);
         let mut state = self.state.lock();
