@@ -365,15 +365,15 @@ fn check(config: &GroupConfig) -> Result<()> {
 
 fn new_member(client: &Client, config: &GroupConfig, consumer: &ConsumerConfig) -> Member {
     let shared = client.config();
-    let timeout = Patience::new(shared.retry_backoff, shared.retry_backoff_max);
+    let backoff = Patience::new(shared.retry_backoff, shared.retry_backoff_max);
     let rack = consumer.rack.clone();
     match config.protocol {
-        GroupProtocol::Classic => Member::Classic(Classic::new(config.clone(), rack, timeout)),
+        GroupProtocol::Classic => Member::Classic(Classic::new(config.clone(), rack, backoff)),
         GroupProtocol::Consumer => {
             let random = std::iter::repeat_with(|| rand::rng().random::<[u8; 16]>());
             let member_id = random.filter_map(Uuid::from_random).next();
             let member_id = member_id.unwrap_or(Uuid::ZERO).to_string();
-            Member::Modern(Modern::new(config.clone(), rack, member_id, timeout))
+            Member::Modern(Modern::new(config.clone(), rack, member_id, backoff))
         }
     }
 }

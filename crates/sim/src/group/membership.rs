@@ -19,8 +19,8 @@ pub(super) fn modern(group_id: String, member_id: String) -> Member {
         poll_interval_max: POLL_INTERVAL_MAX,
         ..GroupConfig::default()
     };
-    let timeout = Patience::new(ms(30), ms(200));
-    Member::Modern(Modern::new(config, String::new(), member_id, timeout))
+    let backoff = Patience::new(ms(30), ms(200));
+    Member::Modern(Modern::new(config, String::new(), member_id, backoff))
 }
 
 /// A new member of the classic protocol. `timeouts` are the session and rebalance timeouts in
@@ -43,8 +43,8 @@ pub(super) fn classic(
         poll_interval_max: duration(timeouts.1),
         ..GroupConfig::default()
     };
-    let timeout = Patience::new(ms(30), ms(200));
-    Member::Classic(Classic::new(config, String::new(), timeout))
+    let backoff = Patience::new(ms(30), ms(200));
+    Member::Classic(Classic::new(config, String::new(), backoff))
 }
 
 /// Milliseconds as the plan and the protocol count them.

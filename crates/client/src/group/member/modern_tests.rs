@@ -21,8 +21,8 @@ impl Script {
             ..GroupConfig::default()
         };
         let second = Duration::from_secs(1);
-        let timeout = Patience::new(second, second);
-        let mut member = Modern::new(config, String::new(), "m".to_owned(), timeout);
+        let backoff = Patience::new(second, second);
+        let mut member = Modern::new(config, String::new(), "m".to_owned(), backoff);
         let now = Moment::ZERO;
         member.on_interest(now, Interest::Names(BTreeSet::from([Arc::from(T)])));
         Self { member, now }
