@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import os
+import pathlib
 import signal
 import threading
 
@@ -45,7 +46,8 @@ def run(tools, target, say):
             with contextlib.suppress(ProcessLookupError):
                 os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
         files = list(leader.folder.glob("data/cold-*/*.log"))
-        say(f"{'':42}{'ack p50':>10}{'ack p99':>10}{'e2e p99':>10}{'memory':>10}   the crowd")
+        say(f"{'':42}{'ack p50':>10}{'ack p99':>10}{'e2e p99':>10}{'ack p99/alone':>15}{'e2e p99/alone':>15}{'memory':>10}   the crowd")
+        alone = None
         for name, crowd in CROWDS.items():
             with contextlib.ExitStack() as stack:
                 if crowd.get("producers"):
@@ -54,7 +56,9 @@ def run(tools, target, say):
                     stack.enter_context(repeated(lambda wait: forget(files, wait)))
                 healthy, others = beside(one, leader, {**NO_CROWD, **crowd})
             times = "".join(f"{healthy[it]:7.1f} ms" for it in ("ack_p50_ms", "ack_p99_ms", "e2e_p99_ms"))
-            say(f"{name:42}{times}{healthy['leader_mb']:7.0f} MB"
+            alone = alone or healthy
+            ratios = "".join(f"{healthy[p99] / alone[p99]:15.1f}" for p99 in ("ack_p99_ms", "e2e_p99_ms"))
+            say(f"{name:42}{times}{ratios}{healthy['leader_mb']:7.0f} MB"
                 f"   writes {others['written_mb_s']:.0f} MB/s, reads {others['read_mb_s']:.0f} MB/s")
 
 
@@ -104,8 +108,11 @@ def freeze(node, wait):
 
 
 def forget(files, wait):
-    """Drops the files from the page cache."""
+    drop_from_page_cache(files)
+    wait(FORGET_EVERY_S)
+
+
+def drop_from_page_cache(files: list[pathlib.Path]) -> None:
     for path in files:
         with open(path, "rb") as file:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-    wait(FORGET_EVERY_S)
