@@ -12,6 +12,7 @@ FUZZ_SECONDS ?= 20
 RUNS ?= 2000
 SCENE ?=
 BENCH ?= --quick
+NATS ?=
 SCALE ?= crowd
 MIRROR ?= kills migrate adopt
 PACKAGES ?=
@@ -166,6 +167,11 @@ bench: setup ## micro-benchmarks of the hot paths, allocations counted
 bench-kafka: build ## three brokers beside three of Apache Kafka, in turns; BENCH='--pairs 5 e2e_1k' (tests/bench/README.md)
 	$(CARGO) build --release --locked -p benches --bin load
 	tests/bench/run $(BENCH)
+
+.PHONY: bench-nats
+bench-nats: build ## compare with NATS JetStream, which must be installed; NATS='--pairs 1' (tests/bench/README.md)
+	$(CARGO) build --release --locked -p benches --bin load
+	tests/bench/nats $(NATS)
 
 .PHONY: mirror
 mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over from Kafka; MIRROR=bench: their CPU (tests/bench/README.md)

@@ -2,8 +2,9 @@
 
 import socket
 import struct
+import time
 
-FETCH, API_VERSIONS = 1, 18
+PRODUCE, FETCH, METADATA, API_VERSIONS, CREATE_TOPICS = 0, 1, 3, 18, 19
 
 
 def string(text: str) -> bytes:
@@ -52,3 +53,47 @@ def complete_batches(topic: str, response: bytes) -> int:
     if error:
         raise RuntimeError(f"a fetch from {topic} failed with error code {error}")
     return int(size // (12 + struct.unpack_from(">8xi", response, header.size)[0])) if size >= 12 else 0
+
+
+def produce(topic: str, value: bytes) -> bytes:
+    """A Produce request with acks=all and one record for partition 0."""
+    record = bytes(3) + varint(-1) + varint(len(value)) + value + varint(0)
+    now_ms = int(time.time() * 1e3)
+    checked = struct.pack(">hiqqqhii", 0, 0, now_ms, now_ms, -1, -1, -1, 1) + varint(len(record)) + record
+    batch = struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
+    partition = struct.pack(">ii", 0, len(batch)) + batch
+    return request(PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) + one_topic(topic, 1) + partition)
+
+
+def produce_error(topic: str, response: bytes) -> int:
+    return int(struct.unpack_from(">h", response, 14 + len(topic))[0])
+
+
+def create_topic(topic: str) -> bytes:
+    """A CreateTopics request for one partition with one replica."""
+    return request(CREATE_TOPICS, 2, one_topic(topic, 1) + struct.pack(">hiii?", 1, 0, 0, 10_000, False))
+
+
+def leader(connection: socket.socket, topic: str) -> int:
+    """The node id of the leader of partition 0, or -1 if the broker knows none."""
+    response = call(connection, request(METADATA, 4, struct.pack(">i", 1) + string(topic) + b"\0"))
+    # The topic is the last entry of the response, and its partitions follow its name.
+    partitions = response.rpartition(string(topic))[2][5:]
+    return int(struct.unpack_from(">6xi", partitions)[0]) if partitions else -1
+
+
+def varint(number: int) -> bytes:
+    zigzag, encoded = (number << 1) ^ (number >> 63), b""
+    while zigzag > 0x7F:
+        encoded += bytes([zigzag & 0x7F | 0x80])
+        zigzag >>= 7
+    return encoded + bytes([zigzag])
+
+
+def crc32c(data: bytes) -> int:
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
