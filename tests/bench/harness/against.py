@@ -11,7 +11,8 @@ import itertools
 import math
 import statistics
 
-from . import plan, report, session, targets
+from . import plan, report, targets
+from .workloads import by_cluster, warm_session
 
 FORMER, AGAIN, NEW = "former", "again", "new"
 # Every order of the three twice, unless another number is asked for; and a window's seconds.
@@ -26,7 +27,7 @@ def run(tools, options, rows, keep, say):
     sides = [
         targets.Raudal(options.against, FORMER),
         targets.Raudal(options.against, AGAIN),
-        targets.Raudal(options.binary, NEW),
+        targets.Raudal(options.binary, NEW, settings=options.settings),
     ]
     # So that none gains by its place.
     orders = itertools.cycle(itertools.permutations(sides))
@@ -39,17 +40,12 @@ def run(tools, options, rows, keep, say):
             for side in order
             if workload in plan.missing(rows, options, number, side)
         ]
-        with contextlib.ExitStack() as clusters:
-            up = {}
-            if any(not workload.own_life for workload, _ in missing):
-                is_encrypted = any(workload.is_encrypted for workload, _ in missing)
-                for side in sides:
-                    cluster = session.session(tools, side, is_encrypted=is_encrypted)
-                    up[side.name] = clusters.enter_context(cluster)
-                    up[side.name].warm()
-            for workload, side in missing:
-                if not workload.own_life:
-                    keep(number, side, workload, lambda: workload.run(up[side.name]))
+        for group in by_cluster(workload for workload, _ in missing):
+            with contextlib.ExitStack() as clusters:
+                up = {side.name: clusters.enter_context(warm_session(tools, side, group)) for side in sides}
+                for workload, side in missing:
+                    if workload in group:
+                        keep(number, side, workload, lambda: workload.run(up[side.name]))
         for workload, side in missing:
             if workload.own_life:
                 keep(number, side, workload, lambda: workload.run(tools, side))

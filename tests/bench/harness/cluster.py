@@ -4,11 +4,13 @@ Not a cluster of crates/lab: nothing is built here, so that any two builds can b
 the disk costs both the same.
 """
 
+import concurrent.futures
 import contextlib
 import dataclasses
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -79,7 +81,8 @@ class Cluster:
         for node in self.nodes:
             (node.folder / "data").mkdir(parents=True)
             self.configuration(node).write_text(self.text(node))
-            target.format(node, self.configuration(node))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda node: target.format(node, self.configuration(node)), self.nodes))
 
     def configuration(self, node):
         return node.folder / "server.properties"
@@ -88,6 +91,7 @@ class Cluster:
         count = len(self.nodes)
         voters = (f"{one.number}@127.0.0.1:{one.control_port}" for one in self.nodes)
         encryption = ENCRYPTION.format(keystore=self.certificate) if self.certificate else ""
+        settings = "".join(f"{key}={value}\n" for key, value in self.target.settings.items())
         return self.properties + encryption + PROPERTIES.format(
             node=node.number,
             port=node.port,
@@ -97,11 +101,11 @@ class Cluster:
             data=node.folder / "data",
             replicas=min(3, count),
             min_isr=2 if count >= 3 else 1,
-        )
+        ) + settings
 
-    def start(self):
+    def start(self, through=()):
         for node in self.nodes:
-            self.start_node(node)
+            self.start_node(node, through)
         for node in self.nodes:
             self.await_port(node)
 
@@ -138,7 +142,8 @@ class Cluster:
     def stop(self, wipe=True):
         running = [node for node in self.nodes if node.process and node.process.poll() is None]
         for node in running:
-            node.process.terminate()
+            # A controlled shutdown takes Kafka seconds, and is of no use if the data is deleted.
+            node.process.send_signal(signal.SIGKILL if wipe else signal.SIGTERM)
         for node in running:
             try:
                 node.process.wait(STOP_S)
@@ -177,10 +182,10 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def running(target, work, count=3, properties="", is_encrypted=False):
+def running(target, work, count=3, properties="", is_encrypted=False, through=()):
     cluster = Cluster(target, work, count, properties, is_encrypted)
     try:
-        cluster.start()
+        cluster.start(through)
         yield cluster
     finally:
         cluster.stop()

@@ -3,7 +3,6 @@
 import time
 
 from .cluster import Cluster
-from .proc import cpu_seconds
 from .session import PARTITIONS, Session, session
 
 IDLE_S = 15
@@ -16,9 +15,6 @@ def startup(tools, target):
     try:
         row = {"start_ms": first_record(one, node)}
         time.sleep(5)
-        before = cpu_seconds(node.process.pid)
-        time.sleep(IDLE_S)
-        row["idle_cpu_pct"] = 100 * (cpu_seconds(node.process.pid) - before) / IDLE_S
         row["rss_idle_mb"] = cluster.rss_mb()[0]
         one.load("create", topic="load", partitions=PARTITIONS, replicas=1)
         one.load("produce", topic="load", secs=5, warmup=0)
@@ -90,11 +86,16 @@ def failover(whom, session_timeout_ms=None):
             victim = chosen(one, roles["controller"], whom)
 
             def kill():
-                time.sleep(3)
+                time.sleep(1)
                 one.cluster.kill(victim)
 
-            row = one.load("gap", on_start=kill, topic="victim", warmup=3, secs=25)
-            return {**row, "gap_ms": max(row["gap_ms"])}
+            # A new controller is elected first, and starts the brokers' session timeouts again.
+            after_kill_s = target.failover_s * (1.5 if whom == "controller" else 1)
+            row = one.load("gap", on_start=kill, topic="victim", warmup=3, secs=1 + after_kill_s)
+            gap_ms = max(row["gap_ms"])
+            if gap_ms > (after_kill_s - 0.5) * 1e3:
+                raise RuntimeError(f"the failover was not complete {after_kill_s:g} s after the kill")
+            return {**row, "gap_ms": gap_ms}
 
     return run
 

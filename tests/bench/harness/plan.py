@@ -2,6 +2,8 @@
 
 import statistics
 
+from .workloads import by_cluster
+
 
 def missing(rows, options, pair, target):
     """The workloads that this pair does not have from this target yet, in their order."""
@@ -10,6 +12,7 @@ def missing(rows, options, pair, target):
         workload
         for workload in options.workloads
         if (pair, target.name, workload.name) not in have
+        and not (workload.is_raudal_only and target.name == "kafka")
         and pair < (options.long_pairs if workload.own_life else options.pairs)
     ]
 
@@ -24,8 +27,7 @@ def seconds(rows, options, both):
 
 
 def life_seconds(rows, options, target, workloads):
-    shares_life = any(not workload.own_life for workload in workloads)
-    life = target.life_s + target.warm_s if shares_life else 0
+    life = len(by_cluster(workloads)) * (target.life_s + target.warm_s)
     return life + sum(one_seconds(rows, options, target, workload) for workload in workloads)
 
 

@@ -16,6 +16,25 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / TICK
 
 
+def jit_threads(pid):
+    """The ids of a JVM's JIT compiler threads; none for any other process."""
+    threads = []
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(OSError):
+            if "CompilerThre" in (task / "comm").read_text():
+                threads.append(int(task.name))
+    return threads
+
+
+def jit_cpu_seconds(pid):
+    total = 0
+    # On a large machine, the JVM ends compiler threads that are idle.
+    with contextlib.suppress(OSError):
+        for thread in jit_threads(pid):
+            total += cpu_seconds(f"{pid}/task/{thread}")
+    return total
+
+
 def exact_cpu_seconds(pid):
     """The same to the nanosecond, for processes that use a few ticks: the clock that clock_getcpuclockid(3) names."""
     return time.clock_gettime(~pid << 3 | 2)

@@ -2,7 +2,7 @@
 
 import statistics
 
-from . import floor
+from . import floor, scaling
 
 LABELS = {
     "cpu_s_per_gb": "broker CPU, s/GB",
@@ -35,6 +35,34 @@ LABELS = {
     "wakeups_s": "wakeups/s",
     "wakeups_before_s": "wakeups/s, before",
     "kb_per_transaction": "memory of each, KB",
+    "mb_s_core": "MB/s per core of broker CPU",
+    "records_s_core": "records/s per core of broker CPU",
+    "offered_records_s": "offered rate, records/s",
+    "broker_cores": "broker CPU, cores",
+    "load_cores": "load generator CPU, cores",
+    "jit_pct": "JIT compiler, % of broker CPU",
+    "e2e_p99_over_p50": "end to end, p99 ÷ median",
+    **{
+        f"{load}_{figure}": f"{load}: {label}"
+        for load in scaling.LOADS
+        for figure, label in {
+            "throughput_ratio": "throughput, 2 threads ÷ 1",
+            "cpu_ratio": "broker CPU per record, 2 threads ÷ 1",
+            "broker_cores_1": "broker CPU with 1 thread, cores",
+            "broker_cores_2": "broker CPU with 2 threads, cores",
+            "load_cores_1": "load generator CPU with 1 thread, cores",
+            "load_cores_2": "load generator CPU with 2 threads, cores",
+        }.items()
+    },
+}
+# Kafka is saturated if this share of its cores is busy, or if it reaches less than this share of a fixed rate.
+BUSY_SHARE, RATE_SHARE = 0.9, 0.95
+# With a larger share of its CPU time in the JIT compiler, Kafka is not warm.
+JIT_PCT_MAX = 5
+LEGEND = {
+    "†": f"Kafka was saturated in at least half of the pairs: the cores available to it were at least {BUSY_SHARE:.0%} "
+         f"busy, or it reached less than {RATE_SHARE:.0%} of a fixed rate. Latencies then include queueing.",
+    "‡": f"Kafka was not fully warm: its JIT compiler took more than {JIT_PCT_MAX}% of its CPU time (median).",
 }
 # Fewer are a first look, not a result.
 PAIRS_MIN = 5
@@ -49,7 +77,25 @@ def by_pair(rows, workload, targets):
     return [pair for pair in found.values() if targets <= pair.keys()]
 
 
-def compare(rows, workloads):
+def is_saturated(row, workload, cores):
+    offered = row.get("offered_records_s")
+    if offered and row.get("records_s", 0) < RATE_SHARE * offered:
+        return True
+    if workload.is_pinned:
+        # Without a fixed rate, saturating the core is the purpose of the workload.
+        return bool(offered) and row["broker_cores"] >= BUSY_SHARE
+    return sum(row.get(name, 0) for name in ("broker_cores", "other_cores", "steal_cores")) >= BUSY_SHARE * cores
+
+
+def marks(kafka_rows, workload, cores):
+    """The keys of `LEGEND` that apply to a workload."""
+    saturated = sum(is_saturated(row, workload, cores) for row in kafka_rows)
+    jit_pct = statistics.median(row.get("jit_pct", 0) for row in kafka_rows)
+    is_cold = not workload.own_life and jit_pct > JIT_PCT_MAX
+    return "†" * (2 * saturated >= len(kafka_rows)) + "‡" * is_cold
+
+
+def compare(rows, workloads, cores):
     """One line for each figure of each workload."""
     lines = []
     for workload in workloads:
@@ -65,6 +111,7 @@ def compare(rows, workloads):
                     "raudal": [ours for _, ours in both],
                     "ratio": [ours / theirs for theirs, ours in both],
                     "bar": bar,
+                    "marks": marks([pair["kafka"] for pair in found], workload, cores),
                 })
     return lines
 
@@ -79,10 +126,22 @@ def table(lines):
         name = "" if line["workload"] == before else line["workload"]
         before = line["workload"]
         cells = [name, LABELS.get(line["figure"], line["figure"])]
-        cells += [spread(line["kafka"]), spread(line["raudal"]), spread(line["ratio"], ratio)]
+        cells += [f"{spread(line['kafka'])} {line['marks']}".strip(), spread(line["raudal"]), spread(line["ratio"], ratio)]
         cells += judged(line)
         out.append(f"| {' | '.join(cells)} |")
+    out += [f"\n{mark} {text}" for mark, text in LEGEND.items() if any(mark in line["marks"] for line in lines)]
     return "\n".join(out)
+
+
+def raudal_table(rows, workloads):
+    """The figures of the workloads that Kafka does not run."""
+    out = ["| workload | figure | Raudal |", "|---|---|---|"]
+    for workload in workloads:
+        if workload.is_raudal_only and (found := by_pair(rows, workload.name, {"raudal"})):
+            for place, figure in enumerate(workload.figures):
+                values = spread([pair["raudal"][figure] for pair in found])
+                out.append(f"| {'' if place else workload.name} | {LABELS[figure]} | {values} |")
+    return "\n".join(out) if len(out) > 2 else ""
 
 
 def judged(line):
@@ -135,7 +194,7 @@ def least_of(line, calibration):
     workload, figure = line["workload"], line["figure"]
     if figure == "cpu_us_per_record" and workload.startswith("conns"):
         return floor.record(calibration)
-    if figure != "cpu_s_per_gb" or workload.endswith(("lz4", "zstd")):
+    if figure != "cpu_s_per_gb" or workload.endswith(("lz4", "zstd", "tls_consume")):
         return None
     return floor.of(calibration)["consume" if workload == "consume" else "produce"]
 

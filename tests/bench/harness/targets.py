@@ -12,6 +12,7 @@ KAFKA_JVM = [
     "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
     "-Djava.awt.headless=true",
 ]
+THREADS = "raudal.request.threads"
 CLUSTER_ID = "J7s9e8PPTKOO47PxzI39VA"
 LOG4J = pathlib.Path(__file__).resolve().parent / "log4j.properties"
 
@@ -26,6 +27,10 @@ class Raudal:
     life_s: float = 4
     # Its place in a workload's `takes_s`.
     column: int = 1
+    # How long a failover workload runs after the kill.
+    failover_s: float = 5
+    # Added to server.properties.
+    settings: dict = dataclasses.field(default_factory=dict)
 
     def format(self, node, configuration):
         pass
@@ -45,6 +50,9 @@ class Kafka:
     warm_s: float = 75
     life_s: float = 18
     column: int = 0
+    # `broker.session.timeout.ms` is 9 s.
+    failover_s: float = 15
+    settings: dict = dataclasses.field(default_factory=dict)
 
     def format(self, node, configuration):
         self.tool("kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", configuration)

@@ -5,7 +5,7 @@ import subprocess
 import threading
 import time
 
-from .proc import Machine
+from .proc import Machine, cpu_seconds, jit_cpu_seconds
 
 
 class Window:
@@ -21,6 +21,7 @@ class Window:
             self.recording = self.profiler.start(self.cluster.pids())
         self.began = time.monotonic()
         self.machine, self.brokers = Machine.now(), self.cluster.cpu()
+        self.jit = self.jit_cpu()
 
     def close(self):
         took = time.monotonic() - self.began
@@ -29,6 +30,7 @@ class Window:
             "window_s": took,
             "broker_cpu_s": brokers,
             "broker_cores": brokers / took,
+            "jit_pct": 100 * (self.jit_cpu() - self.jit) / brokers if brokers else 0,
             # The client, the kernel's writeback, and whatever else runs here.
             "other_cores": (machine.busy - self.machine.busy - brokers) / took,
             "steal_cores": (machine.steal - self.machine.steal) / took,
@@ -36,6 +38,9 @@ class Window:
             "rss_sum_mb": sum(self.cluster.rss_mb()),
         }
         self.end_profile()
+
+    def jit_cpu(self):
+        return sum(map(jit_cpu_seconds, self.cluster.pids()))
 
     def end_profile(self):
         if self.recording:
@@ -61,11 +66,14 @@ def run(command, window, timeout=300, on_start=None):
         watchdog.start()
         for line in process.stdout:
             if line.startswith("MARK start"):
+                client_cpu = cpu_seconds(process.pid)
                 window.open()
                 if on_start:
                     on_start()
             elif line.startswith("MARK end"):
+                client_cpu = cpu_seconds(process.pid) - client_cpu
                 window.close()
+                window.result["load_cores"] = client_cpu / window.result["window_s"]
             elif line.startswith("{"):
                 measured = json.loads(line)
         complaint = process.stderr.read()
@@ -93,6 +101,8 @@ def figures(measured, window):
         row["records_s"] = row["records"] / seconds
         if "broker_cpu_s" in row:
             row["cpu_us_per_record"] = row["broker_cpu_s"] * 1e6 / row["records"]
+    if row.get("broker_cores"):
+        row |= {f"{name}_core": row[name] / row["broker_cores"] for name in ("mb_s", "records_s") if name in row}
     if row.get("transactions"):
         row["transactions_s"] = row["transactions"] / seconds
         if "broker_cpu_s" in row:
@@ -101,4 +111,6 @@ def figures(measured, window):
         for quantile in ("p50", "p99", "p999", "max"):
             if quantile in row.get(name, {}):
                 row[f"{name[:3]}_{quantile}_ms"] = row[name][quantile] / 1e3
+    if row.get("e2e_p50_ms"):
+        row["e2e_p99_over_p50"] = row["e2e_p99_ms"] / row["e2e_p50_ms"]
     return row
