@@ -6,7 +6,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::target::Cluster;
+use crate::target::{Cluster, pause};
+
+/// How long [`until`] waits for a condition.
+const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// A call of kcli being put together.
 #[derive(Debug)]
@@ -127,6 +130,53 @@ pub(crate) fn timed<T>(what: impl FnOnce() -> T) -> (Duration, T) {
     (start.elapsed(), outcome)
 }
 
+/// Waits until the condition holds.
+#[track_caller]
+pub(crate) fn until(what: &str, holds: impl FnMut() -> bool) {
+    assert!(wait_for(holds), "timed out waiting until {what}");
+}
+
+/// Repeats a command until its JSON output meets the condition. A broker applies a metadata change only after the
+/// controller has acknowledged it.
+#[track_caller]
+pub(crate) fn until_json(cluster: &Cluster, line: &str, holds: impl Fn(&Value) -> bool) {
+    let mut last = Value::Null;
+    let has_held = wait_for(|| {
+        last = run(cluster, line).json();
+        holds(&last)
+    });
+    assert!(has_held, "timed out repeating `{line}`: {last}");
+}
+
+/// Runs a `consume` that ends by a short `--timeout`, and returns its output. On a busy machine the timeout can expire
+/// before the broker responds, so the command is repeated in that case.
+#[track_caller]
+pub(crate) fn consume_until_idle(cluster: &Cluster, line: &str) -> String {
+    let mut last = None;
+    wait_for(|| {
+        let outcome = last.insert(run(cluster, line));
+        let is_too_early = match outcome.status {
+            0 => outcome.stdout.is_empty(),
+            status => status == 3,
+        };
+        !is_too_early
+    });
+    last.expect("it ran at least once").ok()
+}
+
+/// Whether the condition holds within [`WAIT_MAX`].
+fn wait_for(mut holds: impl FnMut() -> bool) -> bool {
+    let mut waited = Duration::ZERO;
+    while waited < WAIT_MAX {
+        let (took, has_held) = timed(&mut holds);
+        if has_held {
+            return true;
+        }
+        waited += took + timed(pause).0;
+    }
+    false
+}
+
 /// Writes lines to a topic.
 #[track_caller]
 pub(crate) fn produce(cluster: &Cluster, line: &str, input: &str) {
@@ -142,6 +192,13 @@ pub(crate) fn consume(cluster: &Cluster, line: &str) -> String {
         &format!("consume {line} --from-beginning --exit-at-end"),
     )
     .ok()
+}
+
+/// Creates a topic for records with old timestamps. With the default retention, the broker's next check deletes them.
+#[track_caller]
+pub(crate) fn create_with_infinite_retention(cluster: &Cluster, topic: &str, partitions: u32) {
+    let line = format!("topic create {topic} -p {partitions} -r 1 -c retention.ms=-1");
+    run(cluster, &line).ok();
 }
 
 /// Makes a topic.

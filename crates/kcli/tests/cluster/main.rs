@@ -9,15 +9,20 @@ mod kcli;
 mod scenarios;
 mod target;
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use libtest_mimic::{Arguments, Failed, Trial};
+use parking_lot::Mutex;
 
 use target::{ServerSoftware, Target};
 
 /// Of a series. Members of groups wait for most of their time, and every test has topics of its own.
 const THREADS: usize = 4;
+
+/// One line for each scenario that has failed in this process. `tests/slowest --failures` looks for these lines.
+static FAILURES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
@@ -42,7 +47,7 @@ struct Series {
 }
 
 impl Series {
-    /// One test, which prints how each of its own went.
+    /// One test that runs all scenarios of the series. Its error names those that failed, with their messages.
     fn into_one(self) -> Trial {
         let trials = self.trials;
         trial(&self.target, self.name, move || {
@@ -51,10 +56,10 @@ impl Series {
                 ..Arguments::default()
             };
             let conclusion = libtest_mimic::run(&arguments, trials);
-            match conclusion.has_failed() {
-                true => Err(format!("{} failed, see above", conclusion.num_failed).into()),
-                false => Ok(()),
+            if conclusion.has_failed() {
+                return Err(std::mem::take(&mut *FAILURES.lock()).join("\n").into());
             }
+            Ok(())
         })
     }
 }
@@ -85,14 +90,31 @@ fn series(target: &Arc<Target>) -> [Series; 3] {
 /// A test for each scenario, which `play` gives the cluster that it needs.
 fn trials<S: Copy + Send + 'static>(
     target: &Arc<Target>,
-    scenarios: &[(&str, S)],
+    scenarios: &[(&'static str, S)],
     play: fn(&Target, S) -> Result<(), String>,
 ) -> Vec<Trial> {
-    let one = |(name, scenario): &(&str, S)| {
-        let (shared, scenario) = (Arc::clone(target), *scenario);
-        trial(target, name, move || Ok(play(&shared, scenario)?))
+    let one = |&(name, scenario): &(&'static str, S)| {
+        let shared = Arc::clone(target);
+        trial(target, name, move || {
+            record_failure(name, || play(&shared, scenario))
+        })
     };
     scenarios.iter().map(one).collect()
+}
+
+/// Runs a scenario, and adds its error or panic message to [`FAILURES`].
+fn record_failure(name: &str, run: impl FnOnce() -> Result<(), String>) -> Result<(), Failed> {
+    let result = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|payload| {
+        let formatted = payload.downcast_ref::<String>().map(String::as_str);
+        let message = formatted.or_else(|| payload.downcast_ref::<&str>().copied());
+        Err(message.unwrap_or("panicked without a message").to_owned())
+    });
+    if let Err(message) = &result {
+        let words: Vec<_> = message.split_whitespace().collect();
+        let line = format!("scenario {name} failed: {}", words.join(" "));
+        FAILURES.lock().push(line);
+    }
+    Ok(result?)
 }
 
 fn trial(

@@ -17,8 +17,14 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// How long it may take until every broker is in the cluster.
 const READY_WITHIN: Duration = Duration::from_secs(90);
 
+/// `broker.session.timeout.ms` where scenarios kill brokers. It is short, so that they do not wait long.
+const SHORT_SESSION: Duration = Duration::from_secs(3);
+/// `broker.session.timeout.ms` of the shared broker, which is never killed. On a busy machine its heartbeats can be
+/// seconds late, and topics cannot be created while it is fenced.
+const LONG_SESSION: Duration = Duration::from_secs(60);
+
 /// Failure detection is quicker than by default, so that tests are. There are rules, and the tests may do everything.
-const PROPERTIES: [(&str, &str); 14] = [
+const PROPERTIES: [(&str, &str); 13] = [
     (
         "authorizer.class.name",
         "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -32,7 +38,6 @@ const PROPERTIES: [(&str, &str); 14] = [
     ("transaction.state.log.num.partitions", "3"),
     // So that a test can make a transaction hang.
     ("transaction.partition.verification.enable", "false"),
-    ("broker.session.timeout.ms", "3000"),
     ("broker.heartbeat.interval.ms", "500"),
     ("group.initial.rebalance.delay.ms", "100"),
     ("group.consumer.min.session.timeout.ms", "6000"),
@@ -83,13 +88,13 @@ impl Target {
 
     /// A cluster for one test alone, which may ill-treat it.
     pub(crate) fn own_cluster(&self) -> Result<Cluster, String> {
-        Cluster::start(self.software()?, 1)
+        Cluster::start(self.software()?, 1, SHORT_SESSION)
     }
 
     /// The running cluster; the first caller starts it.
     pub(crate) fn cluster(&self) -> Result<&Cluster, String> {
         self.cluster
-            .get_or_init(|| self.own_cluster())
+            .get_or_init(|| Cluster::start(self.software()?, 1, LONG_SESSION))
             .as_ref()
             .map_err(Clone::clone)
     }
@@ -100,7 +105,7 @@ impl Target {
         // A test that failed has told what was wrong; the next one begins with what is left.
         let mut three = self.three.lock();
         let software = self.software()?;
-        let cluster = three.get_or_insert_with(|| Cluster::start(software, 3));
+        let cluster = three.get_or_insert_with(|| Cluster::start(software, 3, SHORT_SESSION));
         let cluster = cluster.as_mut().map_err(|error| error.clone())?;
         cluster.make_well()?;
         test(cluster);
@@ -204,12 +209,19 @@ impl Cluster {
         self.nodes.controller_address(id).to_string()
     }
 
-    fn start(software: &ServerInstallation, count: i32) -> Result<Self, String> {
-        let properties = PROPERTIES.map(|(key, value)| (key.to_owned(), value.to_owned()));
+    fn start(
+        software: &ServerInstallation,
+        count: i32,
+        session_timeout: Duration,
+    ) -> Result<Self, String> {
+        let session_ms = session_timeout.as_millis().to_string();
+        let session = ("broker.session.timeout.ms", session_ms.as_str());
+        let properties = PROPERTIES.into_iter().chain([session]);
+        let properties = properties.map(|(key, value)| (key.to_owned(), value.to_owned()));
         let layout = ClusterLayout {
             broker_count: count,
             has_racks: true,
-            properties: properties.into(),
+            properties: properties.collect(),
             ..ClusterLayout::default()
         };
         let started = RUNTIME.block_on(lab::cluster::LabCluster::start(software, layout));

@@ -2,19 +2,8 @@
 
 use serde_json::json;
 
-use crate::kcli::{Kcli, run};
-use crate::target::{Cluster, pause};
-
-/// Brokers hear of a change a moment after it was made.
-pub(super) fn until(cluster: &Cluster, line: &str, is_there: impl Fn(&serde_json::Value) -> bool) {
-    for _ in 0..100 {
-        if is_there(&run(cluster, line).json()) {
-            return;
-        }
-        pause();
-    }
-    panic!("{line}: {}", run(cluster, line).stdout);
-}
+use crate::kcli::{Kcli, run, until_json};
+use crate::target::Cluster;
 
 pub(crate) fn a_user_is_made_changed_and_deleted(cluster: &Cluster) {
     let create = |more: &str| {
@@ -25,7 +14,7 @@ pub(crate) fn a_user_is_made_changed_and_deleted(cluster: &Cluster) {
     assert_eq!(create("--dry-run").json()[0]["result"], "would be created");
     assert_eq!(create("").json()[0]["result"], "created");
     let has = |iterations: Option<i32>| {
-        until(cluster, "user list -o json", |users| {
+        until_json(cluster, "user list -o json", |users| {
             let mut users = users.as_array().into_iter().flatten();
             let clara = users.find(|user| user["user"] == "clara");
             let logins = clara.map(|user| user["logins"].clone());
@@ -40,7 +29,7 @@ pub(crate) fn a_user_is_made_changed_and_deleted(cluster: &Cluster) {
     assert_eq!(replaced[0]["result"], "replaced");
     has(Some(8192));
     let names = |expected: &[&str]| {
-        until(cluster, "user list -o json", |users| {
+        until_json(cluster, "user list -o json", |users| {
             let mut users = users.as_array().into_iter().flatten();
             let clara = users.find(|user| user["user"] == "clara");
             let logins = clara.and_then(|clara| clara["logins"].as_array());
@@ -72,14 +61,14 @@ pub(crate) fn the_rule_that_decides_is_named(cluster: &Cluster) {
         "acl create dora read,write topic access- --prefixed",
     )
     .ok();
-    until(cluster, explain, |it| it["answer"] == "allowed");
+    until_json(cluster, explain, |it| it["answer"] == "allowed");
     let rule = &run(cluster, explain).json()["rule"];
     assert_eq!(
         (&rule["name"], &rule["pattern"]),
         (&json!("access-"), &json!("prefixed"))
     );
     run(cluster, "acl create * write topic access-1 --deny").ok();
-    until(cluster, explain, |it| it["answer"] == "denied");
+    until_json(cluster, explain, |it| it["answer"] == "denied");
     assert_eq!(run(cluster, explain).json()["rule"]["principal"], "User:*");
     run(cluster, "acl create dora any topic access-1").fails(2);
     let produces = "acl explain dora idempotent-write cluster -o json";
@@ -87,13 +76,17 @@ pub(crate) fn the_rule_that_decides_is_named(cluster: &Cluster) {
     let creates = "acl explain dora create topic access-2 -o json";
     assert_eq!(run(cluster, creates).json()["answer"], "denied");
     run(cluster, "acl create dora create cluster").ok();
-    until(cluster, creates, |it| it["answer"] == "allowed");
+    until_json(cluster, creates, |it| it["answer"] == "allowed");
     let list = "acl list topic access-1 -o json";
-    until(cluster, list, |it| it.as_array().map(Vec::len) == Some(3));
+    until_json(cluster, list, |it| it.as_array().map(Vec::len) == Some(3));
     run(cluster, "acl delete any any topic access-1").fails(5);
     run(cluster, "acl delete any any topic access-1 -y").ok();
-    until(cluster, explain, |it| it["answer"] == "allowed");
+    until_json(cluster, explain, |it| it["answer"] == "allowed");
     run(cluster, "acl delete dora -y").ok();
-    until(cluster, list, |it| it.as_array().map(Vec::len) == Some(0));
+    until_json(cluster, list, |it| it.as_array().map(Vec::len) == Some(0));
+    // The broker removes the ACLs one by one, and `list` does not show the one for the cluster.
+    until_json(cluster, "acl list --user dora -o json", |acls| {
+        acls == &json!([])
+    });
     run(cluster, "acl delete dora -y").fails(1);
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::kcli::{consume, create, produce, run};
+use crate::kcli::{consume, create, produce, run, until_json};
 use crate::target::Cluster;
 
 pub(crate) fn a_topic_is_created_listed_described_and_deleted(cluster: &Cluster) {
@@ -100,14 +100,11 @@ pub(crate) fn the_cluster_and_its_brokers_describe_themselves(cluster: &Cluster)
     );
     run(cluster, "broker describe 77").fails(1);
 
-    let dirs = run(cluster, "broker logdirs --replicas -o json").json();
-    let replicas = dirs[0]["replicas"].as_array().expect("a list");
-    assert!(
-        replicas
-            .iter()
-            .any(|replica| replica["topic"] == "admin-cluster"),
-        "{dirs}"
-    );
+    // Kafka shows a new topic in its metadata before it creates the logs.
+    until_json(cluster, "broker logdirs --replicas -o json", |dirs| {
+        let mut replicas = dirs[0]["replicas"].as_array().expect("a list").iter();
+        replicas.any(|replica| replica["topic"] == "admin-cluster")
+    });
     let config = run(cluster, "broker config 1 --all -o name").ok();
     assert!(
         config.lines().any(|key| key == "log.retention.ms"),

@@ -1,22 +1,43 @@
 //! Settings.
 
-use crate::kcli::{create, run, timed};
+use std::time::Duration;
+
+use crate::kcli::{Outcome, create, run, timed, until, until_json};
 use crate::target::Cluster;
 
-fn value(cluster: &Cluster, resource: &str, key: &str) -> String {
-    let configs = run(cluster, &format!("config get {resource} {key} -o json")).json();
-    configs[0]["value"].as_str().expect("a value").to_owned()
+/// Waits until the broker has applied the value.
+#[track_caller]
+fn until_value(cluster: &Cluster, resource: &str, key: &str, expected: &str) {
+    let line = format!("config get {resource} {key} -o json");
+    until_json(cluster, &line, |configs| configs[0]["value"] == expected);
+}
+
+/// Runs `config set`. kcli waits one second for the broker to apply the change, and then prints the old value as the
+/// new one. A call that took that long is therefore repeated, after `undo`.
+#[track_caller]
+pub(super) fn set_in_time(cluster: &Cluster, line: &str, undo: impl Fn()) -> Outcome {
+    let mut last = None;
+    until("a config is applied within a second", || {
+        if last.is_some() {
+            undo();
+        }
+        let (took, outcome) = timed(|| run(cluster, line));
+        last = Some(outcome);
+        took < Duration::from_secs(1)
+    });
+    last.expect("it ran at least once")
 }
 
 pub(crate) fn a_config_is_set_and_unset(cluster: &Cluster) {
     create(cluster, "config-set", 1);
-    let changed = run(
+    let changed = set_in_time(
         cluster,
         "config set topic/config-set retention.ms=60000 -o json",
+        || (),
     )
     .json();
     assert_eq!(changed[0]["after"], "60000");
-    assert_eq!(value(cluster, "topic/config-set", "retention.ms"), "60000");
+    until_value(cluster, "topic/config-set", "retention.ms", "60000");
     let described = run(cluster, "config describe topic/config-set -o json").json();
     let set = described.as_array().expect("a list").iter();
     let sources: Vec<_> = set
@@ -30,10 +51,7 @@ pub(crate) fn a_config_is_set_and_unset(cluster: &Cluster) {
     )
     .json();
     assert_eq!(changed[0]["before"], "60000");
-    assert_eq!(
-        value(cluster, "topic/config-set", "retention.ms"),
-        "604800000"
-    );
+    until_value(cluster, "topic/config-set", "retention.ms", "604800000");
     let again = run(
         cluster,
         "config unset topic/config-set retention.ms -o json",
@@ -54,17 +72,23 @@ pub(crate) fn sizes_and_times_are_written_as_people_do(cluster: &Cluster) {
     )
     .ok();
     let resource = "topic/config-units";
-    assert_eq!(value(cluster, resource, "retention.ms"), "604800000");
-    let changed = run(
+    until_value(cluster, resource, "retention.ms", "604800000");
+    let undo = || {
+        until_value(cluster, resource, "retention.ms", "129600000");
+        run(cluster, "config set topic/config-units retention.ms=7d").ok();
+        until_value(cluster, resource, "retention.ms", "604800000");
+    };
+    let changed = set_in_time(
         cluster,
         "config set topic/config-units retention.ms=36h segment.bytes=512MiB",
+        undo,
     );
     let table = changed.ok();
     // Only a terminal shows `604800000 (7d)`: scripts read the number.
     assert!(table.contains("604800000"), "{table}");
     assert!(table.contains("129600000"), "{table}");
     assert!(!table.contains('('), "{table}");
-    assert_eq!(value(cluster, resource, "segment.bytes"), "536870912");
+    until_value(cluster, resource, "segment.bytes", "536870912");
 }
 
 pub(crate) fn a_list_is_appended_to_and_removed_from(cluster: &Cluster) {
@@ -74,19 +98,18 @@ pub(crate) fn a_list_is_appended_to_and_removed_from(cluster: &Cluster) {
         "config append topic/config-list cleanup.policy=compact",
     )
     .ok();
-    assert_eq!(
-        value(cluster, "topic/config-list", "cleanup.policy"),
-        "delete,compact"
+    until_value(
+        cluster,
+        "topic/config-list",
+        "cleanup.policy",
+        "delete,compact",
     );
     run(
         cluster,
         "config remove topic/config-list cleanup.policy=delete",
     )
     .ok();
-    assert_eq!(
-        value(cluster, "topic/config-list", "cleanup.policy"),
-        "compact"
-    );
+    until_value(cluster, "topic/config-list", "cleanup.policy", "compact");
     let stderr = run(cluster, "config append topic/config-list retention.ms=1").fails(1);
     assert!(stderr.contains("INVALID_CONFIG (40)"), "{stderr}");
 }
@@ -97,19 +120,13 @@ pub(crate) fn a_broker_config_is_set_for_all_brokers(cluster: &Cluster) {
         "config set broker/default log.cleaner.backoff.ms=16000",
     )
     .ok();
-    assert_eq!(
-        value(cluster, "broker/1", "log.cleaner.backoff.ms"),
-        "16000"
-    );
+    until_value(cluster, "broker/1", "log.cleaner.backoff.ms", "16000");
     run(
         cluster,
         "config unset broker/default log.cleaner.backoff.ms",
     )
     .ok();
-    assert_eq!(
-        value(cluster, "broker/1", "log.cleaner.backoff.ms"),
-        "15000"
-    );
+    until_value(cluster, "broker/1", "log.cleaner.backoff.ms", "15000");
 }
 
 pub(crate) fn a_broker_that_is_not_there_is_told_at_once(cluster: &Cluster) {

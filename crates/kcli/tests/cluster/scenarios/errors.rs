@@ -9,7 +9,7 @@ pub(crate) fn an_unknown_topic_is_answered_with_the_nearest_name(cluster: &Clust
     create(cluster, "error-colores", 1);
     for line in [
         "topic describe error-colors",
-        "consume error-colors --timeout 1s",
+        "consume error-colors --timeout-ms 1000",
         "topic offsets error-colors",
         "perf produce error-colors -n 1",
     ] {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::kcli::{Kcli, consume, create, produce, run};
+use crate::kcli::{Kcli, consume, create, create_with_infinite_retention, produce, run};
 use crate::target::Cluster;
 
 pub(crate) fn a_line_is_an_event(cluster: &Cluster) {
@@ -37,12 +37,7 @@ pub(crate) fn a_line_is_an_event(cluster: &Cluster) {
 }
 
 pub(crate) fn keys_headers_and_nulls_survive(cluster: &Cluster) {
-    // Retention would delete the first record, which has an old timestamp.
-    run(
-        cluster,
-        "topic create event-parts -p 1 -r 1 -c retention.ms=-1",
-    )
-    .ok();
+    create_with_infinite_retention(cluster, "event-parts", 1);
     produce(
         cluster,
         "event-parts -K : -H source=test -H n=1 --timestamp 1700000000000",
@@ -114,7 +109,7 @@ pub(crate) fn every_kind_of_acks_writes(cluster: &Cluster) {
     produce(cluster, "event-acks --no-idempotence", "plain\n");
     let read = run(
         cluster,
-        "consume event-acks --from-beginning -n 4 --timeout 10s",
+        "consume event-acks --from-beginning -n 4 --timeout 60s",
     )
     .ok();
     let mut lines: Vec<_> = read.lines().collect();
@@ -124,8 +119,8 @@ pub(crate) fn every_kind_of_acks_writes(cluster: &Cluster) {
 }
 
 pub(crate) fn json_lines_are_the_inverse_of_jsonl(cluster: &Cluster) {
-    create(cluster, "event-json-1", 3);
-    create(cluster, "event-json-2", 3);
+    create_with_infinite_retention(cluster, "event-json-1", 3);
+    create_with_infinite_retention(cluster, "event-json-2", 3);
     let input = concat!(
         r#"{"key":"a","value":"texto ñ","headers":{"h":"1"},"partition":2,"timestamp":1700000000000}"#,
         "\n",

@@ -1,11 +1,13 @@
 //! Groups: listed, described, reset, deleted; their configs and their records.
 
+use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::kcli::{Kcli, create, kcli, produce, run};
-use crate::target::{Cluster, pause};
+use super::configs::set_in_time;
+use crate::kcli::{Kcli, create, kcli, produce, run, until, until_json};
+use crate::target::Cluster;
 
 /// A group without members that has committed an offset of partition 0.
 fn group_at(cluster: &Cluster, group: &str, topic: &str, offset: i64) {
@@ -173,7 +175,7 @@ pub(crate) fn groups_and_offsets_are_deleted(cluster: &Cluster) {
 
 pub(crate) fn a_group_has_configs(cluster: &Cluster) {
     let set = "config set group/tuned consumer.heartbeat.interval.ms=6000 -o json";
-    assert_eq!(run(cluster, set).json()[0]["after"], "6000");
+    assert_eq!(set_in_time(cluster, set, || ()).json()[0]["after"], "6000");
     let described = run(cluster, "config describe group/tuned -o json").json();
     let all = described.as_array().expect("a list").iter();
     let set: Vec<_> = all
@@ -238,6 +240,7 @@ pub(crate) fn a_group_with_members_is_left_alone(cluster: &Cluster) {
         "{refused}"
     );
 
+    assert_eq!(member.read_lines(2), ["a", "b"]);
     member.leave();
     assert_eq!(committed(cluster, "live"), 2);
     run(cluster, "group delete live --yes").ok();
@@ -251,15 +254,20 @@ impl Member {
     fn start(cluster: &Cluster, group: &str, topic: &str) -> Self {
         let words = ["consume", topic, "--group", group, "-q"];
         let mut command = Kcli::new(cluster).args(words).into_command();
-        let child = command.stdin(Stdio::null()).stdout(Stdio::null()).spawn();
+        let child = command.stdin(Stdio::null()).spawn();
         let member = Self(child.expect("it starts"));
-        let has_joined = (0..600).any(|_| {
-            pause();
-            let state = run(cluster, &format!("group describe {group} -o json")).json();
+        let describe = format!("group describe {group} -o json");
+        until_json(cluster, &describe, |state| {
             state[0]["state"] == "Stable" && state[0]["members"][0]["assignment"][0].is_object()
         });
-        assert!(has_joined, "it does not join");
         member
+    }
+
+    /// Waits for the first lines that it prints. The pipe stays open, because kcli ends when it closes.
+    fn read_lines(&mut self, count: usize) -> Vec<String> {
+        let stdout = BufReader::new(self.0.stdout.as_mut().expect("piped"));
+        let lines = stdout.lines().take(count);
+        lines.map(|line| line.expect("reads")).collect()
     }
 
     /// Ctrl-C: it commits and leaves.
@@ -290,8 +298,17 @@ pub(crate) fn dump_log_reads_what_groups_have_written(cluster: &Cluster) {
         .map(|path| path.join("00000000000000000000.log").display().to_string())
         .collect();
     let words = ["debug", "dump-log", "--decode", "offsets", "-o", "json"];
-    let files = files.iter().map(String::as_str);
-    let batches = kcli(cluster, words.into_iter().chain(files)).json();
+    // Other scenarios append to these segments, so the last batch of one can be incomplete.
+    let mut batches = Value::Null;
+    until("the segments are dumped without an error", || {
+        let files = files.iter().map(String::as_str);
+        let dumped = kcli(cluster, words.into_iter().chain(files));
+        let is_complete = dumped.status != 1;
+        if is_complete {
+            batches = dumped.json();
+        }
+        is_complete
+    });
     let batches = batches.as_array().expect("a list").iter();
     let mut records = batches.flat_map(|batch| batch["records"].as_array().expect("a list"));
     let found = records

@@ -6,12 +6,10 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::kcli::{Kcli, create, produce, run};
-use crate::target::{Cluster, pause};
+use crate::kcli::{Kcli, consume_until_idle, create, produce, run, until};
+use crate::target::Cluster;
 
 const PROTOCOLS: [&str; 2] = ["classic", "consumer"];
-/// Looks until something must have happened: a minute.
-const LOOKS: u32 = 600;
 /// A session of six seconds, the shortest that brokers take.
 const SHORT: &str = "-X session.timeout.ms=6000 -X heartbeat.interval.ms=500 \
                      -X auto.commit.interval.ms=200";
@@ -89,19 +87,10 @@ fn counts(members: &[&Member]) -> BTreeMap<String, usize> {
     counts
 }
 
-#[track_caller]
-fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let happened = (0..LOOKS).any(|_| {
-        pause();
-        is_so()
-    });
-    assert!(happened, "{what}: not within a minute");
-}
-
 /// Waits until so many members have partitions.
 #[track_caller]
 fn until_settled(cluster: &Cluster, group: &str, member_count: usize) {
-    until(&format!("{member_count} members of {group}"), || {
+    until(&format!("{group} has {member_count} members"), || {
         let described = run(cluster, &format!("group describe {group} -o json"));
         if described.status != 0 {
             return false;
@@ -134,7 +123,7 @@ pub(crate) fn a_group_goes_on_where_it_has_come_to(cluster: &Cluster) {
         assert_eq!(second.stderr.trim(), "Processed a total of 3 messages");
         assert_eq!(second.ok(), "c\nd\ne\n", "{protocol}");
         assert_eq!(run(cluster, &line("on", "-e")).ok(), "", "{protocol}");
-        let other = run(cluster, &line("other", "--timeout 1s")).ok();
+        let other = consume_until_idle(cluster, &line("other", "--timeout 1s"));
         assert_eq!(other, "a\nb\nc\nd\ne\n", "{protocol}");
     }
 }
@@ -150,7 +139,7 @@ pub(crate) fn without_a_commit_a_group_begins_again(cluster: &Cluster) {
         assert_eq!(run(cluster, &line).ok(), "a\nb\n", "{protocol}");
         assert_eq!(run(cluster, &line).ok(), "a\nb\n", "{protocol}");
     }
-    let none = "consume member-commits-not -g none --timeout 1s -X auto.offset.reset=none";
+    let none = "consume member-commits-not -g none --timeout 60s -X auto.offset.reset=none";
     let refused = run(cluster, none).fails(1);
     assert!(
         refused.contains("group none has no committed offset for member-commits-not-0"),
@@ -189,6 +178,7 @@ pub(crate) fn members_share_partitions_and_hand_them_over(cluster: &Cluster) {
         };
         until_settled(cluster, &name, 3);
         produce(cluster, &format!("{name} -K :"), &values(300..600));
+        until("the first member has read", || !first.lines().is_empty());
         first.stop();
         until_settled(cluster, &name, 2);
         produce(cluster, &format!("{name} -K :"), &values(600..900));
@@ -254,7 +244,7 @@ pub(crate) fn a_static_member_finds_its_partitions_again(cluster: &Cluster) {
         let described = run(cluster, &group).json();
         let member = &described[0]["members"][0];
         assert_eq!(member["instanceId"], "one", "{described}");
-        let second = run(cluster, &format!("{line} --timeout 1s")).ok();
+        let second = consume_until_idle(cluster, &format!("{line} --timeout 1s"));
         assert_eq!(second, "b\nc\n", "{protocol}");
     }
 }

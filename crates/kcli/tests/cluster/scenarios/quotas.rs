@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::access::until;
-use crate::kcli::run;
+use crate::kcli::{run, until_json};
 use crate::target::{Cluster, ServerSoftware};
 
 /// The value that holds for a limit, and whose quota it is: user and client id.
@@ -28,21 +27,21 @@ pub(crate) fn a_limit_is_set_changed_and_lifted(cluster: &Cluster) {
     assert_eq!(create(wanted)["result"], "created");
     let list = "quota list user quentin -o json";
     let has = |limits: Value| {
-        until(cluster, list, |quotas| quotas[0]["limits"] == limits);
+        until_json(cluster, list, |quotas| quotas[0]["limits"] == limits);
     };
     has(json!({"consumer_byte_rate": 2_097_152, "producer_byte_rate": 1_048_576}));
     assert_eq!(create(wanted)["result"], "exists");
     let changed = create("request=12.5%");
     assert_eq!(changed["result"], "changed");
     assert_eq!(changed["limits"]["producer_byte_rate"], 1_048_576);
-    until(cluster, list, |it| {
+    until_json(cluster, list, |it| {
         it[0]["limits"]["request_percentage"] == 12.5
     });
     run(cluster, "quota delete user quentin").fails(5);
     run(cluster, "quota delete user quentin consume request -y").ok();
     has(json!({"producer_byte_rate": 1_048_576}));
     run(cluster, "quota delete user quentin -y").ok();
-    until(cluster, list, |quotas| quotas == &json!([]));
+    until_json(cluster, list, |quotas| quotas == &json!([]));
     let gone = run(cluster, "quota delete user quentin -y").fails(1);
     assert!(gone.contains("no such quota for user quentin"), "{gone}");
     run(cluster, "quota delete user quentin -y --if-exists").ok();
@@ -62,7 +61,7 @@ pub(crate) fn the_quota_that_holds_is_named(cluster: &Cluster) {
     }
     let explain = "quota explain rita --client quotas-1 --ip 10.9.8.7 -o json";
     let ip = |explained: &Value| held(explained, "connection_creation_rate")[0] == 7;
-    until(cluster, explain, ip);
+    until_json(cluster, explain, ip);
     let explained = run(cluster, explain).json();
     for (limit, expected) in [
         ("producer_byte_rate", json!([1 << 20, "rita", "quotas-1"])),

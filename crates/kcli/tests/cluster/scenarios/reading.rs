@@ -5,7 +5,9 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::kcli::{Kcli, consume, create, kcli, produce, run};
+use crate::kcli::{
+    Kcli, consume, consume_until_idle, create, create_with_infinite_retention, kcli, produce, run,
+};
 use crate::target::{Cluster, pause};
 
 pub(crate) fn offset_words_choose_where_to_begin_and_end(cluster: &Cluster) {
@@ -42,7 +44,7 @@ pub(crate) fn offset_words_choose_where_to_begin_and_end(cluster: &Cluster) {
 }
 
 pub(crate) fn a_time_finds_its_event(cluster: &Cluster) {
-    create(cluster, "read-time", 1);
+    create_with_infinite_retention(cluster, "read-time", 1);
     for (i, codec) in ["none", "lz4"].into_iter().enumerate() {
         let event = |k: usize| {
             let time = 1_700_000_000_000 + 1000 * (10 * i + k);
@@ -129,11 +131,10 @@ pub(crate) fn reading_stops_by_count_and_by_silence(cluster: &Cluster) {
         "{}",
         outcome.stderr
     );
-    let read = run(
+    let read = consume_until_idle(
         cluster,
         "consume read-stop --from-beginning --timeout 500ms",
-    )
-    .ok();
+    );
     assert_eq!(read, "a\nb\nc\n");
     assert_eq!(run(cluster, "consume read-stop --timeout-ms 300").ok(), "");
 }

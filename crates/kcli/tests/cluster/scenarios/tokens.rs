@@ -1,7 +1,6 @@
 //! Delegation tokens.
 
-use crate::kcli::{Outcome, run};
-use crate::scenarios::access::until;
+use crate::kcli::{Outcome, run, until_json};
 use crate::target::{Cluster, ServerSoftware};
 
 /// A user of the listener that asks for a login.
@@ -33,7 +32,7 @@ pub(crate) fn a_token_is_made_renewed_and_ended(mut cluster: Cluster) {
     let id = id.as_str().expect("an id");
     // Its renewer sees it, without the secret.
     let list = format!("token list -o json {}", user("bob", port));
-    until(&cluster, &list, |tokens| tokens[0]["token"] == id);
+    until_json(&cluster, &list, |tokens| tokens[0]["token"] == id);
     let listed = call("bob", "list -o json").ok();
     assert!(!listed.contains(hmac), "{listed}");
 
@@ -42,10 +41,10 @@ pub(crate) fn a_token_is_made_renewed_and_ended(mut cluster: Cluster) {
     let renewed = call("bob", &format!("renew {id} --lifetime 1h -o json")).json();
     assert_eq!(renewed[0]["result"], "renewed");
     assert_ne!(renewed[0]["expires"], before);
-    until(&cluster, &list, |it| expires(it) == renewed[0]["expires"]);
+    until_json(&cluster, &list, |it| expires(it) == renewed[0]["expires"]);
 
     call("alice", &format!("delete {id}")).fails(5);
     call("alice", &format!("delete {id} -y")).ok();
-    until(&cluster, &list, |tokens| tokens == &serde_json::json!([]));
+    until_json(&cluster, &list, |tokens| tokens == &serde_json::json!([]));
     call("alice", &format!("renew {id}")).fails(1);
 }

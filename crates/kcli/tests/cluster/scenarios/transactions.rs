@@ -9,23 +9,10 @@ use protocol::records::{BatchBuilder, Compression};
 use protocol::{RecordSet, Str};
 
 use super::exactly_once::connect;
-use crate::kcli::{Kcli, Outcome, consume, create, produce, run};
-use crate::target::{Cluster, RUNTIME, pause};
+use crate::kcli::{Kcli, Outcome, consume, create, produce, run, until};
+use crate::target::{Cluster, RUNTIME};
 
 const COMMITTED: &str = "--isolation-level read_committed";
-/// Looks until something must have happened: a minute.
-const LOOKS: u32 = 600;
-
-#[track_caller]
-fn until(what: &str, is_there: impl Fn() -> bool) {
-    for _ in 0..LOOKS {
-        if is_there() {
-            return;
-        }
-        pause();
-    }
-    panic!("not in time: {what}");
-}
 
 /// What `read_committed` reads, once all markers are written.
 #[track_caller]
@@ -203,11 +190,11 @@ pub(crate) fn a_hanging_transaction_is_found_and_aborted(cluster: &Cluster) {
     produce(cluster, "txn-hang", "behind\n");
     let found = run(cluster, "txn producers txn-hang --hanging -o name");
     assert_eq!((found.status, &*found.stdout), (10, "txn-hang/0\n"));
-    let doctor = run(cluster, "cluster doctor").stdout;
-    assert!(
-        doctor.contains("hanging transaction in txn-hang-0"),
-        "{doctor}"
-    );
+    // The check covers the partitions of all scenarios, and gives up after five seconds or if one of them is deleted.
+    until("`cluster doctor` reports the hanging transaction", || {
+        let doctor = run(cluster, "cluster doctor").stdout;
+        doctor.contains("hanging transaction in txn-hang-0")
+    });
     let tool = format!(
         "compat run kafka-transactions --bootstrap-server {}",
         cluster.bootstrap
