@@ -1,5 +1,6 @@
 # What .ci/run and .ci/nightly share. A stage is a function named stage_NAME, and the script lists them in `stages`.
-# However the script ends, it prints a table with the minutes and the result of each stage.
+# However the script ends, it prints a table with the minutes and the result of each stage, and after it what a
+# stage has written to "$scratch/epilogue". A truncated log keeps these last lines.
 # shellcheck shell=bash
 
 mkdir -p .work
@@ -80,11 +81,12 @@ row() { printf '%-24s %4d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "$3"; } # L
 finish() {
   local status=$? group result=passed
   for group in "${background[@]}"; do kill -- "-$group" 2>/dev/null || true; done
-  rm -rf "$scratch"
   [ "$failures" = 0 ] || status=1
   [ "$status" = 0 ] || result=FAILED
   printf '\n%-24s %7s  %s\n' stage minutes result
   printf '%s\n' "${results[@]}" "$(row total "$SECONDS" "$result")"
+  [ ! -s "$scratch/epilogue" ] || printf '\n%s\n' "$(cat "$scratch/epilogue")"
+  rm -rf "$scratch"
   exit "$status"
 }
 
