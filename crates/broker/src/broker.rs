@@ -191,11 +191,23 @@ impl Broker {
     }
 
     fn start_timers(&mut self) {
-        let (state, stop) = (Arc::clone(&self.state), self.stop_tasks.clone());
-        self.spawn("timer", async move {
-            state.timers.run(stop).await;
-            Ok(())
-        });
+        let state = Arc::clone(&self.state);
+        for (timer, runtime) in state.timers.all().zip(net::threads::runtimes()) {
+            let (timer, stop) = (Arc::clone(timer), self.stop_tasks.clone());
+            // Each timer runs on the thread whose requests it expires. A shutdown does not wait for that thread, because
+            // it may be blocked by a disk.
+            let timer_stop = stop.clone();
+            let running = runtime.spawn(async move { timer.run(timer_stop).await });
+            self.spawn("timer", async move {
+                match stop
+                    .run_until_cancelled(AbortOnDropHandle::new(running))
+                    .await
+                {
+                    Some(Err(error)) if error.is_panic() => Err(BrokerError::Panicked("timer")),
+                    _ => Ok(()),
+                }
+            });
+        }
         for coordinator in self.state.coordinators.clone() {
             let name = coordinator.topic().name;
             let running = coordinator.run(Arc::clone(&self.state), self.stop_tasks.clone());

@@ -12,6 +12,7 @@ use config::topic::TopicConfig;
 use events::EventRecorder;
 use metadata::MetadataImage;
 use metrics::MetricsRegistry;
+use net::threads::PerThread;
 use parking_lot::Mutex;
 use rpc::ControllerClient;
 use rpc::transport::NodeDialler;
@@ -55,8 +56,8 @@ const COMPRESSOR_THREADS_MAX: usize = 8;
 /// How many jobs may wait for them: one for each of 50,000 consumers that find the page cache empty after a reboot.
 const WORKER_JOBS_MAX: usize = 65_536;
 
-/// Record bytes in responses that clients have not taken yet.
-const UNSENT_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// The memory for records in responses that clients have not read yet.
+const UNSENT_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// How long a fetch session is safe from being pushed out. Kafka's, not configurable there either.
 const SESSION_EVICT_AFTER: Duration = Duration::from_mins(2);
@@ -102,7 +103,7 @@ pub(crate) struct BrokerState {
     pub(crate) producer_ids: Arc<ProducerIdManager>,
     pub(crate) partitions: LocalPartitions,
     pub(crate) fetch_sessions: FetchSessionCache,
-    pub(crate) timers: Arc<Purgatory>,
+    pub(crate) timers: PerThread<Arc<Purgatory>>,
     /// For the broker's own work: followers that are behind, and coordinators that load. No client waits before them.
     pub(crate) workers: Arc<WorkerPool>,
     /// For reads and searches of clients.
@@ -217,7 +218,7 @@ impl BrokerState {
                 slots: usize::try_from(slots).unwrap_or(0),
                 evict_after: SESSION_EVICT_AFTER,
             }),
-            timers: Arc::new(Purgatory::new()),
+            timers: PerThread::new(|| Arc::new(Purgatory::new())),
             response_budget: ResponseBudget::new(UNSENT_BYTES_MAX),
             replication: ReplicationState::new(),
             disk_space: Arc::new(disk_space),

@@ -6,6 +6,8 @@
 use bytes::BytesMut;
 use parking_lot::Mutex;
 
+use crate::threads::PerThread;
+
 /// The size of an ordinary read buffer: many small requests fit into one read.
 pub(crate) const CHUNK_BYTES: usize = 64 * 1024;
 /// The largest buffer that is kept for reuse. Larger ones are allocated and freed.
@@ -14,12 +16,12 @@ pub(crate) const MAX_POOLED_BYTES: usize = 1024 * 1024;
 /// How many retired buffers are tried before a new one is allocated.
 const MAX_PROBES: usize = 3;
 
-/// Retired read buffers, shared by the connections of a listener.
+/// Retired read buffers, shared by the connections of a listener that run on the same thread.
 ///
 /// A connection locks it to take and to retire a buffer, and never holds the lock while it waits.
 #[derive(Debug)]
 pub struct BufferPool {
-    size_classes: [SizeClass; 3],
+    size_classes: PerThread<[SizeClass; 3]>,
 }
 
 #[derive(Debug)]
@@ -40,21 +42,28 @@ impl SizeClass {
 }
 
 impl BufferPool {
-    /// An empty pool that keeps at most 8 MiB.
+    /// An empty pool that keeps at most 8 MiB for each thread.
     #[must_use]
-    pub const fn new() -> Self {
+    pub fn new() -> Self {
         Self {
-            size_classes: [
-                SizeClass::new(CHUNK_BYTES, 32),
-                SizeClass::new(256 * 1024, 8),
-                SizeClass::new(MAX_POOLED_BYTES, 4),
-            ],
+            size_classes: PerThread::new(|| {
+                [
+                    SizeClass::new(CHUNK_BYTES, 32),
+                    SizeClass::new(256 * 1024, 8),
+                    SizeClass::new(MAX_POOLED_BYTES, 4),
+                ]
+            }),
         }
     }
 
     /// An empty buffer with capacity for at least `bytes`.
     pub(crate) fn take(&self, bytes: usize) -> BytesMut {
-        let Some(size_class) = self.size_classes.iter().find(|s| s.buffer_bytes >= bytes) else {
+        let Some(size_class) = self
+            .size_classes
+            .get()
+            .iter()
+            .find(|s| s.buffer_bytes >= bytes)
+        else {
             return BytesMut::with_capacity(bytes);
         };
         let mut buffers = size_class.buffers.lock();
@@ -73,6 +82,7 @@ impl BufferPool {
     pub(crate) fn retire(&self, mut buffer: BytesMut, capacity: usize) {
         let Some(size_class) = self
             .size_classes
+            .get()
             .iter()
             .find(|s| s.buffer_bytes == capacity)
         else {
@@ -121,6 +131,6 @@ mod tests {
         for _ in 0..100 {
             pool.retire(BytesMut::with_capacity(CHUNK_BYTES), CHUNK_BYTES);
         }
-        assert_eq!(pool.size_classes[0].buffers.lock().len(), 32);
+        assert_eq!(pool.size_classes.get()[0].buffers.lock().len(), 32);
     }
 }

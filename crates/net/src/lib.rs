@@ -10,7 +10,7 @@
 //! [`server`] accepts connections, splits the incoming bytes into frames and passes each frame to a
 //! [`server::RequestService`] in the order of arrival. It writes the responses in the same order,
 //! while later requests are already being processed. [`client`] is the other end. Both can use
-//! [`tls`], and [`login`] authenticates a client with SASL.
+//! [`tls`], and [`login`] authenticates a client with SASL. [`threads`] runs the server's tasks.
 //!
 //! This crate knows frames, not their contents: requests, error codes and clusters belong to its callers. Its
 //! invariants:
@@ -27,6 +27,7 @@ mod frames;
 pub mod login;
 mod send_queue;
 pub mod server;
+pub mod threads;
 pub mod tls;
 
 pub use buffers::BufferPool;

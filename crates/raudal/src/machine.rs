@@ -1,10 +1,11 @@
 //! Settings that depend on the machine: open files and threads.
 
+use std::io;
 use std::num::NonZero;
 
 use config::server::ServerConfig;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::runtime::Builder;
+use tokio::runtime::Runtime;
 use tracing::warn;
 
 /// A broker with many partitions and clients has this many files and sockets open.
@@ -54,14 +55,8 @@ pub(crate) fn request_threads(config: &ServerConfig) -> usize {
     }
 }
 
-/// The runtime that serves connections and requests. If it has a single thread, that is the main thread.
-pub(crate) fn runtime(config: &ServerConfig) -> Builder {
-    match request_threads(config) {
-        1 => Builder::new_current_thread(),
-        threads => {
-            let mut builder = Builder::new_multi_thread();
-            builder.worker_threads(threads);
-            builder
-        }
-    }
+/// Starts the request threads, and returns the runtime of the first one, which is the main thread.
+pub(crate) fn start_request_threads(config: &ServerConfig) -> io::Result<Runtime> {
+    let busy_percent = config.sockets.request_threads_busy_percent.unsigned_abs();
+    net::threads::start(request_threads(config), busy_percent)
 }

@@ -75,10 +75,6 @@ fn run(cli: &RaudalArgs, clock: types::SystemClock) -> Result<(), FatalError> {
     let no_threads = |error| FatalError::Other(format!("cannot start threads: {error}"));
     logging::start(cli.run.log_format, Arc::new(clock.clone())).map_err(no_threads)?;
     machine::raise_open_files();
-    let runtime = machine::runtime(&config)
-        .thread_name("raudal")
-        .enable_all()
-        .build()
-        .map_err(no_threads)?;
+    let runtime = machine::start_request_threads(&config).map_err(no_threads)?;
     runtime.block_on(node::run(config, clock))
 }

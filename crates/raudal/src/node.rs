@@ -13,7 +13,6 @@ use std::time::Duration;
 use broker::{Broker, BrokerError, BrokerLiveness, BrokerOptions, BrokerStage, ProcessMetrics};
 use config::server::ServerConfig;
 use metrics::{MetricsRegistry, MetricsSource};
-use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
@@ -295,8 +294,8 @@ impl Node {
                 },
             ));
         }
-        let runtimes = [Some(Handle::current()), self.quorum.threads()];
-        SystemdWatchdog::new(parts, runtimes.into_iter().flatten())
+        let runtimes = net::threads::runtimes().into_iter();
+        SystemdWatchdog::new(parts, runtimes.chain(self.quorum.threads()))
     }
 
     /// Has the status told to the supervisor whenever it is called.

@@ -61,3 +61,4 @@ pub use producers::{
     AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,
 };
 pub use segment::abort_index::decode_aborts;
+pub use segment::region::RegionRead;

@@ -3,11 +3,11 @@
 use anyhow::{Context as _, Result, ensure};
 use lab::cluster::{LabCluster, REQUEST_THREADS, ServerInstallation, ServerSoftware};
 
-/// The name of the main thread, and of all threads of the runtime that serves requests.
+/// The name of the main thread, and of all request threads.
 const THREAD_NAME: &str = "raudal";
 
 /// Counts the threads of each node in `/proc`. The count is a lower bound only, because the runtime's threads for
-/// blocking work have the same name as its workers.
+/// blocking work have the same name as the request threads.
 ///
 /// # Errors
 /// A node has too few threads, so that a test would pass without showing what it claims.

@@ -86,7 +86,7 @@ def running(options, root, work, kafka_libs, node_id=1, more="", listeners={}):
 
 def environment() -> dict[str, str]:
     """The server would read KAFKA_* as settings. Only its number of request threads is passed on."""
-    return {name: value for name, value in os.environ.items() if name == REQUEST_THREADS or not name.startswith("KAFKA_")}
+    return {name: value for name, value in os.environ.items() if name.startswith(REQUEST_THREADS) or not name.startswith("KAFKA_")}
 
 
 def raudal(options, root, properties):

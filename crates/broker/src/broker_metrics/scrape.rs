@@ -7,7 +7,7 @@ use metrics::names::{limits, replicas as replica_names, requests, traffic};
 use metrics::{
     LabelSet, MetricsPage, MetricsSource, SampleSubject, SampleWindow, ScrapePreparation,
 };
-use tokio::runtime::{Handle, RuntimeMetrics};
+use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::limit;
@@ -22,22 +22,22 @@ pub(crate) struct BrokerMetricsExporter {
     state: Arc<BrokerState>,
     stage: watch::Receiver<BrokerStage>,
     /// The metrics of the runtime that serves clients.
-    runtime: RuntimeMetrics,
+    runtimes: Vec<Handle>,
     busy: SampleWindow<Duration>,
 }
 
 impl BrokerMetricsExporter {
-    /// Adds the broker to its registry. To be called on the runtime that serves clients.
+    /// Adds the broker to its registry. To be called on a request thread.
     pub(crate) fn register(
         state: Arc<BrokerState>,
         stage: watch::Receiver<BrokerStage>,
     ) -> Arc<Self> {
-        let runtime = Handle::current().metrics();
+        let runtimes = net::threads::runtimes();
         let scrape = Arc::new(Self {
-            busy: SampleWindow::new(state.clock.monotonic(), busy_time(&runtime)),
+            busy: SampleWindow::new(state.clock.monotonic(), busy_time(&runtimes)),
             state,
             stage,
-            runtime,
+            runtimes,
         });
         let source = Arc::<Self>::downgrade(&scrape);
         scrape.state.metrics.registry.add(source);
@@ -56,7 +56,7 @@ impl BrokerMetricsExporter {
         };
         page.one(&replica_names::STATE, stage);
         page.one(&replica_names::FENCED, !state.is_in_service());
-        let busy = busy_time(&self.runtime);
+        let busy = busy_time(&self.runtimes);
         let (span, busy_before) = self.busy.earlier(now, &busy);
         let busy_s = busy.saturating_sub(busy_before).as_secs_f64();
         let idle = (1.0 - busy_s / span.as_secs_f64().max(1.0)).max(0.0);
@@ -78,11 +78,12 @@ impl BrokerMetricsExporter {
     }
 }
 
-/// How long a thread of the runtime has worked, on average.
-fn busy_time(runtime: &RuntimeMetrics) -> Duration {
-    let count = runtime.num_workers();
-    let times = (0..count).map(|worker| runtime.worker_total_busy_duration(worker));
-    times.sum::<Duration>() / u32::try_from(count).unwrap_or(u32::MAX)
+/// How long a request thread has worked, on average.
+fn busy_time(runtimes: &[Handle]) -> Duration {
+    let times = runtimes
+        .iter()
+        .map(|runtime| runtime.metrics().worker_total_busy_duration(0));
+    times.sum::<Duration>() / u32::try_from(runtimes.len()).unwrap_or(u32::MAX)
 }
 
 impl MetricsSource for BrokerMetricsExporter {

@@ -17,6 +17,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::threads::PerThread;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
@@ -40,7 +41,7 @@ pub(crate) struct PurgatoryKey {
     generation: u64,
 }
 
-/// The broker's timer, shared by all requests. [`Purgatory::run`] is its only task.
+/// The timer for the requests of one request thread. [`Purgatory::run`] is its only task.
 pub(crate) struct Purgatory {
     start: Instant,
     wheel: Mutex<Wheel>,
@@ -125,10 +126,11 @@ pub(crate) struct PurgatoryGuard {
 impl PurgatoryGuard {
     /// Calls `waiter` once the time is over, unless this is dropped before.
     pub(crate) fn new(
-        timers: &Arc<Purgatory>,
+        timers: &PerThread<Arc<Purgatory>>,
         deadline: Duration,
         waiter: Arc<dyn DelayedOperation>,
     ) -> Self {
+        let timers = timers.get();
         Self {
             key: timers.insert(deadline, waiter),
             timers: Arc::clone(timers),

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use protocol::messages::fetch::{FetchRequest, PartitionData};
 use types::ErrorCode;
 
@@ -50,12 +50,12 @@ const EPOCH_FINAL: i32 = -1;
 /// No session, on the wire.
 const NO_SESSION: i32 = 0;
 
-/// The fetch sessions of a broker (KIP-227). All connections share it; its lock is held only for
-/// map operations.
+/// The fetch sessions of a broker (KIP-227). All connections share it. An incremental fetch locks only its
+/// own session exclusively.
 #[derive(Debug)]
 pub(crate) struct FetchSessionCache {
     limits: FetchSessionLimits,
-    sessions: Mutex<HashMap<i32, CachedFetchSession>>,
+    sessions: RwLock<HashMap<i32, Mutex<CachedFetchSession>>>,
     /// The last search for a session to push out that was in vain. No other lock is taken while this one is held.
     last_full: Mutex<Option<NoRoom>>,
 }
@@ -77,14 +77,14 @@ impl FetchSessionCache {
     pub(crate) fn new(limits: FetchSessionLimits) -> Self {
         Self {
             limits,
-            sessions: Mutex::new(HashMap::new()),
+            sessions: RwLock::default(),
             last_full: Mutex::default(),
         }
     }
 
     /// How many sessions there are.
     pub(crate) fn len(&self) -> usize {
-        self.sessions.lock().len()
+        self.sessions.read().len()
     }
 
     /// Resolves the request's session.
@@ -102,7 +102,7 @@ impl FetchSessionCache {
         let (id, epoch) = (request.session_id, request.session_epoch);
         if epoch == EPOCH_NEW || epoch == EPOCH_FINAL {
             if id != NO_SESSION {
-                self.sessions.lock().remove(&id);
+                self.sessions.write().remove(&id);
             }
             let kind = if epoch == EPOCH_FINAL {
                 Kind::Sessionless
@@ -126,10 +126,11 @@ impl FetchSessionCache {
         version: i16,
         now: Duration,
     ) -> Result<FetchContext, ErrorCode> {
-        let mut sessions = self.sessions.lock();
-        let session = sessions
-            .get_mut(&request.session_id)
-            .ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        let sessions = self.sessions.read();
+        let mut session = sessions
+            .get(&request.session_id)
+            .ok_or(ErrorCode::FetchSessionIdNotFound)?
+            .lock();
         if session.next_epoch != request.session_epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
@@ -145,7 +146,9 @@ impl FetchSessionCache {
             session.forget(&key);
         }
         if session.is_empty() {
-            sessions.remove(&request.session_id);
+            drop(session);
+            drop(sessions);
+            self.sessions.write().remove(&request.session_id);
             return Ok(FetchContext {
                 requested_partitions: Vec::new(),
                 kind: Kind::Sessionless,
@@ -188,10 +191,10 @@ impl FetchSessionCache {
                 )
             }
             Kind::Incremental { id } => {
-                let mut sessions = self.sessions.lock();
+                let sessions = self.sessions.read();
                 let answers = answers.drain(..);
                 // Pushed out meanwhile: the client gets everything and learns of it with its next request.
-                let Some(session) = sessions.get_mut(&id) else {
+                let Some(mut session) = sessions.get(&id).map(Mutex::lock) else {
                     return (
                         id,
                         plan.requested_partitions.into_iter().zip(answers).collect(),
@@ -232,7 +235,7 @@ impl FetchSessionCache {
             session.want(requested_partition.clone());
             session.note(requested_partition, answer);
         }
-        let mut sessions = self.sessions.lock();
+        let mut sessions = self.sessions.write();
         if sessions.len() >= self.limits.slots && !self.try_evict(&mut sessions, &session) {
             let until = now + SEARCH_PAUSE;
             *self.last_full.lock() = Some(NoRoom { until, rank });
@@ -242,7 +245,7 @@ impl FetchSessionCache {
             let id = draw();
             if id > NO_SESSION && !sessions.contains_key(&id) {
                 session.id = id;
-                sessions.insert(id, session);
+                sessions.insert(id, Mutex::new(session));
                 return id;
             }
         }
@@ -252,18 +255,22 @@ impl FetchSessionCache {
     /// outranks (a follower over a consumer, a larger over a smaller) and that has had its time.
     fn try_evict(
         &self,
-        sessions: &mut HashMap<i32, CachedFetchSession>,
+        sessions: &mut HashMap<i32, Mutex<CachedFetchSession>>,
         newcomer: &CachedFetchSession,
     ) -> bool {
         let is_old =
             |since: Duration| newcomer.created.saturating_sub(since) > self.limits.evict_after;
-        let idle = sessions.values().min_by_key(|session| session.last_used);
+        let cached: Vec<_> = sessions
+            .values_mut()
+            .map(|session| &*session.get_mut())
+            .collect();
+        let idle = cached.iter().min_by_key(|session| session.last_used);
         let rank = |session: &CachedFetchSession| (session.privileged, session.len());
         let victim = idle
             .filter(|session| is_old(session.last_used))
             .or_else(|| {
-                sessions
-                    .values()
+                cached
+                    .iter()
                     .filter(|session| {
                         (newcomer.privileged && !session.privileged) || is_old(session.created)
                     })

@@ -1,7 +1,7 @@
 //! Backpressure for consumers: a budget for the record bytes in fetch responses that are not sent yet.
 //!
-//! Slow consumers cannot exhaust the memory, because every response is small while the budget is used up. The
-//! backpressure on requests is in [`net::server`].
+//! Slow consumers cannot exhaust the memory, because every response is small while the budget is used up. Records
+//! that are sent from the page cache take no memory and do not count. The backpressure on requests is in [`net::server`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -16,8 +16,7 @@ const SMALLEST_BYTES: usize = 16 * 1024;
 /// buffer takes it whole, and a client that has not read it does not ask for more.
 const ALLOWED_BYTES_MIN: usize = 256 * 1024;
 
-/// A response gets a quarter of the remaining budget, since four threads read from each disk. A quarter of the whole
-/// budget is still more than `fetch.max.bytes`.
+/// A response gets a quarter of the remaining budget, since four threads read from each disk.
 const SHARE: usize = 4;
 
 /// The budget of one broker. Shared by all connections.

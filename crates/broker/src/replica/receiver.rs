@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use bytes::Bytes;
+use net::threads::balanced;
 use protocol::records::joined;
 use replication::{LogCut, PendingLogCut, ReplicationReceiver};
 use rpc::replication::{
@@ -60,7 +61,7 @@ pub(crate) async fn receive(
             () = stop.cancelled() => break,
             Some(stream) = incoming.recv() => match admission::check(&state, stream.hello(), tasks.len()) {
                 Ok(()) => {
-                    tasks.spawn(serve(Arc::clone(&state), stream, stop.clone()));
+                    tasks.spawn(balanced(serve(Arc::clone(&state), stream, stop.child_token())));
                 }
                 Err(refusal) => {
                     let leader = stream.hello().leader;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::threads::balanced;
 use rpc::replication::{DialError, IncarnationToken, ReplicationStreamError, StreamHello, dial};
 use rpc::transport::TransportConfig;
 use tokio::task::JoinSet;
@@ -35,7 +36,7 @@ pub(crate) async fn send_to_followers(
     let mut tasks = JoinSet::new();
     loop {
         for peer in state.replication.peers.take_new() {
-            tasks.spawn(run(Arc::clone(&state), peer, stop.clone()));
+            tasks.spawn(balanced(run(Arc::clone(&state), peer, stop.child_token())));
         }
         tokio::select! {
             () = stop.cancelled() => break,

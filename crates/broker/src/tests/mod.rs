@@ -123,7 +123,7 @@ impl TestBroker {
         tokio::spawn(server.serve(listener, stop.clone()));
         tokio::spawn({
             let (state, stop) = (Arc::clone(&state), stop.clone());
-            async move { state.timers.run(stop).await }
+            async move { state.timers.get().run(stop).await }
         });
         for coordinator in state.coordinators.clone() {
             tokio::spawn(coordinator.run(Arc::clone(&state), stop.clone()));

@@ -69,7 +69,7 @@ impl Node {
         let (state, stop) = (Arc::clone(&self.state), self.stop.clone());
         tokio::spawn(replica::receive(state, incoming, stop.clone()));
         let (state, stopped) = (Arc::clone(&self.state), self.stop.clone());
-        tokio::spawn(async move { state.timers.run(stopped).await });
+        tokio::spawn(async move { state.timers.get().run(stopped).await });
         let stopped = stop.clone();
         tokio::spawn(async move { listener.run(&stopped).await });
         let kafka = Arc::new(KafkaService::new(Arc::clone(&self.state)));

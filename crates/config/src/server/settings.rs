@@ -72,6 +72,8 @@ settings! {
         request_timeout: Duration = "request.timeout.ms",
         /// Threads that serve connections and requests; 0 means that the number of processors decides.
         request_threads: i32 = "raudal.request.threads",
+        /// The CPU usage of a request thread above which connections move to another one.
+        request_threads_busy_percent: i32 = "raudal.request.threads.busy.percent",
     }
 
     /// Heartbeats and sessions of brokers.

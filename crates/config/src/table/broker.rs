@@ -253,6 +253,7 @@ pub(super) static KEYS: &[ConfigKey] = &[
     int("raudal.otel.interval.ms").default("60000").at_least(100),
     string("raudal.otel.truststore.location"),
     int("raudal.request.threads").default("0").between(0, 1024),
+    int("raudal.request.threads.busy.percent").default("70").between(0, 100),
     int("raudal.telemetry.max.series").default("20000").at_least(0),
     int("remote.fetch.max.wait.ms").default("500").at_least(1).cluster_wide(),
     long("remote.list.offsets.request.timeout.ms").default("30000").at_least(1).cluster_wide(),

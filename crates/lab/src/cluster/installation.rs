@@ -118,14 +118,16 @@ impl ServerInstallation {
     }
 
     /// The command that runs Raudal or this class of Apache Kafka's, without environment variables that would
-    /// configure all nodes alike. [`REQUEST_THREADS`] is passed on, because it is meant for all of them.
+    /// configure all nodes alike. Those that begin with [`REQUEST_THREADS`] are passed on, because they are meant for all of them.
     fn command(&self, class: &str) -> Command {
         let mut command = match self.kind {
             ServerSoftware::ApacheKafka => self.java(class),
             ServerSoftware::Raudal => Command::new(&self.program),
         };
         for (name, _) in std::env::vars_os() {
-            if name.to_string_lossy().starts_with("KAFKA_") && name != REQUEST_THREADS {
+            if name.to_string_lossy().starts_with("KAFKA_")
+                && !name.to_string_lossy().starts_with(REQUEST_THREADS)
+            {
                 command.env_remove(name);
             }
         }

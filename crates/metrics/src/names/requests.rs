@@ -20,6 +20,6 @@ families! {
     CERTIFICATE_EXPIRY Gauge "raudal_certificate_expiry_timestamp_seconds" ["listener"] "Expiry time of the listener's certificate, in seconds since the Unix epoch.";
     FETCH_SESSIONS Gauge "kafka_server_fetchsessioncache_numincrementalfetchsessions" [] "Number of incremental fetch sessions in the broker's cache.";
     BUDGET_USED Gauge "raudal_memory_budget_used_bytes" ["budget", "listener"] "Memory in use for requests (per listener), responses or replication, in bytes.";
-    FETCHES_CUT_SHORT Counter "raudal_fetches_cut_short_total" [] "Number of fetches that returned fewer records than were available, because responses that other clients had not read exhausted the memory budget.";
+    FETCHES_CUT_SHORT Counter "raudal_fetches_cut_short_total" [] "Number of fetches that returned fewer records than were available, because a response that is read into memory gets only a quarter of the remaining memory budget.";
     BUDGET_LIMIT Gauge "raudal_memory_budget_limit_bytes" ["budget", "listener"] "Memory limit for requests (per listener), responses or replication, in bytes.";
 }

@@ -267,7 +267,7 @@ impl<S: RequestService> SocketServer<S> {
             None => {
                 connections.spawn(
                     ip,
-                    self.run(stream, context, ConnectionHistory::NEW, stop.clone()),
+                    self.run(stream, context, ConnectionHistory::NEW, stop.child_token()),
                 );
             }
             Some(tls) => {
@@ -280,13 +280,14 @@ impl<S: RequestService> SocketServer<S> {
                 };
                 connections.spawn(
                     ip,
-                    tls_connection::run(newcomer, Arc::clone(tls), stop.clone()),
+                    tls_connection::run(newcomer, Arc::clone(tls), stop.child_token()),
                 );
             }
         }
     }
 
-    /// The task of one connection. Returns the connection if it becomes idle.
+    /// The task of one connection. Returns the connection if it becomes idle. `stop` is the task's own child token,
+    /// because every poll of a token locks it.
     fn run(
         &self,
         stream: TcpStream,
@@ -383,7 +384,7 @@ impl<S: RequestService> SocketServer<S> {
         let (ip, history) = (resting.ip(), resting.history);
         match resting.resume(&self.name) {
             Ok((stream, context)) => {
-                connections.spawn(ip, self.run(stream, context, history, stop.clone()));
+                connections.spawn(ip, self.run(stream, context, history, stop.child_token()));
             }
             Err(error) => self.on_lost(connections, ip, &error),
         }
@@ -560,7 +561,7 @@ mod tests {
             ConnectionHistory::NEW,
             CancellationToken::new(),
         );
-        assert!(size_of_val(&task) <= 768, "{}", size_of_val(&task));
+        assert!(size_of_val(&task) <= 832, "{}", size_of_val(&task));
         assert!(size_of::<ParkedConnection>() <= 72);
     }
 

@@ -79,8 +79,9 @@ pub async fn serve_admitted<IO, S>(
             has_delegation_token: false,
         };
         let (service, shared) = (Arc::clone(&service), Arc::clone(&shared));
+        let io = Box::pin(new.io);
         let mut connection =
-            ServerConnection::new(new.io, service, context, ConnectionHistory::NEW, shared);
+            ServerConnection::new(io, service, context, ConnectionHistory::NEW, shared);
         let task = tasks.spawn(async move {
             if let ConnectionExit::Closed(reason) = connection.run(&CancellationToken::new()).await
             {

@@ -1,16 +1,15 @@
 //! Connections that move much data take turns, so that one with a small request does not wait for all of them.
 //!
 //! The runtime runs ready tasks in their order. With 400 consumers that each get 256 KiB in a turn, a heartbeat would
-//! wait 40 ms, and a record for each of its hops. So only one of them is ready at a time, for each thread; the others wait
+//! wait 40 ms, and a record for each of its hops. So only one of them is ready at a time on each thread; the others wait
 //! in a queue of their own.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::yield_now;
 use tokio::time::timeout;
@@ -30,14 +29,24 @@ const CALM_WRITES: u32 = 1000;
 /// In a crowd a turn writes this part of what is unsent, and [`BULK_BYTES_MIN`] at least: 50 MB must not take 400 turns.
 const PARTS: usize = 8;
 
-/// The queue of one listener.
-#[derive(Debug, Default)]
+/// The queue of one listener on one thread.
+#[derive(Debug)]
 pub(super) struct BulkQueue {
-    permits: OnceLock<Arc<Semaphore>>,
+    permits: Arc<Semaphore>,
     /// Each connection that waits holds a reference.
     waiting: Arc<()>,
     /// Large writes until the crowd is over.
     crowded_for: AtomicU32,
+}
+
+impl Default for BulkQueue {
+    fn default() -> Self {
+        Self {
+            permits: Arc::new(Semaphore::new(1)),
+            waiting: Arc::default(),
+            crowded_for: AtomicU32::default(),
+        }
+    }
 }
 
 impl BulkQueue {
@@ -63,14 +72,12 @@ impl BulkQueue {
     }
 
     fn wait(&self) -> Waiting {
-        // With several threads, each has the next one ready.
-        let permits = || Semaphore::new(2 * Handle::current().metrics().num_workers() - 1);
-        let permits = Arc::clone(self.permits.get_or_init(|| Arc::new(permits())));
+        let permits = Arc::clone(&self.permits);
         let counted = Arc::clone(&self.waiting);
-        let patience = WAIT_PER_CONNECTION * self.waiting_count().try_into().unwrap_or(u32::MAX);
+        let wait = WAIT_PER_CONNECTION * self.waiting_count().try_into().unwrap_or(u32::MAX);
         Box::pin(async move {
             let _counted = counted;
-            let permit = timeout(patience.min(WAIT_MAX), permits.acquire_owned())
+            let permit = timeout(wait.min(WAIT_MAX), permits.acquire_owned())
                 .await
                 .ok()?
                 .ok();

@@ -19,7 +19,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use security::Principal;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
@@ -29,6 +28,7 @@ use super::counters::ListenerCounters;
 use super::parked_connections::ConnectionHistory;
 use super::rejection_log::{RequestPrefix, log_impersonation, log_refused_login, log_refused_node};
 use super::sasl_authenticator::{self, SaslAuthenticator, SaslFrameOutcome, SaslState};
+use super::stream::ConnectionStream;
 use super::yield_budget::YieldBudget;
 use super::{
     ConnectionContext, DeferredReply, ListenerLimits, PREFACE, PrefixedStream, ReplyFuture,
@@ -38,6 +38,7 @@ use crate::budget::ListenerBudgets;
 use crate::buffers::BufferPool;
 use crate::frames::{FrameError, FrameReader, LENGTH_BYTES};
 use crate::send_queue::SendQueue;
+use crate::threads::{self, PerThread};
 
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
@@ -88,7 +89,7 @@ pub(super) struct ListenerState {
     pub(super) budgets: ListenerBudgets,
     pub(super) counters: Arc<ListenerCounters>,
     pub(super) pool: Arc<BufferPool>,
-    pub(super) bulk: BulkQueue,
+    pub(super) bulk: PerThread<BulkQueue>,
     pub(super) accepts_preface: bool,
     /// Whether idle connections are parked.
     pub(super) may_rest: bool,
@@ -107,7 +108,7 @@ impl ListenerState {
             counters: Arc::new(ListenerCounters::new(budgets.clone())),
             budgets,
             pool: Arc::new(BufferPool::new()),
-            bulk: BulkQueue::default(),
+            bulk: PerThread::default(),
             accepts_preface: false,
             may_rest: true,
             authenticator: None,
@@ -180,7 +181,7 @@ enum Next {
     Preface,
 }
 
-impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO, S> {
+impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
     pub(super) fn new(
         io: IO,
         service: Arc<S>,
@@ -227,8 +228,14 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
         let mut stopped = std::pin::pin!(stop.cancelled());
         let mut timer = std::pin::pin!(sleep_until(self.deadline()));
         let mut queue_state = BulkQueueState::default();
-        poll_fn(|cx| {
-            let permit = ready!(queue_state.poll_turn(&self.shared.bulk, cx));
+        // Listeners run on the first thread, so the socket is registered there.
+        let mut thread = 0;
+        poll_fn(move |cx| {
+            if thread != threads::current_index() {
+                thread = threads::current_index();
+                self.io.register_with_current_thread();
+            }
+            let permit = ready!(queue_state.poll_turn(self.shared.bulk.get(), cx));
             if self.may_read() && stopped.as_mut().poll(cx).is_ready() {
                 self.stage = Stage::Closing(None);
             }
@@ -546,8 +553,14 @@ impl<IO: AsyncRead + AsyncWrite + Unpin, S: RequestService> ServerConnection<IO,
             return Ok(());
         }
         let before = self.send_queue.queued_bytes();
-        let bytes_max = self.shared.bulk.writable_bytes(before, turn.has_waited);
-        let polled = self.send_queue.poll_write(&mut self.io, bytes_max, cx);
+        let bytes_max = self
+            .shared
+            .bulk
+            .get()
+            .writable_bytes(before, turn.has_waited);
+        let polled = self
+            .send_queue
+            .poll_write(&mut self.io, IO::plain_socket, bytes_max, cx);
         turn.is_cut_short = polled.is_ready() && !self.send_queue.is_empty();
         if self.send_queue.queued_bytes() < before {
             turn.moved_bytes += before - self.send_queue.queued_bytes();

@@ -25,6 +25,7 @@ mod rejection_log;
 mod sasl_authenticator;
 mod service;
 mod socket;
+mod stream;
 mod tls_connection;
 mod yield_budget;
 

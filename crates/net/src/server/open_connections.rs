@@ -10,6 +10,7 @@ use tokio::time::sleep;
 
 use super::connection_rate::ConnectionRateLimiter;
 use super::parked_connections::{ParkedConnection, ParkedConnections};
+use crate::threads::balanced;
 
 /// Maps with a smaller capacity are never shrunk.
 const SHRINK_ABOVE: usize = 64;
@@ -82,7 +83,7 @@ impl OpenConnections {
         ip: IpAddr,
         task: impl Future<Output = Option<ParkedConnection>> + Send + 'static,
     ) {
-        let id = self.tasks.spawn(task).id();
+        let id = self.tasks.spawn(balanced(task)).id();
         self.addresses.insert(id, ip);
     }
 

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use protocol::wire::Segments;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -24,6 +24,8 @@ mod encrypted;
 mod fairness;
 mod gate;
 mod handed_over;
+mod reassignment;
+mod regions;
 mod resting;
 
 /// The first byte of a frame says what the service does; the rest is the response.
@@ -32,6 +34,8 @@ struct TestService {
     /// Responses that wait until the test releases them, by their second byte.
     waiting: Mutex<HashMap<u8, oneshot::Sender<Segments>>>,
     dispatched: Mutex<Vec<Bytes>>,
+    /// The request thread that has dispatched the last frame.
+    last_thread: AtomicUsize,
 }
 
 fn reply_to(frame: &[u8]) -> Segments {
@@ -59,6 +63,8 @@ impl TestService {
 impl RequestService for TestService {
     fn dispatch(&self, _connection: &ConnectionContext, frame: Bytes) -> ServiceReply {
         self.dispatched.lock().push(frame.clone());
+        let thread = crate::threads::current_index();
+        self.last_thread.store(thread, Ordering::Relaxed);
         match frame.first() {
             Some(b'l') => {
                 let (sender, receiver) = oneshot::channel();
@@ -88,6 +94,9 @@ impl RequestService for TestService {
             Some(b'c') => ServiceReply::Close("told to"),
             Some(b'p') => panic!("told to"),
             Some(b'b') => ServiceReply::Now(reply_to(&vec![0; 1 << 20]).into()),
+            Some(b'R') => ServiceReply::Now(regions::response(frame[1], usize::MAX).into()),
+            // The last region fails after its first part was sent.
+            Some(b'F') => ServiceReply::Now(regions::response(frame[1], 100_000).into()),
             // Lets the client pause for so many tenths of a second.
             Some(b'q') => ServiceReply::Now(ResponseFrame {
                 frame: reply_to(&frame),
@@ -137,13 +146,22 @@ fn start_server(
     }
 }
 
-struct Peer(TcpStream);
+struct Peer<IO = TcpStream>(IO);
 
 impl Peer {
     async fn connect(server: &Running) -> Self {
         Self(TcpStream::connect(server.address).await.expect("connected"))
     }
 
+    async fn has_nothing_to_read(&mut self) -> bool {
+        let mut byte = [0];
+        timeout(Duration::from_millis(50), self.0.peek(&mut byte))
+            .await
+            .is_err()
+    }
+}
+
+impl<IO: AsyncRead + AsyncWrite + Unpin> Peer<IO> {
     async fn send(&mut self, frames: &[&[u8]]) {
         let bytes: Vec<u8> = frames
             .iter()
@@ -166,13 +184,6 @@ impl Peer {
     async fn is_closed(&mut self) -> bool {
         let read = timeout(Duration::from_secs(5), self.0.read(&mut [0; 16])).await;
         matches!(read.expect("closed in time"), Ok(0) | Err(_))
-    }
-
-    async fn has_nothing_to_read(&mut self) -> bool {
-        let mut byte = [0];
-        timeout(Duration::from_millis(50), self.0.peek(&mut byte))
-            .await
-            .is_err()
     }
 }
 

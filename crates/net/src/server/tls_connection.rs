@@ -18,6 +18,7 @@ use super::rejection_log::{log_refused_frame, log_refused_handshake, log_refused
 use super::{
     CloseReason, ConnectionContext, ConnectionPermit, PrefaceHandler, RequestService, ServerSocket,
 };
+use crate::send_queue::CHUNK_BYTES;
 use crate::tls::{
     FAREWELL_MAX, FlushingTlsStream, HANDSHAKE, ReloadingTlsAcceptor, is_of_tls, part,
     why_client_failed,
@@ -100,7 +101,11 @@ async fn shake_hands(
 ) -> Option<Encrypted> {
     let accepting = timeout_at(deadline, tls.accept(socket));
     match stop.run_until_cancelled(accepting).await? {
-        Ok(Ok(stream)) => return Some(Box::new(FlushingTlsStream::new(stream))),
+        Ok(Ok(mut stream)) => {
+            // A whole chunk of a response is encrypted at once, and written with one system call.
+            stream.get_mut().1.set_buffer_limit(Some(CHUNK_BYTES));
+            return Some(Box::new(FlushingTlsStream::new(stream)));
+        }
         Ok(Err((error, socket))) => {
             // Clients that dial all bootstrap servers at once hang up on the slower ones: that is no failed login.
             failed.fetch_add(is_of_tls(&error).into(), Ordering::Relaxed);

@@ -31,6 +31,10 @@ impl<T> FlushingTlsStream<T> {
         &self.tls
     }
 
+    pub(crate) fn get_mut(&mut self) -> &mut T {
+        &mut self.tls
+    }
+
     /// The TLS stream itself, for a caller that flushes. No write may be pending.
     pub(crate) fn into_inner(self) -> T {
         self.tls

@@ -11,6 +11,7 @@
 //! ```
 
 mod error;
+mod file_region;
 mod part;
 mod reader;
 mod record_set;
@@ -21,10 +22,11 @@ mod writer;
 mod tests;
 
 pub use error::{DecodeError, EncodeError};
+pub use file_region::FileRegion;
 pub use part::{Part, array_len, bytes_len};
 pub use reader::Reader;
 pub use record_set::RecordSet;
-pub use segments::Segments;
+pub use segments::{MessagePart, Segments};
 pub use writer::{Tags, Writer};
 
 /// The longest array that Kafka's clients accept. They refuse a message with a longer one.

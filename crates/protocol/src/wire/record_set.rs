@@ -1,19 +1,25 @@
 //! Record batches in a request or response. Their bytes are not copied.
 
 use std::fmt;
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use smallvec::{SmallVec, smallvec};
 
+use super::FileRegion;
+
 /// Pieces up to this size are copied when they are written. That is cheaper than two more pieces in a vectored write.
 pub(super) const COPIED_PIECE_BYTES_MAX: usize = 256;
 
-/// Consecutive record batches, in one or more pieces of memory.
+/// Consecutive record batches, in one or more pieces of memory. In a broker's response they may instead be a
+/// [`FileRegion`], which can only be measured and encoded.
 ///
 /// Cloning shares the pieces. Sets are equal if their bytes are, whatever their pieces are.
 #[derive(Clone, Default)]
 pub struct RecordSet {
     pieces: SmallVec<[Bytes; 2]>,
+    /// Follows the pieces.
+    pub(super) region: Option<Arc<dyn FileRegion>>,
 }
 
 impl RecordSet {
@@ -33,13 +39,14 @@ impl RecordSet {
     /// The number of bytes.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.pieces.iter().map(Bytes::len).sum()
+        let region_bytes = self.region.as_ref().map_or(0, |region| region.size_bytes());
+        self.pieces.iter().map(Bytes::len).sum::<usize>() + region_bytes
     }
 
     /// Whether there are no bytes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.pieces.is_empty()
+        self.pieces.is_empty() && self.region.is_none()
     }
 
     /// The number of bytes that a writer copies, because their pieces are small.
@@ -56,6 +63,7 @@ impl RecordSet {
     /// All bytes in one piece. Copies them, unless there is only one piece.
     #[must_use]
     pub fn to_bytes(&self) -> Bytes {
+        debug_assert!(self.region.is_none(), "the batches are not in memory");
         match self.pieces.as_slice() {
             [] => Bytes::new(),
             [one] => one.clone(),
@@ -75,6 +83,16 @@ impl From<Bytes> for RecordSet {
         }
         Self {
             pieces: smallvec![bytes],
+            region: None,
+        }
+    }
+}
+
+impl From<Arc<dyn FileRegion>> for RecordSet {
+    fn from(region: Arc<dyn FileRegion>) -> Self {
+        Self {
+            region: Some(region),
+            ..Self::default()
         }
     }
 }

@@ -1,13 +1,17 @@
 //! An encoded message, in several pieces of memory.
 
 use std::io::IoSlice;
+use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use smallvec::SmallVec;
 
+use super::FileRegion;
+
 /// An encoded message as a list of slices, for one vectored write.
 ///
-/// It is a [`Buf`]: a writer advances it by the number of bytes that the socket has accepted.
+/// It is a [`Buf`]: a writer advances it by the number of bytes that the socket has accepted. A response that
+/// may contain a [`FileRegion`] has to be [split](Self::split) first.
 #[derive(Debug, Clone, Default)]
 pub struct Segments {
     /// No piece is empty.
@@ -15,8 +19,19 @@ pub struct Segments {
     /// Index of the first piece that is not completely written.
     first: usize,
     len: usize,
+    /// Each region with the index of the piece that follows it, ascending.
+    regions: Vec<(usize, Arc<dyn FileRegion>)>,
     pub(super) left_out: usize,
     pub(super) first_error_code: i16,
+}
+
+/// A part of an encoded message.
+#[derive(Debug)]
+pub enum MessagePart {
+    /// Bytes in memory.
+    Memory(Segments),
+    /// Bytes in a file.
+    File(Arc<dyn FileRegion>),
 }
 
 impl Segments {
@@ -34,6 +49,37 @@ impl Segments {
         if !piece.is_empty() {
             self.len += piece.len();
             self.pieces.push(piece);
+        }
+    }
+
+    /// Appends bytes that stay in their file.
+    pub fn push_region(&mut self, region: Arc<dyn FileRegion>) {
+        self.len += region.size_bytes();
+        self.regions.push((self.pieces.len(), region));
+    }
+
+    /// Passes the parts of the message to `take` in order. None of them is empty.
+    pub fn split(self, mut take: impl FnMut(MessagePart)) {
+        if self.regions.is_empty() && !self.is_empty() {
+            return take(MessagePart::Memory(self));
+        }
+        let regions = self
+            .regions
+            .into_iter()
+            .map(|(at, region)| (at, Some(region)));
+        let mut start = self.first;
+        for (end, region) in regions.chain([(self.pieces.len(), None)]) {
+            let mut memory = Self::default();
+            for piece in self.pieces.get(start..end).unwrap_or_default() {
+                memory.push(piece.clone());
+            }
+            if !memory.is_empty() {
+                take(MessagePart::Memory(memory));
+            }
+            if let Some(region) = region {
+                take(MessagePart::File(region));
+            }
+            start = end;
         }
     }
 
@@ -63,6 +109,7 @@ impl Segments {
 
     /// The pieces that are left, none of them empty.
     pub fn pieces(&self) -> impl ExactSizeIterator<Item = &Bytes> {
+        debug_assert!(self.regions.is_empty(), "the message was not split");
         self.pieces.iter().skip(self.first)
     }
 

@@ -1,13 +1,14 @@
 //! Encodes messages into as few pieces of memory as possible.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use smallvec::SmallVec;
 use types::Uuid;
 
 use super::record_set::COPIED_PIECE_BYTES_MAX;
-use super::{ARRAY_ELEMENTS_MAX, EncodeError, RecordSet, STRING_BYTES_MAX, Segments};
+use super::{ARRAY_ELEMENTS_MAX, EncodeError, FileRegion, RecordSet, STRING_BYTES_MAX, Segments};
 use crate::Str;
 
 /// Collects a message in one buffer. Only record sets stay in their own memory, between slices of the buffer.
@@ -16,12 +17,18 @@ use crate::Str;
 pub struct Writer {
     buffer: BytesMut,
     /// Record sets, each with the position in `buffer` before which it belongs, ascending.
-    inserts: SmallVec<[(usize, Bytes); 4]>,
+    inserts: SmallVec<[(usize, Insert); 4]>,
     inserted_bytes: usize,
     flexible: bool,
     shortens_arrays: bool,
     left_out: usize,
     first_error_code: i16,
+}
+
+#[derive(Debug)]
+enum Insert {
+    Memory(Bytes),
+    File(Arc<dyn FileRegion>),
 }
 
 /// The tagged fields of a struct while it is written.
@@ -63,7 +70,10 @@ impl Writer {
         let mut start = 0;
         for (at, records) in self.inserts {
             segments.push(whole.slice(start..at));
-            segments.push(records);
+            match records {
+                Insert::Memory(bytes) => segments.push(bytes),
+                Insert::File(region) => segments.push_region(region),
+            }
             start = at;
         }
         segments.push(whole.slice(start..));
@@ -236,6 +246,10 @@ impl Writer {
             .into_iter()
             .flat_map(RecordSet::pieces)
             .for_each(|piece| self.insert(piece));
+        if let Some(region) = value.and_then(|records| records.region.clone()) {
+            self.inserted_bytes += region.size_bytes();
+            self.inserts.push((self.buffer.len(), Insert::File(region)));
+        }
         Ok(())
     }
 
@@ -245,7 +259,8 @@ impl Writer {
             self.buffer.put_slice(piece);
         } else {
             self.inserted_bytes += piece.len();
-            self.inserts.push((self.buffer.len(), piece.clone()));
+            self.inserts
+                .push((self.buffer.len(), Insert::Memory(piece.clone())));
         }
     }
 

@@ -5,12 +5,15 @@
 
 use std::fmt;
 use std::io::{self, IoSlice};
+use std::ops::Range;
+use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::Arc;
 
 use rustix::io::Errno;
 
 pub mod fault;
+mod page_cache;
 mod real;
 
 pub use fault::FaultDisk;
@@ -52,6 +55,17 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// Like [`read_at`](Self::read_at), but only from the page cache: `WouldBlock` if it has none of the bytes, fewer
     /// bytes than the buffer holds if it has only some.
     fn read_cached_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize>;
+
+    /// Whether all of `range` is known to be in the page cache.
+    fn is_cached(&self, _range: &Range<u64>) -> bool {
+        false
+    }
+
+    /// Sends as much of `range` as a non-blocking socket accepts (`sendfile`), and returns how many bytes that were.
+    /// Waits for the disk unless the range [is cached](Self::is_cached).
+    fn send_to(&self, _socket: BorrowedFd<'_>, _range: &Range<u64>) -> io::Result<usize> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
 
     /// Reserves blocks for `size_bytes` at `position` without changing the file's size, which makes writes there
     /// faster. [`set_len`](Self::set_len) frees what is reserved beyond the end, also if the size stays the same.

@@ -2,7 +2,8 @@
 
 use std::fs;
 use std::io::{self, IoSlice, IoSliceMut};
-use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::ops::Range;
+use std::os::fd::{AsFd as _, AsRawFd as _, BorrowedFd, OwnedFd};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
@@ -144,6 +145,16 @@ impl DiskFile for RealFile {
             }
             result => result,
         }
+    }
+
+    fn is_cached(&self, range: &Range<u64>) -> bool {
+        super::page_cache::is_cached(self.fd.as_fd(), range)
+    }
+
+    fn send_to(&self, socket: BorrowedFd<'_>, range: &Range<u64>) -> io::Result<usize> {
+        let count = usize::try_from(range.end - range.start).unwrap_or(usize::MAX);
+        let mut position = range.start;
+        uninterrupted(|| rustix::fs::sendfile(socket, &self.fd, Some(&mut position), count))
     }
 
     fn reserve(&self, position: u64, size_bytes: u64) -> io::Result<()> {

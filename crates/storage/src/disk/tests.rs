@@ -9,6 +9,8 @@ use types::ManualClock;
 use super::fault::{DiskFault, DiskOperation};
 use super::{Disk, FaultDisk, RealDisk, write_all_at};
 
+mod page_cache;
+
 fn fault_disk() -> (FaultDisk, PathBuf) {
     let disk = FaultDisk::new(Arc::new(ManualClock::at(5)));
     let dir = PathBuf::from("/data");

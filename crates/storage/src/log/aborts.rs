@@ -35,7 +35,7 @@ use crate::producers::{AbortedSearch, ProducerStateManager};
 use crate::segment::abort_index::AbortIndexDigest;
 use crate::segment::aborts::AbortSearchError;
 use crate::segment::{LogSegment, SegmentReadMode};
-use crate::{AbortedTransaction, Error, ReadError};
+use crate::{AbortedTransaction, Error, ReadError, RegionRead};
 
 pub(super) const NAME: &str = "known-aborts";
 const VERSION: i16 = 0;
@@ -314,6 +314,14 @@ impl LogReader {
     ) -> Result<Vec<AbortedTransaction>, ReadError> {
         let found = self.search_read(read, SegmentReadMode::Cached);
         found.map_err(|_needs_files| ReadError::WouldBlock)
+    }
+
+    /// The aborted transactions among the batches of a region. `None` if finding them needs a file.
+    #[must_use]
+    pub fn try_aborted_in_region(&self, read: &RegionRead) -> Option<Vec<AbortedTransaction>> {
+        let mode = SegmentReadMode::Cached;
+        let found = self.search_aborted(read.first_offset, read.next_offset, mode);
+        found.ok()
     }
 
     fn search_read(

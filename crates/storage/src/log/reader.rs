@@ -6,10 +6,10 @@ use bytes::Bytes;
 use types::Offset;
 
 use super::{Log, ReadResult};
-use crate::ReadError;
 use crate::dir_state::DirState;
 use crate::files::names::LogFileKind;
 use crate::segment::{LogSegment, ReadRequest, SegmentReadMode};
+use crate::{ReadError, RegionRead};
 
 /// A snapshot of a log. Reads need no lock of the log, and cloning is cheap. If a segment was deleted or truncated
 /// since, reads return [`ReadError::Changed`].
@@ -125,6 +125,54 @@ impl LogReader {
         )
     }
 
+    /// Like [`try_read_cached`](Self::try_read_cached), but leaves the batches in the page cache. `None` if they have to
+    /// be read instead, which is also how errors are found.
+    #[must_use]
+    pub fn try_find_region(
+        &self,
+        offset: Offset,
+        max_bytes: usize,
+        max_offset_exclusive: Offset,
+    ) -> Option<RegionRead> {
+        let mode = SegmentReadMode::Cached;
+        let wanted = self.request(mode, offset, max_bytes, max_offset_exclusive, false);
+        let segment = self.segments_from(offset).next()?;
+        let wanted = wanted.ok().filter(|_| segment.base_offset() <= offset)?;
+        segment.find_region(&wanted)
+    }
+
+    /// The segment that contains `offset`, and all later ones.
+    fn segments_from(&self, offset: Offset) -> impl Iterator<Item = &Arc<LogSegment>> {
+        let first = self.segments.partition_point(|s| s.base_offset() <= offset);
+        self.segments.iter().skip(first.saturating_sub(1))
+    }
+
+    fn request(
+        &self,
+        mode: SegmentReadMode,
+        offset: Offset,
+        max_bytes: usize,
+        max_offset_exclusive: Offset,
+        min_one_batch: bool,
+    ) -> Result<ReadRequest, ReadError> {
+        if !(self.log_start_offset..=self.log_end_offset).contains(&offset) {
+            return Err(ReadError::OffsetOutOfRange {
+                offset,
+                log_start_offset: self.log_start_offset,
+                log_end_offset: self.log_end_offset,
+            });
+        }
+        Ok(ReadRequest {
+            offset,
+            max_bytes,
+            max_offset_exclusive: max_offset_exclusive.min(self.log_end_offset),
+            min_one_batch,
+            mode,
+            verifies_crc: self.verifies_crc,
+            index_interval_bytes: self.index_interval_bytes,
+        })
+    }
+
     fn read_in(
         &self,
         mode: SegmentReadMode,
@@ -133,25 +181,8 @@ impl LogReader {
         max_offset_exclusive: Offset,
         min_one_batch: bool,
     ) -> Result<ReadResult, ReadError> {
-        if !(self.log_start_offset..=self.log_end_offset).contains(&offset) {
-            return Err(ReadError::OffsetOutOfRange {
-                offset,
-                log_start_offset: self.log_start_offset,
-                log_end_offset: self.log_end_offset,
-            });
-        }
-        let wanted = ReadRequest {
-            offset,
-            max_bytes,
-            max_offset_exclusive: max_offset_exclusive.min(self.log_end_offset),
-            min_one_batch,
-            mode,
-            verifies_crc: self.verifies_crc,
-            index_interval_bytes: self.index_interval_bytes,
-        };
-        let first = self.segments.partition_point(|s| s.base_offset() <= offset);
-        let segments = self.segments.iter().skip(first.saturating_sub(1));
-        for (skipped_count, segment) in segments.enumerate() {
+        let wanted = self.request(mode, offset, max_bytes, max_offset_exclusive, min_one_batch)?;
+        for (skipped_count, segment) in self.segments_from(offset).enumerate() {
             if segment.base_offset() >= wanted.max_offset_exclusive {
                 break;
             }

@@ -247,6 +247,7 @@ impl Log {
                 Err(error) => return Err(Error::io(&from, error)),
             }
         }
+        segment.mark_retired();
         self.mark_names();
         let due_ms = now_ms.saturating_add(self.config.file_delete_delay_ms);
         self.removals.add(due_ms, paths);

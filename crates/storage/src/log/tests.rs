@@ -22,6 +22,7 @@ mod missing;
 mod power_loss;
 mod reading;
 mod recovery;
+mod regions;
 mod reserve;
 mod retention;
 mod room;

@@ -21,6 +21,7 @@ pub(crate) mod index;
 mod index_rebuild;
 mod open_file;
 mod read;
+pub(crate) mod region;
 pub(crate) mod scan;
 pub(crate) mod timestamps;
 mod verify;
@@ -66,6 +67,8 @@ pub(crate) struct LogSegment {
     cold: ColdReadHint,
     /// Set before bytes below `size_bytes` are truncated, or the file is removed.
     is_changed: AtomicBool,
+    /// Set once the file has been renamed for deletion. Its bytes never change after that.
+    is_retired: AtomicBool,
     /// Whether the file was gone at the last attempt to open it.
     is_lost: AtomicBool,
     /// Whether a sync has failed. Locked while a sync is running.
@@ -161,6 +164,7 @@ impl LogSegment {
             unverified: Mutex::new(UnverifiedRange::below(size_bytes)),
             cold: ColdReadHint::default(),
             is_changed: AtomicBool::new(false),
+            is_retired: AtomicBool::new(false),
             is_lost: AtomicBool::new(false),
             has_lost_writes: Mutex::new(false),
             modified_ms: AtomicI64::new(modified_ms),
@@ -364,6 +368,16 @@ impl LogSegment {
 
     pub(crate) fn is_changed(&self) -> bool {
         self.is_changed.load(Ordering::SeqCst)
+    }
+
+    /// Lets responses that have the file open send the rest of their batches.
+    pub(crate) fn mark_retired(&self) {
+        self.is_retired.store(true, Ordering::SeqCst);
+    }
+
+    /// Whether an open file of this segment may no longer have the bytes that were published.
+    fn may_be_truncated(&self) -> bool {
+        self.is_changed() && !self.is_retired.load(Ordering::SeqCst)
     }
 
     /// Scans the batch headers from `position`, which must be a batch boundary, to the end.

@@ -102,10 +102,10 @@ struct Content {
 }
 
 /// Where the search for a batch begins.
-struct Start {
-    position: u64,
+pub(super) struct Start {
+    pub(super) position: u64,
     /// How many bytes further the requested batch may be.
-    slack: usize,
+    pub(super) slack: usize,
     /// Whether the position comes from the index, which may be wrong.
     is_from_index: bool,
 }
@@ -202,7 +202,7 @@ impl LogSegment {
     }
 
     /// The position of a batch boundary at or before the requested batch.
-    fn locate(&self, wanted: &ReadRequest) -> Result<Start, ReadError> {
+    pub(super) fn locate(&self, wanted: &ReadRequest) -> Result<Start, ReadError> {
         let exact = |position| Start {
             position,
             slack: 0,

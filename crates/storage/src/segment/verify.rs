@@ -5,6 +5,8 @@
 //!   │ was verified  │ may have come from disk │ written here, in memory │
 //! ```
 
+use std::ops::Range;
+
 use protocol::records::{BatchHeader, verify_crc};
 use types::Offset;
 
@@ -52,6 +54,12 @@ impl LogSegment {
         unverified.from = if is_first { position } else { unverified.from };
         unverified.to = self.size_bytes();
         unverified.disk_reads += 1;
+    }
+
+    /// Whether no byte at these positions may have come from the disk since it was last verified.
+    pub(super) fn is_verified(&self, positions: &Range<u64>) -> bool {
+        let unverified = self.unverified.lock();
+        unverified.from.max(positions.start) >= unverified.to.min(positions.end)
     }
 
     /// Call it before a read that is to be verified.

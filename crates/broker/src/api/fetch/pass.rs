@@ -1,5 +1,6 @@
 //! One pass over all partitions of a fetch, in the order of its fetch context.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use protocol::messages::fetch::{
@@ -28,6 +29,8 @@ const FIRST_VERSION_WITH_STORAGE_ERROR: i16 = 6;
 const UNKNOWN_OFFSET: Offset = -1;
 /// The limit on attempts to read a log that changes under the reader, as compaction makes it do.
 const LOOKS_MAX: usize = 3;
+/// A search for a region takes system calls, and a fetch may have thousands of partitions that yield none.
+const FRUITLESS_SEARCHES_MAX: usize = 8;
 
 /// The parameters that apply to all partitions of a fetch. Kafka: `FetchParams`.
 #[derive(Clone, Debug)]
@@ -78,7 +81,8 @@ pub(super) struct FetchPass {
 }
 
 impl FetchPass {
-    /// Reads each partition once. This broker must lead those that are marked in `led`.
+    /// Reads each partition once. This broker must lead those that are marked in `led`. The pass ends early, with a result
+    /// that must be discarded, once `is_wanted` returns `false`.
     ///
     /// # Errors
     /// [`PageCacheMiss`], with [`FetchReadMode::Cached`] alone.
@@ -89,25 +93,33 @@ impl FetchPass {
         led: &[bool],
         params: &FetchParams,
         reading: FetchReadMode,
+        is_wanted: &dyn Fn() -> bool,
     ) -> Result<Self, PageCacheMiss> {
         let mut round = Self {
             answers: Vec::with_capacity(requested_partitions.len()),
             seen: Vec::with_capacity(requested_partitions.len()),
             ..Self::default()
         };
+        let memory = MemoryAllowance {
+            left_bytes: Cell::new(state.response_budget.allowed_bytes()),
+            has_cut_short: Cell::new(false),
+            searches_left: Cell::new(FRUITLESS_SEARCHES_MAX),
+        };
         let look = Look {
             state,
             view: hints.view(),
             params,
             reading,
-            max_bytes: params.max_bytes.min(state.response_budget.allowed_bytes()),
+            memory: &memory,
         };
         for (i, requested_partition) in requested_partitions.iter().enumerate() {
+            if !is_wanted() {
+                break;
+            }
             let must_lead = !params.may_follow || led.get(i).is_some_and(|led| *led);
             round.visit(look, hints, requested_partition, must_lead)?;
         }
-        round.is_cut_short =
-            look.max_bytes < params.max_bytes && round.seen.iter().any(|seen| seen.has_more);
+        round.is_cut_short = memory.has_cut_short.get();
         Ok(round)
     }
 
@@ -118,7 +130,7 @@ impl FetchPass {
         requested_partition: &FetchPartitionParams,
         must_lead: bool,
     ) -> Result<(), PageCacheMiss> {
-        let max_bytes = look.max_bytes.saturating_sub(self.record_bytes);
+        let max_bytes = look.params.max_bytes.saturating_sub(self.record_bytes);
         let is_first = self.record_bytes == 0;
         let mut looks_left = LOOKS_MAX;
         let mut answer = loop {
@@ -170,8 +182,25 @@ struct Look<'a> {
     view: ListenerMetadataView<'a>,
     params: &'a FetchParams,
     reading: FetchReadMode,
-    /// Soft bound on the bytes of the round: what the request allows, and the broker's budget now.
-    max_bytes: usize,
+    memory: &'a MemoryAllowance,
+}
+
+/// How many more record bytes a pass may read into memory, by the broker's budget for responses.
+struct MemoryAllowance {
+    left_bytes: Cell<usize>,
+    has_cut_short: Cell<bool>,
+    /// How often the pass may still search in vain for a region once it may read no more.
+    searches_left: Cell<usize>,
+}
+
+impl MemoryAllowance {
+    fn count_read(&self, bytes: usize, is_cut_short: bool) {
+        self.left_bytes.update(|left| left.saturating_sub(bytes));
+        if is_cut_short {
+            self.has_cut_short.set(true);
+            self.searches_left.update(|left| left.saturating_sub(1));
+        }
+    }
 }
 
 impl Look<'_> {
@@ -346,11 +375,26 @@ impl Look<'_> {
         read: FetchReadParams,
         partition: &Partition,
     ) -> Result<(RecordSet, Offset, Vec<AbortedTransaction>), Refusal> {
-        if read.offset >= read.up_to || (read.max_bytes == 0 && !read.is_first) {
-            return Ok((RecordSet::new(), read.offset, Vec::new()));
+        let nothing = || Ok((RecordSet::new(), read.offset, Vec::new()));
+        if read.offset >= read.up_to {
+            return nothing();
         }
-        match read.run(reader, partition, self.reading) {
+        if self.memory.searches_left.get() > 0
+            && let Some(found) = read.find_region(reader)
+        {
+            return Ok(found);
+        }
+        let left_bytes = self.memory.left_bytes.get();
+        let is_limited = left_bytes < read.max_bytes;
+        let max_bytes = read.max_bytes.min(left_bytes);
+        if max_bytes == 0 && !read.is_first {
+            self.memory.count_read(0, is_limited);
+            return nothing();
+        }
+        match (FetchReadParams { max_bytes, ..read }).run(reader, partition, self.reading) {
             Ok((result, aborted)) => {
+                let is_cut_short = is_limited && result.next_offset < read.up_to;
+                self.memory.count_read(result.bytes.len(), is_cut_short);
                 let records = self.state.response_budget.charge(result.bytes);
                 Ok((records, result.next_offset, aborted))
             }

@@ -44,7 +44,7 @@ type Found = (FetchPass, Vec<NodeEndpoint>);
 impl DelayedFetch {
     /// Answers at once if the first round, in memory alone, finds enough.
     pub(super) fn start(self) -> ServiceReply {
-        match self.round(FetchReadMode::Cached) {
+        match self.round(FetchReadMode::Cached, &|| true) {
             Ok(found) if self.is_enough(&found.0) => match self.finish(found) {
                 Some(answer) => ServiceReply::Now(answer),
                 None => ServiceReply::Close("response cannot be encoded"),
@@ -63,7 +63,11 @@ impl DelayedFetch {
         }
     }
 
-    fn round(&self, reading: FetchReadMode) -> Result<Found, PageCacheMiss> {
+    fn round(
+        &self,
+        reading: FetchReadMode,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<Found, PageCacheMiss> {
         let image = self.state.image();
         let mut hints =
             ResponseLeaderHints::new(&self.state.metadata_cache, &image, &self.listener);
@@ -75,6 +79,7 @@ impl DelayedFetch {
             &self.led,
             &self.params,
             reading,
+            is_wanted,
         )?;
         Ok((round, response::endpoints(&hints)))
     }
@@ -89,8 +94,8 @@ impl DelayedFetch {
     /// A round where waiting for the disk is allowed. `None` if too many wait already.
     fn read_on_worker(self) -> Option<tokio::sync::oneshot::Receiver<(Self, Found)>> {
         let state = Arc::clone(&self.state);
-        let queued = state.client_workers.run_if_wanted(move |_| {
-            let found = self.round(FetchReadMode::Blocking);
+        let queued = state.client_workers.run_if_wanted(move |is_wanted| {
+            let found = self.round(FetchReadMode::Blocking, is_wanted);
             (
                 self,
                 found.unwrap_or_else(|PageCacheMiss| unreachable!("a blocking read is never cold")),
@@ -103,7 +108,7 @@ impl DelayedFetch {
 
     /// A round, which waits for the disk if it has to.
     async fn look(self) -> Option<(Self, Found)> {
-        match self.round(FetchReadMode::Cached) {
+        match self.round(FetchReadMode::Cached, &|| true) {
             Ok(found) => Some((self, found)),
             Err(PageCacheMiss) => self.read_on_worker()?.await.ok(),
         }

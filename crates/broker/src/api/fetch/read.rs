@@ -1,5 +1,6 @@
 //! Reads one partition's records for a fetch, and the aborted transactions among them.
 
+use protocol::RecordSet;
 use protocol::messages::fetch::AbortedTransaction;
 use storage::{LogReader, ReadError, ReadResult};
 use types::Offset;
@@ -48,10 +49,29 @@ impl FetchReadParams {
             FetchReadMode::Cached => reader.try_aborted_cached(&read)?,
             FetchReadMode::Blocking => reader.aborted_in(&read, partition.log())?,
         };
-        let aborted = aborted.into_iter().map(|it| AbortedTransaction {
-            producer_id: it.producer_id.0,
-            first_offset: it.first_offset,
-        });
-        Ok((read, aborted.collect()))
+        Ok((read, to_wire(aborted)))
     }
+
+    /// The records as a region of the page cache, the offset after them, and the aborted transactions among them. `None`
+    /// if they have to be read.
+    pub(super) fn find_region(
+        self,
+        reader: &LogReader,
+    ) -> Option<(RecordSet, Offset, Vec<AbortedTransaction>)> {
+        let found = reader.try_find_region(self.offset, self.max_bytes, self.up_to)?;
+        let aborted = if self.is_committed_only {
+            to_wire(reader.try_aborted_in_region(&found)?)
+        } else {
+            Vec::new()
+        };
+        Some((found.region.into(), found.next_offset, aborted))
+    }
+}
+
+fn to_wire(aborted: Vec<storage::AbortedTransaction>) -> Vec<AbortedTransaction> {
+    let to_wire = |transaction: storage::AbortedTransaction| AbortedTransaction {
+        producer_id: transaction.producer_id.0,
+        first_offset: transaction.first_offset,
+    };
+    aborted.into_iter().map(to_wire).collect()
 }

@@ -21,6 +21,29 @@ fn start_trusted(limits: ListenerLimits) -> (Running, ReloadingTlsConnector) {
     (start_encrypted(limits, &keys), trusting(&authority, &[]))
 }
 
+pub(super) trait TestStream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<IO: AsyncRead + AsyncWrite + Unpin + Send> TestStream for IO {}
+
+/// A listener with or without TLS, and a connection to it.
+pub(super) async fn start_and_connect(
+    limits: ListenerLimits,
+    is_encrypted: bool,
+) -> (Running, Peer<Box<dyn TestStream>>) {
+    let (server, tls) = if is_encrypted {
+        let (server, tls) = start_trusted(limits);
+        (server, Some(tls))
+    } else {
+        (start(limits), None)
+    };
+    let socket = TcpStream::connect(server.address).await.expect("connected");
+    let stream: Box<dyn TestStream> = match tls {
+        Some(tls) => Box::new(tls.connect("localhost", socket).await.expect("a handshake")),
+        None => Box::new(socket),
+    };
+    (server, Peer(stream))
+}
+
 fn trusting(authority: &Authority, more: &[(&str, &str)]) -> ReloadingTlsConnector {
     let issuer = authority.pem();
     let keys = [&[("ssl.truststore.certificates", &*issuer)], more].concat();

@@ -4,7 +4,7 @@ use super::handed_over::TestHandler;
 use super::*;
 
 /// Connections rest as early as possible.
-fn resting_early() -> ListenerLimits {
+pub(super) fn resting_early() -> ListenerLimits {
     ListenerLimits {
         rest: Duration::from_millis(5),
         ..ListenerLimits::default()
@@ -12,13 +12,13 @@ fn resting_early() -> ListenerLimits {
 }
 
 impl Running {
-    async fn wait_for_resting(&self, count: u64) {
+    pub(super) async fn wait_for_resting(&self, count: u64) {
         while self.counters.resting.load(Ordering::Relaxed) != count {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
 
-    async fn wait_for_open(&self, count: u64) {
+    pub(super) async fn wait_for_open(&self, count: u64) {
         while self.counters.open.load(Ordering::Relaxed) != count {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }

@@ -28,7 +28,7 @@ pub(crate) fn raudal(dir: &Path, args: &[&str]) -> Command {
     for (name, _) in std::env::vars() {
         let is_setting =
             name.starts_with("KAFKA_") || name.starts_with("RAUDAL_") || OTHERS.contains(&&*name);
-        if is_setting && name != lab::cluster::REQUEST_THREADS {
+        if is_setting && !name.starts_with(lab::cluster::REQUEST_THREADS) {
             command.env_remove(name);
         }
     }
