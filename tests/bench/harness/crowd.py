@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import dataclasses
 import os
 import pathlib
 import signal
@@ -11,12 +12,17 @@ from . import proc
 from .session import session
 
 NO_CROWD = {"producers": 0, "paused": 0, "readers": 0}
+ALL_THREE = {"producers": 20, "paused": 100, "readers": 400}
+# The healthy client uses an otherwise idle cluster on the same machine, so it shares only the processors and the disk with
+# the crowd. This is what the machine itself adds to its latency.
+CONTROL = "all three, on another cluster"
 CROWDS = {
     "alone": {},
     "20 producers wait for a frozen follower": {"producers": 20},
     "100 readers have paused": {"paused": 100},
     "400 consumers read from the disk": {"readers": 400},
-    "all three": {"producers": 20, "paused": 100, "readers": 400},
+    "all three": ALL_THREE,
+    CONTROL: ALL_THREE,
     "alone again": {},
 }
 # 1 GB in batches of 64 KiB.
@@ -31,12 +37,13 @@ ELSEWHERE = ["setsid", "sh", "-c", 'echo 19 2>/dev/null >/proc/self/autogroup; e
 
 
 def run(tools, target, say):
-    with session(tools, target) as one:
+    with session(tools, target) as one, session(tools, dataclasses.replace(target, name="control")) as control:
         one.load("create", topic="first", partitions=1)
         controller = one.load("who", topic="first")["controller"]
         follower, leader, frozen = sorted(one.cluster.nodes, key=lambda node: node.number != controller)
         pair = {"replicas": 2, "configs": "min.insync.replicas=1"}
         one.load("create", topic="healthy", partitions=1, on=f"{leader.number},{follower.number}", **pair)
+        control.load("create", topic="healthy", partitions=1, **pair)
         one.load("create", topic="busy", partitions=20, on=f"{leader.number},{frozen.number}", **pair)
         one.load("create", topic="cold", partitions=COLD_PARTITIONS, on=leader.number, replicas=1)
         one.load("produce", topic="cold", secs=600, warmup=0, requests=COLD_PARTITIONS * COLD_BATCHES)
@@ -54,7 +61,7 @@ def run(tools, target, say):
                     stack.enter_context(repeated(lambda wait: freeze(frozen, wait)))
                 if crowd:
                     stack.enter_context(repeated(lambda wait: forget(files, wait)))
-                healthy, others = beside(one, leader, {**NO_CROWD, **crowd})
+                healthy, others = beside(one, leader, {**NO_CROWD, **crowd}, control if name == CONTROL else one)
             times = "".join(f"{healthy[it]:7.1f} ms" for it in ("ack_p50_ms", "ack_p99_ms", "e2e_p99_ms"))
             alone = alone or healthy
             ratios = "".join(f"{healthy[p99] / alone[p99]:15.1f}" for p99 in ("ack_p99_ms", "e2e_p99_ms"))
@@ -62,7 +69,7 @@ def run(tools, target, say):
                 f"   writes {others['written_mb_s']:.0f} MB/s, reads {others['read_mb_s']:.0f} MB/s")
 
 
-def beside(one, leader, crowd):
+def beside(one, leader, crowd, healthy_session):
     """The figures of the healthy clients, and those of the crowd."""
     seconds, address = one.tools.seconds, leader.address
 
@@ -78,7 +85,7 @@ def beside(one, leader, crowd):
 
     with concurrent.futures.ThreadPoolExecutor() as pool, repeated(look):
         others = pool.submit(burden)
-        healthy = one.load("latency", bootstrap=address, topic="healthy", rate=500, warmup=SETTLE_S, secs=seconds)
+        healthy = healthy_session.load("latency", topic="healthy", rate=500, warmup=SETTLE_S, secs=seconds)
         return {**healthy, "leader_mb": most[0] / 1e6}, others.result()
 
 

@@ -69,6 +69,8 @@ def table(calibration):
     ]
     if alone := record(calibration):
         out[-1] += f" A record that comes alone and is written three times: {alone:.0f} µs."
+    if atomic := calibration.get("atomic"):
+        out[-1] += f" An atomic increment: {atomic['alone_ns']} ns, and {atomic['contended_ns']} ns after another core."
     return "\n".join(out)
 
 

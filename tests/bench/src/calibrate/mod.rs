@@ -7,6 +7,7 @@
 //! work at the same time, each with its own bytes and with new files. A page that was freed a moment ago costs a half
 //! or a third of one that a virtual machine has to get from its host first, and a growing log needs the latter.
 
+mod contention;
 mod cost;
 mod files;
 mod memory;
@@ -42,6 +43,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         "sendfile_256k": sockets::stream_file(dir, 256 << 10)?,
         "fdatasync_64k": files::sync(dir, 64 << 10)?,
         "wakeup": wakeup::ping_pong()?,
+        "atomic": contention::shared_counter(),
         "record": record::alone(dir)?,
     }))
 }
