@@ -178,6 +178,6 @@ mirror: build ## the mirror beside MirrorMaker 2 under kills, and both ways over
 	"$$(tests/tools confluent-kafka)/python" tests/bench/mirror $(MIRROR)
 
 .PHONY: scale
-scale: build ## a healthy client in a crowd; SCALE=partitions: 100,000 with records; SCALE=million (tests/bench/README.md)
+scale: build ## a healthy client in a crowd; SCALE=readers: stalled consumers; SCALE=partitions: 100,000 with records; SCALE=million (tests/bench/README.md)
 	$(CARGO) build --release --locked -p benches --bin load
 	tests/bench/scale $(SCALE)
