@@ -194,6 +194,8 @@ proptest! {
                     continue;
                 };
                 assert!(found.region.size_bytes() <= max_bytes && found.next_offset <= up_to);
+                // The bytes come first, because a blocking read marks the segment as unverified, which ends the region.
+                let (copied, sent) = (read_bytes(&found).unwrap(), sent_bytes(&found).unwrap());
                 // Where a read from any other offset ends depends on the cursors, which each read changes.
                 let read = if offset == 0 {
                     reader.try_read_cached(offset, max_bytes, up_to, false)
@@ -203,7 +205,9 @@ proptest! {
                         .try_read_cached(offset, ALL_BYTES, found.next_offset, false)
                         .or_else(|_| reader.read(offset, ALL_BYTES, found.next_offset, false))
                 };
-                assert_same(&found, &read.unwrap());
+                let read = read.unwrap();
+                assert_eq!((found.first_offset, found.next_offset), (read.first_offset, read.next_offset));
+                assert!(copied == read.bytes && sent == read.bytes);
             }
         }
     }
