@@ -12,15 +12,28 @@ use tracing::info;
 /// New system calls have the same number on all architectures that Raudal is built for.
 const SYS_CACHESTAT: libc::c_long = 451;
 
+/// The kernel can count too few pages when it is preempted within a large folio, so a partial count is taken again.
+const ATTEMPTS: usize = 4;
+
 static FAILURE_LOGGED: Once = Once::new();
 
 /// Whether all pages of the non-empty `range` are cached. `false` also if the kernel does not tell: before Linux 6.5, or
 /// under a seccomp filter that does not know the call.
-#[expect(unsafe_code, reason = "there is no safe wrapper for cachestat")]
 pub(super) fn is_cached(file: BorrowedFd<'_>, range: &Range<u64>) -> bool {
     if range.is_empty() {
         return false;
     }
+    let page_bytes = rustix::param::page_size() as u64;
+    let page_count = range.end.div_ceil(page_bytes) - range.start / page_bytes;
+    (0..ATTEMPTS)
+        .map(|_| count_cached_pages(file, range))
+        .take_while(|count| *count > 0)
+        .any(|count| count == page_count)
+}
+
+/// Returns 0 if the call fails.
+#[expect(unsafe_code, reason = "there is no safe wrapper for cachestat")]
+fn count_cached_pages(file: BorrowedFd<'_>, range: &Range<u64>) -> u64 {
     // `struct cachestat_range` and `struct cachestat`, whose first field counts the cached pages.
     let query: [u64; 2] = [range.start, range.end - range.start];
     let mut counts = [0_u64; 5];
@@ -41,8 +54,7 @@ pub(super) fn is_cached(file: BorrowedFd<'_>, range: &Range<u64>) -> bool {
         FAILURE_LOGGED.call_once(|| {
             info!(%error, "cachestat is not available; fetch responses are copied instead of sent with sendfile");
         });
-        return false;
+        return 0;
     }
-    let page_bytes = rustix::param::page_size() as u64;
-    counts[0] == range.end.div_ceil(page_bytes) - range.start / page_bytes
+    counts[0]
 }

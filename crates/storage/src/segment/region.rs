@@ -182,6 +182,10 @@ impl FileRegion for SegmentRegion {
 
     fn read_at(&self, buffer: &mut [u8], offset: usize) -> io::Result<()> {
         let positions = self.locate(offset, buffer.len());
+        // A read that must not wait still starts the disk, and returns unverified bytes if the disk is quick enough.
+        if !self.file.is_cached(&positions) {
+            return Err(needs_loading());
+        }
         self.segment
             .read_cached_exactly(&*self.file, buffer, positions.start)?;
         self.check_intact(&positions)

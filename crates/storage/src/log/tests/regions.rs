@@ -160,7 +160,6 @@ fn assert_same(found: &RegionRead, read: &ReadResult) {
 
 #[track_caller]
 fn assert_needs_loading(found: &RegionRead) {
-    // `read_at` comes last, because a miss makes the kernel read ahead.
     assert_eq!(sent_bytes(found).unwrap_err().kind(), io::ErrorKind::Other);
     assert_eq!(read_bytes(found).unwrap_err().kind(), io::ErrorKind::Other);
 }
