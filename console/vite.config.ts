@@ -13,10 +13,11 @@ export default defineConfig({
     emptyOutDir: true,
     // `default-src 'self'` refuses data: URLs.
     assetsInlineLimit: 0,
-    modulePreload: false,
+    // A page's chunk and the chunks that it imports are requested together.
+    modulePreload: { polyfill: false },
+    // With one stylesheet, the cascade does not depend on the order in which pages were opened.
+    cssCodeSplit: false,
     target: 'es2023',
-    // One script has all pages: they still open when the broker that served it has died, and it is 8 KB smaller.
-    chunkSizeWarningLimit: 600,
     rolldownOptions: {
       // Libraries mark what servers may not render. Ours render nothing.
       onLog: (level, log, report) => log.code !== 'MODULE_LEVEL_DIRECTIVE' && report(level, log),

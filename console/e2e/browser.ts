@@ -101,15 +101,17 @@ function findChromium(): string {
   return found;
 }
 
-/** The frame keeps the broker's own headers, with its content security policy. */
+/** The document keeps the broker's headers, with its content security policy. A broker that is down serves nothing. */
 async function serveBuild(context: BrowserContext, folder: string): Promise<void> {
   await context.route(
     ({ pathname }) => !pathname.startsWith('/api/'),
     async route => {
       const { pathname } = new URL(route.request().url());
+      const response = await route.fetch().catch(() => null);
+      if (!response) return route.abort('connectionrefused');
       if (route.request().resourceType() !== 'document')
         return route.fulfill({ path: join(folder, pathname) });
-      const { 'content-length': _, 'content-encoding': __, ...headers } = (await route.fetch()).headers();
+      const { 'content-length': _, 'content-encoding': __, ...headers } = response.headers();
       return route.fulfill({ headers, body: await readFile(join(folder, 'index.html')) });
     },
   );

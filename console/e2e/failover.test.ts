@@ -17,6 +17,7 @@ test('the leader is killed under open pages: they draw the failover, and records
   const live = await open(`${cluster.url()}/topics/ciudades/records?from=live`);
   await see(timeline, 'No failovers in this time range');
   await see(overview, 'The cluster is healthy');
+  await see(overview, 'If one node fails, the quorum keeps its majority');
   await overview
     .getByRole('img', { name: 'Replicas: 2 leader, 3 in sync (ISR), 1 in sync (ISR)' })
     .first()
@@ -30,6 +31,7 @@ test('the leader is killed under open pages: they draw the failover, and records
   await see(strip, 'Waiting for the broker');
   await see(timeline, 'Broker 2 is down (fenced).');
   await see(overview, 'Broker 2 is down (fenced)');
+  await see(overview, 'The failure of one node can stop the controller quorum.');
   await overview
     .getByRole('img', { name: 'Replicas: 2 offline, 3 leader, 1 in sync (ISR)' })
     .first()
@@ -67,8 +69,28 @@ test('when the broker that served the page dies, the page leads to the same page
   await page.locator('.state').waitFor();
   await cluster.kcli('dev', 'kill', '3');
   await see(page.getByRole('alert'), 'Broker 3 is not responding');
+  await see(page.locator('.state'), 'State unknown');
   await picture(page, 'broker-gone');
+  await link(page, 'Quorum').click();
+  await see(page.getByRole('alert'), 'This page could not be loaded');
+  expect(await barriers(page)).toEqual([]);
+  await picture(page, 'page-not-loaded');
+  await page.goBack();
   await link(page, 'Open on broker 1').click();
   await page.waitForURL(`${cluster.url(1)}/topics/ciudades/records?text=bog`);
   await see(table(page, 'Records'), 'Bogotá');
+});
+
+// Broker 3 is still down after the previous test.
+test('a lost quorum is the headline, and the state is unknown once no broker responds', async () => {
+  const page = await open(cluster.url(), { mayFail: /net::ERR_/ });
+  const headline = page.locator('.verdict h2');
+  await see(headline, 'The cluster is degraded');
+  await cluster.kcli('dev', 'kill', '2');
+  await see(headline, 'The controller quorum is unavailable');
+  await see(page.locator('.state'), 'No quorum');
+  await picture(page, 'no-quorum');
+  await cluster.kcli('dev', 'kill', '1');
+  await see(headline, 'The state of the cluster is unknown');
+  await picture(page, 'state-unknown');
 });

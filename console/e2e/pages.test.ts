@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { barriers, browserOfFile, button, choose, link, see } from './browser.ts';
+import { barriers, browserOfFile, button, choose, dialogOf, link, see } from './browser.ts';
 import { clusterOfFile } from './cluster.ts';
 import { PATIENCE_MS } from './patience.ts';
 import { PICTURES, picture } from './pictures.ts';
@@ -21,6 +21,14 @@ const VIEWS: Record<string, View> = {
   overview: { path: '/', shows: '.throughput canvas' },
   brokers: { path: '/brokers', shows: '.broker-name' },
   broker: { path: '/brokers/2', shows: 'code:text-is("node.id")' },
+  'broker-config': {
+    path: '/brokers/2?config=log.retention.ms',
+    shows: '.changes',
+    press: ['Edit log.retention.ms', 'Editar log.retention.ms'],
+  },
+  reassignments: { path: '/reassignments', shows: '.page h1' },
+  access: { path: '/access', shows: '.page h1' },
+  transactions: { path: '/transactions', shows: '.page h1' },
   quorum: { path: '/quorum', shows: '.votes' },
   charts: { path: '/charts', shows: 'canvas' },
   timeline: { path: '/timeline', shows: '.event' },
@@ -151,6 +159,27 @@ test('language and colours are chosen in the menu of a narrow screen, and stay',
   await page.reload();
   await see(page.getByRole('heading'), 'Grupos');
   expect(await page.evaluate(() => getComputedStyle(document.documentElement).colorScheme)).toBe('dark');
+});
+
+test('_schemas is listed as an internal topic, and its deletion warns that all schemas are lost', async () => {
+  const page = await open(`${cluster.url()}/topics`);
+  await link(page, 'ciudades').waitFor();
+  expect(await link(page, '_schemas').count()).toBe(0);
+  await page.getByLabel('Internal topics').check();
+  await link(page, '_schemas').click();
+  await see(await dialogOf(page, 'Delete topic'), 'This deletes all registered schemas');
+  await picture(page, 'delete-schemas');
+});
+
+test('a page whose script has gone after an upgrade says so, and opens after a reload', async () => {
+  const page = await open(`${cluster.url()}/topics`, { mayFail: /status of 404/ });
+  await link(page, 'ciudades').waitFor();
+  await page.route('**/assets/*', route => route.fulfill({ status: 404 }));
+  await link(page, 'Quorum').click();
+  await see(page.getByRole('alert'), 'This page could not be loaded');
+  await page.unroute('**/assets/*');
+  await button(page, 'Reload').click();
+  await page.locator('.votes').waitFor();
 });
 
 // This test is the last one, because it leaves the cluster with a single voter.

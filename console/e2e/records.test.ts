@@ -1,6 +1,7 @@
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, test } from 'vitest';
 import {
+  barriers,
   browserOfFile,
   button,
   cells,
@@ -16,7 +17,7 @@ import {
 import { clusterOfFile } from './cluster.ts';
 import { picture } from './pictures.ts';
 
-const cluster = clusterOfFile();
+const cluster = clusterOfFile('--registry');
 const open = browserOfFile();
 
 const MINUTE = 60_000;
@@ -183,6 +184,8 @@ test('a value of 10 MB opens in every view, to its last byte', async () => {
   await cluster.produce('large', [{ value: text }], '-X', 'max.request.size=12000000');
   const page = await open(`${cluster.url(2)}/topics/large/records?text=THE+END`);
   await see(page, 'first 4 KB of long fields');
+  const exported = JSON.parse(String(await downloaded(page, button(page, 'Export JSON'))));
+  expect(exported.value === text).toBe(true);
   await link(page, '0 · 0').click();
   const value = page.getByRole('group', { name: 'Value' });
   const toEnd = () => value.locator('.bytes').evaluate(it => it.scrollTo(0, it.scrollHeight));
@@ -209,6 +212,9 @@ test('schema ids and the records of internal topics are decoded', async () => {
   await cluster.readAs('readers', 'odd');
   const page = await open(`${cluster.url()}/topics/odd/records?partition=1`);
   await expect.poll(cells(table(page, 'Records'), 3)).toEqual(['schema 42{"framed":true}']);
+  await link(page, '1 · 0').click();
+  await see(page.getByRole('group', { name: 'Value' }), 'Schema 42 not found');
+  await picture(page, 'record-undecoded');
   await page.goto(`${cluster.url()}/topics/__consumer_offsets/records?text=odd`);
   await table(page, 'Records')
     .getByRole('row')
@@ -218,6 +224,69 @@ test('schema ids and the records of internal topics are decoded', async () => {
     .click();
   await see(page.getByRole('group', { name: 'Key' }), /: "readers"/);
   expect(await button(page, 'Produce').count()).toBe(0);
+});
+
+const ITEM = { type: 'record', name: 'Item', fields: [{ name: 'count', type: 'int' }] };
+const SALE = {
+  type: 'record',
+  name: 'Sale',
+  fields: [
+    { name: 'city', type: 'string' },
+    { name: 'total', type: ['null', 'double'] },
+    { name: 'items', type: { type: 'array', items: 'Item' } },
+  ],
+};
+const sale = (city: string, total: number | null, count: unknown = 1) =>
+  JSON.stringify({ city, total, items: [{ count }] });
+
+test('records with schemas are produced, decoded and compared, in the console and in kcli', async () => {
+  const register = (schema: unknown, subject: string, ...options: string[]) =>
+    cluster.fed(JSON.stringify(schema), 'registry', 'schema', 'register', subject, '-', ...options);
+  await cluster.kcli('topic', 'create', 'sales', '-p', '1');
+  await register(ITEM, 'item');
+  await register(SALE, 'sales-value', '--reference', 'Item=item');
+  await register('string', 'sales-key');
+  const schemas = ['--key-schema', 'sales-key', '--value-schema', 'sales-value'];
+  const lines = `a|${sale('Lima', 99.5)}\nb|${sale('Quito', 100.5)}\nc|${sale('Cali', null)}\n`;
+  await cluster.fed(lines, 'produce', 'sales', '-K|', ...schemas);
+
+  const page = await open(`${cluster.url()}/topics/sales/records`, { mayFail: /status of 400/ });
+  const dialog = await dialogOf(page, 'Produce');
+  await field(dialog, 'Key').fill('7x');
+  await field(dialog, 'Value').fill(sale('<b>Cusco</b>', 250.5, 'two'));
+  await button(dialog, 'Send').click();
+  await see(dialog, 'invalid value: it does not match schema 2: items: 0: count: int is expected');
+  await picture(page, 'produce-schema');
+  expect(await barriers(page)).toEqual([]);
+  await field(dialog, 'Value').fill(sale('<b>Cusco</b>', 250.5));
+  await confirm(dialog, 'Send');
+
+  await search(page, 'value.total >> 1');
+  await see(page, 'invalid condition');
+  await search(page, 'value.total > 100');
+  await expect
+    .poll(cells(table(page, 'Records'), 2, 3))
+    .toEqual([
+      `Avro 3"7x" | Avro 2${sale('<b>Cusco</b>', 250.5)}`,
+      `Avro 3"b" | Avro 2${sale('Quito', 100.5)}`,
+    ]);
+  await picture(page, 'records-schema');
+  await search(page, 'city value.total < 100');
+  await link(page, '0 · 0').click();
+  await see(page.getByRole('group', { name: 'Value' }), '"total": 99.5');
+  await picture(page, 'record-schema');
+
+  // kcli reads the same records with a registry's HTTP API, and writes its own output back to the same bytes.
+  const { nodes } = await cluster.json<{ nodes: { registryUrl: string }[] }>('dev', 'status');
+  const registry = ['--registry-url', nodes[0]?.registryUrl ?? ''];
+  const consume = ['consume', 'sales', '--from-beginning', '-e', '--decode', 'schemas', ...registry];
+  expect(await cluster.kcli(...consume, '--where', 'value.total > 200', '-f', '%k %v')).toBe(
+    `"7x" ${sale('<b>Cusco</b>', 250.5)}`,
+  );
+  const decoded = await cluster.kcli(...consume, '-o', 'jsonl');
+  await cluster.fed(decoded, 'produce', 'sales', '--json-lines', ...schemas, ...registry);
+  const stored = (await cluster.records('sales')).map(({ key, value }) => [key, value]);
+  expect(stored.slice(4)).toEqual(stored.slice(0, 4));
 });
 
 /** Each would show itself by an alert, an element of the class `planted`, or a request. */

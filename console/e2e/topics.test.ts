@@ -12,6 +12,7 @@ import {
   table,
 } from './browser.ts';
 import { clusterOfFile } from './cluster.ts';
+import { picture } from './pictures.ts';
 
 const cluster = clusterOfFile();
 const open = browserOfFile();
@@ -52,7 +53,7 @@ test('a topic is created, set up, grown, purged and deleted, and its history tel
   await field(dialog, 'Name').fill('pedidos.2026');
   await field(dialog, 'Partitions').fill('2');
   await field(dialog, 'Replication factor').fill('2');
-  await field(dialog, 'Configuration').fill('retention.ms = 3600000');
+  await field(dialog, 'Configuration').fill('retention.ms = 1h');
   await confirm(dialog, 'Create topic');
   await see(page.locator('.facts'), '1 h');
   const retention = () => cluster.kcli('config', 'get', 'topic/pedidos.2026', 'retention.ms');
@@ -63,15 +64,26 @@ test('a topic is created, set up, grown, purged and deleted, and its history tel
   await field(dialog, 'Value').fill('soon');
   await button(dialog, 'Save').click();
   await see(dialog.getByRole('alert'), /soon/);
-  await field(dialog, 'Value').fill('7200000');
-  await expect.poll(cells(dialog, 1, 2)).toEqual(['3600000 | 7200000']);
+  await field(dialog, 'Value').fill('2h');
+  await expect.poll(cells(dialog, 1, 2)).toEqual(['1h (3600000) | 2h']);
   await confirm(dialog, 'Save');
   await expect.poll(retention).toContain('7200000');
-  await see(table(page, 'Configuration'), '7200000');
+  await see(table(page, 'Configuration'), '2h (7200000)');
   dialog = await dialogOf(page, 'Edit retention.ms');
   await dialog.getByLabel('Reset to default').check();
+  await expect.poll(cells(dialog, 1, 2)).toEqual(['2h (7200000) | 7d (604800000)']);
   await confirm(dialog, 'Save');
   await expect.poll(retention).toContain('604800000');
+
+  const ignored = (await cells(table(page, 'Configuration'), 0)()).map(key => key.endsWith('no effect'));
+  expect(ignored.join(' ')).toMatch(/^(false )+(true ?)+$/);
+  const strategy = 'confluent.value.subject.name.strategy';
+  dialog = await dialogOf(page, `Edit ${strategy}`);
+  await field(dialog, 'Value').fill('RecordNameStrategy');
+  await confirm(dialog, 'Save');
+  await expect
+    .poll(() => cluster.kcli('config', 'get', 'topic/pedidos.2026', strategy))
+    .toContain('RecordNameStrategy');
 
   await link(page, 'Partitions').click();
   await confirm(await dialogOf(page, 'Add partitions'), 'Add partitions');
@@ -101,6 +113,55 @@ test('a topic is created, set up, grown, purged and deleted, and its history tel
   await see(page, /pedidos.2026 was created/);
   await see(page, /3600000 → 7200000/);
   await see(page, /pedidos.2026 was deleted/);
+});
+
+test('a broker config is set for all brokers, overridden for one and reset, and the history lists each change', async () => {
+  const key = 'log.segment.bytes';
+  const page = await open(`${cluster.url()}/brokers/2?config=${key}`);
+  const valueAt = (id: number) => () => cluster.kcli('config', 'get', `broker/${id}`, key);
+  const row = async () => (await cells(table(page, 'Configuration'), 1, 2)()).slice(0, 1);
+
+  let dialog = await dialogOf(page, `Edit ${key}`);
+  await choose(dialog, 'Apply to', 'All brokers (cluster-wide default)');
+  await field(dialog, 'Value').fill('512MiB');
+  await expect.poll(cells(dialog, 1, 2)).toEqual(['1GiB (1073741824) | 512MiB']);
+  await confirm(dialog, 'Save');
+  await expect.poll(row).toEqual(['512MiB (536870912) | cluster-wide default']);
+
+  dialog = await dialogOf(page, `Edit ${key}`);
+  await choose(dialog, 'Apply to', 'Broker 2 only');
+  await field(dialog, 'Value').fill('64MiB');
+  await confirm(dialog, 'Save');
+  await expect.poll(row).toEqual(['64MiB (67108864) | broker override']);
+  await expect.poll(valueAt(2)).toContain('67108864');
+  await expect.poll(valueAt(3)).toContain('536870912');
+
+  dialog = await dialogOf(page, `Edit ${key}`);
+  await dialog.getByLabel('Reset to default').check();
+  await expect.poll(cells(dialog, 1, 2)).toEqual(['64MiB (67108864) | 512MiB (536870912)']);
+  await confirm(dialog, 'Save');
+  await expect.poll(valueAt(2)).toContain('536870912');
+  await see(page, `All brokers: ${key} not set → 536870912`);
+  await see(page, `Broker 2: ${key} 67108864 → not set`);
+});
+
+test('topics are sorted by their traffic', async () => {
+  await cluster.kcli('topic', 'create', 'trafico');
+  const page = await open(`${cluster.url()}/topics`);
+  await page.getByLabel('Measure traffic').check();
+  await button(page, 'Bytes in').click();
+  const busiest = async () => {
+    await cluster.produce('trafico', [{ value: 'x' }]);
+    return (await cells(table(page, 'All topics'), 0, 6, 7)()).slice(0, 2).join('\n');
+  };
+  await expect.poll(busiest).toMatch(/^trafico \| [\d.]+\/s \| [1-9].*B\/s\nciudades \| 0\/s \| 0 B\/s$/);
+  await picture(page, 'topics-traffic');
+});
+
+test('the headline names a topic that one failure would stop', async () => {
+  await cluster.kcli('topic', 'create', 'single', '-r', '1');
+  const page = await open(cluster.url());
+  await see(page, 'The failure of one node can stop writes to topic single.');
 });
 
 test('a topic leads to its group, and the group to the records that it has not read', async () => {

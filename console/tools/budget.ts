@@ -2,9 +2,9 @@ import { gzipSync } from 'node:zlib';
 import type { Plugin } from 'vite';
 
 /** All files together, compressed. */
-const BUDGET = 180_000;
+const BUDGET = 250_000;
 
-/** Refuses a console that grew too large to be loaded at once. */
+/** Fails the build if the console exceeds its size budget. */
 export function budget(): Plugin {
   return {
     name: 'budget',

@@ -1,7 +1,13 @@
 // Written by `npm run types` from crates/web/openapi.json, which explains the fields.
 
+export type AuthorizationBasis =
+  'superUser' | 'allowAcl' | 'denyAcl' | 'noMatchingAcl' | 'noAcl' | 'topicWrite';
+export type BrokerConfig = Config & {
+  isClusterWide: boolean;
+  synonyms: ConfigSynonym[];
+};
 export type BrokerDetail = Broker & {
-  configs: Config[];
+  configs: BrokerConfig[];
   unreachable: Unreached[];
 };
 export type EventSeverity = 'info' | 'warning' | 'error';
@@ -21,6 +27,8 @@ export type GroupSummary = GroupFacts & {
 };
 export type TimestampType = 'create' | 'append';
 export type LineChange = 'same' | 'removed' | 'added';
+export type MirrorRunnerView = 'raudal' | 'mirrorMaker' | 'noProcess' | 'unknown';
+export type MirrorStateView = 'running' | 'failing' | 'unresponsive' | 'stopped' | 'unknown';
 export type Payload =
   | string
   | {
@@ -30,10 +38,12 @@ export type Payload =
       hex: string;
     };
 export type PartitionState = 'offline' | 'underMinIsr' | 'atMinIsr' | 'underReplicated' | 'ok';
+export type PartitionTransactionStatus = 'hanging' | 'unclaimed' | 'open';
 export type QuorumRole = 'leader' | 'voter' | 'observer';
 export type SearchEvent = KafkaRecord | SearchProgress | SearchEnd | ErrorDetail;
 export type TopicConfig = Config & {
   defaultValue: string | null;
+  readableDefaultValue: string | null;
 };
 export type TopicDetail = TopicFacts & {
   configs: TopicConfig[];
@@ -47,6 +57,48 @@ export type TopicSummary = TopicFacts & {
 };
 
 export interface Api {}
+export interface AclCreationRequest {
+  dryRun?: boolean;
+  host?: string | null;
+  patternType: string;
+  permission: string;
+  principal: string;
+  resources: AclResourceRequest[];
+}
+export interface AclResourceRequest {
+  operations: string[];
+  resourceName?: string | null;
+  resourceType: string;
+}
+export interface AclCreationResponse {
+  created: AclView[];
+  existing: AclView[];
+}
+export interface AclView {
+  host: string;
+  operation: string;
+  patternType: string;
+  permission: string;
+  principal: string;
+  resourceName: string;
+  resourceType: string;
+}
+export interface AclDeletionRequest {
+  acls: AclView[];
+}
+export interface AclListView {
+  acls: AclView[];
+  allowsWithoutAcl: boolean;
+  hasAuthorizer: boolean;
+  mayAlter: boolean;
+  resourceTypes: AclResourceTypeView[];
+}
+export interface AclResourceTypeView {
+  consumer: string[];
+  name: string;
+  operations: string[];
+  producer: string[];
+}
 export interface AssignedPartition {
   partition: number;
   topic: string;
@@ -55,6 +107,13 @@ export interface Author {
   clientId?: string | null;
   host?: string | null;
   principal: string;
+}
+export interface AuthorizationView {
+  acl: AclView | null;
+  basis: AuthorizationBasis;
+  dependsOnHost: boolean;
+  isAllowed: boolean;
+  isGrantedOnCluster: boolean;
 }
 export interface BadLogDir {
   broker: number;
@@ -87,9 +146,17 @@ export interface LogDir {
 export interface Config {
   documentation: string | null;
   isDefault: boolean;
+  isIgnored: boolean;
   isReadOnly: boolean;
   isSensitive: boolean;
   name: string;
+  readableValue: string | null;
+  source: string;
+  value: string | null;
+}
+export interface ConfigSynonym {
+  name: string;
+  readableValue: string | null;
   source: string;
   value: string | null;
 }
@@ -112,6 +179,23 @@ export interface Series {
   points: [number, number | null][];
   unit: string;
 }
+export interface ClientConnection {
+  address: string;
+  broker: number;
+  bytesIn: number;
+  bytesInPerSecond: number | null;
+  bytesOut: number;
+  bytesOutPerSecond: number | null;
+  clientId: string | null;
+  id: number;
+  listener: string;
+  openedAt: number;
+  principal: string | null;
+  requests: number;
+  requestsPerSecond: number | null;
+  softwareName: string | null;
+  softwareVersion: string | null;
+}
 export interface Cluster {
   brokers: Broker[];
   clusterId: string;
@@ -130,6 +214,9 @@ export interface Health {
   brokersFenced: number[];
   brokersUp: number[];
   isHealthy: boolean;
+  margin: number | null;
+  marginTopic: string | null;
+  mayOmitTopics: boolean;
   missingRecords: MissingRecords[];
   offlinePartitions: number;
   partitions: number;
@@ -179,10 +266,32 @@ export interface ConfigChanges {
   };
   unset?: string[];
 }
+export interface ConnectionListView {
+  connections: ClientConnection[];
+  total: number;
+  unreachable: Unreached[];
+}
 export interface Created {
   name: string;
   partitions: number;
   replicationFactor: number;
+}
+export interface EntityQuotasView {
+  entity: QuotaEntityView;
+  limits: QuotaLimitView[];
+}
+export interface QuotaEntityView {
+  clientId?: QuotaEntityName | null;
+  ip?: QuotaEntityName | null;
+  user?: QuotaEntityName | null;
+}
+export interface QuotaEntityName {
+  name: string | null;
+}
+export interface QuotaLimitView {
+  key: string;
+  text: string;
+  value: number;
 }
 export interface ErrorBody {
   error: ErrorDetail;
@@ -248,11 +357,19 @@ export interface RecordHeader {
 }
 export interface RecordField {
   as: string | null;
+  decoded?: SchemaContentView | null;
   isCut: boolean;
   kind: FieldKind;
   schemaId: number | null;
   sizeBytes: number;
   text: string;
+}
+export interface SchemaContentView {
+  error: string | null;
+  isCut: boolean;
+  json: string | null;
+  schemaId: string;
+  schemaType: string | null;
 }
 export interface LagHistory {
   everyMs: number;
@@ -267,6 +384,30 @@ export interface LagPoint {
 export interface Login {
   password: string;
   user: string;
+}
+export interface MirrorListView {
+  mirrors: MirrorView[];
+  omitted: number;
+}
+export interface MirrorView {
+  group: string;
+  partitionCount: number | null;
+  partitions: MirrorPartitionView[];
+  positionTopic: string;
+  problems: string[];
+  readError: string | null;
+  reportedAtMs: number | null;
+  runBy: MirrorRunnerView;
+  source: string;
+  state: MirrorStateView;
+  topicCount: number | null;
+}
+export interface MirrorPartitionView {
+  copiedEnd: number;
+  partition: number;
+  storedAtMs: number;
+  topic: string;
+  trouble: string | null;
 }
 export interface MorePartitions {
   dryRun?: boolean;
@@ -300,12 +441,34 @@ export interface PartitionOfTopic {
   state: PartitionState;
   topic: string;
 }
+export interface PartitionReplicaChange {
+  from: number[];
+  partition: number;
+  to: number[];
+}
+export interface PartitionTransactionListView {
+  errors: string[];
+  total: number;
+  transactions: PartitionTransactionView[];
+  uncheckedPartitions: number;
+}
+export interface PartitionTransactionView {
+  lastTimestampMs: number;
+  partition: number;
+  producerId: number;
+  startOffset: number;
+  status: PartitionTransactionStatus;
+  topic: string;
+  transactionalId: string | null;
+}
 export interface Produce {
   headers?: NewHeader[];
   key?: Payload | null;
+  keySubject?: string | null;
   partition?: number | null;
   repeat?: number | null;
   value?: Payload | null;
+  valueSubject?: string | null;
 }
 export interface Produced {
   count: number;
@@ -348,6 +511,81 @@ export interface QuorumReplica {
   node: number;
   role: QuorumRole;
 }
+export interface QuotaChangeRequest {
+  dryRun?: boolean;
+  entity: QuotaEntityView;
+  set?: {
+    [k: string]: string;
+  };
+  unset?: string[];
+}
+export interface QuotaChangeResponse {
+  changes: QuotaChangeView[];
+}
+export interface QuotaChangeView {
+  after: string | null;
+  before: string | null;
+  key: string;
+}
+export interface QuotaListView {
+  mayAlter: boolean;
+  quotas: EntityQuotasView[];
+}
+export interface ReassignmentListView {
+  reassignments: ReassignmentView[];
+  unreachable: Unreached[];
+}
+export interface ReassignmentView {
+  copiedBytes: number;
+  from: number[];
+  partition: number;
+  to: number[];
+  topic: string;
+  totalBytes: number;
+}
+export interface ReassignmentPlanRequest {
+  exclude?: number[];
+  partitions?: number[] | null;
+  replicationFactor: number;
+}
+export interface ReassignmentPlanView {
+  copyBytes: number | null;
+  partitions: PartitionReplicaChange[];
+}
+export interface ReassignmentResultView {
+  error: string | null;
+  partition: number;
+  topic: string;
+}
+export interface ReassignmentResults {
+  partitions: ReassignmentResultView[];
+}
+export interface ReassignmentsRequest {
+  partitions: PartitionReplicaChange[];
+}
+export interface RegisterSchemaRequest {
+  dryRun?: boolean;
+  references?: SchemaReferenceView[];
+  schema: string;
+  schemaType: string;
+}
+export interface SchemaReferenceView {
+  name: string;
+  subject: string;
+  version: number;
+}
+export interface RegisterSchemaResponse {
+  against: number | null;
+  compatibility: string;
+  lines: SchemaLine[];
+  reasons: string[];
+  version: number | null;
+  warnings: string[];
+}
+export interface SchemaLine {
+  change: LineChange;
+  text: string;
+}
 export interface Reset {
   dryRun?: boolean;
   to: string;
@@ -370,9 +608,23 @@ export interface ResetPartition {
   partition: number;
   topic: string;
 }
-export interface SchemaLine {
-  change: LineChange;
-  text: string;
+export interface ScramCredentialView {
+  iterations: number;
+  mechanism: string;
+}
+export interface ScramPasswordRequest {
+  mechanism: string;
+  name: string;
+  password: string;
+}
+export interface ScramUserListView {
+  enabledMechanisms: string[];
+  mayAlter: boolean;
+  users: ScramUserView[];
+}
+export interface ScramUserView {
+  credentials: ScramCredentialView[];
+  name: string;
 }
 export interface SearchEnd {
   next: string | null;
@@ -385,10 +637,12 @@ export interface SearchProgress {
   scanned: number;
   scannedBytes: number;
   skipped: number;
+  undecoded: number;
   unreachable: Unreached[];
 }
 export interface Session {
   canLogIn: boolean;
+  clusterId: string | null;
   mayWrite: boolean;
   mustLogIn: boolean;
   nodeId: number;
@@ -396,11 +650,16 @@ export interface Session {
   user: string | null;
   version: string;
 }
+export interface SetCompatibilityRequest {
+  compatibility: string;
+}
 export interface SubjectDetail {
   against: number | null;
   compatibility: string;
   id: number;
   lines: SchemaLine[];
+  references: SchemaReferenceView[];
+  schema: string;
   schemaType: string;
   version: number;
   versions: number[];
@@ -413,6 +672,7 @@ export interface SubjectSummary {
   version: number;
 }
 export interface Subjects {
+  defaultCompatibility: string | null;
   isOn: boolean;
   subjects: SubjectSummary[];
 }
@@ -446,7 +706,32 @@ export interface TopicPartition {
   sizeBytes: number | null;
   state: PartitionState;
 }
+export interface TopicTraffic {
+  bytesPerSecond: number | null;
+  name: string;
+  recordsPerSecond: number | null;
+}
 export interface Topics {
   topics: TopicSummary[];
   unreachable: Unreached[];
+}
+export interface Traffic {
+  topics: TopicTraffic[];
+  unreachable: Unreached[];
+}
+export interface TransactionListView {
+  errors: string[];
+  total: number;
+  transactions: TransactionView[];
+  unreachable: Unreached[];
+}
+export interface TransactionView {
+  coordinator: number;
+  partitionCount: number;
+  partitions: string[];
+  producerId: number;
+  startTimeMs: number | null;
+  state: string;
+  timeoutMs: number;
+  transactionalId: string;
 }

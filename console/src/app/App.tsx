@@ -1,23 +1,32 @@
 import { useQueryClient } from '@tanstack/react-query';
-import { useRef } from 'react';
+import { Suspense, useRef } from 'react';
 import { Route, Switch } from 'wouter';
 import { useApi } from '../api/query.ts';
 import { useLiveStream } from '../api/stream.ts';
 import type { Session } from '../api/types.ts';
-import { Answer, Empty } from '../components/notes.tsx';
+import { Answer, Empty, Loading } from '../components/notes.tsx';
 import { useTexts } from '../lib/language.tsx';
 import en from '../messages/en/shared.ts';
 import es from '../messages/es/shared.ts';
-import Brokers from '../pages/brokers/index.tsx';
-import Charts from '../pages/charts/index.tsx';
-import Groups from '../pages/groups/index.tsx';
-import Overview from '../pages/overview/index.tsx';
-import Quorum from '../pages/quorum/index.tsx';
-import Schemas from '../pages/schemas/index.tsx';
 import Login from '../pages/session/index.tsx';
-import Timeline from '../pages/timeline/index.tsx';
-import Topics from '../pages/topics/index.tsx';
+import { lazyPage } from './lazyPage.tsx';
 import { Shell } from './Shell.tsx';
+
+const ROUTES = {
+  '/': lazyPage(() => import('../pages/overview/index.tsx')),
+  '/brokers/*?': lazyPage(() => import('../pages/brokers/index.tsx')),
+  '/quorum': lazyPage(() => import('../pages/quorum/index.tsx')),
+  '/reassignments': lazyPage(() => import('../pages/reassignments/index.tsx')),
+  '/mirrors': lazyPage(() => import('../pages/mirrors/index.tsx')),
+  '/access/*?': lazyPage(() => import('../pages/access/index.tsx')),
+  '/connections': lazyPage(() => import('../pages/connections/index.tsx')),
+  '/charts': lazyPage(() => import('../pages/charts/index.tsx')),
+  '/timeline': lazyPage(() => import('../pages/timeline/index.tsx')),
+  '/topics/*?': lazyPage(() => import('../pages/topics/index.tsx')),
+  '/groups': lazyPage(() => import('../pages/groups/index.tsx')),
+  '/transactions': lazyPage(() => import('../pages/transactions/index.tsx')),
+  '/schemas': lazyPage(() => import('../pages/schemas/index.tsx')),
+};
 
 export function App() {
   const session = useApi<Session>('/session');
@@ -35,20 +44,19 @@ function Pages({ session }: { session: Session }) {
   useFreshAnswers();
   return (
     <Shell session={session}>
-      <Switch>
-        <Route path="/" component={Overview} />
-        <Route path="/brokers/*?" component={Brokers} />
-        <Route path="/quorum" component={Quorum} />
-        <Route path="/charts" component={Charts} />
-        <Route path="/timeline" component={Timeline} />
-        <Route path="/topics/*?" component={Topics} />
-        <Route path="/groups" component={Groups} />
-        <Route path="/schemas" component={Schemas} />
-        <Route>
-          <h1 className="unseen">{t.noPage}</h1>
-          <Empty title={t.noPage}>{t.noPageHint}</Empty>
-        </Route>
-      </Switch>
+      <Suspense fallback={<Loading />}>
+        <Switch>
+          {Object.entries(ROUTES).map(([path, Page]) => (
+            <Route key={path} path={path}>
+              <Page />
+            </Route>
+          ))}
+          <Route>
+            <h1 className="unseen">{t.noPage}</h1>
+            <Empty title={t.noPage}>{t.noPageHint}</Empty>
+          </Route>
+        </Switch>
+      </Suspense>
     </Shell>
   );
 }

@@ -10,31 +10,37 @@ export function Preferences() {
   const [theme, setTheme] = useTheme();
   return (
     <div className="preferences">
-      <select
-        className="input"
-        aria-label={t.language}
-        value={language}
-        onChange={it => choose(it.target.value as Language)}
-      >
-        <option value="es" lang="es">
-          Español
-        </option>
-        <option value="en" lang="en">
-          English
-        </option>
-      </select>
-      <select
-        className="input"
-        aria-label={t.theme}
-        value={theme}
-        onChange={it => setTheme(it.target.value as Theme)}
-      >
-        {Object.entries(t.themes).map(([value, word]) => (
-          <option key={value} value={value}>
-            {word}
+      <label>
+        {t.language}
+        <select
+          className="input"
+          aria-label={t.language}
+          value={language}
+          onChange={it => choose(it.target.value as Language)}
+        >
+          <option value="es" lang="es">
+            Español
           </option>
-        ))}
-      </select>
+          <option value="en" lang="en">
+            English
+          </option>
+        </select>
+      </label>
+      <label>
+        {t.theme}
+        <select
+          className="input"
+          aria-label={t.theme}
+          value={theme}
+          onChange={it => setTheme(it.target.value as Theme)}
+        >
+          {Object.entries(t.themes).map(([value, word]) => (
+            <option key={value} value={value}>
+              {word}
+            </option>
+          ))}
+        </select>
+      </label>
     </div>
   );
 }

@@ -1,12 +1,12 @@
 import './Shell.css';
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
-import { useCluster } from '../api/query.ts';
+import { type Query, useCluster } from '../api/query.ts';
 import type { Cluster, Session } from '../api/types.ts';
-import { Badge, type Tone } from '../components/Badge.tsx';
+import { Badge } from '../components/Badge.tsx';
 import { Note } from '../components/notes.tsx';
-import { isPartlySeen, mayBeSplit } from '../lib/health.ts';
-import { type ClusterIdentity, identity } from '../lib/identity.ts';
+import { CONDITION_TONES, condition } from '../lib/health.ts';
+import { type ClusterIdentity, identity, windowTitle } from '../lib/identity.ts';
 import { useTexts } from '../lib/language.tsx';
 import { usePathPart, useUrlState } from '../lib/url.ts';
 import en from '../messages/en/shared.ts';
@@ -22,6 +22,10 @@ const MENU: { group: 'cluster' | 'data'; pages: { path: string; name: IconName }
       { path: '/', name: 'overview' },
       { path: '/brokers', name: 'brokers' },
       { path: '/quorum', name: 'quorum' },
+      { path: '/reassignments', name: 'reassignments' },
+      { path: '/mirrors', name: 'mirrors' },
+      { path: '/access', name: 'access' },
+      { path: '/connections', name: 'connections' },
       { path: '/charts', name: 'charts' },
       { path: '/timeline', name: 'timeline' },
     ],
@@ -31,6 +35,7 @@ const MENU: { group: 'cluster' | 'data'; pages: { path: string; name: IconName }
     pages: [
       { path: '/topics', name: 'topics' },
       { path: '/groups', name: 'groups' },
+      { path: '/transactions', name: 'transactions' },
       { path: '/schemas', name: 'schemas' },
     ],
   },
@@ -49,11 +54,14 @@ export function Shell({ session, children }: { session: Session; children: React
   useEffect(() => setOpen(false), [path]);
   const page = MENU.flatMap(it => it.pages).find(it => isHere(it.path));
   const [group] = useUrlState('name');
-  const subject = usePathPart(1) || group;
-  const shown = cluster.data && identity(cluster.data, session.nodeId);
-  const title = [subject, page && t[page.name], shown?.bootstrap, shown?.id, 'Raudal']
-    .filter(Boolean)
-    .join(' · ');
+  const pathPart = usePathPart(1);
+  // The paths below /access are tabs of one page, not names of resources.
+  const subject = page?.name === 'access' ? '' : pathPart || group;
+  const shown = identity(
+    cluster.data ?? { clusterId: session.clusterId ?? '…', brokers: [] },
+    session.nodeId,
+  );
+  const title = windowTitle(subject, page && t[page.name], shown.bootstrap, shown.id);
   useEffect(() => {
     document.title = title;
   }, [title]);
@@ -80,7 +88,7 @@ export function Shell({ session, children }: { session: Session; children: React
             <img src="/icon.svg" alt="" width="26" height="26" />
             Raudal
           </Link>
-          <State of={cluster.error ? undefined : cluster.data} />
+          <State of={cluster} />
           <button
             type="button"
             className="button menu-button"
@@ -137,37 +145,30 @@ export function Shell({ session, children }: { session: Session; children: React
 }
 
 /** Which cluster the console shows. It stays visible when a narrow screen hides the menu. */
-function Identity({ of }: { of: ClusterIdentity | undefined }) {
+function Identity({ of }: { of: ClusterIdentity }) {
   const t = useTexts({ en, es });
   return (
     <dl className="identity">
       <div>
         <dt>{t.clusterId}</dt>
-        <dd className="mono">{of?.id ?? '…'}</dd>
+        <dd className="mono">{of.id}</dd>
       </div>
       <div>
         <dt>{t.bootstrap}</dt>
-        <dd className="mono">{of?.bootstrap ?? '…'}</dd>
+        <dd className="mono">{of.bootstrap ?? '…'}</dd>
       </div>
     </dl>
   );
 }
 
 /** The cluster's state in one word, on every page. */
-function State({ of }: { of: Cluster | undefined }) {
+function State({ of }: { of: Query<Cluster> }) {
   const t = useTexts({ en, es });
-  if (!of) return null;
-  const { isHealthy, offlinePartitions } = of.health;
-  const [tone, word]: [Tone, string] = isHealthy
-    ? ['ok', t.healthy]
-    : isPartlySeen(of.health)
-      ? ['info', t.partly]
-      : offlinePartitions > 0
-        ? ['bad', t.broken]
-        : [mayBeSplit(of.health) ? 'bad' : 'warn', t.unhealthy];
+  if (of.isPending) return null;
+  const state = of.isError ? 'unknown' : condition(of.data.health);
   return (
     <Link href="/" className="state">
-      <Badge tone={tone}>{word}</Badge>
+      <Badge tone={CONDITION_TONES[state]}>{t.conditions[state]}</Badge>
     </Link>
   );
 }

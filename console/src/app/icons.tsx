@@ -15,6 +15,11 @@ const PATHS = {
   schemas: (
     <path d="M7.5 3.5c-3.5 0-1 6.5-4.5 6.5 3.5 0 1 6.5 4.5 6.5M12.5 3.5c3.5 0 1 6.5 4.5 6.5-3.5 0-1 6.5-4.5 6.5" />
   ),
+  transactions: <path d="M3 7h12.5M12.5 4l3 3-3 3M17 13H4.5M7.5 10l-3 3 3 3" />,
+  reassignments: <path d="M3 3.5h6v5H3zM11 11.5h6v5h-6zM6 11v3h2.5M14 9V6h-2.5" />,
+  mirrors: <path d="M10 3v14M7 6.5v7H2.5zM13 6.5v7h4.5z" />,
+  access: <path d="M4.5 9h11v7.5h-11zM7 9V6.5a3 3 0 0 1 6 0V9M10 12v1.5" />,
+  connections: <path d="M7.5 3v4M12.5 3v4M5.5 7h9v2.5a4.5 4.5 0 0 1-9 0zM10 14v3" />,
   menu: <path d="M3 5.500h14M3 10h14M3 14.500h14" />,
 } satisfies Record<string, ReactNode>;
 

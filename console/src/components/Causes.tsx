@@ -1,6 +1,6 @@
 import './Causes.css';
 import { integer } from '../lib/format.ts';
-import { type Cause, isVoterMismatch } from '../lib/health.ts';
+import { type Cause, isQuorumLoss, isVoterMismatch } from '../lib/health.ts';
 import { useLanguage, useTexts } from '../lib/language.tsx';
 import en from '../messages/en/health.ts';
 import es from '../messages/es/health.ts';
@@ -11,16 +11,17 @@ export function Causes({ of }: { of: Cause[] }) {
   return (
     <ul className="causes">
       {of.map(cause => (
-        <Explained key={cause.code} cause={cause} />
+        <Explained key={cause.code} cause={cause} hasQuorum={!of.some(isQuorumLoss)} />
       ))}
     </ul>
   );
 }
 
-function Explained({ cause }: { cause: Cause }) {
+function Explained({ cause, hasQuorum }: { cause: Cause; hasQuorum: boolean }) {
   const t = useTexts({ en, es });
   const { language } = useLanguage();
-  const known = t.reasons[cause.code];
+  const needsElection = cause.code === 'partitionOffline' && !hasQuorum;
+  const known = t.reasons[needsElection ? 'partitionOfflineWithoutQuorum' : cause.code];
   const title = known ? known.title(integer(cause.count, language), cause.nodes.join(', ')) : t.other;
   return (
     <li>

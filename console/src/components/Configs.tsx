@@ -1,25 +1,53 @@
-import type { ReactNode } from 'react';
+import { useState } from 'react';
 import type { Config } from '../api/types.ts';
+import { useSession } from '../app/session.ts';
 import { useTexts } from '../lib/language.tsx';
 import { useUrlState } from '../lib/url.ts';
 import en from '../messages/en/configs.ts';
 import es from '../messages/es/configs.ts';
-import { Check, Filter } from './controls.tsx';
+import { Badge } from './Badge.tsx';
+import { ConfigDialog, type ConfigScope } from './ConfigDialog.tsx';
+import { ConfigValue } from './ConfigValue.tsx';
+import { Button, Check, Filter } from './controls.tsx';
 import { Empty } from './notes.tsx';
 import { Table } from './Table.tsx';
 import { Hint } from './Term.tsx';
 
 interface Props<T> {
   configs: T[];
-  /** Buttons for a key, where it can be changed. */
-  actions?: (config: T) => ReactNode;
+  /** The levels at which a config can be changed. */
+  scopesOf: (config: T) => ConfigScope[];
+  /** Whether the list starts with all configs, or only with those that differ from their defaults. */
+  initialFilter: 'all' | 'changed';
 }
 
+/** The topic configs that are changed most often. */
+const COMMON = [
+  'cleanup.policy',
+  'compression.type',
+  'max.message.bytes',
+  'min.insync.replicas',
+  'retention.bytes',
+  'retention.ms',
+];
+
+/** Configs that are set come first, then the common ones. Configs without effect come last. */
+const relevance = ({ isIgnored, isDefault, source, name }: Config) =>
+  [Number(isIgnored), Number(isDefault), source, Number(!COMMON.includes(name))].join(' ');
+
 /** Settings of a broker or topic: their values, where they come from, what they mean. */
-export function Configs<T extends Config>({ configs, actions }: Props<T>) {
+export function Configs<T extends Config>({ configs, scopesOf, initialFilter }: Props<T>) {
   const t = useTexts({ en, es });
   const [text, setText] = useUrlState('config');
-  const [scope, setScope] = useUrlState('configs', actions ? 'all' : 'changed');
+  const [scope, setScope] = useUrlState('configs', initialFilter);
+  const mayWrite = useSession()?.mayWrite;
+  const [edited, setEdited] = useState<T | null>(null);
+  const editButton = (config: T) =>
+    !config.isReadOnly && (
+      <Button look="plain" label={`${t.edit} ${config.name}`} onClick={() => setEdited(config)}>
+        {t.edit}
+      </Button>
+    );
   const wanted = text.toLowerCase();
   const shown = configs.filter(
     it => (scope === 'all' || wanted !== '' || !it.isDefault) && it.name.toLowerCase().includes(wanted),
@@ -49,36 +77,40 @@ export function Configs<T extends Config>({ configs, actions }: Props<T>) {
             header: t.key,
             sortBy: it => it.name,
             width: '38%',
-            cell: it =>
-              it.documentation ? (
-                <Hint text={it.documentation}>
+            cell: it => (
+              <>
+                {it.documentation ? (
+                  <Hint text={it.documentation}>
+                    <code className="name">{it.name}</code>
+                  </Hint>
+                ) : (
                   <code className="name">{it.name}</code>
-                </Hint>
-              ) : (
-                <code className="name">{it.name}</code>
-              ),
+                )}{' '}
+                {it.isIgnored && <Badge tone="quiet">{t.ignored}</Badge>}
+              </>
+            ),
           },
           {
             id: 'value',
             header: t.value,
             width: '34%',
-            cell: it =>
-              it.isSensitive ? (
-                <em className="soft">{t.secret}</em>
-              ) : (
-                <code className={`verbatim${it.isDefault ? '' : ' strong'}`}>{it.value}</code>
-              ),
+            cell: it => (
+              <span className={it.isDefault ? undefined : 'strong'}>
+                <ConfigValue of={it} isSensitive={it.isSensitive} />
+              </span>
+            ),
           },
           {
             id: 'source',
             header: t.source,
-            sortBy: it => `${Number(it.isDefault)} ${it.source}`,
+            sortBy: relevance,
             isExtra: true,
             cell: it => <span className="soft">{t.sources[it.source] ?? it.source}</span>,
           },
-          ...(actions ? [{ id: 'actions', header: t.actions, isNumber: true, cell: actions }] : []),
+          ...(mayWrite ? [{ id: 'actions', header: t.actions, isNumber: true, cell: editButton }] : []),
         ]}
       />
+      {edited && <ConfigDialog config={edited} scopes={scopesOf(edited)} onClose={() => setEdited(null)} />}
     </section>
   );
 }

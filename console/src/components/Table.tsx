@@ -116,7 +116,9 @@ export function Table<T>(props: Props<T>) {
             {columns.map(column => {
               const isSorted = sort.replace(/^-/, '') === column.id;
               const direction = isSorted ? (isDown ? 'descending' : 'ascending') : undefined;
-              const next = isSorted && !isDown ? `-${column.id}` : column.id;
+              // Numbers are first sorted in descending order, because the largest are usually wanted.
+              const goesDown = isSorted ? !isDown : column.isNumber;
+              const next = goesDown ? `-${column.id}` : column.id;
               return (
                 <th
                   key={column.id}

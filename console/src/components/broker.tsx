@@ -24,14 +24,14 @@ export function BrokerState({ of }: { of: Broker }) {
 /** From here on a disk is called nearly full. */
 const TIGHT = 0.9;
 
-/** How full the disk is, and how much of it the logs take. */
+/** How full the log directory's file system is, and how much of it the logs take. */
 export function DiskBar({ of }: { of: LogDir }) {
   const t = useTexts({ en, es });
   const { language } = useLanguage();
   if (of.error) return <Badge tone="bad">{of.error}</Badge>;
   if (of.diskSizeBytes === null || of.diskFreeBytes === null) return null;
   const used = 1 - of.diskFreeBytes / of.diskSizeBytes;
-  const text = t.disk(bytes(of.sizeBytes, language), bytes(of.diskFreeBytes, language));
+  const percent = Math.round(used * 100);
   return (
     <div className="disk">
       <meter
@@ -40,10 +40,11 @@ export function DiskBar({ of }: { of: LogDir }) {
         high={TIGHT}
         optimum={0}
         value={used}
-        aria-label={`${of.directory}: ${Math.round(used * 100)} %`}
+        aria-label={`${of.directory}: ${percent} %`}
         title={of.directory}
       />
-      <span className="soft">{text}</span>
+      <span className="soft">{t.disk(percent, bytes(of.diskFreeBytes, language))}</span>
+      <span className="soft">{t.logs(bytes(of.sizeBytes, language))}</span>
     </div>
   );
 }

@@ -107,7 +107,6 @@ interface AnswerProps<T> {
  * brokers that are missing from it. When a later request fails, the last answer stays, unless its subject is deleted or forbidden by now.
  */
 export function Answer<T>({ of, down = [], children }: AnswerProps<T>) {
-  const t = useTexts({ en, es });
   const named = [...use(Named), ...down];
   const isGone = of.error?.status === 403 || of.error?.status === 404;
   if (of.data !== undefined && !isGone) {
@@ -121,6 +120,11 @@ export function Answer<T>({ of, down = [], children }: AnswerProps<T>) {
     );
   }
   if (of.error) return <ErrorNote error={of.error} onRetry={() => of.refetch()} />;
+  return <Loading />;
+}
+
+export function Loading() {
+  const t = useTexts({ en, es });
   return (
     <div className="loading" role="status">
       <span className="unseen">{t.loading}</span>

@@ -1,5 +1,5 @@
 import type { ClusterEvent } from '../api/types.ts';
-import { groupHref, topicHref } from './url.ts';
+import { groupHref, subjectHref as schemaHref, topicHref } from './url.ts';
 
 /** What happened to many partitions at once is one thing to read. */
 export interface Bundle {
@@ -54,6 +54,9 @@ export function subjectHref({ kind, name }: Subject): string | null {
       return topicHref(name.slice(0, name.lastIndexOf('-')));
     case 'group':
       return groupHref(name);
+    case 'subject':
+      // The default level and the levels of contexts have no page of their own.
+      return name === '' || name.endsWith(':') ? null : schemaHref(name);
     default:
       return null;
   }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Health } from '../api/types.ts';
-import { causes, mayBeSplit } from './health.ts';
+import { causes, condition } from './health.ts';
 
 const healthy: Health = {
   isHealthy: true,
@@ -12,11 +12,20 @@ const healthy: Health = {
   offlinePartitions: 0,
   underMinIsrPartitions: 0,
   underReplicatedPartitions: 0,
+  margin: null,
+  marginTopic: null,
+  mayOmitTopics: false,
   quorum: null,
   badLogDirs: [],
   missingRecords: [],
   troubles: [],
 };
+
+const unhealthy = (...codes: string[]): Health => ({
+  ...healthy,
+  isHealthy: false,
+  reasons: codes.map(code => ({ code, message: '' })),
+});
 
 test('reasons are told once for each kind', () => {
   const health: Health = {
@@ -42,6 +51,22 @@ test('reasons are told once for each kind', () => {
 test('a healthy cluster shows its warnings, and only a critical mismatch suggests a split', () => {
   const health = { ...healthy, warnings: [{ code: 'votersDiffer', message: 'broker 1: …' }] };
   expect(causes(health).map(cause => cause.code)).toEqual(['votersDiffer']);
-  expect(mayBeSplit(health)).toBe(false);
-  expect(mayBeSplit({ ...healthy, reasons: [{ code: 'votersNoMajority', message: '' }] })).toBe(true);
+  expect(condition(health)).toBe('healthy');
+  expect(condition(unhealthy('votersNoMajority'))).toBe('split');
+});
+
+test('a lost quorum comes before offline partitions and fenced brokers', () => {
+  const health = {
+    ...unhealthy('quorumUnreachable', 'brokerFenced', 'partitionOffline'),
+    offlinePartitions: 2,
+  };
+  expect(condition(health)).toBe('noQuorum');
+  expect(causes(health)[0]?.code).toBe('quorumUnreachable');
+});
+
+test('partitions are not called online while a broker does not respond, and a denied request is no fault', () => {
+  expect(condition(unhealthy('brokerFenced'))).toBe('degraded');
+  expect(condition(unhealthy('brokerUnreachable'))).toBe('unreachable');
+  const denied = { code: 'quorumUnreachable', message: 'CLUSTER_AUTHORIZATION_FAILED' };
+  expect(condition({ ...unhealthy(), reasons: [denied] })).toBe('partial');
 });

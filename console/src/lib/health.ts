@@ -1,4 +1,5 @@
 import type { Health, Reason } from '../api/types.ts';
+import type { Tone } from '../components/Badge.tsx';
 
 /** All reasons of one kind. */
 export interface Cause {
@@ -12,22 +13,52 @@ export interface Cause {
 /** A part of the judgement that the cluster's rules keep from this user is no sign of trouble. */
 const isWithheld = (reason: Reason) => reason.message.includes('AUTHORIZATION_FAILED');
 
-/** Nothing is wrong in what this user may see, and the rest is not known. */
-export const isPartlySeen = (health: Health) => !health.isHealthy && health.reasons.every(isWithheld);
+/** Whether a reason or a cause means that there is no active controller. */
+export const isQuorumLoss = ({ code }: { code: string }) =>
+  code === 'quorumLeaderless' || code === 'quorumUnreachable';
 
-/** The stored voters are no majority of the configured ones, so the other nodes may form a separate cluster. */
-export const mayBeSplit = (health: Health) => health.reasons.some(({ code }) => code === 'votersNoMajority');
+export const CONDITION_TONES = {
+  healthy: 'ok',
+  /** Nothing is wrong in what this user may see, and the rest is unknown. */
+  partial: 'info',
+  noQuorum: 'bad',
+  /** The stored voters are no majority of the configured ones, so the other nodes may form a separate cluster. */
+  split: 'bad',
+  offline: 'bad',
+  underMinIsr: 'bad',
+  /** Some brokers do not respond, so the metadata about their partitions may be out of date. */
+  unreachable: 'warn',
+  degraded: 'warn',
+  /** The latest request for the cluster's health has failed. */
+  unknown: 'warn',
+} as const satisfies Record<string, Tone>;
+
+export type ClusterCondition = keyof typeof CONDITION_TONES;
+
+/** The worst that is known about a cluster. The headline and the badge in the menu show it. */
+export function condition(health: Health): ClusterCondition {
+  if (health.isHealthy) return 'healthy';
+  const known = health.reasons.filter(reason => !isWithheld(reason));
+  const has = (code: string) => known.some(reason => reason.code === code);
+  if (known.length === 0) return 'partial';
+  if (known.some(isQuorumLoss)) return 'noQuorum';
+  if (has('votersNoMajority')) return 'split';
+  if (health.offlinePartitions > 0) return 'offline';
+  if (health.underMinIsrPartitions > 0) return 'underMinIsr';
+  return has('brokerUnreachable') ? 'unreachable' : 'degraded';
+}
 
 /** Whether a cause is a difference between the configured and the stored voters. */
 export const isVoterMismatch = ({ code }: Cause) => code === 'votersNoMajority' || code === 'votersDiffer';
 
-/** Reasons and warnings by kind: causes before their consequences, brokers that are down first, warnings last. */
+/** Reasons and warnings by kind: a lost quorum, then brokers that are down, then their consequences, then warnings. */
 export function causes(health: Health): Cause[] {
   const found = new Map<string, string[]>();
   const findings = [...health.reasons, ...health.warnings].filter(reason => !isWithheld(reason));
   for (const { code, message } of findings) found.set(code, [...(found.get(code) ?? []), message]);
   const all = [...found].map(([code, messages]) => ({ code, messages, ...about(code, messages, health) }));
-  return all.sort((a, b) => Number(b.code === 'brokerFenced') - Number(a.code === 'brokerFenced'));
+  const rank = (cause: Cause) => (isQuorumLoss(cause) ? 0 : cause.code === 'brokerFenced' ? 1 : 2);
+  return all.sort((a, b) => rank(a) - rank(b));
 }
 
 function about(code: string, messages: string[], health: Health): { count: number; nodes: number[] } {

@@ -16,3 +16,7 @@ export function identity(cluster: Pick<Cluster, 'clusterId' | 'brokers'>, nodeId
   const broker = cluster.brokers.find(({ id }) => id === nodeId) ?? cluster.brokers[0];
   return { id: cluster.clusterId, bootstrap: broker && address(broker) };
 }
+
+/** The title of the browser's window, with the most specific part first. */
+export const windowTitle = (...parts: (string | null | undefined)[]) =>
+  [...parts, 'Raudal'].filter(Boolean).join(' · ');

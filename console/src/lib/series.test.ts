@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { align, latest, spread } from './series.ts';
+import { align, latest, spread, withEarlier } from './series.ts';
 
 const series = (node: number, points: [number, number][]) => ({
   name: 'bytesIn',
@@ -60,4 +60,16 @@ test('there may be nothing to draw', () => {
 
 test('labels keep apart and in order', () => {
   expect(spread([10, 11, 40, 10], 12)).toEqual([10, 34, 46, 22]);
+});
+
+test('a broker keeps its line while it is down and after a restart, until the line leaves the time range', () => {
+  const at = (node: number, ...times: number[]) =>
+    series(
+      node,
+      times.map(time => [time, 1]),
+    );
+  const down = withEarlier([at(2, 10, 15)], [at(1, 5, 10), at(2, 5, 10)], 10);
+  expect(down).toEqual([at(1, 10), at(2, 10, 15)]);
+  expect(withEarlier([at(1, 20)], down, 10)[0]).toEqual(at(1, 10, 20));
+  expect(withEarlier([at(2, 15)], down, 15)).toEqual([at(2, 15)]);
 });

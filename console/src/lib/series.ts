@@ -47,3 +47,19 @@ export function spread(heights: number[], gap: number): number[] {
   }
   return placed;
 }
+
+/**
+ * Adds the points from `since` on that only `earlier` has. A broker keeps its points in memory, so they are missing
+ * from the response while it is down and after it has restarted.
+ */
+export function withEarlier(current: Series[], earlier: Series[], since: number): Series[] {
+  const key = ({ node, name }: Series) => `${node} ${name}`;
+  const merged = new Map(current.map(series => [key(series), series]));
+  for (const series of earlier) {
+    const points = merged.get(key(series))?.points ?? [];
+    const start = points[0]?.[0] ?? Number.POSITIVE_INFINITY;
+    const kept = series.points.filter(([at]) => at >= since && at < start);
+    if (kept.length > 0) merged.set(key(series), { ...series, points: [...kept, ...points] });
+  }
+  return [...merged.values()].sort((a, b) => a.node - b.node);
+}

@@ -96,6 +96,15 @@ test('numbers and values with a schema id are exported as their stored bytes', (
   }
 });
 
+test('a decoded value is exported beside its bytes, with every digit', () => {
+  const json = '{"id":9007199254740993}';
+  const decoded = { schemaId: '7', schemaType: 'AVRO', json, isCut: false, error: null };
+  const one = record(null, { ...text(''), kind: 'binary', text: 'ff', schemaId: 7, decoded });
+  expect(atob(exported(one).value)).toBe('\0\0\0\0\x07\xff');
+  expect(toJsonLines('t', [one])).toContain(`"valueJson":${json}}`);
+  expect(toCsv('t', [one], 'en')).toContain('"{""id"":9007199254740993}"');
+});
+
 test('a record that is not whole is marked', () => {
   const cut = { ...text('a'), isCut: true };
   const decoded: Field = { ...text('{}'), kind: 'decoded' };

@@ -2,15 +2,26 @@ import { digits } from '../api/exact.ts';
 import type { KafkaRecord, RecordField } from '../api/types.ts';
 import { iso } from '../lib/format.ts';
 import { bytesOfHex, hexOfBytes } from './hex.ts';
+import { readable } from './record.ts';
 
-/** One record a line, with the fields that `kcli consume -o jsonl` prints. */
+/**
+ * One record a line, with the fields that `kcli consume -o jsonl` prints, so that `kcli produce` writes the same bytes.
+ * What was decoded with a schema is added as `keyJson` and `valueJson`.
+ */
 export function toJsonLines(topic: string, records: KafkaRecord[]): string {
   const lines = records.map(record => {
     const place = `"topic":${JSON.stringify(topic)},"partition":${record.partition}`;
     const numbers = `"offset":${digits(record, 'offset')},"timestamp":${digits(record, 'timestamp')}`;
-    return `{${place},${numbers},${JSON.stringify(jsonContent(record)).slice(1)}\n`;
+    const decoded = decodedMember('key', record.key) + decodedMember('value', record.value);
+    return `{${place},${numbers},${JSON.stringify(jsonContent(record)).slice(1, -1)}${decoded}}\n`;
   });
   return lines.join('');
+}
+
+/** The JSON is inserted as text, because parsing it would round its numbers. */
+function decodedMember(name: string, field: RecordField | null): string {
+  const decoded = field?.decoded;
+  return decoded?.json && !decoded.isCut ? `,"${name}Json":${decoded.json}` : '';
 }
 
 function jsonContent(record: KafkaRecord): Record<string, unknown> {
@@ -65,8 +76,8 @@ export function toCsv(topic: string, records: KafkaRecord[], locale?: string): s
     String(record.partition),
     digits(record, 'offset'),
     iso(record.timestamp) ?? digits(record, 'timestamp'),
-    record.key?.text ?? '',
-    record.value?.text ?? '',
+    record.key ? readable(record.key).text : '',
+    record.value ? readable(record.value).text : '',
     record.headers.map(({ name, value }) => `${name}=${value?.text ?? ''}`).join('\n'),
   ]);
   const table = [['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'], ...lines];

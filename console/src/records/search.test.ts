@@ -32,6 +32,16 @@ test('words are text, terms are filters, in both languages', () => {
   });
 });
 
+test('comparisons are conditions, with or without spaces, unless they are quoted', () => {
+  const conditions = ['value.total > 100', 'key.id=7', 'value.items[0]."a b" ~ "San José"'];
+  const search = read(`Quito ${conditions.join(' ')} key:42`);
+  expect(search).toEqual({ ...EVERYTHING, text: 'Quito', key: '42', conditions });
+  expect(read(typedForm(search))).toEqual(search);
+  expect(fromAddress(toAddress(search))).toEqual(search);
+  for (const text of ['value', 'value.total', 'keys=1', 'monkey=1']) expect(read(text).text).toBe(text);
+  expect(read(typedForm({ ...EVERYTHING, text: 'key=1' }))).toEqual({ ...EVERYTHING, text: 'key=1' });
+});
+
 test('what only looks like a term stays text', () => {
   for (const text of ['http://example.org', '{"a":1}', 'offset:x', 'since:never', 'error: no', 'a:b'])
     expect(read(text).text).toBe(text);
@@ -70,6 +80,7 @@ test('every search is a link', () => {
       { name: 'a', text: '' },
       { name: 'a', text: 'b=c' },
     ],
+    conditions: ['value.city = "a&b"'],
     until: { ms: NOW },
     isCommittedOnly: false,
   };

@@ -10,6 +10,8 @@ export interface Search {
   text: string;
   key: string;
   headers: { name: string; text: string }[];
+  /** Comparisons such as `value.total > 100`. The broker parses them. */
+  conditions: string[];
   until: When | null;
   /** Whether records of transactions that are open or were aborted are left out. */
   isCommittedOnly: boolean;
@@ -21,6 +23,7 @@ export const EVERYTHING: Search = {
   text: '',
   key: '',
   headers: [],
+  conditions: [],
   until: null,
   isCommittedOnly: true,
 };
@@ -42,17 +45,21 @@ const TERMS: Record<string, 'key' | 'header' | 'offset' | 'partition' | 'since' 
   hasta: 'until',
 };
 
-const TERM = /(?:([\p{L}]+):)?("(?:[^"\\]|\\.)*"|\S+)/gu;
+const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`;
+/** Only the extent of a comparison. One without a constant is still sent, so that the broker says what is missing. */
+const CONDITION = String.raw`(?:key|value)(?:[.[](?:${QUOTED}|[^\s"=!<>~])*)?\s*[=!<>~]+\s*(?:${QUOTED}|\S*)`;
+const TERM = new RegExp(String.raw`(${CONDITION})|(?:(\p{L}+):)?(${QUOTED}|\S+)`, 'gu');
 
 /**
  * Reads what was typed in the search box into `before`, which keeps what the box does not name: `Quito key:42
- * header:trace=abc offset:120 since:2h`. Whatever is no term is the text to find; quotes keep a term as text.
+ * header:trace=abc offset:120 since:2h value.total > 100`. Whatever is no term is the text to find; quotes keep a term as text.
  */
 export function parseSearch(typed: string, before: Search, now = Date.now()): Search {
-  const search: Search = { ...before, text: '', key: '', headers: [] };
+  const search: Search = { ...before, text: '', key: '', headers: [], conditions: [] };
   const words: string[] = [];
-  for (const [whole, name = '', value = ''] of typed.matchAll(TERM)) {
-    if (!applyTerm(search, TERMS[name.toLowerCase()], unquote(value), now))
+  for (const [whole, condition, name = '', value = ''] of typed.matchAll(TERM)) {
+    if (condition) search.conditions.push(condition.trim());
+    else if (!applyTerm(search, TERMS[name.toLowerCase()], unquote(value), now))
       words.push(name ? whole : unquote(whole));
   }
   return { ...search, text: words.join(' ') };
@@ -81,7 +88,9 @@ export function typedForm(search: Search): string {
     header => `header:${quote(header.text ? `${header.name}=${header.text}` : header.name)}`,
   );
   const text = needsQuotes(search.text) ? quote(search.text, true) : search.text;
-  return [text, search.key && `key:${quote(search.key)}`, ...headers].filter(Boolean).join(' ');
+  return [text, search.key && `key:${quote(search.key)}`, ...headers, ...search.conditions]
+    .filter(Boolean)
+    .join(' ');
 }
 
 /** The address of a search: only what differs from `EVERYTHING`. */
@@ -92,6 +101,7 @@ export function toAddress(search: Search): URLSearchParams {
   if (search.text) address.set('text', search.text);
   if (search.key) address.set('key', search.key);
   for (const { name, text } of search.headers) address.append('header', `${name}=${text}`);
+  for (const condition of search.conditions) address.append('condition', condition);
   if (search.until) address.set('until', formatWhen(search.until));
   if (!search.isCommittedOnly) address.set('isolation', 'uncommitted');
   return address;
@@ -104,6 +114,7 @@ export function fromAddress(address: URLSearchParams): Search {
     text: address.get('text') ?? '',
     key: address.get('key') ?? '',
     headers: address.getAll('header').map(headerOf),
+    conditions: address.getAll('condition'),
     until: parseWhen(address.get('until') ?? ''),
     isCommittedOnly: address.get('isolation') !== 'uncommitted',
   };

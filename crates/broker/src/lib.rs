@@ -25,7 +25,7 @@
 //!  replica   audit   coordinators
 //!  partition   peers
 //!  quota   access   auto_create   fetch_session
-//!  metadata_cache   executor   local_events   stage   random_id   error
+//!  metadata_cache   executor   local_events   loggers   stage   random_id   error
 //! ```
 
 mod access;
@@ -41,6 +41,7 @@ mod executor;
 mod fetch_session;
 mod lifecycle;
 mod local_events;
+mod loggers;
 mod metadata_cache;
 mod observer;
 mod partition;
@@ -60,5 +61,6 @@ pub use broker::Broker;
 pub use broker_metrics::ProcessMetrics;
 pub use error::BrokerError;
 pub use lifecycle::liveness::BrokerLiveness;
+pub use loggers::{LOGGER_AUDIT_TARGET, RuntimeLoggerManager};
 pub use stage::BrokerStage;
 pub use state::BrokerOptions;

@@ -1,8 +1,10 @@
 //! Events that only this broker sees. Those of the metadata are derived by the crate `events`.
 
+use std::net::IpAddr;
 use std::ops::Range;
 
-use events::{Event, EventCode, EventSubject, Severity};
+use events::{Author, Event, EventCode, EventSubject, Severity, bounded_name};
+use registry::{SubjectChange, SubjectChangeKind};
 use serde_json::{Value, json};
 use storage::{LoadReport, RestartKind};
 use types::{NodeId, Offset, TopicPartition};
@@ -121,4 +123,85 @@ pub(crate) fn disk(broker: NodeId, is_full: bool) -> Event {
         message,
         json!({ "broker": broker.0 }),
     )
+}
+
+/// The client that requested a change. Only a Kafka client has a client ID.
+pub(crate) fn author(principal: &str, host: IpAddr, client_id: Option<&str>) -> Author {
+    Author {
+        principal: bounded_name(principal),
+        host: Some(host.to_string()),
+        client_id: client_id.filter(|id| !id.is_empty()).map(bounded_name),
+    }
+}
+
+/// The schema registry has committed a change. The `topic` in the details decides who may see the event.
+pub(crate) fn subject_changed(change: &SubjectChange, by: Option<Author>) -> Event {
+    let topic = change.topic().map(bounded_name);
+    let (code, message, details) = match &change.kind {
+        SubjectChangeKind::Registered { version, id } => (
+            EventCode::SchemaRegistered,
+            format!("version {version} was registered with schema ID {id}"),
+            json!({ "topic": topic, "version": version, "schemaId": id }),
+        ),
+        SubjectChangeKind::Deleted {
+            version,
+            count,
+            is_permanent,
+        } => {
+            let how = if *is_permanent {
+                "permanently deleted"
+            } else {
+                "soft-deleted"
+            };
+            let message = if *count == 1 {
+                format!("version {version} was {how}")
+            } else {
+                format!("{count} versions, up to version {version}, were {how}")
+            };
+            let details = json!({ "topic": topic, "version": version, "count": count, "isPermanent": is_permanent });
+            (EventCode::SchemaDeleted, message, details)
+        }
+        SubjectChangeKind::Compatibility { before, after } => {
+            let [old, new] = [before, after].map(|level| level.as_deref().unwrap_or("not set"));
+            let prefix = if topic.is_some() { "" } else { "default " };
+            (
+                EventCode::CompatibilityChanged,
+                format!("{prefix}compatibility level: {old} → {new}"),
+                json!({ "topic": topic, "before": before, "after": after }),
+            )
+        }
+    };
+    let subject = bounded_name(&change.subject);
+    let about = EventSubject::Other("subject", &subject);
+    Event {
+        by,
+        ..Event::new(code, about, message, details)
+    }
+}
+
+/// A user has aborted the open transaction of a transactional ID through its coordinator.
+pub(crate) fn transaction_aborted(transactional_id: &str, by: Author) -> Event {
+    let id = bounded_name(transactional_id);
+    let about = EventSubject::Other("transactional-id", &id);
+    let message = "the open transaction was aborted, and its producer was fenced".to_owned();
+    Event {
+        by: Some(by),
+        ..Event::new(EventCode::TransactionAborted, about, message, json!({}))
+    }
+}
+
+/// A client, not a coordinator, has written a transaction marker to `partition`.
+pub(crate) fn marker_written(
+    partition: EventSubject<'_>,
+    producer_id: i64,
+    is_commit: bool,
+    by: Author,
+) -> Event {
+    let marker = if is_commit { "a commit" } else { "an abort" };
+    let message = format!("{marker} marker was written for producer {producer_id}");
+    let details = json!({ "producerId": producer_id, "isCommit": is_commit });
+    Event {
+        by: Some(by),
+        ..Event::new(EventCode::TxnMarkerWritten, partition, message, details)
+    }
 }

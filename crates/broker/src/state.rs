@@ -31,6 +31,7 @@ use crate::executor::purgatory::Purgatory;
 use crate::executor::workers::WorkerPool;
 use crate::fetch_session::response_budget::ResponseBudget;
 use crate::fetch_session::{FetchSessionCache, FetchSessionLimits};
+use crate::loggers::RuntimeLoggerManager;
 use crate::metadata_cache::MetadataCache;
 use crate::metadata_cache::configs;
 use crate::metadata_cache::lease::MetadataLease;
@@ -81,6 +82,8 @@ pub struct BrokerOptions {
     pub clock: Arc<dyn Clock>,
     /// Where the broker tells what it measures.
     pub metrics: Arc<MetricsRegistry>,
+    /// The log levels of the process.
+    pub loggers: Arc<RuntimeLoggerManager>,
 }
 
 impl fmt::Debug for BrokerOptions {
@@ -138,6 +141,7 @@ pub(crate) struct BrokerState {
     pub(crate) recovery: BrokerRecovery,
     pub(crate) subscriptions: ClientTelemetryState,
     pub(crate) audit: AuditLog,
+    pub(crate) loggers: Arc<RuntimeLoggerManager>,
     pub(crate) quotas: ClientQuotaManager,
     pub(crate) metrics: BrokerMetrics,
     cluster_id: String,
@@ -229,6 +233,7 @@ impl BrokerState {
             unclaimed: UnclaimedLogs::default(),
             recovery: BrokerRecovery::default(),
             audit: AuditLog::default(),
+            loggers: options.loggers,
             metrics: BrokerMetrics::new(options.metrics),
             cluster_id: options.cluster_id.unwrap_or_default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),

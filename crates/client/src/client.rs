@@ -130,6 +130,20 @@ impl Client {
         Self::over(config, self.inner.access.clone()).await
     }
 
+    /// As [`Client::connect_to_controllers`], with the settings and the security of this client.
+    ///
+    /// # Errors
+    /// Those of [`Client::connect_to_controllers`].
+    ///
+    /// # Cancel safety
+    /// Dropping the future closes the connections that it opened.
+    pub async fn connect_again_to_controller(&self, address: Address) -> Result<Self> {
+        let (mut config, mut access) = (self.inner.config.clone(), self.inner.access.clone());
+        config.bootstrap = vec![address];
+        access.is_to_controllers = true;
+        Self::over(config, access).await
+    }
+
     /// Makes of a new socket to the broker at `host` what the connections of this client are before their first request:
     /// encrypted, and logged in. For the other protocols that brokers speak on the same ports.
     ///

@@ -2,6 +2,7 @@
 
 use security::acl::{Authorizer, CLUSTER, Operation, ResourceKind};
 
+use crate::event::ELLIPSIS;
 use crate::{Event, EventCode, EventSubject};
 
 /// The event as that user may see it; `None` if not at all.
@@ -29,12 +30,24 @@ fn may_see(authorizer: Authorizer<'_>, event: &Event) -> bool {
         // Stored by a later version, which may have had a stricter rule.
         None => return authorizer.is_disabled(),
     };
+    // The ACLs of a resource cannot be found by its truncated name, so those of the cluster apply.
+    let authorize_if_named = |kind: ResourceKind, name: Option<&str>| match name {
+        Some(name) if !name.ends_with(ELLIPSIS) => authorizer.authorize(operation, kind, name),
+        _ => authorizer.authorize(operation, ResourceKind::Cluster, CLUSTER),
+    };
     match event.subject() {
         EventSubject::Topic(name) | EventSubject::Partition(name, _) => {
             authorizer.authorize(operation, ResourceKind::Topic, name)
         }
         EventSubject::Other("group", name) => {
             authorizer.authorize(operation, ResourceKind::Group, name)
+        }
+        EventSubject::Other("subject", _) => {
+            let topic = event.details.get("topic").and_then(|topic| topic.as_str());
+            authorize_if_named(ResourceKind::Topic, topic)
+        }
+        EventSubject::Other("transactional-id", id) => {
+            authorize_if_named(ResourceKind::TransactionalId, Some(id))
         }
         EventSubject::Other("token", id) => {
             let owner = event.details.get("owner").and_then(|it| it.as_str());

@@ -60,6 +60,7 @@ codes! {
     BrokerStopping "brokerStopping" Info false "A broker began a controlled shutdown.";
     BrokerUnfenced "brokerUnfenced" Info false "A broker was unfenced and is in service.";
     BrokerUnregistered "brokerUnregistered" Info true "A broker was removed from the cluster.";
+    CompatibilityChanged "compatibilityChanged" Info true "A compatibility level of the schema registry was set, changed or unset.";
     ConfigChanged "configChanged" Info true "A config was set, changed or unset.";
     ControllerElected "controllerElected" Info false "A controller became the active controller.";
     DiskFailed "diskFailed" Error false "A log directory of a broker is offline.";
@@ -83,11 +84,15 @@ codes! {
     ReassignmentStarted "reassignmentStarted" Info true "A partition reassignment started.";
     RecordsMissing "recordsMissing" Error false "Files of a replica are missing.";
     ReplicasChanged "replicasChanged" Info true "The replicas of a partition or their order changed, or its reassignment was cancelled.";
+    SchemaDeleted "schemaDeleted" Info true "Versions of a subject were deleted.";
+    SchemaRegistered "schemaRegistered" Info true "A new version of a subject was registered.";
     TokenCreated "tokenCreated" Info true "A delegation token was created.";
     TokenDeleted "tokenDeleted" Info true "A delegation token was revoked or has expired.";
     TokenRenewed "tokenRenewed" Info true "The expiry time of a delegation token changed.";
     TopicCreated "topicCreated" Info true "A topic was created.";
     TopicDeleted "topicDeleted" Info true "A topic was deleted.";
+    TransactionAborted "transactionAborted" Info true "An open transaction was aborted in the console, and its producer was fenced.";
+    TxnMarkerWritten "txnMarkerWritten" Info true "A client wrote a transaction marker, usually to abort a hanging transaction.";
     UserChanged "userChanged" Info true "A user's SCRAM credential was changed.";
     UserCreated "userCreated" Info true "A SCRAM credential was created for a user.";
     UserDeleted "userDeleted" Info true "A user's SCRAM credential was deleted.";

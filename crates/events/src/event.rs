@@ -9,6 +9,22 @@ use utoipa::ToSchema;
 
 use crate::EventCode;
 
+/// Clients choose names of up to 32 KiB, which would quickly fill the store.
+const NAME_BYTES_MAX: usize = 256;
+/// The last character of a name that [`bounded_name`] has truncated.
+pub(crate) const ELLIPSIS: char = '…';
+
+/// A name as a local event stores it: truncated to 256 bytes and an ellipsis if it is longer.
+#[must_use]
+pub fn bounded_name(name: &str) -> String {
+    let (kept, rest) = name.split_at(name.floor_char_boundary(NAME_BYTES_MAX));
+    if rest.is_empty() {
+        kept.to_owned()
+    } else {
+        format!("{kept}{ELLIPSIS}")
+    }
+}
+
 /// A cluster event, such as a leader election or a config change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = ClusterEvent)]
@@ -168,6 +184,13 @@ impl fmt::Display for EventSubject<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn bounded_name_truncates_between_characters() {
+        let longest = "x".repeat(NAME_BYTES_MAX);
+        assert_eq!(bounded_name(&longest), longest);
+        assert_eq!(bounded_name(&"€".repeat(100)), "€".repeat(85) + "…");
+    }
 
     #[test]
     fn a_topic_includes_its_own_partitions_and_no_others() {

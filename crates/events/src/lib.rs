@@ -36,7 +36,7 @@ mod worker;
 
 pub use access::as_seen_by;
 pub use code::EventCode;
-pub use event::{Author, Event, EventSubject, Severity};
+pub use event::{Author, Event, EventSubject, Severity, bounded_name};
 pub use query::{
     EVENTS, EventPage, EventQuery, HISTORY, LIMIT_MAX, TopicHistoryQuery, TopicHistoryResult,
 };

@@ -41,6 +41,9 @@ pub struct ClusterSnapshot {
     pub data_loss: ClusterDataLoss,
     /// The quorum settings by live broker. Empty for Apache Kafka, and if the user may not describe configs.
     pub quorum_configs: BTreeMap<i32, QuorumVoters>,
+    /// Whether the user may not describe all topics, and the logs of some broker are unknown. That broker may then have
+    /// topics that appear nowhere in this snapshot.
+    pub has_unchecked_topics: bool,
 }
 
 impl ClusterSnapshot {
@@ -96,17 +99,10 @@ impl ClusterSnapshot {
             Some(Ok(quorum)) => quorum.leader_id < 0,
             Some(Err(query_failure)) => query_failure.is_silent,
         };
-        let topics = match is_undecided {
-            false => topics,
-            true => {
-                let is_silent =
-                    |dirs: &Result<_, QueryFailure>| dirs.as_ref().is_err_and(|it| it.is_silent);
-                let silent = log_dirs.iter().filter(|(_, dirs)| is_silent(dirs));
-                let brokers = silent.map(|(id, _)| *id).collect();
-                Arc::new(SilentBrokers { brokers }.corrected(&topics))
-            }
-        };
-        Ok(Self {
+        let are_logs_known = log_dirs.values().flatten().count() == cluster.brokers.len();
+        let has_unchecked_topics =
+            !are_logs_known && !Box::pin(may_describe_all_topics(admin, within)).await;
+        let mut snapshot = Self {
             cluster,
             topics,
             min_isrs,
@@ -115,7 +111,20 @@ impl ClusterSnapshot {
             log_dirs,
             data_loss,
             quorum_configs,
-        })
+            has_unchecked_topics,
+        };
+        if is_undecided {
+            let brokers = snapshot.silent();
+            snapshot.topics = Arc::new(SilentBrokers { brokers }.corrected(&snapshot.topics));
+        }
+        Ok(snapshot)
+    }
+
+    /// Brokers that are not fenced, but did not respond.
+    pub(crate) fn silent(&self) -> Vec<i32> {
+        let all = self.log_dirs.iter();
+        let silent = all.filter(|(_, dirs)| dirs.as_ref().is_err_and(|failure| failure.is_silent));
+        silent.map(|(id, _)| *id).collect()
     }
 
     /// Brokers that the controller has fenced.
@@ -211,6 +220,15 @@ impl ClusterSnapshot {
 async fn is_raudal(admin: &Admin, within: Duration) -> bool {
     let versions = tokio::time::timeout(within, admin.api_versions(None)).await;
     matches!(versions, Ok(Ok(versions)) if versions.supported_features.contains_key(RAUDAL_VERSION))
+}
+
+/// Brokers authorize a topic name before they look it up, and only an ACL for all topics matches the name `*`.
+async fn may_describe_all_topics(admin: &Admin, within: Duration) -> bool {
+    let lookup = tokio::time::timeout(within, admin.client().topic("*")).await;
+    matches!(lookup, Ok(Err(error)) if matches!(
+        error.code(),
+        Some(ErrorCode::InvalidTopicException | ErrorCode::UnknownTopicOrPartition)
+    ))
 }
 
 fn why(error: &Error) -> String {

@@ -26,6 +26,15 @@ pub struct ClusterHealth {
     offline_partitions: usize,
     under_min_isr_partitions: usize,
     under_replicated_partitions: usize,
+    /// The number of nodes that may fail while the quorum keeps its majority and every partition accepts writes with
+    /// `acks=all`. Null if it is unknown, for example because the user is not authorized to describe every topic.
+    #[schema(required)]
+    margin: Option<usize>,
+    /// A topic that limits `margin`. Null if no topic has a smaller margin than the quorum.
+    #[schema(required)]
+    margin_topic: Option<String>,
+    /// Whether the cluster may have topics that the user is not authorized to describe. They are not judged or counted.
+    may_omit_topics: bool,
     #[schema(required)]
     quorum: Option<QuorumHealth>,
     missing_records: Vec<MissingRecords>,
@@ -126,6 +135,7 @@ impl ClusterHealth {
                 directory: path.to_owned(),
                 error,
             });
+        let (margin, margin_topic) = cluster_margin(snapshot, now_ms).unzip();
         Self {
             is_healthy: reasons.is_empty(),
             troubles: reasons.iter().map(|it| it.message.clone()).collect(),
@@ -137,6 +147,9 @@ impl ClusterHealth {
             offline_partitions: count(PartitionHealth::Offline),
             under_min_isr_partitions: count(PartitionHealth::UnderMinIsr),
             under_replicated_partitions: out_of_sync.count(),
+            margin,
+            margin_topic: margin_topic.flatten().map(str::to_owned),
+            may_omit_topics: may_omit_topics(snapshot),
             quorum,
             missing_records: missing.collect(),
             bad_log_dirs: dirs.collect(),
@@ -144,13 +157,63 @@ impl ClusterHealth {
     }
 }
 
+/// The smallest margin of the quorum and all partitions, with the topic that has it unless the quorum does. If any of
+/// these margins is unknown, so is the result, except that no margin can be smaller than 0.
+fn cluster_margin(snapshot: &ClusterSnapshot, now_ms: i64) -> Option<(usize, Option<&str>)> {
+    // A broker that has just died is still in the ISR, and its controller is not reported as lagging yet.
+    let mut down = snapshot.fenced();
+    down.extend(snapshot.silent());
+    let mut margins = Vec::new();
+    let mut is_complete = !may_omit_topics(snapshot);
+    match &snapshot.quorum {
+        None => {}
+        Some(Ok(quorum)) => {
+            let lagging = reasons::lagging(quorum, now_ms);
+            let voters = quorum.voters.iter().map(|voter| voter.node_id);
+            let just_lost = voters
+                .filter(|id| down.contains(id) && lagging.iter().all(|(other, _)| other != id));
+            let margin = reasons::margin(quorum, now_ms).saturating_sub(just_lost.count());
+            margins.push((margin, None));
+        }
+        Some(Err(failure)) if failure.is_silent => margins.push((0, None)),
+        Some(Err(_)) => is_complete = false,
+    }
+    for topic in snapshot.ordered_topics() {
+        let min_isr = snapshot.min_isrs.get(&*topic.name).copied();
+        is_complete &= min_isr.is_some();
+        let of_partitions = topic.partitions.iter().map(|partition| {
+            let needed = min_isr.unwrap_or(1).min(partition.replicas.len());
+            let in_sync = partition.isr.iter().filter(|id| !down.contains(id));
+            if partition.has_leader() {
+                in_sync.count().saturating_sub(needed)
+            } else {
+                0
+            }
+        });
+        let smallest = of_partitions.min();
+        margins.extend(smallest.map(|margin| (margin, Some(&*topic.name))));
+    }
+    let smallest = margins.into_iter().min_by_key(|(margin, _)| *margin);
+    smallest.filter(|(margin, _)| is_complete || *margin == 0)
+}
+
+/// Whether brokers may have logs of topics that the metadata omits, as it does for those that the user may not describe.
+fn may_omit_topics(snapshot: &ClusterSnapshot) -> bool {
+    let dirs = snapshot.log_dirs.values().flatten().flatten();
+    let mut replicas = dirs.flat_map(|dir| &dir.replicas);
+    let topics = &snapshot.topics.topics;
+    snapshot.has_unchecked_topics
+        || replicas.any(|replica| !topics.contains_key(&*replica.partition.topic))
+}
+
 #[cfg(test)]
 mod tests {
-    use client::admin::{QuorumDescription, QuorumReplica};
+    use client::admin::{LogDir, QuorumDescription, QuorumReplica, ReplicaSize};
+    use client::metadata::Topic;
     use config::server::QuorumVoters;
 
     use super::*;
-    use crate::testing;
+    use crate::{QueryFailure, testing};
 
     const THREE: &str = "1@a:9093,2@b:9093,3@c:9093";
 
@@ -193,6 +256,77 @@ mod tests {
         );
         assert!(health.reasons[0].remedy.is_some());
         assert_eq!(reasons::all(&snapshot, 0), []);
+    }
+
+    const ALL: &[i32] = &[1, 2, 3];
+
+    fn with_topics(voters: &[i32], topics: Vec<Topic>) -> ClusterSnapshot {
+        ClusterSnapshot {
+            quorum: snapshot(&[], voters, 1).quorum,
+            ..testing::snapshot(&[], topics)
+        }
+    }
+
+    #[test]
+    fn the_margin_is_the_smaller_of_the_quorums_and_the_partitions() {
+        for (voters, replicas, isr, expected) in [
+            (ALL, ALL, ALL, (1, None)),
+            (&[1][..], ALL, ALL, (0, None)),
+            (&[1, 2, 3, 4, 5][..], ALL, ALL, (1, Some("t"))),
+            (ALL, &[2][..], &[2][..], (0, Some("t"))),
+            (ALL, ALL, &[1, 2][..], (0, Some("t"))),
+        ] {
+            let topic = testing::topic("t", &[(ALL, ALL), (replicas, isr)]);
+            let snapshot = with_topics(voters, vec![topic]);
+            assert_eq!(cluster_margin(&snapshot, 0), Some(expected));
+        }
+    }
+
+    #[test]
+    fn a_broker_that_does_not_respond_is_no_part_of_the_margin() {
+        let silence = QueryFailure::within(std::time::Duration::ZERO);
+        let topic = testing::topic("t", &[(ALL, ALL)]);
+        for (voters, limit) in [(ALL, None), (&[1, 2, 4][..], Some("t"))] {
+            let mut snapshot = with_topics(voters, vec![topic.clone()]);
+            snapshot.log_dirs.insert(3, Err(silence.clone()));
+            assert_eq!(cluster_margin(&snapshot, 0), Some((0, limit)));
+        }
+    }
+
+    #[test]
+    fn the_margin_is_unknown_if_a_topic_or_its_config_is_hidden() {
+        let mut snapshot = with_topics(ALL, vec![testing::topic("t", &[(ALL, ALL)])]);
+        snapshot.min_isrs.clear();
+        assert_eq!(cluster_margin(&snapshot, 0), None);
+
+        let mut snapshot = with_topics(ALL, Vec::new());
+        let dir = LogDir {
+            path: String::new(),
+            error: None,
+            total_bytes: None,
+            usable_bytes: None,
+            is_cordoned: false,
+            replicas: vec![ReplicaSize {
+                partition: types::TopicPartition::new("hidden", 0),
+                size_bytes: 0,
+                offset_lag: 0,
+                is_future: false,
+            }],
+        };
+        snapshot.log_dirs.insert(1, Ok(vec![dir]));
+        assert_eq!(cluster_margin(&snapshot, 0), None);
+    }
+
+    #[test]
+    fn the_margin_is_unknown_if_a_fenced_broker_may_have_hidden_topics() {
+        let mut snapshot = testing::snapshot(&[3], Vec::new());
+        snapshot.quorum = with_topics(&[1, 2, 4], Vec::new()).quorum;
+        for (has_unchecked_topics, margin) in [(false, Some(1)), (true, None)] {
+            snapshot.has_unchecked_topics = has_unchecked_topics;
+            let health = ClusterHealth::of(&snapshot, 0);
+            assert_eq!(health.margin, margin);
+            assert_eq!(health.may_omit_topics, has_unchecked_topics);
+        }
     }
 
     #[test]

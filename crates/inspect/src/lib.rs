@@ -1,11 +1,13 @@
 //! Queries and analyses of a cluster that `kcli` and the console share.
 //!
-//! This crate reaches brokers through [`client`] and does not depend on terminals or HTTP.
+//! This crate reaches brokers through [`client`] and does not depend on terminals or on an HTTP server.
 
+pub mod access;
 pub mod audit;
 pub mod brokers;
 pub mod bytes_text;
 mod cluster_snapshot;
+pub mod connections;
 pub mod controllers;
 pub mod data_loss;
 pub mod group_records;
@@ -15,8 +17,11 @@ pub mod min_isr;
 pub mod numbers;
 pub mod offsets;
 mod partition_faults;
+pub mod quantity;
 mod quorum_configs;
 pub mod reasons;
+pub mod reassignments;
+pub mod schema_records;
 pub mod schema_text;
 mod state;
 pub mod survey;

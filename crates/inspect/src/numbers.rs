@@ -4,9 +4,10 @@ use std::str::FromStr;
 
 /// A number that consists of digits only, from 0 to the largest value of its type.
 pub fn natural<T: FromStr>(text: &str) -> Option<T> {
-    match text.bytes().all(|byte| byte.is_ascii_digit()) {
-        true => text.parse().ok(),
-        false => None,
+    if text.bytes().all(|byte| byte.is_ascii_digit()) {
+        text.parse().ok()
+    } else {
+        None
     }
 }
 

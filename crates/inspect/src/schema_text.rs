@@ -13,6 +13,10 @@ use utoipa::ToSchema;
 const COMPARE_WITHIN: Duration = Duration::from_millis(500);
 /// Indentation grows with the square of the depth.
 const DEPTH_MAX: usize = 128;
+/// Indentation can make a schema more than a hundred times as large.
+const INDENTED_BYTES_MAX: usize = 4 << 20;
+/// The most lines of one text in a diff. Each line takes far more memory than a short line's text does.
+const LINES_MAX: usize = 100_000;
 
 /// A line in the diff of two schema versions.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -57,7 +61,8 @@ pub fn readable(schema: &str) -> String {
     format!("{}\n", indented.as_deref().unwrap_or(schema.trim_end()))
 }
 
-/// Indents valid JSON without parsing its numbers, which could lose digits. `None` if it is nested too deeply.
+/// Indents valid JSON without parsing its numbers, which could lose digits. `None` if it is nested too deeply,
+/// or if the result would be too large.
 fn indented(json: &str) -> Option<String> {
     let mut text = String::with_capacity(json.len());
     let (mut depth, mut previous) = (0, ' ');
@@ -68,7 +73,7 @@ fn indented(json: &str) -> Option<String> {
             matches!(character, '}' | ']'),
         );
         depth = depth + usize::from(has_opened) - usize::from(closes);
-        if depth > DEPTH_MAX {
+        if depth > DEPTH_MAX || text.len() > INDENTED_BYTES_MAX {
             return None;
         }
         // An empty object or array stays on one line.
@@ -95,12 +100,23 @@ fn indented(json: &str) -> Option<String> {
     Some(text)
 }
 
-/// All lines of two texts.
+/// Splits a text into at most [`LINES_MAX`] lines, the last of which holds all the rest.
+fn split_lines(text: &str) -> Vec<&str> {
+    let mut lines: Vec<&str> = text.split_inclusive('\n').take(LINES_MAX - 1).collect();
+    let (_, rest) = text.split_at(lines.iter().map(|line| line.len()).sum());
+    if !rest.is_empty() {
+        lines.push(rest);
+    }
+    lines
+}
+
+/// All lines of two texts. The end of a text with very many lines is compared as one block.
 #[must_use]
 pub fn differences(old: &str, new: &str) -> Vec<SchemaLine> {
+    let (old, new) = (split_lines(old), split_lines(new));
     let diff = TextDiff::configure()
         .timeout(COMPARE_WITHIN)
-        .diff_lines(old, new);
+        .diff_slices(&old, &new);
     let lines = diff.iter_all_changes().map(|line| SchemaLine {
         change: match line.tag() {
             ChangeTag::Equal => LineChange::Same,
@@ -110,6 +126,19 @@ pub fn differences(old: &str, new: &str) -> Vec<SchemaLine> {
         text: line.value().trim_end_matches(['\r', '\n']).to_owned(),
     });
     lines.collect()
+}
+
+/// A message of a compatibility check, without the braces and quotes of Confluent's format.
+#[must_use]
+pub fn plain_reason(message: &str) -> String {
+    let inner = message.strip_prefix('{');
+    let Some(fields) = inner.and_then(|rest| rest.strip_suffix('}')) else {
+        return message.to_owned();
+    };
+    match fields.split_once("description:'") {
+        Some((_, text)) => text.strip_suffix('\'').unwrap_or(text).to_owned(),
+        None => fields.replace('\'', ""),
+    }
 }
 
 #[cfg(test)]
@@ -126,6 +155,16 @@ mod tests {
             readable("[19.90, 123456789012345678901234567890]"),
             "[\n  19.90,\n  123456789012345678901234567890\n]\n"
         );
+    }
+
+    #[test]
+    fn indentation_and_the_number_of_lines_are_bounded() {
+        let (open, close) = ("[".repeat(100), "]".repeat(100));
+        let nested = format!("{open}{}0{close}", "0,".repeat(30_000));
+        assert_eq!(readable(&nested).len(), nested.len() + 1);
+        let lines = differences("", &format!("{}a\nb\n", "\n".repeat(LINES_MAX - 1)));
+        assert_eq!(lines.len(), LINES_MAX);
+        assert_eq!(lines[LINES_MAX - 1].text, "a\nb");
     }
 
     #[test]

@@ -59,5 +59,6 @@ pub(crate) fn snapshot(fenced: &[i32], topics: Vec<Topic>) -> ClusterSnapshot {
         log_dirs: BTreeMap::new(),
         data_loss: ClusterDataLoss::default(),
         quorum_configs: BTreeMap::new(),
+        has_unchecked_topics: false,
     }
 }

@@ -1,5 +1,7 @@
 //! Topics as the metadata shows them.
 
+mod load;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -7,6 +9,8 @@ use client::metadata::Topic;
 use client::{Client, Error, Result};
 use tokio::time::Instant;
 use types::{InternalTopic, TopicPartition};
+
+pub use load::{TopicGrowth, TopicLogReports, TopicVolume};
 
 /// How long a broker may take to show a change that the controller has made.
 const KNOWN_WITHIN: Duration = Duration::from_secs(5);

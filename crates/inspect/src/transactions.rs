@@ -8,11 +8,15 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use client::admin::{ActiveProducer, TransactionDescription, TransactionFilter};
+use client::metadata::Cluster;
 use client::{Admin, Error, Result};
 use types::{ErrorCode, Offset, ProducerId, TRANSACTIONS_TOPIC, TimestampMs, TopicPartition};
 
 /// Kafka's default of `transaction.max.timeout.ms`. No coordinator keeps a transaction open for longer.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
+
+/// The state of a transaction that its producer has not ended yet.
+pub const ONGOING: &str = "Ongoing";
 
 /// No rule names this id, so a user who may describe it may describe ids in general. Rules for single ids may still hide
 /// them.
@@ -196,6 +200,42 @@ impl OpenTransactionSearch<'_> {
         }
         Ok(())
     }
+}
+
+/// Whether partitions may still lack the marker of a transaction in this state.
+#[must_use]
+pub fn is_open(state: &str) -> bool {
+    state == ONGOING || state.starts_with("Prepare")
+}
+
+/// The producers of these partitions, as their leaders know them. A partition without a leader is reported, not waited for.
+///
+/// # Errors
+/// As [`OpenTransactionSearch::run`].
+pub async fn search_leaders(
+    admin: &Admin,
+    cluster: &Cluster,
+    partitions: Vec<TopicPartition>,
+    now_ms: TimestampMs,
+) -> Result<PartitionProducers> {
+    let (partitions, leaderless): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|key| {
+        let topic = cluster.topics.get(&key.topic);
+        topic
+            .and_then(|topic| topic.partition(key.partition))
+            .is_some_and(|partition| partition.has_leader())
+    });
+    let search = OpenTransactionSearch {
+        partitions: &partitions,
+        node_id: None,
+        timeout_max: TIMEOUT_MAX,
+        now_ms,
+    };
+    let mut found = search.run(admin).await?;
+    found.failed.extend(leaderless.iter().map(|key| {
+        let code = ErrorCode::LeaderNotAvailable.to_wire();
+        Error::refused(code, None, format!("describe the producers of {key}"))
+    }));
+    Ok(found)
 }
 
 /// Leader and leader epoch of each partition of `__transaction_state`; empty if that topic does not exist. `None` if a

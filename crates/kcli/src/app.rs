@@ -7,10 +7,11 @@ use clap::{CommandFactory as _, Parser as _};
 use clap_complete::CompleteEnv;
 
 use crate::cli::{self, Command, KcliArgs, for_help, with_brokers_as_bootstrap};
-use crate::cmd::{broker, cluster, migrate, mirror, partition};
+use crate::cmd::{broker, cluster, dev, migrate, mirror, partition};
 use crate::context::{CommandContext, output_before_context};
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
+use crate::flags::GlobalArgs;
 use crate::session::{start_log, until_interrupted, with_context};
 use crate::{compat, removed_options};
 
@@ -80,12 +81,20 @@ fn wants_json(arguments: &[OsString]) -> bool {
         || words.iter().any(|word| attached.contains(&&**word))
 }
 
-fn run(cli: KcliArgs) -> ExitReason {
+fn run(mut cli: KcliArgs) -> ExitReason {
+    cli.global.skips_profile = matches!(
+        cli.command,
+        Command::Profile(_)
+            | Command::Generate(_)
+            | Command::Cheat
+            | Command::Version
+            | Command::Help(_)
+    );
     start_log(cli.global.verbose);
     let early_output = output_before_context(&cli.global);
     let outcome = early_hints(&cli).and_then(|()| {
         with_context(&cli.global, async |context| {
-            carry_out(cli.command, context).await
+            carry_out(cli.command, &cli.global, context).await
         })
     });
     match outcome {
@@ -110,7 +119,13 @@ fn early_hints(cli: &KcliArgs) -> Result {
 }
 
 /// Runs a command.
-async fn carry_out(command: Command, context: &CommandContext) -> Result {
+async fn carry_out(command: Command, global: &GlobalArgs, context: &CommandContext) -> Result {
+    if let (Command::Dev(dev::Command::Start(_)), Some(name)) = (&command, &context.profile) {
+        context.remark(&format!(
+            "note: other commands connect to the cluster of profile {name}, not to the dev \
+             cluster; see `kcli profile use --help`"
+        ));
+    }
     let says_goodbye = matches!(
         command,
         Command::Produce(_)
@@ -127,6 +142,6 @@ async fn carry_out(command: Command, context: &CommandContext) -> Result {
                 broker::MaintenanceCommand::Enable(_)
             ))
     );
-    let run = async || Box::pin(cli::run(command, context)).await;
+    let run = async || Box::pin(cli::run(command, global, context)).await;
     until_interrupted(run, says_goodbye, context).await
 }

@@ -19,7 +19,8 @@ use crate::flags::GlobalArgs;
     long_about = "A command-line client and admin tool for any Kafka cluster. `kcli cheat` lists common commands. \
                   `kcli help exit-codes`, `kcli help format` and `kcli help offsets` print reference pages.",
     after_help = "Defaults can be set in a .kcli.toml file in the current directory or a parent directory:\n  \
-                  bootstrap-server = 'host:9092'\n  timeout = '10s'",
+                  bootstrap-server = 'host:9092'\n  timeout = '10s'\n\n\
+                  To switch between several clusters, see `kcli profile`.",
     disable_help_subcommand = true,
     subcommand_required = true,
     arg_required_else_help = true,
@@ -72,6 +73,10 @@ pub(crate) enum Command {
     /// Create, list, delete and explain client quotas
     #[command(subcommand)]
     Quota(cmd::quota::Command),
+    /// Print the cluster's topics, configs, ACLs and quotas as a YAML file for `kcli apply`
+    Export(cmd::manifest::ManifestExportArgs),
+    /// Create and change topics, configs, ACLs and quotas to match a YAML file
+    Apply(cmd::manifest::ManifestApplyArgs),
     /// Create, list, renew and delete delegation tokens
     #[command(subcommand)]
     Token(cmd::token::Command),
@@ -123,6 +128,9 @@ pub(crate) enum Command {
     /// Generate shell completions, man pages, dashboards and alert rules
     #[command(subcommand)]
     Generate(cmd::generate::Command),
+    /// Save the connection settings of several clusters, and switch between them
+    #[command(subcommand)]
+    Profile(cmd::profile::Command),
     /// Print a one-page cheat sheet of common commands
     Cheat,
     /// Print the version of kcli
@@ -132,7 +140,7 @@ pub(crate) enum Command {
 }
 
 /// Runs a command.
-pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
+pub(crate) async fn run(command: Command, global: &GlobalArgs, context: &CommandContext) -> Result {
     match command {
         Command::Topic(command) => cmd::topic::run(command, context).await,
         Command::Produce(command) => cmd::produce::run(*command, context).await,
@@ -147,6 +155,8 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::User(command) => cmd::user::run(command, context).await,
         Command::Acl(command) => cmd::acl::run(command, context).await,
         Command::Quota(command) => cmd::quota::run(command, context).await,
+        Command::Export(export) => cmd::manifest::export(export, context).await,
+        Command::Apply(apply) => cmd::manifest::apply(apply, context).await,
         Command::Token(command) => cmd::token::run(command, context).await,
         Command::Cluster(command) => cmd::cluster::run(command, context).await,
         Command::Broker(command) => cmd::broker::run(command, context).await,
@@ -167,6 +177,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Debug(command) => cmd::debug::run(command, context).await,
         Command::Compat(command) => compat::run(&command, context),
         Command::Generate(command) => cmd::generate::run(&command, KcliArgs::command()),
+        Command::Profile(command) => cmd::profile::run(command, global, context),
         Command::Cheat => cmd::cheat::run(),
         Command::Version => cmd::version::run(context),
         Command::Help(command) => cmd::help::run(&command, for_help()),

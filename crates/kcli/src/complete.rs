@@ -5,11 +5,14 @@ use std::time::Duration;
 
 use clap_complete::CompletionCandidate;
 use client::admin::{GroupFilter, TransactionFilter};
-use client::{Address, Admin, Client, Settings};
+use client::{Address, Admin, Client, Security, Settings};
 use config::ConfigKeyScope;
 use security::acl::{Operation, ResourceKind};
 
 use crate::enum_names::word;
+use crate::flags::GlobalArgs;
+use crate::profiles::ProfileStore;
+use crate::sources::SettingSources;
 
 /// The longest time for a completion, since the shell waits for it.
 const BUDGET: Duration = Duration::from_millis(300);
@@ -148,6 +151,12 @@ pub(crate) fn offsets(typed: &OsStr) -> Vec<CompletionCandidate> {
     candidates(typed, words.map(str::to_owned).into())
 }
 
+/// Profiles that begin as typed.
+pub(crate) fn profiles(typed: &OsStr) -> Vec<CompletionCandidate> {
+    let names = ProfileStore::of_user().and_then(|store| store.names());
+    candidates(typed, names.unwrap_or_default())
+}
+
 /// What `-o` takes.
 pub(crate) fn formats(typed: &OsStr) -> Vec<CompletionCandidate> {
     let words = ["table", "wide", "json", "jsonl", "yaml", "csv", "name"];
@@ -161,17 +170,17 @@ fn candidates(typed: &OsStr, mut names: Vec<String>) -> Vec<CompletionCandidate>
     names.into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// Connects to the cluster named by the environment. Options that were already typed are not available here.
+/// Connects to the cluster named by the environment, `.kcli.toml` or a profile. Options that were already typed are not available here.
 fn ask(question: impl AsyncFnOnce(Client) -> Option<Vec<String>>) -> Vec<String> {
     let answer = || {
-        let protocol = std::env::var("KCLI_SECURITY_PROTOCOL").unwrap_or_default();
-        if !matches!(&*protocol, "" | "PLAINTEXT") {
+        let mut settings = Settings::new(vec![Address::new("localhost", client::DEFAULT_PORT)]);
+        let mut security = Security::default();
+        let sources = SettingSources::collect(&GlobalArgs::default()).ok()?;
+        sources.apply(&mut settings, &mut security).ok()?;
+        if security.is_encrypted() || security.has_login() {
             // The stores are not read for a proposal.
             return None;
         }
-        let servers = std::env::var("KCLI_BOOTSTRAP_SERVER").ok();
-        let servers = servers.as_deref().unwrap_or("localhost:9092");
-        let mut settings = Settings::new(Address::parse_list(servers).ok()?);
         settings.client.connect_timeout = BUDGET;
         settings.client.api_timeout = BUDGET;
         let runtime = tokio::runtime::Builder::new_current_thread()

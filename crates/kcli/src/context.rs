@@ -2,7 +2,7 @@
 //! and the connection, made when first needed.
 //!
 //! ```text
-//! flag  >  -X  >  --command-config file  >  KCLI_* environment  >  .kcli.toml  >  defaults
+//! flag  >  -X  >  --command-config file  >  profile  >  KCLI_* environment  >  .kcli.toml  >  defaults
 //! ```
 
 use std::ffi::OsString;
@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::{Address, Admin, Client, Config, LocalRoute, Security, Settings};
+use config::Properties;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 use types::{Clock as _, SystemClock, TimestampMs};
@@ -45,13 +46,19 @@ pub(crate) struct CommandContext {
     pub(crate) connection_arguments: Vec<OsString>,
     /// The properties file of `--command-config`.
     pub(crate) command_config: Option<PathBuf>,
+    /// The same file, or else that of `KCLI_COMMAND_CONFIG` if it is used.
+    pub(crate) properties_file: Option<PathBuf>,
+    /// The name of the profile, if it supplies the bootstrap servers.
+    pub(crate) profile: Option<String>,
+    /// The schema registry settings in the profile.
+    pub(crate) profile_registry: Properties,
     /// How to print.
     pub(crate) output: OutputOptions,
     /// `--timeout` or a setting for it, if there is one.
     pub(crate) timeout_given: Option<Duration>,
     /// `--yes`.
     pub(crate) is_confirmed: bool,
-    /// Whether `protected = true` in `.kcli.toml`, or `KCLI_PROTECTED`, forbids drills.
+    /// Whether `protected = true` in `.kcli.toml` or the profile, or `KCLI_PROTECTED`, forbids drills.
     pub(crate) is_protected: bool,
     /// `--dry-run`.
     pub(crate) is_dry_run: bool,
@@ -100,6 +107,9 @@ impl CommandContext {
             group_origin: sources.group_of_application().map(ToOwned::to_owned),
             connection_arguments: global.connection_arguments(),
             command_config: global.command_config.clone(),
+            properties_file: sources.properties_file.clone(),
+            profile: sources.profile.clone(),
+            profile_registry: sources.profile_registry.clone(),
             output: output(global, sources.format()?),
             timeout_given,
             is_confirmed: global.yes,
@@ -195,8 +205,12 @@ impl CommandContext {
         if self.is_confirmed {
             return Ok(());
         }
+        let what = match &self.profile {
+            Some(name) => format!("{what} (profile {name})"),
+            None => what.to_owned(),
+        };
         self.is_asking.store(true, Ordering::Relaxed);
-        let answer = crate::confirmation::confirm(what, &self.interrupt).await;
+        let answer = crate::confirmation::confirm(&what, &self.interrupt).await;
         self.is_asking.store(false, Ordering::Relaxed);
         answer
     }

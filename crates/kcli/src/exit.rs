@@ -21,6 +21,8 @@ pub(crate) enum ExitReason {
     Broken = 11,
     /// A drill found no evidence that its fault hit any node.
     NothingStruck = 12,
+    /// `kcli apply --check` found that the cluster differs from the file.
+    Drift = 13,
     /// Ctrl-C or SIGTERM.
     Interrupted = 130,
 }
@@ -45,6 +47,7 @@ EXIT CODES
    11  a drill or an audit found a violated guarantee (lost acknowledged records, diverging replicas),
        or a mirrored topic is missing a record
    12  a drill found no evidence that the target node went down, so it verified nothing
+   13  kcli apply --check found that the cluster differs from the file
   130  interrupted (Ctrl-C or SIGTERM)
 
 With -o json, standard output is one valid JSON value for every exit code. A failure is printed as

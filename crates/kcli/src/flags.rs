@@ -28,6 +28,19 @@ pub(crate) struct GlobalArgs {
     #[arg(skip)]
     pub(crate) is_to_controllers: bool,
 
+    /// Use the cluster and the settings of this profile; see `kcli profile`
+    #[arg(
+        long,
+        value_name = "NAME",
+        add = ArgValueCompleter::new(complete::profiles),
+        global = true
+    )]
+    pub(crate) profile: Option<String>,
+
+    /// Whether no profile is loaded. Set for the commands that must work while a profile is missing or invalid.
+    #[arg(skip)]
+    pub(crate) skips_profile: bool,
+
     /// Kafka's former name for --bootstrap-server
     #[arg(long, value_name = "HOST:PORT", global = true, hide = true)]
     pub(crate) broker_list: Option<String>,
@@ -113,6 +126,9 @@ impl GlobalArgs {
         let mut add = |option: &str, value: &OsStr| {
             arguments.extend([OsString::from(option), value.to_owned()]);
         };
+        if let Some(name) = &self.profile {
+            add("--profile", name.as_ref());
+        }
         if let Some(servers) = &self.bootstrap_server {
             add("--bootstrap-server", servers.as_ref());
         }

@@ -32,11 +32,11 @@ mod numbers;
 mod offset_spec;
 mod output;
 mod password;
+mod profiles;
 mod progress;
 #[cfg(test)]
 #[path = "../tests/promises/mod.rs"]
 mod promises;
-mod quantity;
 mod removed_options;
 mod replicas;
 mod server_binary;
@@ -46,7 +46,7 @@ mod template;
 mod text_file;
 mod topics;
 
-use inspect::{bytes_text, time_spec};
+use inspect::{bytes_text, quantity, time_spec};
 
 /// Fetches come in buffers of megabytes. The system's allocator maps each anew, which cost a mirror 250 page faults a
 /// megabyte.

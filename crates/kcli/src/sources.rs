@@ -4,16 +4,19 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use client::{Security, Settings};
-use config::{jaas_file, security_keys};
+use config::{Properties, jaas_file, security_keys};
+use inspect::schema_records::HttpSchemaRegistry;
 
 use crate::failure::{CommandFailure, Result};
 use crate::flags::{GlobalArgs, parse_format};
-use crate::local_system::{LocalSystem, client_properties};
+use crate::local_system::{LocalSystem, client_properties, registry_properties};
 use crate::output::OutputFormat;
+use crate::profiles::ProfileStore;
 use crate::text_file::{self, NonUnicodePolicy};
 use crate::{quantity, time_spec};
 
 const PROJECT_FILE: &str = ".kcli.toml";
+const PROFILE: &str = "the profile";
 const ENV_PREFIX: &str = "KCLI_";
 
 /// A `key=value` with its source.
@@ -33,24 +36,123 @@ pub(crate) struct SettingSources {
     format: Option<(String, &'static str)>,
     timeout: Option<(String, &'static str)>,
     is_protected: bool,
+    /// The name of the profile, if it supplies the bootstrap servers.
+    pub(crate) profile: Option<String>,
+    /// The schema registry settings in the profile.
+    pub(crate) profile_registry: Properties,
+    /// The file of `--command-config` or `KCLI_COMMAND_CONFIG`, if it is among the sources.
+    pub(crate) properties_file: Option<PathBuf>,
     format_flag: Option<OutputFormat>,
     timeout_flag: Option<Duration>,
 }
 
 impl SettingSources {
     /// Reads files, environment and flags.
+    ///
+    /// Credentials must not reach another cluster than their own. Only `--profile` therefore combines a profile with an
+    /// address on the command line.
     pub(crate) fn collect(global: &GlobalArgs) -> Result<Self> {
+        let command_line = Self::of_command_line(global)?;
+        let has_address = command_line.cluster_origin().is_some();
+        let mut sources = match &global.profile {
+            Some(name) if !global.skips_profile => Self::of_profile(name)?,
+            None if !global.skips_profile && !has_address => Self::of_default_cluster(global)?,
+            _ => Self::without_profile(global)?,
+        };
+        sources.settings.extend(command_line.settings);
+        Ok(Self {
+            profile: sources.profile.filter(|_| !has_address),
+            properties_file: command_line.properties_file.or(sources.properties_file),
+            format_flag: global.output,
+            timeout_flag: global.timeout,
+            ..sources
+        })
+    }
+
+    /// The sources for a command line that names neither a profile nor an address.
+    fn of_default_cluster(global: &GlobalArgs) -> Result<Self> {
+        if let Some(name) = env("PROFILE") {
+            if let Some(rival) = cluster_variable() {
+                let message = format!("KCLI_PROFILE and {ENV_PREFIX}{rival} are both set");
+                return Err(CommandFailure::usage(message)
+                    .hint("unset one of them, or select the cluster with --profile"));
+            }
+            return Self::of_profile(&name);
+        }
+        let sources = Self::without_profile(global)?;
+        if sources.cluster_origin().is_none()
+            && let Ok(store) = ProfileStore::of_user()
+            && let Some(name) = store.current()?
+        {
+            let mut profile = Self::of_profile(&name)?;
+            profile.is_protected |= sources.is_protected;
+            return Ok(profile);
+        }
+        Ok(sources)
+    }
+
+    fn without_profile(global: &GlobalArgs) -> Result<Self> {
         let mut sources = Self::default();
         if let Some(path) = project_file() {
             sources.add_project_file(&path)?;
         }
         sources.add_environment();
-        let config_file = global.command_config.clone();
-        if let Some(path) = config_file.or_else(|| env("COMMAND_CONFIG").map(PathBuf::from)) {
-            sources.add_properties_file(&path)?;
+        if global.command_config.is_none()
+            && let Some(path) = env("COMMAND_CONFIG")
+        {
+            sources.add_properties_file(Path::new(&path))?;
+        }
+        Ok(sources)
+    }
+
+    /// A profile replaces `.kcli.toml` and `KCLI_COMMAND_CONFIG`. The environment supplies what it lacks.
+    fn of_profile(name: &str) -> Result<Self> {
+        let mut sources = Self::default();
+        sources.add_environment();
+        if cluster_variable().is_some() {
+            // The client configs in the environment belong to that other cluster.
+            sources.settings.clear();
+        }
+        sources.add_profile(&ProfileStore::of_user()?, name)?;
+        Ok(sources)
+    }
+
+    fn of_command_line(global: &GlobalArgs) -> Result<Self> {
+        let mut sources = Self::default();
+        if let Some(path) = &global.command_config {
+            sources.add_properties_file(path)?;
         }
         sources.add_flags(global)?;
         Ok(sources)
+    }
+
+    /// The settings that the command line gives, directly or with `--command-config`, and that kcli uses. Each key occurs
+    /// once. The order matters, because the later of two aliases wins.
+    pub(crate) fn for_new_profile(global: &GlobalArgs) -> Result<Vec<(String, String)>> {
+        let sources = Self::of_command_line(global)?;
+        sources.apply(&mut Settings::new(Vec::new()), &mut Security::default())?;
+        let mut pairs: Vec<(String, String)> = Vec::new();
+        for setting in sources.settings {
+            // As in `group_of_application`, the group in a properties file belongs to an application.
+            let is_foreign = setting.is_lenient && setting.key == "group.id";
+            if is_client_config(&setting.key) && !is_foreign {
+                pairs.retain(|(key, _)| *key != setting.key);
+                pairs.push((setting.key, setting.value));
+            }
+        }
+        if let Some(path) = &global.command_config {
+            for (key, value) in registry_properties(path)?.iter() {
+                pairs.push((key.to_owned(), value.to_owned()));
+            }
+        }
+        Ok(pairs)
+    }
+
+    /// The source that decides the bootstrap servers, if any source sets them.
+    pub(crate) fn cluster_origin(&self) -> Option<&str> {
+        let mut settings = self.settings.iter();
+        let servers = settings.rfind(|setting| setting.key == "bootstrap.servers")?;
+        Some(&servers.origin)
     }
 
     /// The settings of one properties file alone, for a second cluster.
@@ -179,16 +281,38 @@ impl SettingSources {
         let table: toml::Table = text
             .parse()
             .map_err(|error| CommandFailure::usage(format!("{origin}: {error}")))?;
-        for (key, value) in flat(&table) {
+        // Of two aliases in this file, the later in the alphabet wins, as in a properties file.
+        let mut pairs = flat(&table);
+        pairs.sort_by(|(a, _), (b, _)| a.split('.').cmp(b.split('.')));
+        self.add_pairs(pairs, &origin, PROJECT_FILE);
+        Ok(())
+    }
+
+    fn add_profile(&mut self, store: &ProfileStore, name: &str) -> Result {
+        let table = store.read(name)?;
+        let origin = store.path(name)?.display().to_string();
+        // Without an address, the profile's credentials would be sent to the cluster of another source.
+        if !table.contains_key("bootstrap-server") {
+            return Err(CommandFailure::usage("bootstrap-server is missing").at(&origin));
+        }
+        self.add_pairs(flat(&table), &origin, PROFILE);
+        self.profile = Some(name.to_owned());
+        Ok(())
+    }
+
+    fn add_pairs(&mut self, pairs: Vec<(String, String)>, origin: &str, source: &'static str) {
+        for (key, value) in pairs {
             match key.as_str() {
-                "output" => self.format = Some((value, PROJECT_FILE)),
-                "timeout" => self.timeout = Some((value, PROJECT_FILE)),
+                "output" => self.format = Some((value, source)),
+                "timeout" => self.timeout = Some((value, source)),
                 "protected" => self.is_protected |= value == "true",
-                "bootstrap-server" => self.add("bootstrap.servers", &value, &origin, false),
-                _ => self.add(&key, &value, &origin, false),
+                "bootstrap-server" => self.add("bootstrap.servers", &value, origin, false),
+                key if source == PROFILE && HttpSchemaRegistry::is_property(key) => {
+                    self.profile_registry.set(key, value);
+                }
+                _ => self.add(&key, &value, origin, false),
             }
         }
-        Ok(())
     }
 
     fn add_environment(&mut self) {
@@ -215,6 +339,7 @@ impl SettingSources {
         for (key, value) in client_properties(path)?.iter() {
             self.add(key, value, &origin, true);
         }
+        self.properties_file = Some(path.to_owned());
         Ok(())
     }
 
@@ -230,10 +355,24 @@ impl SettingSources {
         if let Some(servers) = &global.bootstrap_server {
             self.add("bootstrap.servers", servers, "--bootstrap-server", false);
         }
-        self.format_flag = global.output;
-        self.timeout_flag = global.timeout;
         Ok(())
     }
+}
+
+/// The profile that `--profile` or `KCLI_PROFILE` names.
+pub(crate) fn named_profile(global: &GlobalArgs) -> Option<String> {
+    global.profile.clone().or_else(|| env("PROFILE"))
+}
+
+/// The environment variable that selects a cluster without a profile, if one is set.
+fn cluster_variable() -> Option<&'static str> {
+    let names = ["BOOTSTRAP_SERVER", "BOOTSTRAP_SERVERS", "COMMAND_CONFIG"];
+    names.into_iter().find(|name| env(name).is_some())
+}
+
+/// Whether kcli's client has a config of this name.
+pub(crate) fn is_client_config(key: &str) -> bool {
+    Settings::KEYS.contains(&key) || Security::KEYS.contains(&key)
 }
 
 /// The format in `KCLI_OUTPUT`, if it is valid.

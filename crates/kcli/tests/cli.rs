@@ -11,6 +11,9 @@ fn kcli(line: &str) -> Command {
     let mut command = Command::cargo_bin("kcli").expect("it was built");
     command
         .env_remove("KCLI_BOOTSTRAP_SERVER")
+        .env_remove("KCLI_PROFILE")
+        // A developer's current profile must not lead a test to a real cluster.
+        .env("XDG_CONFIG_HOME", "/nonexistent")
         .args(line.split_whitespace());
     command
 }
@@ -348,4 +351,154 @@ fn a_bundle_is_made_while_the_cluster_is_down_and_has_no_secret() {
     );
     // A second one does not take its place.
     stderr(kcli("debug bundle bundle.zip").current_dir(dir.path()), 1);
+}
+
+#[test]
+fn profiles_select_a_cluster_and_keep_their_secrets() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let dir = tempfile::tempdir().expect("a directory");
+    let in_dir = |line: &str| {
+        let mut command = kcli(line);
+        command
+            .current_dir(dir.path())
+            .env("XDG_CONFIG_HOME", dir.path());
+        command
+    };
+    let tried = |command: &mut Command, port: u16| {
+        let text = stderr(command, 3);
+        assert!(
+            text.contains(&format!("127.0.0.1:{port}:")),
+            "{port}: {text}"
+        );
+    };
+    let properties = "sasl.password=s3cret\nssl.truststore.location=ca.pem\nkey.serializer=X\n";
+    std::fs::write(dir.path().join("a.properties"), properties).expect("writes");
+    stdout(&mut in_dir(
+        "profile create a -b 127.0.0.1:2 --command-config a.properties",
+    ));
+    // A connection with this profile's settings fails with exit code 2, which shows whether they were used.
+    stdout(&mut in_dir(
+        "profile create sasl -b 127.0.0.1:3 -X security.protocol=SASL_PLAINTEXT",
+    ));
+    stderr(&mut in_dir("profile create a -b 127.0.0.1:4"), 1);
+    stderr(&mut in_dir("profile create ../b -b 127.0.0.1:4"), 2);
+    let file = dir.path().join("kcli/profiles/a.toml");
+    let mode = std::fs::metadata(&file)
+        .expect("exists")
+        .permissions()
+        .mode();
+    assert_eq!(mode & 0o777, 0o600);
+    let shown = stdout(&mut in_dir("profile describe a -o json"));
+    assert!(
+        shown.contains("/ca.pem") && !shown.contains("s3cret"),
+        "{shown}"
+    );
+
+    stdout(&mut in_dir("profile use sasl"));
+    assert!(stderr(&mut in_dir("topic list"), 2).contains("sasl.mechanism"));
+    tried(&mut in_dir("topic list -b 127.0.0.1:4"), 4);
+    tried(in_dir("topic list").env("KCLI_PROFILE", "a"), 2);
+    let elsewhere = |line: &str| {
+        let mut command = in_dir(line);
+        command.env("KCLI_BOOTSTRAP_SERVER", "127.0.0.1:5");
+        command
+    };
+    tried(&mut elsewhere("topic list"), 5);
+    tried(&mut elsewhere("topic list --profile a"), 2);
+    assert!(stderr(elsewhere("topic list").env("KCLI_PROFILE", "a"), 2).contains("both set"));
+    let project = "bootstrap-server = '127.0.0.1:6'\nsecurity.protocol = 'SASL_SSL'\n";
+    std::fs::write(dir.path().join(".kcli.toml"), project).expect("writes");
+    tried(&mut in_dir("topic list --profile a"), 2);
+
+    std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).expect("changes");
+    assert!(stderr(&mut in_dir("topic list --profile a"), 2).contains("chmod 600"));
+    stdout(&mut in_dir("profile delete sasl"));
+    assert_eq!(stdout(&mut in_dir("profile list -o name")), "a\n");
+    assert!(stderr(&mut in_dir("profile describe"), 2).contains("no current profile"));
+}
+
+/// kcli with its working directory and its profiles in `dir`.
+fn kcli_in(dir: &tempfile::TempDir, line: &str) -> Command {
+    let mut command = kcli(line);
+    command
+        .current_dir(dir.path())
+        .env("XDG_CONFIG_HOME", dir.path());
+    command
+}
+
+#[test]
+fn credentials_stay_with_their_own_cluster() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let run = |line: &str| kcli_in(&dir, line);
+    let login = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN";
+    stdout(&mut run(&format!(
+        "profile create prod -b 127.0.0.1:2 {login}"
+    )));
+    // Exit code 2 shows that the profile's incomplete login was used, and 3 that kcli tried to connect.
+    let lacks_user = |command: &mut Command| {
+        let text = stderr(command, 2);
+        assert!(text.contains("sasl.username"), "{text}");
+    };
+    lacks_user(run("topic list").env("KCLI_PROFILE", "prod"));
+    stderr(
+        run("topic list -b 127.0.0.1:3").env("KCLI_PROFILE", "prod"),
+        3,
+    );
+    lacks_user(&mut run("topic list -b 127.0.0.1:3 --profile prod"));
+
+    let mut with_login = run("topic list --profile prod");
+    with_login
+        .env("KCLI_SASL_USERNAME", "u")
+        .env("KCLI_SASL_PASSWORD", "x");
+    stderr(&mut with_login, 3);
+    lacks_user(with_login.env("KCLI_BOOTSTRAP_SERVER", "127.0.0.1:3"));
+
+    stdout(&mut run("profile use prod"));
+    for file in ["other.properties", ".kcli.toml"] {
+        let text = "sasl.username = 'u'\nsasl.password = 'x'\n";
+        std::fs::write(dir.path().join(file), text).expect("writes");
+        lacks_user(run("topic list").env("KCLI_COMMAND_CONFIG", "other.properties"));
+    }
+}
+
+#[test]
+fn a_prompt_names_the_profile_only_if_it_supplies_the_address() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let cluster = r#"{"version":1,"clusterId":"x","binary":"x","nodes":[]}"#;
+    std::fs::write(dir.path().join("cluster.json"), cluster).expect("writes");
+    stdout(&mut kcli_in(&dir, "profile create test -b 127.0.0.1:2"));
+    for (address, is_named) in [("", true), ("-b 127.0.0.1:3", false)] {
+        let line = format!(
+            "dev wipe --dir {} --profile test {address}",
+            dir.path().display()
+        );
+        let text = stderr(&mut kcli_in(&dir, &line), 5);
+        assert_eq!(text.contains("(profile test)"), is_named, "{text}");
+    }
+}
+
+#[test]
+fn a_profile_keeps_the_registry_settings_and_the_order_of_aliases() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let run = |line: &str| kcli_in(&dir, line);
+    let properties = "bootstrap.servers=127.0.0.1:2\nssl.truststore.location=/file.pem\n\
+                      schema.registry.url=http://127.0.0.1:3\nbasic.auth.user.info=u:s3cret\n";
+    std::fs::write(dir.path().join("a.properties"), properties).expect("writes");
+    stdout(&mut run(
+        "profile create a --command-config a.properties -X ssl.ca.location=/flag.pem",
+    ));
+    let shown = stdout(&mut run("profile describe a -o csv"));
+    let position = |part: &str| shown.find(part).expect(part);
+    assert!(position("/file.pem") < position("/flag.pem"), "{shown}");
+    assert!(
+        position("basic.auth.user.info") < position("http://127.0.0.1:3"),
+        "{shown}"
+    );
+    assert!(!shown.contains("s3cret"), "{shown}");
+    let tried_registry = |command: &mut Command| {
+        let text = stderr(command, 3);
+        assert!(text.contains("http://127.0.0.1:3"), "{text}");
+    };
+    tried_registry(&mut run("consume t --decode schemas --profile a"));
+    tried_registry(run("consume t --decode schemas").env("KCLI_COMMAND_CONFIG", "a.properties"));
 }

@@ -13,7 +13,7 @@ const CONNECTOR: &str = "MirrorSourceConnector";
 /// The connector name in the key of the status record. MirrorMaker 2 and older mirrors skip records of other connectors.
 const STATUS_CONNECTOR: &str = "RaudalMirror";
 /// Keeps the status record small when thousands of topics have a problem.
-const STATUS_PROBLEMS_MAX: usize = 100;
+pub(crate) const STATUS_PROBLEMS_MAX: usize = 100;
 /// The version of heartbeats and checkpoints.
 const VERSION: i16 = 0;
 
@@ -155,9 +155,15 @@ impl CopyPosition {
 
     /// The partition that a key names, unless it is of another connector or source.
     pub(crate) fn partition_of(key: &[u8], source_alias: &str) -> Option<TopicPartition> {
+        let (alias, partition) = Self::decode_key(key)?;
+        (alias == source_alias).then_some(partition)
+    }
+
+    /// The source alias and the partition that a key names, unless it is of another connector.
+    pub(crate) fn decode_key(key: &[u8]) -> Option<(String, TopicPartition)> {
         let (connector, key): (String, PositionKey) = serde_json::from_slice(key).ok()?;
-        let is_meant = connector == CONNECTOR && key.cluster == source_alias;
-        is_meant.then(|| TopicPartition::new(key.topic, key.partition))
+        let partition = TopicPartition::new(key.topic, key.partition);
+        (connector == CONNECTOR).then_some((key.cluster, partition))
     }
 
     pub(crate) fn decode(value: &[u8]) -> Option<Self> {
@@ -168,6 +174,14 @@ impl CopyPosition {
 pub(crate) fn status_key(source_alias: &str) -> Bytes {
     let partition = BTreeMap::from([("cluster", source_alias)]);
     json(&(STATUS_CONNECTOR, partition))
+}
+
+/// The source alias in the key of a status record. `None` for any other key.
+pub(crate) fn decode_status_key(key: &[u8]) -> Option<String> {
+    let (connector, mut fields): (String, BTreeMap<String, String>) =
+        serde_json::from_slice(key).ok()?;
+    let alias = fields.remove("cluster")?;
+    (connector == STATUS_CONNECTOR).then_some(alias)
 }
 
 /// The record with the error of each failing task of a flow. `None` says that the mirror has stopped.

@@ -71,6 +71,19 @@ pub(crate) async fn read(
     name: &str,
     mut see: impl FnMut(PositionedRecord) + Send,
 ) -> Result<()> {
+    let infallible = |item| {
+        see(item);
+        Ok(())
+    };
+    try_read(side, name, infallible).await
+}
+
+/// As [`read`], but stops at the first error of `see`.
+pub(crate) async fn try_read(
+    side: &AliasedCluster,
+    name: &str,
+    mut see: impl FnMut(PositionedRecord) -> Result<()> + Send,
+) -> Result<()> {
     let Some(topic) = side.topic(name).await? else {
         return Ok(());
     };
@@ -78,13 +91,14 @@ pub(crate) async fn read(
         let bounds = side.bounds(&partition, IsolationLevel::ReadUncommitted);
         let mut records = LogRangeReader::committed(side, &partition, bounds.await?).records();
         while let Some(item) = records.next().await? {
-            see(item);
+            see(item)?;
         }
     }
     Ok(())
 }
 
-fn parts(item: &PositionedRecord) -> (&[u8], &[u8]) {
+/// The key and the value of a record, with null as empty.
+pub(crate) fn parts(item: &PositionedRecord) -> (&[u8], &[u8]) {
     let (key, value) = (item.record.key.as_deref(), item.record.value.as_deref());
     (key.unwrap_or_default(), value.unwrap_or_default())
 }

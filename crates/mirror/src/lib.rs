@@ -9,6 +9,7 @@
 //!                   ├─ schema_sync  copies the schemas that the target's registry lacks
 //!                   └─ groups       translates group offsets and writes checkpoints
 //! status, verify, failover          read the same topics, whether or not a flow runs
+//! inbound                           finds the flows into a cluster, without their file or their source
 //! migrate                           runs one flow that keeps all names, then cuts over
 //! ```
 //!
@@ -25,6 +26,7 @@ pub mod flow;
 mod flow_state;
 mod formats;
 mod groups;
+pub mod inbound;
 mod journal;
 mod logs;
 pub mod migrate;

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use client::OffsetSpec;
-use client::admin::GroupFilter;
+use client::admin::{GroupFilter, ListedGroup};
 use tokio::time::{Instant, sleep};
 use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition};
 
@@ -164,14 +164,22 @@ async fn observe(flow: &FlowConfig, target: &AliasedCluster) -> Result<(FlowStat
 async fn runner(target: &AliasedCluster, group_id: &str) -> Result<Option<FlowRunner>> {
     let listing = target.admin.list_groups(&GroupFilter::default()).await;
     let mut listing = listing.map_err(target.blame())?;
-    let mut listed = listing.groups.iter();
-    let own = listed.find(|group| group.group_id == group_id && groups::has_members(group));
-    match (own, listing.failed.pop()) {
-        (Some(group), _) if group.protocol_type == "connect" => Ok(Some(FlowRunner::MirrorMaker)),
-        (Some(_group), _) => Ok(Some(FlowRunner::Raudal)),
+    let runner = runner_among(&listing.groups, group_id);
+    match (runner, listing.failed.pop()) {
         (None, Some((_broker, error))) => Err(target.blame()(error)),
-        (None, None) => Ok(None),
+        _ => Ok(runner),
     }
+}
+
+/// The program that is a member of the flow's group. `None` if the group is not listed or has no members.
+pub(crate) fn runner_among(listed: &[ListedGroup], group_id: &str) -> Option<FlowRunner> {
+    let mut listed = listed.iter();
+    let own = listed.find(|group| group.group_id == group_id && groups::has_members(group))?;
+    Some(if own.protocol_type == "connect" {
+        FlowRunner::MirrorMaker
+    } else {
+        FlowRunner::Raudal
+    })
 }
 
 /// The errors of a mirror's failing tasks, and when it wrote them.
@@ -196,7 +204,7 @@ async fn read_status_record(
 /// The problems in the record that still apply, and a reason if the record of a running mirror has expired.
 ///
 /// A recent record applies without a runner too: a mirror that fails to start gives the flow up between its attempts.
-fn reported_problems(
+pub(crate) fn reported_problems(
     record: Option<StatusRecord>,
     runner: Option<FlowRunner>,
     now_ms: TimestampMs,

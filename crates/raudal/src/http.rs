@@ -283,6 +283,12 @@ impl web::NodeProcess for Shown {
         Box::pin(async move { asking.await.ok() })
     }
 
+    fn record_transaction_abort(&self, user: &Principal, host: IpAddr, id: &str) {
+        if let Some(broker_liveness) = self.signs() {
+            broker_liveness.record_transaction_abort(user, host, id);
+        }
+    }
+
     fn metrics(&self) -> Arc<MetricsRegistry> {
         Arc::clone(&self.metrics)
     }

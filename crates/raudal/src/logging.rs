@@ -1,16 +1,20 @@
-//! Log lines on standard error, as text or JSON, filtered by `RUST_LOG`.
+//! Log lines on standard error, as text or JSON, filtered by `RUST_LOG` and by the levels that are set at run time.
 
 mod fingerprint;
 mod journal;
+mod loggers;
 mod rate_limit;
 mod writer;
 
 use std::io::{IsTerminal, Write as _};
 use std::sync::Arc;
 
+use broker::RuntimeLoggerManager;
 use tracing::Level;
-use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
+use tracing_subscriber::{EnvFilter, Layer as _};
 use types::Clock;
 
 use crate::args::LogFormat;
@@ -55,46 +59,55 @@ pub(crate) fn report(reason: &str) {
     }
 }
 
-/// Starts logging. Call once, before anything logs.
+/// Starts logging, and returns the loggers whose levels clients can change. Call once, before anything logs.
 ///
 /// # Errors
 /// If the system cannot start a thread.
-pub(crate) fn start(format: LogFormat, clock: Arc<dyn Clock>) -> std::io::Result<()> {
+pub(crate) fn start(
+    format: LogFormat,
+    clock: Arc<dyn Clock>,
+) -> std::io::Result<Arc<RuntimeLoggerManager>> {
     writer::start(format)?;
     let wanted = std::env::var(EnvFilter::DEFAULT_ENV).unwrap_or_default();
     let filter = EnvFilter::try_new(directives(&wanted));
-    let lines = tracing_subscriber::fmt()
-        .with_env_filter(filter.unwrap_or_else(|_malformed| EnvFilter::new(QUIET)))
+    let (filter, loggers) =
+        loggers::reloadable(filter.unwrap_or_else(|_malformed| EnvFilter::new(QUIET)));
+    let lines = tracing_subscriber::fmt::layer()
+        .log_internal_errors(true)
         .with_writer(|| LogLineWriter);
-    match format {
+    let lines = match format {
         LogFormat::Text if journal::is_reader() => lines
             .without_time()
             .with_ansi(false)
             .map_event_format(|lines| JournalFormatter(RateLimitedFormatter::new(lines, clock)))
-            .init(),
+            .boxed(),
         LogFormat::Json if journal::is_reader() => lines
             .json()
             .flatten_event(true)
             .with_ansi(false)
             .map_event_format(|lines| JournalFormatter(RateLimitedFormatter::new(lines, clock)))
-            .init(),
+            .boxed(),
         LogFormat::Text => lines
             .with_ansi(std::io::stderr().is_terminal())
             .map_event_format(|lines| RateLimitedFormatter::new(lines, clock))
-            .init(),
+            .boxed(),
         LogFormat::Json => lines
             .json()
             .flatten_event(true)
             .with_ansi(false)
             .map_event_format(|lines| RateLimitedFormatter::new(lines, clock))
-            .init(),
-    }
+            .boxed(),
+    };
+    tracing_subscriber::registry()
+        .with(filter)
+        .with(lines)
+        .init();
     std::panic::set_hook(Box::new(|panic| {
         tracing::error!(at = ?panic.location().map(ToString::to_string), "{panic}");
         // The panic may end the process.
         finish();
     }));
-    Ok(())
+    Ok(Arc::new(loggers))
 }
 
 #[cfg(test)]

@@ -73,8 +73,9 @@ fn run(cli: &RaudalArgs, clock: types::SystemClock) -> Result<(), FatalError> {
     let config = settings::load(cli.run.file.as_deref(), &cli.run.overrides.overrides)?;
     settings::check_certificates(&config)?;
     let no_threads = |error| FatalError::Other(format!("cannot start threads: {error}"));
-    logging::start(cli.run.log_format, Arc::new(clock.clone())).map_err(no_threads)?;
+    let loggers =
+        logging::start(cli.run.log_format, Arc::new(clock.clone())).map_err(no_threads)?;
     machine::raise_open_files();
     let runtime = machine::start_request_threads(&config).map_err(no_threads)?;
-    runtime.block_on(node::run(config, clock))
+    runtime.block_on(node::run(config, clock, loggers))
 }

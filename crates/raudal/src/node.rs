@@ -10,7 +10,10 @@ mod boot_wait;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::{Broker, BrokerError, BrokerLiveness, BrokerOptions, BrokerStage, ProcessMetrics};
+use broker::{
+    Broker, BrokerError, BrokerLiveness, BrokerOptions, BrokerStage, ProcessMetrics,
+    RuntimeLoggerManager,
+};
 use config::server::ServerConfig;
 use metrics::{MetricsRegistry, MetricsSource};
 use tokio::sync::watch;
@@ -33,9 +36,13 @@ use crate::signals::StopSignals;
 use crate::supervisor::{SystemdSupervisor, SystemdWatchdog, WatchedComponent};
 
 /// Starts the node, runs it until a signal or a failure ends it, and stops it.
-pub(crate) async fn run(config: ServerConfig, clock: SystemClock) -> Result<(), FatalError> {
+pub(crate) async fn run(
+    config: ServerConfig,
+    clock: SystemClock,
+    loggers: Arc<RuntimeLoggerManager>,
+) -> Result<(), FatalError> {
     let supervisor = SystemdSupervisor::of_environment();
-    let outcome = Box::pin(run_for(&supervisor, config, clock)).await;
+    let outcome = Box::pin(run_for(&supervisor, config, clock, loggers)).await;
     if let Err(failure) = &outcome {
         supervisor.status(failure);
     }
@@ -46,6 +53,7 @@ async fn run_for(
     supervisor: &SystemdSupervisor,
     config: ServerConfig,
     clock: SystemClock,
+    loggers: Arc<RuntimeLoggerManager>,
 ) -> Result<(), FatalError> {
     let mut signals = StopSignals::listen()
         .map_err(|error| FatalError::Other(format!("cannot listen for signals: {error}")))?;
@@ -65,7 +73,13 @@ async fn run_for(
             supervisor,
         )
         .await?;
-        let node = Node::start(Arc::clone(&config), Arc::clone(&clock), metrics, supervisor);
+        let node = Node::start(
+            Arc::clone(&config),
+            Arc::clone(&clock),
+            metrics,
+            loggers,
+            supervisor,
+        );
         Ok::<_, FatalError>((Box::pin(node).await?, http))
     };
     let (mut node, http) = tokio::select! {
@@ -168,6 +182,7 @@ impl Node {
         config: Arc<ServerConfig>,
         clock: Arc<SystemClock>,
         metrics: Arc<MetricsRegistry>,
+        loggers: Arc<RuntimeLoggerManager>,
         supervisor: &SystemdSupervisor,
     ) -> Result<Self, FatalError> {
         let process: Arc<dyn MetricsSource> =
@@ -179,20 +194,20 @@ impl Node {
         let unopened = UnopenedDirectories::inspect(&config, Arc::clone(&clock)).await?;
         let adopted = Arc::clone(&config);
         blocking(move || adopt::before_start(&adopted)).await?;
+        let start_quorum = |voter| {
+            let clock = Arc::clone(&clock);
+            NodeQuorum::start(&config, to_controllers, voter, clock, &metrics, &loggers)
+        };
         let (mut quorum, directories) = match unopened.cluster_id().map(str::to_owned) {
             Some(cluster_id) => {
                 let directories = unopened.open(cluster_id).await?;
                 let voter = directories.voter()?;
-                let quorum =
-                    NodeQuorum::start(&config, to_controllers, voter, Arc::clone(&clock), &metrics);
-                (quorum.await?, directories)
+                (start_quorum(voter).await?, directories)
             }
             // The first start of a node that is not the only voter: the quorum tells it the cluster's id.
             None => {
                 let voter = unopened.voter()?;
-                let quorum =
-                    NodeQuorum::start(&config, to_controllers, voter, Arc::clone(&clock), &metrics);
-                let quorum = quorum.await?;
+                let quorum = start_quorum(voter).await?;
                 let cluster_id = quorum.cluster_id(supervisor).await?;
                 (quorum, unopened.open(cluster_id).await?)
             }
@@ -225,6 +240,7 @@ impl Node {
             inter_broker_tls: node.diallers.inter_broker_tls.clone(),
             clock,
             metrics,
+            loggers,
         };
         let stage = watch::Sender::new(BrokerStage::default());
         supervisor.status(BrokerStage::default());

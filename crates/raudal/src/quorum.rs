@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::ControllerApis;
+use broker::{ControllerApis, RuntimeLoggerManager};
 use config::server::{self, HostAndPort, ListenerConfig, ServerConfig};
 use controller::{BoundListener, Controller, ControllerOptions, MissingStore};
 use metadata::{MetadataImage, replay};
@@ -66,6 +66,7 @@ impl NodeQuorum {
         voter: VoterStart,
         clock: Arc<SystemClock>,
         metrics: &Arc<MetricsRegistry>,
+        loggers: &Arc<RuntimeLoggerManager>,
     ) -> Result<Self, FatalError> {
         if !config.roles.controller {
             return Ok(Self {
@@ -115,6 +116,7 @@ impl NodeQuorum {
                 Arc::clone(config),
                 client.clone(),
                 clock,
+                Arc::clone(loggers),
                 controller.view_provider(),
             );
             waiting.spawn(serve_admitted(admitted, apis.limits(), Arc::new(apis)));

@@ -10,6 +10,7 @@
 
 mod api;
 mod call;
+mod change;
 mod content;
 mod merge;
 mod quoted_values;
@@ -21,9 +22,11 @@ mod usage;
 
 pub use api::{RegistryDecision, decide};
 pub use call::{BODY_BYTES_MAX, RegistryRequest, RegistryResponse, SchemaBundle};
+pub use change::{SubjectChange, SubjectChangeKind};
 pub use merge::RegistryMerge;
 pub use record::RegistryRecord;
 pub use state::RegistryState;
+pub use subject::is_subject_name;
 
 /// The topic that keeps the state.
 pub const TOPIC: &str = types::SCHEMAS_TOPIC;

@@ -46,6 +46,12 @@ pub(crate) fn is_valid(subject: &str) -> bool {
         && !name.starts_with(ANY_CONTEXT)
 }
 
+/// Whether a name is valid and names a subject, not only a context.
+#[must_use]
+pub fn is_subject_name(name: &str) -> bool {
+    is_valid(name) && !split(name).1.is_empty()
+}
+
 /// The topic whose access rules hold for a subject.
 pub(crate) fn topic_of(subject: &str) -> &str {
     let (_, name) = split(subject);
@@ -53,4 +59,17 @@ pub(crate) fn topic_of(subject: &str) -> &str {
         .strip_suffix("-value")
         .or_else(|| name.strip_suffix("-key"));
     topic.unwrap_or(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_context_alone_is_no_subject_name() {
+        assert!(is_subject_name("s") && is_subject_name(":.x:s"));
+        for name in ["", ":.x", ":.x:", ":.:", ":.::.x:"] {
+            assert!(!is_subject_name(name), "{name}");
+        }
+    }
 }

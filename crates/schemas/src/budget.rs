@@ -43,6 +43,11 @@ impl Error {
             other => other,
         }
     }
+
+    /// Names the item of an array in which the error is.
+    pub(crate) fn within_item(self, index: usize) -> Self {
+        self.within(&index.to_string())
+    }
 }
 
 /// The beginning of a user's text.

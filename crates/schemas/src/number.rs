@@ -52,6 +52,18 @@ pub(crate) fn integer<T: TryFrom<i128>>(text: &str) -> Result<T> {
     fitting.ok_or_else(|| Error::invalid("it is not an integer in the range of its type"))
 }
 
+/// The number times 10 to the power of `scale`, as text. `None` unless that is an integer of at most `precision` digits.
+pub(crate) fn unscaled(text: &str, precision: usize, scale: usize) -> Option<String> {
+    let number = DecimalDigits::parse(text)?;
+    if number.digits.is_empty() {
+        return Some("0".to_owned());
+    }
+    let zero_count = scale.checked_add_signed(number.exponent.try_into().ok()?)?;
+    let sign = if number.is_negative { "-" } else { "" };
+    let fits = number.digits.len() + zero_count <= precision;
+    fits.then(|| format!("{sign}{}{}", number.digits, "0".repeat(zero_count)))
+}
+
 /// `f32` or `f64`.
 pub(crate) trait FloatingPoint: Copy + FromStr + Display + LowerExp + Into<f64> {}
 

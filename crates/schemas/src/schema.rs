@@ -208,9 +208,34 @@ impl ParsedSchema {
         payload: SchemaPayload<'_>,
         budget: &mut WorkBudget,
     ) -> Result<Box<RawValue>> {
+        self.to_json(payload, false, budget)
+    }
+
+    /// Like [`ParsedSchema::decode`], but an Avro decimal is written as a number, and an optional Avro field as `5`
+    /// instead of `{"int": 5}`. A union with several branches besides null keeps the name of the branch, so that
+    /// [`ParsedSchema::encode_from_display`] chooses it again.
+    ///
+    /// # Errors
+    /// The payload is malformed or exceeds a limit.
+    pub fn decode_for_display(
+        &self,
+        payload: SchemaPayload<'_>,
+        budget: &mut WorkBudget,
+    ) -> Result<Box<RawValue>> {
+        self.to_json(payload, true, budget)
+    }
+
+    fn to_json(
+        &self,
+        payload: SchemaPayload<'_>,
+        is_for_display: bool,
+        budget: &mut WorkBudget,
+    ) -> Result<Box<RawValue>> {
         let (bytes, mut json) = (within_limit(payload)?, Vec::new());
         match &self.parsed {
-            Parsed::Avro(schema) => avro::decode(schema, bytes, &mut json, budget)?,
+            Parsed::Avro(schema) => {
+                avro::decode(schema, bytes, &mut json, is_for_display, budget)?;
+            }
             Parsed::Json(_) => json.extend(utf8(payload, "JSON", budget)?.as_bytes()),
             Parsed::Protobuf(schema) => schema.decode(payload, &mut json, budget)?,
             Parsed::Xml(_) => {
@@ -236,7 +261,7 @@ impl ParsedSchema {
     ) -> Result<()> {
         let json = value.get();
         match &self.parsed {
-            Parsed::Avro(schema) => avro::encode(schema, json, out, budget),
+            Parsed::Avro(schema) => avro::encode(schema, json, out, false, budget),
             Parsed::Json(_) => {
                 self.check(SchemaPayload::from(json.as_bytes()), budget)?;
                 out.extend(json.as_bytes());
@@ -250,6 +275,22 @@ impl ParsedSchema {
                 out.extend(text.as_bytes());
                 Ok(())
             }
+        }
+    }
+
+    /// The reverse of [`ParsedSchema::decode_for_display`]: like [`ParsedSchema::encode`], but an Avro decimal is a number.
+    ///
+    /// # Errors
+    /// The value does not match or exceeds a limit.
+    pub fn encode_from_display(
+        &self,
+        value: &RawValue,
+        out: &mut Vec<u8>,
+        budget: &mut WorkBudget,
+    ) -> Result<()> {
+        match &self.parsed {
+            Parsed::Avro(schema) => avro::encode(schema, value.get(), out, true, budget),
+            _ => self.encode(value, out, budget),
         }
     }
 

@@ -44,6 +44,9 @@ pub trait NodeProcess: Debug + Send + Sync + 'static {
         call: RegistryRequest,
     ) -> BoxFuture<'static, Option<Bytes>>;
 
+    /// Records in the event history that a user has aborted the open transaction of a transactional ID.
+    fn record_transaction_abort(&self, user: &Principal, host: IpAddr, id: &str);
+
     /// The metrics of this process.
     fn metrics(&self) -> Arc<MetricsRegistry>;
 }

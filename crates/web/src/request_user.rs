@@ -80,14 +80,21 @@ impl RequestUser {
 
     /// What the schema registry replies to this user.
     pub(crate) async fn ask_registry(&self, call: RegistryRequest) -> Result<RegistryResponse> {
-        let (node, user) = (
-            self.app.node(),
-            self.user()
-                .map_or_else(Principal::anonymous, Principal::user),
-        );
+        let (node, user) = (self.app.node(), self.principal());
         let reply = node.ask_registry(user, self.peer.address, call).await;
         let reply = reply.and_then(|it| serde_json::from_slice(&it).ok());
         reply.ok_or_else(|| ApiError::starting(node.readiness()))
+    }
+
+    /// Records in the event history that this user has aborted the open transaction of a transactional ID.
+    pub(crate) fn record_transaction_abort(&self, id: &str) {
+        let node = self.app.node();
+        node.record_transaction_abort(&self.principal(), self.peer.address, id);
+    }
+
+    fn principal(&self) -> Principal {
+        self.user()
+            .map_or_else(Principal::anonymous, Principal::user)
     }
 
     /// The producer that all requests of this user to the REST proxy share.

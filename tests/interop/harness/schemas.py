@@ -1,11 +1,13 @@
 """Serializers of schema registries against Raudal's registry, its validation and its REST proxy.
 
 Each client writes a city with two versions of a schema, and is refused a third. What it wrote has to pass a topic with
-validation, to come out of the REST proxy as the same city, and to be read by every other client.
+validation, to come out of the REST proxy as the same city, and to be read by every other client and by kcli. Every
+client also has to read what kcli wrote.
 """
 
 import base64
 import json
+import pathlib
 import subprocess
 import urllib.error
 import urllib.request
@@ -46,6 +48,11 @@ def run(options, clients, root, work, report):
     with server.running(options, root, work, None, more=more) as target:
         scene = Scene(registry, proxy, report)
         written = [one for client in clients for one in scene.write(client)]
+        binary = pathlib.Path(server.raudal(options, root, "")[0]).with_name("kcli")
+        kcli = Kcli(binary, target.bootstrap, registry)
+        for one in written:
+            report.add("kcli", f"decodes {one['topic']}", kcli.decode(one["topic"]))
+        written += [kcli.write(kind) for kind in VERSIONS]
         for client in clients:
             scene.read(client, written)
             if client.name == "librdkafka":
@@ -95,6 +102,42 @@ class Scene:
         command = [*map(str, client.schemas), step, self.registry]
         done = subprocess.run(command, input=json.dumps(request), capture_output=True, text=True, timeout=STEP_S)
         return json.loads(done.stdout) if done.returncode == 0 else {"error": done.stderr[-2000:]}
+
+
+class Kcli:
+    """Reads schemas through the broker when it consumes, and over HTTP when it produces."""
+
+    def __init__(self, binary, bootstrap, registry):
+        if not binary.is_file():
+            raise SystemExit(f"{binary} is missing: build it together with the server")
+        self.binary, self.bootstrap, self.registry = binary, bootstrap, registry
+
+    def decode(self, topic):
+        values = [record["value"] for record in self.consume(topic, "--decode", "schemas")]
+        return None if values == CITIES else f"kcli reads {values}"
+
+    def write(self, kind):
+        topic = f"kcli-{kind.lower()}"
+        self.run("topic", "create", topic, "-p", "1")
+        for schema, city in zip(VERSIONS[kind], CITIES):
+            call(f"{self.registry}/subjects/{topic}-value/versions", {"schemaType": kind, "schema": schema})
+            self.run("produce", topic, "--value-schema", f"{topic}-value", "--registry-url", self.registry, lines=json.dumps(city) + "\n")
+        records = [
+            record["value"] if record.get("valueEncoding") == "base64" else base64.b64encode(record["value"].encode()).decode()
+            for record in self.consume(topic)
+        ]
+        return {"format": kind, "topic": topic, "records": records}
+
+    def consume(self, topic, *options):
+        lines = self.run("consume", topic, "--from-beginning", "-e", "-o", "jsonl", *options)
+        return [json.loads(line) for line in lines.splitlines()]
+
+    def run(self, *arguments, lines=""):
+        command = [str(self.binary), *arguments, "-b", self.bootstrap]
+        done = subprocess.run(command, input=lines.encode(), capture_output=True, timeout=STEP_S, env=server.environment())
+        if done.returncode != 0:
+            raise SystemExit(f"{' '.join(command)}: {done.stderr.decode()}")
+        return done.stdout
 
 
 def call(url, body=None, embedding=None):

@@ -59,7 +59,9 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("client", &["types", "protocol", "security", "net"]),
     (
         "inspect",
-        &["types", "events", "protocol", "config", "client", "rpc"],
+        &[
+            "types", "events", "protocol", "security", "config", "schemas", "net", "client", "rpc",
+        ],
     ),
     (
         "mirror",
@@ -79,7 +81,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "web",
         &[
             "types", "metrics", "protocol", "security", "config", "net", "client", "inspect",
-            "patterns", "schemas", "registry",
+            "patterns", "schemas", "registry", "mirror",
         ],
     ),
     // programs

@@ -1,6 +1,7 @@
 export default {
   state: { up: 'up', down: 'down', silent: 'unreachable', draining: 'shutting down' },
-  disk: (used: string, free: string) => `${used} of logs, ${free} free`,
+  disk: (percent: number, free: string) => `File system ${percent} % full, ${free} free`,
+  logs: (size: string) => `Partition logs: ${size}`,
   id: 'Broker',
   status: 'State',
   leads: 'Leaders',
@@ -17,4 +18,8 @@ export default {
   directory: 'Log directory',
   free: 'Free',
   all: 'All brokers',
+  onlyThis: (id: number) => `Broker ${id} only`,
+  clusterWide: 'All brokers (cluster-wide default)',
+  overridden: (id: number) => `Broker ${id} has its own value, which takes precedence.`,
+  history: 'Configuration history',
 };

@@ -24,6 +24,8 @@ export default {
     group: 'Groups',
     user: 'Users',
     acl: 'ACLs',
+    subject: 'Schemas',
+    'transactional-id': 'Transactional IDs',
   } as Record<string, string>,
   search: 'Search events',
   moment: 'Events around this time',

@@ -58,6 +58,11 @@ const reasons: Record<
       'No replica with all acknowledged records is available to lead, so clients can neither produce nor consume.',
     remedy: 'Restart a broker that hosts one of the replicas. The partition list shows these brokers.',
   },
+  partitionOfflineWithoutQuorum: {
+    title: count => partitions(count, 'offline'),
+    meaning: 'The leader is down, and no other replica can be elected without an active controller.',
+    remedy: 'Restore the quorum first.',
+  },
   partitionUnderMinIsr: {
     title: count => (count === '1' ? '1 partition under min ISR' : `${count} partitions under min ISR`),
     meaning:

@@ -3,19 +3,28 @@ export default {
   healthyMeaning: (brokers: string, partitions: string) =>
     `Brokers: ${brokers}. Partitions: ${partitions}. All replicas are in sync.`,
   mayFail: (count: number) =>
-    count === 1
-      ? 'The quorum tolerates the failure of one node.'
-      : `The quorum tolerates the failure of ${count} nodes.`,
+    `If ${count === 1 ? 'one node fails' : `${count} nodes fail`}, the quorum keeps its majority and every partition remains writable.`,
+  quorumAtRisk: 'The failure of one node can stop the controller quorum.',
+  topicAtRisk: (topic: string) => `The failure of one node can stop writes to topic ${topic}.`,
+  marginUnknown: 'It is unknown how many node failures the cluster tolerates.',
+  noQuorum: 'The controller quorum is unavailable',
+  noQuorumMeaning:
+    'Writes with acks=all wait for replicas that are down, so they can fail even on partitions that have a leader.',
+  unreachable: 'The state of some brokers is unknown',
+  unreachableMeaning: 'It is unknown whether the partitions on these brokers can be read and written.',
+  unknown: 'The state of the cluster is unknown',
+  unknownMeaning: 'The latest health check failed. The data below may be out of date.',
   partly: 'The resources visible to this user are healthy',
   partlyMeaning: 'Checking the controllers and disks requires the DESCRIBE permission on the cluster.',
   safe: 'The cluster is degraded, but all partitions are online',
-  safeMeaning: 'Every partition has a leader with all acknowledged records. These problems need attention:',
+  safeMeaning: 'Each partition has a leader.',
+  visibleOnline: 'The cluster is degraded, but the partitions visible to this user are online',
+  visibleOnlineMeaning: 'Topics that this user may not describe could be offline.',
   tight: 'Some writes are rejected',
-  tightMeaning: 'Acknowledged records are safe, but partitions under min ISR reject writes with acks=all:',
+  tightMeaning: 'Partitions under min ISR reject writes with acks=all.',
   broken: (partitions: string) =>
     partitions === '1' ? '1 partition is offline' : `${partitions} partitions are offline`,
-  brokenMeaning:
-    'An offline partition cannot be read or written until one of its brokers is back. The other partitions remain online.',
+  brokenMeaning: 'An offline partition cannot be read or written until one of its brokers is back.',
   split: 'The nodes may be running as separate clusters',
   splitMeaning: 'A client that lists several of these nodes may connect to a different cluster each time.',
   controller: 'controller',

@@ -3,7 +3,7 @@ export default {
   search: 'Search',
   searchFor: 'Text in keys, values and headers',
   terms: 'Filters:',
-  termsExample: 'key:42 header:trace=abc offset:120 since:2h',
+  termsExample: 'key:42 header:trace=abc offset:120 since:2h value.total > 100',
   follow: 'Follow live',
   live: 'live',
   from: 'Start from',
@@ -29,8 +29,11 @@ export default {
   skipped: (count: string) => `${count} skipped (arriving too fast)`,
   ends: { limit: 'there may be more', end: 'end of results', scanLimit: 'scan incomplete' },
   kept: (count: string) => `Only the last ${count} records are kept on this page.`,
-  someCut:
-    'The list and exports contain only the first 4 KB of long fields. Open a record to see it in full.',
+  someCut: 'The list shows only the first 4 KB of long fields. Open or export a record to get all of it.',
+  undecoded: (count: string) => `${count} could not be decoded`,
+  notDecoded: 'Cannot be decoded with its schema; the stored bytes are shown',
+  exportTooLarge: (megabytes: number) =>
+    `The console exports at most ${megabytes} MB. Narrow the search, or use kcli consume -o jsonl.`,
   missing: (partitions: string) => `These partitions are unavailable: ${partitions}`,
   waiting: 'Waiting for records',
   none: 'No records found',
@@ -51,6 +54,10 @@ export default {
   produce: 'Produce',
   send: 'Send',
   format: 'Format',
+  schemaOf: { key: 'Key schema', value: 'Value schema' },
+  noSchema: 'No schema',
+  jsonForSchema: 'Enter JSON. It is validated and serialized with the latest schema of the subject.',
+  sendAsText: 'You can still send the value as text.',
   tombstone: 'null (tombstone)',
   byKey: 'By key',
   repeat: 'Number of records',
@@ -58,7 +65,7 @@ export default {
     `Produced ${count === 1 ? 'a record to' : `${count} records, the last to`} partition ${partition}, offset ${offset}`,
   notHex: 'Invalid hex: enter pairs of the digits 0–9 and a–f.',
   notJson: (line: number, column: number, expected: string) =>
-    `Invalid JSON at line ${line}, column ${column}: expected ${expected}. You can still send the value as text.`,
+    `Invalid JSON at line ${line}, column ${column}: expected ${expected}.`,
   faults: {
     value: 'a value',
     name: 'a name in double quotes',

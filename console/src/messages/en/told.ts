@@ -7,6 +7,21 @@ const change: Tell = (name, _, it) =>
 const rule = (it: Record<string, unknown>) =>
   `${it.principal} ${it.permission} ${it.operation} ${it.resourceType} ${it.resourceName}`;
 
+/** The kinds of events of which one metadata change can cause too many to list. */
+const PLURALS: Record<string, string> = {
+  aclCreated: 'created ACLs',
+  aclDeleted: 'deleted ACLs',
+  configChanged: 'configuration changes',
+  isrExpanded: 'ISR expansions',
+  isrShrunk: 'ISR shrinks',
+  leaderElected: 'leader elections',
+  leaderLost: 'partitions that went offline',
+  reassignmentStarted: 'reassignments',
+  replicasChanged: 'replica changes',
+  topicCreated: 'created topics',
+  topicDeleted: 'deleted topics',
+};
+
 /** Events in words, by code. */
 export default {
   aclCreated: (_, __, it) => `ACL created: ${rule(it)}`,
@@ -19,13 +34,15 @@ export default {
   brokerStopping: name => `Broker ${name} began a controlled shutdown`,
   brokerUnfenced: name => `Broker ${name} was unfenced and is active`,
   brokerUnregistered: name => `Broker ${name} was unregistered from the cluster`,
+  compatibilityChanged: (name, _, it) =>
+    `${name ? `Compatibility level of ${name}` : 'Default compatibility level'}: ${it.before ?? 'not set'} → ${it.after ?? 'not set'}`,
   configChanged: change,
   controllerElected: name => `Controller ${name} became the active controller`,
   diskFailed: name => `A log directory of broker ${name} went offline`,
   diskFull: name => `Broker ${name} has no disk space left for records`,
   diskUsable: name => `Broker ${name} has disk space again`,
   eventsMissed: name => `Broker ${name} is missing some cluster events`,
-  eventsSummarised: (_, __, it) => `And ${it.count} more partitions: ${it.code}`,
+  eventsSummarised: (_, __, it) => `Not listed: ${it.count} more ${PLURALS[String(it.code)] ?? 'events'}`,
   featureChanged: (name, _, it) => `${name}: ${it.before} → ${it.after}`,
   historyBegun: name => `The event history of broker ${name} begins here`,
   isrExpanded: (name, count) => `ISR expanded for ${each(name, count)}`,
@@ -46,11 +63,23 @@ export default {
   reassignmentStarted: (name, count) => `Reassignment started for ${each(name, count)}`,
   recordsMissing: (name, count) => `${each(name, count)}: log files of a replica are missing`,
   replicasChanged: (name, count) => `Replica assignment changed for ${each(name, count)}`,
+  schemaDeleted: (name, _, it) => {
+    const how = it.isPermanent ? 'permanently deleted' : 'soft-deleted';
+    return it.count === 1
+      ? `Version ${it.version} of subject ${name} was ${how}`
+      : `${it.count} versions of subject ${name} were ${how}`;
+  },
+  schemaRegistered: (name, _, it) => `Version ${it.version} of subject ${name} was registered`,
   tokenCreated: (_, __, it) => `A delegation token of ${it.owner} was created`,
   tokenDeleted: (_, __, it) => `A delegation token of ${it.owner} expired or was revoked`,
   tokenRenewed: (_, __, it) => `A delegation token of ${it.owner} was renewed`,
   topicCreated: name => `Topic ${name} was created`,
   topicDeleted: name => `Topic ${name} was deleted`,
+  transactionAborted: name => `The open transaction of ${name} was aborted`,
+  txnMarkerWritten: (name, count, it) =>
+    count > 1
+      ? `${count} transaction markers were written by an administrator`
+      : `${name}: ${it.isCommit ? 'a commit' : 'an abort'} marker was written for producer ${it.producerId}`,
   userChanged: (name, _, it) => `The password of user ${name} was changed (${it.mechanism})`,
   userCreated: (name, _, it) => `User ${name} was created (${it.mechanism})`,
   userDeleted: (name, _, it) => `User ${name} was deleted (${it.mechanism})`,

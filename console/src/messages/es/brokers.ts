@@ -2,7 +2,8 @@ import type en from '../en/brokers.ts';
 
 const es: typeof en = {
   state: { up: 'activo', down: 'caído', silent: 'inaccesible', draining: 'apagándose' },
-  disk: (used, free) => `${used} de logs, ${free} libres`,
+  disk: (percent, free) => `Sistema de archivos al ${percent} %, ${free} libres`,
+  logs: size => `Logs de particiones: ${size}`,
   id: 'Broker',
   status: 'Estado',
   leads: 'Líderes',
@@ -19,6 +20,10 @@ const es: typeof en = {
   directory: 'Directorio de logs',
   free: 'Libre',
   all: 'Todos los brokers',
+  onlyThis: id => `Solo el broker ${id}`,
+  clusterWide: 'Todos los brokers (valor del clúster)',
+  overridden: id => `El broker ${id} tiene un valor propio, que tiene prioridad.`,
+  history: 'Historial de configuración',
 };
 
 export default es;

@@ -19,6 +19,8 @@ const es: typeof en = {
     group: 'Grupos',
     user: 'Usuarios',
     acl: 'ACL',
+    subject: 'Esquemas',
+    'transactional-id': 'ID transaccionales',
   },
   search: 'Buscar sucesos',
   moment: 'Sucesos cercanos',

@@ -58,6 +58,12 @@ const es: typeof en = {
       remedy:
         'Vuelve a arrancar un broker que tenga una de las réplicas. La lista de particiones indica cuáles son.',
     },
+    partitionOfflineWithoutQuorum: {
+      title: count =>
+        count === '1' ? '1 partición sin líder (offline)' : `${count} particiones sin líder (offline)`,
+      meaning: 'El líder está caído, y sin un controlador activo no se puede elegir otra réplica.',
+      remedy: 'Restablece primero el quórum.',
+    },
     partitionUnderMinIsr: {
       title: count =>
         count === '1'

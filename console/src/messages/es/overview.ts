@@ -5,21 +5,31 @@ const es: typeof en = {
   healthyMeaning: (brokers, partitions) =>
     `Brokers: ${brokers}. Particiones: ${partitions}. Todas las réplicas están sincronizadas.`,
   mayFail: count =>
-    count === 1 ? 'El quórum tolera el fallo de un nodo.' : `El quórum tolera el fallo de ${count} nodos.`,
+    `Si ${count === 1 ? 'falla un nodo' : `fallan ${count} nodos`}, el quórum conserva la mayoría y todas las particiones siguen aceptando escrituras.`,
+  quorumAtRisk: 'El fallo de un nodo puede detener el quórum de controladores.',
+  topicAtRisk: topic => `El fallo de un nodo puede detener las escrituras en el topic ${topic}.`,
+  marginUnknown: 'Se desconoce cuántos fallos de nodos tolera el clúster.',
+  noQuorum: 'El quórum de controladores no está disponible',
+  noQuorumMeaning:
+    'Las escrituras con acks=all esperan a las réplicas caídas, así que pueden fallar incluso en particiones con líder.',
+  unreachable: 'Se desconoce el estado de algunos brokers',
+  unreachableMeaning: 'No se sabe si las particiones de estos brokers se pueden leer y escribir.',
+  unknown: 'Se desconoce el estado del clúster',
+  unknownMeaning: 'La última comprobación ha fallado. Los datos siguientes pueden estar desactualizados.',
   partly: 'Los recursos visibles para este usuario están sanos',
   partlyMeaning:
     'Para ver el estado de controladores y discos hace falta el permiso DESCRIBE sobre el clúster.',
   safe: 'El clúster está degradado, pero todas las particiones tienen líder',
-  safeMeaning: 'Cada líder tiene todos los registros confirmados. Estos problemas requieren atención:',
+  safeMeaning: 'Ninguna partición está offline.',
+  visibleOnline: 'El clúster está degradado, pero las particiones visibles para este usuario tienen líder',
+  visibleOnlineMeaning: 'Los topics que este usuario no puede describir podrían estar offline.',
   tight: 'Se rechazan algunas escrituras',
-  tightMeaning:
-    'Los registros confirmados están a salvo, pero las particiones por debajo del ISR mínimo rechazan las escrituras con acks=all:',
+  tightMeaning: 'Las particiones por debajo del ISR mínimo rechazan las escrituras con acks=all.',
   broken: partitions =>
     partitions === '1'
       ? '1 partición está sin líder (offline)'
       : `${partitions} particiones están sin líder (offline)`,
-  brokenMeaning:
-    'Una partición sin líder no se puede leer ni escribir hasta que vuelva uno de sus brokers. Las demás siguen disponibles.',
+  brokenMeaning: 'Una partición sin líder no se puede leer ni escribir hasta que vuelva uno de sus brokers.',
   split: 'Puede que los nodos formen clústeres separados',
   splitMeaning:
     'Un cliente que tenga configurados varios de estos nodos puede conectarse cada vez a un clúster distinto.',

@@ -5,7 +5,7 @@ const es: typeof en = {
   search: 'Buscar',
   searchFor: 'Texto en claves, valores y cabeceras',
   terms: 'Filtros:',
-  termsExample: 'clave:42 cabecera:trace=abc offset:120 desde:2h',
+  termsExample: 'clave:42 cabecera:trace=abc offset:120 desde:2h value.total > 100',
   follow: 'Seguir en vivo',
   live: 'en vivo',
   from: 'Empezar en',
@@ -32,7 +32,11 @@ const es: typeof en = {
   ends: { limit: 'puede haber más', end: 'fin de los resultados', scanLimit: 'búsqueda incompleta' },
   kept: count => `La página solo conserva los últimos ${count} registros.`,
   someCut:
-    'La lista y la exportación solo contienen los primeros 4 KB de los campos largos. Abre un registro para verlo entero.',
+    'La lista solo muestra los primeros 4 KB de los campos largos. Abre o exporta un registro para obtenerlo entero.',
+  undecoded: count => `${count} sin decodificar`,
+  notDecoded: 'No se puede decodificar con su esquema; se muestran los bytes almacenados',
+  exportTooLarge: megabytes =>
+    `La consola exporta como máximo ${megabytes} MB. Acota la búsqueda o usa kcli consume -o jsonl.`,
   missing: partitions => `Estas particiones no están disponibles: ${partitions}`,
   waiting: 'Esperando registros',
   none: 'No se han encontrado registros',
@@ -53,6 +57,10 @@ const es: typeof en = {
   produce: 'Producir',
   send: 'Enviar',
   format: 'Formato',
+  schemaOf: { key: 'Esquema de la clave', value: 'Esquema del valor' },
+  noSchema: 'Sin esquema',
+  jsonForSchema: 'Escribe JSON. Se valida y se serializa con el último esquema del subject.',
+  sendAsText: 'Aun así, puedes enviar el valor como texto.',
   tombstone: 'null (tombstone)',
   byKey: 'Según la clave',
   repeat: 'Número de registros',
@@ -60,7 +68,7 @@ const es: typeof en = {
     `${count === 1 ? 'Registro escrito' : `${count} registros escritos, el último`} en la partición ${partition}, offset ${offset}`,
   notHex: 'Hexadecimal no válido: escribe pares de dígitos 0–9 y a–f.',
   notJson: (line, column, expected) =>
-    `JSON no válido en la línea ${line}, columna ${column}: se esperaba ${expected}. Aun así, puedes enviar el valor como texto.`,
+    `JSON no válido en la línea ${line}, columna ${column}: se esperaba ${expected}.`,
   faults: {
     value: 'un valor',
     name: 'un nombre entre comillas dobles',

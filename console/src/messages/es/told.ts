@@ -7,6 +7,20 @@ const change: Tell = (name, _, it) =>
 const rule = (it: Record<string, unknown>) =>
   `${it.principal} ${it.permission} ${it.operation} ${it.resourceType} ${it.resourceName}`;
 
+const PLURALS: Record<string, string> = {
+  aclCreated: 'ACL creadas',
+  aclDeleted: 'ACL borradas',
+  configChanged: 'cambios de configuración',
+  isrExpanded: 'ampliaciones del ISR',
+  isrShrunk: 'reducciones del ISR',
+  leaderElected: 'elecciones de líder',
+  leaderLost: 'pérdidas de líder',
+  reassignmentStarted: 'reasignaciones',
+  replicasChanged: 'cambios de réplicas',
+  topicCreated: 'topics creados',
+  topicDeleted: 'topics borrados',
+};
+
 const es: Record<keyof typeof en, Tell> = {
   aclCreated: (_, __, it) => `ACL creada: ${rule(it)}`,
   aclDeleted: (_, __, it) => `ACL borrada: ${rule(it)}`,
@@ -18,13 +32,15 @@ const es: Record<keyof typeof en, Tell> = {
   brokerStopping: name => `El broker ${name} inicia un apagado controlado`,
   brokerUnfenced: name => `El broker ${name} entra en servicio (unfenced)`,
   brokerUnregistered: name => `El broker ${name} se da de baja del clúster`,
+  compatibilityChanged: (name, _, it) =>
+    `Nivel de compatibilidad ${name ? `de ${name}` : 'predeterminado'}: ${it.before ?? 'sin fijar'} → ${it.after ?? 'sin fijar'}`,
   configChanged: change,
   controllerElected: name => `El controlador ${name} pasa a ser el controlador activo`,
   diskFailed: name => `Un directorio de logs del broker ${name} queda fuera de servicio`,
   diskFull: name => `El broker ${name} no tiene espacio en disco para registros`,
   diskUsable: name => `El broker ${name} vuelve a tener espacio en disco`,
   eventsMissed: name => `Al broker ${name} le faltan algunos sucesos`,
-  eventsSummarised: (_, __, it) => `Y ${it.count} particiones más: ${it.code}`,
+  eventsSummarised: (_, __, it) => `No se muestran ${it.count} ${PLURALS[String(it.code)] ?? 'sucesos'} más`,
   featureChanged: (name, _, it) => `${name}: ${it.before} → ${it.after}`,
   historyBegun: name => `El historial del broker ${name} empieza aquí`,
   isrExpanded: (name, count) => `Se amplía el ISR de ${each(name, count)}`,
@@ -45,11 +61,23 @@ const es: Record<keyof typeof en, Tell> = {
   reassignmentStarted: (name, count) => `Empieza la reasignación de ${each(name, count)}`,
   recordsMissing: (name, count) => `${each(name, count)}: faltan archivos de log de una réplica`,
   replicasChanged: (name, count) => `Cambia la asignación de réplicas de ${each(name, count)}`,
+  schemaDeleted: (name, _, it) => {
+    const how = it.isPermanent ? 'borrado permanente' : 'borrado lógico';
+    return it.count === 1
+      ? `Se borra la versión ${it.version} del subject ${name} (${how})`
+      : `Se borran ${it.count} versiones del subject ${name} (${how})`;
+  },
+  schemaRegistered: (name, _, it) => `Se registra la versión ${it.version} del subject ${name}`,
   tokenCreated: (_, __, it) => `Se crea un token de delegación de ${it.owner}`,
   tokenDeleted: (_, __, it) => `Caduca o se revoca un token de delegación de ${it.owner}`,
   tokenRenewed: (_, __, it) => `Se renueva un token de delegación de ${it.owner}`,
   topicCreated: name => `Se crea el topic ${name}`,
   topicDeleted: name => `Se borra el topic ${name}`,
+  transactionAborted: name => `Se aborta la transacción abierta de ${name}`,
+  txnMarkerWritten: (name, count, it) =>
+    count > 1
+      ? `Un administrador escribe ${count} marcadores de transacción`
+      : `${name}: se escribe un marcador de ${it.isCommit ? 'commit' : 'abort'} para el productor ${it.producerId}`,
   userChanged: (name, _, it) => `Se cambia la contraseña del usuario ${name} (${it.mechanism})`,
   userCreated: (name, _, it) => `Se crea el usuario ${name} (${it.mechanism})`,
   userDeleted: (name, _, it) => `Se borra el usuario ${name} (${it.mechanism})`,

@@ -21,6 +21,9 @@ const es: typeof en = {
   replicas: 'Réplicas e ISR',
   records: 'Registros',
   size: 'Tamaño',
+  traffic: 'Medir el tráfico',
+  recordsIn: 'Registros de entrada',
+  bytesIn: 'Bytes de entrada',
   minIsr: 'min.insync.replicas',
   retention: 'Retención',
   forever: 'sin límite de tiempo',
@@ -43,6 +46,10 @@ const es: typeof en = {
   delete: 'Borrar topic',
   deleted: name => `Se ha borrado el topic ${name}`,
   deleteHint: 'Se borran el topic y todos sus registros en todos los brokers. No se puede deshacer.',
+  deletesSchemas: 'Se borrarán todos los esquemas registrados',
+  deletesSchemasHint:
+    'El registro de esquemas guarda sus subjects en este topic. Sin ellos, los consumidores no pueden decodificar los registros escritos con estos esquemas.',
+  reassign: 'Cambiar el factor de replicación',
   grow: 'Añadir particiones',
   grown: count => `El topic tiene ahora ${count} particiones`,
   total: 'Total de particiones',
@@ -54,10 +61,6 @@ const es: typeof en = {
   purgeKinds: { end: 'Todos', offset: 'Antes de un offset', time: 'Antes de una fecha' },
   every: 'Todas',
   beginsAt: partition => `Offset inicial de la partición ${partition}`,
-  edit: 'Editar',
-  value: 'Valor',
-  save: 'Guardar',
-  unset: 'Restablecer el valor por defecto',
 };
 
 export default es;

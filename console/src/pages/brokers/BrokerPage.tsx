@@ -3,7 +3,6 @@ import { part } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
 import type { BrokerDetail, LogDir } from '../../api/types.ts';
 import { BrokerState } from '../../components/broker.tsx';
-import { Configs } from '../../components/Configs.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
@@ -15,6 +14,7 @@ import en from '../../messages/en/brokers.ts';
 import shared_en from '../../messages/en/shared.ts';
 import es from '../../messages/es/brokers.ts';
 import shared_es from '../../messages/es/shared.ts';
+import { BrokerConfigs } from './BrokerConfigs.tsx';
 
 /** One broker: its disks and how it is set up. */
 export function BrokerPage({ id }: { id: string }) {
@@ -57,7 +57,7 @@ function Content({ broker }: { broker: BrokerDetail }) {
         ]}
       />
       {broker.logDirs && broker.logDirs.length > 0 && <Disks dirs={broker.logDirs} />}
-      {broker.configs?.length > 0 && <Configs configs={broker.configs} />}
+      {broker.configs.length > 0 && <BrokerConfigs broker={broker} />}
     </>
   );
 }

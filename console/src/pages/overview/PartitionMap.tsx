@@ -9,6 +9,7 @@ import { Legend, Replicas } from '../../components/Replicas.tsx';
 import { Hint } from '../../components/Term.tsx';
 import { integer } from '../../lib/format.ts';
 import { useLanguage, useTexts } from '../../lib/language.tsx';
+import { SCHEMAS_TOPIC } from '../../lib/topics.ts';
 import en from '../../messages/en/overview.ts';
 import es from '../../messages/es/overview.ts';
 
@@ -30,7 +31,7 @@ export function PartitionMap() {
       </div>
       <Answer of={partitions}>
         {({ partitions, total }) =>
-          partitions.length === 0 ? (
+          partitions.every(it => it.topic === SCHEMAS_TOPIC) ? (
             <Empty title={t.noTopics}>
               <p>{t.noTopicsHint}</p>
               <code>kcli topic create ciudades -p 3 -r 3</code>
@@ -104,5 +105,6 @@ function Row({ of }: { of: PartitionOfTopic }) {
 function byTopic(partitions: PartitionOfTopic[]): Map<string, PartitionOfTopic[]> {
   const topics = new Map<string, PartitionOfTopic[]>();
   for (const it of partitions) topics.set(it.topic, [...(topics.get(it.topic) ?? []), it]);
+  topics.delete(SCHEMAS_TOPIC);
   return topics;
 }

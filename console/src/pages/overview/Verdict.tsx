@@ -1,38 +1,57 @@
 import type { Health } from '../../api/types.ts';
-import { type Tone, ToneIcon } from '../../components/Badge.tsx';
+import { ToneIcon } from '../../components/Badge.tsx';
 import { Causes } from '../../components/Causes.tsx';
 import { integer } from '../../lib/format.ts';
-import { causes, isPartlySeen, mayBeSplit } from '../../lib/health.ts';
+import { type ClusterCondition, CONDITION_TONES, causes, condition } from '../../lib/health.ts';
 import { useLanguage, useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/overview.ts';
 import es from '../../messages/es/overview.ts';
 
-/** The state of the cluster as a sentence, and below it each cause with what to do. */
-export function Verdict({ health }: { health: Health }) {
+/**
+ * The state of the cluster as a sentence, and below it each cause with its remedy. `isStale` means that the latest
+ * request has failed, so `health` may no longer be true.
+ */
+export function Verdict({ health, isStale }: { health: Health; isStale: boolean }) {
   const t = useTexts({ en, es });
   const { language } = useLanguage();
   const count = (value: number) => integer(value, language);
-  const [tone, title, meaning] = ((): [Tone, string, string] => {
-    const { brokersUp, partitions, offlinePartitions, underMinIsrPartitions, quorum } = health;
-    if (health.isHealthy) {
-      const spare = quorum && quorum.margin > 0 ? ` ${t.mayFail(quorum.margin)}` : '';
-      return ['ok', t.healthy, t.healthyMeaning(count(brokersUp.length), count(partitions)) + spare];
-    }
-    if (isPartlySeen(health)) return ['info', t.partly, t.partlyMeaning];
-    if (mayBeSplit(health)) return ['bad', t.split, t.splitMeaning];
-    if (offlinePartitions > 0) return ['bad', t.broken(count(offlinePartitions)), t.brokenMeaning];
-    return underMinIsrPartitions > 0 ? ['bad', t.tight, t.tightMeaning] : ['warn', t.safe, t.safeMeaning];
-  })();
+  const state = isStale ? 'unknown' : condition(health);
+  const tone = CONDITION_TONES[state];
+  const texts: Record<ClusterCondition, [title: string, meaning: string]> = {
+    healthy: [
+      health.mayOmitTopics ? t.partly : t.healthy,
+      t.healthyMeaning(count(health.brokersUp.length), count(health.partitions)),
+    ],
+    partial: [t.partly, t.partlyMeaning],
+    noQuorum: [t.noQuorum, t.noQuorumMeaning],
+    split: [t.split, t.splitMeaning],
+    offline: [t.broken(count(health.offlinePartitions)), t.brokenMeaning],
+    underMinIsr: [t.tight, t.tightMeaning],
+    unreachable: [t.unreachable, t.unreachableMeaning],
+    degraded: health.mayOmitTopics ? [t.visibleOnline, t.visibleOnlineMeaning] : [t.safe, t.safeMeaning],
+    unknown: [t.unknown, t.unknownMeaning],
+  };
+  const [title, meaning] = texts[state];
   return (
     <section className={`panel verdict ${tone}`} aria-live="polite">
       <div className="verdict-head">
         <ToneIcon tone={tone} />
         <div>
           <h2>{title}</h2>
-          <p className="soft">{meaning}</p>
+          <p className="soft verbatim">
+            {meaning} {['healthy', 'partial', 'degraded'].includes(state) && <Margin of={health} />}
+          </p>
         </div>
       </div>
-      <Causes of={causes(health)} />
+      {!isStale && <Causes of={causes(health)} />}
     </section>
   );
+}
+
+/** How many nodes may fail, and what would stop first if none may. */
+function Margin({ of: { margin, marginTopic } }: { of: Health }) {
+  const t = useTexts({ en, es });
+  if (margin === null) return t.marginUnknown;
+  if (margin > 0) return t.mayFail(margin);
+  return <strong>{marginTopic === null ? t.quorumAtRisk : t.topicAtRisk(marginTopic)}</strong>;
 }

@@ -23,11 +23,11 @@ export default function Overview() {
     <div className="page">
       <h1 className="unseen">{shared.overview}</h1>
       <Answer of={cluster} down={cluster.data?.health.brokersFenced}>
-        {cluster => (
+        {({ health, brokers, controller }) => (
           <>
-            <Verdict health={cluster.health} />
+            <Verdict health={health} isStale={cluster.isError} />
             <LastFailover />
-            <BrokerCards brokers={cluster.brokers} controller={cluster.controller} />
+            <BrokerCards brokers={brokers} controller={controller} />
             <PartitionMap />
             <Throughput />
           </>

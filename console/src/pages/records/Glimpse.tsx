@@ -1,5 +1,6 @@
 import type { RecordField } from '../../api/types.ts';
 import { Text } from '../../components/Text.tsx';
+import { readable, schemaLabel } from '../../records/record.ts';
 
 /** More characters than the widest column shows. */
 const SHOWN = 240;
@@ -9,7 +10,8 @@ const BEFORE = 24;
 /** A key or value in one line: its beginning, or the place at which `sought` is. */
 export function Glimpse({ of, sought = '' }: { of: RecordField | null; sought?: string }) {
   if (!of) return <em className="soft">null</em>;
-  const { text, kind } = of;
+  const { text, kind } = readable(of);
+  const schema = schemaLabel(of);
   const at =
     sought === '' || kind === 'binary'
       ? -1
@@ -17,7 +19,11 @@ export function Glimpse({ of, sought = '' }: { of: RecordField | null; sought?: 
   const after = at + sought.length;
   return (
     <code>
-      {typeof of.schemaId === 'number' && <span className="tag">schema {of.schemaId}</span>}
+      {schema && (
+        <span className="tag" title={of.decoded?.error ?? undefined}>
+          {schema}
+        </span>
+      )}
       {kind === 'binary' && <span className="tag">hex</span>}
       {at < 0 ? (
         <Text of={text.slice(0, SHOWN)} />

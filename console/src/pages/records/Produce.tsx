@@ -1,7 +1,8 @@
 import { useState } from 'react';
 import { send } from '../../api/client.ts';
 import { digits } from '../../api/exact.ts';
-import type { Produced, Produce as ProduceRequest, TopicDetail } from '../../api/types.ts';
+import { useApi } from '../../api/query.ts';
+import type { Produced, Produce as ProduceRequest, Subjects, TopicDetail } from '../../api/types.ts';
 import { Input, Select } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
 import { useToast } from '../../components/Toast.tsx';
@@ -20,7 +21,10 @@ interface Props {
   onClose: () => void;
 }
 
-/** Writes a record. Text that begins like JSON and is none is pointed out, and may still be sent. */
+/**
+ * Writes a record. Text that begins like JSON and is none is pointed out, and may still be sent. With a subject, the
+ * broker converts JSON by that subject's latest schema.
+ */
 export function Produce({ topic, onDone, onClose }: Props) {
   const t = useTexts({ en, es });
   const toast = useToast();
@@ -30,11 +34,28 @@ export function Produce({ topic, onDone, onClose }: Props) {
   const [headers, setHeaders] = useState('');
   const [partition, setPartition] = useState('');
   const [repeat, setRepeat] = useState('1');
+  const [chosen, setChosen] = useState<{ key?: string; value?: string }>({});
+
+  const registry = useApi<Subjects>('/subjects');
+  const subjects = registry.data?.subjects.map(it => it.subject) ?? [];
+  const subjectOf = (side: 'key' | 'value') =>
+    chosen[side] ?? subjects.find(it => it === `${topic.name}-${side}`) ?? '';
+  const valueSubject = format === 'text' ? subjectOf('value') : '';
+  const subjectField = (side: 'key' | 'value') => (
+    <Select
+      isField
+      label={t.schemaOf[side]}
+      value={subjectOf(side)}
+      onChange={subject => setChosen({ ...chosen, [side]: subject })}
+      options={[['', t.noSchema], ...subjects.map((it): [string, string] => [it, it])]}
+    />
+  );
 
   const bytes = format === 'hex' ? bytesOfHex(text) : undefined;
   const fault = format === 'text' && /^\s*[[{]/.test(text) ? findFault(text) : null;
-  const hint =
-    bytes === null ? t.notHex : fault && t.notJson(fault.line, fault.column, t.faults[fault.missing]);
+  const notJson = fault && t.notJson(fault.line, fault.column, t.faults[fault.missing]);
+  const textHint = valueSubject ? (notJson ?? t.jsonForSchema) : notJson && `${notJson} ${t.sendAsText}`;
+  const hint = bytes === null ? t.notHex : textHint;
   const value = () => {
     if (format === 'null') return null;
     if (format === 'base64') return { base64: text.replace(/\s/g, '') };
@@ -44,6 +65,8 @@ export function Produce({ topic, onDone, onClose }: Props) {
     const done = await send<Produced>('POST', topicHref(topic.name, 'records'), {
       key: key || null,
       value: value(),
+      keySubject: subjectOf('key') || null,
+      valueSubject: valueSubject || null,
       headers: pairs(headers).map(([name, value]) => ({ name, value })),
       partition: partition === '' ? null : Number(partition),
       repeat: Number(repeat),
@@ -52,7 +75,19 @@ export function Produce({ topic, onDone, onClose }: Props) {
     onDone();
   };
   return (
-    <Dialog title={t.produce} action={t.send} onAction={produce} onClose={onClose} isReady={bytes !== null}>
+    <Dialog
+      title={t.produce}
+      action={t.send}
+      onAction={produce}
+      onClose={onClose}
+      isReady={bytes !== null && !registry.isLoading}
+    >
+      {subjects.length > 0 && (
+        <div className="fields">
+          {subjectField('key')}
+          {format === 'text' && subjectField('value')}
+        </div>
+      )}
       <Input label={t.key} placeholder="null" value={key} onChange={setKey} />
       <Input
         label={t.value}

@@ -6,7 +6,7 @@ import type { KafkaRecord, RecordField } from '../../api/types.ts';
 import { Copy } from '../../components/Copy.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
-import { Answer } from '../../components/notes.tsx';
+import { Answer, Note } from '../../components/notes.tsx';
 import { Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
 import { Bytes, Time } from '../../components/values.tsx';
@@ -15,6 +15,7 @@ import { topicHref } from '../../lib/url.ts';
 import en from '../../messages/en/records.ts';
 import es from '../../messages/es/records.ts';
 import { findFault } from '../../records/json/fault.ts';
+import { readable, schemaLabel } from '../../records/record.ts';
 import { HexView, TextView, TreeView } from './views.tsx';
 
 /** One record, whole. `place` is `partition-offset`. */
@@ -45,8 +46,8 @@ export function RecordDialog({
                 <Copy text={`${location.origin}${location.pathname}?record=${place}`} label={t.copyLink} />
               </span>
             </p>
-            <Part title={t.key} of={key} raw={address(`${path}/raw`, { part: 'key' })} />
-            <Part title={t.value} of={value} raw={address(`${path}/raw`, { part: 'value' })} />
+            <Part title={t.key} field={key} raw={address(`${path}/raw`, { part: 'key' })} />
+            <Part title={t.value} field={value} raw={address(`${path}/raw`, { part: 'value' })} />
             {headers.length > 0 && (
               <Table
                 label={t.headers}
@@ -98,8 +99,9 @@ function Short({ of }: { of: string }) {
 type View = 'tree' | 'text' | 'hex';
 
 /** The key or the value, in the views that fit it. `raw` is the address of its bytes. */
-function Part({ title, of, raw }: { title: string; of: RecordField | null; raw: string }) {
+function Part({ title, field, raw }: { title: string; field: RecordField | null; raw: string }) {
   const t = useTexts({ en, es });
+  const of = useMemo(() => field && readable(field), [field]);
   const views = useMemo((): View[] => {
     if (!of || of.kind === 'binary') return ['hex'];
     const isTree = (of.kind === 'json' || of.kind === 'decoded') && findFault(of.text) === null;
@@ -120,7 +122,7 @@ function Part({ title, of, raw }: { title: string; of: RecordField | null; raw: 
         <span className="soft">
           <Bytes of={of.sizeBytes} />
           {of.as && ` · ${of.as}`}
-          {typeof of.schemaId === 'number' && ` · schema ${of.schemaId}`}
+          {schemaLabel(of) && ` · ${schemaLabel(of)}`}
           {of.isCut && view !== 'hex' && ` · ${t.cut}`}
         </span>
         <div className="actions">
@@ -135,6 +137,13 @@ function Part({ title, of, raw }: { title: string; of: RecordField | null; raw: 
           </a>
         </div>
       </div>
+      {of.decoded?.error && (
+        <Note tone="warn" title={t.notDecoded}>
+          <p className="verbatim" lang="en">
+            {of.decoded.error}
+          </p>
+        </Note>
+      )}
       {view === 'hex' ? (
         <Raw address={raw} />
       ) : view === 'tree' ? (

@@ -2,6 +2,7 @@ import './records.css';
 import { useEffect, useMemo, useState } from 'react';
 import { Link } from 'wouter';
 import { navigate, useSearch } from 'wouter/use-browser-location';
+import { ApiError, asApiError } from '../../api/client.ts';
 import { digits } from '../../api/exact.ts';
 import type { KafkaRecord, TopicDetail } from '../../api/types.ts';
 import { useSession } from '../../app/session.ts';
@@ -23,6 +24,7 @@ import { Produce } from './Produce.tsx';
 import { RecordDialog } from './RecordDialog.tsx';
 import { SearchForm } from './SearchForm.tsx';
 import { type Found, KEPT, useRecords } from './useRecords.ts';
+import { EXPORT_MEGABYTES_MAX, wholeRecords } from './wholeRecords.ts';
 
 /** Records asked for at a time. */
 const PAGE = 100;
@@ -37,6 +39,7 @@ export function Records({ topic }: { topic: TopicDetail }) {
   const search = useMemo(() => fromAddress(new URLSearchParams(address)), [address]);
   const [open, setOpen] = useUrlState('record');
   const [isProducing, setProducing] = useState(false);
+  const [exporting, setExporting] = useState<'idle' | 'busy' | ApiError>('idle');
   const { found, run, stop } = useRecords(topic.name, search, PAGE);
   const { end, error, progress, isRunning } = found;
   const isLive = search.from === 'live';
@@ -65,12 +68,27 @@ export function Records({ topic }: { topic: TopicDetail }) {
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
   };
-  const isFiltered = Boolean(search.text || search.key || search.headers.length > 0);
+  const exportAs = async (ending: 'jsonl' | 'csv') => {
+    if (exporting === 'busy') return;
+    setExporting('busy');
+    try {
+      const whole = await wholeRecords(topic.name, records);
+      if (!whole) throw new ApiError(-1, t.exportTooLarge(EXPORT_MEGABYTES_MAX));
+      save(ending === 'csv' ? toCsv(topic.name, whole, language) : toJsonLines(topic.name, whole), ending);
+      setExporting('idle');
+    } catch (why) {
+      setExporting(asApiError(why));
+    }
+  };
+  const isFiltered = Boolean(
+    search.text || search.key || search.headers.length + search.conditions.length > 0,
+  );
 
   return (
     <>
       <SearchForm search={search} onSearch={find} />
       {error && <ErrorNote error={error} onRetry={() => run()} />}
+      {exporting instanceof ApiError && <ErrorNote error={exporting} />}
       {missing.length > 0 && (
         <Note tone="warn" title={t.missing(missing.join(', '))}>
           {end && (
@@ -87,12 +105,9 @@ export function Records({ topic }: { topic: TopicDetail }) {
           <div className="actions">
             {records.length > 0 && (
               <>
-                <Button onClick={() => save(toJsonLines(topic.name, records), 'jsonl')}>
-                  {t.export} JSON
-                </Button>
-                <Button onClick={() => save(toCsv(topic.name, records, language), 'csv')}>
-                  {t.export} CSV
-                </Button>
+                {exporting === 'busy' && <progress aria-label={t.export} />}
+                <Button onClick={() => exportAs('jsonl')}>{t.export} JSON</Button>
+                <Button onClick={() => exportAs('csv')}>{t.export} CSV</Button>
               </>
             )}
             {mayWrite && (
@@ -179,11 +194,12 @@ function Status({ found, isLive, isFiltered }: { found: Found; isLive: boolean; 
   const t = useTexts({ en, es });
   const { language } = useLanguage();
   const { records, progress, end, isRunning } = found;
-  const { scanned = 0, remaining, skipped = 0 } = progress ?? {};
+  const { scanned = 0, remaining, skipped = 0, undecoded = 0 } = progress ?? {};
   const count = (value: number) => integer(value, language);
   const told = [
     t.count(count(records.length)),
     isFiltered && t.scanned(count(scanned)),
+    undecoded > 0 && t.undecoded(count(undecoded)),
     skipped > 0 && t.skipped(count(skipped)),
     end ? t.ends[progress?.missingPartitions.length ? 'scanLimit' : end.reason] : !isRunning && t.stopped,
   ];

@@ -1,8 +1,10 @@
 import './schemas.css';
+import { useState } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
-import type { SchemaLine, SubjectDetail } from '../../api/types.ts';
-import { Select } from '../../components/controls.tsx';
+import type { SubjectDetail } from '../../api/types.ts';
+import { useSession } from '../../app/session.ts';
+import { Button, Select } from '../../components/controls.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer } from '../../components/notes.tsx';
 import { Text } from '../../components/Text.tsx';
@@ -10,6 +12,11 @@ import { useTexts } from '../../lib/language.tsx';
 import { useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/schemas.ts';
 import es from '../../messages/es/schemas.ts';
+import { DeleteVersions, SetCompatibility } from './dialogs.tsx';
+import { RegisterSchema } from './RegisterSchema.tsx';
+import { SchemaDiff } from './SchemaDiff.tsx';
+
+type Action = 'register' | 'compatibility' | 'deleteVersion' | 'deleteSubject';
 
 /** One version of a subject, and what has changed in it. */
 export function SubjectPage({ name }: { name: string }) {
@@ -18,6 +25,10 @@ export function SubjectPage({ name }: { name: string }) {
   const [against, setAgainst] = useUrlState('against');
   const params = { name, version: version || undefined, against: against || undefined };
   const subject = useApi<SubjectDetail>('/subject', { params, every: 10_000 });
+  const mayWrite = useSession()?.mayWrite;
+  // A dialog keeps the version that was shown when it opened, even if a newer one is registered in the meantime.
+  const [dialog, setDialog] = useState<{ action: Action; shown: SubjectDetail } | null>(null);
+  const close = () => setDialog(null);
   return (
     <div className="page">
       <div className="page-head">
@@ -31,6 +42,7 @@ export function SubjectPage({ name }: { name: string }) {
       <Answer of={subject}>
         {it => {
           const options = it.versions.map((number): [string, string] => [`${number}`, `${number}`]);
+          const open = (action: Action) => () => setDialog({ action, shown: it });
           return (
             <>
               <Facts
@@ -40,6 +52,20 @@ export function SubjectPage({ name }: { name: string }) {
                   [t.compatibility, it.compatibility, 'compatibility'],
                 ]}
               />
+              {mayWrite && (
+                <div className="bar">
+                  <Button look="primary" onClick={open('register')}>
+                    {t.newVersion}
+                  </Button>
+                  <Button onClick={open('compatibility')}>{t.setCompatibility}</Button>
+                  <Button look="danger" onClick={open('deleteVersion')}>
+                    {t.deleteVersion(it.version)}
+                  </Button>
+                  <Button look="danger" onClick={open('deleteSubject')}>
+                    {t.deleteSubject}
+                  </Button>
+                </div>
+              )}
               <div className="schema-versions">
                 <Select
                   isField
@@ -56,41 +82,26 @@ export function SubjectPage({ name }: { name: string }) {
                   onChange={setAgainst}
                 />
               </div>
-              <pre className="schema">
-                {blocks(it.lines).map(block => (
-                  <Block key={block.first} of={block} />
-                ))}
-              </pre>
+              <SchemaDiff lines={it.lines} />
             </>
           );
         }}
       </Answer>
+      {dialog?.action === 'register' && <RegisterSchema name={name} from={dialog.shown} onClose={close} />}
+      {dialog?.action === 'compatibility' && (
+        <SetCompatibility name={name} level={dialog.shown.compatibility} onClose={close} />
+      )}
+      {dialog?.action === 'deleteVersion' && (
+        <DeleteVersions
+          name={name}
+          versions={dialog.shown.versions}
+          version={dialog.shown.version}
+          onClose={close}
+        />
+      )}
+      {dialog?.action === 'deleteSubject' && (
+        <DeleteVersions name={name} versions={dialog.shown.versions} onClose={close} />
+      )}
     </div>
-  );
-}
-
-interface Lines extends SchemaLine {
-  first: number;
-}
-
-const SIGNS = { same: ' ', removed: '−', added: '+' };
-
-/** Neighbouring lines of one kind as one text, so that a schema of 50,000 lines is a few elements. */
-function blocks(lines: SchemaLine[]): Lines[] {
-  const all: Lines[] = [];
-  for (const [first, { change, text }] of lines.entries()) {
-    const [last, line] = [all.at(-1), `${SIGNS[change]} ${text}\n`];
-    if (last?.change === change) last.text += line;
-    else all.push({ first, change, text: line });
-  }
-  return all;
-}
-
-function Block({ of }: { of: Lines }) {
-  const Tag = ({ same: 'span', removed: 'del', added: 'ins' } as const)[of.change];
-  return (
-    <Tag>
-      <Text of={of.text} keep={'\n\t'} />
-    </Tag>
   );
 }

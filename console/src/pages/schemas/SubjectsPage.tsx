@@ -1,7 +1,9 @@
+import { useState } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { SubjectSummary, Subjects } from '../../api/types.ts';
-import { Filter } from '../../components/controls.tsx';
+import { useSession } from '../../app/session.ts';
+import { Button, Filter } from '../../components/controls.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { type Column, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
@@ -9,12 +11,18 @@ import { useTexts } from '../../lib/language.tsx';
 import { subjectHref, useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/schemas.ts';
 import es from '../../messages/es/schemas.ts';
+import { SetCompatibility } from './dialogs.tsx';
+import { RegisterSchema } from './RegisterSchema.tsx';
 
 /** Which schemas are registered? */
 export function SubjectsPage() {
   const t = useTexts({ en, es });
   const [text, setText] = useUrlState('text');
   const answer = useApi<Subjects>('/subjects', { every: 10_000 });
+  const mayWrite = useSession()?.mayWrite;
+  const level = answer.data?.defaultCompatibility;
+  const [dialog, setDialog] = useState<'register' | 'compatibility' | null>(null);
+  const close = () => setDialog(null);
   const plain = (id: keyof SubjectSummary, header: string, isExtra = true): Column<SubjectSummary> => ({
     id,
     header,
@@ -55,6 +63,14 @@ export function SubjectsPage() {
         <h1>{t.title}</h1>
         <div className="actions">
           <Filter label={t.search} value={text} onChange={setText} />
+          {mayWrite && answer.data?.isOn && (
+            <>
+              <Button onClick={() => setDialog('compatibility')}>{t.defaultCompatibility}</Button>
+              <Button look="primary" onClick={() => setDialog('register')}>
+                {t.register}
+              </Button>
+            </>
+          )}
         </div>
       </div>
       <Answer of={answer}>
@@ -70,6 +86,8 @@ export function SubjectsPage() {
           />
         )}
       </Answer>
+      {dialog === 'register' && <RegisterSchema onClose={close} />}
+      {dialog === 'compatibility' && level && <SetCompatibility level={level} onClose={close} />}
     </div>
   );
 }

@@ -1,10 +1,11 @@
 import './session.css';
 import { useQueryClient } from '@tanstack/react-query';
-import { type FormEvent, useState } from 'react';
+import { type FormEvent, useEffect, useState } from 'react';
 import { type ApiError, asApiError, send } from '../../api/client.ts';
 import type { Session } from '../../api/types.ts';
 import { Preferences } from '../../app/Preferences.tsx';
 import { ErrorNote, Note } from '../../components/notes.tsx';
+import { windowTitle } from '../../lib/identity.ts';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/session.ts';
 import es from '../../messages/es/session.ts';
@@ -15,6 +16,10 @@ export default function Login({ session }: { session: Session }) {
   const queries = useQueryClient();
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError | null>(null);
+  const title = windowTitle(t.logIn, location.host);
+  useEffect(() => {
+    document.title = title;
+  }, [title]);
 
   const logIn = async (event: FormEvent<HTMLFormElement>) => {
     event.preventDefault();
@@ -37,6 +42,7 @@ export default function Login({ session }: { session: Session }) {
           <img src="/icon.svg" alt="" width="32" height="32" />
           Raudal
         </h1>
+        <p className="small mono">{location.host}</p>
         {session.canLogIn ? (
           <>
             <p className="soft small">{t.hint}</p>

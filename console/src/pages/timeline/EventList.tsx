@@ -1,3 +1,4 @@
+import './timeline.css';
 import { useMemo, useState } from 'react';
 import type { ClusterEvent } from '../../api/types.ts';
 import { Button } from '../../components/controls.tsx';

@@ -3,7 +3,7 @@ import type { ClusterEvent } from '../../api/types.ts';
 import { type Tone, ToneIcon } from '../../components/Badge.tsx';
 import { Text } from '../../components/Text.tsx';
 import { Time } from '../../components/values.tsx';
-import { type Bundle, subject, subjectHref } from '../../lib/events.ts';
+import { type Bundle, type Subject, subject, subjectHref } from '../../lib/events.ts';
 import { useTexts } from '../../lib/language.tsx';
 import en from '../../messages/en/events.ts';
 import shared_en from '../../messages/en/shared.ts';
@@ -25,9 +25,11 @@ interface Props {
 /** One line of the timeline: when, what, and on demand all that is known about it. */
 export function EventRow({ of: { first, events }, isMarked, isAfterPause }: Props) {
   const t = useTexts({ en, es });
+  const subjectName = useSubjectName();
   const about = subject(first);
+  const name = first.code === 'configChanged' ? subjectName(about) : about.name;
   // Codes that are newer than this page are told in the broker's words.
-  const sentence = t.told[first.code]?.(about.name, events.length, first.details) ?? first.message;
+  const sentence = t.told[first.code]?.(name, events.length, first.details) ?? first.message;
   const tone = RELIEFS.includes(first.code) ? 'ok' : TONES[first.severity];
   return (
     <li
@@ -50,12 +52,21 @@ export function EventRow({ of: { first, events }, isMarked, isAfterPause }: Prop
   );
 }
 
+/** Names a subject. The cluster-wide configs belong to the subject `broker/default`. */
+function useSubjectName(): (about: Subject) => string {
+  const shared = useTexts({ en: shared_en, es: shared_es });
+  return ({ kind, name }) => {
+    if (kind !== 'broker') return name;
+    return name === 'default' ? shared.allBrokers : shared.broker(name);
+  };
+}
+
 /** A topic of a thousand partitions is no list to read. */
 const SHOWN = 50;
 
 function Details({ events }: { events: ClusterEvent[] }) {
   const t = useTexts({ en, es });
-  const shared = useTexts({ en: shared_en, es: shared_es });
+  const subjectName = useSubjectName();
   const [first] = events;
   if (!first) return null;
   return (
@@ -64,10 +75,9 @@ function Details({ events }: { events: ClusterEvent[] }) {
         {events.slice(0, SHOWN).map(event => {
           const about = subject(event);
           const href = subjectHref(about);
-          const name = about.kind === 'broker' ? shared.broker(about.name) : about.name;
           return (
             <li key={event.id} className="verbatim">
-              {href ? <Link href={href}>{name}</Link> : event.about}
+              {href ? <Link href={href}>{subjectName(about)}</Link> : event.about}
               <span className="soft">: {event.message}</span>
               <Facts of={event.details} />
             </li>

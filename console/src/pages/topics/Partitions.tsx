@@ -50,6 +50,9 @@ export function Partitions({ topic }: { topic: TopicDetail }) {
           <Legend />
           {mayWrite && (
             <div className="actions">
+              <Link href={`/reassignments?topic=${encodeURIComponent(topic.name)}`} className="button">
+                {t.reassign}
+              </Link>
               {(Object.keys(DIALOGS) as Action[]).map(it => (
                 <Button key={it} look={it === 'delete' ? 'danger' : undefined} onClick={() => setAction(it)}>
                   {t[it]}

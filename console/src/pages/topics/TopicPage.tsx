@@ -1,10 +1,7 @@
-import { useState } from 'react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/query.ts';
 import type { Events, TopicConfig, TopicDetail } from '../../api/types.ts';
-import { useSession } from '../../app/session.ts';
 import { Configs } from '../../components/Configs.tsx';
-import { Button } from '../../components/controls.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
 import { PartitionState } from '../../components/states.tsx';
 import { Text } from '../../components/Text.tsx';
@@ -14,7 +11,6 @@ import en from '../../messages/en/topics.ts';
 import es from '../../messages/es/topics.ts';
 import { Records } from '../records/Records.tsx';
 import { EventList } from '../timeline/EventList.tsx';
-import { EditConfig } from './dialogs.tsx';
 import { Partitions } from './Partitions.tsx';
 
 /** One topic: its partitions and readers, its records, its settings, and what happened to it. */
@@ -61,21 +57,19 @@ export function TopicPage({ name, tab }: { name: string; tab: string }) {
 
 function Settings({ topic }: { topic: TopicDetail }) {
   const t = useTexts({ en, es });
-  const mayWrite = useSession()?.mayWrite;
-  const [edited, setEdited] = useState<TopicConfig | null>(null);
   if (topic.configs.length === 0) return <Note tone="info" title={t.noSettings} />;
-  const edit = (it: TopicConfig) =>
-    !it.isReadOnly && (
-      <Button look="plain" label={`${t.edit} ${it.name}`} onClick={() => setEdited(it)}>
-        {t.edit}
-      </Button>
-    );
-  return (
-    <>
-      <Configs configs={topic.configs} actions={mayWrite ? edit : undefined} />
-      {edited && <EditConfig topic={topic} config={edited} onClose={() => setEdited(null)} />}
-    </>
-  );
+  const scopesOf = (config: TopicConfig) => {
+    const fallback = { value: config.defaultValue, readableValue: config.readableDefaultValue };
+    return [
+      {
+        label: topic.name,
+        path: topicHref(topic.name, 'configs'),
+        current: config,
+        afterReset: config.source === 'DYNAMIC_TOPIC_CONFIG' ? fallback : undefined,
+      },
+    ];
+  };
+  return <Configs configs={topic.configs} scopesOf={scopesOf} initialFilter="all" />;
 }
 
 function History({ name }: { name: string }) {

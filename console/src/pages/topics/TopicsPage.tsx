@@ -4,29 +4,35 @@ import { useApi } from '../../api/query.ts';
 import type { TopicSummary, Topics } from '../../api/types.ts';
 import { useSession } from '../../app/session.ts';
 import { Button, Check, Filter } from '../../components/controls.tsx';
-import { Answer, Empty } from '../../components/notes.tsx';
+import { Answer, Empty, ErrorNote } from '../../components/notes.tsx';
 import { PartitionState } from '../../components/states.tsx';
 import { type Column, counted, Table } from '../../components/Table.tsx';
 import { Bytes } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
+import { SCHEMAS_TOPIC } from '../../lib/topics.ts';
 import { topicHref, useUrlState } from '../../lib/url.ts';
 import en from '../../messages/en/topics.ts';
 import es from '../../messages/es/topics.ts';
 import { CreateTopic } from './dialogs.tsx';
+import { useTrafficColumns } from './useTrafficColumns.tsx';
 
 /** Which topics are there, how large, how well copied? */
 export function TopicsPage() {
   const t = useTexts({ en, es });
   const [text, setText] = useUrlState('text');
   const [internal, setInternal] = useUrlState('internal');
+  const [traffic, setTraffic] = useUrlState('traffic');
+  const { trafficColumns, trafficError } = useTrafficColumns(traffic !== '');
   const [isCreating, setCreating] = useState(false);
   const mayWrite = useSession()?.mayWrite;
   const topics = useApi<Topics>('/topics', { params: { internal: internal !== '' }, every: 5000 });
+  const isWanted = ({ name }: TopicSummary) =>
+    (internal !== '' || name !== SCHEMAS_TOPIC) && name.toLowerCase().includes(text.toLowerCase());
   const columns: Column<TopicSummary>[] = [
     {
       id: 'name',
       header: t.name,
-      width: '34%',
+      width: traffic === '' ? '34%' : '22%',
       sortBy: it => it.name,
       cell: it => (
         <Link href={topicHref(it.name)} className="name">
@@ -43,8 +49,9 @@ export function TopicsPage() {
     },
     { ...counted('partitions', t.partitions), term: 'partition', isExtra: true },
     { ...counted('replicationFactor', t.copies), term: 'replicationFactor', isExtra: true },
-    counted('records', t.records),
+    { ...counted('records', t.records), isExtra: traffic !== '' },
     { ...counted('sizeBytes', t.size, Bytes), isExtra: true },
+    ...trafficColumns,
   ];
   return (
     <div className="page">
@@ -52,6 +59,7 @@ export function TopicsPage() {
         <h1>Topics</h1>
         <div className="actions">
           <Check label={t.internal} value={internal !== ''} onChange={is => setInternal(is ? '1' : '')} />
+          <Check label={t.traffic} value={traffic !== ''} onChange={is => setTraffic(is ? '1' : '')} />
           <Filter label={t.search} value={text} onChange={setText} />
           {mayWrite && (
             <Button look="primary" onClick={() => setCreating(true)}>
@@ -60,11 +68,12 @@ export function TopicsPage() {
           )}
         </div>
       </div>
+      {trafficError && <ErrorNote error={trafficError} />}
       <Answer of={topics}>
         {({ topics }) => (
           <Table
             label={t.all}
-            rows={topics.filter(it => it.name.toLowerCase().includes(text.toLowerCase()))}
+            rows={topics.filter(isWanted)}
             columns={columns}
             rowKey={it => it.name}
             rowHref={it => topicHref(it.name)}

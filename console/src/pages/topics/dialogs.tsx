@@ -3,21 +3,20 @@ import { useLocation } from 'wouter';
 import { failIfAny, send } from '../../api/client.ts';
 import { usePreview } from '../../api/query.ts';
 import type {
-  ConfigChanges,
   MorePartitions,
   NewTopic,
   Purged,
   Purge as PurgeRequest,
-  TopicConfig,
   TopicDetail,
 } from '../../api/types.ts';
-import { Check, Input, Select } from '../../components/controls.tsx';
+import { Input, Select } from '../../components/controls.tsx';
 import { Dialog } from '../../components/Dialog.tsx';
-import { ErrorNote } from '../../components/notes.tsx';
+import { ErrorNote, Note } from '../../components/notes.tsx';
 import { useToast } from '../../components/Toast.tsx';
 import { usePosition } from '../../components/usePosition.tsx';
 import { useTexts } from '../../lib/language.tsx';
 import { pairs } from '../../lib/pairs.ts';
+import { SCHEMAS_TOPIC } from '../../lib/topics.ts';
 import { topicHref } from '../../lib/url.ts';
 import en from '../../messages/en/topics.ts';
 import es from '../../messages/es/topics.ts';
@@ -71,7 +70,7 @@ export function CreateTopic({ onClose }: Pick<Props, 'onClose'>) {
       <Input
         label={t.tabs.settings}
         rows={3}
-        placeholder={'retention.ms=86400000\nmin.insync.replicas=2'}
+        placeholder={'retention.ms=7d\nmin.insync.replicas=2'}
         value={configs}
         onChange={setConfigs}
       />
@@ -97,6 +96,11 @@ export function DeleteTopic({ topic: { name }, onClose }: Props) {
       isDangerous
       confirmName={name}
     >
+      {name === SCHEMAS_TOPIC && (
+        <Note tone="bad" title={t.deletesSchemas}>
+          {t.deletesSchemasHint}
+        </Note>
+      )}
       <p>{t.deleteHint}</p>
     </Dialog>
   );
@@ -177,38 +181,3 @@ export function Purge({ topic, onClose }: Props) {
 
 export const partitionOptions = (topic: TopicDetail) =>
   topic.partitions.map(({ partition }): [string, string] => [String(partition), String(partition)]);
-
-export function EditConfig({ topic, config, onClose }: Props & { config: TopicConfig }) {
-  const t = useTexts({ en, es });
-  const toast = useToast();
-  const { name, defaultValue } = config;
-  const [typed, setTyped] = useState(config.value ?? '');
-  const [isUnset, setUnset] = useState(false);
-  const after = isUnset ? (defaultValue ?? '') : typed;
-  const save = async () => {
-    const changes: ConfigChanges = isUnset ? { unset: [name] } : { set: { [name]: typed } };
-    await send('PATCH', topicHref(topic.name, 'configs'), changes);
-    toast(`${name} = ${after}`);
-  };
-  return (
-    <Dialog
-      title={name}
-      action={t.save}
-      onAction={save}
-      onClose={onClose}
-      isReady={isUnset || typed !== config.value}
-      changes={[{ what: name, before: config.value ?? '', after }]}
-    >
-      <Input
-        label={t.value}
-        hint={<span lang="en">{config.documentation}</span>}
-        disabled={isUnset}
-        value={after}
-        onChange={setTyped}
-      />
-      {config.source === 'DYNAMIC_TOPIC_CONFIG' && (
-        <Check label={t.unset} value={isUnset} onChange={setUnset} />
-      )}
-    </Dialog>
-  );
-}

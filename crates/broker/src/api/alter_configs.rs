@@ -4,6 +4,7 @@
 //! A broker's log levels are its own, and a broker's configs are changed through that broker, whose
 //! file they must fit. Such resources are judged here and taken out; the rest is handed on.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use config::security_keys::dynamic_listener_of;
@@ -12,6 +13,7 @@ use net::server::ServiceReply;
 use protocol::Str;
 use protocol::frame::encode_body;
 use protocol::messages::{alter_configs as legacy, incremental_alter_configs as incremental};
+use security::Principal;
 use security::acl::Operation;
 use types::{ErrorCode, NodeId};
 
@@ -21,18 +23,64 @@ use super::forward::on_behalf;
 use super::partial_forward::{PartialForward, forward_rest, forward_rest_later};
 use crate::access::dynamic_security::{self, SecurityConfigs};
 use crate::executor::workers::run_blocking;
+use crate::loggers::RuntimeLoggerManager;
 
 /// The operation of `IncrementalAlterConfigs` that removes a key.
 pub(super) const DELETE: i8 = 1;
-pub(super) const LOG_LEVELS_ARE_FIXED: &str =
-    "Log levels cannot be changed at runtime; set RUST_LOG and restart the node";
 
-/// Hands an `IncrementalAlterConfigs` on.
+/// Changes log levels, and hands the rest of an `IncrementalAlterConfigs` on.
 pub(crate) fn handle_incremental(
     ctx: &RequestContext<'_>,
-    request: incremental::IncrementalAlterConfigsRequest,
+    mut request: incremental::IncrementalAlterConfigsRequest,
 ) -> ServiceReply {
-    handle(ctx, request)
+    let mut results = take_refused(&mut request, |kind, name| {
+        if kind == BROKER_LOGGER {
+            check_access(ctx, kind, name)?;
+        }
+        Ok(())
+    });
+    let (state, client) = (ctx.state, (ctx.principal(), ctx.connection.peer.ip()));
+    let altered = alter_loggers(&mut request, &state.loggers, state.node_id(), client);
+    results.extend(altered);
+    handle(ctx, request, results)
+}
+
+/// Takes the `BROKER_LOGGER` resources out of an authorized request, applies them, and returns their results.
+pub(super) fn alter_loggers(
+    request: &mut incremental::IncrementalAlterConfigsRequest,
+    loggers: &RuntimeLoggerManager,
+    node_id: NodeId,
+    client: (&Principal, IpAddr),
+) -> Vec<incremental::AlterConfigsResourceResponse> {
+    let (taken, rest): (Vec<_>, Vec<_>) = std::mem::take(&mut request.resources)
+        .into_iter()
+        .partition(|resource| resource.resource_type == BROKER_LOGGER);
+    request.resources = rest;
+    let check_id = |name: &str| check_broker_id(node_id, name, "");
+    let own = taken
+        .iter()
+        .filter(|resource| check_id(&resource.resource_name).is_ok());
+    let is_repeated = own.count() > 1;
+    let results = taken.into_iter().map(|resource| {
+        let altered = check_id(&resource.resource_name).and_then(|()| {
+            if is_repeated {
+                let message = "Each resource must appear at most once.".to_owned();
+                return Err((ErrorCode::InvalidRequest, message));
+            }
+            loggers.alter(&resource.configs, request.validate_only, client)
+        });
+        let (code, message) = match altered {
+            Ok(()) => (ErrorCode::None, None),
+            Err((code, message)) => (code, Some(Str::from(message))),
+        };
+        incremental::AlterConfigsResourceResponse {
+            error_code: code.to_wire(),
+            error_message: message,
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name,
+        }
+    });
+    results.collect()
 }
 
 /// Hands an `AlterConfigs` on.
@@ -40,7 +88,7 @@ pub(crate) fn handle_legacy(
     ctx: &RequestContext<'_>,
     request: legacy::AlterConfigsRequest,
 ) -> ServiceReply {
-    handle(ctx, request)
+    handle(ctx, request, Vec::new())
 }
 
 /// What the two APIs have in common.
@@ -121,22 +169,24 @@ alter!(
     |_| true
 );
 
-fn handle<R: Alter>(ctx: &RequestContext<'_>, mut request: R) -> ServiceReply
+/// `results` are those of the resources that have already been taken out of the request.
+fn handle<R: Alter>(
+    ctx: &RequestContext<'_>,
+    mut request: R,
+    mut results: Vec<R::Result>,
+) -> ServiceReply
 where
     R::Response: Send,
 {
-    let mut refused = take_refused(&mut request, |kind, name| {
-        if kind == BROKER_LOGGER {
-            check_access(ctx, kind, name)?;
-        }
+    results.extend(take_refused(&mut request, |kind, name| {
         check(kind, name, ctx.state.node_id())?;
         check_access(ctx, kind, name)
-    });
+    }));
     let config = Arc::clone(&ctx.state.config);
     let current = dynamic_security::configs(&config, &ctx.image());
     let (next, named) = security_changes(&mut request, &current);
     if named.is_empty() {
-        return forward_rest(ctx, &request, refused);
+        return forward_rest(ctx, &request, results);
     }
     let version = ctx.version();
     let Ok(body) = encode_body(&request, version) else {
@@ -147,7 +197,7 @@ where
         let validated =
             run_blocking(move || dynamic_security::validate(&config, &current, &next, &named));
         if let Err(message) = validated.await.ok()? {
-            refused.extend(take_refused(&mut request, |kind, name| {
+            results.extend(take_refused(&mut request, |kind, name| {
                 if is_one_broker(kind, name) {
                     Err((ErrorCode::InvalidConfig, message.clone()))
                 } else {
@@ -156,7 +206,7 @@ where
             }));
             forward.body = encode_body(&request, version).ok()?;
         }
-        Some((forward, refused))
+        Some((forward, results))
     })
 }
 
@@ -218,8 +268,9 @@ fn check_access(ctx: &RequestContext<'_>, kind: i8, name: &str) -> Result<(), (E
 
 fn check(kind: i8, name: &str, node_id: NodeId) -> Result<(), (ErrorCode, String)> {
     if kind == BROKER_LOGGER {
-        check_broker_id(node_id, name, "")?;
-        return Err((ErrorCode::InvalidConfig, LOG_LEVELS_ARE_FIXED.to_owned()));
+        // As in Kafka, only `IncrementalAlterConfigs` changes log levels.
+        let message = format!("Unknown resource type {kind}");
+        return Err((ErrorCode::InvalidRequest, message));
     }
     if is_one_broker(kind, name) {
         check_broker_id(node_id, name, " or empty string,")?;
@@ -268,6 +319,6 @@ mod tests {
             .iter()
             .map(|(name, code)| (&**name, *code))
             .collect();
-        assert_eq!(codes, [("2", 42), ("x", 42), ("1", 40), ("2", 42)]);
+        assert_eq!(codes, [("2", 42), ("x", 42), ("1", 42), ("2", 42)]);
     }
 }

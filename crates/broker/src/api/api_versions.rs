@@ -20,6 +20,14 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: ApiVersionsRequest) -> S
     if let Err(code) = check(&request, ctx.version(), own) {
         return ctx.respond(&error(code));
     }
+    if ctx.version() >= 3
+        && let Some(entry) = &ctx.connection.entry
+    {
+        entry.set_software(
+            &request.client_software_name,
+            &request.client_software_version,
+        );
+    }
     let image = ctx.image();
     if ctx.version() >= 3 && ClientTelemetryState::exist(&image) {
         let (name, version) = (

@@ -7,6 +7,7 @@
 
 mod about;
 mod charts;
+mod connections;
 mod events;
 mod lag;
 mod registry;
@@ -17,7 +18,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use net::server::{ConnectionContext, ResponseFrame, ServiceReply};
+use net::server::{ConnectionContext, ConnectionListing, ResponseFrame, ServiceReply};
 use protocol::broker_query::{self, ANSWER_BYTES_MAX, BrokerQuery, QUESTION_BYTES_MAX};
 use security::acl::{Authorizer, Operation, ResourceKind};
 use serde::Serialize;
@@ -40,6 +41,7 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         "lag" => call(asking, body, lag::answer),
         "registry" => registry::answer(asking, body),
         "about" => call(asking, body, |asking, ()| ready(Ok(about::answer(&asking)))),
+        ConnectionListing::SUBJECT => call(asking, body, |asking, ()| connections::answer(asking)),
         ::events::EVENTS => call(asking, body, events::events),
         ::events::HISTORY => call(asking, body, events::history),
         _ => Err(Refused::new(

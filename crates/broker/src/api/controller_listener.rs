@@ -33,7 +33,7 @@ use tracing::{error, warn};
 use types::{Clock, ErrorCode, NodeId};
 
 use super::describe_cluster::{self, BROKERS, CONTROLLERS};
-use super::describe_configs::{BROKER_LOGGER, ConfigDescriber};
+use super::describe_configs::ConfigDescriber;
 use super::view::operations;
 use super::{
     acls, alter_configs, api_versions, cluster_wide, describe_quorum, resource_names, sasl,
@@ -41,6 +41,7 @@ use super::{
 };
 use crate::access;
 use crate::access::audit_log::AuditLog;
+use crate::loggers::RuntimeLoggerManager;
 
 /// The requests that Kafka's `Admin` sends to controllers.
 const SERVED: [ApiKey; 17] = [
@@ -74,6 +75,7 @@ pub struct ControllerApis {
     clock: Arc<dyn Clock>,
     viewer: Box<dyn Fn() -> ControllerView + Send + Sync>,
     audit: AuditLog,
+    loggers: Arc<RuntimeLoggerManager>,
 }
 
 impl fmt::Debug for ControllerApis {
@@ -88,6 +90,7 @@ impl ControllerApis {
         config: Arc<ServerConfig>,
         controllers: ControllerClient,
         clock: Arc<dyn Clock>,
+        loggers: Arc<RuntimeLoggerManager>,
         viewer: impl Fn() -> ControllerView + Send + Sync + 'static,
     ) -> Self {
         Self {
@@ -96,6 +99,7 @@ impl ControllerApis {
             clock,
             viewer: Box::new(viewer),
             audit: AuditLog::default(),
+            loggers,
         }
     }
 
@@ -286,6 +290,7 @@ impl ControllerApis {
             image,
             node_id: self.config.node_id,
             file: &self.config.properties,
+            loggers: &self.loggers,
             with_synonyms: request.include_synonyms,
             with_documentation: request.include_documentation,
         };
@@ -307,7 +312,7 @@ impl ControllerApis {
         }
     }
 
-    /// Forwards the changes that need no broker, and adds a result for each of the others.
+    /// Changes this node's log levels, forwards the changes that need no broker, and adds a result for each of the others.
     fn alter_configs(
         &self,
         connection: &ConnectionContext,
@@ -315,7 +320,9 @@ impl ControllerApis {
         view: &ControllerView,
         mut request: IncrementalAlterConfigsRequest,
     ) -> Option<ServiceReply> {
-        let mut own_results = Vec::new();
+        let client = (access::principal(connection), connection.peer.ip());
+        let mut own_results =
+            alter_configs::alter_loggers(&mut request, &self.loggers, self.config.node_id, client);
         request.resources.retain(|resource| {
             let (code, message) = match config_refusal(resource) {
                 Some(reason) => (ErrorCode::InvalidConfig, Some(reason.into())),
@@ -330,6 +337,14 @@ impl ControllerApis {
             });
             false
         });
+        // Log levels must be changeable while the quorum has no leader.
+        if request.resources.is_empty() {
+            let response = IncrementalAlterConfigsResponse {
+                responses: own_results,
+                ..IncrementalAlterConfigsResponse::default()
+            };
+            return Some(respond(header, &response));
+        }
         let body = frame::encode_body(&request, header.api_version).ok()?;
         let forwarded = self.forward(connection, header, &view.image, body);
         let header = header.clone();
@@ -429,9 +444,6 @@ fn warn_of_login(connection: &ConnectionContext) {
 
 /// Why a controller does not take this change.
 fn config_refusal(resource: &AlterConfigsResource) -> Option<String> {
-    if resource.resource_type == BROKER_LOGGER {
-        return Some(alter_configs::LOG_LEVELS_ARE_FIXED.to_owned());
-    }
     if !alter_configs::is_one_broker(resource.resource_type, &resource.resource_name) {
         return None;
     }

@@ -10,11 +10,11 @@ use protocol::messages::describe_configs::{
     DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
 };
 use security::acl;
-use tracing::level_filters::LevelFilter;
 use types::{ErrorCode, NodeId};
 
 use super::RequestContext;
 use super::view::name_problem;
+use crate::loggers::RuntimeLoggerManager;
 
 /// Kafka's number of the one kind of resource that is not in the metadata: a broker's log levels.
 pub(super) const BROKER_LOGGER: i8 = 8;
@@ -25,6 +25,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: DescribeConfigsRequest) 
         image: &image,
         node_id: ctx.state.node_id(),
         file: &ctx.state.config.properties,
+        loggers: &ctx.state.loggers,
         with_synonyms: request.include_synonyms,
         with_documentation: request.include_documentation && ctx.version() >= 3,
     };
@@ -99,6 +100,7 @@ pub(super) struct ConfigDescriber<'a> {
     pub(super) image: &'a MetadataImage,
     pub(super) node_id: NodeId,
     pub(super) file: &'a Properties,
+    pub(super) loggers: &'a RuntimeLoggerManager,
     pub(super) with_synonyms: bool,
     pub(super) with_documentation: bool,
 }
@@ -144,7 +146,7 @@ impl ConfigDescriber<'_> {
                     return Err(invalid("Broker id must not be empty"));
                 }
                 check_broker_id(self.node_id, name, "")?;
-                Ok(vec![root_logger()])
+                Ok(self.loggers.describe().into_iter().map(logger).collect())
             }
             None => Err(invalid("There are no configs of this type")),
         }
@@ -268,22 +270,13 @@ pub(super) fn check_broker_id(node_id: NodeId, name: &str, or: &str) -> Result<(
     }
 }
 
-/// The level of everything that is logged, in Kafka's words. It is chosen at start.
-fn root_logger() -> DescribedConfig {
-    let level = match LevelFilter::current() {
-        LevelFilter::OFF => "OFF",
-        LevelFilter::ERROR => "ERROR",
-        LevelFilter::WARN => "WARN",
-        LevelFilter::INFO => "INFO",
-        LevelFilter::DEBUG => "DEBUG",
-        _ => "TRACE",
-    };
+fn logger((name, level): (&str, &str)) -> DescribedConfig {
     DescribedConfig {
-        name: "root".to_owned(),
+        name: name.to_owned(),
         value: Some(level.to_owned()),
         source: ValueSource::BrokerLogger,
         kind: None,
-        is_read_only: true,
+        is_read_only: false,
         is_sensitive: false,
         synonyms: Vec::new(),
         documentation: None,

@@ -199,6 +199,9 @@ impl RequestService for KafkaService {
         let mut reader = Reader::new(frame);
         match frame::decode_request_header(&mut reader) {
             Ok(header) => {
+                if let Some(entry) = &connection.entry {
+                    entry.set_client_id(header.client_id.as_deref());
+                }
                 let requests = &self.state.metrics.requests;
                 let timed = requests.begin(header.api_key, header.api_version);
                 let quota = RequestQuota::begin(&self.state, connection, &header);

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use metrics::names::requests as names;
 use metrics::{LabelValue, MetricFamily, MetricsPage};
-use net::server::ListenerCounters;
+use net::server::{ConnectionTable, ListenerCounters};
 use parking_lot::Mutex;
 
 /// The counters of the listeners that are served, by name. Locked to add or read one.
@@ -30,6 +30,14 @@ impl ListenerMetricsMap {
         let all = self.0.lock();
         let counts = all.iter().map(|(_, it)| it.open.load(Ordering::Relaxed));
         counts.sum()
+    }
+
+    /// The open connections of each listener, with its name.
+    pub(crate) fn connection_tables(&self) -> Vec<(String, Arc<ConnectionTable>)> {
+        let all = self.0.lock();
+        all.iter()
+            .map(|(name, counters)| (name.clone(), Arc::clone(&counters.connections)))
+            .collect()
     }
 
     /// Writes the listeners, and the `other` budgets of memory with their used bytes and their limits.

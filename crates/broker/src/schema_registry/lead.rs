@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use events::Event;
 use registry::{RegistryDecision, RegistryRecord, RegistryResponse, TOPIC};
 use security::Principal;
 use security::acl::Authorizer;
@@ -16,10 +17,17 @@ use super::request::{ForwardedRegistryRequest, RegistryCallError, encode, refusa
 use super::topic;
 use crate::access::ClientIdentity;
 use crate::coordinators::runtime::{ShardLoadError, batch_of};
+use crate::local_events;
 use crate::partition::{
     AckOutcome, AppendPrecheckError, CommitWait, Partition, PartitionAppendInfo, PendingAcks,
 };
 use crate::state::BrokerState;
+
+/// A change that was appended, with the events to record once it is committed.
+struct PendingRegistryChange {
+    appended: PartitionAppendInfo,
+    events: Vec<Event>,
+}
 
 /// `is_patient`: the caller can still wait for a leader that is sure of its state.
 ///
@@ -54,8 +62,8 @@ pub(super) async fn answer(
             "The schema registry failed to handle this request; see the log of the broker that leads _schemas",
         ));
     };
-    let (reply, appended) = decided?;
-    let Some(appended) = appended else {
+    let (reply, change) = decided?;
+    let Some(PendingRegistryChange { appended, events }) = change else {
         return Ok(reply);
     };
     let (pending, done) = PendingAcks::new(1);
@@ -64,6 +72,9 @@ pub(super) async fn answer(
     }
     match done.await.as_deref() {
         Ok([AckOutcome::Committed]) => {
+            for event in events {
+                state.events.record(event);
+            }
             // Replaying the change now spares a much later call from replaying the whole log.
             let state = Arc::clone(state);
             drop(registry.thread.run(move || {
@@ -82,7 +93,7 @@ fn decide(
     partition: &Arc<Partition>,
     question: &ForwardedRegistryRequest,
     is_patient: bool,
-) -> Result<(Bytes, Option<PartitionAppendInfo>), RegistryCallError> {
+) -> Result<(Bytes, Option<PendingRegistryChange>), RegistryCallError> {
     let mut slot = state.schema_registry.loaded.lock();
     let loaded =
         match (state.schema_registry).catch_up(&mut slot, partition, state.clock.monotonic()) {
@@ -114,6 +125,7 @@ fn decide(
     let RegistryDecision {
         reply,
         records,
+        changes,
         warnings,
     } = registry::decide(&loaded.state, &question.call, authorizer);
     if records.is_empty() {
@@ -142,7 +154,14 @@ fn decide(
         let (method, path) = (&question.call.method, question.call.path.join("/"));
         info!(target: "audit", ?principal, %host, ?method, ?path, "changes the schema registry");
     }
-    Ok((encode(&reply), Some(appended)))
+    let user = question.user.as_ref();
+    let by = user.map(|(principal, host)| local_events::author(principal, *host, None));
+    let events = changes
+        .iter()
+        .map(|change| local_events::subject_changed(change, by.clone()))
+        .collect();
+    let change = PendingRegistryChange { appended, events };
+    Ok((encode(&reply), Some(change)))
 }
 
 /// Why a write would fail for longer than a caller waits.

@@ -257,6 +257,7 @@ async fn only_those_who_may_act_for_the_cluster_may_audit_it() {
         opened: None,
         principal: name.map(|name| Arc::new(Principal::user(name))),
         has_delegation_token: false,
+        entry: None,
     };
     let locked = TestBroker::start_with(&[AUTHORIZER, ("super.users", "User:admin")]).await;
     let cluster_action = v1::Acl {

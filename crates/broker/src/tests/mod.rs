@@ -63,6 +63,7 @@ use types::{
 };
 
 use crate::api::KafkaService;
+use crate::loggers::RuntimeLoggerManager;
 use crate::state::{BrokerOptions, BrokerState};
 
 /// When the tests begin, in wall-clock milliseconds.
@@ -171,6 +172,7 @@ impl TestBroker {
             opened,
             principal: None,
             has_delegation_token: false,
+            entry: None,
         };
         KafkaService::new(Arc::clone(&self.state)).dispatch(&connection, frame)
     }
@@ -270,6 +272,7 @@ fn options(
         dialler: rpc::transport::NodeDialler::default(),
         clock: clock.clone(),
         metrics: Arc::default(),
+        loggers: Arc::new(RuntimeLoggerManager::detached()),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Configs of topics, brokers and groups: read with their origin, changed key by key.
+//! Configs of topics, brokers and groups, and log levels: read with their origin, changed key by key.
 
 use protocol::Str;
 use protocol::messages::describe_configs::{
@@ -14,6 +14,10 @@ use crate::{Error, Result};
 
 /// Kafka's number of topics among the resource types.
 const TOPIC: i8 = 2;
+/// Kafka's number of a node's log levels among the resource types.
+const BROKER_LOGGER: i8 = 8;
+/// Kafka's number of the source of log levels.
+const LOGGER_SOURCE: i8 = 6;
 /// Topics described with one request.
 const TOPICS_PER_REQUEST: usize = 500;
 
@@ -38,7 +42,37 @@ pub struct Resource {
     pub name: String,
 }
 
+/// A resource as requests address it. Unlike [`Resource`], it can be a node's loggers.
+struct RequestedResource {
+    kind: i8,
+    name: Str,
+    /// The node that must receive the request, if not any node will do.
+    node_id: Option<i32>,
+    /// The resource in error messages.
+    description: String,
+}
+
+impl RequestedResource {
+    fn loggers(node_id: i32) -> Self {
+        Self {
+            kind: BROKER_LOGGER,
+            name: Str::from(node_id.to_string()),
+            node_id: Some(node_id),
+            description: format!("the loggers of node {node_id}"),
+        }
+    }
+}
+
 impl Resource {
+    fn requested(&self) -> RequestedResource {
+        RequestedResource {
+            kind: self.wire_kind(),
+            name: Str::from(self.name.as_str()),
+            node_id: self.node_id(),
+            description: self.describe(),
+        }
+    }
+
     fn wire_kind(&self) -> i8 {
         match self.kind {
             ResourceKind::Topic => TOPIC,
@@ -107,6 +141,7 @@ impl ConfigSource {
             Self::StaticBroker => "STATIC_BROKER_CONFIG",
             Self::Default => "DEFAULT_CONFIG",
             Self::Group => "DYNAMIC_GROUP_CONFIG",
+            Self::Other(LOGGER_SOURCE) => "DYNAMIC_BROKER_LOGGER_CONFIG",
             Self::Other(_) => "UNKNOWN",
         }
     }
@@ -176,23 +211,42 @@ impl Admin {
         resource: &Resource,
         with_documentation: bool,
     ) -> Result<Vec<ConfigEntry>> {
+        self.describe_resource(resource.requested(), with_documentation)
+            .await
+    }
+
+    /// The loggers of one node with their effective levels, in the order of their names (KIP-412). A node that is
+    /// only a controller needs a client of the controllers.
+    ///
+    /// # Errors
+    /// The node is unknown or refused, or the request failed.
+    pub async fn describe_loggers(&self, node_id: i32) -> Result<Vec<ConfigEntry>> {
+        self.describe_resource(RequestedResource::loggers(node_id), false)
+            .await
+    }
+
+    async fn describe_resource(
+        &self,
+        resource: RequestedResource,
+        with_documentation: bool,
+    ) -> Result<Vec<ConfigEntry>> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
-                resource_type: resource.wire_kind(),
-                resource_name: Str::from(resource.name.as_str()),
+                resource_type: resource.kind,
+                resource_name: resource.name.clone(),
                 configuration_keys: None,
             }],
             include_synonyms: true,
             include_documentation: with_documentation,
         };
-        let target = RequestTarget::node_or_any(resource.node_id());
+        let target = RequestTarget::node_or_any(resource.node_id);
         let make = |_version| request.clone();
         let (_version, response) = self.client.request(target, make, |_| Ok(())).await?;
         let results = response.results;
         let Some(result) = results.into_iter().next() else {
             return Ok(Vec::new());
         };
-        let what = || format!("configs of {}", resource.describe());
+        let what = || format!("configs of {}", resource.description);
         Error::check(result.error_code, result.error_message.as_deref(), what)?;
         let mut entries: Vec<_> = result.configs.iter().map(entry).collect();
         entries.sort_by(|a, b| a.name.cmp(&b.name));
@@ -247,6 +301,30 @@ impl Admin {
         changes: &[(String, AlterOp)],
         validates_only: bool,
     ) -> Result<()> {
+        self.alter_resource(resource.requested(), changes, validates_only)
+            .await
+    }
+
+    /// Sets or deletes log levels of one node: all of them or none. The levels last until the node restarts.
+    ///
+    /// # Errors
+    /// The node is unknown or refused, or the request failed.
+    pub async fn alter_loggers(
+        &self,
+        node_id: i32,
+        changes: &[(String, AlterOp)],
+        validates_only: bool,
+    ) -> Result<()> {
+        self.alter_resource(RequestedResource::loggers(node_id), changes, validates_only)
+            .await
+    }
+
+    async fn alter_resource(
+        &self,
+        resource: RequestedResource,
+        changes: &[(String, AlterOp)],
+        validates_only: bool,
+    ) -> Result<()> {
         let configs = changes.iter().map(|(name, op)| {
             let (config_operation, value) = op.to_wire();
             AlterableConfig {
@@ -257,18 +335,18 @@ impl Admin {
         });
         let request = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
-                resource_type: resource.wire_kind(),
-                resource_name: Str::from(resource.name.as_str()),
+                resource_type: resource.kind,
+                resource_name: resource.name.clone(),
                 configs: configs.collect(),
             }],
             validate_only: validates_only,
         };
         let target = resource
-            .node_id()
+            .node_id
             .map_or(RequestTarget::Controller, RequestTarget::Node);
         let make = |_version| request.clone();
         let (_version, response) = self.client.request(target, make, |_| Ok(())).await?;
-        let what = || format!("change configs of {}", resource.describe());
+        let what = || format!("change configs of {}", resource.description);
         match response.responses.first() {
             Some(result) => Error::check(result.error_code, result.error_message.as_deref(), what),
             None => Ok(()),

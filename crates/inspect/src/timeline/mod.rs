@@ -20,14 +20,14 @@ use futures_util::future::join_all;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
-use types::TimestampMs;
+use types::{ErrorCode, TimestampMs};
 
 pub use follow::{EventFollower, EventUpdate};
 
 /// A broker that hangs does not hold up the answer of the others for longer.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// A broker whose local events could not be fetched.
+/// A broker whose local events or connections could not be fetched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnheardBroker {
     /// The broker's id.
@@ -100,7 +100,8 @@ fn merge(answers: Vec<EventPage>, limit: usize) -> EventTimeline {
     }
 }
 
-async fn ask_all<A: DeserializeOwned>(
+/// Sends a query to every live broker. Returns the responses and the brokers without one, or fails if none responded.
+pub(crate) async fn ask_all<A: DeserializeOwned>(
     admin: &Admin,
     subject: &str,
     question: &(impl Serialize + Sync),
@@ -117,7 +118,13 @@ async fn ask_all<A: DeserializeOwned>(
     for (broker, answer) in live.iter().zip(join_all(live.iter().map(ask)).await) {
         match answer {
             Ok(answer) => answers.push(answer),
-            Err(error) => {
+            Err(mut error) => {
+                // A broker returns this code for a subject that was added after its version.
+                if matches!(&error, AskError::Failed(cause) if cause.code() == Some(ErrorCode::UnsupportedVersion))
+                {
+                    let (node_id, subject) = (broker.id, subject.to_owned());
+                    error = AskError::TooOld { node_id, subject };
+                }
                 let (node, why) = (broker.id, error.to_string());
                 unheard.push(UnheardBroker { node, why });
                 // A refusal says more than a broken connection.

@@ -26,6 +26,8 @@ produce records, one per line
 
 consume records
   kcli consume cities                             new records only, until Ctrl-C
+  kcli consume cities --where 'value.size > 100'  records whose JSON field meets a condition
+  kcli consume orders --decode schemas            decode Avro, Protobuf or JSON Schema
   kcli consume cities --from-beginning -e         all records, then exit
   kcli consume cities --tail 10                   the last ten records of each partition
   kcli consume cities --offset @-15m -p 0         the last 15 minutes of partition 0
@@ -58,6 +60,11 @@ configs
   kcli config set topic/cities retention.ms=7d
   kcli config unset topic/cities retention.ms
 
+topics, configs, ACLs and quotas in a file
+  kcli export > cluster.yaml                      --only topics,acls
+  kcli apply -f cluster.yaml                      show the plan, then prompt; --prune topics also deletes
+  kcli apply -f cluster.yaml --check              exit code 13 if the cluster differs from the file
+
 partitions
   kcli partition list --unhealthy                 unhealthy partitions, with leader, replicas and state
   kcli partition move cities/0 1,2,3              reassign replicas; --throttle 10MB/s
@@ -85,6 +92,10 @@ local cluster and failure drills
 benchmarks
   kcli perf produce cities -n 100000 --size 1000  measure throughput and latency
   kcli perf consume cities -n 100000
+
+several clusters
+  kcli profile create prod -b host:9092           also saves --command-config FILE and -X KEY=VALUE
+  kcli profile use prod                           for one command: --profile prod, or KCLI_PROFILE
 
 defaults: put them in .kcli.toml, in the current directory or a parent directory
   bootstrap-server = 'host:9092'

@@ -6,6 +6,7 @@
 mod cluster;
 mod events;
 mod fields;
+mod load;
 mod migrate;
 mod mirror;
 mod mirror_status;

@@ -37,6 +37,18 @@ fn wait_for_metrics(cluster: &Cluster, expected: &[(&str, u32)]) {
     });
 }
 
+/// Waits until the console's API shows the flow from `A` in this state, and returns the flow.
+#[track_caller]
+fn wait_for_console_state(cluster: &Cluster, state: &str) -> Value {
+    let flow = || {
+        let path = "/api/v1/mirrors";
+        let body = http_get(cluster, METRICS_PORT_OFFSET, path, "application/json");
+        serde_json::from_str::<Value>(&body).expect("JSON")["mirrors"][0].clone()
+    };
+    wait_for(&format!("the state {state}"), || flow()["state"] == state);
+    flow()
+}
+
 /// Waits until `status` fails, and each of the texts is part of a problem of the flow `A->B`.
 #[track_caller]
 fn wait_for_problems(cluster: &Cluster, texts: &[&str]) {
@@ -97,6 +109,8 @@ pub(crate) fn status_and_metrics_report_what_is_not_copied_until_it_is(binary: &
         ("lag_records", 20),
     ];
     wait_for_metrics(&target, &failing);
+    let problems = wait_for_console_state(&target, "failing")["problems"].to_string();
+    assert!(problems.contains("ACLs: B has no authorizer"), "{problems}");
 
     target.kcli("topic delete A_blocked --yes").ok();
     let line = "config unset topic/A.stalled max.message.bytes";
@@ -113,6 +127,10 @@ pub(crate) fn status_and_metrics_report_what_is_not_copied_until_it_is(binary: &
         ("lag_records", 0),
     ];
     wait_for_metrics(&target, &healthy);
+    let flow = wait_for_console_state(&target, "running");
+    assert_eq!(flow["source"], "A");
+    assert_eq!(flow["partitions"][1]["topic"], "copied");
+    assert_eq!(flow["partitions"][1]["copiedEnd"], 10);
 
     let read = |name| fs::read_to_string(target.path(name)).expect("a log");
     assert!(!read("dev/node-1/server.log").contains("standing by"));

@@ -9,7 +9,7 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{events, fields, migrate, mirror, mirror_status, options, transactions};
+use crate::{events, fields, load, migrate, mirror, mirror_status, options, transactions};
 
 /// A test, given the server's binary.
 type Scenario = fn(&Path);
@@ -20,6 +20,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     (
         "ports_that_are_taken_are_named_before_anything_starts",
         taken_ports,
+    ),
+    (
+        "topics_and_groups_are_sorted_by_load_and_log_levels_change",
+        load::is_traced_to_topics_and_groups,
     ),
     ("nodes_die_and_come_back_one_by_one", lifecycle),
     (

@@ -102,6 +102,13 @@ pub(crate) struct OwnTopics {
 }
 
 impl OwnTopics {
+    /// The source's name, if `topic` has the default name of a position topic.
+    pub(crate) fn source_of(topic: &str) -> Option<&str> {
+        topic
+            .strip_prefix("mm2-offsets.")?
+            .strip_suffix(".internal")
+    }
+
     /// MirrorMaker's defaults for a source.
     pub(crate) fn of(source_alias: &str) -> Self {
         Self {

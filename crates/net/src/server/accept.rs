@@ -238,14 +238,16 @@ impl<S: RequestService> SocketServer<S> {
         if let Err(error) = set_options(&stream, &self.shared.limits) {
             debug!(%peer, %error, "cannot set all socket options");
         }
+        let id = next_connection_id();
         let context = ConnectionContext {
-            id: next_connection_id(),
+            id,
             peer,
             local,
             listener: Arc::clone(&self.name),
             opened: Some(Instant::now()),
             principal: None,
             has_delegation_token: false,
+            entry: Some(self.counters.connections.register(id, peer)),
         };
         if descriptors::is_spare(&stream)
             && !self.free_connection_slot(connections)
@@ -493,6 +495,7 @@ fn rest<S: RequestService>(connection: ServerConnection<TcpStream, S>) -> Option
         id: connection.context.id,
         peer: connection.context.peer,
         principal: connection.context.principal,
+        entry: connection.context.entry,
         history,
         last_traffic: connection.last_traffic,
     })
@@ -554,6 +557,7 @@ mod tests {
             opened: Some(Instant::now()),
             principal: None,
             has_delegation_token: false,
+            entry: None,
         };
         let task = server.run(
             stream,
@@ -561,8 +565,8 @@ mod tests {
             ConnectionHistory::NEW,
             CancellationToken::new(),
         );
-        assert!(size_of_val(&task) <= 832, "{}", size_of_val(&task));
-        assert!(size_of::<ParkedConnection>() <= 72);
+        assert!(size_of_val(&task) <= 840, "{}", size_of_val(&task));
+        assert!(size_of::<ParkedConnection>() <= 80);
     }
 
     #[tokio::test]

@@ -77,6 +77,7 @@ pub async fn serve_admitted<IO, S>(
             opened: Some(Instant::now()),
             principal: new.principal.map(Arc::new),
             has_delegation_token: false,
+            entry: None,
         };
         let (service, shared) = (Arc::clone(&service), Arc::clone(&shared));
         let io = Box::pin(new.io);

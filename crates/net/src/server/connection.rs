@@ -259,6 +259,7 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
     /// The socket of an HTTP/2 connection, with the bytes that were already read in front.
     pub(super) fn into_preface(mut self) -> (PrefixedStream<IO>, ConnectionContext) {
         let read = self.frames.take_rest();
+        self.context.entry = None;
         (PrefixedStream::new(read, self.io), self.context)
     }
 
@@ -351,10 +352,12 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
     fn dispatch(&mut self, frame: Bytes) {
         let charge = self.charges.dispatched();
         let head = RequestPrefix::of(&frame);
+        let frame_bytes = LENGTH_BYTES + frame.len();
         let reply = match self.sasl_state {
             None => self.service.dispatch(&self.context, frame),
             Some(_) => self.dispatch_sasl(frame, &head),
         };
+        self.context.count_request(frame_bytes);
         if let ServiceReply::Close(reason) = reply {
             head.log_refused(&self.context, reason);
         }
@@ -563,7 +566,9 @@ impl<IO: ConnectionStream, S: RequestService> ServerConnection<IO, S> {
             .poll_write(&mut self.io, IO::plain_socket, bytes_max, cx);
         turn.is_cut_short = polled.is_ready() && !self.send_queue.is_empty();
         if self.send_queue.queued_bytes() < before {
-            turn.moved_bytes += before - self.send_queue.queued_bytes();
+            let sent_bytes = before - self.send_queue.queued_bytes();
+            turn.moved_bytes += sent_bytes;
+            self.context.count_sent(sent_bytes);
             self.last_traffic = Instant::now();
         }
         match polled {

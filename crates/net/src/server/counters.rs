@@ -1,7 +1,9 @@
 //! The metrics of a listener.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use super::ConnectionTable;
 use crate::budget::ListenerBudgets;
 
 /// The counters of one listener. Their ordering is relaxed, because they synchronize nothing else.
@@ -21,11 +23,13 @@ pub struct ListenerCounters {
     pub logins: AtomicU64,
     /// Failed SASL authentications and TLS handshakes.
     pub failed_logins: AtomicU64,
+    /// The identity and the traffic of each open connection.
+    pub connections: Arc<ConnectionTable>,
     budgets: ListenerBudgets,
 }
 
 impl ListenerCounters {
-    pub(super) const fn new(budgets: ListenerBudgets) -> Self {
+    pub(super) fn new(budgets: ListenerBudgets) -> Self {
         Self {
             open: AtomicU64::new(0),
             resting: AtomicU64::new(0),
@@ -34,6 +38,7 @@ impl ListenerCounters {
             panicked: AtomicU64::new(0),
             logins: AtomicU64::new(0),
             failed_logins: AtomicU64::new(0),
+            connections: Arc::default(),
             budgets,
         }
     }

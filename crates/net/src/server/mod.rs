@@ -14,6 +14,7 @@ mod bulk;
 mod charges;
 mod connection;
 mod connection_rate;
+mod connection_table;
 mod counters;
 mod descriptors;
 mod limits;
@@ -34,6 +35,9 @@ pub use admitted_connection::{AdmittedConnection, serve_admitted};
 pub use bind::{bind, bind_everywhere};
 pub use connection::CloseReason;
 pub use connection_rate::ConnectionRates;
+pub use connection_table::{
+    ConnectionEntry, ConnectionListing, ConnectionStatistics, ConnectionTable,
+};
 pub use counters::ListenerCounters;
 pub use limits::{ConnectionCounts, ListenerLimits};
 pub use nodes::refuse_node;

@@ -31,7 +31,7 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::time::Instant;
 
-use super::ConnectionContext;
+use super::{ConnectionContext, ConnectionEntry};
 
 /// How many connections are woken at once before the listener's task does other work.
 const WOKEN_MAX: usize = 64;
@@ -48,6 +48,7 @@ pub(super) struct ParkedConnection {
     pub(super) id: u64,
     pub(super) peer: SocketAddr,
     pub(super) principal: Option<Arc<Principal>>,
+    pub(super) entry: Option<Arc<ConnectionEntry>>,
     pub(super) history: ConnectionHistory,
     pub(super) last_traffic: Instant,
 }
@@ -90,6 +91,7 @@ impl ParkedConnection {
             principal: self.principal,
             // A connection whose session ends does not rest.
             has_delegation_token: false,
+            entry: self.entry,
         };
         Ok((tokio::net::TcpStream::from_std(self.socket)?, context))
     }

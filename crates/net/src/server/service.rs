@@ -11,6 +11,8 @@ use protocol::wire::Segments;
 use security::Principal;
 use tokio::time::Instant;
 
+use super::ConnectionEntry;
+
 /// How long a connection counts as new.
 const YOUTH: Duration = Duration::from_secs(1);
 
@@ -31,6 +33,8 @@ pub struct ConnectionContext {
     pub principal: Option<Arc<Principal>>,
     /// Whether it has shown that with a delegation token.
     pub has_delegation_token: bool,
+    /// The connection's entry in its listener's table; `None` for HTTP/2 and on a controller's listener.
+    pub entry: Option<Arc<ConnectionEntry>>,
 }
 
 impl ConnectionContext {
@@ -38,6 +42,18 @@ impl ConnectionContext {
     /// just have lost one.
     pub fn is_young(&self) -> bool {
         self.opened.is_some_and(|at| at.elapsed() < YOUTH)
+    }
+
+    pub(super) fn count_request(&self, bytes: usize) {
+        if let Some(entry) = &self.entry {
+            entry.count_request(bytes, self.principal.as_ref());
+        }
+    }
+
+    pub(super) fn count_sent(&self, bytes: usize) {
+        if let Some(entry) = &self.entry {
+            entry.count_sent(bytes);
+        }
     }
 }
 
@@ -124,6 +140,7 @@ mod tests {
             opened: Some(Instant::now()),
             principal: None,
             has_delegation_token: false,
+            entry: None,
         };
         assert!(context.is_young());
         tokio::time::advance(YOUTH).await;

@@ -6,6 +6,9 @@ use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
 
 use lab::ports::ReservedPort;
+use protocol::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
 use tempfile::TempDir;
 
 use crate::support::{Client, Server, TIMEOUT, in_shell, raudal};
@@ -50,6 +53,61 @@ fn clients_that_are_refused_are_named_once_however_often_they_try() {
     say(&server, b"GET / HTTP/1.1\r\n\r\n");
     let line = server.wait_for("rejected a client: it does not use the Kafka protocol");
     assert_eq!(line["spoken"], "HTTP");
+}
+
+/// Sets a level of node 1, and returns the error code.
+fn set_level(client: &Client, logger: &str, level: &str) -> i16 {
+    let request = IncrementalAlterConfigsRequest {
+        resources: vec![AlterConfigsResource {
+            resource_type: 8,
+            resource_name: "1".into(),
+            configs: vec![AlterableConfig {
+                name: logger.into(),
+                config_operation: 0,
+                value: Some(level.into()),
+            }],
+        }],
+        validate_only: false,
+    };
+    client.ask(&request, 1).responses[0].error_code
+}
+
+#[test]
+fn incremental_alter_configs_changes_the_log_levels_of_raudal_but_not_of_its_dependencies() {
+    const CHANGED: &str = "changed a log level";
+    let dir = TempDir::new().expect("a folder");
+    let mut server = Server::start(dir.path(), &["--override", ANY_PORT]);
+    let client = Client::connect(server.port());
+    // Runs the debug statement once, so that it is cached as disabled.
+    assert_eq!(set_level(&client, "storage", "DEBUG"), 0);
+    say(&server, b"GET / HTTP/1.1\r\n\r\n");
+    let line = server.wait_for(CHANGED);
+    assert_eq!(line["principal"], "\"User:ANONYMOUS\"");
+    assert_eq!([&line["logger"], &line["new_level"]], ["storage", "DEBUG"]);
+
+    assert_eq!(set_level(&client, "root", "TRACE"), 0);
+    server.wait_for(CHANGED);
+    assert_eq!(client.create_topic("t", 1), 0);
+    say(&server, b"GET / HTTP/1.1\r\n\r\n");
+    assert_eq!(server.wait_for("connection closed")["level"], "DEBUG");
+
+    // The change is logged although it disables the audit log.
+    assert_eq!(set_level(&client, "root", "FATAL"), 0);
+    server.wait_for(CHANGED);
+    let quiet_from = server.log.len();
+    say(&server, &old_request(b"quiet"));
+    assert_eq!(set_level(&client, "openraft", "DEBUG"), 40);
+    assert_eq!(set_level(&client, "root", "INFO"), 0);
+    server.wait_for(CHANGED);
+    let quiet = server.log[quiet_from..].join("\n");
+    assert!(!quiet.contains("rejected a client"), "{quiet}");
+    let log = server.log.join("\n");
+    for dependency in ["openraft", "h2", "hyper", "sled", "tonic", "tower", "log"] {
+        assert!(
+            !log.contains(&format!("\"target\":\"{dependency}")),
+            "{log}"
+        );
+    }
 }
 
 #[test]

@@ -15,6 +15,7 @@ use security::acl::{Authorizer, Operation};
 use serde_json::json;
 
 use self::request::{RegistryRequestContext, RouteResult};
+use crate::change::{SubjectChange, changes_of};
 use crate::{RegistryRecord, RegistryRequest, RegistryResponse, RegistryState, subject, usage};
 
 /// Of a key and its value. Mirrors and other registries have Kafka's default limit of 1,048,588 bytes for a batch.
@@ -31,6 +32,8 @@ pub struct RegistryDecision {
     pub reply: RegistryResponse,
     /// The records, to be appended as one batch.
     pub records: Vec<RegistryRecord>,
+    /// The versions and compatibility levels that the records change.
+    pub changes: Vec<SubjectChange>,
     /// The patterns of the submitted schema that records are not checked against. With `warnings=true` in the query, the reply
     /// has them too.
     pub warnings: Vec<String>,
@@ -70,6 +73,7 @@ pub fn decide(
     }
     RegistryDecision {
         reply,
+        changes: changes_of(state, &records),
         records,
         warnings,
     }

@@ -1,6 +1,8 @@
-//! Apache Avro, by its specification 1.12. Logical types count as the types that carry them.
+//! Apache Avro, by its specification 1.12. Logical types count as the types that carry them, except that a decimal is
+//! displayed as a number.
 
 mod compare;
+mod decimal;
 mod model;
 mod parse;
 mod read;

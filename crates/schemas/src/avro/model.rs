@@ -4,11 +4,15 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
+use super::decimal::AvroDecimal;
+
 pub(super) type AvroTypeId = usize;
 
 #[derive(Debug)]
 pub(crate) struct AvroSchema {
     pub(super) types: Vec<AvroType>,
+    /// The `bytes` and `fixed` types that have the logical type `decimal`.
+    pub(super) decimals: HashMap<AvroTypeId, AvroDecimal>,
     pub(crate) root: AvroTypeId,
     /// The schema as Java's `Schema.toString` writes it.
     pub(super) text: String,

@@ -7,8 +7,10 @@ use std::collections::{HashMap, HashSet};
 
 use serde_json::{Map, Value, json};
 
+use super::decimal::AvroDecimal;
 use super::model::{
-    AvroField, AvroName, AvroSchema, AvroSymbols, AvroType, AvroTypeId, PRIMITIVES, split_name,
+    AvroField, AvroName, AvroPrimitive, AvroSchema, AvroSymbols, AvroType, AvroTypeId, PRIMITIVES,
+    split_name,
 };
 use crate::budget::shown;
 use crate::json_text::{LiteralTree, without_comments};
@@ -27,6 +29,7 @@ pub(crate) fn parse(text: &str, dependencies: &[SchemaDependency]) -> Result<Avr
     let read = |is_sorted| {
         let mut known = KnownTypes {
             types: PRIMITIVES.map(|(_, it)| AvroType::Primitive(it)).into(),
+            decimals: HashMap::new(),
             names: HashMap::new(),
             alias_count: 0,
         };
@@ -34,12 +37,13 @@ pub(crate) fn parse(text: &str, dependencies: &[SchemaDependency]) -> Result<Avr
             document(text, &mut known, is_sorted).map_err(|error| error.within(name))?;
         }
         let (root, canonical) = document(text, &mut known, is_sorted)?;
-        Ok((known.types, root, canonical))
+        Ok((known, root, canonical))
     };
     let (_, _, normalised) = read(true)?;
-    let (types, root, text) = read(false)?;
+    let (known, root, text) = read(false)?;
     Ok(AvroSchema {
-        types,
+        types: known.types,
+        decimals: known.decimals,
         root,
         text,
         normalised,
@@ -49,6 +53,7 @@ pub(crate) fn parse(text: &str, dependencies: &[SchemaDependency]) -> Result<Avr
 /// What a schema and its dependencies have defined so far.
 struct KnownTypes {
     types: Vec<AvroType>,
+    decimals: HashMap<AvroTypeId, AvroDecimal>,
     names: HashMap<String, AvroTypeId>,
     alias_count: usize,
 }
@@ -204,6 +209,12 @@ impl<'d> Parser<'d> {
                 })
             }
             name => match self.by_name(name, space)? {
+                // Each decimal needs a type of its own, for its precision and scale.
+                _ if name == "bytes" && is_decimal(object) => {
+                    let id = self.add(AvroType::Primitive(AvroPrimitive::Bytes));
+                    self.add_decimal(id, object, None);
+                    id
+                }
                 (id, _) if id < PRIMITIVES.len() && object.len() > 1 => id,
                 plain => return Ok(plain),
             },
@@ -271,6 +282,9 @@ impl<'d> Parser<'d> {
                 let size = self.json.write(member(object, "size")?).parse().ok();
                 form.extend(copied(object, "size"));
                 let size = size.ok_or_else(|| Error::invalid("size must be a number of bytes"))?;
+                if is_decimal(object) {
+                    self.add_decimal(id, object, Some(size));
+                }
                 Ok(AvroType::Fixed(named, size))
             }
             _ => {
@@ -351,10 +365,28 @@ impl<'d> Parser<'d> {
         form.extend(further);
     }
 
+    fn add_decimal(&mut self, id: AvroTypeId, object: &Object, size_bytes: Option<usize>) {
+        let attribute = |key: &str| match object.get(key) {
+            Some(value) => self.json.write(value).parse::<usize>().ok(),
+            None => Some(0),
+        };
+        if let (Some(precision), Some(scale)) = (attribute("precision"), attribute("scale"))
+            && let Some(decimal) = AvroDecimal::new(precision, scale, size_bytes)
+        {
+            self.known.decimals.insert(id, decimal);
+        }
+    }
+
     fn add(&mut self, new: AvroType) -> AvroTypeId {
         self.known.types.push(new);
         self.known.types.len() - 1
     }
+}
+
+fn is_decimal(object: &Object) -> bool {
+    object
+        .get("logicalType")
+        .is_some_and(|name| name == "decimal")
 }
 
 fn nesting(json: &Value) -> usize {

@@ -10,17 +10,18 @@ use crate::{Error, Result, WorkBudget};
 const ITEMS_MAX: u64 = i32::MAX as u64;
 
 pub(crate) fn check(schema: &AvroSchema, bytes: &[u8], budget: &mut WorkBudget) -> Result<()> {
-    Reader::read_record(schema, bytes, None, budget)
+    Reader::read_record(schema, bytes, None, false, budget)
 }
 
 pub(crate) fn decode(
     schema: &AvroSchema,
     bytes: &[u8],
     json: &mut Vec<u8>,
+    is_for_display: bool,
     budget: &mut WorkBudget,
 ) -> Result<()> {
     let json = BoundedOutput::for_decoding(json, bytes.len());
-    Reader::read_record(schema, bytes, Some(json), budget)
+    Reader::read_record(schema, bytes, Some(json), is_for_display, budget)
 }
 
 struct Reader<'a> {
@@ -28,6 +29,8 @@ struct Reader<'a> {
     rest: &'a [u8],
     /// `None` if the record is only checked.
     json: Option<BoundedOutput<'a>>,
+    /// Whether a decimal is written as a number, and a union with only one branch besides null without that branch's name.
+    is_for_display: bool,
     budget: &'a mut WorkBudget,
 }
 
@@ -36,12 +39,14 @@ impl<'a> Reader<'a> {
         schema: &'a AvroSchema,
         rest: &'a [u8],
         json: Option<BoundedOutput<'a>>,
+        is_for_display: bool,
         budget: &'a mut WorkBudget,
     ) -> Result<()> {
         let mut reader = Self {
             schema,
             rest,
             json,
+            is_for_display,
             budget,
         };
         reader.value(schema.root, 0)?;
@@ -59,6 +64,17 @@ impl<'a> Reader<'a> {
             return Err(Error::too_deep());
         }
         let schema = self.schema;
+        if self.is_for_display
+            && let Some(decimal) = schema.decimals.get(&id)
+        {
+            let bytes = match decimal.size_bytes {
+                Some(size) => self.take(size)?,
+                None => self.bytes()?,
+            };
+            self.budget.spend(bytes.len())?;
+            let number = decimal.decode(bytes)?;
+            return self.emit(|json| json.push(number.as_bytes()));
+        }
         match &schema.types[id] {
             AvroType::Primitive(primitive) => self.primitive(*primitive),
             AvroType::Record(_, fields) => {
@@ -82,11 +98,15 @@ impl<'a> Reader<'a> {
             AvroType::Map(values) => self.collection(*values, true, depth),
             AvroType::Union(branches) => {
                 let branch = *self.choose(branches, "branch")?;
-                if matches!(
-                    schema.types[branch],
-                    AvroType::Primitive(AvroPrimitive::Null)
-                ) {
+                let is_null = |id: &AvroTypeId| {
+                    matches!(schema.types[*id], AvroType::Primitive(AvroPrimitive::Null))
+                };
+                if is_null(&branch) {
                     return self.primitive(AvroPrimitive::Null);
+                }
+                if self.is_for_display && branches.iter().filter(|id| !is_null(id)).nth(1).is_none()
+                {
+                    return self.value(branch, depth + 1);
                 }
                 self.emit(|json| json.push(b"{"))?;
                 self.emit(|json| json.push_json_name(schema.name_of(branch)))?;

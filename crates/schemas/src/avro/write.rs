@@ -4,6 +4,7 @@
 
 use serde_json::Value;
 
+use super::decimal::AvroDecimal;
 use super::model::{AvroField, AvroPrimitive, AvroSchema, AvroType, AvroTypeId};
 use crate::budget::DEPTH_MAX;
 use crate::json_document::{JsonDocument, JsonObject, JsonValue};
@@ -16,12 +17,14 @@ pub(crate) fn encode(
     schema: &AvroSchema,
     json: &str,
     out: &mut Vec<u8>,
+    is_from_display: bool,
     budget: &mut WorkBudget,
 ) -> Result<()> {
     let mut writer = Writer {
         schema,
         out: BoundedOutput::new(out, json.len()),
         budget,
+        is_from_display,
         is_in_default: false,
     };
     writer.document(schema.root, json, 0)
@@ -31,6 +34,8 @@ struct Writer<'a> {
     schema: &'a AvroSchema,
     out: BoundedOutput<'a>,
     budget: &'a mut WorkBudget,
+    /// Whether a decimal is given as a number. Defaults always have Avro's JSON encoding.
+    is_from_display: bool,
     /// An integer in a default is rounded to a `float` or `double` rather than refused, because the producer cannot
     /// change it.
     is_in_default: bool,
@@ -58,6 +63,12 @@ impl Writer<'_> {
             return Err(Error::too_deep());
         }
         let schema = self.schema;
+        if self.is_from_display
+            && !self.is_in_default
+            && let Some(decimal) = schema.decimals.get(&id)
+        {
+            return self.decimal(*decimal, value);
+        }
         let mismatch = || Error::invalid(format_args!("{} is expected", schema.name_of(id)));
         match (&schema.types[id], value) {
             (AvroType::Primitive(primitive), _) => {
@@ -109,6 +120,19 @@ impl Writer<'_> {
             (AvroPrimitive::String, JsonValue::String(text)) => self.string(text),
             _ => return None,
         })
+    }
+
+    /// A string is refused, because the characters of `"19.90"` would be taken as the bytes of another number.
+    fn decimal(&mut self, decimal: AvroDecimal, value: JsonValue<'_>) -> Result<()> {
+        let JsonValue::Number(text) = value else {
+            return Err(Error::invalid("a number is expected for a decimal"));
+        };
+        let bytes = decimal.encode(text)?;
+        self.budget.spend(bytes.len())?;
+        if decimal.size_bytes.is_none() {
+            self.count(bytes.len())?;
+        }
+        self.out.push(&bytes)
     }
 
     fn floating<T: FloatingPoint>(&self, value: JsonValue<'_>) -> Option<Result<T>> {
@@ -168,12 +192,15 @@ impl Writer<'_> {
         if items.len() > 0 {
             self.count(items.len())?;
         }
-        for (key, item) in items {
+        for (index, (key, item)) in items.enumerate() {
             if let Some(key) = key {
                 self.budget.spend_bytes(key.len())?;
                 self.string(key)?;
             }
-            self.value(of, item, depth + 1)?;
+            self.value(of, item, depth + 1).map_err(|error| match key {
+                Some(key) => error.within(key),
+                None => error.within_item(index),
+            })?;
         }
         self.count(0)
     }

@@ -171,10 +171,17 @@ impl Writer<'_> {
     ) -> Result<()> {
         if field.is_packed() && array.len() > 0 {
             self.key(field.number(), WireType::LengthDelimited)?;
-            return self
-                .delimited(|this| array.items().try_for_each(|item| this.scalar(kind, item)));
+            return self.delimited(|this| {
+                array.items().enumerate().try_for_each(|(index, item)| {
+                    let written = this.scalar(kind, item);
+                    written.map_err(|error| error.within_item(index))
+                })
+            });
         }
-        (array.items()).try_for_each(|item| self.occurrence(field, kind, item, depth).map(drop))
+        array.items().enumerate().try_for_each(|(index, item)| {
+            let written = self.occurrence(field, kind, item, depth);
+            written.map(drop).map_err(|error| error.within_item(index))
+        })
     }
 
     fn map(

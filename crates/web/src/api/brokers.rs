@@ -1,20 +1,34 @@
-//! `/brokers`: who is alive, what each leads, its disks and its configs.
+//! `/brokers`: the state, leaderships, disks and configs of brokers, and changes to their dynamic configs.
 
 use axum::Json;
-use axum::extract::Path;
-use client::admin::{self, DescribedBroker};
+use axum::extract::{Path, Request};
+use axum::http::StatusCode;
+use client::admin::{self, ConfigEntry, DescribedBroker, Resource, ResourceKind};
+use config::{ConfigKeyScope, UpdateMode};
 use futures_util::future::join_all;
 use inspect::brokers::{BrokerSelfReport, about, leads, replicas, resource};
+use inspect::quantity;
 use inspect::survey::ANSWER_WITHIN;
 use inspect::{ClusterSnapshot, QueryFailure};
+use security::acl::{self, Operation};
 use serde::Serialize;
 use tokio::time::timeout;
 use utoipa::ToSchema;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
-use super::config::Config;
+use super::config::{AlterConfigsBody, Config, alter_configs, with_hidden_keys};
 use super::unreached_broker::UnreachedBroker;
 use crate::user_session::SnapshotFreshness;
-use crate::{ApiError, RequestUser, Result};
+use crate::{ApiError, AppState, RequestUser, Result};
+
+pub(super) fn routes() -> OpenApiRouter<AppState> {
+    OpenApiRouter::new()
+        .routes(routes!(brokers))
+        .routes(routes!(broker))
+        .routes(routes!(change_broker_configs))
+        .routes(routes!(change_cluster_configs))
+}
 
 /// A broker.
 #[derive(Debug, Serialize, ToSchema)]
@@ -76,13 +90,61 @@ pub(super) struct BrokerDetail {
     #[serde(flatten)]
     broker: BrokerView,
     /// Empty if the broker does not respond, or the user is not authorized to describe its configs.
-    configs: Vec<Config>,
+    configs: Vec<BrokerConfigView>,
     unreachable: Vec<UnreachedBroker>,
+}
+
+/// A config of a broker.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(as = BrokerConfig)]
+struct BrokerConfigView {
+    #[serde(flatten)]
+    config: Config,
+    /// Whether the config is known to accept a dynamic default for all brokers.
+    is_cluster_wide: bool,
+    /// The values from all sources, in order of precedence.
+    synonyms: Vec<ConfigSynonymView>,
+}
+
+/// The value that one source has for a config.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(as = ConfigSynonym)]
+struct ConfigSynonymView {
+    /// The config's name in that source, such as `log.retention.hours` for `log.retention.ms`.
+    name: String,
+    #[schema(required)]
+    value: Option<String>,
+    /// The value with a unit, such as `7d`.
+    #[schema(required)]
+    readable_value: Option<String>,
+    source: &'static str,
+}
+
+impl From<ConfigEntry> for BrokerConfigView {
+    fn from(entry: ConfigEntry) -> Self {
+        let key = config::key(ConfigKeyScope::Broker, &entry.name);
+        let synonyms = entry.synonyms.iter().map(|synonym| {
+            let value = synonym.value.as_deref();
+            ConfigSynonymView {
+                name: synonym.name.clone(),
+                value: synonym.value.clone(),
+                readable_value: value.and_then(|value| quantity::exact(&synonym.name, value)),
+                source: synonym.source.name(),
+            }
+        });
+        Self {
+            is_cluster_wide: key.is_some_and(|key| key.mode() == UpdateMode::ClusterWide),
+            synonyms: synonyms.collect(),
+            config: Config::new(ConfigKeyScope::Broker, entry),
+        }
+    }
 }
 
 /// Lists the brokers.
 #[utoipa::path(get, path = "/brokers", responses((status = OK, body = BrokerListView)))]
-pub(super) async fn brokers(user: RequestUser) -> Result<Json<BrokerListView>> {
+async fn brokers(user: RequestUser) -> Result<Json<BrokerListView>> {
     let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
     Ok(Json(BrokerListView {
         brokers: all(&user, &snapshot).await,
@@ -92,7 +154,7 @@ pub(super) async fn brokers(user: RequestUser) -> Result<Json<BrokerListView>> {
 
 /// Describes a broker.
 #[utoipa::path(get, path = "/brokers/{id}", params(("id" = i32, Path)), responses((status = OK, body = BrokerDetail)))]
-pub(super) async fn broker(user: RequestUser, Path(id): Path<i32>) -> Result<Json<BrokerDetail>> {
+async fn broker(user: RequestUser, Path(id): Path<i32>) -> Result<Json<BrokerDetail>> {
     let snapshot = user.cluster_snapshot(SnapshotFreshness::Recent).await?;
     let described = snapshot
         .cluster
@@ -115,7 +177,10 @@ pub(super) async fn broker(user: RequestUser, Path(id): Path<i32>) -> Result<Jso
             |it| it.map_err(QueryFailure::from),
         );
         match told {
-            Ok(entries) => configs.extend(entries.into_iter().map(Config::from)),
+            Ok(entries) => {
+                let entries = with_hidden_keys(ConfigKeyScope::Broker, entries);
+                configs.extend(entries.into_iter().map(BrokerConfigView::from));
+            }
             Err(QueryFailure {
                 why,
                 is_silent: true,
@@ -128,6 +193,40 @@ pub(super) async fn broker(user: RequestUser, Path(id): Path<i32>) -> Result<Jso
         configs,
         unreachable,
     }))
+}
+
+/// Sets or removes dynamic configs of one broker.
+#[utoipa::path(
+    patch, path = "/brokers/{id}/configs", params(("id" = i32, Path)), request_body = AlterConfigsBody,
+    responses((status = NO_CONTENT))
+)]
+async fn change_broker_configs(
+    user: RequestUser,
+    Path(id): Path<i32>,
+    request: Request,
+) -> Result<StatusCode> {
+    change_configs(&user, &resource(id), request).await
+}
+
+/// Sets or removes the dynamic default configs of all brokers.
+#[utoipa::path(patch, path = "/cluster/configs", request_body = AlterConfigsBody, responses((status = NO_CONTENT)))]
+async fn change_cluster_configs(user: RequestUser, request: Request) -> Result<StatusCode> {
+    let all_brokers = Resource {
+        kind: ResourceKind::Broker,
+        name: String::new(),
+    };
+    change_configs(&user, &all_brokers, request).await
+}
+
+async fn change_configs(
+    user: &RequestUser,
+    resource: &Resource,
+    request: Request,
+) -> Result<StatusCode> {
+    let cluster = acl::ResourceKind::Cluster;
+    let rights = user.rights()?;
+    rights.authorize(Operation::AlterConfigs, cluster, acl::CLUSTER)?;
+    alter_configs(user, resource, request).await
 }
 
 pub(super) async fn all(user: &RequestUser, snapshot: &ClusterSnapshot) -> Vec<BrokerView> {
@@ -150,11 +249,11 @@ async fn one(
     let dirs = snapshot.log_dirs.get(&id);
     let is_fenced = described.is_fenced == Some(true);
     let is_silent = matches!(dirs, Some(Err(query_failure)) if query_failure.is_silent);
-    let self_report = match is_fenced || is_silent {
-        true => BrokerSelfReport::default(),
-        false => timeout(ANSWER_WITHIN, about(user.admin(), &described.broker))
-            .await
-            .unwrap_or_default(),
+    let self_report = if is_fenced || is_silent {
+        BrokerSelfReport::default()
+    } else {
+        let asked = timeout(ANSWER_WITHIN, about(user.admin(), &described.broker));
+        asked.await.unwrap_or_default()
     };
     let dirs = dirs.into_iter().flatten().flatten();
     BrokerView {

@@ -6,19 +6,24 @@
     reason = "`utoipa::path` qualifies the types of queries"
 )]
 
+mod access;
 mod brokers;
 mod charts;
 mod cluster;
 mod config;
+mod connections;
 mod events;
 mod group_name;
 mod groups;
+mod mirrors;
 mod partitions;
 mod quorum;
+mod reassignments;
 mod records;
 mod session;
 mod subjects;
 mod topics;
+mod transactions;
 mod unreached_broker;
 
 use serde_json::{Value, json};
@@ -54,19 +59,22 @@ pub fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(session::session, session::log_in, session::log_out))
         .routes(routes!(cluster::cluster))
         .routes(routes!(cluster::health))
-        .routes(routes!(brokers::brokers))
-        .routes(routes!(brokers::broker))
+        .merge(brokers::routes())
+        .routes(routes!(connections::list_connections))
         .routes(routes!(events::events))
         .routes(routes!(events::live_events))
         .routes(routes!(quorum::quorum))
         .routes(routes!(charts::charts))
         .routes(routes!(charts::group_lag))
         .routes(routes!(partitions::partitions))
-        .routes(routes!(subjects::subjects))
-        .routes(routes!(subjects::subject))
+        .routes(routes!(mirrors::mirrors))
+        .merge(subjects::routes())
         .merge(topics::routes())
         .merge(records::routes())
         .merge(groups::routes())
+        .merge(access::routes())
+        .merge(transactions::routes())
+        .merge(reassignments::routes())
 }
 
 /// The routes as `OpenAPI` describes them.

@@ -36,6 +36,9 @@ pub(super) struct SessionView {
     version: &'static str,
     /// `node.id` of this node.
     node_id: i32,
+    /// The ID of this node's cluster. Null before a required login, and until the broker is ready.
+    #[schema(required)]
+    cluster_id: Option<String>,
     /// Why no user can log in on this node, for example because its listeners accept only certificates.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'static str>,
@@ -44,13 +47,15 @@ pub(super) struct SessionView {
 impl SessionView {
     fn of(app: &AppState, route: &LoginRoute, user: Option<String>) -> Self {
         let is_open = matches!(route, LoginRoute::Open(_));
+        let is_admitted = is_open || user.is_some();
         Self {
             can_log_in: matches!(route, LoginRoute::LogIn(..)),
             must_log_in: !is_open,
-            may_write: (is_open || user.is_some()) && !app.config().http.is_read_only,
+            may_write: is_admitted && !app.config().http.is_read_only,
             user,
             version: app.version(),
             node_id: app.node_id().0,
+            cluster_id: app.node().cluster_id().filter(|_| is_admitted),
             reason: match route {
                 LoginRoute::Closed(reason) => Some(reason),
                 LoginRoute::Open(_) | LoginRoute::LogIn(..) => None,

@@ -1,6 +1,7 @@
 //! What the bytes of a key, a value or a header are.
 
 use inspect::bytes_text::hex;
+use inspect::schema_records::DecodedField;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
@@ -30,6 +31,42 @@ pub(crate) struct RecordField {
     #[serde(rename = "as")]
     #[schema(required)]
     pub decoded_as: Option<String>,
+    /// The content as its schema describes it. Only a key or value with a schema ID has this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub decoded: Option<SchemaContentView>,
+}
+
+/// A key or value that was decoded with its schema. Either `json` or `error` is null.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SchemaContentView {
+    /// The schema's ID, or its GUID if a header of the record names the schema.
+    pub schema_id: String,
+    /// `AVRO`, `JSON`, `PROTOBUF` or `XML`; null if the schema is not available.
+    #[schema(required)]
+    pub schema_type: Option<String>,
+    /// The content as JSON text.
+    #[schema(required)]
+    pub json: Option<String>,
+    /// Whether `json` is truncated.
+    pub is_cut: bool,
+    /// Why the bytes cannot be decoded.
+    #[schema(required)]
+    pub error: Option<String>,
+}
+
+impl SchemaContentView {
+    /// The view of a field, with a text of at most `room` bytes.
+    pub(super) fn new(field: &DecodedField, room: usize) -> Self {
+        let json = field.json.as_deref().ok();
+        Self {
+            schema_id: field.schema_id.to_string(),
+            schema_type: field.format.map(|format| format.name().to_owned()),
+            json: json.map(|json| beginning(json, room).to_owned()),
+            is_cut: json.is_some_and(|json| json.len() > room),
+            error: field.json.as_ref().err().cloned(),
+        }
+    }
 }
 
 /// The encoding of `text`: UTF-8, JSON as it was produced, hexadecimal digits, a big-endian number, or JSON that
@@ -122,6 +159,7 @@ impl RecordField {
             is_cut,
             schema_id: None,
             decoded_as: None,
+            decoded: None,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
+use inspect::schema_records::FieldCondition;
 use types::TimestampMs;
 
 use super::record_view::meaning;
@@ -9,6 +10,7 @@ use crate::{ApiError, Result};
 
 const TERM_BYTES_MAX: usize = 1000;
 const HEADER_COUNT_MAX: usize = 10;
+const CONDITION_COUNT_MAX: usize = 10;
 
 /// Conditions that a record must all meet. Texts match as case-insensitive substrings.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +19,7 @@ pub(crate) struct RecordSearchFilter {
     key: Option<SearchTerm>,
     /// Header names, each with an optional text that the value must contain.
     headers: Vec<(String, Option<SearchTerm>)>,
+    conditions: Vec<FieldCondition>,
     /// The latest timestamp.
     pub(super) until: Option<TimestampMs>,
 }
@@ -44,11 +47,35 @@ impl RecordSearchFilter {
             text: SearchTerm::new(text)?,
             key: SearchTerm::new(key)?,
             headers: headers.collect::<Result<_>>()?,
+            conditions: Vec::new(),
             until,
         })
     }
 
-    /// Records of internal topics are searched as they are shown.
+    /// Adds comparisons such as `value.total > 100`.
+    ///
+    /// # Errors
+    /// One is malformed, or there are too many.
+    pub(crate) fn with_conditions(self, texts: &[String]) -> Result<Self> {
+        if texts.len() > CONDITION_COUNT_MAX {
+            let message = format!("a search can have at most {CONDITION_COUNT_MAX} conditions");
+            return Err(ApiError::bad_input(message));
+        }
+        let parse = |text: &String| {
+            let invalid = |reason| format!("invalid condition {text:.100}: {reason}");
+            let parsed = text.parse::<FieldCondition>();
+            parsed.map_err(invalid).map_err(ApiError::bad_input)
+        };
+        let conditions = texts.iter().map(parse).collect::<Result<_>>()?;
+        Ok(Self { conditions, ..self })
+    }
+
+    /// Whether the filter looks at keys or values, which then have to be decoded.
+    pub(super) fn reads_content(&self) -> bool {
+        self.text.is_some() || self.key.is_some() || !self.conditions.is_empty()
+    }
+
+    /// Records of internal topics are searched as they are shown. A record with a schema must have been decoded.
     pub(super) fn matches(&self, record: &ConsumerRecord) -> bool {
         let has_header = |(name, text): &(String, Option<SearchTerm>)| {
             let mut named = record.headers.iter().filter(|it| *it.key == **name);
@@ -58,17 +85,19 @@ impl RecordSearchFilter {
         if is_late || !self.headers.iter().all(has_header) {
             return false;
         }
-        if self.text.is_none() && self.key.is_none() {
+        if !self.reads_content() {
             return true;
         }
-        let decoded = meaning(record).map(|it| {
+        let decoded = meaning(record).map(|meaning| {
             let text = |json: serde_json::Value| Some(Bytes::from(json.to_string()));
-            (text(it.key), text(it.value))
+            ConsumerRecord {
+                key: text(meaning.key),
+                value: text(meaning.value),
+                ..record.clone()
+            }
         });
-        let (key, value) = match &decoded {
-            Some((key, value)) => (key, value),
-            None => (&record.key, &record.value),
-        };
+        let record = decoded.as_ref().unwrap_or(record);
+        let (key, value) = (&record.key, &record.value);
         let is_anywhere = |text: &SearchTerm| {
             let mut headers = record.headers.iter();
             is_in(text, key)
@@ -77,6 +106,10 @@ impl RecordSearchFilter {
         };
         self.key.as_ref().is_none_or(|text| is_in(text, key))
             && self.text.as_ref().is_none_or(is_anywhere)
+            && self
+                .conditions
+                .iter()
+                .all(|condition| condition.matches(record))
     }
 }
 
@@ -168,7 +201,12 @@ mod tests {
     #[test]
     fn internal_records_are_searched_as_they_are_shown() {
         let filter = RecordSearchFilter::new("offsetcommit", "", &[], None).expect("valid");
-        assert!(filter.matches(&record("__consumer_offsets", COMMIT)));
+        let commit = record("__consumer_offsets", COMMIT);
+        assert!(filter.matches(&commit));
+        for (condition, is_match) in [("key.partition = 2", true), ("key.partition > 2", false)] {
+            let narrowed = filter.clone().with_conditions(&[condition.to_owned()]);
+            assert_eq!(narrowed.expect("valid").matches(&commit), is_match);
+        }
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Reads records for pages: finds them, puts them in order, and tells what their bytes are.
 //!
 //! ```text
-//! RecordScan ─▶ RecordSearchFilter ─▶ RecordMerger (a PartitionCursor each) ─▶ RecordView
-//!   ▲ TopicTail: a scan of new records, four times a second    └─▶ PageToken for the next page
+//! RecordScan ─▶ RecordDecoder ─▶ RecordSearchFilter ─▶ RecordMerger (a PartitionCursor each) ─▶ RecordView
+//!   ▲ TopicTail: a scan of new records, four times a second                     └─▶ PageToken for the next page
 //! ```
 //!
 //! All of it runs on the listener's one thread, so loops over records yield. Nothing here knows HTTP routes.
@@ -15,6 +15,7 @@ mod one;
 mod partition_cursor;
 mod record_view;
 mod scan;
+mod schema_source;
 mod start;
 mod tail;
 mod token;
@@ -30,6 +31,7 @@ pub(crate) use one::read_one;
 pub(crate) use partition_cursor::SearchDirection;
 pub(crate) use record_view::{DisplayLimits, RecordView};
 pub(crate) use scan::{RecordScan, SearchTerms};
+pub(crate) use schema_source::{ParsedSchemaCache, UserSchemaSource};
 pub(crate) use start::{SearchStart, offsets};
 pub(crate) use tail::TopicTail;
 pub(crate) use token::PageToken;

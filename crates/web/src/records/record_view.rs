@@ -3,11 +3,12 @@
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
 use inspect::group_records::{self, DecodedInternalRecord};
+use inspect::schema_records::{DecodedField, DecodedRecord};
 use serde::Serialize;
 use types::OFFSETS_TOPIC;
 use utoipa::ToSchema;
 
-use super::field::{RecordField, beginning};
+use super::field::{RecordField, SchemaContentView, beginning};
 
 /// One record.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -56,7 +57,7 @@ pub(crate) struct DisplayLimits {
 }
 
 impl DisplayLimits {
-    /// In a list: 1000 records are 12 MB at most.
+    /// In a list: 1000 records are 12 MB at most, and 20 MB with their decoded keys and values.
     pub(crate) const SHORT: Self = Self {
         field_bytes: 4 << 10,
         record_bytes: 12 << 10,
@@ -71,7 +72,11 @@ impl DisplayLimits {
 }
 
 impl RecordView {
-    pub(crate) fn new(record: &ConsumerRecord, length: DisplayLimits) -> Self {
+    pub(crate) fn new(
+        record: &ConsumerRecord,
+        decoded: &DecodedRecord,
+        length: DisplayLimits,
+    ) -> Self {
         let mut room = Room {
             left_bytes: length.record_bytes,
             field_bytes: length.field_bytes,
@@ -89,6 +94,11 @@ impl RecordView {
                 room.take(key, RecordField::of_payload),
                 room.take(value, RecordField::of_payload),
             ),
+        };
+        let with_content = |field: Option<RecordField>, content: Option<&DecodedField>| {
+            let decoded =
+                content.map(|content| SchemaContentView::new(content, length.field_bytes));
+            field.map(|field| RecordField { decoded, ..field })
         };
         let mut headers = Vec::new();
         for header in record.headers.iter().take(length.header_count) {
@@ -110,8 +120,8 @@ impl RecordView {
                 true => TimestampTypeView::Append,
                 false => TimestampTypeView::Create,
             },
-            key,
-            value,
+            key: with_content(key, decoded.key.as_ref()),
+            value: with_content(value, decoded.value.as_ref()),
             headers,
             header_count: record.headers.len(),
         }
@@ -181,19 +191,22 @@ pub(super) mod tests {
             headers: vec![header; 300],
             ..record("t", b"k")
         };
-        let short = RecordView::new(&record, DisplayLimits::SHORT);
+        let short = RecordView::new(&record, &DecodedRecord::default(), DisplayLimits::SHORT);
         let json = serde_json::to_string(&short).expect("JSON");
         assert!(json.len() < 14 << 10, "{}", json.len());
         assert_eq!((short.headers.len(), short.header_count), (3, 300));
         assert_eq!(
-            RecordView::new(&record, DisplayLimits::WHOLE).headers.len(),
+            RecordView::new(&record, &DecodedRecord::default(), DisplayLimits::WHOLE)
+                .headers
+                .len(),
             300
         );
     }
 
     #[test]
     fn only_records_of_the_coordinators_topic_are_decoded() {
-        let key = |topic| RecordView::new(&record(topic, COMMIT), DisplayLimits::SHORT).key;
+        let plain = DecodedRecord::default();
+        let key = |topic| RecordView::new(&record(topic, COMMIT), &plain, DisplayLimits::SHORT).key;
         let decoded = key(OFFSETS_TOPIC).expect("a key");
         let wanted = r#"{"type":"OffsetCommit","group":"g","topic":"t","partition":2}"#;
         assert_eq!((decoded.kind, &*decoded.text), (FieldKind::Decoded, wanted));

@@ -10,6 +10,7 @@ use client::metadata::Topic;
 use client::{Error, IsolationLevel, OffsetSpec};
 use futures_util::future::join_all;
 use inspect::offsets::known;
+use inspect::schema_records::{DecodedRecord, RecordDecoder, on_worker};
 use inspect::survey::ClusterSurvey;
 use inspect::topics::keys;
 use tokio::task::yield_now;
@@ -20,6 +21,7 @@ use super::filter::RecordSearchFilter;
 use super::merge::RecordMerger;
 use super::partition_cursor::{PartitionCursor, SearchDirection};
 use super::record_view::{DisplayLimits, RecordView};
+use super::schema_source::UserSchemaSource;
 use super::start::{RETRY_AFTER, SearchStart, TRIES_MAX};
 use super::token::PageToken;
 use super::{DECOMPRESSED_BYTES_MAX, FETCH_WITHIN};
@@ -35,11 +37,16 @@ const FIRST_SLICE_BYTES: Range<i32> = 8 << 10..128 << 10;
 const YIELD_EVERY_BYTES: u64 = 64 << 10;
 /// What a record costs besides its bytes, so that empty ones yield, too.
 const RECORD_COST_BYTES: u64 = 128;
+/// A larger record is filtered on a worker thread, because each condition reads it again.
+const INLINE_FILTER_BYTES_MAX: u64 = 64 << 10;
+/// A search ends only between steps, so it fails if decoding keeps a step running this long after the deadline.
+const OVERTIME_MAX: Duration = Duration::from_secs(30);
 
 /// The filter and the limits of a search.
 #[derive(Clone, Debug)]
 pub(crate) struct SearchTerms {
     pub filter: RecordSearchFilter,
+    pub schemas: UserSchemaSource,
     pub isolation_level: IsolationLevel,
     /// The maximum number of records on a page.
     pub limit: usize,
@@ -54,6 +61,8 @@ pub(crate) struct SearchTerms {
 pub(crate) struct ScanTotals {
     pub count: u64,
     pub bytes: u64,
+    /// The number of records that the filter saw as bytes, because they could not be decoded.
+    pub undecoded_count: u64,
 }
 
 /// A search for one page. Dropping it ends the search.
@@ -63,6 +72,7 @@ pub(crate) struct RecordScan {
     pub scanned: ScanTotals,
     topic: Arc<Topic>,
     terms: SearchTerms,
+    pub(super) decoder: RecordDecoder<UserSchemaSource>,
     pub(super) merge: RecordMerger<RecordView>,
     /// Partitions that have no cursor because their offsets are unknown.
     unplaced: Vec<PartitionIndex>,
@@ -110,6 +120,7 @@ impl RecordScan {
             merge: RecordMerger::new(direction, cursors, terms.limit),
             unplaced,
             deadline: now + terms.time_max,
+            decoder: RecordDecoder::new(terms.schemas.clone()),
             terms,
             resume_at: now,
             unyielded_bytes: 0,
@@ -333,7 +344,7 @@ impl RecordScan {
             if is_forward || exit_ms.is_none() {
                 exit_ms = Some(record.timestamp_ms);
             }
-            if self.terms.filter.matches(&record) {
+            if self.matches(&record).await? {
                 match is_forward {
                     true => found.push_back(record),
                     false => found.push_front(record),
@@ -342,7 +353,9 @@ impl RecordScan {
             }
         }
         for record in found {
-            let show = || RecordView::new(&record, DisplayLimits::SHORT);
+            // The filter's result is not kept, because the JSON of a page of records has no useful bound.
+            let decoded = self.decode(&record).await?;
+            let show = || RecordView::new(&record, &decoded, DisplayLimits::SHORT);
             if !self
                 .merge
                 .offer(index, (record.offset, record.timestamp_ms), show)
@@ -354,6 +367,29 @@ impl RecordScan {
         let exit = self.merge.direction.exit(&part);
         self.merge.pass(index, exit, exit_ms);
         Ok(())
+    }
+
+    async fn matches(&mut self, record: &ConsumerRecord) -> Result<bool> {
+        if !self.terms.filter.reads_content() {
+            return Ok(self.terms.filter.matches(record));
+        }
+        let decoded = self.decode(record).await?;
+        self.scanned.undecoded_count += u64::from(decoded.failure().is_some());
+        let record = decoded.apply(record);
+        if size_bytes(&record) <= INLINE_FILTER_BYTES_MAX {
+            return Ok(self.terms.filter.matches(&record));
+        }
+        let (filter, record) = (self.terms.filter.clone(), record.into_owned());
+        Ok(on_worker(move || filter.matches(&record)).await?)
+    }
+
+    async fn decode(&mut self, record: &ConsumerRecord) -> Result<DecodedRecord> {
+        let Ok(decoded) = self.decoder.decode(record).await;
+        if Instant::now() > self.deadline + OVERTIME_MAX {
+            let error = ApiError::conflict("the records take too long to decode");
+            return Err(error.hint("use kcli consume --decode schemas"));
+        }
+        Ok(decoded)
     }
 
     async fn pace(&mut self, bytes: u64) {

@@ -5,12 +5,14 @@
 //! and the number of skipped offsets.
 
 use std::collections::BTreeMap;
+use std::mem::swap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::metadata::Topic;
 use client::{Admin, OffsetSpec};
 use inspect::offsets::known;
+use inspect::schema_records::RecordDecoder;
 use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use types::{Offset, PartitionIndex};
@@ -18,6 +20,7 @@ use types::{Offset, PartitionIndex};
 use super::partition_cursor::{PartitionCursor, SearchDirection};
 use super::record_view::RecordView;
 use super::scan::{RecordScan, ScanTotals, SearchTerms};
+use super::schema_source::UserSchemaSource;
 use super::start::offsets;
 use crate::Result;
 
@@ -28,6 +31,8 @@ const RECORD_EVERY: Duration = Duration::from_millis(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long one poll may search.
 const POLL_TIME_MAX: Duration = Duration::from_secs(1);
+/// Schemas are looked up again after this time, so that revoked permissions take effect.
+const SCHEMA_AGE_MAX: Duration = Duration::from_secs(30);
 
 /// Follows the end of a topic until it is dropped.
 #[derive(Debug)]
@@ -37,6 +42,8 @@ pub(crate) struct TopicTail {
     /// The partitions to follow; `None` for all, including those that are added later.
     wanted: Option<Vec<PartitionIndex>>,
     terms: SearchTerms,
+    /// Lent to the scan of each poll, which would otherwise look up every schema again.
+    decoder: RecordDecoder<UserSchemaSource>,
     /// The end offsets at the last poll. A partition is followed from the first poll that finds its
     /// end.
     positions: BTreeMap<PartitionIndex, Offset>,
@@ -62,6 +69,7 @@ impl TopicTail {
             admin: survey.admin().clone(),
             topic,
             wanted,
+            decoder: RecordDecoder::new(terms.schemas.clone()),
             terms: SearchTerms {
                 limit: RECORD_COUNT_MAX,
                 time_max: POLL_TIME_MAX,
@@ -129,10 +137,13 @@ impl TopicTail {
             (cursors, unplaced),
             terms,
         );
+        self.decoder.expire(SCHEMA_AGE_MAX);
+        swap(&mut self.decoder, &mut scan.decoder);
         let mut records = Vec::new();
         while !scan.is_over() {
             records.extend(scan.step().await?);
         }
+        swap(&mut self.decoder, &mut scan.decoder);
         records.reverse();
         self.count(&scan);
         let sent = RECORD_EVERY * u32::try_from(records.len()).unwrap_or(0);
@@ -153,6 +164,7 @@ impl TopicTail {
         }
         self.scanned.count += scan.scanned.count;
         self.scanned.bytes += scan.scanned.bytes;
+        self.scanned.undecoded_count += scan.scanned.undecoded_count;
         self.unreached = scan.survey.unreached();
         self.missing = scan.missing();
     }

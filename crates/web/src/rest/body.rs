@@ -4,13 +4,12 @@ use axum::extract::{FromRequest, Request};
 use axum::http::HeaderMap;
 use axum::http::header::{CONTENT_TYPE, HOST};
 use axum::response::{IntoResponse, Response};
+use inspect::schema_records::on_worker;
 use jiff::{SignedDuration, Timestamp};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use security::acl::{Operation, ResourceKind};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::Semaphore;
-use tokio::task::spawn_blocking;
 
 use super::json::{self, FieldError};
 use crate::body_budget::{BodyBudget, BodyReservation};
@@ -22,9 +21,6 @@ const BYTES_MAX: usize = 8 << 20;
 /// Less JSON than this is parsed in about a millisecond, on the thread that serves HTTP.
 pub(super) const INLINE_BYTES_MAX: usize = 64 << 10;
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
-
-/// Bounds the threads that parse and convert for the proxy, so that the broker keeps its processors.
-static WORKERS: Semaphore = Semaphore::const_new(4);
 
 /// A JSON body, read by the rules of [`json`], and its share of the memory for bodies. An empty body is null.
 pub(super) struct RestBody<T>(pub(super) T, pub(super) BodyReservation);
@@ -87,12 +83,7 @@ pub(super) async fn compute<T: Send + 'static>(
     if !is_costly {
         return work();
     }
-    let permit = WORKERS.acquire().await;
-    let task = spawn_blocking(move || {
-        let _permit = permit;
-        work()
-    });
-    task.await.map_err(ApiError::from)?
+    on_worker(work).await.map_err(ApiError::from)?
 }
 
 /// Fails unless the user may write to the topic. Brokers check this too, but only after the body has been parsed.

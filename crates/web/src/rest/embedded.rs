@@ -1,7 +1,5 @@
 //! Keys and values inside JSON: as Base64, as text, as JSON, or by a schema of the registry.
 
-use std::collections::HashMap;
-use std::fmt;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -15,9 +13,10 @@ use base64::engine::DecodePaddingMode;
 use base64::engine::general_purpose::{GeneralPurpose, PAD};
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
-use parking_lot::Mutex;
+use inspect::schema_records::raw_json::write_compact;
+use inspect::schema_records::{RecordSide, SchemaEncoder};
 use registry::{RegistryRequest, SchemaBundle};
-use schemas::wire::{self, KEY_HEADER, SchemaId, SchemaPayload, VALUE_HEADER};
+use schemas::wire::SchemaId;
 use schemas::{ParsedSchema, SchemaFormat, WorkBudget};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
@@ -25,12 +24,11 @@ use serde_json::{Value, json};
 use utoipa::ToSchema;
 
 use super::body::{INLINE_BYTES_MAX, compute};
-use super::json::{read, write_compact};
+use super::json::read;
 use crate::RequestUser;
+use crate::records::ParsedSchemaCache;
 use crate::service::{RestError, Result};
 
-/// Of all parsed schemas. Beyond it all are forgotten.
-const PARSED_BYTES_MAX: usize = 64 << 20;
 /// Of the keys and values of one answer.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 /// A response ends with the record that brings its keys and values to this much JSON. Field names come from the schema,
@@ -102,7 +100,7 @@ pub(super) enum EmbeddedEncoder {
     Binary,
     Text,
     Json,
-    Schema(i32, Arc<ParsedSchema>),
+    Schema(SchemaEncoder),
 }
 
 impl EmbeddedEncoder {
@@ -118,7 +116,7 @@ impl EmbeddedEncoder {
 
     pub(super) fn schema_id(&self) -> Option<i32> {
         match self {
-            Self::Schema(id, _) => Some(*id),
+            Self::Schema(encoder) => Some(encoder.id),
             _ => None,
         }
     }
@@ -147,28 +145,12 @@ impl EmbeddedEncoder {
             }
             Self::Text => bytes = read::<String>(value).map_err(|_other| not_text)?.into(),
             Self::Json => write_compact(value, &mut bytes),
-            Self::Schema(id, schema) => {
-                bytes = SchemaId::prefix(*id);
-                let prefix_bytes = bytes.len();
-                let encoded = schema.encode(value, &mut bytes, budget);
-                encoded.map_err(|error| format!("it does not match schema {id}: {error}"))?;
-                if schema.format() == SchemaFormat::Json {
-                    bytes.truncate(prefix_bytes);
-                    write_compact(value, &mut bytes);
-                }
-            }
+            Self::Schema(encoder) => bytes = encoder.encode(value, budget)?,
         }
         // Without spare capacity, `Bytes` needs no second allocation.
         Ok(Some(bytes.into_boxed_slice().into()))
     }
 }
-
-/// Parsed schemas, shared by all users. The registry is still queried, because it checks who may
-/// read a schema.
-#[derive(Clone, Debug, Default)]
-pub(super) struct ParsedSchemaCache(Arc<Mutex<HashMap<SchemaId, Arc<Entry>>>>);
-
-type Entry = (SchemaBundle, Arc<ParsedSchema>);
 
 /// Resolves schemas in the registry on behalf of one user's request.
 #[derive(Debug)]
@@ -253,7 +235,7 @@ impl SchemaResolver {
             ));
         }
         let schema = self.parse(SchemaId::Number(id), bundle).await?;
-        Ok(EmbeddedEncoder::Schema(id, schema))
+        Ok(EmbeddedEncoder::Schema(SchemaEncoder { id, schema }))
     }
 
     /// The version of the subject that has this schema id, in the context that the registry finds for the two.
@@ -274,26 +256,8 @@ impl SchemaResolver {
     }
 
     async fn parse(&self, id: SchemaId, bundle: SchemaBundle) -> Result<Arc<ParsedSchema>> {
-        let known = self.parsed.0.lock().get(&id).cloned();
-        if let Some(known) = known.filter(|it| it.0.has_schema_of(&bundle)) {
-            return Ok(Arc::clone(&known.1));
-        }
-        let (schema, bundle) = compute(true, move || Ok((bundle.parse(), bundle))).await?;
-        let schema = Arc::new(
-            schema
-                .map_err(|error| RestError::new(42205, format_args!("Invalid schema: {error}")))?,
-        );
-        let mut parsed = self.parsed.0.lock();
-        if parsed
-            .values()
-            .map(|it| it.1.size_bytes() + 4096)
-            .sum::<usize>()
-            > PARSED_BYTES_MAX
-        {
-            parsed.clear();
-        }
-        parsed.insert(id, Arc::new((bundle, Arc::clone(&schema))));
-        Ok(schema)
+        let parsed = self.parsed.parse(id, bundle).await?;
+        parsed.map_err(|error| RestError::new(42205, format_args!("Invalid schema: {error}")))
     }
 
     async fn ask(&self, call: RegistryRequest) -> Result<Value> {
@@ -385,8 +349,8 @@ fn decode_records(
     let mut budget = WorkBudget::new(8 * ANSWER_BYTES_MAX);
     let (mut decoded, mut json_bytes) = (Vec::new(), 0);
     for (record, key, value) in records {
-        let key = RecordSide::Key.decode(&record, embedding, key, &mut budget);
-        let value = RecordSide::Value.decode(&record, embedding, value, &mut budget);
+        let key = decode_side(RecordSide::Key, &record, embedding, key, &mut budget);
+        let value = decode_side(RecordSide::Value, &record, embedding, value, &mut budget);
         let (key, value) = match (key, value) {
             (Ok(key), Ok(value)) => (key, value),
             (Err(error), _) | (_, Err(error)) if decoded.is_empty() => return Err(error),
@@ -415,85 +379,49 @@ fn without_context(subject: &str) -> &str {
     qualified.map_or(subject, |(_context, name)| name)
 }
 
-/// The key or the value of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum RecordSide {
-    Key,
-    Value,
-}
-
-impl fmt::Display for RecordSide {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Key => "key",
-            Self::Value => "value",
-        })
-    }
-}
-
-impl RecordSide {
-    fn bytes(self, record: &ConsumerRecord) -> Option<&[u8]> {
-        match self {
-            Self::Key => record.key.as_deref(),
-            Self::Value => record.value.as_deref(),
+fn decode_side(
+    side: RecordSide,
+    record: &ConsumerRecord,
+    embedding: EmbeddedFormat,
+    schema: Option<Arc<ParsedSchema>>,
+    budget: &mut WorkBudget,
+) -> Result<Box<RawValue>> {
+    let Some(bytes) = side.bytes(record) else {
+        return Ok(RawValue::NULL.to_owned());
+    };
+    let quoted = |text: &str| to_raw_value(text).map_err(|error| error.to_string());
+    let decoded = match (embedding, schema.zip(side.payload(record))) {
+        (_, Some((schema, (_, payload)))) => {
+            let decoded = schema.decode(payload, budget);
+            decoded.map_err(|error| error.to_string())
         }
-    }
-
-    /// The schema id, from a header or the first bytes, and the payload. `None` if there is no id.
-    fn payload(self, record: &ConsumerRecord) -> Option<(SchemaId, SchemaPayload<'_>)> {
-        let name = match self {
-            Self::Key => KEY_HEADER,
-            Self::Value => VALUE_HEADER,
-        };
-        let header = record.headers.iter().rfind(|header| &*header.key == name);
-        let header = header.and_then(|header| header.value.as_deref());
-        wire::split(self.bytes(record)?, header)
-    }
-
-    fn decode(
-        self,
-        record: &ConsumerRecord,
-        embedding: EmbeddedFormat,
-        schema: Option<Arc<ParsedSchema>>,
-        budget: &mut WorkBudget,
-    ) -> Result<Box<RawValue>> {
-        let Some(bytes) = self.bytes(record) else {
-            return Ok(RawValue::NULL.to_owned());
-        };
-        let quoted = |text: &str| to_raw_value(text).map_err(|error| error.to_string());
-        let decoded = match (embedding, schema.zip(self.payload(record))) {
-            (_, Some((schema, (_, payload)))) => {
-                let decoded = schema.decode(payload, budget);
-                decoded.map_err(|error| error.to_string())
-            }
-            (EmbeddedFormat::Binary, _) => quoted(&BASE64.encode(bytes)),
-            (EmbeddedFormat::Json, _) => {
-                serde_json::from_slice(bytes).map_err(|error| error.to_string())
-            }
-            (EmbeddedFormat::Schema(_), _) if self == Self::Value => {
-                Err("it has no schema ID".to_owned())
-            }
-            // Values with a schema most often have plain keys.
-            _ => str::from_utf8(bytes)
-                .map_err(|error| error.to_string())
-                .and_then(quoted),
-        };
-        decoded.map_err(|reason| {
-            let ConsumerRecord {
-                topic,
-                partition,
-                offset,
-                ..
-            } = record;
-            let format = embedding.name();
-            RestError::new(
-                50002,
-                format_args!(
-                    "The {self} at offset {offset} of {topic}-{partition} is not {format}: {reason}"
-                ),
-            )
-        })
-    }
+        (EmbeddedFormat::Binary, _) => quoted(&BASE64.encode(bytes)),
+        (EmbeddedFormat::Json, _) => {
+            serde_json::from_slice(bytes).map_err(|error| error.to_string())
+        }
+        (EmbeddedFormat::Schema(_), _) if side == RecordSide::Value => {
+            Err("it has no schema ID".to_owned())
+        }
+        // Values with a schema most often have plain keys.
+        _ => str::from_utf8(bytes)
+            .map_err(|error| error.to_string())
+            .and_then(quoted),
+    };
+    decoded.map_err(|reason| {
+        let ConsumerRecord {
+            topic,
+            partition,
+            offset,
+            ..
+        } = record;
+        let format = embedding.name();
+        RestError::new(
+            50002,
+            format_args!(
+                "The {side} at offset {offset} of {topic}-{partition} is not {format}: {reason}"
+            ),
+        )
+    })
 }
 
 #[cfg(test)]

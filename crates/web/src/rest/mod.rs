@@ -34,6 +34,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::body_budget::BodyBudget;
+use crate::records::ParsedSchemaCache;
 use crate::service::{self, RestError};
 use crate::{AppState, browser_security, reference};
 
@@ -59,7 +60,7 @@ pub(crate) fn router(app: AppState) -> Router {
     routes
         .layer(Extension(BodyBudget::default()))
         .layer(Extension(v3_records::StreamBodyBudget::default()))
-        .layer(Extension(embedded::ParsedSchemaCache::default()))
+        .layer(Extension(ParsedSchemaCache::default()))
         .layer(Extension(instances::ConsumerInstances::default()))
         .route_layer(from_fn_with_state(app.clone(), service::admit))
         .route("/", get(async || Json(json!({}))))

@@ -9,6 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use client::producer::{Delivery, Record};
 use futures_util::{StreamExt as _, stream};
+use inspect::schema_records::RecordSide;
 use schemas::WorkBudget;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -17,7 +18,7 @@ use tokio::task::coop::consume_budget;
 use utoipa::ToSchema;
 
 use super::body::{INLINE_BYTES_MAX, RestBody, V2_MEDIA_TYPE, authorize_write, compute};
-use super::embedded::{EmbeddedEncoder, EmbeddedFormat, RecordSide, SchemaResolver};
+use super::embedded::{EmbeddedEncoder, EmbeddedFormat, SchemaResolver};
 use super::json::{children, read};
 use crate::RequestUser;
 use crate::service::{RestError, Result};
@@ -454,7 +455,10 @@ mod tests {
         let field = json!({ "name": "a", "type": "string", "default": "x".repeat(100_000) });
         let schema = json!({ "type": "record", "name": "R", "fields": [field] });
         let schema = ParsedSchema::parse(SchemaFormat::Avro, &schema.to_string(), &[]).unwrap();
-        let encoder = EmbeddedEncoder::Schema(1, Arc::new(schema));
+        let encoder = EmbeddedEncoder::Schema(inspect::schema_records::SchemaEncoder {
+            id: 1,
+            schema: Arc::new(schema),
+        });
         let body = |count| json!({ "records": vec![json!({ "value": {} }); count] }).to_string();
         assert_eq!(encode(&body(5), &encoder).unwrap().len(), 5);
         assert_eq!(encode(&body(20), &encoder).unwrap_err().code, 413);

@@ -14,6 +14,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use client::producer::{Delivery, Record, RecordHeader};
 use futures_util::{StreamExt as _, stream};
+use inspect::schema_records::RecordSide;
 use jiff::Timestamp;
 use schemas::WorkBudget;
 use serde::{Deserialize, Serialize};
@@ -25,7 +26,7 @@ use utoipa::ToSchema;
 use super::body::{
     self, INLINE_BYTES_MAX, authorize_write, compute, json_response, parse, parse_timestamp,
 };
-use super::embedded::{EmbeddedEncoder, EmbeddedFormat, RecordSide, SchemaResolver};
+use super::embedded::{EmbeddedEncoder, EmbeddedFormat, SchemaResolver};
 use super::json::{children, read};
 use super::json_stream::{JsonObjectStream, RECORD_BYTES_MAX};
 use super::v3::{RestCluster, TopicPathParams};
@@ -437,8 +438,8 @@ impl Writer {
         let encoder = schemas.encoder(version["id"].as_i64(), &subject).await?;
         let produced = ProducedData {
             r#type: match &encoder {
-                EmbeddedEncoder::Schema(_, schema) => {
-                    EmbeddedFormat::Schema(schema.format()).name()
+                EmbeddedEncoder::Schema(encoder) => {
+                    EmbeddedFormat::Schema(encoder.schema.format()).name()
                 }
                 _ => "",
             },

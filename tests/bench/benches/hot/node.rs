@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::{Broker, BrokerOptions};
+use broker::{Broker, BrokerOptions, RuntimeLoggerManager};
 use bytes::Bytes;
 use config::properties::Properties;
 use config::server::{ServerConfig, StartupContext};
@@ -152,6 +152,11 @@ async fn start(dir: &Path, metrics: &Arc<MetricsRegistry>) -> (Broker, Controlle
         dialler: NodeDialler::default(),
         clock,
         metrics: Arc::clone(metrics),
+        loggers: Arc::new(RuntimeLoggerManager::new(
+            tracing::level_filters::LevelFilter::OFF,
+            [],
+            |_| (),
+        )),
     });
     let broker = broker.await.expect("a broker");
     let (_, address) = broker.addresses().first().expect("a listener");

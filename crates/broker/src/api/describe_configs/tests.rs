@@ -28,6 +28,7 @@ fn ask(resource: &DescribeConfigsResource) -> DescribeConfigsResult {
         image: &image,
         node_id: NodeId(1),
         file: &file,
+        loggers: &RuntimeLoggerManager::detached(),
         with_synonyms: true,
         with_documentation: true,
     };
@@ -151,7 +152,8 @@ fn groups_and_subscriptions_need_not_exist() {
 }
 
 #[test]
-fn a_broker_tells_its_log_level() {
-    let root = one(8, "1", "root");
-    assert_eq!((root.config_source, root.read_only), (6, true));
+fn describe_configs_returns_the_effective_level_of_a_logger() {
+    let logger = one(8, "1", "net::tls");
+    assert_eq!((logger.config_source, logger.read_only), (6, false));
+    assert_eq!(logger.value.as_deref(), Some("WARN"));
 }

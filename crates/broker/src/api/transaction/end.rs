@@ -1,6 +1,9 @@
 //! `EndTxn` (26): a producer commits or aborts. `WriteTxnMarkers` (27): an operator aborts a transaction that hangs.
 
+use std::sync::Arc;
+
 use coordinator::transaction::{TransactionRequest, TransactionResponse, TransactionVersion};
+use events::EventSubject;
 use net::server::ServiceReply;
 use protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
@@ -12,6 +15,7 @@ use types::{ErrorCode, ProducerIdAndEpoch};
 use super::{PARTITIONS_MAX, are_served, authorize_transactional_id, to_wire};
 use crate::api::RequestContext;
 use crate::coordinators::transaction::{markers_response, write_requested};
+use crate::local_events;
 
 /// Since which version a producer knows `PRODUCER_FENCED`.
 const FIRST_VERSION_WITH_FENCED: i16 = 2;
@@ -76,8 +80,33 @@ pub(crate) fn write_markers(
                 partition_count = count,
                 "a client, not a coordinator, is writing transaction markers"
             );
-            return ctx.respond_later(write_requested(ctx.state, request));
+            return write_and_record(ctx, request);
         }
     };
     ctx.respond(&markers_response(&request, std::iter::repeat(error)))
+}
+
+/// Writes a client's markers, and records an event for each one that is committed.
+fn write_and_record(ctx: &RequestContext<'_>, request: WriteTxnMarkersRequest) -> ServiceReply {
+    let (state, host) = (Arc::clone(ctx.state), ctx.connection.peer.ip());
+    let by = local_events::author(ctx.principal().as_str(), host, Some(ctx.client_id()));
+    let markers = request.markers.iter();
+    let results: Vec<bool> = markers.map(|marker| marker.transaction_result).collect();
+    let written = write_requested(ctx.state, request);
+    ctx.respond_later(async move {
+        let response = written.await;
+        for (marker, is_commit) in response.markers.iter().zip(results) {
+            let id = marker.producer_id;
+            for topic in &marker.topics {
+                for partition in &topic.partitions {
+                    if partition.error_code == ErrorCode::None.to_wire() {
+                        let about = EventSubject::Partition(&topic.name, partition.partition_index);
+                        let event = local_events::marker_written(about, id, is_commit, by.clone());
+                        state.events.record(event);
+                    }
+                }
+            }
+        }
+        response
+    })
 }

@@ -2,12 +2,15 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use security::Principal;
+use inspect::access::AccessInputError;
+use inspect::access::acls::check_operation;
 use security::acl::{CLUSTER, Operation, ResourceKind};
 
 use crate::complete;
 use crate::enum_names::word;
 use crate::failure::{CommandFailure, Result};
+
+pub(super) use inspect::access::acls::parse_principal as principal;
 
 /// The resource that an ACL applies to.
 #[derive(Debug, Args)]
@@ -21,37 +24,25 @@ pub(super) struct AclResourceArgs {
 }
 
 impl AclResourceArgs {
-    /// Its name, which a cluster does not need.
     pub(super) fn name(&self) -> Result<&str> {
-        match (self.kind, self.name.as_deref()) {
-            (ResourceKind::Cluster, None | Some(CLUSTER)) => Ok(CLUSTER),
-            (ResourceKind::Cluster, Some(_)) => {
-                Err(CommandFailure::usage("the cluster resource takes no name")
-                    .hint("omit the name: the ACLs apply to the cluster that kcli connects to"))
-            }
-            (_, Some(name)) if !name.is_empty() => Ok(name),
-            (kind, _) => Err(CommandFailure::usage(format!(
-                "the {} name is missing",
-                word(kind.word())
-            ))
-            .hint("specify the name after the resource type, or '*' for all")),
-        }
+        resource_name(self.kind, self.name.as_deref())
     }
 }
 
-/// Parses a user's name, or `TYPE:NAME`. `*` is everybody.
-pub(super) fn principal(text: &str) -> Result<Principal, String> {
-    let is_type = |kind: &str| !kind.is_empty() && kind.chars().all(char::is_alphanumeric);
-    match text.split_once(':') {
-        _ if text.is_empty() => Err("specify a user name, or '*' for all users".to_owned()),
-        // `kcli acl delete` takes this word for the rules of all users.
-        None if text.eq_ignore_ascii_case("any") => Err(format!(
-            "specify '*' for all users, or User:{text} for the user with that name"
-        )),
-        Some((kind, _name)) if is_type(kind) => {
-            Principal::parse(text).ok_or_else(|| "expected TYPE:NAME".to_owned())
+/// The name of a resource, which is omitted for the cluster.
+pub(super) fn resource_name(kind: ResourceKind, name: Option<&str>) -> Result<&str> {
+    match (kind, name) {
+        (ResourceKind::Cluster, None | Some(CLUSTER)) => Ok(CLUSTER),
+        (ResourceKind::Cluster, Some(_)) => {
+            Err(CommandFailure::usage("the cluster resource takes no name")
+                .hint("omit the name: the ACLs apply to the cluster that kcli connects to"))
         }
-        _ => Ok(Principal::user(text)),
+        (_, Some(name)) if !name.is_empty() => Ok(name),
+        (kind, _) => Err(CommandFailure::usage(format!(
+            "the {} name is missing",
+            word(kind.word())
+        ))
+        .hint("specify the name after the resource type, or '*' for all")),
     }
 }
 
@@ -83,85 +74,13 @@ pub(super) fn operation(text: &str) -> Result<Operation, String> {
     })
 }
 
-/// Refuses an operation that brokers never ask about for this kind of resource: such a rule has no effect.
+/// Rejects an operation that does not apply to a resource type.
 pub(crate) fn check(operation: Operation, kind: ResourceKind) -> Result {
-    let known = operations_of(kind);
-    if operation == Operation::All || known.contains(&operation) {
-        return Ok(());
-    }
-    let known: Vec<_> = known.iter().map(|it| word(it.word())).collect();
-    let message = format!(
-        "the operation {} does not apply to a {}",
-        word(operation.word()),
-        word(kind.word())
-    );
-    Err(CommandFailure::usage(message).hint(format!("valid operations: {}, all", known.join(", "))))
+    Ok(check_operation(operation, kind)?)
 }
 
-fn operations_of(kind: ResourceKind) -> &'static [Operation] {
-    use Operation as O;
-    match kind {
-        ResourceKind::Topic => &[
-            O::Read,
-            O::Write,
-            O::Create,
-            O::Delete,
-            O::Alter,
-            O::Describe,
-            O::DescribeConfigs,
-            O::AlterConfigs,
-        ],
-        ResourceKind::Group => &[
-            O::Read,
-            O::Delete,
-            O::Describe,
-            O::DescribeConfigs,
-            O::AlterConfigs,
-        ],
-        ResourceKind::Cluster => &[
-            O::Create,
-            O::Alter,
-            O::Describe,
-            O::ClusterAction,
-            O::DescribeConfigs,
-            O::AlterConfigs,
-            O::IdempotentWrite,
-        ],
-        ResourceKind::TransactionalId => &[O::Write, O::Describe, O::TwoPhaseCommit],
-        ResourceKind::DelegationToken => &[O::Describe],
-        ResourceKind::User => &[O::CreateTokens, O::DescribeTokens],
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_principal_is_a_user_unless_it_has_a_type() {
-        let read = |text: &str| principal(text).map(|it| it.as_str().to_owned());
-        for (text, expected) in [
-            ("alice", "User:alice"),
-            ("User:alice", "User:alice"),
-            ("*", "User:*"),
-            ("CN=a:b,O=c", "User:CN=a:b,O=c"),
-            ("Team:red", "Team:red"),
-        ] {
-            assert_eq!(read(text).as_deref(), Ok(expected));
-        }
-        assert!(principal("").is_err());
-        assert!(principal("any").is_err_and(|why| why.contains("'*'")));
-        assert_eq!(read("User:any").as_deref(), Ok("User:any"));
-    }
-
-    #[test]
-    fn a_rule_without_effect_is_refused_with_those_that_have_one() {
-        let refused = check(Operation::Write, ResourceKind::Group).expect_err("refused");
-        assert_eq!(
-            refused.message,
-            "the operation write does not apply to a group"
-        );
-        assert!(refused.hints[0].starts_with("valid operations: read, delete,"));
-        assert!(check(Operation::All, ResourceKind::Group).is_ok());
+impl From<AccessInputError> for CommandFailure {
+    fn from(error: AccessInputError) -> Self {
+        Self::usage(error.message).hint(error.hint)
     }
 }

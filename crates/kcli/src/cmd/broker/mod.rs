@@ -1,5 +1,6 @@
 //! `kcli broker`.
 
+mod connections;
 mod decommission;
 mod describe;
 pub(crate) mod drain;
@@ -10,7 +11,6 @@ mod logdirs;
 
 use clap::{Args, Subcommand};
 use clap_complete::ArgValueCompleter;
-use client::admin::{Resource, ResourceKind};
 
 use crate::complete;
 use crate::context::CommandContext;
@@ -38,6 +38,9 @@ pub(crate) enum Command {
     Logdirs(logdirs::BrokerLogDirsArgs),
     /// Show a broker's configs; same as `kcli config describe broker/ID`
     Config(BrokerConfigArgs),
+    /// List client connections with principal, client ID, software and rates, busiest first
+    #[command(after_help = connections::EXAMPLES)]
+    Connections(connections::BrokerConnectionsArgs),
 }
 
 /// The subcommands of `kcli cluster maintenance`, which are other names for `drain` and `resume`.
@@ -81,12 +84,12 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::Resume(command) => drain::resume(&command, context).await,
         Command::Decommission(command) => decommission::run(&command, context).await,
         Command::Logdirs(log_dirs) => logdirs::run(log_dirs, context).await,
+        Command::Connections(command) => connections::run(&command, context).await,
         Command::Config(config) => {
             let describe = super::config::ConfigDescribeArgs {
-                resource: Resource {
-                    kind: ResourceKind::Broker,
-                    name: config.id.to_string(),
-                },
+                resource: super::config::ConfigTarget::Resource(inspect::brokers::resource(
+                    config.id,
+                )),
                 all: config.all,
                 docs: config.docs,
             };

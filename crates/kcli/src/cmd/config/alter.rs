@@ -8,29 +8,29 @@ use client::Admin;
 use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource, ResourceKind};
 use tokio::time::Instant;
 
-use super::resource;
+use super::ConfigTarget;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::items::{self, ItemResult};
 use crate::topics::config_value;
 
-/// How long brokers may take to apply a change.
-const TAKEN_OVER_WITHIN: Duration = Duration::from_secs(1);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+/// How long to wait for a broker to apply a change that the controller has accepted, unless `--timeout` is given.
+const APPLIED_WITHIN: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 macro_rules! verb_with_values {
     ($(#[$doc:meta])* $name:ident, $op:ident) => {
         $(#[$doc])*
         #[derive(Debug, Args)]
         pub(crate) struct $name {
-            /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
+            /// The resource: topic/NAME, broker/ID, broker/default (all brokers), group/NAME or broker-logger/ID (log levels)
             #[arg(
                 value_name = "TYPE/NAME",
-                value_parser = resource::parse,
+                value_parser = ConfigTarget::parse,
                 add = ArgValueCompleter::new(complete::resources)
             )]
-            resource: Resource,
+            resource: ConfigTarget,
             /// The config names and their values
             #[arg(
                 required = true,
@@ -69,13 +69,13 @@ verb_with_values! {
 /// Reset configs to their defaults.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigUnsetArgs {
-    /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
+    /// The resource: topic/NAME, broker/ID, broker/default (all brokers), group/NAME or broker-logger/ID (log levels)
     #[arg(
         value_name = "TYPE/NAME",
-        value_parser = resource::parse,
+        value_parser = ConfigTarget::parse,
         add = ArgValueCompleter::new(complete::resources)
     )]
-    resource: Resource,
+    resource: ConfigTarget,
     /// The config names
     #[arg(required = true, value_name = "KEY", add = ArgValueCompleter::new(complete::config_keys))]
     keys: Vec<String>,
@@ -94,30 +94,46 @@ impl From<ConfigUnsetArgs> for ResourceConfigChange {
 /// The changes to make.
 #[derive(Debug)]
 pub(crate) struct ResourceConfigChange {
-    resource: Resource,
+    resource: ConfigTarget,
     ops: Vec<(String, AlterOp)>,
 }
 
 /// Makes all changes or none, and prints the values before and after.
 pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
-    let before = values(&admin, &change.resource).await;
-    let altered = admin
-        .alter_configs(&change.resource, &change.ops, context.is_dry_run)
-        .await;
-    if let Err(error) = altered {
-        let keys = change.ops.iter().map(|(key, _)| key.as_str());
-        return Err(resource::explain(&admin, &change.resource, keys, error).await);
+    let (target, mut ops) = (change.resource, change.ops);
+    if matches!(target, ConfigTarget::Loggers(_)) {
+        // Nodes accept levels only in upper case, whereas `RUST_LOG` has them in lower case.
+        for (_, op) in &mut ops {
+            if let AlterOp::Set(level) = op {
+                level.make_ascii_uppercase();
+            }
+        }
     }
-    let is_idle =
-        |key: &str, op: &AlterOp| *op == AlterOp::Delete && !is_set(&before, key, &change.resource);
-    let (result, after) = match context.is_dry_run {
-        true => ("would change", Vec::new()),
-        false => ("changed", changed_values(&admin, &change, &before).await),
+    let admin = target.admin(context).await?;
+    // A user may be authorized to alter configs but not to describe them.
+    let before = target.describe(&admin, true).await.ok();
+    if let Err(error) = target.alter(&admin, &ops, context.is_dry_run).await {
+        let keys = ops.iter().map(|(key, _)| key.as_str());
+        return Err(target.explain(&admin, keys, error).await);
+    }
+    let is_idle = |key: &str, op: &AlterOp| match (&target, &before) {
+        (ConfigTarget::Resource(resource), Some(before)) => {
+            *op == AlterOp::Delete && !is_set(before, key, resource)
+        }
+        _ => false,
     };
-    for (key, op) in &change.ops {
-        let why = || why_ignored(&after, key).or_else(|| why_ignored(&before, key));
-        if let Some(hint) = resource::nearest_key(&change.resource, key) {
+    let (result, after) = if context.is_dry_run {
+        ("would change", Vec::new())
+    } else {
+        (
+            "changed",
+            applied_values(&admin, &target, &ops, context).await,
+        )
+    };
+    let before = before.as_deref().unwrap_or_default();
+    for (key, op) in &ops {
+        let why = || why_ignored(&after, key).or_else(|| why_ignored(before, key));
+        if let Some(hint) = target.nearest_key(key) {
             context.remark(&format!("warning: {key} is not a known config; {hint}"));
         } else if *op != AlterOp::Delete
             && let Some(why) = why()
@@ -125,7 +141,7 @@ pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) 
             context.remark(&format!("{key}: {why}"));
         }
     }
-    let items = change.ops.iter().map(|(key, op)| {
+    let items = ops.iter().map(|(key, op)| {
         let after = match context.is_dry_run {
             true => planned(op),
             false => value_of(&after, key),
@@ -137,39 +153,80 @@ pub(crate) async fn run(change: ResourceConfigChange, context: &CommandContext) 
         };
         ItemResult::done(key.as_str(), result)
             .of_config()
-            .with("BEFORE", value_of(&before, key))
+            .with("BEFORE", value_of(before, key))
             .with("AFTER", after)
     });
     items::finish(context, "KEY", &items.collect::<Vec<_>>())
 }
 
-/// The values after the change. If the brokers do not show it in time, the values they show then.
-async fn changed_values(
+/// The configs once a broker has applied the changes, or none if they cannot be described. A key that the broker has not
+/// applied in time is left out with a warning, so that its old value is not printed as the new one.
+async fn applied_values(
     admin: &Admin,
-    change: &ResourceConfigChange,
-    before: &[ConfigEntry],
+    target: &ConfigTarget,
+    ops: &[(String, AlterOp)],
+    context: &CommandContext,
 ) -> Vec<ConfigEntry> {
-    let until = Instant::now() + TAKEN_OVER_WITHIN;
+    let (started, limit) = (
+        Instant::now(),
+        context.timeout_given.unwrap_or(APPLIED_WITHIN),
+    );
     loop {
-        let now = values(admin, &change.resource).await;
-        let is_taken_over = change.ops.iter().all(|(key, op)| match op {
-            AlterOp::Set(value) => value_of(&now, key).as_ref() == Some(value),
-            AlterOp::Delete if !is_set(before, key, &change.resource) => true,
-            _ => value_of(&now, key) != value_of(before, key),
-        });
-        if is_taken_over || Instant::now() >= until {
-            return now;
+        let Ok(mut configs) = target.describe(admin, true).await else {
+            return Vec::new();
+        };
+        // A node changes its log levels before it responds.
+        let ConfigTarget::Resource(resource) = target else {
+            return configs;
+        };
+        let pending: Vec<&str> = ops
+            .iter()
+            .filter(|(key, op)| !is_applied(&configs, key, op, resource))
+            .map(|(key, _)| key.as_str())
+            .collect();
+        if pending.is_empty() {
+            return configs;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        if started.elapsed() >= limit {
+            context.remark(&format!(
+                "warning: the change was accepted, but the broker does not show it yet; check with: \
+                 kcli config get {target} {}",
+                pending.join(" ")
+            ));
+            configs.retain(|config| !pending.contains(&config.name.as_str()));
+            return configs;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-/// The values to print. If they cannot be described, the change is made all the same.
-async fn values(admin: &Admin, resource: &Resource) -> Vec<ConfigEntry> {
-    admin
-        .describe_configs(resource, true)
-        .await
-        .unwrap_or_default()
+/// Whether the described configs show the effect of an operation. An operation without effect, such as appending an item
+/// that the list has, is applied from the start.
+fn is_applied(configs: &[ConfigEntry], key: &str, op: &AlterOp, resource: &Resource) -> bool {
+    let config = configs.iter().find(|config| config.name == key);
+    let shown = config.and_then(|config| config.value.as_deref());
+    let shown = list_items(shown.unwrap_or_default());
+    match op {
+        AlterOp::Delete => !is_set(configs, key, resource),
+        // A sensitive value is never shown, so there is nothing to wait for.
+        _ if config.is_some_and(|config| config.is_sensitive) => true,
+        AlterOp::Set(value) => list_items(value) == shown,
+        AlterOp::Append(value) => list_items(value).iter().all(|item| shown.contains(item)),
+        AlterOp::Subtract(value) => !list_items(value).iter().any(|item| shown.contains(item)),
+    }
+}
+
+/// The items of a value in a canonical spelling, because brokers describe parsed values: `0.5` for `0.50`.
+fn list_items(value: &str) -> Vec<String> {
+    let items = value.split(',').map(str::trim);
+    let canonical = |item: &str| match item.parse::<f64>() {
+        Ok(number) => number.to_string(),
+        Err(_) => item.to_ascii_lowercase(),
+    };
+    items
+        .filter(|item| !item.is_empty())
+        .map(canonical)
+        .collect()
 }
 
 /// The broker's explanation for a key that it accepts but does not use.
@@ -181,8 +238,7 @@ fn why_ignored<'c>(configs: &'c [ConfigEntry], key: &str) -> Option<&'c str> {
         .then_some(documentation)
 }
 
-/// Whether the key is set on this resource, and not only inherited. If the configs may not be described, every key
-/// may be set.
+/// Whether the key is set on this resource, and not only inherited.
 fn is_set(configs: &[ConfigEntry], key: &str, resource: &Resource) -> bool {
     let own = match resource.kind {
         ResourceKind::Topic => ConfigSource::Topic,
@@ -191,7 +247,7 @@ fn is_set(configs: &[ConfigEntry], key: &str, resource: &Resource) -> bool {
         ResourceKind::Broker => ConfigSource::DynamicBroker,
     };
     let mut set = configs.iter().filter(|config| config.source == own);
-    configs.is_empty() || set.any(|config| config.name == key)
+    set.any(|config| config.name == key)
 }
 
 fn value_of(configs: &[ConfigEntry], key: &str) -> Option<String> {
@@ -214,6 +270,7 @@ fn planned(op: &AlterOp) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cmd::config::resource;
 
     #[test]
     fn what_a_topic_inherits_is_not_set_on_it() {
@@ -230,7 +287,42 @@ mod tests {
         assert!(is_set(&[config(ConfigSource::Topic)], "a", &topic));
         assert!(!is_set(&[config(ConfigSource::StaticBroker)], "a", &topic));
         assert!(!is_set(&[config(ConfigSource::Topic)], "b", &topic));
-        assert!(is_set(&[], "a", &topic));
+    }
+
+    #[test]
+    fn a_change_is_applied_once_the_described_value_has_its_effect() {
+        let topic = resource::parse("topic/t").expect("a topic");
+        let (own, inherited) = (ConfigSource::Topic, ConfigSource::Default);
+        let set = |value: &str| AlterOp::Set(value.to_owned());
+        let append = |value: &str| AlterOp::Append(value.to_owned());
+        let subtract = |value: &str| AlterOp::Subtract(value.to_owned());
+        for (op, value, source, expected) in [
+            (set("5"), Some("7"), own, false),
+            (set("5"), Some("5"), own, true),
+            (set("0.50"), Some("0.5"), own, true),
+            (set("TRUE"), Some("true"), own, true),
+            (set("x, y"), Some("x,y"), own, true),
+            (set("secret"), None, own, true),
+            (append("y"), Some("x"), own, false),
+            (append("x"), Some("x,y"), own, true),
+            (subtract("y"), Some("x,y"), own, false),
+            (subtract("y"), Some("x"), own, true),
+            (AlterOp::Delete, Some("5"), own, false),
+            (AlterOp::Delete, Some("5"), inherited, true),
+        ] {
+            let configs = [ConfigEntry {
+                name: "a".to_owned(),
+                value: value.map(str::to_owned),
+                source,
+                is_read_only: false,
+                is_sensitive: value.is_none(),
+                synonyms: Vec::new(),
+                documentation: None,
+            }];
+            let found = is_applied(&configs, "a", &op, &topic);
+            assert_eq!(found, expected, "{op:?} {value:?}");
+        }
+        assert!(!is_applied(&[], "a", &set("5"), &topic));
     }
 
     #[test]

@@ -2,10 +2,10 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::admin::{ConfigEntry, ConfigSource, Resource};
+use client::admin::{ConfigEntry, ConfigSource};
 use serde_json::json;
 
-use super::resource;
+use super::ConfigTarget;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::Result;
@@ -14,13 +14,13 @@ use crate::output::{FieldValue, RowFields, TableCell, fact};
 /// Show the configs that are set, or all configs with --all.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigDescribeArgs {
-    /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
+    /// The resource: topic/NAME, broker/ID, broker/default (all brokers), group/NAME or broker-logger/ID (log levels)
     #[arg(
         value_name = "TYPE/NAME",
-        value_parser = resource::parse,
+        value_parser = ConfigTarget::parse,
         add = ArgValueCompleter::new(complete::resources)
     )]
-    pub(crate) resource: Resource,
+    pub(crate) resource: ConfigTarget,
     /// Include configs that have their default value
     #[arg(long)]
     pub(crate) all: bool,
@@ -31,15 +31,12 @@ pub(crate) struct ConfigDescribeArgs {
 
 /// Describes it.
 pub(crate) async fn describe(describe: ConfigDescribeArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
-    let asked = admin
-        .describe_configs(&describe.resource, describe.docs)
-        .await;
-    let configs = match asked {
+    let admin = describe.resource.admin(context).await?;
+    let configs = match describe.resource.describe(&admin, describe.docs).await {
         Ok(configs) => configs,
         Err(error) => {
             let no_keys = std::iter::empty();
-            return Err(resource::explain(&admin, &describe.resource, no_keys, error).await);
+            return Err(describe.resource.explain(&admin, no_keys, error).await);
         }
     };
     let is_shown = |config: &&ConfigEntry| describe.all || is_set(config);

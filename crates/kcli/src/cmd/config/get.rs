@@ -2,9 +2,9 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::admin::{ConfigEntry, Resource};
+use client::admin::ConfigEntry;
 
-use super::{describe, resource};
+use super::{ConfigTarget, describe};
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
@@ -12,13 +12,13 @@ use crate::failure::{CommandFailure, Result};
 /// Show the values of the named configs.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigGetArgs {
-    /// The resource: topic/NAME, broker/ID, broker/default (all brokers) or group/NAME
+    /// The resource: topic/NAME, broker/ID, broker/default (all brokers), group/NAME or broker-logger/ID (log levels)
     #[arg(
         value_name = "TYPE/NAME",
-        value_parser = resource::parse,
+        value_parser = ConfigTarget::parse,
         add = ArgValueCompleter::new(complete::resources)
     )]
-    resource: Resource,
+    resource: ConfigTarget,
     /// The config names [default: all configs]
     #[arg(value_name = "KEY", add = ArgValueCompleter::new(complete::config_keys))]
     keys: Vec<String>,
@@ -26,21 +26,20 @@ pub(crate) struct ConfigGetArgs {
 
 /// Shows them.
 pub(crate) async fn run(get: ConfigGetArgs, context: &CommandContext) -> Result {
-    let admin = context.admin().await?;
-    let configs = match admin.describe_configs(&get.resource, false).await {
+    let admin = get.resource.admin(context).await?;
+    let configs = match get.resource.describe(&admin, false).await {
         Ok(configs) => configs,
         Err(error) => {
             let keys = get.keys.iter().map(String::as_str);
-            return Err(resource::explain(&admin, &get.resource, keys, error).await);
+            return Err(get.resource.explain(&admin, keys, error).await);
         }
     };
     let mut shown: Vec<&ConfigEntry> = Vec::new();
     for key in &get.keys {
         let found = configs.iter().find(|config| config.name == *key);
         shown.push(found.ok_or_else(|| {
-            let name = resource::display(&get.resource);
-            CommandFailure::failed(format!("{name} has no config {key}"))
-                .hint_if(resource::nearest_key(&get.resource, key))
+            CommandFailure::failed(format!("{} has no config {key}", get.resource))
+                .hint_if(get.resource.nearest_key(key))
         })?);
     }
     if get.keys.is_empty() {

@@ -4,6 +4,7 @@ mod alter;
 mod describe;
 mod get;
 mod resource;
+mod target;
 
 use clap::Subcommand;
 
@@ -11,6 +12,7 @@ use crate::context::CommandContext;
 use crate::failure::Result;
 
 pub(crate) use describe::{ConfigDescribeArgs, describe};
+pub(crate) use target::ConfigTarget;
 
 /// Verbs on settings.
 #[derive(Debug, Subcommand)]

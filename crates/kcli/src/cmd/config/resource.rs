@@ -13,7 +13,7 @@ use crate::numbers;
 pub(crate) fn parse(text: &str) -> Result<Resource, String> {
     let hint = || {
         format!(
-            "{text:?}: expected topic/NAME, broker/ID, broker/default (all brokers) or group/NAME"
+            "{text:?}: expected topic/NAME, broker/ID, broker/default (all brokers), group/NAME or broker-logger/ID"
         )
     };
     let (kind, name) = text.split_once('/').ok_or_else(hint)?;

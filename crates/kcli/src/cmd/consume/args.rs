@@ -5,10 +5,12 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 use clap_complete::ArgValueCompleter;
 use client::{IsolationLevel, Reset, Settings};
+use inspect::schema_records::FieldCondition;
 use regex::Regex;
 
 use super::formatter::ConsoleFormatter;
 use super::grep::GrepCondition;
+use crate::cmd::registry::RegistryLocationArgs;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
@@ -26,6 +28,8 @@ enum DecodeFormat {
     /// Committed offsets and group metadata.
     #[value(alias = "groups")]
     Offsets,
+    /// Avro, Protobuf and JSON Schema, in the wire format of schema registries.
+    Schemas,
 }
 
 /// The arguments of `kcli consume`.
@@ -74,6 +78,9 @@ pub(crate) struct ConsumeArgs {
     /// Print only matching records: RE matches the value, k:RE the key, and h:NAME=RE a header
     #[arg(long, value_name = "RE", value_parser = GrepCondition::parse)]
     pub(super) grep: Vec<GrepCondition>,
+    /// Print only records with a matching JSON field, such as 'value.total > 100'; the operators are = != < <= > >= and ~ (contains); may be repeated
+    #[arg(long = "where", value_name = "CONDITION")]
+    pub(super) conditions: Vec<FieldCondition>,
     /// Also print each record's key
     #[arg(long)]
     print_key: bool,
@@ -89,9 +96,11 @@ pub(crate) struct ConsumeArgs {
     /// Also print each record's offset
     #[arg(long)]
     print_offset: bool,
-    /// Decode the records of an internal topic: offsets for `__consumer_offsets`
-    #[arg(long, value_enum, value_name = "WHAT", conflicts_with = "format")]
+    /// Decode keys and values: schemas for records with a schema ID, or offsets for `__consumer_offsets`
+    #[arg(long, value_enum, value_name = "WHAT")]
     decode: Option<DecodeFormat>,
+    #[command(flatten)]
+    pub(super) registry: RegistryLocationArgs,
     /// The isolation level; `read_committed` skips aborted transactions and waits for open ones [default: `read_uncommitted`]
     #[arg(long, value_name = "LEVEL", value_parser = isolation_level)]
     isolation_level: Option<IsolationLevel>,
@@ -133,6 +142,13 @@ impl ConsumeArgs {
     pub(super) fn check(&self) -> Result {
         if self.topics.is_empty() && self.regex.is_none() {
             return Err(CommandFailure::usage("no topic specified").hint("see `kcli topic list`"));
+        }
+        if self.decodes_offsets() && (self.format.is_some() || !self.conditions.is_empty()) {
+            let message = "--decode offsets cannot be used with --format or --where";
+            return Err(CommandFailure::usage(message));
+        }
+        if !self.decodes_schemas() {
+            self.registry.refuse_without("--decode schemas")?;
         }
         Ok(())
     }
@@ -218,8 +234,13 @@ impl ConsumeArgs {
     }
 
     /// Whether records of `__consumer_offsets` are decoded.
-    pub(super) fn is_decoded(&self) -> bool {
-        self.decode.is_some()
+    pub(super) fn decodes_offsets(&self) -> bool {
+        self.decode == Some(DecodeFormat::Offsets)
+    }
+
+    /// Whether keys and values with a schema ID are decoded.
+    pub(super) fn decodes_schemas(&self) -> bool {
+        self.decode == Some(DecodeFormat::Schemas)
     }
 
     /// How long to wait for another event.
@@ -252,7 +273,7 @@ impl ConsumeArgs {
 
     fn layout(&self) -> Result<ConsoleFormatter> {
         let mut layout = ConsoleFormatter::default();
-        layout.has_key = self.print_key || self.decode.is_some();
+        layout.has_key = self.print_key || self.decodes_offsets();
         layout.has_headers = self.print_headers;
         layout.has_timestamp = self.print_timestamp;
         layout.has_partition = self.print_partition;

@@ -1,4 +1,4 @@
-//! `--decode`: prints a record's decoded key and value instead of its bytes.
+//! `--decode offsets`: prints a record's decoded key and value instead of its bytes.
 
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;

@@ -13,6 +13,7 @@ use types::TopicPartition;
 
 use super::args::{ConsumeArgs, RecordPrintStyle};
 use super::printer::RecordPrinter;
+use super::selector::RecordSelector;
 use super::termination::{ConsumeEndReason, POLL_WAIT, conclude, warn_about_trouble};
 use super::unstable_partitions::{PartitionEndOffsets, UnstablePartitions};
 use crate::context::CommandContext;
@@ -32,8 +33,10 @@ pub(super) async fn run(
     consume: &ConsumeArgs,
     settings: Settings,
     style: RecordPrintStyle,
+    mut selector: RecordSelector,
     context: &CommandContext,
 ) -> Result {
+    selector.is_committing = settings.group.is_auto_commit;
     let client = context.client_with(settings.client).await?;
     let selection = selection(consume, &client).await?;
     let isolation_level = settings.consumer.isolation_level;
@@ -42,8 +45,9 @@ pub(super) async fn run(
         consume,
         context,
         consumer,
+        selector,
         printer: RecordPrinter::new(style, context.output.has_header)
-            .decoding(consume.is_decoded()),
+            .decoding(consume.decodes_offsets()),
         isolation_level,
         held_back: UnstablePartitions::new(isolation_level),
         settled_at: None,
@@ -54,30 +58,38 @@ pub(super) async fn run(
     let finished = member.printer.finish();
     let closed = member.consumer.close().await;
     let concluded = conclude(outcome, finished, &member.printer, context);
-    concluded.and(closed.map_err(CommandFailure::from))
+    concluded.and(closed.map_err(CommandFailure::from))?;
+    member.selector.conclude()
 }
 
 /// Prints events up to `max` in all, and flushes them. Returns the number of events whose offsets may be committed,
 /// and whether `max` was reached.
-fn print(
+async fn print(
     printer: &mut RecordPrinter,
     records: &[ConsumerRecord],
-    is_wanted: impl Fn(&ConsumerRecord) -> bool,
+    selector: &mut RecordSelector,
     max: Option<u64>,
 ) -> (usize, Result<bool>) {
-    let mut done_count = records.len();
-    let mut is_enough = false;
-    for (index, record) in records.iter().enumerate().filter(|(_, it)| is_wanted(it)) {
-        if let Err(failure) = printer.print(record) {
+    let (mut done_count, mut outcome) = (records.len(), Ok(false));
+    for (index, record) in records.iter().enumerate() {
+        let decoded = match selector.select(record).await {
+            Ok(Some(decoded)) => decoded,
+            Ok(None) => continue,
+            Err(failure) => {
+                (done_count, outcome) = (index, Err(failure));
+                break;
+            }
+        };
+        if let Err(failure) = printer.print(record, &decoded) {
             return (0, Err(failure));
         }
         if max == Some(printer.printed_count()) {
-            (done_count, is_enough) = (index + 1, true);
+            (done_count, outcome) = (index + 1, Ok(true));
             break;
         }
     }
     match printer.flush() {
-        Ok(()) => (done_count, Ok(is_enough)),
+        Ok(()) => (done_count, outcome),
         Err(failure) => (0, Err(failure)),
     }
 }
@@ -113,6 +125,7 @@ struct Member<'a> {
     consume: &'a ConsumeArgs,
     context: &'a CommandContext,
     consumer: GroupConsumer,
+    selector: RecordSelector,
     printer: RecordPrinter,
     isolation_level: IsolationLevel,
     held_back: UnstablePartitions,
@@ -144,7 +157,7 @@ impl Member<'_> {
             if !records.is_empty() {
                 self.idle_since = Some(Instant::now());
             }
-            if self.print(&records)? {
+            if self.print(&records).await? {
                 return Ok(ConsumeEndReason::Done);
             }
             check_reader()?;
@@ -163,11 +176,10 @@ impl Member<'_> {
     }
 
     /// Prints events. `true` if the maximum was reached. Events that were not printed are not committed.
-    fn print(&mut self, records: &[ConsumerRecord]) -> Result<bool> {
-        let is_wanted =
-            |record: &ConsumerRecord| self.consume.grep.iter().all(|grep| grep.matches(record));
+    async fn print(&mut self, records: &[ConsumerRecord]) -> Result<bool> {
         let max = self.consume.max_messages;
-        let (done_count, printed) = print(&mut self.printer, records, is_wanted, max);
+        let (done_count, printed) =
+            print(&mut self.printer, records, &mut self.selector, max).await;
         self.give_back(records.get(done_count..).unwrap_or_default());
         printed
     }
@@ -254,9 +266,10 @@ impl Member<'_> {
 mod tests {
     use super::*;
     use crate::cmd::consume::formatter::ConsoleFormatter;
+    use crate::cmd::registry::SchemaReader;
 
     fn records(count: i64) -> Vec<ConsumerRecord> {
-        let record = |offset| ConsumerRecord {
+        let record = |offset: i64| ConsumerRecord {
             topic: "t".into(),
             partition: 0,
             offset,
@@ -264,7 +277,7 @@ mod tests {
             timestamp_ms: 0,
             is_log_append_time: false,
             key: None,
-            value: Some("x".into()),
+            value: Some((offset % 2).to_string().into()),
             headers: vec![],
             producer_id: -1,
             producer_epoch: -1,
@@ -276,23 +289,39 @@ mod tests {
         RecordPrinter::new(RecordPrintStyle::Layout(ConsoleFormatter::default()), true)
     }
 
-    #[test]
-    fn what_could_not_be_written_is_not_done_with() {
+    #[tokio::test]
+    async fn what_could_not_be_written_is_not_done_with() {
         for max in [None, Some(5)] {
             let mut full = printer().writing(|_bytes| Err(CommandFailure::failed("no space left")));
-            let (done_count, printed) = print(&mut full, &records(10), |_| true, max);
+            let mut all = RecordSelector::default();
+            let (done_count, printed) = print(&mut full, &records(10), &mut all, max).await;
             assert_eq!(done_count, 0, "{max:?}");
             assert!(printed.is_err());
         }
     }
 
-    #[test]
-    fn what_is_beyond_the_number_asked_for_is_not_done_with() {
+    #[tokio::test]
+    async fn a_filter_does_not_commit_a_record_that_cannot_be_decoded() {
+        let mut records = records(5);
+        records[3].value = Some("\0\0\0\0\x09a".into());
+        for (is_committing, expected) in [(true, (3, None)), (false, (5, Some(false)))] {
+            let unknown = serde_json::json!({ "error_code": 40403 });
+            let reader = SchemaReader::responding(404, unknown).await;
+            let mut even = RecordSelector::with_condition("value = 0").decoding(reader);
+            even.is_committing = is_committing;
+            let mut printer = printer().writing(|_bytes| Ok(()));
+            let (done_count, printed) = print(&mut printer, &records, &mut even, None).await;
+            assert_eq!((done_count, printed.ok()), expected);
+        }
+    }
+
+    #[tokio::test]
+    async fn what_is_beyond_the_number_asked_for_is_not_done_with() {
         let mut printer = printer().writing(|_bytes| Ok(()));
-        let is_even = |record: &ConsumerRecord| record.offset % 2 == 0;
-        let (done_count, printed) = print(&mut printer, &records(10), is_even, Some(2));
+        let mut even = RecordSelector::with_condition("value = 0");
+        let (done_count, printed) = print(&mut printer, &records(10), &mut even, Some(2)).await;
         assert_eq!((done_count, printed.ok()), (3, Some(true)));
-        let (done_count, printed) = print(&mut printer, &records(10), is_even, Some(50));
+        let (done_count, printed) = print(&mut printer, &records(10), &mut even, Some(50)).await;
         assert_eq!((done_count, printed.ok()), (10, Some(false)));
     }
 }

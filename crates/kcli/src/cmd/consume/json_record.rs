@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 use client::consumer::ConsumerRecord;
+use inspect::schema_records::{DecodedField, DecodedRecord};
+use schemas::wire::SchemaId;
 use serde_json::{Map, Value, json};
 
 use crate::bytes_text::base64;
@@ -23,6 +25,36 @@ pub(crate) fn json(record: &ConsumerRecord) -> Value {
     });
     object.insert("headers".to_owned(), headers.collect());
     Value::Object(object)
+}
+
+/// The text of a record's JSON object, with the key and value that were decoded with a schema. They are inserted as text,
+/// because a `Value` would round their numbers.
+pub(super) fn with_decoded(json: &Value, decoded: &DecodedRecord) -> String {
+    let mut members = Vec::new();
+    for (name, value) in json.as_object().into_iter().flatten() {
+        let field = match name.as_str() {
+            "key" => decoded.key.as_ref(),
+            "value" => decoded.value.as_ref(),
+            _ => None,
+        };
+        let Some(DecodedField {
+            schema_id, json, ..
+        }) = field
+        else {
+            members.push(format!(r#""{name}":{value}"#));
+            continue;
+        };
+        let id = match schema_id {
+            SchemaId::Number(number) => json!(number),
+            SchemaId::Guid(_) => json!(schema_id.to_string()),
+        };
+        members.push(match json {
+            Ok(json) => format!(r#""{name}":{json},"{name}Encoding":"json""#),
+            Err(reason) => format!(r#""{name}":{value},"{name}DecodeError":{}"#, json!(reason)),
+        });
+        members.push(format!(r#""{name}SchemaId":{id}"#));
+    }
+    format!("{{{}}}", members.join(","))
 }
 
 fn insert_bytes(object: &mut Map<String, Value>, name: &str, bytes: Option<&Bytes>) {

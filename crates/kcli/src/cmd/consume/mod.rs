@@ -11,6 +11,7 @@ mod group;
 pub(crate) mod json_record;
 mod printer;
 mod run;
+mod selector;
 mod start;
 mod termination;
 mod unstable_partitions;

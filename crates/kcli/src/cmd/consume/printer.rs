@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use client::consumer::ConsumerRecord;
+use inspect::schema_records::DecodedRecord;
 
 use super::args::RecordPrintStyle;
 use super::decode::DecodedKeyValue;
@@ -60,7 +61,7 @@ impl RecordPrinter {
     }
 
     /// Prints an event; it is written at the latest by `flush`.
-    pub(super) fn print(&mut self, record: &ConsumerRecord) -> Result {
+    pub(super) fn print(&mut self, record: &ConsumerRecord, decoded: &DecodedRecord) -> Result {
         let is_first = self.printed_count == 0;
         self.printed_count += 1;
         let meaning = self
@@ -68,13 +69,17 @@ impl RecordPrinter {
             .then(|| DecodedKeyValue::of(record))
             .flatten();
         let in_words = meaning.as_ref().map(|meaning| meaning.in_words(record));
-        let record = in_words.as_ref().unwrap_or(record);
+        let record = decoded.apply(in_words.as_ref().unwrap_or(record));
+        let record = &*record;
         let json = || {
             let mut json = json_record::json(record);
             if let Some(meaning) = &meaning {
                 meaning.put_into(&mut json);
             }
-            json.to_string().into_bytes()
+            if decoded.key.is_none() && decoded.value.is_none() {
+                return json.to_string().into_bytes();
+            }
+            json_record::with_decoded(&json, decoded).into_bytes()
         };
         let out = &mut self.buffer;
         match &self.style {
@@ -197,7 +202,9 @@ mod tests {
 
     fn printed(style: RecordPrintStyle, record: &ConsumerRecord) -> String {
         let mut printer = RecordPrinter::new(style, false);
-        printer.print(record).expect("buffered");
+        printer
+            .print(record, &DecodedRecord::default())
+            .expect("buffered");
         String::from_utf8(printer.buffer).expect("UTF-8")
     }
 

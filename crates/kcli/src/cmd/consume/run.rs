@@ -12,6 +12,7 @@ use super::bounds::ConsumeBounds;
 use super::export_summary;
 use super::group;
 use super::printer::RecordPrinter;
+use super::selector::RecordSelector;
 use super::start::{self, PartitionReadRange};
 use super::termination::{ConsumeEndReason, POLL_WAIT, conclude, warn_about_trouble};
 use super::unstable_partitions::UnstablePartitions;
@@ -26,8 +27,9 @@ pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Resul
     consume.check()?;
     let style = consume.style(context.output.format)?;
     let settings = consume.settings(context)?;
+    let mut selector = RecordSelector::new(&consume, context).await?;
     if !settings.group.group_id.is_empty() {
-        return group::run(&consume, settings, style, context).await;
+        return Box::pin(group::run(&consume, settings, style, selector, context)).await;
     }
     let (range, is_start_given) = consume.range(context)?;
     let mut config = settings.consumer;
@@ -67,13 +69,14 @@ pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Resul
         consumer.assign(partition.clone(), part.from);
     }
     let mut printer =
-        RecordPrinter::new(style, context.output.has_header).decoding(consume.is_decoded());
+        RecordPrinter::new(style, context.output.has_header).decoding(consume.decodes_offsets());
     let bounds = ConsumeBounds::new(&parts);
     let reading = read(
         &consume,
         context,
         &mut consumer,
         &bounds,
+        &mut selector,
         &mut printer,
         &mut held_back,
     );
@@ -86,7 +89,8 @@ pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Resul
     {
         context.remark(&remark);
     }
-    conclude(outcome, finished, &printer, context)
+    conclude(outcome, finished, &printer, context)?;
+    selector.conclude()
 }
 
 async fn read(
@@ -94,6 +98,7 @@ async fn read(
     context: &CommandContext,
     consumer: &mut Consumer,
     bounds: &ConsumeBounds,
+    selector: &mut RecordSelector,
     printer: &mut RecordPrinter,
     held_back: &mut UnstablePartitions,
 ) -> Result<ConsumeEndReason> {
@@ -114,10 +119,10 @@ async fn read(
             last_event = Instant::now();
         }
         for record in &records {
-            let is_wanted =
-                bounds.contains(record) && consume.grep.iter().all(|grep| grep.matches(record));
-            if is_wanted {
-                printer.print(record)?;
+            if bounds.contains(record)
+                && let Some(decoded) = selector.select(record).await?
+            {
+                printer.print(record, &decoded)?;
                 if consume.max_messages == Some(printer.printed_count()) {
                     return Ok(ConsumeEndReason::Done);
                 }

@@ -58,8 +58,9 @@ pub(super) async fn confirm(
     }
     if context.is_protected {
         let message = "this cluster is protected, so drills are not allowed";
-        return Err(CommandFailure::new(ExitReason::NotConfirmed, message)
-            .hint("protected=true is set in .kcli.toml, or KCLI_PROTECTED is set"));
+        return Err(CommandFailure::new(ExitReason::NotConfirmed, message).hint(
+            "protected=true is set in the profile or in .kcli.toml, or KCLI_PROTECTED is set",
+        ));
     }
     // The plan must be visible before the question, even with `--quiet`.
     if !(context.is_quiet && context.is_confirmed) {

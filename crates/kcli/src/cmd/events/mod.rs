@@ -35,7 +35,8 @@ Examples:
   kcli history topic/cities      creation, config changes, new partitions, reassignments, deletion
   kcli history broker/default    changes to the default configs of all brokers
   kcli history user/ana
-  kcli history acl               all ACL changes; also quota, token, feature, controller
+  kcli history subject/t-value   registered and deleted schemas, and compatibility levels
+  kcli history acl               all ACL changes; also quota, token, feature, controller, transactional-id
 
 `kcli topic describe cities --at @TIME` shows the state of a topic at an earlier time.";
 

@@ -6,7 +6,7 @@ use types::{Clock as _, SystemClock, TimestampMs};
 use crate::nearest::did_you_mean;
 use crate::time_spec;
 
-const KINDS: [&str; 12] = [
+const KINDS: [&str; 14] = [
     "topic",
     "partition",
     "broker",
@@ -18,6 +18,8 @@ const KINDS: [&str; 12] = [
     "token",
     "feature",
     "client-metrics",
+    "subject",
+    "transactional-id",
     "cluster",
 ];
 
@@ -78,6 +80,7 @@ mod tests {
             ("partition/a/0", "partition/a-0"),
             ("acl/ana", "acl/User:ana"),
             ("acls", "acl"),
+            ("subjects/a-value", "subject/a-value"),
             ("group/a/b", "group/a/b"),
         ] {
             assert_eq!(about(typed).as_deref(), Ok(meant));

@@ -6,7 +6,7 @@ use crate::output::{ColorTone, FieldValue, OutputFormat, RowFields, fact};
 use crate::time_spec;
 
 /// The widths of EVENT, ABOUT and BY in tables that are printed piece by piece. Longer texts push the rest of their row.
-const FOLLOWED_WIDTHS: [usize; 3] = [19, 28, 14];
+const FOLLOWED_WIDTHS: [usize; 3] = [20, 28, 14];
 
 pub(super) fn events<'a>() -> RowFields<'a, Event> {
     padded([0; 3])

@@ -1,8 +1,15 @@
 //! `kcli group list`.
 
-use clap::Args;
-use client::admin::{GroupFilter, GroupType, ListedGroup};
+use std::cmp::Reverse;
+use std::collections::HashMap;
 
+use clap::{Args, ValueEnum};
+use client::Admin;
+use client::admin::{GroupFilter, GroupType, ListedGroup};
+use inspect::groups::{TotalLag, group_lags};
+use types::ErrorCode;
+
+use super::lag::total_cell;
 use crate::context::CommandContext;
 use crate::enum_names::known_state;
 use crate::exit::ExitReason;
@@ -30,6 +37,14 @@ pub(crate) struct GroupListArgs {
     /// List only groups of these types: classic, consumer, share, streams
     #[arg(long = "type", value_name = "TYPE", value_delimiter = ',', num_args = 0..=1, value_parser = group_type)]
     group_type: Vec<GroupType>,
+    /// Add columns for the members and the total lag, and list the largest lag first
+    #[arg(long, value_name = "BY")]
+    sort: Option<GroupOrder>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum GroupOrder {
+    Lag,
 }
 
 /// Lists them.
@@ -39,8 +54,15 @@ pub(crate) async fn run(list: GroupListArgs, context: &CommandContext) -> Result
         states: list.state,
         types: list.group_type,
     };
-    let listing = admin.list_groups(&filter).await?;
-    let rows = RowFields::new(|group: &ListedGroup| group.group_id.clone())
+    let mut listing = admin.list_groups(&filter).await?;
+    let mut errors: Vec<String> = (listing.failed.iter())
+        .map(|(node_id, error)| format!("groups of broker {node_id} are missing: {error}"))
+        .collect();
+    let lags = match list.sort {
+        Some(GroupOrder::Lag) => Some(lags(&admin, &listing.groups, &mut errors).await?),
+        None => None,
+    };
+    let mut rows = RowFields::new(|group: &ListedGroup| group.group_id.clone())
         .text("GROUP", "group", |group| fact(&group.group_id))
         .text("TYPE", "type", |group| fact(group.group_type.name()))
         .text("STATE", "state", |group| {
@@ -52,16 +74,51 @@ pub(crate) async fn run(list: GroupListArgs, context: &CommandContext) -> Result
         .number("COORDINATOR", "coordinator", |group| {
             fact(group.coordinator)
         });
+    if let Some(lags) = &lags {
+        let total = move |group: &ListedGroup| lags.get(&group.group_id).map(|(_, total)| *total);
+        let known = move |group: &ListedGroup| total(group).and_then(|total| total.known);
+        listing.groups.sort_by_key(|group| Reverse(known(group)));
+        rows = rows
+            .number("MEMBERS", "members", move |group| {
+                fact(lags.get(&group.group_id).map(|(members, _)| members))
+            })
+            .number("LAG", "totalLag", move |group| {
+                fact(known(group)).shown(total_cell(total(group).unwrap_or_default()))
+            })
+            .json_only("unknownPartitions", move |group| {
+                fact(total(group).map(|total| total.unknown_count))
+            });
+    }
     context.output.print(&rows.report(&listing.groups))?;
-    for (node_id, error) in &listing.failed {
-        note(&format!(
-            "error: groups of broker {node_id} are missing: {error}"
-        ));
+    for error in &errors {
+        note(&format!("error: {error}"));
     }
-    match listing.failed.is_empty() {
-        true => Ok(()),
-        false => Err(CommandFailure::reported(ExitReason::Failed)),
+    if errors.is_empty() {
+        Ok(())
+    } else {
+        Err(CommandFailure::reported(ExitReason::Failed))
     }
+}
+
+/// The number of members and the total lag of each group that can be described. Adds to `errors` for the others.
+async fn lags(
+    admin: &Admin,
+    groups: &[ListedGroup],
+    errors: &mut Vec<String>,
+) -> Result<HashMap<String, (usize, TotalLag)>> {
+    let names: Vec<String> = groups.iter().map(|group| group.group_id.clone()).collect();
+    let mut lags = HashMap::new();
+    for (name, result) in group_lags(admin, &names).await? {
+        match result {
+            Ok(lag) => {
+                lags.insert(name, (lag.group.members.len(), lag.total_lag()));
+            }
+            // The group was deleted after it was listed, or is of a type without committed offsets.
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
+            Err(error) => errors.push(format!("the lag of group {name} is unknown: {error}")),
+        }
+    }
+    Ok(lags)
 }
 
 /// A group's state in colour: yellow during a rebalance.

@@ -6,15 +6,15 @@ mod list;
 mod r#move;
 pub(crate) mod moves;
 pub(crate) mod names;
-pub(crate) mod placement;
-pub(crate) mod plan;
 pub(crate) mod rebalance;
+mod replication_factor;
 mod status;
 pub(crate) mod throttle;
 mod transfer;
 pub(crate) mod unthrottle;
 
 use clap::Subcommand;
+pub(crate) use inspect::reassignments::{placement, plan};
 
 pub(crate) use self::r#move::PartitionMoveArgs;
 use crate::context::CommandContext;
@@ -29,6 +29,9 @@ pub(crate) enum Command {
     /// Reassign partitions to other brokers and wait until the reassignment completes
     #[command(visible_alias = "reassign", after_help = r#move::EXAMPLES)]
     Move(PartitionMoveArgs),
+    /// Increase or decrease the replication factor of topics
+    #[command(after_help = replication_factor::EXAMPLES)]
+    SetReplicationFactor(replication_factor::SetReplicationFactorArgs),
     /// Transfer partition leadership to another in-sync replica
     #[command(after_help = transfer::EXAMPLES)]
     Transfer(transfer::PartitionTransferArgs),
@@ -53,6 +56,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
     match command {
         Command::List(list) => list::run(list, context).await,
         Command::Move(command) => r#move::run(command, context).await,
+        Command::SetReplicationFactor(set) => replication_factor::run(set, context).await,
         Command::Transfer(transfer) => transfer::run(transfer, context).await,
         Command::ElectPreferred(elect) => elect::preferred(elect, context).await,
         Command::ElectUnclean(elect) => elect::unclean(elect, context).await,

@@ -1,13 +1,14 @@
 //! Carries out moves: checks that the plan still holds, sets throttles, starts the moves, waits until each partition
 //! has arrived, and removes the throttles.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
 use std::time::Duration;
 
 use client::Admin;
 use client::admin::Reassignment;
 use indicatif::{ProgressBar, ProgressStyle};
+use inspect::reassignments::{self, ReplicaSizes};
 use tokio::time::Instant;
 use types::TopicPartition;
 
@@ -67,7 +68,8 @@ pub(crate) async fn carry_out(
     let now = PlacementSnapshot::snapshot(admin).await?;
     if !manner.replaces_moves {
         let outdated = changes.iter().filter_map(|change| {
-            let failure = now.check(change).err()?;
+            let failure = CommandFailure::failed(now.check(change).err()?)
+                .hint("run the command again to make a new plan");
             Some((change.partition.clone(), failure))
         });
         failed.extend(outdated);
@@ -168,25 +170,7 @@ async fn order(
     admin: &Admin,
     changes: &[&PlannedReassignment],
 ) -> Result<Vec<(TopicPartition, CommandFailure)>> {
-    // Where the number of replicas stays the same, the controller checks that it does, since our metadata may be
-    // outdated.
-    let (same, other): (Vec<&PlannedReassignment>, Vec<&PlannedReassignment>) = changes
-        .iter()
-        .partition(|change| change.from.len() == change.to.len());
-    let orders = |changes: Vec<&PlannedReassignment>| {
-        let orders = changes.into_iter();
-        let orders = orders.map(|change| (change.partition.clone(), Some(change.to.clone())));
-        orders.collect::<Vec<_>>()
-    };
-    let (same, other) = (orders(same), orders(other));
-    let mut results = Vec::new();
-    if !same.is_empty() {
-        results.extend(admin.alter_reassignments_keeping_factor(&same).await?);
-    }
-    if !other.is_empty() {
-        results.extend(admin.alter_reassignments(&other).await?);
-    }
-    let refused = results.into_iter();
+    let refused = reassignments::start(admin, changes).await?.into_iter();
     Ok(refused
         .filter_map(|(partition, result)| Some((partition, CommandFailure::from(result.err()?))))
         .collect())
@@ -244,8 +228,7 @@ impl<'a> Watch<'a> {
                 .await;
         let mut adding = BTreeMap::new();
         for change in accepted {
-            let of = |id: &i32| sizes.get(&change.partition, *id);
-            let size = change.from.iter().filter_map(of).max().unwrap_or(0);
+            let size = sizes.largest(&change.partition, &change.from).unwrap_or(0);
             let pairs = change.adding().into_iter();
             adding.extend(pairs.map(|id| ((change.partition.clone(), id), size)));
         }
@@ -339,7 +322,8 @@ impl<'a> Watch<'a> {
                 None if self.total_count > 1 => self.context.remark(&line),
                 None => {}
             }
-            strayed.extend(arrived.err().map(|failure| (partition, failure)));
+            let failure = arrived.err().map(CommandFailure::failed);
+            strayed.extend(failure.map(|failure| (partition, failure)));
         }
         Ok(strayed)
     }
@@ -379,30 +363,4 @@ fn bar(total_bytes: i64) -> ProgressBar {
         bar.set_style(style);
     }
     bar
-}
-
-/// Sizes of replicas on some brokers' disks, in bytes.
-#[derive(Debug, Default)]
-pub(super) struct ReplicaSizes(BTreeMap<(TopicPartition, i32), i64>);
-
-impl ReplicaSizes {
-    /// Asks each of these brokers once. Brokers that do not answer have no sizes, and their progress is not shown.
-    pub(super) async fn measure(admin: &Admin, brokers: impl Iterator<Item = i32>) -> Self {
-        let mut sizes = Self::default();
-        for id in brokers.collect::<BTreeSet<_>>() {
-            let asked = tokio::time::timeout(MEASURE_EVERY, admin.describe_log_dirs(id)).await;
-            let dirs = asked.ok().and_then(Result::ok).unwrap_or_default();
-            for replica in dirs.into_iter().flat_map(|dir| dir.replicas) {
-                if !replica.is_future {
-                    sizes.0.insert((replica.partition, id), replica.size_bytes);
-                }
-            }
-        }
-        sizes
-    }
-
-    /// The size of a replica, if it exists.
-    pub(super) fn get(&self, partition: &TopicPartition, id: i32) -> Option<i64> {
-        self.0.get(&(partition.clone(), id)).copied()
-    }
 }

@@ -3,7 +3,8 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use client::admin::{ClusterDescription, Election};
+use client::admin::Election;
+pub(crate) use inspect::reassignments::brokers;
 use types::ErrorCode;
 
 use super::moves::{self, MoveOptions};
@@ -108,32 +109,6 @@ pub(crate) fn question(changes: &[PlannedReassignment]) -> String {
     )
 }
 
-/// The brokers and how a plan may use each. Brokers that are down or draining keep their replicas.
-pub(crate) async fn brokers(
-    admin: &Admin,
-    cluster: &ClusterDescription,
-    leaving: &[i32],
-) -> Vec<PlanBroker> {
-    let mut brokers = Vec::new();
-    for described in &cluster.brokers {
-        let id = described.broker.id;
-        let role = match described.is_fenced == Some(true) {
-            _ if leaving.contains(&id) => PlanBrokerRole::Leaving,
-            true => PlanBrokerRole::Away,
-            false if inspect::brokers::is_draining(admin, id).await == Some(true) => {
-                PlanBrokerRole::Away
-            }
-            false => PlanBrokerRole::Open,
-        };
-        brokers.push(PlanBroker {
-            id,
-            rack: described.broker.rack.clone(),
-            role,
-        });
-    }
-    brokers
-}
-
 /// Says which brokers the plan leaves out because they are down or draining.
 pub(crate) fn warn_about_away(context: &CommandContext, brokers: &[PlanBroker]) {
     for broker in brokers
@@ -177,7 +152,9 @@ pub(crate) fn explain(no_room: &TooFewBrokersError) -> CommandFailure {
         "{name} has {replica_count} replicas, and only {broker_count} {brokers} left for them"
     ))
     .hint(format!(
-        "add a broker, or reduce the replication factor: kcli partition move {name} IDS"
+        "add a broker, or reduce the replication factor: kcli partition set-replication-factor \
+         {} --to N",
+        partition.topic
     ))
 }
 

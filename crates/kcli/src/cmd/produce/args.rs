@@ -11,6 +11,7 @@ use client::{Acks, ProducerConfig};
 
 use super::line::{LineFormat, ParsedLine};
 use super::reader::LineReaderProperties;
+use super::schema_args::ProduceSchemaArgs;
 use super::transaction_args::TransactionArgs;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
@@ -37,6 +38,7 @@ Examples:
   kcli produce cities -K: < pairs.txt           key:value
   kcli produce cities events.jsonl              your own JSON: each line is a record value
   kcli produce cities --json-lines dump.jsonl   the output of `kcli consume -o jsonl`
+  kcli produce cities --value-schema cities-value   JSON lines as Avro, Protobuf or JSON Schema
   kcli produce cities --transaction a.txt       all lines or none
   kcli produce cities --commit-every 10000 big  after a failure, report exactly where to resume";
 
@@ -90,6 +92,8 @@ pub(crate) struct ProduceArgs {
     idempotent: bool,
     #[command(flatten)]
     pub(super) transaction: TransactionArgs,
+    #[command(flatten)]
+    pub(super) schemas: ProduceSchemaArgs,
     /// Read each line as a JSON object with the field value and, optionally, key, headers, partition and timestamp
     #[arg(long, conflicts_with_all = ["key_separator", "null_marker"])]
     json_lines: bool,

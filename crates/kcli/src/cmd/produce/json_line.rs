@@ -14,6 +14,8 @@ use crate::failure::{CommandFailure, Result};
 use crate::nearest::mistyped;
 
 const BASE64: &str = "base64";
+/// The encoding of what `consume --decode schemas` has decoded: the field's JSON text, in which a string keeps its quotes.
+const JSON: &str = "json";
 /// Names for plain text as an encoding, in upper or lower case.
 const PLAIN_TEXT: [&str; 3] = ["utf-8", "utf8", "text"];
 
@@ -193,6 +195,7 @@ fn fields_of(fields: &Fields<'_>) -> Result<ParsedLine, String> {
         fields.get("timestamp"),
         "timestamp: expected a number of milliseconds",
     )?;
+    let is_json = |name: &str| matches!(read(fields.get(name), name), Ok(Field::Text(encoding)) if encoding == JSON);
     Ok(ParsedLine {
         key: bytes(fields.get("key"), fields.get("keyEncoding"), "key")?,
         value: bytes(fields.get("value"), fields.get("valueEncoding"), "value")?,
@@ -202,6 +205,8 @@ fn fields_of(fields: &Fields<'_>) -> Result<ParsedLine, String> {
             "partition: expected a partition number",
         )?,
         timestamp_ms: timestamp_ms.filter(|ms| *ms >= 0),
+        is_key_decoded: is_json("keyEncoding"),
+        is_value_decoded: is_json("valueEncoding"),
     })
 }
 
@@ -233,14 +238,21 @@ fn bytes(
 ) -> Result<Option<Bytes>, String> {
     let unknown =
         |encoding: &str| format!("{what}: unknown encoding {encoding}; expected {BASE64:?}");
+    let mut field = read(value, what)?;
     let is_base64 = match read(encoding, what)? {
         Field::Null => false,
+        Field::Text(name) if name == JSON => {
+            if let (Field::Text(_), Some(quoted)) = (&field, value) {
+                field = Field::Other(quoted.get());
+            }
+            false
+        }
         Field::Text(name) if name == BASE64 => true,
         Field::Text(name) if PLAIN_TEXT.iter().any(|t| t.eq_ignore_ascii_case(&name)) => false,
         Field::Text(name) => return Err(unknown(&format!("{name:?}"))),
         Field::Other(other) => return Err(unknown(other)),
     };
-    match read(value, what)? {
+    match field {
         Field::Null => Ok(None),
         Field::Text(text) if is_base64 => match from_base64(&text) {
             Some(bytes) => Ok(Some(bytes.into())),

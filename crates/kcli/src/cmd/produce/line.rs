@@ -41,6 +41,10 @@ pub(crate) struct ParsedLine {
     pub(crate) headers: Vec<RecordHeader>,
     pub(crate) partition: Option<i32>,
     pub(crate) timestamp_ms: Option<i64>,
+    /// Whether the key is JSON from `consume --decode schemas`, and not the bytes that were stored.
+    pub(crate) is_key_decoded: bool,
+    /// The same for the value.
+    pub(crate) is_value_decoded: bool,
 }
 
 impl LineFormat {

@@ -15,6 +15,7 @@ mod line;
 mod lines;
 mod reader;
 mod record_builder;
+mod schema_args;
 mod source_lines;
 mod transaction;
 mod transaction_args;
@@ -58,12 +59,14 @@ pub(crate) async fn run(produce: ProduceArgs, context: &CommandContext) -> Resul
         is_quiet: context.is_quiet,
     };
     let request_bytes_max = config.request_bytes_max;
+    let encoders = Box::pin(produce.schemas.encoders(context)).await?;
     let client = context.client().await?;
     let producer = Producer::new(client.clone(), config.clone())?;
     learn(&producer, &client, &produce.topic).await?;
     let events = Arc::new(LineRecordBuilder {
         topic: Arc::from(produce.topic.as_str()),
         format,
+        encoders,
         partition_count: client.topic(&produce.topic).await?.partitions.len(),
         request_bytes_max,
         produce,

@@ -8,6 +8,7 @@ use protocol::records::BatchBuilder;
 
 use super::args::ProduceArgs;
 use super::line::LineFormat;
+use super::schema_args::RecordEncoders;
 use crate::failure::{CommandFailure, Result};
 
 /// What is needed to turn a line into a record.
@@ -16,6 +17,7 @@ pub(super) struct LineRecordBuilder {
     pub(super) produce: ProduceArgs,
     pub(super) topic: Arc<str>,
     pub(super) format: LineFormat,
+    pub(super) encoders: RecordEncoders,
     /// The number of the topic's partitions.
     pub(super) partition_count: usize,
     /// `max.request.size`.
@@ -25,8 +27,12 @@ pub(super) struct LineRecordBuilder {
 impl LineRecordBuilder {
     /// The record of a line; `None` if the line is skipped.
     pub(super) fn record(&self, line: Bytes) -> Result<Option<Record>> {
-        let parsed = self.format.parse(line)?;
-        Ok(parsed.map(|parsed| self.produce.complete(parsed, &self.topic)))
+        let Some(parsed) = self.format.parse(line)? else {
+            return Ok(None);
+        };
+        self.encoders.check(&parsed)?;
+        let record = self.produce.complete(parsed, &self.topic);
+        self.encoders.encode(record).map(Some)
     }
 
     /// Checks that a line can be sent, as far as possible without sending it.

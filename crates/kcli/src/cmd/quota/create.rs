@@ -2,12 +2,11 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::admin::QuotaFilter;
+use inspect::access::quotas::{EntityQuotas, check_entity, current_limits};
 use security::quota::{Kind, Limit};
 
-use super::entity::{self, QuotaEntityArgs};
-use super::limit;
-use super::rows::{self, EntityQuotas};
+use super::entity::QuotaEntityArgs;
+use super::{limit, rows};
 use crate::context::CommandContext;
 use crate::failure::Result;
 use crate::output::fact;
@@ -51,11 +50,9 @@ struct Changed {
 /// Sets the limits.
 pub(crate) async fn run(create: QuotaCreateArgs, context: &CommandContext) -> Result {
     let clients = create.whom.clients()?;
-    entity::check(&clients, create.limits.iter().map(|(kind, _)| *kind))?;
+    check_entity(&clients, create.limits.iter().map(|(kind, _)| *kind))?;
     let admin = context.admin().await?;
-    let before = admin.describe_quotas(&QuotaFilter::of(&clients)).await?;
-    let before = rows::quotas(&before.quotas).into_iter().next();
-    let before = before.unwrap_or_default().limits;
+    let before = current_limits(&admin, &clients).await?;
     let mut limits = before.clone();
     // The last one counts if a limit is named twice.
     limits.extend(create.limits);

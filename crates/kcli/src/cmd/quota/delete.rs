@@ -2,12 +2,11 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::admin::QuotaFilter;
+use inspect::access::quotas::{EntityQuotas, current_limits};
 use security::quota::Kind;
 
 use super::entity::QuotaEntityArgs;
-use super::limit;
-use super::rows::{self, EntityQuotas};
+use super::{limit, rows};
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{fact, note};
@@ -48,9 +47,7 @@ pub(crate) async fn run(delete: QuotaDeleteArgs, context: &CommandContext) -> Re
     let clients = delete.whom.clients()?;
     let name = rows::name(&clients);
     let admin = context.admin().await?;
-    let listing = admin.describe_quotas(&QuotaFilter::of(&clients)).await?;
-    let found = rows::quotas(&listing.quotas).into_iter().next();
-    let mut limits = found.unwrap_or_default().limits;
+    let mut limits = current_limits(&admin, &clients).await?;
     limits.retain(|kind, _| delete.limits.is_empty() || delete.limits.contains(kind));
     let result = match (limits.is_empty(), context.is_dry_run) {
         (true, _) if !delete.if_exists => {

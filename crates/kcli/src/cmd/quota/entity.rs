@@ -1,13 +1,10 @@
 //! Parses quota entities (users, client ids and IP addresses) from the command line.
 
-use std::net::IpAddr;
-
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::QuotaMatch;
-use security::quota::{Clients, Kind as Limited, Whom as Name};
+use security::quota::{Clients, Whom as Name};
 
-use super::limit;
 use crate::complete;
 use crate::failure::{CommandFailure, Result};
 
@@ -107,43 +104,11 @@ pub(super) fn kind(text: &str) -> Result<QuotaEntityType, String> {
     }
 }
 
-/// Refuses limits that brokers do not know for these, and an address that no client can have.
-pub(super) fn check(clients: &Clients, limits: impl Iterator<Item = Limited>) -> Result {
-    for kind in limits {
-        match (clients.ip.is_some(), kind.is_of_addresses()) {
-            (true, false) => {
-                let message = format!(
-                    "an IP address cannot have a quota for {}",
-                    limit::word(kind)
-                );
-                return Err(CommandFailure::usage(message).hint(
-                    "IP addresses take only a connection rate, such as connections=10/s; other \
-                     quotas apply to users and clients",
-                ));
-            }
-            (false, true) => {
-                return Err(CommandFailure::usage(
-                    "the connection rate quota applies only to IP addresses",
-                )
-                .hint("specify `ip ADDRESS connections=10/s`"));
-            }
-            _ => {}
-        }
-    }
-    match clients.ip.as_ref().and_then(Name::name) {
-        Some(name) if name.parse::<IpAddr>().is_err() => Err(CommandFailure::usage(format!(
-            "{name} is not an IP address"
-        ))
-        .hint(
-            "specify an address such as 10.1.2.3, or default; quotas support neither ranges \
-                 nor host names",
-        )),
-        _ => Ok(()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use inspect::access::quotas::check_entity;
+    use security::quota::Kind as Limited;
+
     use super::super::rows;
     use super::*;
 
@@ -222,7 +187,7 @@ mod tests {
             ip: named(text),
             ..Clients::default()
         };
-        let check = |clients: &Clients, kind| check(clients, [kind].into_iter());
+        let check = |clients: &Clients, kind| check_entity(clients, [kind].into_iter());
         assert!(check(&alice, Limited::Produce).is_ok());
         assert!(check(&alice, Limited::Connections).is_err());
         assert!(check(&ip("::1"), Limited::Connections).is_ok());

@@ -3,12 +3,14 @@
 use std::ffi::OsStr;
 
 use clap_complete::CompletionCandidate;
+use inspect::access::quotas::parse_limit;
 use security::quota::{Kind, Limit};
 use serde_json::{Value, json};
 
 use crate::nearest::did_you_mean;
 use crate::output::TableCell;
-use crate::quantity;
+
+pub(super) use inspect::access::quotas::short_name as word;
 
 /// What can be limited, in the order in which it is shown.
 pub(super) const ALL: [Kind; 5] = [
@@ -18,17 +20,6 @@ pub(super) const ALL: [Kind; 5] = [
     Kind::Mutations,
     Kind::Connections,
 ];
-
-/// The word for it.
-pub(super) fn word(kind: Kind) -> &'static str {
-    match kind {
-        Kind::Produce => "produce",
-        Kind::Fetch => "consume",
-        Kind::Requests => "request",
-        Kind::Mutations => "mutations",
-        Kind::Connections => "connections",
-    }
-}
 
 /// The title of its column, with the unit.
 pub(super) fn title(kind: Kind) -> &'static str {
@@ -58,28 +49,6 @@ fn whole(limit: Limit) -> Option<i64> {
     limit.get().to_string().parse().ok()
 }
 
-/// Parses the value of a limit.
-fn value(kind: Kind, text: &str) -> Result<Limit, String> {
-    let number = text.trim().trim_end_matches("/s").trim();
-    let (value, example) = match kind {
-        Kind::Produce | Kind::Fetch => {
-            let bytes = quantity::bytes(number).map(|bytes| bytes.to_string());
-            (bytes.and_then(|bytes| bytes.parse().ok()), "10MB/s")
-        }
-        Kind::Requests => (number.trim_end_matches('%').trim().parse().ok(), "50%"),
-        Kind::Mutations => (number.parse().ok(), "5/s"),
-        Kind::Connections => (number.parse::<u32>().ok().map(f64::from), "10/s"),
-    };
-    let word = word(kind);
-    let limit = value.and_then(Limit::new);
-    match limit
-        .ok_or_else(|| format!("{word}={text}: expected a value such as {word}={example}"))?
-    {
-        limit if limit.get() > 0.0 => Ok(limit),
-        _ => Err(format!("{word}={text}: a quota must be greater than 0")),
-    }
-}
-
 /// Parses a limit's name: a short word, or Kafka's key.
 pub(super) fn kind(text: &str) -> Result<Kind, String> {
     let plain = text.trim().to_ascii_lowercase().replace('-', "_");
@@ -101,7 +70,7 @@ pub(super) fn setting(text: &str) -> Result<(Kind, Limit), String> {
         return Err(format!("specify a quota with its value, such as {example}"));
     };
     let kind = kind(name)?;
-    Ok((kind, value(kind, limit)?))
+    Ok((kind, parse_limit(kind, limit)?))
 }
 
 /// Limits that begin as typed.

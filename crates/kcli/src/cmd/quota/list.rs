@@ -3,6 +3,7 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::admin::{QuotaFilter, QuotaMatch};
+use inspect::access::quotas::by_entity;
 
 use super::entity::{self, QuotaEntityOptions, QuotaEntityType};
 use super::rows;
@@ -37,7 +38,7 @@ pub(crate) async fn run(list: QuotaListArgs, context: &CommandContext) -> Result
     let admin = context.admin().await?;
     let listing = admin.describe_quotas(&filter).await?;
     let rows = rows::rows(|quota| quota);
-    let quotas = rows::quotas(&listing.quotas);
+    let quotas = by_entity(&listing.quotas);
     context.output.print(&rows.report(&quotas))?;
     tell_unknown(listing.unknown_count);
     Ok(())

@@ -1,36 +1,11 @@
 //! How quotas are shown.
 
-use std::collections::BTreeMap;
-
-use security::quota::{Clients, Kind, Limit, Quotas, Whom};
+use inspect::access::quotas::EntityQuotas;
+use security::quota::{Clients, Whom};
 use serde_json::{Map, Value};
 
 use super::limit;
 use crate::output::{FieldValue, RowFields, TableColumn, fact};
-
-/// All limits for the same clients.
-#[derive(Debug, Clone, Default)]
-pub(super) struct EntityQuotas {
-    pub(super) clients: Clients,
-    pub(super) limits: BTreeMap<Kind, Limit>,
-}
-
-/// The quotas by whom they are for: users first, then client ids, then addresses.
-pub(super) fn quotas(all: &Quotas) -> Vec<EntityQuotas> {
-    let mut by_clients: BTreeMap<&Clients, BTreeMap<Kind, Limit>> = BTreeMap::new();
-    for (clients, kind, limit) in all.iter() {
-        by_clients.entry(clients).or_default().insert(kind, limit);
-    }
-    let quotas = by_clients
-        .into_iter()
-        .map(|(clients, limits)| EntityQuotas {
-            clients: clients.clone(),
-            limits,
-        });
-    let mut quotas: Vec<_> = quotas.collect();
-    quotas.sort_by_key(|quota| (quota.clients.user.is_none(), quota.clients.ip.is_some()));
-    quotas
-}
 
 /// The columns of quotas, and their keys in JSON.
 pub(super) fn rows<T: 'static>(quota: fn(&T) -> &EntityQuotas) -> RowFields<'static, T> {

@@ -3,10 +3,13 @@
 mod files;
 mod registry_client;
 pub(crate) mod schema;
+mod schema_reader;
 mod settings;
 mod subject;
 
 use clap::Subcommand;
+
+pub(crate) use schema_reader::{RegistryLocationArgs, SchemaReader};
 
 use crate::context::CommandContext;
 use crate::failure::Result;

@@ -53,6 +53,17 @@ impl SchemaRegistryClient {
         self.call("GET", path, flags, &Value::Null).await
     }
 
+    /// The status and the body of the response to a `GET` request, whatever the status is.
+    pub(super) async fn query(
+        &self,
+        path: &[&str],
+        query: &[(&str, &str)],
+    ) -> Result<(u16, Value)> {
+        let call = json!({ "method": "GET", "path": path, "query": query });
+        let reply: Reply = self.admin.ask(self.node, SUBJECT, &call).await?;
+        Ok((reply.status, reply.body))
+    }
+
     /// The body of the answer. `flags` are the parameters of the query.
     pub(super) async fn call(
         &self,

@@ -1,7 +1,7 @@
 //! `kcli registry schema`.
 
 use clap::{Args, Subcommand};
-use inspect::schema_text::{LineChange, differences, of_version, readable};
+use inspect::schema_text::{LineChange, differences, of_version, plain_reason, readable};
 use serde_json::{Value, json};
 
 use super::files::SchemaFile;
@@ -147,17 +147,7 @@ async fn verdict(registry: &SchemaRegistryClient, subject: &str, body: &Value) -
         .into_iter()
         .flatten()
         .filter_map(Value::as_str);
-    let plain = |message: &str| {
-        let message = message
-            .split_once("description:'")
-            .map_or(message, |(_, rest)| rest);
-        message
-            .trim_start_matches('{')
-            .trim_end_matches('}')
-            .trim_end_matches('\'')
-            .replacen(": '", ": ", 1)
-    };
-    Err(messages.map(plain).fold(
+    Err(messages.map(plain_reason).fold(
         CommandFailure::failed(format!("{subject} does not accept this schema")),
         CommandFailure::hint,
     ))

@@ -1,19 +1,36 @@
 //! `kcli topic list`.
 
-use std::sync::Arc;
+use std::cmp::Reverse;
+use std::time::Duration;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use client::metadata::Topic;
+use inspect::time_spec;
 use inspect::topics::{leaderless, replication_factor, under_replicated};
 use regex::Regex;
 
+use super::load::TopicLoad;
 use crate::context::CommandContext;
 use crate::controllers;
-use crate::failure::Result;
+use crate::failure::{CommandFailure, Result};
 use crate::output::{ColorTone, RowFields, TableCell, TableColumn, fact};
+
+const EXAMPLES: &str = "\
+Examples:
+  kcli topic list --sort size                      find the topics that fill the disks
+  kcli topic list --sort traffic --interval 30s    find the topics that are written to most
+
+Bytes are those of one replica of each partition, after compression. RECORDS counts offsets, so a compacted topic \
+has fewer records. Traffic is the growth of end offsets and log sizes during the interval, and does not include reads. \
+If retention or compaction removes data meanwhile, BYTES/S is estimated from the average record size.";
+
+const INTERVAL_DEFAULT: Duration = Duration::from_secs(5);
+/// In a shorter interval, the duration of the requests would dominate the rates.
+const INTERVAL_MIN: Duration = Duration::from_millis(100);
 
 /// List topics.
 #[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
 pub(crate) struct TopicListArgs {
     /// Include internal topics
     #[arg(long)]
@@ -24,28 +41,60 @@ pub(crate) struct TopicListArgs {
     /// Show more columns (the same as -o wide)
     #[arg(long)]
     detail: bool,
+    /// Add columns for the size or the traffic, and list the largest first
+    #[arg(long, value_name = "BY")]
+    sort: Option<TopicOrder>,
+    /// How long --sort traffic measures, at least 100ms [default: 5s]
+    #[arg(long, value_name = "TIME", value_parser = time_spec::duration)]
+    interval: Option<Duration>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum TopicOrder {
+    Size,
+    Traffic,
+}
+
+impl TopicListArgs {
+    /// How long to measure the traffic; `None` if it is not wanted.
+    fn traffic_interval(&self) -> Result<Option<Duration>> {
+        match (self.sort, self.interval) {
+            (Some(TopicOrder::Traffic), Some(interval)) if interval < INTERVAL_MIN => {
+                Err(CommandFailure::usage("--interval must be at least 100ms"))
+            }
+            (Some(TopicOrder::Traffic), interval) => Ok(interval.or(Some(INTERVAL_DEFAULT))),
+            (_, Some(_)) => Err(CommandFailure::usage("--interval requires --sort traffic")),
+            (_, None) => Ok(None),
+        }
+    }
 }
 
 /// Lists them.
 pub(crate) async fn run(list: TopicListArgs, context: &CommandContext) -> Result {
+    let interval = list.traffic_interval()?;
     let admin = context.admin().await?;
     let shown = admin.client().all_topics().await?;
     let cluster = controllers::as_they_are(&admin, shown).await;
-    let is_wanted = |topic: &&Arc<Topic>| {
+    let is_wanted = |topic: &&Topic| {
         let matches = list
             .regex
             .as_ref()
             .is_none_or(|re| re.is_match(&topic.name));
         matches && (list.internal || !topic.is_internal)
     };
-    let mut topics: Vec<_> = cluster.topics.values().filter(is_wanted).collect();
+    let topics = cluster.topics.values().map(|topic| &**topic);
+    let mut topics: Vec<&Topic> = topics.filter(is_wanted).collect();
     topics.sort_by(|a, b| a.name.cmp(&b.name));
+    let load = match list.sort {
+        Some(_) => Some(TopicLoad::measure(&admin, &topics, interval, context).await?),
+        None => None,
+    };
     let optional = if list.detail {
         TableColumn::new
     } else {
         TableColumn::wide
     };
-    let rows = RowFields::new(|topic: &&Arc<Topic>| topic.name.to_string())
+    let rows = RowFields::new(|topic: &&Topic| topic.name.to_string())
         .text("TOPIC", "name", |topic| fact(&*topic.name))
         .number("PARTITIONS", "partitions", |topic| {
             fact(topic.partitions.len())
@@ -60,7 +109,13 @@ pub(crate) async fn run(list: TopicListArgs, context: &CommandContext) -> Result
         .field(optional("INTERNAL"), "isInternal", |topic| {
             fact(topic.is_internal)
         });
-    context.output.print(&rows.report(&topics))
+    let Some(load) = &load else {
+        return context.output.print(&rows.report(&topics));
+    };
+    topics.sort_by_key(|topic| Reverse(load.of(topic)));
+    let report = load.with_fields(rows).report(&topics);
+    context.output.print(&report)?;
+    load.check_complete()
 }
 
 fn health(topic: &Topic) -> TableCell {

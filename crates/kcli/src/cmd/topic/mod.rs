@@ -7,6 +7,7 @@ mod describe;
 mod groups;
 mod history;
 mod list;
+mod load;
 mod offsets;
 mod trim;
 

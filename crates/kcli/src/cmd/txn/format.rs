@@ -1,14 +1,13 @@
 //! Formats states and failures for `kcli txn`.
 
 use client::Error;
+pub(super) use inspect::transactions::{ONGOING, is_open};
 use types::ErrorCode;
 
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
 use crate::output::{ColorTone, FieldValue, fact, note, note_hints};
 
-/// The state of a transaction that its producer has not ended yet.
-pub(super) const ONGOING: &str = "Ongoing";
 /// States as Kafka writes them. Those from `Ongoing` on hold `read_committed` consumers back.
 pub(super) const STATES: &[&str] = &[
     "Empty",
@@ -19,11 +18,6 @@ pub(super) const STATES: &[&str] = &[
     "PrepareAbort",
     "PrepareEpochFence",
 ];
-
-/// Whether partitions may still lack the transaction's marker.
-pub(super) fn is_open(state: &str) -> bool {
-    state == ONGOING || state.starts_with("Prepare")
-}
 
 /// A state, in yellow while the transaction is open.
 pub(super) fn state_fact(state: &str) -> FieldValue {

@@ -3,9 +3,7 @@
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use inspect::transactions::{
-    self, OpenTransactionSearch, PartitionProducer, TIMEOUT_MAX, TransactionOutlook,
-};
+use inspect::transactions::{self, PartitionProducer, TransactionOutlook};
 use types::TopicPartition;
 
 use super::format::tell_missing;
@@ -75,24 +73,7 @@ pub(super) async fn search(
     context: &CommandContext,
 ) -> Result<transactions::PartitionProducers> {
     let (cluster, partitions) = names::resolve(admin, names).await?;
-    let (partitions, leaderless): (Vec<_>, Vec<_>) = partitions.into_iter().partition(|key| {
-        let topic = cluster.topics.get(&key.topic);
-        topic
-            .and_then(|it| it.partition(key.partition))
-            .is_some_and(|it| it.has_leader())
-    });
-    let search = OpenTransactionSearch {
-        partitions: &partitions,
-        node_id: None,
-        timeout_max: TIMEOUT_MAX,
-        now_ms: context.now_ms(),
-    };
-    let mut found = search.run(admin).await?;
-    found.failed.extend(leaderless.iter().map(|key| {
-        let code = types::ErrorCode::LeaderNotAvailable.to_wire();
-        client::Error::refused(code, None, format!("describe the producers of {key}"))
-    }));
-    Ok(found)
+    Ok(transactions::search_leaders(admin, &cluster, partitions, context.now_ms()).await?)
 }
 
 /// A partition as the command line takes it.

@@ -1,10 +1,10 @@
 //! `kcli user create`.
 
 use clap::Args;
+use client::Admin;
 use client::admin::ScramLogin;
-use client::{Admin, Error};
+use inspect::access::users::{credentials, delete_credential, other_mechanism};
 use security::sasl::Hash;
-use types::ErrorCode;
 
 use super::mechanism;
 use crate::confirmation::typed_line;
@@ -50,7 +50,8 @@ pub(crate) struct UserCreateArgs {
 /// Creates the user.
 pub(crate) async fn run(create: UserCreateArgs, context: &CommandContext) -> Result {
     let admin = context.admin().await?;
-    let logins = create.logins(&admin).await?;
+    let logins = credentials(&admin, &create.user).await?;
+    let logins: Vec<Hash> = logins.iter().map(|login| login.hash).collect();
     let exists = logins.contains(&create.mechanism);
     if exists && !create.replace {
         let name = mechanism::name(create.mechanism);
@@ -82,43 +83,19 @@ pub(crate) async fn run(create: UserCreateArgs, context: &CommandContext) -> Res
     }];
     // The new password is shown, whatever becomes of the old ones.
     match create.replace {
-        true => items.extend(create.delete_others(&admin).await),
+        true => items.extend(create.delete_other(&admin).await),
         false => create.remark_others(&logins, context),
     }
     items::finish(context, "USER", &items)
 }
 
 impl UserCreateArgs {
-    /// The mechanisms with which the user can log in already.
-    async fn logins(&self, admin: &Admin) -> Result<Vec<Hash>> {
-        let described = admin.describe_users(Some(&[&self.user])).await?;
-        let mut hashes = Vec::new();
-        for (_user, logins) in described {
-            match logins {
-                Ok(logins) => hashes.extend(logins.iter().map(|login| login.hash)),
-                Err(error) if is_unknown(&error) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Ok(hashes)
-    }
-
-    /// Deletes the passwords for other mechanisms. Returns those that could not be deleted, and still work.
-    async fn delete_others(&self, admin: &Admin) -> Vec<ItemResult> {
-        let others = [Hash::Sha256, Hash::Sha512].into_iter();
-        let mut failed = Vec::new();
-        for other in others.filter(|hash| *hash != self.mechanism) {
-            let deleted = admin.delete_credentials(&[(&self.user, other)]).await;
-            let deleted = deleted.and_then(|all| all.into_iter().try_for_each(|(_user, it)| it));
-            match deleted {
-                Err(error) if !is_unknown(&error) => {
-                    let name = format!("{} with {}", self.user, mechanism::name(other));
-                    failed.push(ItemResult::failed(name, CommandFailure::from(error)));
-                }
-                Ok(()) | Err(_) => {}
-            }
-        }
-        failed
+    /// Deletes the credential for the other mechanism. Returns a failure if it may still be valid.
+    async fn delete_other(&self, admin: &Admin) -> Option<ItemResult> {
+        let other = other_mechanism(self.mechanism);
+        let error = delete_credential(admin, &self.user, other).await.err()?;
+        let name = format!("{} with {}", self.user, mechanism::name(other));
+        Some(ItemResult::failed(name, CommandFailure::from(error)))
     }
 
     fn remark_others(&self, logins: &[Hash], context: &CommandContext) {
@@ -161,9 +138,4 @@ impl UserCreateArgs {
             )),
         }
     }
-}
-
-/// Whether the cluster has no credentials of that user.
-pub(super) fn is_unknown(error: &Error) -> bool {
-    error.code() == Some(ErrorCode::ResourceNotFound)
 }

@@ -2,9 +2,10 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
+use inspect::access::users::is_unknown_user;
 use security::sasl::Hash;
 
-use super::{create, mechanism};
+use super::mechanism;
 use crate::complete;
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
@@ -36,7 +37,7 @@ pub(crate) async fn run(delete: UserDeleteArgs, context: &CommandContext) -> Res
                 all.filter(|hash| delete.mechanism.is_none_or(|wanted| wanted == *hash))
                     .collect()
             }
-            Err(error) if create::is_unknown(&error) => Vec::new(),
+            Err(error) if is_unknown_user(&error) => Vec::new(),
             Err(error) => {
                 items.push(ItemResult::failed(user, CommandFailure::from(error)));
                 continue;

@@ -7,6 +7,7 @@ use security::sasl::Hash;
 
 use super::change::ConfigKeyChange;
 use super::entity::{self, CompatQuotaEntityType, ConfigEntities, resource};
+use super::loggers;
 use crate::cmd::user::parse_mechanism;
 use crate::compat::message::refused;
 use crate::failure::{CommandFailure, Result};
@@ -34,6 +35,7 @@ pub(super) async fn run(
             };
             (word, name.as_str())
         }
+        ConfigEntities::Loggers(node_id) => return loggers::alter(*node_id, changes, admin).await,
         ConfigEntities::Quotas(quoted) => quotas(quoted, changes, admin).await?,
         ConfigEntities::Configs(_, None) => return Err(nameless()),
     };

@@ -11,6 +11,7 @@ use security::quota::{Clients, Whom};
 use types::ErrorCode;
 
 use super::entity::{CompatQuotaEntityType, ConfigEntities, resource};
+use super::loggers;
 use crate::cmd::user::mechanism_name;
 use crate::compat::message::refused;
 use crate::failure::Result;
@@ -30,6 +31,7 @@ pub(super) async fn run(entities: &ConfigEntities, all: bool, admin: &Admin) -> 
             }
             text
         }
+        ConfigEntities::Loggers(node_id) => return loggers::describe(*node_id, all, admin).await,
         ConfigEntities::Quotas(quoted) => {
             quotas(quoted, admin).await? + &passwords(quoted, admin).await?
         }
@@ -97,7 +99,7 @@ fn is_absent(error: &client::Error) -> bool {
     is_unknown_broker || error.code() == Some(ErrorCode::UnknownTopicOrPartition)
 }
 
-fn tell(entry: &ConfigEntry, text: &mut String) {
+pub(super) fn tell(entry: &ConfigEntry, text: &mut String) {
     let or_null = |value: &Option<String>| value.clone().unwrap_or_else(|| "null".to_owned());
     let synonyms = entry.synonyms.iter();
     let synonyms =

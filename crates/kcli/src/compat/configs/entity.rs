@@ -5,12 +5,15 @@ use client::admin::{Resource, ResourceKind};
 use security::quota::{Clients, Whom};
 
 use crate::failure::{CommandFailure, Result};
+use crate::numbers;
 
 /// Topics, brokers or groups, which have configs; or users, clients and addresses, which have quotas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ConfigEntities {
     /// One resource, or all of a kind.
     Configs(ResourceKind, Option<String>),
+    /// The loggers of the node with this ID.
+    Loggers(i32),
     /// Quota entities. A name of `None` selects all entities of its type.
     Quotas(Vec<(CompatQuotaEntityType, Option<Whom>)>),
 }
@@ -65,6 +68,13 @@ impl ConfigEntities {
             [] => {
                 Err(CommandFailure::usage("At least one entity type must be specified").hint(KNOWN))
             }
+            [("broker-loggers", name)] => {
+                let node_id = name.as_deref().and_then(numbers::natural);
+                node_id.map(Self::Loggers).ok_or_else(|| {
+                    CommandFailure::usage("--entity-type broker-loggers requires a node ID")
+                        .hint("specify --entity-name ID")
+                })
+            }
             [(of, name)] => Ok(Self::Configs(resource_kind(of)?, name.clone())),
             _ => Err(CommandFailure::usage(
                 "only the entity types users and clients can be combined",
@@ -86,6 +96,9 @@ pub(super) struct EntityShorthandArgs {
     /// The cluster-wide defaults of all brokers
     #[arg(long)]
     broker_defaults: bool,
+    /// The ID of the node whose log levels to describe or alter
+    #[arg(long, value_name = "ID")]
+    broker_logger: Option<String>,
     /// The group ID
     #[arg(long, value_name = "NAME")]
     group: Option<String>,
@@ -109,7 +122,8 @@ pub(super) struct EntityShorthandArgs {
     ip_defaults: bool,
 }
 
-const KNOWN: &str = "available entity types: topics, brokers, groups, users, clients, ips";
+const KNOWN: &str =
+    "available entity types: topics, brokers, broker-loggers, groups, users, clients, ips";
 
 fn resource_kind(of: &str) -> Result<ResourceKind> {
     match of {
@@ -138,6 +152,7 @@ impl EntityShorthandArgs {
                 "brokers",
                 self.broker.clone().or(default(self.broker_defaults)),
             ),
+            ("broker-loggers", self.broker_logger.clone()),
             ("groups", self.group.clone()),
             ("users", self.user.clone().or(default(self.user_defaults))),
             (
@@ -181,6 +196,7 @@ mod tests {
             topic: None,
             broker: None,
             broker_defaults: false,
+            broker_logger: None,
             group: None,
             user: None,
             user_defaults: false,
@@ -259,6 +275,8 @@ mod tests {
         for (types, names) in [
             (&["topics", "users"][..], &["t", "u"][..]),
             (&["tables"], &[]),
+            (&["broker-loggers"], &[]),
+            (&["broker-loggers"], &[""]),
             (&[], &[]),
             (&["topics"], &["a", "b"]),
         ] {

@@ -1,29 +1,30 @@
-//! `kafka-configs`: configs of topics, brokers and groups, quotas, and users with a password.
+//! `kafka-configs`: configs of topics, brokers and groups, log levels, quotas, and users with a password.
 
 mod alter;
 mod change;
 mod describe;
 mod entity;
+mod loggers;
 
 use std::ffi::OsString;
 
 use clap::{Args, Parser};
 
-use super::cluster::CompatConnectionArgs;
+use super::cluster::CompatBootstrapArgs;
 use super::options;
-use crate::failure::Result;
+use crate::failure::{CommandFailure, Result};
 use change::CompatAlterConfigArgs;
 use entity::{ConfigEntities, EntityShorthandArgs};
 
-/// Describe and alter configs, client quotas and SCRAM credentials.
+/// Describe and alter configs, log levels, client quotas and SCRAM credentials.
 #[derive(Debug, Parser)]
 #[command(name = "kafka-configs")]
 struct Options {
     #[command(flatten)]
-    cluster: CompatConnectionArgs,
+    cluster: CompatBootstrapArgs,
     #[command(flatten)]
     action: Action,
-    /// The entity type: topics, brokers, groups, users, clients or ips
+    /// The entity type: topics, brokers, broker-loggers, groups, users, clients or ips
     #[arg(long, value_name = "TYPE")]
     entity_type: Vec<String>,
     /// The entity name; use --entity-default for the defaults of the entity type
@@ -58,6 +59,11 @@ pub(super) fn run(words: &[OsString]) -> Result {
     });
     let options: Options = options::parse(&named.collect::<Vec<_>>())?;
     let entities = ConfigEntities::new(&options.entity_type, &options.entity_name, &options.short)?;
+    if options.cluster.is_to_controllers() && !matches!(entities, ConfigEntities::Loggers(_)) {
+        return Err(CommandFailure::usage(
+            "--bootstrap-controller works only with --entity-type broker-loggers",
+        ));
+    }
     let changes = match options.action.alter {
         true => Some(options.changes.all()?),
         false => None,

@@ -10,6 +10,7 @@ mod failover;
 mod files;
 mod groups;
 mod input;
+mod manifests;
 mod members;
 mod placement;
 mod quotas;
@@ -36,6 +37,10 @@ pub(crate) const WITH_OWN_CLUSTER: &[(&str, OwnScenario)] = &[
     (
         "a_token_is_made_renewed_and_ended",
         tokens::a_token_is_made_renewed_and_ended,
+    ),
+    (
+        "a_manifest_is_applied_exported_checked_and_pruned",
+        manifests::a_manifest_is_applied_exported_checked_and_pruned,
     ),
 ];
 

@@ -38,6 +38,16 @@ async fn a_resting_connection_is_served_when_it_sends_again() {
     }
     assert_eq!(server.counters.open.load(Ordering::Relaxed), 1);
     assert_eq!(server.counters.accepted.load(Ordering::Relaxed), 1);
+
+    // The connection's statistics survive parking, and end with the connection.
+    let tables = [("TEST".to_owned(), Arc::clone(&server.counters.connections))];
+    server.wait_for_resting(1).await;
+    let listed = ConnectionListing::of(1, &tables).connections.remove(0);
+    let counts = (listed.requests, listed.bytes_in, listed.bytes_out);
+    assert_eq!(counts, (6, 30, 30));
+    drop(peer);
+    server.wait_for_open(0).await;
+    assert_eq!(ConnectionListing::of(1, &tables).total, 0);
 }
 
 #[tokio::test]

@@ -2,8 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use client::Admin;
 use client::admin::ScramLogin;
+use client::{Address, Admin, Client, Config};
 use http_body_util::BodyExt as _;
 use net::tls::{ReloadingTlsConnector, TlsSettings};
 use security::acl::{Acl, CLUSTER, Host, Operation, ResourceKind};
@@ -48,6 +48,28 @@ pub(super) fn basic(http: &Http, user: &str, password: &str) -> Http {
     )
 }
 
+/// `user` has Describe on the cluster.
+async fn connections_are_listed_with_truncated_names(server: &Server, user: &Http) {
+    let port = server.address("PLAINTEXT").port();
+    let mut config = Config::new(vec![Address::new("localhost", port)]);
+    config.client_id = format!("<b>{}", "x".repeat(29_997));
+    let truncated = format!("{}…", &config.client_id[..128]);
+    let client = Client::connect(config).await.expect("connected");
+    client.all_topics().await.expect("metadata");
+
+    let listed = user.get("/api/v1/connections").await.json();
+    let rows = listed["connections"].as_array().expect("a list");
+    assert_eq!(listed["total"], rows.len());
+    assert!(rows.iter().any(|row| row["principal"] == "User:admin"));
+    let row = rows.iter().find(|row| row["clientId"] == truncated);
+    let row = row.expect("the client is listed");
+    assert_eq!(row["listener"], "PLAINTEXT");
+    assert_eq!(row["principal"], "User:ANONYMOUS");
+    assert_eq!(row["softwareName"], "raudal-client");
+    assert!(row["bytesIn"].as_u64() > Some(30_000), "{row}");
+    assert!(row["bytesInPerSecond"].is_u64(), "{row}");
+}
+
 #[tokio::test]
 async fn users_see_what_their_rules_allow_and_strangers_nothing() {
     let (_dir, server, http) = lone(FILE);
@@ -89,6 +111,7 @@ async fn users_see_what_their_rules_allow_and_strangers_nothing() {
         .await;
     assert!(!seen.text().contains("secretos"));
     assert_eq!(ana.get("/metrics").await.status, 403);
+    assert_eq!(ana.get("/api/v1/connections").await.status, 403);
     let on_cluster = Acl {
         resource: ResourceKind::Cluster,
         ..allow("ana", Operation::Describe, CLUSTER)
@@ -96,6 +119,7 @@ async fn users_see_what_their_rules_allow_and_strangers_nothing() {
     grant(&admin, on_cluster).await;
     let metrics = ana.until("/metrics", |it| it.status == 200).await.text();
     assert!(!metrics.contains("secretos"));
+    connections_are_listed_with_truncated_names(&server, &ana).await;
 
     // Brokers would see the node's address, so this rule could not keep her out.
     let not_from_here = Acl {
@@ -196,8 +220,8 @@ async fn a_client_certificate_names_the_user_over_https_and_gets_only_that_users
         if let Some(user) = acts_as {
             security.impersonate(user);
         }
-        client::Client::connect_with(
-            client::Config::new(vec![client::Address::new("localhost", port)]),
+        Client::connect_with(
+            Config::new(vec![Address::new("localhost", port)]),
             &security,
         )
         .await

@@ -152,9 +152,48 @@ async fn every_leader_takes_only_records_that_match_a_schema_of_the_subject() {
     assert_eq!(codes(2, 500_001).await, refused);
 }
 
+/// Ana sees each change of the subjects of `pagos` once, and no requests that were rejected or changed nothing.
+async fn check_history(root: &Http, console_of_ana: &Http) {
+    for (method, path) in [
+        ("PUT", "/config/pagos-key"),
+        ("PUT", "/config/pagos-key"),
+        ("PUT", "/config"),
+        ("DELETE", "/subjects/pagos-key/versions/2"),
+        ("DELETE", "/subjects/pagos-key"),
+        ("DELETE", "/subjects/pagos-key?permanent=true"),
+    ] {
+        let level = (method == "PUT").then(|| json!({ "compatibility": "NONE" }));
+        assert_eq!(root.send(method, path, level).await.status, 200, "{path}");
+    }
+    let found = console_of_ana.get("/api/v1/events?about=subject").await;
+    let found = found.json();
+    let line = |event: &Value| {
+        let fields = [
+            &event["by"]["principal"],
+            &event["about"],
+            &event["message"],
+        ];
+        fields.map(|field| field.as_str().expect("text")).join(" ")
+    };
+    let events = found["events"].as_array().expect("a list");
+    assert_eq!(
+        events.iter().map(line).collect::<Vec<_>>(),
+        [
+            "User:admin subject/pagos-value version 1 was registered with schema ID 3",
+            "User:ana subject/pagos-key version 1 was registered with schema ID 4",
+            "User:admin subject/pagos-key version 2 was registered with schema ID 5",
+            "User:admin subject/pagos-key compatibility level: not set → NONE",
+            "User:admin subject/pagos-key version 2 was soft-deleted",
+            "User:admin subject/pagos-key version 1 was soft-deleted",
+            "User:admin subject/pagos-key 2 versions, up to version 2, were permanently deleted",
+            "User:admin subject/pagos-key compatibility level: NONE → not set",
+        ]
+    );
+}
+
 #[tokio::test]
 async fn a_subject_has_the_access_rules_of_its_topic() {
-    let (_dir, server, _console) = lone(&format!("{FILE}\n{SERVICES}"));
+    let (_dir, server, console) = lone(&format!("{FILE}\n{SERVICES}"));
     let (admin, http) = (
         furnish(&server).await,
         Http::named(&server, "schema_registry"),
@@ -220,6 +259,7 @@ async fn a_subject_has_the_access_rules_of_its_topic() {
             "{path}"
         );
     }
+    check_history(&root, &basic(&console, "ana", "ana's")).await;
     let proxy = basic(&Http::named(&server, "rest_proxy"), "ana", "ana's");
     assert_eq!(proxy.get("/topics").await.json(), json!(["pagos"]));
     assert_eq!(

@@ -217,7 +217,7 @@ const CONFIGURED: [(i8, &str, &str, &str); 9] = [
     (4, "", "log.cleaner.threads", "1"),
     (32, "g-read", "consumer.session.timeout.ms", "50000"),
     (32, "g-none", "consumer.session.timeout.ms", "50000"),
-    (8, "1", "kafka.Kafka", "INFO"),
+    (8, "1", "root", "INFO"),
 ];
 
 async fn configure(visitor: &mut Visitor) {
@@ -241,9 +241,7 @@ async fn configure(visitor: &mut Visitor) {
             code.collect()
         })
         .await;
-    // Not the log's levels: here they are chosen at start, and Kafka changes them.
-    let changed = &CONFIGURED[..8];
-    let resources = changed.iter().map(|(kind, name, config, value)| {
+    let resources = CONFIGURED.iter().map(|(kind, name, config, value)| {
         let config = AlterableConfig {
             name: Str::from_static(config),
             config_operation: 0,
@@ -269,7 +267,7 @@ async fn configure(visitor: &mut Visitor) {
             code.collect()
         })
         .await;
-    let resources = changed[..4].iter().map(|(kind, name, config, value)| {
+    let resources = CONFIGURED[..4].iter().map(|(kind, name, config, value)| {
         let config = legacy::AlterableConfig {
             name: Str::from_static(config),
             value: Some(Str::from_static(value)),

@@ -62,6 +62,18 @@ fn controllers_serve_admin_clients_without_a_broker() {
         let configs = admin.describe_configs(&defaults, false).await;
         assert_eq!(configs.expect("described")[0].value.as_deref(), Some("7"));
 
+        // Each controller has log levels of its own.
+        let debug = [("controller".to_owned(), AlterOp::Set("DEBUG".to_owned()))];
+        let altered = admin.alter_loggers(2, &debug, false).await;
+        altered.expect("altered");
+        for (node_id, level) in [(1, "INFO"), (2, "DEBUG")] {
+            let loggers = admin.describe_loggers(node_id).await.expect("described");
+            let quorum = loggers
+                .iter()
+                .find(|logger| logger.name == "controller::quorum");
+            assert_eq!(quorum.expect("a logger").value.as_deref(), Some(level));
+        }
+
         let unknown = admin.unregister_broker(9).await.expect_err("no broker");
         assert_eq!(unknown.code(), Some(ErrorCode::BrokerIdNotRegistered));
     });

@@ -12,6 +12,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::AppState;
+use crate::records::ParsedSchemaCache;
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
@@ -19,4 +20,5 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(one::record))
         .routes(routes!(one::download_record))
         .layer(Extension(permits::RecordReadPermits::default()))
+        .layer(Extension(ParsedSchemaCache::default()))
 }

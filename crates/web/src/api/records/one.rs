@@ -6,12 +6,13 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use client::consumer::ConsumerRecord;
+use inspect::schema_records::RecordDecoder;
 use inspect::survey::ClusterSurvey;
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
 use super::permits::{RecordReadPermits, with_permit};
-use crate::records::{DisplayLimits, RecordView, read_one};
+use crate::records::{DisplayLimits, ParsedSchemaCache, RecordView, UserSchemaSource, read_one};
 use crate::{ApiError, RequestUser, Result};
 
 /// Where a record is.
@@ -48,10 +49,14 @@ enum RecordPartParam {
 pub(super) async fn record(
     user: RequestUser,
     Extension(permits): Extension<RecordReadPermits>,
+    Extension(cache): Extension<ParsedSchemaCache>,
     Path(params): Path<RecordPathParams>,
 ) -> Result<Response> {
     let permit = permits.brief().await?;
-    let shown = RecordView::new(&read(&user, &params).await?, DisplayLimits::WHOLE);
+    let record = read(&user, &params).await?;
+    let mut decoder = RecordDecoder::new(UserSchemaSource::new(&user, cache));
+    let Ok(decoded) = decoder.decode(&record).await;
+    let shown = RecordView::new(&record, &decoded, DisplayLimits::WHOLE);
     tokio::task::yield_now().await;
     let json = serde_json::to_vec(&shown)
         .map_err(|error| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;

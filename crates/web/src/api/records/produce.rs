@@ -11,12 +11,12 @@ use client::metadata::Topic;
 use client::producer::{Receipt, Record, RecordHeader};
 use client::{Admin, IsolationLevel, OffsetSpec, Producer, ProducerConfig, partitioner};
 use inspect::bytes_text::from_hex;
+use inspect::schema_records::{RecordSide, SchemaEncoder, on_worker};
 use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use rand::seq::IteratorRandom as _;
 use security::acl::{Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use types::PartitionIndex;
 use utoipa::ToSchema;
 
@@ -24,7 +24,7 @@ use super::payload::RecordPayload;
 use super::permits::RecordReadPermits;
 use crate::changes::{CHANGE_WITHIN, carry_out, refuse_if_all_failed};
 use crate::json_body::{at_most, read_json};
-use crate::records::{offsets, size_bytes};
+use crate::records::{ParsedSchemaCache, UserSchemaSource, offsets, size_bytes};
 use crate::{ApiError, AppState, RequestUser, Result};
 
 const REPEAT_MAX: usize = 10_000;
@@ -38,12 +38,16 @@ const BUFFER_BYTES: usize = 256 << 10;
 
 /// A record to produce.
 #[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[schema(as = Produce)]
 pub(super) struct ProduceRecordRequest {
     key: Option<RecordPayload>,
     /// Null produces a tombstone, which deletes the key in a compacted topic.
     value: Option<RecordPayload>,
+    /// A subject of the schema registry. The key is then read as JSON, and written with the subject's latest schema.
+    key_subject: Option<String>,
+    /// A subject of the schema registry. The value is then read as JSON, and written with the subject's latest schema.
+    value_subject: Option<String>,
     /// At most 1000 headers.
     #[serde(default, deserialize_with = "at_most::<_, _, HEADER_COUNT_MAX>")]
     headers: Vec<ProduceRecordHeader>,
@@ -83,6 +87,7 @@ pub(super) async fn produce_records(
     State(app): State<AppState>,
     user: RequestUser,
     Extension(permits): Extension<RecordReadPermits>,
+    Extension(cache): Extension<ParsedSchemaCache>,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Json<ProduceRecordResponse>> {
@@ -94,7 +99,11 @@ pub(super) async fn produce_records(
     // out.
     let _permit = permits.brief().await?;
     let topic_name = name.clone();
-    let (mut record, count) = spawn_blocking(move || produce.into_record(&topic_name)).await??;
+    let schemas = UserSchemaSource::new(&user, cache);
+    let keys = encoder(&schemas, produce.key_subject.as_deref()).await?;
+    let values = encoder(&schemas, produce.value_subject.as_deref()).await?;
+    let build = move || produce.into_record(&topic_name, keys.as_ref(), values.as_ref());
+    let (mut record, count) = on_worker(build).await??;
     let (mut survey, topic) = ClusterSurvey::of_topic(user.admin(), &name).await?;
     let now_ms = app.clock().wall_ms();
     record.partition = Some(partition(&mut survey, &topic, &record).await?);
@@ -112,7 +121,12 @@ pub(super) async fn produce_records(
 
 impl ProduceRecordRequest {
     /// The record, and how often to write it.
-    fn into_record(self, topic: &str) -> Result<(Record, usize)> {
+    fn into_record(
+        self,
+        topic: &str,
+        keys: Option<&SchemaEncoder>,
+        values: Option<&SchemaEncoder>,
+    ) -> Result<(Record, usize)> {
         let count = self.repeat.unwrap_or(1);
         if !(1..=REPEAT_MAX).contains(&count) {
             return Err(ApiError::bad_input(format!(
@@ -124,8 +138,8 @@ impl ProduceRecordRequest {
         let record = Record {
             topic: Arc::from(topic),
             partition: self.partition,
-            key: bytes(self.key)?,
-            value: bytes(self.value)?,
+            key: encode(RecordSide::Key, keys, bytes(self.key)?)?,
+            value: encode(RecordSide::Value, values, bytes(self.value)?)?,
             headers: headers.collect::<Result<_>>()?,
             timestamp_ms: None,
         };
@@ -136,6 +150,29 @@ impl ProduceRecordRequest {
         }
         Ok((record, count))
     }
+}
+
+async fn encoder(
+    schemas: &UserSchemaSource,
+    subject: Option<&str>,
+) -> Result<Option<SchemaEncoder>> {
+    match subject {
+        Some(subject) => Box::pin(schemas.encoder(subject)).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+/// Null stays null, so that tombstones can be written to a topic with a schema.
+fn encode(
+    side: RecordSide,
+    encoder: Option<&SchemaEncoder>,
+    text: Option<Bytes>,
+) -> Result<Option<Bytes>> {
+    let (Some(encoder), Some(json)) = (encoder, &text) else {
+        return Ok(text);
+    };
+    let invalid = |reason| ApiError::bad_input(format!("invalid {side}: {reason}"));
+    encoder.encode_text(json).map(Some).map_err(invalid)
 }
 
 fn bytes(payload: Option<RecordPayload>) -> Result<Option<Bytes>> {
@@ -202,7 +239,9 @@ mod tests {
     fn record(body: Value) -> Result<(Record, usize), String> {
         let produce: ProduceRecordRequest =
             serde_json::from_value(body).map_err(|it| it.to_string())?;
-        produce.into_record("t").map_err(|it| it.detail.message)
+        produce
+            .into_record("t", None, None)
+            .map_err(|it| it.detail.message)
     }
 
     #[test]

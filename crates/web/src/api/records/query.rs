@@ -7,7 +7,9 @@ use inspect::numbers::natural;
 use inspect::offsets::LogPoint;
 use utoipa::IntoParams;
 
-use crate::records::{PageToken, RecordSearchFilter, SearchDirection, SearchStart, SearchTerms};
+use crate::records::{
+    PageToken, RecordSearchFilter, SearchDirection, SearchStart, SearchTerms, UserSchemaSource,
+};
 use crate::{ApiError, Result};
 
 const LIMIT_DEFAULT: usize = 50;
@@ -29,13 +31,18 @@ pub(super) struct SearchParams {
     partition: Option<String>,
     /// The maximum number of records: 50 by default, at most 1000.
     limit: Option<usize>,
-    /// Text to find in the key, the value, or a header's name or value, ignoring case.
+    /// Text to find in the key, the value, or a header's name or value, ignoring case. Keys and values with a schema are
+    /// searched as decoded JSON.
     text: Option<String>,
     /// Text to find in the key, ignoring case.
     key: Option<String>,
     /// A header name, or `name=text` to find text in that header's value. Can be repeated up to ten times.
     #[param(required = false)]
     header: Vec<String>,
+    /// A comparison of a field of the key or value, such as `value.total > 100`. The operators are `=`, `!=`, `<`, `<=`,
+    /// `>`, `>=` and `~` (contains). Can be repeated up to ten times.
+    #[param(required = false)]
+    condition: Vec<String>,
     /// The latest timestamp.
     until: Option<i64>,
     /// The isolation level: `committed` (the default) omits open and aborted transactions, and `uncommitted` includes
@@ -47,7 +54,7 @@ pub(super) struct SearchParams {
 }
 
 impl SearchParams {
-    /// Reads the pairs of a query, in which `header` may repeat.
+    /// Reads the pairs of a query, in which `header` and `condition` may repeat.
     pub(super) fn parse(pairs: Vec<(String, String)>) -> Result<Self> {
         let mut query = Self::default();
         for (name, value) in pairs {
@@ -59,6 +66,7 @@ impl SearchParams {
                 "text" => query.text = Some(value),
                 "key" => query.key = Some(value),
                 "header" => query.header.push(value),
+                "condition" => query.condition.push(value),
                 "until" => query.until = Some(natural(&value).ok_or_else(wrong)?),
                 "isolation" => query.isolation = Some(value),
                 "scan" => query.scan = Some(natural(&value).ok_or_else(wrong)?),
@@ -95,7 +103,7 @@ impl SearchParams {
         all.map(Some).ok_or_else(wrong)
     }
 
-    pub(super) fn terms(&self) -> Result<SearchTerms> {
+    pub(super) fn terms(&self, schemas: UserSchemaSource) -> Result<SearchTerms> {
         let (limit, scan) = (
             self.limit.unwrap_or(LIMIT_DEFAULT),
             self.scan.unwrap_or(SCAN_DEFAULT),
@@ -117,8 +125,10 @@ impl SearchParams {
         };
         let (text, key) = (self.text.as_deref(), self.key.as_deref());
         let (text, key) = (text.unwrap_or_default(), key.unwrap_or_default());
+        let filter = RecordSearchFilter::new(text, key, &self.header, self.until)?;
         Ok(SearchTerms {
-            filter: RecordSearchFilter::new(text, key, &self.header, self.until)?,
+            filter: filter.with_conditions(&self.condition)?,
+            schemas,
             isolation_level,
             limit,
             scanned_max: scan,

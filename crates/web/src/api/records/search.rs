@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 use super::permits::{RecordReadPermit, RecordReadPermits};
 use super::query::SearchParams;
 use crate::api::UnreachedBroker;
-use crate::records::{RecordScan, RecordView, TopicTail};
+use crate::records::{ParsedSchemaCache, RecordScan, RecordView, TopicTail, UserSchemaSource};
 use crate::{ErrorDetail, RequestUser, Result};
 
 const PROGRESS_EVERY: Duration = Duration::from_millis(200);
@@ -29,7 +29,7 @@ const PROGRESS_EVERY: Duration = Duration::from_millis(200);
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 enum SearchEvent {
-    Record(RecordView),
+    Record(Box<RecordView>),
     Progress(SearchProgress),
     End(SearchEnd),
     Failure(ErrorDetail),
@@ -42,6 +42,8 @@ struct SearchProgress {
     /// The number of records that were scanned.
     scanned: u64,
     scanned_bytes: u64,
+    /// The number of scanned records that have a schema ID, but were searched as bytes because they could not be decoded.
+    undecoded: u64,
     /// The number of offsets that remain to be scanned; null in a live view.
     #[schema(required)]
     remaining: Option<u64>,
@@ -87,11 +89,13 @@ enum EndReason {
 pub(super) async fn search_records(
     user: RequestUser,
     Extension(permits): Extension<RecordReadPermits>,
+    Extension(cache): Extension<ParsedSchemaCache>,
     Path(name): Path<String>,
     Query(pairs): Query<Vec<(String, String)>>,
 ) -> Result<Response> {
     let query = SearchParams::parse(pairs)?;
-    let (start, wanted, terms) = (query.start()?, query.partitions()?, query.terms()?);
+    let (start, wanted) = (query.start()?, query.partitions()?);
+    let terms = query.terms(UserSchemaSource::new(&user, cache))?;
     let permit = match start {
         Some(_) => permits.brief().await?,
         None => permits.live().await?,
@@ -166,7 +170,8 @@ impl Search {
             Source::Live(tail) => (Box::pin(tail.step()).await?, None),
             Source::Over => return Ok(Vec::new()),
         };
-        let mut events: Vec<_> = records.into_iter().map(SearchEvent::Record).collect();
+        let records = records.into_iter().map(Box::new);
+        let mut events: Vec<_> = records.map(SearchEvent::Record).collect();
         let progress = self.source.progress();
         if end.is_some() || (progress != self.told && self.told_at.elapsed() >= PROGRESS_EVERY) {
             (self.told, self.told_at) = (progress.clone(), Instant::now());
@@ -202,6 +207,7 @@ impl Source {
         SearchProgress {
             scanned: scanned.count,
             scanned_bytes: scanned.bytes,
+            undecoded: scanned.undecoded_count,
             remaining,
             skipped,
             unreachable: UnreachedBroker::all(unreached),

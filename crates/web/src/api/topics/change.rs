@@ -4,26 +4,23 @@
 //! replayed it yet. So each route waits a moment until the user's connection shows the change.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, Request};
 use axum::http::StatusCode;
-use client::admin::{self, AlterOp, ConfigEntry, ConfigSource};
+use client::admin;
 use client::metadata::Topic;
 use inspect::topics::wait_until;
 use security::acl::{Operation, ResourceKind};
 use serde::{Deserialize, Serialize};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use utoipa::ToSchema;
 
-use super::detail::{configs, resource};
+use super::detail::resource;
+use crate::api::config::{AlterConfigsBody, SHOWN_WITHIN, alter_configs, without_units};
 use crate::changes::{carry_out, only};
-use crate::json_body::{BODY_BYTES_MAX, CONFIG_COUNT_MAX, at_most, entries_at_most, read_json};
+use crate::json_body::{BODY_BYTES_MAX, CONFIG_COUNT_MAX, entries_at_most, read_json};
 use crate::{RequestUser, Result};
-
-const SHOWN_WITHIN: Duration = Duration::from_secs(1);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A topic to create. Omitted fields take the broker's defaults.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -33,6 +30,7 @@ pub(super) struct CreateTopicRequest {
     name: String,
     partitions: Option<i32>,
     replication_factor: Option<i16>,
+    /// Durations and sizes may have units, such as `7d` and `1GiB`.
     #[serde(
         default,
         deserialize_with = "entries_at_most::<_, _, _, CONFIG_COUNT_MAX>"
@@ -51,24 +49,6 @@ pub(super) struct CreateTopicResponse {
     name: String,
     partitions: i32,
     replication_factor: i16,
-}
-
-/// Changes to a topic's configs, which are applied atomically.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[schema(as = ConfigChanges)]
-pub(super) struct AlterTopicConfigsRequest {
-    #[serde(
-        default,
-        deserialize_with = "entries_at_most::<_, _, _, CONFIG_COUNT_MAX>"
-    )]
-    set: BTreeMap<String, String>,
-    /// The configs to reset to their defaults.
-    #[serde(default, deserialize_with = "at_most::<_, _, CONFIG_COUNT_MAX>")]
-    unset: Vec<String>,
-    /// Validates the request without applying it.
-    #[serde(default)]
-    dry_run: bool,
 }
 
 /// A request to add partitions to a topic.
@@ -100,7 +80,7 @@ pub(super) async fn create_topic(
         partition_count: new.partitions,
         replication_factor: new.replication_factor,
         assignment: Vec::new(),
-        configs: new.configs,
+        configs: without_units(new.configs)?,
     }];
     let (wanted, is_dry) = (&wanted, new.dry_run);
     let create =
@@ -136,7 +116,7 @@ pub(super) async fn delete_topic(
 
 /// Sets configs of a topic, or resets them to their defaults.
 #[utoipa::path(
-    patch, path = "/topics/{topic}/configs", params(("topic" = String, Path)), request_body = AlterTopicConfigsRequest,
+    patch, path = "/topics/{topic}/configs", params(("topic" = String, Path)), request_body = AlterConfigsBody,
     responses((status = NO_CONTENT))
 )]
 pub(super) async fn change_topic_configs(
@@ -146,25 +126,7 @@ pub(super) async fn change_topic_configs(
 ) -> Result<StatusCode> {
     let rights = user.rights()?;
     rights.authorize(Operation::AlterConfigs, ResourceKind::Topic, &name)?;
-    let (asked, _reservation) =
-        read_json::<AlterTopicConfigsRequest>(&user, request, BODY_BYTES_MAX).await?;
-    let set = asked
-        .set
-        .into_iter()
-        .map(|(key, value)| (key, AlterOp::Set(value)));
-    let unset = asked.unset.into_iter().map(|key| (key, AlterOp::Delete));
-    let changes: Vec<_> = set.chain(unset).collect();
-    let (resource, changes, is_dry) = (resource(&name), &changes, asked.dry_run);
-    let alter =
-        |admin: client::Admin| async move { admin.alter_configs(&resource, changes, is_dry).await };
-    carry_out(&user, alter).await?;
-    let shown = async {
-        while !is_dry && !shows(&configs(user.admin(), &name).await, changes) {
-            sleep(POLL_INTERVAL).await;
-        }
-    };
-    let _is_shown = timeout(SHOWN_WITHIN, shown).await;
-    Ok(StatusCode::NO_CONTENT)
+    alter_configs(&user, &resource(&name), request).await
 }
 
 /// Adds partitions to a topic. This changes the mapping of keys to partitions.
@@ -196,14 +158,4 @@ pub(super) async fn add_partitions(
 async fn until_shown(user: &RequestUser, name: &str, is_so: impl Fn(Option<&Topic>) -> bool) {
     let shown = wait_until(user.admin().client(), name, is_so);
     let _is_shown = timeout(SHOWN_WITHIN, shown).await;
-}
-
-fn shows(configs: &[ConfigEntry], changes: &[(String, AlterOp)]) -> bool {
-    changes.iter().all(|(key, change)| {
-        let mut named = configs.iter().filter(|it| it.name == *key);
-        named.all(|it| match change {
-            AlterOp::Set(value) => it.value.as_ref() == Some(value),
-            _ => it.source != ConfigSource::Topic,
-        })
-    })
 }

@@ -4,16 +4,19 @@ use axum::Json;
 use axum::extract::Path;
 use client::Admin;
 use client::admin::{ConfigEntry, ConfigSource, Resource, ResourceKind};
+use config::ConfigKeyScope;
 use futures_util::future::join4;
-use inspect::PartitionHealth;
 use inspect::groups::TotalLag;
 use inspect::offsets::known;
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
+use inspect::topics::TopicLogReports;
+use inspect::{PartitionHealth, quantity};
 use serde::Serialize;
 use types::TopicPartition as Key;
 use utoipa::ToSchema;
 
-use super::list::{TopicFactsView, TopicLogReports, min_isr_of, state};
+use super::list::{TopicFactsView, min_isr_of, state};
+use crate::api::config::with_hidden_keys;
 use crate::api::{Config, UnreachedBroker};
 use crate::changes::only;
 use crate::{RequestUser, Result};
@@ -70,6 +73,21 @@ struct TopicConfigView {
     /// The value that applies if the topic does not override it.
     #[schema(required)]
     default_value: Option<String>,
+    /// `defaultValue` with a unit, such as `7d`.
+    #[schema(required)]
+    readable_default_value: Option<String>,
+}
+
+impl From<ConfigEntry> for TopicConfigView {
+    fn from(entry: ConfigEntry) -> Self {
+        let default_value = default_value(&entry);
+        let default = default_value.as_deref();
+        Self {
+            readable_default_value: default.and_then(|value| quantity::exact(&entry.name, value)),
+            default_value,
+            config: Config::new(ConfigKeyScope::Topic, entry),
+        }
+    }
 }
 
 /// A group that consumes a topic.
@@ -123,15 +141,11 @@ pub(super) async fn topic(
             size_bytes: logs.size_bytes(&key),
         }
     });
-    let with_default = |entry| TopicConfigView {
-        default_value: default_value(&entry),
-        config: entry.into(),
-    };
     Ok(Json(TopicDetailView {
         facts: TopicFactsView::new(&topic, &logs, &configs),
         min_in_sync_replicas: min_isr,
         partitions: partitions.collect(),
-        configs: configs.into_iter().map(with_default).collect(),
+        configs: configs.into_iter().map(TopicConfigView::from).collect(),
         groups,
         unreachable: UnreachedBroker::all(survey.unreached()),
     }))
@@ -144,12 +158,13 @@ pub(super) fn resource(name: &str) -> Resource {
     }
 }
 
-/// None at all if they may not be read.
+/// Empty if the user may not describe the configs.
 pub(super) async fn configs(admin: &Admin, name: &str) -> Vec<ConfigEntry> {
     let resource = resource(name);
     let asked = admin.describe_configs(&resource, true);
     let described = within(ANSWER_WITHIN, "describe configs", asked).await;
-    described.unwrap_or_default()
+    let complete = described.map(|entries| with_hidden_keys(ConfigKeyScope::Topic, entries));
+    complete.unwrap_or_default()
 }
 
 async fn readers(survey: &ClusterSurvey, topic: &str) -> Vec<TopicReader> {
@@ -173,7 +188,7 @@ fn default_value(entry: &ConfigEntry) -> Option<String> {
     let mut synonyms = entry.synonyms.iter();
     let Some(below) = synonyms.find(|it| it.source != ConfigSource::Topic) else {
         // Brokers list no synonym for a key like `log.retention.ms`, which has no default of its own.
-        let key = config::key(config::ConfigKeyScope::Topic, &entry.name)?;
+        let key = config::key(ConfigKeyScope::Topic, &entry.name)?;
         return key.default_text().map(str::to_owned);
     };
     let value = below.value.as_ref()?;

@@ -1,18 +1,16 @@
 //! All topics, with their sizes and states.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 use axum::Json;
 use axum::extract::Query;
 use client::admin::ConfigEntry;
 use client::metadata::{Partition, Topic};
 use futures_util::future::join;
-use inspect::offsets::{OffsetLookupResults, known};
 use inspect::survey::{ANSWER_WITHIN, ClusterSurvey, within};
-use inspect::topics::{leaderless, replication_factor, under_replicated};
+use inspect::topics::{TopicLogReports, leaderless, replication_factor, under_replicated};
 use inspect::{PartitionHealth, min_isr};
 use serde::{Deserialize, Serialize};
-use types::TopicPartition;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::api::UnreachedBroker;
@@ -74,14 +72,6 @@ pub(super) struct TopicFactsView {
     cleanup_policy: Option<String>,
 }
 
-/// The start offsets, end offsets and sizes that brokers reported for the logs of some topics.
-#[derive(Debug)]
-pub(super) struct TopicLogReports {
-    pub starts: OffsetLookupResults,
-    pub ends: OffsetLookupResults,
-    sizes: Option<HashMap<TopicPartition, i64>>,
-}
-
 /// Lists topics with their sizes and states.
 #[utoipa::path(get, path = "/topics", params(TopicListParams), responses((status = OK, body = TopicListView)))]
 pub(super) async fn topics(
@@ -113,31 +103,10 @@ pub(super) async fn topics(
     }))
 }
 
-impl TopicLogReports {
-    pub(super) async fn of(survey: &ClusterSurvey, topics: &[&Topic]) -> Self {
-        let keys: BTreeSet<_> = topics.iter().copied().flat_map(keys).collect();
-        let ((starts, ends), sizes) = join(survey.bounds(&keys), survey.sizes()).await;
-        Self {
-            starts,
-            ends,
-            sizes,
-        }
-    }
-
-    fn records(&self, key: &TopicPartition) -> Option<i64> {
-        Some((known(&self.ends, key)? - known(&self.starts, key)?).max(0))
-    }
-
-    /// A log that was never written to has no directory.
-    pub(super) fn size_bytes(&self, key: &TopicPartition) -> Option<i64> {
-        let size = self.sizes.as_ref()?.get(key).copied();
-        size.or_else(|| self.records(key).filter(|count| *count == 0))
-    }
-}
-
 impl TopicFactsView {
     pub(super) fn new(topic: &Topic, logs: &TopicLogReports, configs: &[ConfigEntry]) -> Self {
         let min_isr = min_isr_of(configs);
+        let stored = logs.stored(topic);
         let states = topic.partitions.iter().map(|it| state(it, min_isr));
         Self {
             name: topic.name.to_string(),
@@ -147,16 +116,11 @@ impl TopicFactsView {
             under_replicated: under_replicated(topic),
             is_internal: topic.is_internal,
             state: states.min().unwrap_or(PartitionHealth::Ok),
-            records: keys(topic).map(|key| logs.records(&key)).sum(),
-            size_bytes: keys(topic).map(|key| logs.size_bytes(&key)).sum(),
+            records: stored.records,
+            size_bytes: stored.bytes,
             cleanup_policy: value(configs, CLEANUP_POLICY).map(str::to_owned),
         }
     }
-}
-
-fn keys(topic: &Topic) -> impl Iterator<Item = TopicPartition> {
-    let partitions = topic.partitions.iter();
-    partitions.map(|it| TopicPartition::new(topic.name.clone(), it.index))
 }
 
 pub(super) fn state(partition: &Partition, min_isr: Option<usize>) -> PartitionHealth {

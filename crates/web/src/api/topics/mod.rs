@@ -4,6 +4,7 @@ mod change;
 mod detail;
 mod list;
 mod purge;
+mod traffic;
 
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -17,4 +18,5 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(change::change_topic_configs))
         .routes(routes!(change::add_partitions))
         .routes(routes!(purge::purge_records))
+        .routes(routes!(traffic::traffic))
 }

@@ -52,9 +52,7 @@ pub(super) fn factors(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
                     some(&single)
                 ),
             },
-            format!(
-                "increase the replication factor: kcli partition move {first} ID,ID,ID --spread"
-            ),
+            format!("kcli partition set-replication-factor {first} --to {enough}"),
         ));
     }
     if let Some(first) = thin.first() {
@@ -65,9 +63,7 @@ pub(super) fn factors(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
                 some(&thin),
                 if thin.len() == 1 { "has" } else { "have" }
             ),
-            format!(
-                "increase the replication factor: kcli partition move {first} ID,ID,ID --spread"
-            ),
+            format!("kcli partition set-replication-factor {first} --to {enough}"),
         ));
     }
     if findings.is_empty() {
@@ -134,8 +130,8 @@ pub(super) fn min_isr(snapshot: &ClusterSnapshot) -> Vec<DoctorFinding> {
 fn remedy_of_stiff(topic: &str, factor: usize) -> String {
     match factor {
         ..3 => format!(
-            "add a third replica: kcli partition move {topic} ID,ID,ID --spread; or, if one \
-             in-sync replica is enough: kcli config set topic/{topic} min.insync.replicas=1"
+            "add a third replica: kcli partition set-replication-factor {topic} --to 3; or, if \
+             one in-sync replica is enough: kcli config set topic/{topic} min.insync.replicas=1"
         ),
         _ => format!(
             "kcli config set topic/{topic} min.insync.replicas={}",

@@ -116,8 +116,9 @@ impl CostMeter {
         label: &str,
         body: String,
     ) -> (u16, String) {
+        let without_query = route.split_once('?').map_or(route, |(start, _)| start);
         self.measured_routes
-            .insert(format!("{} {route}", port.name));
+            .insert(format!("{} {without_query}", port.name));
         let (method, template) = route.split_once(' ').expect("a method and a path");
         let fill = |path: String, (name, value): &(&str, String)| path.replace(name, value);
         let path = self.parameters.iter().fold(template.to_owned(), fill);

@@ -110,6 +110,60 @@ async fn console(meter: &mut CostMeter, port: &MeteredPort) {
         .await;
 }
 
+async fn console_administration(meter: &mut CostMeter, port: &MeteredPort) {
+    let user = json!({ "name": "ana", "password": "secret", "mechanism": "SCRAM-SHA-256" });
+    let resource = json!({ "resourceType": "CLUSTER", "operations": ["ALTER"] });
+    let acls = json!({ "principal": "ana", "permission": "ALLOW", "patternType": "LITERAL", "resources": [resource] });
+    let quota =
+        json!({ "entity": { "user": { "name": "ana" } }, "set": { "producer_byte_rate": "1MiB" } });
+    let level = json!({ "compatibility": "NONE" });
+    let unset = json!({ "unset": ["log.retention.ms"] });
+    let goal = json!({ "replicationFactor": 1 });
+    let outdated = json!({ "partitions": [{ "partition": 0, "from": [], "to": [] }] });
+    for (method, path, limit_kib, status, body) in [
+        ("POST", "users", 16, 201, &user),
+        ("POST", "acls", 16, 200, &acls),
+        ("POST", "quotas", 16, 200, &quota),
+        ("PUT", "subject/compatibility?name=other", 1, 204, &level),
+        ("PATCH", "brokers/{id}/configs", 256, 204, &unset),
+        ("PATCH", "cluster/configs", 256, 204, &unset),
+        ("POST", "topics/{topic}/reassignments/plan", 256, 200, &goal),
+        ("POST", "topics/{topic}/reassignments", 256, 409, &outdated),
+        (
+            "DELETE",
+            "topics/{topic}/reassignments",
+            256,
+            404,
+            &outdated,
+        ),
+        ("PUT", "users/password", 16, 204, &user),
+    ] {
+        let limited = MeteredPort {
+            http: port.http.clone(),
+            bytes_max: limit_kib << 10,
+            ..*port
+        };
+        let route = format!("{method} /api/v1/{path}");
+        meter.largest(&limited, &route, status, body).await;
+    }
+    let acl = json!({
+        "resourceType": "TOPIC", "resourceName": "#", "patternType": "LITERAL", "principal": "User:ana", "host": "*",
+        "operation": "ALL", "permission": "DENY",
+    });
+    let acls = filled(r#"{"acls":[*]}"#, &acl.to_string(), 1000);
+    let route = "DELETE /api/v1/acls";
+    meter.http(port, route, "1,000 ACLs", 204, acls).await;
+
+    // A dry run also shows the lines of an invalid schema, and this one would grow a hundredfold if it were indented.
+    let nested = format!("{}*{}", "[".repeat(100), "]".repeat(100));
+    let schema = filled(&nested, "0", MIB - 1024);
+    let body = json!({ "schemaType": "AVRO", "schema": schema, "dryRun": true }).to_string();
+    let route = "POST /api/v1/subject/versions?name=first";
+    meter.growth_factor = 50;
+    meter.http(port, route, "nested arrays", 200, body).await;
+    meter.growth_factor = GROWTH_FACTOR;
+}
+
 async fn registry(meter: &mut CostMeter, port: &MeteredPort) {
     let small = json!({ "schema": "\"int\"" });
     meter
@@ -461,6 +515,7 @@ async fn measure_all() {
     let parameters = [
         ("{cluster}", id),
         ("{broker}", &broker),
+        ("{id}", &broker),
         ("{topic}", "t"),
         ("{partition}", "0"),
         ("{group}", "g"),
@@ -476,6 +531,7 @@ async fn measure_all() {
     Box::pin(proxy_records(&mut meter, &proxy_port)).await;
     Box::pin(console(&mut meter, &console_port)).await;
     Box::pin(registry(&mut meter, &registry_port)).await;
+    Box::pin(console_administration(&mut meter, &console_port)).await;
     Box::pin(kafka_patterns(&mut meter)).await;
     Box::pin(proxy_administration(&mut meter, &proxy_port)).await;
 

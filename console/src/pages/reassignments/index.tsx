@@ -1,0 +1,111 @@
+import './reassignments.css';
+import { useState } from 'react';
+import { Link } from 'wouter';
+import { useApi } from '../../api/query.ts';
+import type { ReassignmentListView, ReassignmentView } from '../../api/types.ts';
+import { useSession } from '../../app/session.ts';
+import { Button } from '../../components/controls.tsx';
+import { Answer, Empty } from '../../components/notes.tsx';
+import { type Column, Table } from '../../components/Table.tsx';
+import { bytes } from '../../lib/format.ts';
+import { useLanguage, useTexts } from '../../lib/language.tsx';
+import { topicHref, useUrlState } from '../../lib/url.ts';
+import en from '../../messages/en/reassignments.ts';
+import es from '../../messages/es/reassignments.ts';
+import { Cancel, nameOf, Reassign } from './dialogs.tsx';
+
+/** Which partitions are being reassigned, and how far are they? `?topic=NAME` opens the dialog for a topic. */
+export default function Reassignments() {
+  const t = useTexts({ en, es });
+  const mayWrite = useSession()?.mayWrite;
+  const answer = useApi<ReassignmentListView>('/reassignments', { every: 2000 });
+  const [topic, setTopic] = useUrlState('topic');
+  const [isOpen, setOpen] = useState(false);
+  const [cancelling, setCancelling] = useState<ReassignmentView | null>(null);
+  const columns: Column<ReassignmentView>[] = [
+    {
+      id: 'partition',
+      header: t.partition,
+      sortBy: nameOf,
+      cell: row => (
+        <Link href={topicHref(row.topic)} className="name">
+          {nameOf(row)}
+        </Link>
+      ),
+    },
+    { id: 'from', header: t.from, isExtra: true, cell: row => row.from.join(', ') },
+    { id: 'to', header: t.to, isExtra: true, cell: row => row.to.join(', ') },
+    {
+      id: 'progress',
+      header: t.progress,
+      width: '35%',
+      sortBy: row => (row.totalBytes > 0 ? row.copiedBytes / row.totalBytes : null),
+      cell: row => <Progress of={row} />,
+    },
+  ];
+  const action: Column<ReassignmentView> = {
+    id: 'action',
+    header: t.action,
+    cell: row => (
+      <Button look="plain" label={t.cancelOf(nameOf(row))} onClick={() => setCancelling(row)}>
+        {t.cancel}
+      </Button>
+    ),
+  };
+  const close = () => {
+    setOpen(false);
+    setTopic('');
+  };
+  return (
+    <div className="page">
+      <div className="page-head">
+        <h1>{t.title}</h1>
+        {mayWrite && (
+          <div className="actions">
+            <Button look="primary" onClick={() => setOpen(true)}>
+              {t.reassign}
+            </Button>
+          </div>
+        )}
+      </div>
+      <Answer of={answer}>
+        {({ reassignments }) => (
+          <Table
+            label={t.inProgress}
+            rows={reassignments}
+            columns={mayWrite ? [...columns, action] : columns}
+            rowKey={nameOf}
+            empty={
+              <Empty title={t.none}>
+                <p>{t.noneHint}</p>
+                <code>kcli partition rebalance</code>
+              </Empty>
+            }
+          />
+        )}
+      </Answer>
+      {mayWrite && (isOpen || topic !== '') && <Reassign topic={topic} onTopic={setTopic} onClose={close} />}
+      {cancelling && (
+        <Cancel
+          reassignment={cancelling}
+          ofTopic={answer.data?.reassignments.filter(row => row.topic === cancelling.topic) ?? []}
+          onClose={() => setCancelling(null)}
+        />
+      )}
+    </div>
+  );
+}
+
+function Progress({ of }: { of: ReassignmentView }) {
+  const t = useTexts({ en, es });
+  const { language } = useLanguage();
+  if (of.totalBytes === 0) return <span className="soft">{t.waiting}</span>;
+  return (
+    <span className="reassignment-progress">
+      <progress value={of.copiedBytes} max={of.totalBytes} aria-label={nameOf(of)} />
+      <span className="numbers">
+        {t.copied(bytes(of.copiedBytes, language), bytes(of.totalBytes, language))}
+      </span>
+    </span>
+  );
+}

@@ -1,0 +1,112 @@
+//! Decodes records with their schemas, and selects those that `--grep` and `--where` accept.
+
+use client::consumer::ConsumerRecord;
+use inspect::schema_records::{DecodedRecord, FieldCondition, RecordDecoder, RecordSide};
+
+use super::args::ConsumeArgs;
+use super::grep::GrepCondition;
+use crate::cmd::registry::SchemaReader;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::note;
+
+/// Further records that cannot be decoded are only counted.
+const WARNING_COUNT_MAX: u64 = 10;
+
+/// The decoder and the filters of one `kcli consume`.
+#[derive(Debug, Default)]
+pub(super) struct RecordSelector {
+    decoder: Option<RecordDecoder<SchemaReader>>,
+    grep: Vec<GrepCondition>,
+    conditions: Vec<FieldCondition>,
+    undecoded_count: u64,
+    /// Whether the user is still to be told that `--where` cannot see into encoded values.
+    is_hint_due: bool,
+    /// Whether a group commits the offsets of the records that are not selected, too.
+    pub(super) is_committing: bool,
+}
+
+impl RecordSelector {
+    /// Connects to the schema registry if records are to be decoded.
+    pub(super) async fn new(consume: &ConsumeArgs, context: &CommandContext) -> Result<Self> {
+        let mut decoder = None;
+        if consume.decodes_schemas() {
+            let reader = Box::pin(SchemaReader::connect(&consume.registry, context)).await?;
+            decoder = Some(RecordDecoder::new(reader));
+        }
+        Ok(Self {
+            is_hint_due: decoder.is_none() && !consume.conditions.is_empty() && !context.is_quiet,
+            decoder,
+            grep: consume.grep.clone(),
+            conditions: consume.conditions.clone(),
+            undecoded_count: 0,
+            is_committing: false,
+        })
+    }
+
+    #[cfg(test)]
+    pub(super) fn with_condition(text: &str) -> Self {
+        Self {
+            conditions: vec![text.parse().expect("a condition")],
+            ..Self::default()
+        }
+    }
+
+    #[cfg(test)]
+    pub(super) fn decoding(mut self, reader: SchemaReader) -> Self {
+        self.decoder = Some(RecordDecoder::new(reader));
+        self
+    }
+
+    /// The decoded key and value of a record; `None` if it is not to be printed.
+    pub(super) async fn select(
+        &mut self,
+        record: &ConsumerRecord,
+    ) -> Result<Option<DecodedRecord>> {
+        let decoded = match &mut self.decoder {
+            Some(decoder) => decoder.decode(record).await?,
+            None => DecodedRecord::default(),
+        };
+        if let Some((side, reason)) = decoded.failure() {
+            self.undecoded_count += 1;
+            if self.undecoded_count <= WARNING_COUNT_MAX {
+                let place = format!("{}-{}", record.topic, record.partition);
+                let offset = record.offset;
+                note(&format!(
+                    "warning: cannot decode the {side} at offset {offset} of {place}: {reason}"
+                ));
+            }
+        }
+        if self.is_hint_due && RecordSide::Value.plausible_schema_id(record).is_some() {
+            self.is_hint_due = false;
+            note("note: the values have schema IDs; to compare their fields, add --decode schemas");
+        }
+        let readable = decoded.apply(record);
+        let mut conditions = self.conditions.iter();
+        let is_selected = self.grep.iter().all(|grep| grep.matches(&readable))
+            && conditions.all(|condition| condition.matches(&readable));
+        if self.is_committing && !is_selected && decoded.failure().is_some() {
+            let (topic, partition, offset) = (&record.topic, record.partition, record.offset);
+            let message = format!(
+                "stopped without committing offset {offset} of {topic}-{partition}: the record cannot be decoded, \
+                 so the filter cannot be applied"
+            );
+            return Err(CommandFailure::failed(message).hint(
+                "consume it without --grep and --where, or skip it with `kcli group reset`",
+            ));
+        }
+        Ok(is_selected.then_some(decoded))
+    }
+
+    /// Fails if a record could not be decoded, so that a script does not take the output for complete.
+    pub(super) fn conclude(&self) -> Result {
+        match self.undecoded_count {
+            0 => return Ok(()),
+            1 => note("error: 1 record could not be decoded"),
+            count => note(&format!("error: {count} records could not be decoded")),
+        }
+        // With `-o json`, standard output already is one JSON value.
+        Err(CommandFailure::reported(ExitReason::Failed))
+    }
+}

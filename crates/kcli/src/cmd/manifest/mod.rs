@@ -1,0 +1,17 @@
+//! `kcli export` and `kcli apply`: topics, configs, ACLs and quotas in a YAML file, the manifest.
+//!
+//! ```text
+//! file (the manifest) ─┐
+//!                      ├─▶ plan (the differences) ─▶ change (requests) ─▶ the cluster
+//! state (the cluster) ─┴─▶ export
+//! ```
+
+mod apply;
+mod change;
+mod export;
+mod file;
+mod plan;
+mod state;
+
+pub(crate) use apply::{ManifestApplyArgs, apply};
+pub(crate) use export::{ManifestExportArgs, export};

@@ -1,0 +1,440 @@
+//! Compares a manifest with a cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::ValueEnum;
+use client::admin::{AlterOp, NewTopic, Resource, ResourceKind};
+use config::{ConfigKey, ConfigKeyScope, ConfigValue};
+use inspect::access::acls::{check_operation, parse_host};
+use security::acl::{ANY, Acl, PatternKind};
+use security::quota::{Kind, Limit};
+
+use super::change::{ChangeRequest, ChangeStatus, ResourceChange, ValueChange};
+use super::file::{ClusterManifest, ConfigValues, DEFAULT_ENTITY, DesiredTopic};
+use super::state::{ClusterResources, ConfigOverrides, ExistingTopic, QuotasByEntity, all_brokers};
+use crate::failure::{CommandFailure, Result};
+use crate::nearest::did_you_mean;
+
+const PARTITIONS: &str = "partitions";
+const REPLICATION_FACTOR: &str = "replicationFactor";
+
+/// What `--prune` may delete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub(super) enum PruneScope {
+    /// Topics, with all their records
+    Topics,
+    /// Configs of the file's topics, and cluster-wide broker configs; their defaults apply again
+    Configs,
+    /// ACLs
+    Acls,
+    /// Quotas
+    Quotas,
+}
+
+impl PruneScope {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Topics => "topics",
+            Self::Configs => "configs",
+            Self::Acls => "acls",
+            Self::Quotas => "quotas",
+        }
+    }
+
+    /// Refuses to prune a section that the file lacks: a truncated file must not delete everything of a kind.
+    pub(super) fn require_sections(scopes: &[Self], manifest: &ClusterManifest) -> Result {
+        let is_present = |scope: Self| match scope {
+            Self::Topics => manifest.topics.is_some(),
+            Self::Configs => manifest.topics.is_some() || manifest.broker_configs.is_some(),
+            Self::Acls => manifest.acls.is_some(),
+            Self::Quotas => manifest.quotas.is_some(),
+        };
+        let Some(&scope) = scopes.iter().find(|scope| !is_present(**scope)) else {
+            return Ok(());
+        };
+        let name = scope.name();
+        let failure = CommandFailure::usage(format!("--prune {name}: the file has no {name}"));
+        let hint = format!("to delete all of them, add `{name}: []` to the file");
+        Err(failure.hint_if((scope != Self::Configs).then_some(hint)))
+    }
+}
+
+/// What it takes to make a cluster match a manifest.
+#[derive(Debug)]
+pub(super) struct ManifestPlan {
+    /// In the order of execution. Deletions come last, and those of ACLs at the very end, because they can take away
+    /// the caller's own permissions.
+    pub(super) changes: Vec<ResourceChange>,
+    /// What the cluster has beyond the manifest, and keeps.
+    pub(super) remarks: Vec<String>,
+}
+
+impl ManifestPlan {
+    pub(super) fn new(
+        manifest: &ClusterManifest,
+        cluster: &ClusterResources,
+        prune: &[PruneScope],
+    ) -> Self {
+        let mut planner = Planner {
+            prune,
+            changes: Vec::new(),
+            remarks: cluster
+                .warnings
+                .iter()
+                .map(|warning| format!("warning: {warning}"))
+                .collect(),
+            kept: BTreeMap::new(),
+        };
+        if let Some(configs) = &manifest.broker_configs {
+            planner.configs(all_brokers(), configs, &cluster.broker_configs);
+        }
+        if let Some(topics) = &manifest.topics {
+            planner.topics(topics, &cluster.topics);
+        }
+        if let Some(quotas) = &manifest.quotas {
+            planner.quotas(quotas, &cluster.quotas);
+        }
+        if let Some(acls) = &manifest.acls {
+            planner.acls(acls, cluster.acls.as_ref());
+        }
+        let Planner {
+            mut changes,
+            mut remarks,
+            kept,
+            ..
+        } = planner;
+        changes.sort_by_key(|change| (change.action == "delete", change.kind == "acl"));
+        remarks.extend(kept.iter().map(|(scope, count)| {
+            let name = scope.name();
+            format!("note: {name} that are not in the file: {count}; they are kept without --prune {name}")
+        }));
+        Self { changes, remarks }
+    }
+}
+
+struct Planner<'a> {
+    prune: &'a [PruneScope],
+    changes: Vec<ResourceChange>,
+    remarks: Vec<String>,
+    /// How many resources `--prune` would delete.
+    kept: BTreeMap<PruneScope, usize>,
+}
+
+impl Planner<'_> {
+    fn add(
+        &mut self,
+        action: &'static str,
+        (kind, name): (&'static str, &str),
+        values: Vec<ValueChange>,
+        request: Result<ChangeRequest>,
+    ) {
+        self.changes.push(ResourceChange {
+            action,
+            kind,
+            name: name.to_owned(),
+            values,
+            status: request.map_or_else(ChangeStatus::Refused, ChangeStatus::Planned),
+        });
+    }
+
+    /// Whether a resource that is not in the file is deleted. If not, it is counted as kept.
+    fn prunes(&mut self, scope: PruneScope) -> bool {
+        let is_pruned = self.prune.contains(&scope);
+        if !is_pruned {
+            *self.kept.entry(scope).or_default() += 1;
+        }
+        is_pruned
+    }
+
+    /// All changes of a resource's configs are one request, because brokers validate them together.
+    fn configs(&mut self, resource: Resource, desired: &ConfigValues, existing: &ConfigOverrides) {
+        let (scope, kind, name) = if resource.kind == ResourceKind::Topic {
+            (ConfigKeyScope::Topic, "topic", resource.name.clone())
+        } else {
+            (ConfigKeyScope::Broker, "broker", "default".to_owned())
+        };
+        let mut values = Vec::new();
+        for (key, value) in desired {
+            let before = existing.0.get(key);
+            if let Err(refusal) = require_comparable(scope, key, before) {
+                // The value may be a secret, so the plan does not show it.
+                let values = vec![value_change(key, None, None)];
+                self.add("alter", (kind, &name), values, Err(refusal));
+                continue;
+            }
+            let before = before.cloned().flatten();
+            if !before
+                .as_ref()
+                .is_some_and(|before| is_same(scope, key, before, value))
+            {
+                values.push(value_change(key, before, Some(value.clone())));
+            }
+        }
+        for (key, value) in existing
+            .manageable()
+            .filter(|(key, _)| !desired.contains_key(*key))
+        {
+            match value {
+                Ok(value) => {
+                    if self.prunes(PruneScope::Configs) {
+                        values.push(value_change(key, Some(value.to_owned()), None));
+                    }
+                }
+                Err(reason) => self
+                    .remarks
+                    .push(format!("note: {kind} {name}: {key} is kept: {reason}")),
+            }
+        }
+        if !values.is_empty() {
+            let operation = |value: &ValueChange| {
+                (
+                    value.key.clone(),
+                    value.after.clone().map_or(AlterOp::Delete, AlterOp::Set),
+                )
+            };
+            let request =
+                ChangeRequest::AlterConfigs(resource, values.iter().map(operation).collect());
+            self.add("alter", (kind, &name), values, Ok(request));
+        }
+    }
+
+    fn topics(
+        &mut self,
+        desired: &BTreeMap<String, DesiredTopic>,
+        existing: &BTreeMap<String, ExistingTopic>,
+    ) {
+        for (name, topic) in desired {
+            match existing.get(name) {
+                Some(existing) => self.alter_topic(name, topic, existing),
+                None => self.create_topic(name, topic),
+            }
+        }
+        for name in existing.keys() {
+            if !desired.contains_key(name) && self.prunes(PruneScope::Topics) {
+                let request = ChangeRequest::DeleteTopic(name.clone());
+                self.add("delete", ("topic", name), Vec::new(), Ok(request));
+            }
+        }
+    }
+
+    fn create_topic(&mut self, name: &str, topic: &DesiredTopic) {
+        let counts = [
+            (PARTITIONS, topic.partitions),
+            (REPLICATION_FACTOR, topic.replication_factor.map(i32::from)),
+        ];
+        let counts = counts
+            .into_iter()
+            .filter_map(|(key, count)| Some((key, count?.to_string())));
+        let configs = topic
+            .configs
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.clone()));
+        let values = counts
+            .chain(configs)
+            .map(|(key, value)| value_change(key, None, Some(value)));
+        let request = ChangeRequest::CreateTopic(NewTopic {
+            name: name.to_owned(),
+            partition_count: topic.partitions,
+            replication_factor: topic.replication_factor,
+            assignment: Vec::new(),
+            configs: topic.configs.clone(),
+        });
+        self.add("create", ("topic", name), values.collect(), Ok(request));
+    }
+
+    fn alter_topic(&mut self, name: &str, topic: &DesiredTopic, existing: &ExistingTopic) {
+        let before = i32::try_from(existing.partitions).unwrap_or(i32::MAX);
+        if let Some(after) = topic.partitions.filter(|after| *after != before) {
+            let request = if after > before {
+                Ok(ChangeRequest::CreatePartitions(name.to_owned(), after))
+            } else {
+                let message =
+                    format!("the partition count cannot be reduced from {before} to {after}");
+                Err(CommandFailure::failed(message)
+                    .hint(format!("set `{PARTITIONS}: {before}` in the file")))
+            };
+            let value = value_change(
+                PARTITIONS,
+                Some(before.to_string()),
+                Some(after.to_string()),
+            );
+            self.add("alter", ("topic", name), vec![value], request);
+        }
+        let factors = &existing.replication_factors;
+        let differs = |after: &i16| {
+            factors
+                .iter()
+                .any(|factor| i16::try_from(*factor) != Ok(*after))
+        };
+        if let Some(after) = topic.replication_factor.filter(differs) {
+            let before: Vec<String> = factors.iter().map(ToString::to_string).collect();
+            let before = before.join(",");
+            let message = format!(
+                "changing the replication factor from {before} to {after} requires a reassignment"
+            );
+            let refusal = CommandFailure::failed(message).hint(format!(
+                "run `kcli partition set-replication-factor {name} --to {after}` first"
+            ));
+            let value = value_change(REPLICATION_FACTOR, Some(before), Some(after.to_string()));
+            self.add("alter", ("topic", name), vec![value], Err(refusal));
+        }
+        let resource = Resource {
+            kind: ResourceKind::Topic,
+            name: name.to_owned(),
+        };
+        self.configs(resource, &topic.configs, &existing.configs);
+    }
+
+    fn quotas(&mut self, desired: &QuotasByEntity, existing: &QuotasByEntity) {
+        let none = BTreeMap::new();
+        let text = |limit: Option<&Limit>| limit.map(|limit| limit.get().to_string());
+        for entity in desired
+            .keys()
+            .chain(existing.keys())
+            .collect::<BTreeSet<_>>()
+        {
+            let before = existing.get(entity).unwrap_or(&none);
+            let after = desired.get(entity).unwrap_or(&none);
+            let (mut values, mut limits) = (Vec::new(), Vec::new());
+            for kind in Kind::ALL {
+                let (before, after) = (before.get(&kind), after.get(&kind));
+                if before != after && (after.is_some() || self.prunes(PruneScope::Quotas)) {
+                    values.push(value_change(kind.key(), text(before), text(after)));
+                    limits.push((kind, after.copied()));
+                }
+            }
+            let action = match (before.is_empty(), after.is_empty()) {
+                _ if limits.is_empty() => continue,
+                (true, _) => "create",
+                (false, true) => "delete",
+                (false, false) => "alter",
+            };
+            let parts = entity.parts();
+            let parts = parts
+                .map(|(kind, part)| format!("{kind}={}", part.name().unwrap_or(DEFAULT_ENTITY)));
+            let name = parts.collect::<Vec<_>>().join(",");
+            let request = ChangeRequest::AlterQuota(entity.clone(), limits);
+            self.add(action, ("quota", &name), values, Ok(request));
+        }
+    }
+
+    fn acls(&mut self, desired: &BTreeSet<Acl>, existing: Option<&BTreeSet<Acl>>) {
+        for acl in desired {
+            let request = match existing {
+                Some(existing) if existing.contains(acl) => continue,
+                Some(_) => require_effective(acl).map(|()| ChangeRequest::CreateAcl(acl.clone())),
+                None => Err(CommandFailure::failed("ACLs are disabled on this cluster")
+                    .hint("set authorizer.class.name in the brokers' configuration files")),
+            };
+            self.add("create", ("acl", &acl.to_string()), Vec::new(), request);
+        }
+        for acl in existing.into_iter().flatten() {
+            if !desired.contains(acl) && self.prunes(PruneScope::Acls) {
+                let request = ChangeRequest::DeleteAcl(acl.clone());
+                self.add("delete", ("acl", &acl.to_string()), Vec::new(), Ok(request));
+            }
+        }
+    }
+}
+
+fn value_change(key: &str, before: Option<String>, after: Option<String>) -> ValueChange {
+    ValueChange {
+        key: key.to_owned(),
+        before,
+        after,
+    }
+}
+
+/// The definition of a config, also if it is set for one listener as `listener.name.LISTENER.KEY`.
+fn definition(scope: ConfigKeyScope, key: &str) -> Option<&'static ConfigKey> {
+    config::key(scope, key).or_else(|| {
+        let rest = key.strip_prefix("listener.name.")?;
+        let mut dots = rest.match_indices('.');
+        dots.find_map(|(at, _)| config::key(scope, &rest[at + 1..]))
+    })
+}
+
+/// Refuses a config whose value brokers do not return. It would differ in every run.
+fn require_comparable(
+    scope: ConfigKeyScope,
+    key: &str,
+    existing: Option<&Option<String>>,
+) -> Result {
+    let definition = definition(scope, key);
+    let hint = "remove it from the file, and set it with `kcli config set`";
+    if existing == Some(&None) || definition.is_some_and(ConfigKey::is_sensitive) {
+        let message = format!("{key} is sensitive, so its value cannot be compared with the file");
+        Err(CommandFailure::failed(message).hint(hint))
+    } else if existing.is_none() && definition.is_none() && scope == ConfigKeyScope::Broker {
+        // Brokers accept any key, and treat those that they do not know as sensitive.
+        let known = config::keys(scope).iter().map(ConfigKey::name);
+        let failure = CommandFailure::failed(format!("{key} is not a known broker config"));
+        Err(failure.hint(did_you_mean(key, known).unwrap_or_else(|| hint.to_owned())))
+    } else {
+        Ok(())
+    }
+}
+
+/// Refuses a new ACL that brokers would store but never match. One that exists is accepted, so that exports can be applied.
+fn require_effective(acl: &Acl) -> Result {
+    parse_host(acl.host.as_str()).map_err(CommandFailure::failed)?;
+    check_operation(acl.operation, acl.resource)
+        .map_err(|error| CommandFailure::failed(error.message).hint(error.hint))?;
+    if acl.pattern == PatternKind::Prefixed && *acl.name == *ANY {
+        return Err(CommandFailure::failed(
+            "\"*\" matches all names only with `pattern: literal`",
+        ));
+    }
+    Ok(())
+}
+
+/// Brokers return values in their own spelling: `0.50` as `0.5`, and `compact, delete` without the space.
+fn is_same(scope: ConfigKeyScope, key: &str, before: &str, after: &str) -> bool {
+    let parsed = |text: &str| ConfigValue::parse(definition(scope, key)?.kind(), text).ok();
+    before == after || parsed(before).is_some_and(|before| Some(before) == parsed(after))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn overrides(pairs: &[(&str, Option<&str>)]) -> ConfigOverrides {
+        let pair =
+            |(key, value): &(&str, Option<&str>)| ((*key).to_owned(), value.map(str::to_owned));
+        ConfigOverrides(pairs.iter().map(pair).collect())
+    }
+
+    #[test]
+    fn pruning_keeps_sensitive_configs_and_throttles_and_names_them() {
+        let throttle = "leader.replication.throttled.replicas";
+        let topic = ExistingTopic {
+            configs: overrides(&[(throttle, Some("0:1")), ("retention.ms", Some("5"))]),
+            ..ExistingTopic::default()
+        };
+        let cluster = ClusterResources {
+            broker_configs: overrides(&[("kcli.roll.node.1.waits", None)]),
+            topics: BTreeMap::from([("t".to_owned(), topic)]),
+            ..ClusterResources::default()
+        };
+        let manifest =
+            ClusterManifest::parse(b"brokerConfigs: {}\ntopics: [{name: t}]").expect("valid");
+        let plan = ManifestPlan::new(&manifest, &cluster, &[PruneScope::Configs]);
+        let values = plan.changes.iter().flat_map(|change| &change.values);
+        let keys: Vec<&str> = values.map(|value| value.key.as_str()).collect();
+        assert_eq!(keys, ["retention.ms"]);
+        let remarks = plan.remarks.join("\n");
+        assert!(
+            remarks.contains(throttle) && remarks.contains("kcli.roll.node.1.waits"),
+            "{remarks}"
+        );
+    }
+
+    #[test]
+    fn acls_are_refused_without_an_authorizer() {
+        let text = b"acls: [{principal: 'User:a', kind: cluster, operations: [alter]}]";
+        let manifest = ClusterManifest::parse(text).expect("valid");
+        let plan = ManifestPlan::new(&manifest, &ClusterResources::default(), &[]);
+        let refusal = plan.changes[0].failure().expect("refused");
+        assert!(refusal.message.contains("disabled"), "{refusal}");
+    }
+}

@@ -1,0 +1,142 @@
+//! `--key-schema` and `--value-schema`: writes JSON in the wire format of schema registries.
+
+use clap::Args;
+use client::producer::Record;
+use inspect::schema_records::{RecordSide, SchemaEncoder};
+
+use super::line::ParsedLine;
+use crate::cmd::registry::{RegistryLocationArgs, SchemaReader};
+use crate::context::CommandContext;
+use crate::failure::{CommandFailure, Result};
+
+/// The options that select the schemas of keys and values.
+#[derive(Debug, Args)]
+pub(super) struct ProduceSchemaArgs {
+    /// Read each value as JSON, and write it with this subject's Avro, Protobuf or JSON schema
+    #[arg(long, value_name = "SUBJECT")]
+    value_schema: Option<String>,
+    /// The version of --value-schema [default: the latest]
+    #[arg(long, value_name = "N", requires = "value_schema")]
+    value_schema_version: Option<u32>,
+    /// Read each key as JSON, and write it with this subject's schema
+    #[arg(long, value_name = "SUBJECT")]
+    key_schema: Option<String>,
+    /// The version of --key-schema [default: the latest]
+    #[arg(long, value_name = "N", requires = "key_schema")]
+    key_schema_version: Option<u32>,
+    #[command(flatten)]
+    registry: RegistryLocationArgs,
+}
+
+/// The schemas with which keys and values are written. A side without one is sent unchanged.
+#[derive(Debug, Default)]
+pub(super) struct RecordEncoders {
+    key: Option<SchemaEncoder>,
+    value: Option<SchemaEncoder>,
+}
+
+impl ProduceSchemaArgs {
+    /// Fetches the schemas, if any are named.
+    pub(super) async fn encoders(&self, context: &CommandContext) -> Result<RecordEncoders> {
+        let mut encoders = RecordEncoders::default();
+        if self.key_schema.is_none() && self.value_schema.is_none() {
+            self.registry
+                .refuse_without("--value-schema or --key-schema")?;
+            return Ok(encoders);
+        }
+        let reader = SchemaReader::connect(&self.registry, context).await?;
+        if let Some(subject) = &self.key_schema {
+            encoders.key = Some(reader.encoder(subject, self.key_schema_version).await?);
+        }
+        if let Some(subject) = &self.value_schema {
+            encoders.value = Some(reader.encoder(subject, self.value_schema_version).await?);
+        }
+        Ok(encoders)
+    }
+}
+
+impl RecordEncoders {
+    /// Refuses a decoded key or value that has no encoder, because consumers of the topic could not read its JSON text.
+    pub(super) fn check(&self, line: &ParsedLine) -> Result {
+        let side = if line.is_key_decoded && self.key.is_none() {
+            RecordSide::Key
+        } else if line.is_value_decoded && self.value.is_none() {
+            RecordSide::Value
+        } else {
+            return Ok(());
+        };
+        let message = format!("{side}Encoding \"json\" requires --{side}-schema SUBJECT");
+        Err(CommandFailure::failed(message)
+            .hint("to copy the stored bytes, consume without --decode schemas")
+            .hint(format!(
+                "to produce the JSON text itself, remove the field {side}Encoding"
+            )))
+    }
+
+    /// Null stays null, so that tombstones can be written to a topic with a schema.
+    pub(super) fn encode(&self, mut record: Record) -> Result<Record> {
+        let sides = [
+            (RecordSide::Key, &self.key, &mut record.key),
+            (RecordSide::Value, &self.value, &mut record.value),
+        ];
+        for (side, encoder, bytes) in sides {
+            if let (Some(encoder), Some(bytes)) = (encoder, bytes) {
+                let invalid = |reason| CommandFailure::failed(format!("invalid {side}: {reason}"));
+                *bytes = encoder.encode_text(bytes).map_err(invalid)?;
+                // Consumers would prefer the ID in the header to the one that now precedes the payload.
+                record
+                    .headers
+                    .retain(|header| &*header.key != side.header_name());
+            }
+        }
+        Ok(record)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use client::producer::RecordHeader;
+    use schemas::{ParsedSchema, SchemaFormat};
+
+    use super::*;
+    use crate::cmd::produce::parse_json_line;
+
+    fn value_encoder() -> RecordEncoders {
+        let schema = ParsedSchema::parse(SchemaFormat::Avro, r#""int""#, &[]);
+        let schema = Arc::new(schema.expect("a schema"));
+        RecordEncoders {
+            key: None,
+            value: Some(SchemaEncoder { id: 1, schema }),
+        }
+    }
+
+    #[test]
+    fn a_decoded_key_or_value_requires_its_schema() {
+        let value = parse_json_line(br#"{"value":1,"valueEncoding":"json"}"#).expect("a line");
+        value_encoder().check(&value).expect("it has an encoder");
+        let refused = RecordEncoders::default()
+            .check(&value)
+            .expect_err("no encoder");
+        assert!(refused.message.contains("--value-schema"), "{refused}");
+        let key = parse_json_line(br#"{"key":1,"keyEncoding":"json","value":1}"#).expect("a line");
+        let refused = value_encoder().check(&key).expect_err("no encoder");
+        assert!(refused.message.contains("--key-schema"), "{refused}");
+    }
+
+    #[test]
+    fn encoding_removes_the_schema_id_header_of_its_side() {
+        let header = |name: &str| RecordHeader::new(name, None);
+        let record = Record {
+            topic: "t".into(),
+            partition: None,
+            key: None,
+            value: Some("1".into()),
+            headers: vec![header("__key_schema_id"), header("__value_schema_id")],
+            timestamp_ms: None,
+        };
+        let record = value_encoder().encode(record).expect("an int");
+        assert_eq!(record.headers, [header("__key_schema_id")]);
+    }
+}

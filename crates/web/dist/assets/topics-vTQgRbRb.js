@@ -1,0 +1,1 @@
+var e=`_schemas`;export{e as t};
