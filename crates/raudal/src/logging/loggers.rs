@@ -116,7 +116,7 @@ mod tests {
             assert!(enabled!(target: "web::server", Level::TRACE));
             assert!(!enabled!(target: "webpki", Level::DEBUG));
             assert!(!enabled!(target: "rustls::server", Level::DEBUG));
-            assert!(!enabled!(target: "openraft::core", Level::ERROR));
+            assert!(!enabled!(target: "openraft", Level::ERROR));
             assert!(!enabled!(target: "audit", Level::INFO));
             assert!(enabled!(target: LOGGER_AUDIT_TARGET, Level::INFO));
         });
