@@ -179,23 +179,6 @@ export interface Series {
   points: [number, number | null][];
   unit: string;
 }
-export interface ClientConnection {
-  address: string;
-  broker: number;
-  bytesIn: number;
-  bytesInPerSecond: number | null;
-  bytesOut: number;
-  bytesOutPerSecond: number | null;
-  clientId: string | null;
-  id: number;
-  listener: string;
-  openedAt: number;
-  principal: string | null;
-  requests: number;
-  requestsPerSecond: number | null;
-  softwareName: string | null;
-  softwareVersion: string | null;
-}
 export interface Cluster {
   brokers: Broker[];
   clusterId: string;
@@ -267,9 +250,26 @@ export interface ConfigChanges {
   unset?: string[];
 }
 export interface ConnectionListView {
-  connections: ClientConnection[];
+  connections: MeasuredConnection[];
   total: number;
   unreachable: Unreached[];
+}
+export interface MeasuredConnection {
+  address: string;
+  broker: number;
+  bytesIn: number;
+  bytesInPerSecond: number | null;
+  bytesOut: number;
+  bytesOutPerSecond: number | null;
+  clientId: string | null;
+  id: number;
+  listener: string;
+  openedAt: number;
+  principal: string | null;
+  requests: number;
+  requestsPerSecond: number | null;
+  softwareName: string | null;
+  softwareVersion: string | null;
 }
 export interface Created {
   name: string;

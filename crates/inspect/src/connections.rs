@@ -15,7 +15,7 @@ use crate::timeline::{UnheardBroker, ask_all};
 #[derive(Debug)]
 pub struct ClusterConnections {
     /// Sorted by bytes per second in both directions, busiest first.
-    pub connections: Vec<ClientConnection>,
+    pub connections: Vec<MeasuredConnection>,
     /// The number of open connections. It exceeds the length of `connections` if a broker truncated its listing.
     pub total: usize,
     /// The brokers whose connections are missing.
@@ -25,7 +25,7 @@ pub struct ClusterConnections {
 /// An open client connection. A truncated name ends with `…`. The rates are null if the first sample lacks the connection.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct ClientConnection {
+pub struct MeasuredConnection {
     /// The broker's ID.
     pub broker: i32,
     /// Unique within the broker's process.
@@ -90,7 +90,7 @@ impl ClusterConnections {
 fn with_rates(
     first: &[ConnectionListing],
     second: Vec<ConnectionListing>,
-) -> Vec<ClientConnection> {
+) -> Vec<MeasuredConnection> {
     let zero = ConnectionStatistics::default();
     let mut all = Vec::new();
     for later in second {
@@ -108,19 +108,19 @@ fn with_rates(
                 let is_new = connection.opened_at >= sample.at;
                 Some((before.or(is_new.then_some(&zero))?, elapsed_ms))
             });
-            all.push(ClientConnection::new(later.node_id, connection, baseline));
+            all.push(MeasuredConnection::new(later.node_id, connection, baseline));
         }
     }
     all.sort_by(|a, b| {
         let requests =
-            |connection: &ClientConnection| connection.requests_per_second.unwrap_or(0.0);
+            |connection: &MeasuredConnection| connection.requests_per_second.unwrap_or(0.0);
         let by_bytes = b.bytes_per_second().cmp(&a.bytes_per_second());
         by_bytes.then(requests(b).total_cmp(&requests(a)))
     });
     all
 }
 
-impl ClientConnection {
+impl MeasuredConnection {
     /// `baseline` has the connection's earlier counters, and the milliseconds since they were read.
     fn new(
         broker: i32,

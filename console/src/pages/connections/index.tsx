@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { type ApiError, get } from '../../api/client.ts';
-import type { ClientConnection, ConnectionListView } from '../../api/types.ts';
+import type { ConnectionListView, MeasuredConnection } from '../../api/types.ts';
 import { Filter } from '../../components/controls.tsx';
 import { Answer, Empty } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
@@ -28,11 +28,11 @@ export default function Connections() {
     refetchInterval: 5000,
     gcTime: 0,
   });
-  const matches = (row: ClientConnection) =>
+  const matches = (row: MeasuredConnection) =>
     [row.clientId, row.principal, software(row), row.address, row.listener].some(name =>
       name?.toLowerCase().includes(text.toLowerCase()),
     );
-  const columns: Column<ClientConnection>[] = [
+  const columns: Column<MeasuredConnection>[] = [
     named('clientId', t.clientId, row => row.clientId),
     { ...named('principal', t.principal, row => row.principal), isExtra: true },
     { ...named('software', t.software, software), isExtra: true },
@@ -83,7 +83,7 @@ export default function Connections() {
   );
 }
 
-function software(row: ClientConnection): string | null {
+function software(row: MeasuredConnection): string | null {
   return row.softwareName && `${row.softwareName} ${row.softwareVersion}`;
 }
 
@@ -91,9 +91,9 @@ function software(row: ClientConnection): string | null {
 function named(
   id: string,
   header: string,
-  nameOf: (row: ClientConnection) => string | null,
-): Column<ClientConnection> {
-  const cell = (row: ClientConnection) => {
+  nameOf: (row: MeasuredConnection) => string | null,
+): Column<MeasuredConnection> {
+  const cell = (row: MeasuredConnection) => {
     const name = nameOf(row);
     if (name === null) return <Unknown />;
     return (

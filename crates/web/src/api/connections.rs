@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::Json;
-use inspect::connections::{ClientConnection, ClusterConnections};
+use inspect::connections::{ClusterConnections, MeasuredConnection};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -17,7 +17,7 @@ const CONNECTIONS_MAX: usize = 5000;
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct ConnectionListView {
     /// At most 5,000 connections, sorted by bytes per second in both directions, busiest first.
-    connections: Vec<ClientConnection>,
+    connections: Vec<MeasuredConnection>,
     /// The number of open connections. It exceeds the length of `connections` if the list was truncated.
     total: usize,
     unreachable: Vec<UnreachedBroker>,

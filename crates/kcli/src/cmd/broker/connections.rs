@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use inspect::connections::{ClientConnection, ClusterConnections};
+use inspect::connections::{ClusterConnections, MeasuredConnection};
 use inspect::{quantity, time_spec};
 
 use crate::context::CommandContext;
@@ -60,8 +60,8 @@ pub(crate) async fn run(command: &BrokerConnectionsArgs, context: &CommandContex
     }
 }
 
-fn rows<'a>() -> RowFields<'a, ClientConnection> {
-    RowFields::new(|row: &ClientConnection| row.address.clone())
+fn rows<'a>() -> RowFields<'a, MeasuredConnection> {
+    RowFields::new(|row: &MeasuredConnection| row.address.clone())
         .number("BROKER", "broker", |row| fact(row.broker))
         .text("ADDRESS", "address", |row| fact(&row.address))
         .text("PRINCIPAL", "principal", |row| fact(&row.principal))

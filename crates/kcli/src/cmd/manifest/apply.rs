@@ -17,10 +17,12 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::{
     ColorTone, OutputFormat, OutputOptions, RowFields, TableCell, fact, note, note_hints,
 };
+use crate::progress::ProgressLine;
 
 /// How long brokers may take to show the changes that the controller has made.
 const VISIBLE_WITHIN: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const PROGRESS_FROM: usize = 100;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -61,7 +63,8 @@ pub(crate) async fn apply(args: ManifestApplyArgs, context: &CommandContext) -> 
     } = plan(&admin, &manifest, &args.prune).await?;
     remarks.iter().for_each(|remark| context.remark(remark));
     if !args.check {
-        change::validate(&admin, &mut changes).await?;
+        let progress = progress("validated", changes.len(), context);
+        change::validate(&admin, &mut changes, progress).await?;
     }
     let is_refused = changes.iter().any(|change| change.failure().is_some());
     if args.check || context.is_dry_run || is_refused || changes.is_empty() {
@@ -92,7 +95,8 @@ pub(crate) async fn apply(args: ManifestApplyArgs, context: &CommandContext) -> 
         note(table.text(&output)?.trim_end());
     }
     context.confirm(&question(&changes)).await?;
-    change::execute(&admin, &mut changes).await;
+    let progress = progress("applied", changes.len(), context);
+    change::execute(&admin, &mut changes, progress).await;
     let printed = if is_table {
         Ok(())
     } else {
@@ -110,6 +114,16 @@ pub(crate) async fn apply(args: ManifestApplyArgs, context: &CommandContext) -> 
     wait_until_visible(&admin, &manifest, &args.prune).await;
     context.remark(&format!("applied {}", counted(changes.len(), "change")));
     printed
+}
+
+/// Shows how many of `total` changes are done, unless they are too few to take long.
+fn progress(verb: &'static str, total: usize, context: &CommandContext) -> impl Fn(usize) + use<> {
+    let line = (total >= PROGRESS_FROM).then(|| ProgressLine::new(context));
+    move |done| {
+        if let Some(line) = &line {
+            line.show(&format!("{verb} {done} of {total} changes"));
+        }
+    }
 }
 
 async fn plan(

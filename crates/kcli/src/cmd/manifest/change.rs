@@ -73,8 +73,13 @@ impl ResourceChange {
 ///
 /// # Errors
 /// The cluster did not respond.
-pub(super) async fn validate(admin: &Admin, changes: &mut [ResourceChange]) -> Result {
-    for change in changes {
+pub(super) async fn validate(
+    admin: &Admin,
+    changes: &mut [ResourceChange],
+    progress: impl Fn(usize),
+) -> Result {
+    for (index, change) in changes.iter_mut().enumerate() {
+        progress(index);
         let Some(request) = change.request() else {
             continue;
         };
@@ -91,12 +96,19 @@ pub(super) async fn validate(admin: &Admin, changes: &mut [ResourceChange]) -> R
 
 /// Makes the changes in their order. It stops at the first failure, so that nothing is deleted if its replacement
 /// could not be created.
-pub(super) async fn execute(admin: &Admin, changes: &mut [ResourceChange]) {
+pub(super) async fn execute(
+    admin: &Admin,
+    changes: &mut [ResourceChange],
+    progress: impl Fn(usize),
+) {
+    let mut done = 0;
     let is_same_request = |a: &ResourceChange, b: &ResourceChange| {
         a.kind == "acl" && (a.kind, a.action) == (b.kind, b.action)
     };
     for group in changes.chunk_by_mut(is_same_request) {
         for batch in group.chunks_mut(ACLS_PER_REQUEST) {
+            progress(done);
+            done += batch.len();
             let results = send_batch(admin, batch).await;
             for (change, result) in batch.iter_mut().zip(results) {
                 change.status =
