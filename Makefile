@@ -70,7 +70,7 @@ controls: setup ## the tests that only Apache Kafka takes part in: they show tha
 		$(CARGO) nextest run --locked --workspace --ignore-default-filter -E 'not default()'
 
 .PHONY: sim
-sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters or --recovery; crates/sim)
+sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery or --shares; crates/sim)
 	RUSTFLAGS="--cfg tokio_unstable" $(CARGO) run --profile sim --locked -p sim -- $(SCENE) --seed $(SEED) --runs $(RUNS)
 
 .PHONY: mutants

@@ -115,8 +115,12 @@ export class Cluster {
 
   /** A member of a group that stays until the returned function is called. */
   join(group: string, topic: string, ...options: string[]): () => Promise<unknown> {
-    const words = ['consume', topic, `--group=${group}`, '--from-beginning', ...options];
-    const consumer = spawn(join(PROGRAMS, 'kcli'), words, {
+    return this.consume(topic, `--group=${group}`, '--from-beginning', ...options);
+  }
+
+  /** Runs `kcli consume` until the returned function is called. */
+  consume(...words: string[]): () => Promise<unknown> {
+    const consumer = spawn(join(PROGRAMS, 'kcli'), ['consume', ...words], {
       env: { ...this.env(), KCLI_TIMEOUT: '1h' },
       stdio: 'ignore',
     });

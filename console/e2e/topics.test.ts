@@ -208,6 +208,32 @@ test('a group with members shows them, and is deleted only after they have left'
   expect(await cluster.kcli('group', 'list')).not.toContain('pintores');
 });
 
+test('a share group shows its start offsets and records in flight, and is reset and deleted', async () => {
+  await cluster.kcli('topic', 'create', 'tareas', '-p', '1');
+  await cluster.produce('tareas', [{ value: 'a' }, { value: 'b' }, { value: 'c' }]);
+  await cluster.kcli('group', 'reset', 'obreros', '--share', '--topics', 'tareas', '--to', '1', '--yes');
+  const backoff = ['raudal.share.retry.backoff.ms=300000', 'raudal.share.retry.backoff.max.ms=300000'];
+  await cluster.kcli('config', 'set', 'group/obreros', ...backoff);
+  const leave = cluster.consume('tareas', '--share-group=obreros', '--acknowledge=release');
+  const page = await open(`${cluster.url()}/groups`, { mayFail: /status of 404/ });
+  await expect.poll(cells(table(page, 'All groups'), 0, 2, 6)).toContain('obreros | share | 2');
+  await link(page, 'obreros').click();
+  const partitions = cells(table(page, 'Partitions'), 0, 1, 2, 3, 4);
+  await expect.poll(partitions).toEqual(['tareas/0 | 1 | 1 | 3 | 2']);
+  await expect
+    .poll(cells(table(page, 'Records in flight'), 0, 1, 2, 4))
+    .toEqual(['tareas/0 | 1–2 | awaiting redelivery | 1']);
+  await picture(page, 'share-group');
+
+  await leave();
+  await see(page, 'The group has no active members');
+  await confirm(await dialogOf(page, 'Reset offsets'), 'Reset offsets');
+  await expect.poll(partitions).toEqual(['tareas/0 | 0 | 0 | 3 | 3']);
+  await confirm(await dialogOf(page, 'Delete group'), 'Delete group');
+  expect(await cluster.kcli('group', 'list')).not.toContain('obreros');
+  await cluster.kcli('topic', 'delete', 'tareas', '--yes');
+});
+
 test('the keyboard alone reaches a topic, opens a dialog and comes back from it', async () => {
   const page = await open(`${cluster.url()}/topics`);
   const focused = () => page.evaluate(() => document.activeElement?.textContent);

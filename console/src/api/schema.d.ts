@@ -322,6 +322,14 @@ export interface GroupMember {
   instanceId: string | null;
   memberId: string;
   partitions: AssignedPartition[];
+  tasks: MemberTasks | null;
+}
+export interface MemberTasks {
+  active: string[];
+  endpoint: string | null;
+  processId: string;
+  standby: string[];
+  warmup: string[];
 }
 export interface GroupPartition {
   clientId: string | null;
@@ -332,14 +340,34 @@ export interface GroupPartition {
   lagSeconds: number | null;
   leaderEpoch: number | null;
   logEnd: number | null;
+  memberCount: number;
   memberId: string | null;
   metadata: string | null;
   partition: number;
+  startOffset: number | null;
   topic: string;
 }
 export interface Groups {
   groups: GroupSummary[];
   unreachable: Unreached[];
+}
+export interface InFlight {
+  isTruncated: boolean;
+  ranges: InFlightRange[];
+  unreachable: Unreached[];
+}
+export interface InFlightRange {
+  clientHost: string | null;
+  clientId: string | null;
+  deliveryCount: number;
+  firstOffset: number;
+  heldMs: number | null;
+  lastOffset: number;
+  memberId: string | null;
+  partition: number;
+  remainingMs: number | null;
+  state: string;
+  topic: string;
 }
 export interface KafkaRecord {
   headerCount: number;

@@ -1,8 +1,9 @@
 //! Has the controller create topics in the background: on a client's first use, and for the broker's own services.
 //! Kafka: `AutoTopicCreationManager`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -20,10 +21,15 @@ use crate::state::BrokerState;
 /// The most topics being created at once. Further names are skipped, and their clients retry.
 const TOPICS_MAX: usize = 1_000;
 
+/// How long the reason for a refused creation is remembered.
+const REFUSAL_LIFETIME: Duration = Duration::from_secs(10);
+
 /// The topics whose creation is in flight. Dropping this stops waiting for the controller, but cancels no creation.
 #[derive(Debug, Default)]
 pub(crate) struct AutoTopicCreationManager {
     under_way: Mutex<UnderWay>,
+    /// By topic: the reason for a recent refusal, and the monotonic time at which it is forgotten.
+    refusals: Mutex<BTreeMap<Str, (Str, Duration)>>,
 }
 
 #[derive(Debug, Default)]
@@ -49,6 +55,27 @@ impl AutoTopicCreationManager {
     #[cfg(test)]
     pub(crate) fn is_under_way(&self, name: &str) -> bool {
         self.under_way.lock().names.contains(name)
+    }
+
+    /// Why the controller has recently refused to create the topic, if it has.
+    pub(crate) fn refusal(&self, name: &str, now: Duration) -> Option<Str> {
+        let refusals = self.refusals.lock();
+        let (reason, until) = refusals.get(name)?;
+        (now < *until).then(|| reason.clone())
+    }
+
+    fn remember_refusals(&self, response: &CreateTopicsResponse, now: Duration) {
+        let mut refusals = self.refusals.lock();
+        refusals.retain(|_, (_, until)| now < *until);
+        for topic in &response.topics {
+            let code = ErrorCode::from_wire(topic.error_code);
+            let exists = matches!(code, Some(ErrorCode::None | ErrorCode::TopicAlreadyExists));
+            if !exists && refusals.len() < TOPICS_MAX {
+                let reason = topic.error_message.clone();
+                let reason = reason.unwrap_or_else(|| format!("error {}", topic.error_code).into());
+                refusals.insert(topic.name.clone(), (reason, now + REFUSAL_LIFETIME));
+            }
+        }
     }
 
     pub(crate) fn release(&self, names: &[Str]) {
@@ -119,7 +146,11 @@ async fn create(state: &BrokerState, request: ForwardRequest) {
         Err(error) => return warn!(%error, "cannot auto-create topics"),
     };
     match frame::decode_body::<CreateTopicsResponse>(body, VERSION) {
-        Ok(response) => tell(&response),
+        Ok(response) => {
+            tell(&response);
+            let now = state.clock.monotonic();
+            state.auto_create.remember_refusals(&response, now);
+        }
         Err(error) => warn!(%error, "cannot auto-create topics"),
     }
 }

@@ -224,6 +224,15 @@ impl Broker {
             unloading.await;
             Ok(())
         });
+        let (stop, stop_shares) = (
+            self.stop_tasks.clone(),
+            state.shares.stop.clone().drop_guard(),
+        );
+        self.spawn("share partitions", async move {
+            stop.cancelled().await;
+            drop(stop_shares);
+            Ok(())
+        });
         let measuring = lag::keep_history(Arc::clone(&self.state), self.stop_tasks.clone());
         self.spawn("consumer lag", async move {
             measuring.await;

@@ -22,6 +22,7 @@
 //!  api
 //!  state
 //!  schema_registry   broker_metrics
+//!  shares
 //!  replica   audit   coordinators
 //!  partition   peers
 //!  quota   access   auto_create   fetch_session
@@ -50,6 +51,7 @@ mod quota;
 mod random_id;
 mod replica;
 mod schema_registry;
+mod shares;
 mod stage;
 mod state;
 #[cfg(test)]

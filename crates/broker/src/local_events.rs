@@ -19,6 +19,43 @@ fn of_partition(
     Event::new(code, about, message, details)
 }
 
+/// An event about a partition as one share group consumes it.
+pub(crate) fn of_share_partition(
+    code: EventCode,
+    partition: &TopicPartition,
+    group: &str,
+    message: &str,
+    mut details: Value,
+) -> Event {
+    let group = bounded_name(group);
+    details["group"] = json!(group);
+    of_partition(
+        code,
+        partition,
+        format!("share group {group}: {message}"),
+        details,
+    )
+}
+
+/// A share group had finished offsets that an unclean election has removed from the log.
+pub(crate) fn share_start_offset_lowered(
+    partition: &TopicPartition,
+    group: &str,
+    before: Offset,
+    after: Offset,
+) -> Event {
+    let message =
+        format!("the start offset was lowered after a truncation of the log: {before} → {after}");
+    let details = json!({ "before": before, "after": after });
+    of_share_partition(
+        EventCode::ShareStartOffsetLowered,
+        partition,
+        group,
+        &message,
+        details,
+    )
+}
+
 /// A follower has dropped the records from `to` up to `from` (exclusive).
 pub(crate) fn truncated(
     partition: &TopicPartition,

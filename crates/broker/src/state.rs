@@ -26,6 +26,7 @@ use crate::broker_metrics::subscriptions::ClientTelemetryState;
 use crate::coordinators::group::GroupCoordinator;
 use crate::coordinators::producer_ids::ProducerIdManager;
 use crate::coordinators::runtime::{AnyCoordinator, CoordinatorDeps};
+use crate::coordinators::share_state::ShareCoordinator;
 use crate::coordinators::transaction::TransactionCoordinator;
 use crate::executor::purgatory::Purgatory;
 use crate::executor::workers::WorkerPool;
@@ -48,6 +49,7 @@ use crate::replica::ReplicationState;
 use crate::replica::recovery::BrokerRecovery;
 use crate::schema_registry::SchemaRegistryLeader;
 use crate::schema_registry::validation::RecordSchemaValidator;
+use crate::shares::SharePartitionManager;
 
 /// Threads of each kind that may wait for a disk: so many for each log directory, up to a maximum.
 const WORKER_THREADS_PER_DISK: usize = 4;
@@ -125,6 +127,8 @@ pub(crate) struct BrokerState {
     pub(crate) coordinator_deps: CoordinatorDeps,
     pub(crate) groups: Arc<GroupCoordinator>,
     pub(crate) transactions: TransactionCoordinator,
+    pub(crate) share_state: ShareCoordinator,
+    pub(crate) shares: SharePartitionManager,
     pub(crate) peers: InterBrokerClients,
     pub(crate) schema_registry: SchemaRegistryLeader,
     pub(crate) validator: RecordSchemaValidator,
@@ -175,9 +179,11 @@ impl BrokerState {
         let groups = GroupCoordinator::new(&coordinator_deps, options.dialler.clone());
         let transactions =
             TransactionCoordinator::new(&coordinator_deps, Arc::clone(&producer_ids));
+        let share_state = ShareCoordinator::new(&coordinator_deps);
         let coordinators: Vec<Arc<dyn AnyCoordinator>> = vec![
             Arc::clone(&groups.runtime) as _,
             Arc::clone(&transactions.runtime) as _,
+            Arc::clone(&share_state.runtime) as _,
         ];
         let subscriptions = ClientTelemetryState::new(
             &options.config.client_telemetry,
@@ -192,6 +198,8 @@ impl BrokerState {
             coordinator_deps,
             groups,
             transactions,
+            share_state,
+            shares: SharePartitionManager::new(&options.config),
             peers: InterBrokerClients::new(
                 Arc::clone(&options.config),
                 Arc::clone(&metadata_cache),

@@ -74,6 +74,8 @@ pub(crate) enum ConnectionPurpose {
     Browse,
     /// Requests of transactional producers to coordinators, which must not wait behind the join of a member.
     Transaction,
+    /// The requests of a share session, which ends with its connection.
+    Share,
 }
 
 /// A broker's address and its connection. Tasks that need the connection while it is being opened wait for the same

@@ -1,4 +1,4 @@
-//! An asynchronous Kafka client: producer (also with transactions), consumer and admin.
+//! An asynchronous Kafka client: producer (also with transactions), consumer, share consumer and admin.
 //!
 //! ```text
 //! Producer ─┐
@@ -32,6 +32,7 @@ pub mod producer;
 mod request;
 mod security;
 mod settings;
+pub mod share;
 pub mod transaction;
 mod versions;
 
@@ -46,5 +47,6 @@ pub use local_route::LocalRoute;
 pub use producer::Producer;
 pub use security::Security;
 pub use settings::Settings;
+pub use share::{ShareConfig, ShareConsumer};
 pub use transaction::{TransactionConfig, TransactionError, TransactionalProducer};
 pub use versions::BrokerVersions;

@@ -21,6 +21,7 @@ pub fn check<'a>(
     let mut kinds = BTreeSet::new();
     for (name, text) in changes {
         let value = crate::validate(ConfigKeyScope::Group, name, text)?;
+        check_value(name, &value)?;
         let synonym = table::key(ConfigKeyScope::Group, name)
             .and_then(|key| key.synonym_names().first())
             .copied();
@@ -35,6 +36,28 @@ pub fn check<'a>(
     }
     let mut kinds = kinds.into_iter();
     kinds.try_for_each(|kind| check_session(kind, group, file))
+}
+
+/// Checks the conditions that the table of keys does not express.
+fn check_value(name: &str, value: &ConfigValue) -> Result<(), ConfigError> {
+    let reason = match (name, value) {
+        ("errors.deadletterqueue.topic.name", ConfigValue::Text(topic))
+            if topic.starts_with("__") =>
+        {
+            format!("{name}: DLQ topic name must not start with '__'")
+        }
+        ("streams.assignor.name", ConfigValue::Text(assignor)) if assignor != "sticky" => {
+            format!("{name} '{assignor}' is not a registered task assignor; the only one is sticky")
+        }
+        ("streams.rack.aware.assignment.tags", ConfigValue::List(tags))
+            if tags.iter().any(String::is_empty)
+                || tags.iter().collect::<BTreeSet<_>>().len() < tags.len() =>
+        {
+            format!("{name} must not contain duplicate or empty tag keys")
+        }
+        _ => return Ok(()),
+    };
+    Err(ConfigError::Conflict(reason))
 }
 
 /// Checks that the session timeout is longer than the heartbeat interval, for this type of group.
@@ -91,6 +114,8 @@ pub(crate) fn breach(name: &str, of: &str, n: i64, file: ValueLookup<'_>) -> Opt
 fn limit_key(of: &str, which: &str) -> Option<&'static ConfigKey> {
     let mut words = of.splitn(3, '.');
     let (group, kind, rest) = (words.next()?, words.next()?, words.next()?);
+    // The limit of `num.standby.replicas` is `max.standby.replicas`.
+    let rest = rest.strip_prefix("num.").unwrap_or(rest);
     table::key(
         ConfigKeyScope::Broker,
         &format!("{group}.{kind}.{which}.{rest}"),
@@ -128,12 +153,41 @@ mod tests {
                 "share.delivery.count.limit must be less than or equal to \
                  group.share.max.delivery.count.limit, which is 10",
             ),
+            (
+                "streams.num.standby.replicas",
+                "3",
+                "streams.num.standby.replicas must be less than or equal to \
+                 group.streams.max.standby.replicas, which is 2",
+            ),
             ("no.such", "1", "Unknown group config name: no.such"),
         ] {
             assert_eq!(error(name, text).as_deref(), Some(message));
         }
         assert_eq!(error("consumer.session.timeout.ms", "90000"), None);
         assert_eq!(error("share.isolation.level", "read_committed"), None);
+    }
+
+    #[test]
+    fn names_of_dead_letter_topics_assignors_and_tags_are_checked() {
+        for (name, valid, invalid) in [
+            ("errors.deadletterqueue.topic.name", "", "__dlq"),
+            (
+                "errors.deadletterqueue.topic.name",
+                "_dlq",
+                " __consumer_offsets",
+            ),
+            ("streams.assignor.name", "sticky", "range"),
+            (
+                "streams.rack.aware.assignment.tags",
+                "zone,rack",
+                "zone, zone",
+            ),
+            ("streams.rack.aware.assignment.tags", "", "zone,,rack"),
+            ("raudal.share.ordering", "key", "partition"),
+        ] {
+            assert_eq!(error(name, valid), None, "{name}={valid}");
+            assert!(error(name, invalid).is_some(), "{name}={invalid}");
+        }
     }
 
     #[test]

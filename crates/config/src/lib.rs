@@ -31,6 +31,7 @@ pub mod list;
 mod listener_keys;
 mod listener_prefix;
 pub mod oauthbearer;
+mod offset_reset;
 pub mod otel;
 mod problem;
 pub mod properties;
@@ -38,6 +39,7 @@ pub mod providers;
 pub mod sasl;
 pub mod security_keys;
 pub mod server;
+pub mod share;
 mod table;
 #[cfg(test)]
 mod testing;

@@ -1,5 +1,6 @@
 //! Conditions for values, in addition to their type.
 
+use crate::offset_reset::ShareOffsetReset;
 use crate::value::{ConfigValue, are_overrides};
 
 /// A condition for a value.
@@ -131,10 +132,7 @@ fn check_throttled(items: &[String]) -> Result<(), String> {
 }
 
 fn check_offset_reset(text: &str) -> Result<(), String> {
-    let is_duration = text
-        .strip_prefix("by_duration:")
-        .is_some_and(|duration| duration.starts_with('P') && duration.len() > 2);
-    if matches!(text, "latest" | "earliest") || is_duration {
+    if ShareOffsetReset::parse(text).is_some() {
         return Ok(());
     }
     Err("must be latest, earliest or by_duration:PnDTnHnMn.nS".to_owned())

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use metadata::MetadataImage;
 use protocol::Str;
-use types::Uuid;
+use types::{Offset, PartitionIndex, TopicId, Uuid};
 
 use crate::record::{GroupId, GroupRecord};
 use crate::request::GroupResponse;
@@ -87,6 +87,8 @@ pub struct GroupEnvironment<'a> {
 pub struct CoordinatorResult {
     pub(crate) records: Vec<GroupRecord>,
     pub(crate) answers: Vec<(GroupId, RequestId, GroupResponse)>,
+    /// They start once the batch is committed.
+    pub(crate) operations: Vec<ShareStateOperation>,
 }
 
 impl CoordinatorResult {
@@ -100,3 +102,34 @@ impl CoordinatorResult {
         self.answers.push((Arc::clone(group), token, answer));
     }
 }
+
+/// Calls to the share coordinator that the broker makes for a [`GroupShard`](crate::GroupShard), while it holds the lease of
+/// the shard's partition. [`GroupShard::on_share_state_completed`](crate::GroupShard::on_share_state_completed) must follow.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShareStateOperation {
+    pub(crate) id: OperationId,
+    /// The share group.
+    pub group: GroupId,
+    /// What to do with each partition.
+    pub kind: ShareStateOperationKind,
+    /// The epoch of the new state, for `Initialize` and `Reset`. It is greater than any that this group id has had.
+    pub state_epoch: i32,
+    /// The partitions, each with the start offset of its new state.
+    pub partitions: Vec<(TopicId, PartitionIndex, Offset)>,
+}
+
+/// What a [`ShareStateOperation`] does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ShareStateOperationKind {
+    /// Creates the state, unless it exists.
+    Initialize,
+    /// Creates or replaces the state.
+    Reset,
+    /// Deletes the state, if it exists.
+    Delete,
+    /// Changes nothing. The result is `UNKNOWN_TOPIC_OR_PARTITION` if there is no state.
+    Verify,
+}
+
+/// The shard's reload count and a sequence number, which together are unique within one election.
+pub(crate) type OperationId = (u64, u64);

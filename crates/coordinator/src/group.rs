@@ -1,14 +1,18 @@
-//! A group of either protocol, as the shard keeps it.
+//! A group of any type, as the shard keeps it.
 
 use protocol::messages::consumer_group_describe::DescribedGroup as ConsumerDescribedGroup;
 use protocol::messages::describe_groups::DescribedGroup;
 use protocol::messages::list_groups::ListedGroup;
+use protocol::messages::share_group_describe::DescribedGroup as ShareDescribedGroup;
+use protocol::messages::streams_group_describe::DescribedGroup as StreamsDescribedGroup;
 use types::{ErrorCode, PartitionIndex, TimestampMs, TopicId};
 
 use crate::classic::{ClassicGroup, describe_missing as describe_missing_classic};
 use crate::consumer::{ConsumerGroup, describe_missing as describe_missing_consumer};
 use crate::env::{CommitterIdentity, CoordinatorResult, GroupCall, GroupEnvironment};
 use crate::record::GroupId;
+use crate::share::{self, ShareGroup};
+use crate::streams::{self, StreamsGroup};
 
 /// The group that has a given id, if there is one.
 #[derive(Debug, Default)]
@@ -20,6 +24,10 @@ pub enum CoordinatedGroup {
     Classic(ClassicGroup),
     /// Members are assigned by the coordinator (KIP-848).
     Consumer(ConsumerGroup),
+    /// Members share partitions and acknowledge single records (KIP-932).
+    Share(ShareGroup),
+    /// The members are Kafka Streams threads, and are assigned tasks (KIP-1071).
+    Streams(StreamsGroup),
 }
 
 /// A group's membership, as far as it determines when its offsets expire.
@@ -51,6 +59,8 @@ impl CoordinatedGroup {
             Self::Absent => Err(ErrorCode::IllegalGeneration),
             Self::Classic(group) => group.validate_offset_commit(committer),
             Self::Consumer(group) => group.validate_offset_commit(committer),
+            Self::Share(_) => Err(ErrorCode::GroupIdNotFound),
+            Self::Streams(group) => group.validate_offset_commit(committer),
         }
     }
 
@@ -62,6 +72,7 @@ impl CoordinatedGroup {
     pub fn validate_partition_commit(
         &self,
         committer: &CommitterIdentity<'_>,
+        topic: &str,
         topic_id: TopicId,
         partition: PartitionIndex,
     ) -> Result<(), ErrorCode> {
@@ -69,7 +80,8 @@ impl CoordinatedGroup {
             Self::Consumer(group) => {
                 group.validate_partition_commit(committer, topic_id, partition)
             }
-            Self::Absent | Self::Classic(_) => Ok(()),
+            Self::Streams(group) => group.validate_partition_commit(committer, topic, partition),
+            Self::Absent | Self::Classic(_) | Self::Share(_) => Ok(()),
         }
     }
 
@@ -84,7 +96,8 @@ impl CoordinatedGroup {
     ) -> Result<(), ErrorCode> {
         match self {
             Self::Consumer(group) => group.validate_offset_fetch(member_id, member_epoch),
-            Self::Absent | Self::Classic(_) => Ok(()),
+            Self::Streams(group) => group.validate_offset_fetch(member_id, member_epoch),
+            Self::Absent | Self::Classic(_) | Self::Share(_) => Ok(()),
         }
     }
 
@@ -92,9 +105,10 @@ impl CoordinatedGroup {
     #[must_use]
     pub fn is_subscribed(&self, topic: &str) -> bool {
         match self {
-            Self::Absent => false,
+            Self::Absent | Self::Share(_) => false,
             Self::Classic(group) => group.is_subscribed(topic),
             Self::Consumer(group) => group.is_subscribed(topic),
+            Self::Streams(group) => group.is_subscribed(topic),
         }
     }
 
@@ -104,12 +118,14 @@ impl CoordinatedGroup {
     /// The code for the wire.
     pub fn validate_offset_delete(&self) -> Result<(), ErrorCode> {
         match self {
-            Self::Absent | Self::Consumer(_) => Ok(()),
+            Self::Absent | Self::Consumer(_) | Self::Streams(_) => Ok(()),
+            Self::Share(_) => Err(ErrorCode::GroupIdNotFound),
             Self::Classic(group) => group.validate_offset_delete(),
         }
     }
 
-    /// Whether it may be deleted.
+    /// Whether it may be deleted in one step. A share group may not, so it never expires: its state in the share
+    /// coordinator must be deleted first, which only `DeleteGroups` does.
     ///
     /// # Errors
     /// The code for the wire.
@@ -118,6 +134,8 @@ impl CoordinatedGroup {
             Self::Absent => Ok(()),
             Self::Classic(group) => group.validate_delete_group(),
             Self::Consumer(group) => group.validate_delete_group(),
+            Self::Share(_) => Err(ErrorCode::NonEmptyGroup),
+            Self::Streams(group) => group.validate_delete_group(),
         }
     }
 
@@ -125,11 +143,20 @@ impl CoordinatedGroup {
         matches!(self, Self::Consumer(_))
     }
 
+    pub(crate) const fn as_share(&self) -> Option<&ShareGroup> {
+        match self {
+            Self::Share(group) => Some(group),
+            _ => None,
+        }
+    }
+
     pub(crate) fn on_loaded(&mut self, id: &GroupId, env: &mut GroupEnvironment<'_>) {
         match self {
             Self::Absent => {}
             Self::Classic(group) => group.on_loaded(env),
             Self::Consumer(group) => group.on_loaded(id, env),
+            Self::Share(group) => group.on_loaded(id, env),
+            Self::Streams(group) => group.on_loaded(id, env),
         }
     }
 
@@ -141,17 +168,17 @@ impl CoordinatedGroup {
         env: &mut GroupEnvironment<'_>,
     ) {
         match self {
-            Self::Absent => {}
+            Self::Absent | Self::Share(_) | Self::Streams(_) => {}
             Self::Classic(group) => group.on_heard(member_id, env),
             Self::Consumer(group) => group.on_heard(call, member_id, env),
         }
     }
 
-    /// For `DescribeGroups`: a consumer group does not answer to it. Kafka's words and codes by version.
+    /// For `DescribeGroups`: only classic groups answer to it. Kafka's words and codes by version.
     pub(crate) fn describe(&self, call: &GroupCall<'_>) -> DescribedGroup {
         match self {
             Self::Classic(group) => group.describe(),
-            Self::Absent | Self::Consumer(_) => describe_missing_classic(call),
+            _ => describe_missing_classic(call),
         }
     }
 
@@ -163,7 +190,31 @@ impl CoordinatedGroup {
     ) -> ConsumerDescribedGroup {
         match self {
             Self::Consumer(group) => group.describe(call, env),
-            Self::Absent | Self::Classic(_) => describe_missing_consumer(call),
+            _ => describe_missing_consumer(call),
+        }
+    }
+
+    /// For `ShareGroupDescribe`.
+    pub(crate) fn share_describe(
+        &self,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
+    ) -> ShareDescribedGroup {
+        match self {
+            Self::Share(group) => group.describe(call.id, env.image),
+            _ => share::describe_missing(self, call.id),
+        }
+    }
+
+    /// For `StreamsGroupDescribe`.
+    pub(crate) fn streams_describe(
+        &self,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
+    ) -> StreamsDescribedGroup {
+        match self {
+            Self::Streams(group) => group.describe(call, env),
+            _ => streams::describe_missing(call, !matches!(self, Self::Absent)),
         }
     }
 
@@ -173,6 +224,8 @@ impl CoordinatedGroup {
             Self::Absent => None,
             Self::Classic(group) => Some(group.list()),
             Self::Consumer(group) => Some(group.list()),
+            Self::Share(group) => Some(group.list()),
+            Self::Streams(group) => Some(group.list()),
         }
     }
 
@@ -182,14 +235,17 @@ impl CoordinatedGroup {
             Self::Absent => None,
             Self::Classic(group) => Some(group.state_and_size()),
             Self::Consumer(group) => Some(group.state_and_size()),
+            Self::Share(group) => Some(group.state_and_size()),
+            Self::Streams(group) => Some(group.state_and_size()),
         }
     }
 
     /// Writes the records that end the group. Its offsets are not among them.
     pub fn delete(&self, id: &GroupId, out: &mut CoordinatorResult) {
         match self {
-            Self::Absent => {}
+            Self::Absent | Self::Share(_) => {}
             Self::Classic(group) => group.delete(out),
+            Self::Streams(group) => group.delete(id, out),
             Self::Consumer(group) => group.delete(id, out),
         }
     }
@@ -199,9 +255,10 @@ impl CoordinatedGroup {
     #[must_use]
     pub fn empty_since(&self) -> GroupEmptiness {
         match self {
-            Self::Absent => GroupEmptiness::NoGroup,
+            Self::Absent | Self::Share(_) => GroupEmptiness::NoGroup,
             Self::Classic(group) => group.empty_since(),
             Self::Consumer(group) => group.empty_since(),
+            Self::Streams(group) => group.empty_since(),
         }
     }
 }

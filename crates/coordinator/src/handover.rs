@@ -77,6 +77,10 @@ impl MovedGroupsCollector {
     /// The record and its position, if its group has moved to this partition.
     fn take(&mut self, key: &Bytes, value: Option<&Bytes>) -> Option<(usize, EncodedKeyValue)> {
         let record = GroupRecord::decode(key, value).ok()??;
+        // Only Kafka can have written these to a former partition, and the copy could land after the new partition's marker.
+        if record.is_share_or_streams() {
+            return None;
+        }
         let group = record.group();
         if !self.partitioner.has_moved(group) || self.partitioner.partition_of(group) != self.to {
             return None;
@@ -141,7 +145,7 @@ impl HandoverCompleteRecord {
 }
 
 /// Bytes of a record beside its key and value, and of a batch's header: more than either ever has.
-const RECORD_OVERHEAD_BYTES: usize = 32;
+pub(crate) const RECORD_OVERHEAD_BYTES: usize = 32;
 const BATCH_OVERHEAD_BYTES: usize = 128;
 
 /// The batches in which the records are appended, the last with [`HandoverCompleteRecord`] at its end. None is larger than `batch_bytes`,

@@ -18,7 +18,8 @@
 //!   and ids handed out live in memory only, and their loss costs a rejoin at most.
 //! - A response is sent only when everything that it reports is committed. This includes reads.
 //! - Nothing is answered from a log that was not read up to its committed end.
-//! - In one generation or epoch a partition belongs to at most one member.
+//! - In one generation or epoch a partition belongs to at most one member, except in share groups.
+//! - An id has one type of group at a time.
 
 mod assignor;
 mod by_topic;
@@ -35,6 +36,9 @@ mod request;
 pub mod runtime;
 mod settings;
 mod shard;
+mod share;
+pub mod share_state;
+mod streams;
 mod summary;
 mod timers;
 pub mod transaction;
@@ -42,15 +46,20 @@ pub mod transaction;
 pub use by_topic::by_topic;
 pub use env::{
     CommitterIdentity, CoordinatorResult, DescribableTopics, GroupCall, GroupCaller,
-    GroupEnvironment,
+    GroupEnvironment, ShareStateOperation, ShareStateOperationKind,
 };
 pub use group::{CoordinatedGroup, GroupEmptiness};
 pub use offsets::{GroupOffsetPosition, OffsetMetadataManager};
 pub use partitioner::{GroupPartitioner, OFFSETS_TOPIC};
-pub use record::{ConsumerGroupPart, GroupId, GroupRecord, ReplayMode};
+pub use record::{
+    ConsumerGroupPart, GroupId, GroupRecord, ReplayMode, ShareGroupPart, StreamsGroupPart,
+};
 pub use records::CoordinatorRecordError;
-pub use request::{GroupRequest, GroupResponse};
-pub use settings::{GroupConfigBounds, GroupCoordinatorConfig, MigrationPolicy};
+pub use request::{GroupRequest, GroupResponse, StreamsHeartbeatResult};
+pub use settings::{
+    GroupConfigBounds, GroupCoordinatorConfig, MigrationPolicy, ShareGroupConfig,
+    StreamsGroupConfig,
+};
 pub use shard::GroupShard;
 pub use summary::GroupSummary;
 pub use timers::{GroupTimerKey, GroupTimerKind, GroupTimers};

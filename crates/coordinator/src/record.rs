@@ -10,6 +10,18 @@ use protocol::data::consumer_group_target_assignment_member::ConsumerGroupTarget
 use protocol::data::consumer_group_target_assignment_metadata::ConsumerGroupTargetAssignmentMetadataValue;
 use protocol::data::group_metadata::GroupMetadataValue;
 use protocol::data::offset_commit::OffsetCommitValue;
+use protocol::data::share_group_current_member_assignment::ShareGroupCurrentMemberAssignmentValue;
+use protocol::data::share_group_member_metadata::ShareGroupMemberMetadataValue;
+use protocol::data::share_group_metadata::ShareGroupMetadataValue;
+use protocol::data::share_group_state_partition_metadata::ShareGroupStatePartitionMetadataValue;
+use protocol::data::share_group_target_assignment_member::ShareGroupTargetAssignmentMemberValue;
+use protocol::data::share_group_target_assignment_metadata::ShareGroupTargetAssignmentMetadataValue;
+use protocol::data::streams_group_current_member_assignment::StreamsGroupCurrentMemberAssignmentValue;
+use protocol::data::streams_group_member_metadata::StreamsGroupMemberMetadataValue;
+use protocol::data::streams_group_metadata::StreamsGroupMetadataValue;
+use protocol::data::streams_group_target_assignment_member::StreamsGroupTargetAssignmentMemberValue;
+use protocol::data::streams_group_target_assignment_metadata::StreamsGroupTargetAssignmentMetadataValue;
+use protocol::data::streams_group_topology::StreamsGroupTopologyValue;
 use types::PartitionIndex;
 
 /// A group's id, owned: a [`protocol::Str`] of a request would keep the whole request in memory.
@@ -43,6 +55,20 @@ pub enum GroupRecord {
         /// The part and its new value.
         part: ConsumerGroupPart,
     },
+    /// A part of a share group (KIP-932).
+    ShareGroup {
+        /// The group id.
+        group: GroupId,
+        /// The part and its new value.
+        part: ShareGroupPart,
+    },
+    /// A part of a streams group (KIP-1071).
+    StreamsGroup {
+        /// The group id.
+        group: GroupId,
+        /// The part and its new value.
+        part: StreamsGroupPart,
+    },
 }
 
 /// A part of a consumer group, each with a key of its own.
@@ -64,6 +90,76 @@ pub enum ConsumerGroupPart {
     Regex(Arc<str>, Option<ConsumerGroupRegularExpressionValue>),
 }
 
+/// A part of a share group, each with a key of its own. `None` is a tombstone.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ShareGroupPart {
+    /// The group's epoch.
+    Metadata(Option<ShareGroupMetadataValue>),
+    /// A member's metadata and subscription.
+    Member(Arc<str>, Option<ShareGroupMemberMetadataValue>),
+    /// The epoch of the target assignment.
+    TargetMetadata(Option<ShareGroupTargetAssignmentMetadataValue>),
+    /// A member's target assignment.
+    Target(Arc<str>, Option<ShareGroupTargetAssignmentMemberValue>),
+    /// A member's epoch and current assignment.
+    Current(Arc<str>, Option<ShareGroupCurrentMemberAssignmentValue>),
+    /// The partitions whose state is being initialized, is initialized, or is being deleted.
+    StatePartitions(Option<ShareGroupStatePartitionMetadataValue>),
+}
+
+impl ShareGroupPart {
+    pub(crate) const fn is_tombstone(&self) -> bool {
+        matches!(
+            self,
+            Self::Metadata(None)
+                | Self::Member(_, None)
+                | Self::TargetMetadata(None)
+                | Self::Target(_, None)
+                | Self::Current(_, None)
+                | Self::StatePartitions(None)
+        )
+    }
+}
+
+/// A part of a streams group, each with a key of its own. `None` is a tombstone.
+#[derive(Clone, Debug, PartialEq)]
+pub enum StreamsGroupPart {
+    /// The group's epoch.
+    Metadata(Option<StreamsGroupMetadataValue>),
+    /// The topology that the first member has sent.
+    Topology(Option<StreamsGroupTopologyValue>),
+    /// A member's metadata.
+    Member(Arc<str>, Option<StreamsGroupMemberMetadataValue>),
+    /// The epoch of the target assignment.
+    TargetMetadata(Option<StreamsGroupTargetAssignmentMetadataValue>),
+    /// A member's target assignment.
+    Target(Arc<str>, Option<StreamsGroupTargetAssignmentMemberValue>),
+    /// A member's current assignment, with the tasks pending revocation.
+    Current(Arc<str>, Option<StreamsGroupCurrentMemberAssignmentValue>),
+}
+
+impl StreamsGroupPart {
+    pub(crate) fn member_tombstones(id: &Arc<str>) -> [Self; 3] {
+        [
+            Self::Current(Arc::clone(id), None),
+            Self::Target(Arc::clone(id), None),
+            Self::Member(Arc::clone(id), None),
+        ]
+    }
+
+    pub(crate) const fn is_tombstone(&self) -> bool {
+        matches!(
+            self,
+            Self::Metadata(None)
+                | Self::Topology(None)
+                | Self::Member(_, None)
+                | Self::TargetMetadata(None)
+                | Self::Target(_, None)
+                | Self::Current(_, None)
+        )
+    }
+}
+
 impl GroupRecord {
     /// The group it is about.
     #[must_use]
@@ -71,8 +167,15 @@ impl GroupRecord {
         match self {
             Self::OffsetCommit { group, .. }
             | Self::ClassicGroup { group, .. }
-            | Self::ConsumerGroup { group, .. } => group,
+            | Self::ConsumerGroup { group, .. }
+            | Self::ShareGroup { group, .. }
+            | Self::StreamsGroup { group, .. } => group,
         }
+    }
+
+    /// Whether it belongs to a share group or a streams group, which need level 9 of `raudal.version`.
+    pub(crate) const fn is_share_or_streams(&self) -> bool {
+        matches!(self, Self::ShareGroup { .. } | Self::StreamsGroup { .. })
     }
 }
 

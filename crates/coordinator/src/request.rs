@@ -2,10 +2,18 @@
 //!
 //! A request that names many groups comes as one [`GroupRequest`] for each: they may live in different shards.
 
-use protocol::Str;
+use std::sync::Arc;
+
+use protocol::messages::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
+};
 use protocol::messages::consumer_group_describe::DescribedGroup as ConsumerDescribedGroup;
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
+};
+use protocol::messages::create_topics::CreatableTopic;
+use protocol::messages::delete_share_group_offsets::{
+    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse,
 };
 use protocol::messages::describe_groups::DescribedGroup;
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
@@ -14,8 +22,16 @@ use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitResponse};
 use protocol::messages::offset_delete::{OffsetDeleteRequest, OffsetDeleteResponse};
 use protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchResponseGroup};
+use protocol::messages::share_group_describe::DescribedGroup as ShareDescribedGroup;
+use protocol::messages::share_group_heartbeat::{
+    ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
+};
+use protocol::messages::streams_group_describe::DescribedGroup as StreamsDescribedGroup;
+use protocol::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
+use protocol::messages::streams_group_heartbeat::StreamsGroupHeartbeatResponse;
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use types::{ErrorCode, ProducerIdAndEpoch};
+use protocol::{Message as _, Str};
+use types::{ErrorCode, PartitionIndex, ProducerIdAndEpoch, TopicId};
 
 /// What a name takes in a record besides itself, at most.
 const NAME_OVERHEAD_BYTES: usize = 5;
@@ -57,6 +73,20 @@ pub enum GroupRequest {
     Describe(Str),
     /// One group of a `ConsumerGroupDescribe`.
     ConsumerDescribe(Str),
+    /// `ShareGroupHeartbeat` (KIP-932).
+    ShareHeartbeat(ShareGroupHeartbeatRequest),
+    /// One group of a `ShareGroupDescribe`.
+    ShareDescribe(Str),
+    /// The initialized partitions of a share group, for `DescribeShareGroupOffsets`.
+    SharePartitions(Str),
+    /// `AlterShareGroupOffsets`.
+    AlterShareOffsets(AlterShareGroupOffsetsRequest),
+    /// `DeleteShareGroupOffsets`.
+    DeleteShareOffsets(DeleteShareGroupOffsetsRequest),
+    /// `StreamsGroupHeartbeat` (KIP-1071).
+    StreamsHeartbeat(StreamsGroupHeartbeatRequest),
+    /// One group of a `StreamsGroupDescribe`.
+    StreamsDescribe(Str),
 }
 
 /// The answer to a [`GroupRequest`].
@@ -84,6 +114,46 @@ pub enum GroupResponse {
     Describe(DescribedGroup),
     /// To [`GroupRequest::ConsumerDescribe`].
     ConsumerDescribe(ConsumerDescribedGroup),
+    /// To [`GroupRequest::ShareHeartbeat`].
+    ShareHeartbeat(ShareGroupHeartbeatResponse),
+    /// To [`GroupRequest::ShareDescribe`].
+    ShareDescribe(ShareDescribedGroup),
+    /// To [`GroupRequest::SharePartitions`], sorted.
+    SharePartitions(Result<Vec<(TopicId, PartitionIndex)>, ErrorCode>),
+    /// To [`GroupRequest::AlterShareOffsets`].
+    AlterShareOffsets(AlterShareGroupOffsetsResponse),
+    /// To [`GroupRequest::DeleteShareOffsets`].
+    DeleteShareOffsets(DeleteShareGroupOffsetsResponse),
+    /// To [`GroupRequest::StreamsHeartbeat`].
+    StreamsHeartbeat(StreamsHeartbeatResult),
+    /// To [`GroupRequest::StreamsDescribe`].
+    StreamsDescribe(StreamsDescribedGroup),
+}
+
+/// The response to a streams heartbeat, with the work that is left to the broker.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct StreamsHeartbeatResult {
+    /// The response.
+    pub response: Box<StreamsGroupHeartbeatResponse>,
+    /// The internal topics that the broker should create as the member's principal.
+    pub missing_topics: Arc<[CreatableTopic]>,
+}
+
+impl StreamsHeartbeatResult {
+    /// A response that has only an error code.
+    #[must_use]
+    pub fn refused(code: ErrorCode) -> Self {
+        let mut result = Self::default();
+        result.response.error_code = code.to_wire();
+        result
+    }
+
+    /// Replaces a successful response whose records were not committed.
+    pub(crate) fn fail(&mut self, code: ErrorCode) {
+        if self.response.error_code == ErrorCode::None.to_wire() {
+            *self = Self::refused(code);
+        }
+    }
 }
 
 impl GroupRequest {
@@ -99,7 +169,16 @@ impl GroupRequest {
             Self::OffsetCommit(commit) | Self::TxnOffsetCommit { commit, .. } => &commit.group_id,
             Self::OffsetFetch { group, .. } => &group.group_id,
             Self::OffsetDelete(request) => &request.group_id,
-            Self::Delete(group) | Self::Describe(group) | Self::ConsumerDescribe(group) => group,
+            Self::ShareHeartbeat(request) => &request.group_id,
+            Self::AlterShareOffsets(request) => &request.group_id,
+            Self::DeleteShareOffsets(request) => &request.group_id,
+            Self::StreamsHeartbeat(request) => &request.group_id,
+            Self::Delete(group)
+            | Self::Describe(group)
+            | Self::ConsumerDescribe(group)
+            | Self::ShareDescribe(group)
+            | Self::SharePartitions(group)
+            | Self::StreamsDescribe(group) => group,
         }
     }
 
@@ -111,8 +190,16 @@ impl GroupRequest {
                 let protocols = request.protocols.iter();
                 protocols.map(|it| it.name.len() + it.metadata.len()).sum()
             }
-            Self::ConsumerHeartbeat(request) => {
-                let names = request.subscribed_topic_names.iter().flatten();
+            Self::StreamsHeartbeat(request) => request.encoded_len(),
+            Self::ConsumerHeartbeat(ConsumerGroupHeartbeatRequest {
+                subscribed_topic_names,
+                ..
+            })
+            | Self::ShareHeartbeat(ShareGroupHeartbeatRequest {
+                subscribed_topic_names,
+                ..
+            }) => {
+                let names = subscribed_topic_names.iter().flatten();
                 names.map(|name| name.len() + NAME_OVERHEAD_BYTES).sum()
             }
             _ => 0,
@@ -170,6 +257,36 @@ impl GroupRequest {
                     ..ConsumerDescribedGroup::default()
                 })
             }
+            Self::ShareHeartbeat(_) => GroupResponse::ShareHeartbeat(ShareGroupHeartbeatResponse {
+                error_code,
+                ..ShareGroupHeartbeatResponse::default()
+            }),
+            Self::ShareDescribe(group) => GroupResponse::ShareDescribe(ShareDescribedGroup {
+                error_code,
+                group_id: group.clone(),
+                ..ShareDescribedGroup::default()
+            }),
+            Self::SharePartitions(_) => GroupResponse::SharePartitions(Err(code)),
+            Self::AlterShareOffsets(_) => {
+                GroupResponse::AlterShareOffsets(AlterShareGroupOffsetsResponse {
+                    error_code,
+                    ..AlterShareGroupOffsetsResponse::default()
+                })
+            }
+            Self::DeleteShareOffsets(_) => {
+                GroupResponse::DeleteShareOffsets(DeleteShareGroupOffsetsResponse {
+                    error_code,
+                    ..DeleteShareGroupOffsetsResponse::default()
+                })
+            }
+            Self::StreamsHeartbeat(_) => {
+                GroupResponse::StreamsHeartbeat(StreamsHeartbeatResult::refused(code))
+            }
+            Self::StreamsDescribe(group) => GroupResponse::StreamsDescribe(StreamsDescribedGroup {
+                error_code,
+                group_id: group.clone(),
+                ..StreamsDescribedGroup::default()
+            }),
         }
     }
 }
@@ -263,6 +380,28 @@ impl GroupResponse {
                 }
             }
             Self::Describe(answer) => {
+                answer.members.clear();
+                fail(&mut answer.error_code);
+            }
+            Self::ShareHeartbeat(answer) => {
+                answer.assignment = None;
+                fail(&mut answer.error_code);
+            }
+            Self::ShareDescribe(answer) => {
+                answer.members.clear();
+                fail(&mut answer.error_code);
+            }
+            Self::SharePartitions(answer) => *answer = Err(code),
+            Self::AlterShareOffsets(answer) => {
+                answer.responses.clear();
+                fail(&mut answer.error_code);
+            }
+            Self::DeleteShareOffsets(answer) => {
+                answer.responses.clear();
+                fail(&mut answer.error_code);
+            }
+            Self::StreamsHeartbeat(answer) => answer.fail(code),
+            Self::StreamsDescribe(answer) => {
                 answer.members.clear();
                 fail(&mut answer.error_code);
             }

@@ -23,12 +23,88 @@ pub struct GroupConfigBounds {
 }
 
 impl GroupConfigBounds {
+    pub(crate) const fn from_millis(default: u64, min: u64, max: u64) -> Self {
+        Self {
+            default: Duration::from_millis(default),
+            min: Duration::from_millis(min),
+            max: Duration::from_millis(max),
+        }
+    }
+
     /// The effective value for a group with the override `chosen`.
     #[must_use]
     pub fn of(&self, chosen: Option<Duration>) -> Duration {
         match chosen {
             Some(chosen) => chosen.max(self.min).min(self.max),
             None => self.default,
+        }
+    }
+}
+
+/// The keys below `group.share.` that the group coordinator reads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShareGroupConfig {
+    /// `group.share.max.size`.
+    pub max_size: usize,
+    /// `group.share.session.timeout.ms` with its limits.
+    pub session_timeout: GroupConfigBounds,
+    /// `group.share.heartbeat.interval.ms` with its limits.
+    pub heartbeat_interval: GroupConfigBounds,
+    /// `group.share.assignment.interval.ms` with its limits.
+    pub assignment_interval: GroupConfigBounds,
+    /// `group.share.initialize.retry.interval.ms`: how often a group with members verifies that its partitions have state.
+    pub initialize_retry_interval: Duration,
+}
+
+impl Default for ShareGroupConfig {
+    /// Kafka's defaults.
+    fn default() -> Self {
+        Self {
+            max_size: 200,
+            session_timeout: GroupConfigBounds::from_millis(45_000, 45_000, 60_000),
+            heartbeat_interval: GroupConfigBounds::from_millis(5_000, 5_000, 15_000),
+            assignment_interval: GroupConfigBounds::from_millis(1_000, 0, 15_000),
+            initialize_retry_interval: Duration::from_secs(30),
+        }
+    }
+}
+
+/// The `group.streams.*` keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StreamsGroupConfig {
+    /// `group.streams.max.size`.
+    pub max_size: usize,
+    /// `group.streams.session.timeout.ms` with its limits.
+    pub session_timeout: GroupConfigBounds,
+    /// `group.streams.heartbeat.interval.ms` with its limits.
+    pub heartbeat_interval: GroupConfigBounds,
+    /// `group.streams.assignment.interval.ms` with its limits.
+    pub assignment_interval: GroupConfigBounds,
+    /// `group.streams.initial.rebalance.delay.ms`.
+    pub initial_rebalance_delay: Duration,
+    /// `group.streams.num.standby.replicas`.
+    pub standby_replicas: usize,
+    /// `group.streams.max.standby.replicas`.
+    pub standby_replicas_max: usize,
+    /// `group.streams.task.offset.interval.ms`.
+    pub task_offset_interval: Duration,
+    /// `group.streams.acceptable.recovery.lag`, which is only passed on to members.
+    pub acceptable_recovery_lag: i64,
+}
+
+impl Default for StreamsGroupConfig {
+    /// Kafka's defaults.
+    fn default() -> Self {
+        Self {
+            max_size: i32::MAX as usize,
+            session_timeout: GroupConfigBounds::from_millis(45_000, 45_000, 60_000),
+            heartbeat_interval: GroupConfigBounds::from_millis(5_000, 5_000, 15_000),
+            assignment_interval: GroupConfigBounds::from_millis(1_000, 0, 15_000),
+            initial_rebalance_delay: Duration::from_secs(3),
+            standby_replicas: 0,
+            standby_replicas_max: 2,
+            task_offset_interval: Duration::from_mins(1),
+            acceptable_recovery_lag: 10_000,
         }
     }
 }
@@ -60,6 +136,10 @@ pub struct GroupCoordinatorConfig {
     pub consumer_assignors: Vec<String>,
     /// `group.consumer.migration.policy`.
     pub consumer_migration: MigrationPolicy,
+    /// `group.share.*`.
+    pub share: ShareGroupConfig,
+    /// `group.streams.*`.
+    pub streams: StreamsGroupConfig,
     /// `offset.metadata.max.bytes`.
     pub offset_metadata_max_bytes: usize,
     /// `offsets.commit.timeout.ms`: how long an answer waits for the high watermark.
@@ -80,11 +160,7 @@ pub struct GroupCoordinatorConfig {
 impl Default for GroupCoordinatorConfig {
     /// Kafka's defaults.
     fn default() -> Self {
-        let choice = |default, min, max| GroupConfigBounds {
-            default: Duration::from_millis(default),
-            min: Duration::from_millis(min),
-            max: Duration::from_millis(max),
-        };
+        let choice = GroupConfigBounds::from_millis;
         Self {
             min_session_timeout: Duration::from_secs(6),
             max_session_timeout: Duration::from_mins(30),
@@ -100,6 +176,8 @@ impl Default for GroupCoordinatorConfig {
                 upgrade: true,
                 downgrade: true,
             },
+            share: ShareGroupConfig::default(),
+            streams: StreamsGroupConfig::default(),
             has_authorizer: false,
             offset_metadata_max_bytes: 4096,
             commit_timeout: Duration::from_secs(5),

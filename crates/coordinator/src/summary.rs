@@ -1,9 +1,11 @@
 //! A group's state and offsets, for metrics.
 
 use metadata::MetadataImage;
+use types::{PartitionIndex, TopicId};
 
 use crate::offsets::{GroupOffsetPosition, OffsetMetadataManager};
 use crate::record::GroupId;
+use crate::share::ShareGroup;
 
 /// A view of one group. Its offsets may be uncommitted, so they must not be returned to a client.
 #[derive(Clone, Copy, Debug)]
@@ -15,11 +17,17 @@ pub struct GroupSummary<'a> {
     /// How many members it has.
     pub member_count: usize,
     pub(crate) offsets: &'a OffsetMetadataManager,
+    pub(crate) share: Option<&'a ShareGroup>,
 }
 
 impl<'a> GroupSummary<'a> {
     /// Its offsets by topic and partition, without those of deleted topics and those that say "none".
     pub fn positions(self, image: &'a MetadataImage) -> impl Iterator<Item = GroupOffsetPosition> {
         self.offsets.positions(self.id, image)
+    }
+
+    /// The partitions for which a share group has state in the share coordinator. Other groups have none.
+    pub fn share_partitions(self) -> impl Iterator<Item = (TopicId, PartitionIndex)> {
+        (self.share.into_iter()).flat_map(ShareGroup::initialized_partitions)
     }
 }

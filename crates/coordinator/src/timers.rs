@@ -29,6 +29,8 @@ pub enum GroupTimerKind {
     Regex,
     /// Offsets are checked for expiration.
     Expiration,
+    /// A share group resumes initializing or deleting its state.
+    ShareState,
 }
 
 /// Names a timer. Arming it again replaces its time.

@@ -63,6 +63,7 @@ codes! {
     CompatibilityChanged "compatibilityChanged" Info true "A compatibility level of the schema registry was set, changed or unset.";
     ConfigChanged "configChanged" Info true "A config was set, changed or unset.";
     ControllerElected "controllerElected" Info false "A controller became the active controller.";
+    DeadLettersBlocked "deadLettersBlocked" Error false "Records of a share group cannot be written to its dead-letter topic. They are kept, and the write is retried.";
     DiskFailed "diskFailed" Error false "A log directory of a broker is offline.";
     DiskFull "diskFull" Error false "A broker has no disk space left for records.";
     DiskUsable "diskUsable" Info false "A broker has disk space for records again.";
@@ -86,6 +87,9 @@ codes! {
     ReplicasChanged "replicasChanged" Info true "The replicas of a partition or their order changed, or its reassignment was cancelled.";
     SchemaDeleted "schemaDeleted" Info true "Versions of a subject were deleted.";
     SchemaRegistered "schemaRegistered" Info true "A new version of a subject was registered.";
+    ShareKeyHot "shareKeyHot" Warning false "Records of one key fill the window of a share partition that is ordered by key, so later records wait.";
+    ShareRecordsLost "shareRecordsLost" Warning false "Records were deleted from a partition before a share group had finished them.";
+    ShareStartOffsetLowered "shareStartOffsetLowered" Error false "The start offset of a share partition was beyond the end of the log, and was lowered.";
     TokenCreated "tokenCreated" Info true "A delegation token was created.";
     TokenDeleted "tokenDeleted" Info true "A delegation token was revoked or has expired.";
     TokenRenewed "tokenRenewed" Info true "The expiry time of a delegation token changed.";

@@ -7,6 +7,7 @@ pub mod audit;
 pub mod brokers;
 pub mod bytes_text;
 mod cluster_snapshot;
+pub mod config_values;
 pub mod connections;
 pub mod controllers;
 pub mod data_loss;

@@ -49,7 +49,7 @@ pub(crate) enum Command {
     /// Without a start offset, only new records are read. `--timeout` is how long to wait for
     /// another record before exiting.
     Consume(Box<cmd::consume::ConsumeArgs>),
-    /// Manage consumer groups: show lag and members, reset offsets
+    /// Manage consumer, share and streams groups: show lag and members, reset offsets
     #[command(subcommand, visible_alias = "consumer-groups")]
     Group(cmd::group::Command),
     /// List, describe and abort transactions, and find hanging transactions

@@ -2,8 +2,7 @@
 //! what a level switches on.
 //!
 //! The table below decides what is finalized in a new cluster, and so what `ApiVersions` tells clients. A feature
-//! that is not in it is not served. In particular `share.version` and `streams.version` are absent, which clients
-//! read as level 0.
+//! that is not in it is not served.
 
 use crate::{MetadataImage, TopicImage};
 
@@ -31,6 +30,10 @@ pub const KRAFT_VERSION: &str = "kraft.version";
 pub const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 /// Groups whose members are assigned by the coordinator (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
+/// Share groups: 1 has them (KIP-932), 2 adds dead-letter topics (KIP-1191).
+pub const SHARE_VERSION: &str = "share.version";
+/// Streams groups (KIP-1071).
+pub const STREAMS_VERSION: &str = "streams.version";
 /// The protocol of transactions: 1 writes their log in its flexible form, 2 gives each one an epoch of its own (KIP-890).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 /// Our own level: gates record versions and the rules of [`crate::derive`], which Kafka's levels know
@@ -52,6 +55,27 @@ pub const TRANSACTIONS_NEED: &str = "Transactions need version 7 of raudal.versi
 /// What the schema registry answers below the level that has it.
 pub const SCHEMAS_NEED: &str = "The schema registry needs version 8 of raudal.version. Upgrade all nodes, then run: kcli \
                                 cluster upgrade";
+
+/// The error message for share groups and streams groups below the level that has them.
+pub const SHARE_AND_STREAMS_GROUPS_NEED: &str = "Share groups and streams groups need version 9 of raudal.version, and the features \
+                                                 share.version and streams.version. Upgrade all nodes, then run: kcli cluster upgrade";
+
+/// The features that can be enabled only at the level of [`RAUDAL_VERSION`] that has share groups and streams groups.
+pub const SHARE_AND_STREAMS_FEATURES: [&str; 2] = [SHARE_VERSION, STREAMS_VERSION];
+
+/// Whether the cluster serves share groups.
+#[must_use]
+pub fn serves_share_groups(image: &MetadataImage) -> bool {
+    RaudalVersion::of(image).has_share_and_streams_groups()
+        && image.feature_level(SHARE_VERSION) >= 1
+}
+
+/// Whether the cluster serves streams groups.
+#[must_use]
+pub fn serves_streams_groups(image: &MetadataImage) -> bool {
+    RaudalVersion::of(image).has_share_and_streams_groups()
+        && image.feature_level(STREAMS_VERSION) >= 1
+}
 
 /// Everything this version serves.
 pub const FEATURES: &[FeatureDefinition] = &[
@@ -91,6 +115,20 @@ pub const FEATURES: &[FeatureDefinition] = &[
         first_max_level: 1,
     },
     FeatureDefinition {
+        name: SHARE_VERSION,
+        min_level: 0,
+        max_level: 2,
+        default_level: 2,
+        first_max_level: 0,
+    },
+    FeatureDefinition {
+        name: STREAMS_VERSION,
+        min_level: 0,
+        max_level: 1,
+        default_level: 1,
+        first_max_level: 0,
+    },
+    FeatureDefinition {
         name: TRANSACTION_VERSION,
         min_level: 0,
         max_level: 2,
@@ -114,12 +152,18 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(8);
+    pub const NEWEST: Self = Self(9);
 
     /// The level of that image.
     #[must_use]
     pub fn of(image: &MetadataImage) -> Self {
         Self(image.feature_level(RAUDAL_VERSION))
+    }
+
+    /// The given level.
+    #[must_use]
+    pub const fn at(level: i16) -> Self {
+        Self(level)
     }
 
     /// Whether every node knows the configuration keys that came with that level.
@@ -183,6 +227,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn has_schemas(self) -> bool {
         self.0 >= 8
+    }
+
+    /// Whether every broker knows the records of share groups and streams groups, and hosts the share coordinator.
+    #[must_use]
+    pub const fn has_share_and_streams_groups(self) -> bool {
+        self.0 >= 9
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

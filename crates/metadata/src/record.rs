@@ -64,8 +64,8 @@ impl Kind {
             Self::BrokerChange(_) => 1,
             // 1: `created_at_level`.
             Self::Topic(_) => 1,
-            // 1 to 7: levels 2 to 8 of `raudal.version`.
-            Self::FeatureLevel(_) => 7,
+            // 1 to 8: levels 2 to 9 of `raudal.version`.
+            Self::FeatureLevel(_) => 8,
             _ => 0,
         }
     }

@@ -29,6 +29,7 @@ pub mod random;
 pub mod recovery;
 pub mod run;
 pub mod scene;
+pub mod shares;
 pub mod trace;
 pub mod transaction;
 pub mod voters;

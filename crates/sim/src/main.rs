@@ -52,6 +52,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
             "--transactions" => arguments.options.scene = SimScene::Transactions,
             "--voters" => arguments.options.scene = SimScene::Voters,
             "--recovery" => arguments.options.scene = SimScene::Recovery,
+            "--shares" => arguments.options.scene = SimScene::Shares,
             "--mutants" => arguments.all_mutants = true,
             "--seed" => arguments.seed = Some(number(&value()?)?),
             "--runs" => arguments.runs = Some(number(&value()?)?),

@@ -74,11 +74,13 @@ pub enum ModelMutant {
     LateRecordOfFirstProtocol,
     /// A leader names its topic to the coordinator by name, which may still know a deleted one of that name.
     TopicNameTakenOver,
+    /// A new leader reads the state of a share partition without storing its leader epoch.
+    ShareReadDoesNotFence,
 }
 
 impl ModelMutant {
     /// All of them.
-    pub const ALL: [Self; 32] = [
+    pub const ALL: [Self; 33] = [
         Self::AckBeforeWrite,
         Self::EpochsNotTruncated,
         Self::ProducersNotRolledBack,
@@ -111,6 +113,7 @@ impl ModelMutant {
         Self::LateOffsetsOfFirstProtocol,
         Self::LateRecordOfFirstProtocol,
         Self::TopicNameTakenOver,
+        Self::ShareReadDoesNotFence,
     ];
 
     /// Those that only transactions suffer from.
@@ -152,6 +155,8 @@ impl Mutant {
             Self::Product(name) if name.starts_with("recovery::") => SimScene::Recovery,
             Self::Product(name) if name.starts_with("quorum::") => SimScene::Voters,
             Self::Product(name) if name.starts_with("transactions::") => SimScene::Transactions,
+            Self::Product(name) if name.starts_with("delivery::") => SimScene::Shares,
+            Self::Glue(ModelMutant::ShareReadDoesNotFence) => SimScene::Shares,
             Self::Glue(mutant) if ModelMutant::OF_TRANSACTIONS.contains(&mutant) => {
                 SimScene::Transactions
             }

@@ -10,6 +10,7 @@ use crate::outcome::panic_text;
 use crate::plan::RunPlan;
 use crate::recovery::{self, plan::RecoveryPlan};
 use crate::scene::SimScene;
+use crate::shares::{self, plan::SharePlan};
 use crate::voters;
 use crate::world::SimWorld;
 
@@ -40,6 +41,11 @@ pub fn run(options: &RunOptions) -> RunOutcome {
         let mut plan = RecoveryPlan::of(options.seed);
         plan.steps = options.left_of(plan.steps);
         return recovery::run(&plan, options.mutant, options.is_traced);
+    }
+    if options.scene == SimScene::Shares {
+        let mut plan = SharePlan::of(options.seed);
+        plan.faults = options.left_of(plan.faults);
+        return shares::run(&plan, options.mutant, options.is_traced);
     }
     let mut plan = options.plan();
     plan.faults = options.left_of(plan.faults);
@@ -89,12 +95,14 @@ pub fn shrink(options: &RunOptions) -> RunOptions {
 }
 
 impl RunOptions {
-    /// What the seed stands for, unless it is about voters or recovery.
+    /// What the seed stands for, unless it is about voters, recovery or share groups.
     fn plan(&self) -> RunPlan {
         match self.scene {
             SimScene::Groups => RunPlan::with_groups(self.seed),
             SimScene::Transactions => RunPlan::with_transactions(self.seed),
-            SimScene::Topics | SimScene::Voters | SimScene::Recovery => RunPlan::of(self.seed),
+            SimScene::Topics | SimScene::Voters | SimScene::Recovery | SimScene::Shares => {
+                RunPlan::of(self.seed)
+            }
         }
     }
 
@@ -116,6 +124,12 @@ impl RunOptions {
             let plan = RecoveryPlan::of(self.seed);
             let steps = plan.steps.iter().map(|step| format!("{:?}", step.action));
             return (plan.to_string(), steps.collect());
+        }
+        if self.scene == SimScene::Shares {
+            let plan = SharePlan::of(self.seed);
+            let faults = plan.faults.iter();
+            let lines = faults.map(|(step, fault)| format!("at step {step:>4} {fault:?}"));
+            return (plan.to_string(), lines.collect());
         }
         let plan = self.plan();
         let faults = plan.faults.iter();
@@ -141,6 +155,7 @@ impl fmt::Display for RunOptions {
             SimScene::Transactions => write!(f, " --transactions")?,
             SimScene::Voters => write!(f, " --voters")?,
             SimScene::Recovery => write!(f, " --recovery")?,
+            SimScene::Shares => write!(f, " --shares")?,
         }
         if !self.without.is_empty() {
             let list: Vec<String> = self.without.iter().map(usize::to_string).collect();

@@ -14,4 +14,6 @@ pub enum SimScene {
     Voters,
     /// Restores and power cuts, over the real logs.
     Recovery,
+    /// A share group, with the real share partition and share coordinator.
+    Shares,
 }

@@ -121,6 +121,12 @@ const KILLERS: &[(&str, u64)] = &[
     ("recovery::DisplacedLogNotNoted", 171),
     ("recovery::DurableTopicWaits", 18),
     ("recovery::ReturnedStrayNotRecovered", 1721),
+    ("delivery::StartOffsetNotWritten", 60),
+    ("delivery::AnswerBeforeCommit", 2),
+    ("delivery::HolesTakenForDone", 2),
+    ("delivery::ArchivedBeforeDeadLetter", 4),
+    ("delivery::AbortedRecordsAcquired", 1),
+    ("glue::ShareReadDoesNotFence", 1),
 ];
 
 /// Mistakes that need hundreds or thousands of seeds: `sim --mutants` hunts them.

@@ -144,6 +144,24 @@ impl fmt::Display for TopicPartition {
     }
 }
 
+/// One partition as one share group consumes it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct SharePartitionKey {
+    /// The share group's ID.
+    pub group: Arc<str>,
+    /// The topic's ID.
+    pub topic_id: TopicId,
+    /// The partition's index.
+    pub partition: PartitionIndex,
+}
+
+/// The key of `FindCoordinator`, whose hash selects the partition of `__share_group_state`.
+impl fmt::Display for SharePartitionKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}:{}", self.group, self.topic_id, self.partition)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

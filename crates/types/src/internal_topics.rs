@@ -4,6 +4,8 @@
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The topic of the transaction coordinator.
 pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+/// The topic of the share coordinator.
+pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
 /// The topic of the schema registry.
 pub const SCHEMAS_TOPIC: &str = "_schemas";
 
@@ -30,7 +32,7 @@ const INTERNAL_TOPICS: [InternalTopic; 4] = [
         is_marked_internal: true,
     },
     InternalTopic {
-        name: "__share_group_state",
+        name: SHARE_STATE_TOPIC,
         contents: "the state of all share groups",
         is_marked_internal: true,
     },

@@ -22,10 +22,12 @@ pub use clock::{Clock, ManualClock, SystemClock, TimestampMs};
 pub use epochs::{BrokerEpoch, LeaderEpoch, PartitionEpoch, ProducerEpoch};
 pub use error_code::ErrorCode;
 pub use ids::{
-    DirectoryId, NodeId, PartitionIndex, ProducerId, ProducerIdAndEpoch, TopicId, TopicPartition,
+    DirectoryId, NodeId, PartitionIndex, ProducerId, ProducerIdAndEpoch, SharePartitionKey,
+    TopicId, TopicPartition,
 };
 pub use internal_topics::{
-    InternalTopic, OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, is_internal_topic,
+    InternalTopic, OFFSETS_TOPIC, SCHEMAS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC,
+    is_internal_topic,
 };
 pub use uuid::{ParseUuidError, Uuid};
 

@@ -8,7 +8,7 @@ import contextlib
 import dataclasses
 from typing import Callable
 
-from . import clients, lives, pinned, scaling, transactions
+from . import clients, lives, pinned, scaling, shares, transactions
 from .session import PARTITIONS, pinned_session
 from .session import session as new_session
 
@@ -197,6 +197,16 @@ ALL = [
     Workload("txn_large",
              {"over_idempotent": Bar("<=", 1.03, 1.01, is_own=True), "over_idempotent_error": None, COST: None},
              transactions.large, takes_s=(55, 50)),
+    Workload("share_500", {"cpu_s_per_million": at_most(QUARTER, 1 / 8), RATE: None, "records_a_fetch": None},
+             shares.steady(shares.FULL_FETCHES, warmup=0), takes_s=(50, 10)),
+    Workload("share_1", {"cpu_s_per_million": at_most(FIFTH, TENTH), RATE: None},
+             shares.steady(shares.SINGLE_FETCHES, warmup=1), takes_s=(45, 10)),
+    Workload("share_ack", {"ack_p99_ms": at_most(THIRD, 1 / 6), "ack_p50_ms": None},
+             shares.steady(shares.TIMED_COMMITS, warmup=1), takes_s=(45, 10)),
+    Workload("share_200",
+             {"members_served": Bar(">=", shares.CROWD, shares.CROWD, is_own=True), "busiest_over_mean": None,
+              "member_records_max": None, RATE: None},
+             shares.crowd, takes_s=(25, 15)),
     own_life("txn_idle",
              dict.fromkeys(["idle_cpu_before_pct", "idle_cpu_pct", "wakeups_before_s", "wakeups_s",
                             "kb_per_transaction"]),

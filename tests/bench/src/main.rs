@@ -3,6 +3,7 @@
 //! It uses little CPU time, because it shares the machine with the brokers: batches are built before the clock
 //! starts, requests are encoded in advance, and responses are parsed only as far as needed to count records and
 //! notice errors. So it shares neither the client nor the load of `lab`, whose own cost would be measured, too.
+//! Only the load of share groups uses the client.
 //!
 //! ```text
 //!  load KIND --bootstrap HOST:PORT,… --topic T --secs S …
@@ -26,6 +27,7 @@ mod million;
 mod probes;
 mod produce;
 mod report;
+mod share;
 mod topics;
 mod transactions;
 mod tunnel;
@@ -73,6 +75,7 @@ fn run() -> Result<()> {
         "alternate" => transactions::large::run(&args),
         "open" => transactions::open::run(&args),
         "ongoing" => transactions::open::count(&args),
+        "share" => share::run(&args),
         "gap" => gap::run(&args),
         "crowd" => crowd::run(&args),
         "stand-ins" => million::stand_ins::run(&args),

@@ -21,6 +21,8 @@ class Application:
     # Whether a worker may end by itself, with exit code 0.
     ends = False
     output = "numbers"
+    # The folder of `apps`, if it is not named like the application.
+    source = None
 
     def __init__(self, tools, java, work, seconds):
         self.tools = tools
@@ -66,6 +68,9 @@ class Streams(Application):
     """Kafka Streams' own smoke test: its driver writes 20,000 records in 90 s and checks what its topology made of them."""
 
     output = "echo"
+    source = "streams"
+    # The settings of the group protocol.
+    group = "session.timeout.ms=10000\nacceptable.recovery.lag=100000"
 
     def start(self):
         self.count = 20_000
@@ -78,8 +83,7 @@ processing.guarantee=exactly_once_v2
 replication.factor=3
 commit.interval.ms=500
 producer.transaction.timeout.ms=60000
-session.timeout.ms=10000
-acceptable.recovery.lag=100000
+{self.group}
 """)
         for name in ("first", "second"):
             self.workers.append(self.process(name, lambda: [f"-Djava.io.tmpdir={self.work}", SMOKE_TEST, properties, "process"]))
@@ -98,6 +102,12 @@ acceptable.recovery.lag=100000
         counts = ", ".join(re.findall(r"record(?:Generated|Processed)=\d+", said))
         written = self.tools.call("Numbers", self.bootstrap, "count", "echo", "read_uncommitted", server=False).strip()
         return f"SUCCESS, {counts}; `echo` has {written} records with the aborted ones"
+
+
+class StreamsGroup(Streams):
+    """The same smoke test in a streams group, whose tasks the brokers assign."""
+
+    group = "group.protocol=streams"
 
 
 class Connect(Application):
@@ -189,7 +199,7 @@ class Spark(Application):
         return super().verdict(may_repeat=True)
 
 
-APPLICATIONS = {"streams": Streams, "connect": Connect, "flink": Flink, "spark": Spark}
+APPLICATIONS = {"streams": Streams, "streams-group": StreamsGroup, "connect": Connect, "flink": Flink, "spark": Spark}
 WAIT_S = 420
 PAUSE_S = 1
 

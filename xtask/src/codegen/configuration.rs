@@ -124,6 +124,11 @@ const GROUPS: &[(&str, &[&str])] = &[
             "unclean.leader.election.interval.ms",
         ],
     ),
+    (
+        "Share groups",
+        &["errors.deadletterqueue.", "group.share.", "share."],
+    ),
+    ("Streams groups", &["group.streams."]),
     ("Consumer groups", &["group.", "offset"]),
     ("Transactions", &["transaction"]),
     (

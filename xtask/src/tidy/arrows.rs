@@ -14,6 +14,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("metadata", &["types", "security"]),
     ("config", &["types", "security", "patterns"]),
     ("replication", &["types"]),
+    ("delivery", &["types"]),
     (
         "coordinator",
         &["types", "protocol", "metadata", "patterns"],
@@ -46,6 +47,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "metadata",
             "config",
             "replication",
+            "delivery",
             "coordinator",
             "patterns",
             "schemas",
@@ -123,6 +125,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "metadata",
             "config",
             "replication",
+            "delivery",
             "coordinator",
             "storage",
             "rpc",
@@ -147,6 +150,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rpc",
             "controller",
             "broker",
+            "client",
         ],
     ),
     // chores

@@ -18,8 +18,11 @@ const ALLOWED: &[(&str, &str)] = &[
     // The public API ties these together: a producer runs transactions, a transaction commits a group's offsets, a
     // group member uses `Admin`, and `Admin` decodes the protocols of groups and transactions.
     ("client", "admin consumer group producer transaction"),
-    // `Group` is either a classic or a consumer group, and each protocol converts it into the other.
-    ("coordinator", "classic consumer group"),
+    // `CoordinatedGroup` is a group of any protocol, and a protocol can replace or convert the group of another.
+    (
+        "coordinator",
+        "classic consumer group offsets share streams",
+    ),
     // Each folder is a part of `SimWorld`, and handles its events in methods of `SimWorld`.
     (
         "sim",
@@ -244,9 +247,15 @@ mod tests {
     fn an_allowed_cycle_can_neither_grow_nor_disappear_unnoticed() {
         let with_group = |code| {
             let files = [
-                ("lib.rs", "mod classic; mod consumer; mod group; mod new;"),
+                (
+                    "lib.rs",
+                    "mod classic; mod consumer; mod group; mod new; mod offsets; mod share; mod streams;",
+                ),
                 ("classic/mod.rs", "use crate::group;"),
-                ("consumer/mod.rs", "use crate::classic;"),
+                ("consumer/mod.rs", "use crate::offsets;"),
+                ("offsets/mod.rs", "use crate::share;"),
+                ("share/mod.rs", "use crate::streams;"),
+                ("streams/mod.rs", "use crate::classic;"),
                 ("new.rs", "use crate::group;"),
                 ("group.rs", code),
             ];

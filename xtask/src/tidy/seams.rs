@@ -63,6 +63,7 @@ const PURE: &[&str] = &[
     "patterns",
     "config",
     "replication",
+    "delivery",
     "coordinator",
     "telemetry",
     "schemas",

@@ -6,6 +6,7 @@ export default {
   noneHint: 'A consumer group is created when its first consumer joins:',
   noMatch: 'No group matches',
   name: 'Name',
+  type: 'Type',
   state: 'State',
   states: {
     Stable: 'stable',
@@ -15,6 +16,7 @@ export default {
     CompletingRebalance: 'rebalancing',
     Assigning: 'rebalancing',
     Reconciling: 'rebalancing',
+    NotReady: 'not ready',
   } as Record<string, string>,
   coordinator: 'Coordinator',
   protocol: 'Protocol',
@@ -46,4 +48,23 @@ export default {
   delete: 'Delete group',
   deleted: 'The group was deleted',
   deleteHint: 'This deletes the group and its committed offsets. No records are deleted.',
+  startOffset: 'Start offset',
+  noStartOffsets: 'The group has no start offsets.',
+  noShareMembers: 'The group has no active members. Its delivery state is retained.',
+  shareResetHint:
+    'All records from the new start offset on are delivered again, even those that were accepted.',
+  shareDeleteHint:
+    'This deletes the group, its start offsets and its delivery state. No records are deleted.',
+  inFlight: 'Records in flight',
+  noneInFlight: 'No records are in flight.',
+  inFlightTruncated: 'Too many records are in flight to list them all.',
+  deliveryStates: {
+    acquired: 'acquired',
+    available: 'awaiting redelivery',
+    archiving: 'writing dead letter',
+  } as Record<string, string>,
+  deliveries: 'Deliveries',
+  held: 'Held for',
+  remaining: 'Remaining',
+  tasks: { active: 'Active tasks', standby: 'Standby tasks', warmup: 'Warm-up tasks' },
 };

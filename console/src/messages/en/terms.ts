@@ -42,6 +42,11 @@ export default {
     'The group protocol and the partition assignor. With “classic”, a member assigns the partitions. With “consumer” (KIP-848), the broker does.',
   memberId: 'The ID of the consumer within its group. For a static member, this is its group.instance.id.',
   committed: 'The position that the group has saved. Its consumers resume from here, even after a restart.',
+  groupType:
+    'Classic and consumer groups give each partition to one member. A share group hands out single records, like a queue. A streams group assigns the tasks of a Kafka Streams application.',
+  shareStart: 'All records below this offset are finished: accepted, rejected, or delivered too often.',
+  remaining: 'The time until the acquisition lock expires or, for released records, until the back-off ends.',
+  task: 'The work of one subtopology on one partition. 0_3 is subtopology 0 on partition 3.',
   coordinator: 'The broker that manages the members and the committed offsets of this group.',
   underReplicated:
     'Some replicas are offline or out of sync. The data is available, but with less redundancy.',

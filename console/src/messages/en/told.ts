@@ -38,6 +38,8 @@ export default {
     `${name ? `Compatibility level of ${name}` : 'Default compatibility level'}: ${it.before ?? 'not set'} → ${it.after ?? 'not set'}`,
   configChanged: change,
   controllerElected: name => `Controller ${name} became the active controller`,
+  deadLettersBlocked: (name, _, it) =>
+    `Group ${it.group} cannot write dead letters of ${name} to ${it.deadLetterTopic}`,
   diskFailed: name => `A log directory of broker ${name} went offline`,
   diskFull: name => `Broker ${name} has no disk space left for records`,
   diskUsable: name => `Broker ${name} has disk space again`,
@@ -70,6 +72,12 @@ export default {
       : `${it.count} versions of subject ${name} were ${how}`;
   },
   schemaRegistered: (name, _, it) => `Version ${it.version} of subject ${name} was registered`,
+  shareKeyHot: (name, _, it) =>
+    `Records of one key are blocking group ${it.group} in ${name} at offset ${it.offset}`,
+  shareRecordsLost: (name, _, it) =>
+    `Records of ${name} deleted before group ${it.group} finished them: ${it.count}`,
+  shareStartOffsetLowered: (name, _, it) =>
+    `The start offset of group ${it.group} in ${name} was lowered from ${it.before} to ${it.after}`,
   tokenCreated: (_, __, it) => `A delegation token of ${it.owner} was created`,
   tokenDeleted: (_, __, it) => `A delegation token of ${it.owner} expired or was revoked`,
   tokenRenewed: (_, __, it) => `A delegation token of ${it.owner} was renewed`,

@@ -8,6 +8,7 @@ const es: typeof en = {
   noneHint: 'Un grupo de consumidores se crea cuando se une su primer consumidor:',
   noMatch: 'Ningún grupo coincide',
   name: 'Nombre',
+  type: 'Tipo',
   state: 'Estado',
   states: {
     Stable: 'estable',
@@ -17,6 +18,7 @@ const es: typeof en = {
     CompletingRebalance: 'en rebalanceo',
     Assigning: 'en rebalanceo',
     Reconciling: 'en rebalanceo',
+    NotReady: 'no preparado',
   },
   coordinator: 'Coordinador',
   protocol: 'Protocolo',
@@ -48,6 +50,25 @@ const es: typeof en = {
   delete: 'Borrar grupo',
   deleted: 'Se ha borrado el grupo',
   deleteHint: 'Se borran el grupo y sus offsets confirmados. No se borra ningún registro.',
+  startOffset: 'Offset de inicio',
+  noStartOffsets: 'El grupo no tiene offsets de inicio.',
+  noShareMembers: 'El grupo no tiene miembros activos. Su estado de entrega se conserva.',
+  shareResetHint:
+    'Se entregan de nuevo todos los registros a partir del nuevo offset de inicio, incluso los ya aceptados.',
+  shareDeleteHint:
+    'Se borran el grupo, sus offsets de inicio y su estado de entrega. No se borra ningún registro.',
+  inFlight: 'Registros en curso',
+  noneInFlight: 'No hay registros en curso.',
+  inFlightTruncated: 'Hay demasiados registros en curso para mostrarlos todos.',
+  deliveryStates: {
+    acquired: 'adquirido',
+    available: 'pendiente de reentrega',
+    archiving: 'enviando a la DLQ',
+  },
+  deliveries: 'Entregas',
+  held: 'Retenido',
+  remaining: 'Restante',
+  tasks: { active: 'Tareas activas', standby: 'Tareas en espera', warmup: 'Tareas en preparación' },
 };
 
 export default es;

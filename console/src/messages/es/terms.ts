@@ -48,6 +48,13 @@ const es: typeof en = {
   memberId: 'El ID del consumidor dentro de su grupo. En un miembro estático es su group.instance.id.',
   committed:
     'La posición que ha guardado el grupo. Sus consumidores continúan desde aquí, incluso después de reiniciar.',
+  groupType:
+    'Los grupos classic y consumer asignan cada partición a un miembro. Un grupo share reparte registros sueltos, como una cola. Un grupo streams asigna las tareas de una aplicación de Kafka Streams.',
+  shareStart:
+    'Todos los registros anteriores a este offset están terminados: aceptados, rechazados o entregados demasiadas veces.',
+  remaining:
+    'El tiempo hasta que caduca el bloqueo de adquisición o, en los registros liberados, hasta que termina la espera.',
+  task: 'El trabajo de una subtopología sobre una partición. 0_3 es la subtopología 0 sobre la partición 3.',
   coordinator: 'El broker que gestiona los miembros y los offsets confirmados de este grupo.',
   underReplicated:
     'Hay réplicas caídas o no sincronizadas. Los datos están disponibles, pero con menos redundancia.',

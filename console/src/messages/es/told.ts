@@ -36,6 +36,8 @@ const es: Record<keyof typeof en, Tell> = {
     `Nivel de compatibilidad ${name ? `de ${name}` : 'predeterminado'}: ${it.before ?? 'sin fijar'} → ${it.after ?? 'sin fijar'}`,
   configChanged: change,
   controllerElected: name => `El controlador ${name} pasa a ser el controlador activo`,
+  deadLettersBlocked: (name, _, it) =>
+    `El grupo ${it.group} no puede escribir los registros fallidos de ${name} en ${it.deadLetterTopic}`,
   diskFailed: name => `Un directorio de logs del broker ${name} queda fuera de servicio`,
   diskFull: name => `El broker ${name} no tiene espacio en disco para registros`,
   diskUsable: name => `El broker ${name} vuelve a tener espacio en disco`,
@@ -68,6 +70,12 @@ const es: Record<keyof typeof en, Tell> = {
       : `Se borran ${it.count} versiones del subject ${name} (${how})`;
   },
   schemaRegistered: (name, _, it) => `Se registra la versión ${it.version} del subject ${name}`,
+  shareKeyHot: (name, _, it) =>
+    `Los registros de una misma clave bloquean al grupo ${it.group} en ${name}, en el offset ${it.offset}`,
+  shareRecordsLost: (name, _, it) =>
+    `Registros de ${name} borrados antes de que el grupo ${it.group} los terminara: ${it.count}`,
+  shareStartOffsetLowered: (name, _, it) =>
+    `El offset de inicio del grupo ${it.group} en ${name} ha bajado de ${it.before} a ${it.after}`,
   tokenCreated: (_, __, it) => `Se crea un token de delegación de ${it.owner}`,
   tokenDeleted: (_, __, it) => `Caduca o se revoca un token de delegación de ${it.owner}`,
   tokenRenewed: (_, __, it) => `Se renueva un token de delegación de ${it.owner}`,

@@ -2,14 +2,14 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { groupPath } from '../../api/client.ts';
 import { useApi } from '../../api/query.ts';
-import type { GroupDetail, GroupPartition } from '../../api/types.ts';
+import type { GroupDetail, GroupMember, GroupPartition } from '../../api/types.ts';
 import { useSession } from '../../app/session.ts';
 import { Button } from '../../components/controls.tsx';
 import { Facts } from '../../components/Facts.tsx';
 import { Answer, Note } from '../../components/notes.tsx';
 import { NodeChip } from '../../components/Replicas.tsx';
 import { GroupState } from '../../components/states.tsx';
-import { counted, Table } from '../../components/Table.tsx';
+import { type Column, counted, Table } from '../../components/Table.tsx';
 import { Text } from '../../components/Text.tsx';
 import { Count, Offset, Seconds } from '../../components/values.tsx';
 import { useTexts } from '../../lib/language.tsx';
@@ -17,6 +17,7 @@ import { topicHref } from '../../lib/url.ts';
 import en from '../../messages/en/groups.ts';
 import es from '../../messages/es/groups.ts';
 import { DeleteGroup, Reset } from './dialogs.tsx';
+import { InFlightRecords } from './InFlightRecords.tsx';
 import { LagCharts } from './LagCharts.tsx';
 
 /** One group: how far it has read in each partition, whether it keeps up, and who is in it. */
@@ -55,7 +56,21 @@ function Content({ group }: { group: GroupDetail }) {
   const t = useTexts({ en, es });
   /** The records that the group reads next. */
   const unread = (it: GroupPartition) =>
-    `${topicHref(it.topic, 'records')}?partition=${it.partition}&from=offset:${it.committed ?? 0}`;
+    `${topicHref(it.topic, 'records')}?partition=${it.partition}&from=offset:${it.committed ?? it.startOffset ?? 0}`;
+  const isShare = group.type === 'share';
+  const tasks = (role: 'active' | 'standby' | 'warmup'): Column<GroupMember> => ({
+    id: role,
+    header: t.tasks[role],
+    ...(role === 'active' ? { term: 'task' } : { isExtra: true }),
+    sortBy: it => it.tasks?.[role].length,
+    cell: it => (
+      <span className="name">
+        <Text of={it.tasks?.[role].join(', ') || '–'} />
+      </span>
+    ),
+  });
+  const hasWarmup = group.members.some(it => it.tasks?.warmup.length);
+  const taskColumns = [tasks('active'), tasks('standby'), ...(hasWarmup ? [tasks('warmup')] : [])];
   return (
     <>
       {group.unknownPartitions > 0 && <Note tone="info" title={t.incomplete(group.unknownPartitions)} />}
@@ -68,7 +83,7 @@ function Content({ group }: { group: GroupDetail }) {
           [t.protocol, <Text of={[group.type, group.assignor].filter(Boolean).join(' · ')} />, 'protocol'],
         ]}
       />
-      <LagCharts name={group.group} />
+      {!isShare && <LagCharts name={group.group} />}
       <section className="section">
         <h2>{t.partitions}</h2>
         <Table
@@ -77,7 +92,7 @@ function Content({ group }: { group: GroupDetail }) {
           rowKey={it => `${it.topic}/${it.partition}`}
           rowHref={unread}
           initialSort="partition"
-          empty={<p className="soft small">{t.noOffsets}</p>}
+          empty={<p className="soft small">{isShare ? t.noStartOffsets : t.noOffsets}</p>}
           columns={[
             {
               id: 'partition',
@@ -90,24 +105,29 @@ function Content({ group }: { group: GroupDetail }) {
                 </Link>
               ),
             },
-            {
-              id: 'member',
-              header: t.clientId,
-              isExtra: true,
-              sortBy: it => it.clientId,
-              cell: it => (
-                <span className="name">
-                  <Text of={it.clientId ?? '–'} />
-                </span>
-              ),
-            },
-            { ...counted('committed', t.committed, Offset), term: 'committed' },
+            isShare
+              ? { ...counted('memberCount', t.members), isExtra: true }
+              : {
+                  id: 'member',
+                  header: t.clientId,
+                  isExtra: true,
+                  sortBy: it => it.clientId,
+                  cell: it => (
+                    <span className="name">
+                      <Text of={it.clientId ?? '–'} />
+                    </span>
+                  ),
+                },
+            isShare
+              ? { ...counted('startOffset', t.startOffset, Offset), term: 'shareStart' }
+              : { ...counted('committed', t.committed, Offset), term: 'committed' },
             { ...counted('logEnd', t.logEnd, Offset), term: 'logEnd', isExtra: true },
             { ...counted('lag', 'Lag'), term: 'lag' },
             { ...counted('lagSeconds', t.behind, Seconds), term: 'lagSeconds', isExtra: true },
           ]}
         />
       </section>
+      {isShare && <InFlightRecords name={group.group} />}
       <section className="section">
         <h2>{t.members}</h2>
         <Table
@@ -115,7 +135,7 @@ function Content({ group }: { group: GroupDetail }) {
           rows={group.members}
           rowKey={it => it.memberId}
           sortParam="memberSort"
-          empty={<p className="soft small">{t.noMembers}</p>}
+          empty={<p className="soft small">{isShare ? t.noShareMembers : t.noMembers}</p>}
           columns={[
             {
               id: 'client',
@@ -151,6 +171,7 @@ function Content({ group }: { group: GroupDetail }) {
               sortBy: it => it.partitions.length,
               cell: it => <span className="name">{assigned(it.partitions)}</span>,
             },
+            ...(group.type === 'streams' ? taskColumns : []),
           ]}
         />
       </section>

@@ -39,6 +39,14 @@ export function GroupsPage() {
       cell: it => <GroupState of={it.state} />,
     },
     {
+      id: 'type',
+      header: t.type,
+      term: 'groupType',
+      isExtra: true,
+      sortBy: it => it.type,
+      cell: it => it.type,
+    },
+    {
       id: 'topics',
       header: 'Topics',
       isExtra: true,

@@ -31,6 +31,7 @@ export function Reset({ group, onClose }: Props) {
   const preview = usePreview<ResetDone>(path, body);
   const scopes = new Set(group.partitions.flatMap(it => [it.topic, `${it.topic}/${it.partition}`]));
   const hasMembers = group.members.length > 0;
+  const isShare = group.type === 'share';
   const reset = async () => {
     failIfAny((await send<ResetDone>('POST', path, body)).partitions);
     toast(t.wasReset);
@@ -55,11 +56,13 @@ export function Reset({ group, onClose }: Props) {
       isReady={preview.isSuccess && !hasMembers}
       changes={preview.data?.partitions.map(it => ({
         what: `${it.topic}/${it.partition}`,
-        before: place(it.before, it.logEnd),
+        // The lag of a share group does not follow from its offsets: records above the start offset may be finished.
+        before: place(it.before, isShare ? null : it.logEnd),
         after: it.error ?? place(it.after, it.logEnd),
       }))}
     >
       {hasMembers && <Note tone="warn" title={t.stopFirst} />}
+      {isShare && <Note tone="info" title={t.shareResetHint} />}
       <div className="fields">
         {fields}
         <Select
@@ -95,7 +98,7 @@ export function DeleteGroup({ group, onClose }: Props) {
       isReady={!hasMembers}
     >
       {hasMembers && <Note tone="warn" title={t.stopFirst} />}
-      <p>{t.deleteHint}</p>
+      <p>{group.type === 'share' ? t.shareDeleteHint : t.deleteHint}</p>
     </Dialog>
   );
 }

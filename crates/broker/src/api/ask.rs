@@ -11,6 +11,7 @@ mod connections;
 mod events;
 mod lag;
 mod registry;
+mod share_inflight;
 
 use std::future::ready;
 use std::sync::Arc;
@@ -39,6 +40,9 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
             ready(charts::answer(&asking, &query))
         }),
         "lag" => call(asking, body, lag::answer),
+        "share inflight" => call(asking, body, |asking, query| {
+            ready(share_inflight::answer(&asking, &query))
+        }),
         "registry" => registry::answer(asking, body),
         "about" => call(asking, body, |asking, ()| ready(Ok(about::answer(&asking)))),
         ConnectionListing::SUBJECT => call(asking, body, |asking, ()| connections::answer(asking)),

@@ -1,12 +1,13 @@
 //! Describes the topics that a request creates on first use. [`crate::auto_create`] sends them to the controller.
 
+use std::collections::BTreeMap;
+
 use config::server::ServerConfig;
-use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
+use protocol::messages::create_topics::CreatableTopic;
 use protocol::{ApiKey, Str};
 
 use super::RequestContext;
 use crate::auto_create::{self, VERSION};
-use crate::coordinators::runtime::CoordinatorTopic;
 
 /// Sets the creation of these topics going, on behalf of the client that asked for them.
 pub(super) fn start(ctx: &RequestContext<'_>, names: Vec<Str>) {
@@ -17,15 +18,14 @@ pub(super) fn start(ctx: &RequestContext<'_>, names: Vec<Str>) {
         replication_factor,
         ..CreatableTopic::default()
     };
-    begin(ctx, names, By::Client, creatable);
+    begin(ctx, names, creatable);
 }
 
-/// In whose name a topic is created.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum By {
-    Client,
-    /// The quota of the client that needs it first does not count.
-    Broker,
+/// Starts to create topics with their own partition counts and configs, on behalf of the client.
+pub(super) fn start_configured(ctx: &RequestContext<'_>, topics: &[&CreatableTopic]) {
+    let by_name: BTreeMap<&Str, _> = topics.iter().map(|topic| (&topic.name, *topic)).collect();
+    let names = topics.iter().map(|topic| topic.name.clone()).collect();
+    begin(ctx, names, |name| by_name[name].clone());
 }
 
 /// Partitions and replicas of a topic that is created on first use: what this broker's file says, else -1, for which
@@ -45,40 +45,9 @@ fn counts(config: &ServerConfig) -> (i32, i16) {
     )
 }
 
-/// Starts to create a coordinator's topic. It has few replicas in a small cluster, and the controller adds more as brokers join.
-pub(super) fn start_internal(ctx: &RequestContext<'_>, topic: &CoordinatorTopic) {
-    let config = |name, value: &str| CreatableTopicConfig {
-        name: Str::from_static(name),
-        value: Some(value.into()),
-    };
-    let creatable = |name: &Str| CreatableTopic {
-        name: name.clone(),
-        num_partitions: topic.partition_count,
-        replication_factor: -1,
-        configs: vec![
-            config("cleanup.policy", "compact"),
-            config("compression.type", "producer"),
-            config("segment.bytes", &topic.segment_bytes.to_string()),
-        ],
-        ..CreatableTopic::default()
-    };
-    let names = vec![Str::from_static(topic.name)];
-    begin(ctx, names, By::Broker, creatable);
-}
-
-fn begin(
-    ctx: &RequestContext<'_>,
-    names: Vec<Str>,
-    by: By,
-    creatable: impl Fn(&Str) -> CreatableTopic,
-) {
+fn begin(ctx: &RequestContext<'_>, names: Vec<Str>, creatable: impl Fn(&Str) -> CreatableTopic) {
     auto_create::begin(ctx.state, names, creatable, |body| {
-        let mut request = super::forward::on_behalf(ctx, ApiKey::CreateTopics, VERSION, body);
-        if by == By::Broker {
-            request.principal.clear();
-            request.client_id.clear();
-        }
-        request
+        super::forward::on_behalf(ctx, ApiKey::CreateTopics, VERSION, body)
     });
 }
 

@@ -1,4 +1,4 @@
-//! `FindCoordinator` (10): the broker that coordinates a group or a transactional id.
+//! `FindCoordinator` (10): the broker that coordinates a group, a transactional id or a share partition.
 //!
 //! That is the leader of the key's partition in the coordinator's topic, which is created when it is first needed. If the
 //! cluster's feature level does not allow transactions yet, the broker names itself and later rejects the id (see
@@ -15,18 +15,20 @@ use protocol::Str;
 use protocol::messages::find_coordinator::{
     Coordinator, FindCoordinatorRequest, FindCoordinatorResponse,
 };
-use security::acl::{Operation, ResourceKind};
+use security::acl::{CLUSTER, Operation, ResourceKind};
 use tokio::time::Instant;
 use types::{ErrorCode, NodeId};
 
+use super::RequestContext;
 use super::view::{AdvertisedAddress, ListenerMetadataView};
-use super::{RequestContext, auto_create};
 use crate::access::ClientIdentity;
 use crate::coordinators::runtime::CoordinatorTopic;
+use crate::coordinators::share_state;
 use crate::state::BrokerState;
 
 /// Since which version an answer names many coordinators.
 const FIRST_VERSION_WITH_BATCHES: i16 = 4;
+const FIRST_VERSION_WITH_SHARE_KEYS: i16 = 6;
 
 pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) -> ServiceReply {
     let mut topics = ctx
@@ -35,7 +37,7 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) 
         .iter()
         .map(|coordinator| *coordinator.topic());
     let lookup = CoordinatorLookup {
-        topic: topics.find(|topic| topic.key_type == request.key_type),
+        topic: topics.find(|topic| topic.key_type == request.key_type && is_served(ctx, topic)),
         request,
         listener: Arc::clone(&ctx.connection.listener),
         version: ctx.version(),
@@ -59,14 +61,29 @@ pub(crate) fn handle(ctx: &RequestContext<'_>, request: FindCoordinatorRequest) 
     })
 }
 
+/// Share partitions are an unknown key type in older versions, and below their feature level.
+fn is_served(ctx: &RequestContext<'_>, topic: &CoordinatorTopic) -> bool {
+    topic.key_type != share_state::KEY_TYPE
+        || (ctx.version() >= FIRST_VERSION_WITH_SHARE_KEYS && (topic.is_enabled)(&ctx.image()))
+}
+
+/// The operation that a client needs for a key, and the name of the resource.
+const fn required_access(kind: ResourceKind, key: &str) -> (Operation, &str) {
+    match kind {
+        ResourceKind::Cluster => (Operation::ClusterAction, CLUSTER),
+        _ => (Operation::Describe, key),
+    }
+}
+
 fn create_topic_if_needed(ctx: &RequestContext<'_>, lookup: &CoordinatorLookup) {
     if let Some(topic) = &lookup.topic
         && ctx.image().topic(topic.name).is_none()
         && (topic.is_enabled)(&ctx.image())
         && (lookup.keys().iter())
-            .any(|key| ctx.authorize(Operation::Describe, topic.resource_kind, key))
+            .map(|key| required_access(topic.resource_kind, key))
+            .any(|(operation, name)| ctx.authorize(operation, topic.resource_kind, name))
     {
-        auto_create::start_internal(ctx, topic);
+        topic.start_creation(ctx.state);
     }
 }
 
@@ -131,15 +148,22 @@ fn response(
     version: i16,
     local: NodeId,
 ) -> FindCoordinatorResponse {
-    let may_see = |kind, key: &str| view.authorizer.authorize(Operation::Describe, kind, key);
+    let may_see = |kind, key: &str| {
+        let (operation, name) = required_access(kind, key);
+        view.authorizer.authorize(operation, kind, name)
+    };
     let found = |key: &str| {
         // Clients do not retry this code.
         let topic = topic.ok_or(ErrorCode::InvalidRequest)?;
         if !may_see(topic.resource_kind, key) {
             return Err(match topic.resource_kind {
                 ResourceKind::TransactionalId => ErrorCode::TransactionalIdAuthorizationFailed,
+                ResourceKind::Cluster => ErrorCode::ClusterAuthorizationFailed,
                 _ => ErrorCode::GroupAuthorizationFailed,
             });
+        }
+        if topic.key_type == share_state::KEY_TYPE && !share_state::is_valid_key(key) {
+            return Err(ErrorCode::InvalidRequest);
         }
         if !(topic.is_enabled)(view.image) {
             return reachable(view, local);
@@ -204,7 +228,8 @@ fn message(code: ErrorCode) -> Str {
         ErrorCode::CoordinatorNotAvailable => "The coordinator is not available.",
         ErrorCode::GroupAuthorizationFailed => "Group authorization failed.",
         ErrorCode::TransactionalIdAuthorizationFailed => "Transactional Id authorization failed.",
-        _ => "This version does not support the coordinator key type.",
+        ErrorCode::ClusterAuthorizationFailed => "Cluster authorization failed.",
+        _ => "The coordinator key is malformed, or this version does not support its type.",
     })
 }
 

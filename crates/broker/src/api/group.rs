@@ -11,6 +11,9 @@ pub(super) mod membership;
 pub(super) mod offset_commit;
 pub(super) mod offset_delete;
 pub(super) mod offset_fetch;
+pub(super) mod share;
+pub(super) mod share_offsets;
+pub(super) mod streams;
 pub(super) mod txn_offset_commit;
 
 use std::collections::HashSet;
@@ -28,6 +31,10 @@ use crate::access;
 use crate::coordinators::group::GroupReply;
 use crate::partition::VerificationGuard;
 
+/// The message for a group that is not described because of its topics.
+const HIDDEN_TOPICS: &str =
+    "The group has described topic(s) that the client is not authorized to describe.";
+
 /// Passes a request to its group.
 fn handle_one(ctx: &RequestContext<'_>, request: &GroupRequest) -> GroupReply {
     handle_verified(ctx, request, VerificationGuard::UNASKED)
@@ -42,8 +49,13 @@ fn handle_verified(
     let operation = match request {
         GroupRequest::OffsetFetch { .. }
         | GroupRequest::Describe(_)
-        | GroupRequest::ConsumerDescribe(_) => Operation::Describe,
-        GroupRequest::Delete(_) | GroupRequest::OffsetDelete(_) => Operation::Delete,
+        | GroupRequest::ConsumerDescribe(_)
+        | GroupRequest::ShareDescribe(_)
+        | GroupRequest::SharePartitions(_)
+        | GroupRequest::StreamsDescribe(_) => Operation::Describe,
+        GroupRequest::Delete(_)
+        | GroupRequest::OffsetDelete(_)
+        | GroupRequest::DeleteShareOffsets(_) => Operation::Delete,
         _ => Operation::Read,
     };
     if !ctx.authorize(operation, ResourceKind::Group, request.group_id()) {

@@ -5,7 +5,6 @@
 //! `pub(crate) fn handle(ctx: &RequestContext<'_>, request: …Request) -> ServiceReply` and add its line to the table
 //! below: that also advertises it.
 
-mod absent;
 mod acls;
 mod alter_configs;
 mod api_versions;
@@ -39,6 +38,8 @@ mod request_context;
 mod resource_names;
 mod sasl;
 mod scram_users;
+mod share_fetch;
+pub(crate) mod share_state;
 #[cfg(test)]
 pub(crate) mod testing;
 mod tokens;
@@ -53,6 +54,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use net::server::{ConnectionContext, RequestService, ServiceReply};
 use protocol::frame::{self, HeaderError};
+use protocol::messages::delete_share_group_state::DeleteShareGroupStateRequest;
+use protocol::messages::initialize_share_group_state::InitializeShareGroupStateRequest;
+use protocol::messages::read_share_group_state::ReadShareGroupStateRequest;
+use protocol::messages::read_share_group_state_summary::ReadShareGroupStateSummaryRequest;
+use protocol::messages::write_share_group_state::WriteShareGroupStateRequest;
 use protocol::wire::Reader;
 use protocol::{ApiKey, Request};
 use security::quota::Kind;
@@ -92,9 +98,12 @@ apis! {
         AddPartitionsToTxn => transaction::add::partitions,
         ApiVersions => api_versions::handle,
         AlterConfigs => alter_configs::handle_legacy,
+        AlterShareGroupOffsets => group::share_offsets::alter,
         ConsumerGroupDescribe => group::consumer_group_describe::handle,
         ConsumerGroupHeartbeat => group::consumer_group_heartbeat::handle,
         DeleteGroups => group::delete_groups::handle,
+        DeleteShareGroupOffsets => group::share_offsets::delete,
+        DeleteShareGroupState => share_state::handle::<DeleteShareGroupStateRequest>,
         DescribeAcls => acls::describe,
         DescribeClientQuotas => quotas::describe,
         DescribeCluster => describe_cluster::handle,
@@ -104,6 +113,7 @@ apis! {
         DescribeLogDirs => describe_log_dirs::handle,
         DescribeProducers => describe_producers::handle,
         DescribeQuorum => describe_quorum::handle,
+        DescribeShareGroupOffsets => group::share_offsets::describe,
         DescribeTopicPartitions => describe_topic_partitions::handle,
         DescribeTransactions => transaction::describe::describe,
         DescribeUserScramCredentials => scram_users::describe,
@@ -114,6 +124,7 @@ apis! {
         Heartbeat => group::membership::heartbeat,
         IncrementalAlterConfigs => alter_configs::handle_incremental,
         InitProducerId => init_producer_id::handle,
+        InitializeShareGroupState => share_state::handle::<InitializeShareGroupStateRequest>,
         JoinGroup => group::membership::join,
         LeaveGroup => group::membership::leave,
         ListConfigResources => list_config_resources::handle,
@@ -128,12 +139,20 @@ apis! {
         OffsetForLeaderEpoch => offset_for_leader_epoch::handle,
         Produce => produce::handle,
         PushTelemetry => client_metrics::push,
+        ReadShareGroupState => share_state::handle::<ReadShareGroupStateRequest>,
+        ReadShareGroupStateSummary => share_state::handle::<ReadShareGroupStateSummaryRequest>,
         SaslAuthenticate => sasl::authenticate,
         SaslHandshake => sasl::handshake,
-        ShareGroupDescribe => absent::share_group_describe,
-        StreamsGroupDescribe => absent::streams_group_describe,
+        ShareAcknowledge => share_fetch::acknowledge,
+        ShareFetch => share_fetch::fetch,
+        ShareGroupDescribe => group::share::describe,
+        ShareGroupHeartbeat => group::share::heartbeat,
+        StreamsGroupDescribe => group::streams::describe,
+        StreamsGroupHeartbeat => group::streams::heartbeat,
+        StreamsGroupTopologyDescriptionUpdate => group::streams::update_topology_description,
         SyncGroup => group::membership::sync,
         TxnOffsetCommit => group::txn_offset_commit::handle,
+        WriteShareGroupState => share_state::handle::<WriteShareGroupStateRequest>,
         WriteTxnMarkers => transaction::end::write_markers,
     }
     // fn handle(ctx: &RequestContext<'_>, body: Bytes) -> ServiceReply, for forwarded requests

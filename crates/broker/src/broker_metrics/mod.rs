@@ -21,6 +21,7 @@ mod replicas;
 pub(crate) mod requests;
 mod sampler;
 mod scrape;
+mod share_groups;
 pub(crate) mod subscriptions;
 mod transactions;
 

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::limit;
 use super::replicas::ReplicaMetricsScan;
-use super::{cluster, disks, lag, partitions, transactions};
+use super::{cluster, disks, lag, partitions, share_groups, transactions};
 use crate::stage::BrokerStage;
 use crate::state::BrokerState;
 
@@ -123,12 +123,17 @@ impl MetricsSource for BrokerMetricsExporter {
             .split_at(partitions_max.min(census.partitions.len()));
         partitions::write(page, shown);
 
+        let share_partitions_left_out = share_groups::write(state, page, partitions_max);
+
         let mut left_out = vec![
             (
                 "raudal.metrics.topics.max",
                 topic_count.saturating_sub(topics_max),
             ),
-            ("raudal.metrics.partitions.max", rest.len()),
+            (
+                "raudal.metrics.partitions.max",
+                rest.len() + share_partitions_left_out,
+            ),
         ];
         if let Some(measurement) = state.metrics.lags.fresh(state.clock.monotonic()) {
             lag::write(page, &measurement);

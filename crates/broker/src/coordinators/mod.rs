@@ -1,4 +1,4 @@
-//! The group coordinator and the transaction coordinator, and the runtime that both run on.
+//! The group, transaction and share coordinators, and the runtime that they run on.
 //!
 //! To add a coordinator:
 //!
@@ -12,4 +12,5 @@
 pub(crate) mod group;
 pub(crate) mod producer_ids;
 pub(crate) mod runtime;
+pub(crate) mod share_state;
 pub(crate) mod transaction;

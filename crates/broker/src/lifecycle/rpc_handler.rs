@@ -1,16 +1,24 @@
-//! Serves the requests of other brokers about transactions and schemas.
+//! Serves the requests of other brokers about transactions, share groups and schemas.
 
 use std::sync::Arc;
 
 use protocol::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
+use protocol::messages::delete_share_group_state::DeleteShareGroupStateRequest;
+use protocol::messages::initialize_share_group_state::InitializeShareGroupStateRequest;
+use protocol::messages::read_share_group_state::ReadShareGroupStateRequest;
+use protocol::messages::read_share_group_state_summary::ReadShareGroupStateSummaryRequest;
+use protocol::messages::write_share_group_state::WriteShareGroupStateRequest;
 use protocol::messages::write_txn_markers::WriteTxnMarkersRequest;
 use protocol::{ApiKey, Message, frame};
 use rpc::requests::{
     IncarnationToken, InterBrokerHandler, InterBrokerRequest, InterBrokerResponse,
 };
 
+use crate::coordinators::group::end_offsets::serve_list_offsets;
+use crate::coordinators::share_state::service::ShareStateApi;
 use crate::coordinators::transaction::{add_batched, find_by_id, write_requested};
 use crate::schema_registry;
+use crate::shares::dead_letters::serve_produce;
 use crate::state::BrokerState;
 
 /// Handles requests from callers that have presented this broker's token. Client ACLs and quotas do not apply.
@@ -33,12 +41,38 @@ impl InterBrokerHandler for BrokerRpcHandler {
             Some(ApiKey::WriteTxnMarkers) => serve(request, |it: WriteTxnMarkersRequest| {
                 write_requested(state, it)
             }),
+            Some(ApiKey::InitializeShareGroupState) => {
+                serve_share_state::<InitializeShareGroupStateRequest>(state, request)
+            }
+            Some(ApiKey::ReadShareGroupState) => {
+                serve_share_state::<ReadShareGroupStateRequest>(state, request)
+            }
+            Some(ApiKey::WriteShareGroupState) => {
+                serve_share_state::<WriteShareGroupStateRequest>(state, request)
+            }
+            Some(ApiKey::DeleteShareGroupState) => {
+                serve_share_state::<DeleteShareGroupStateRequest>(state, request)
+            }
+            Some(ApiKey::ReadShareGroupStateSummary) => {
+                serve_share_state::<ReadShareGroupStateSummaryRequest>(state, request)
+            }
+            Some(ApiKey::ListOffsets) => serve(request, |list| {
+                std::future::ready(serve_list_offsets(state, &list))
+            }),
+            Some(ApiKey::Produce) => serve(request, |produce| serve_produce(state, produce)),
             None if request.api_key == schema_registry::API_KEY => {
                 Box::pin(schema_registry::for_broker(Arc::clone(state), request.body))
             }
             _ => Box::pin(std::future::ready(None)),
         }
     }
+}
+
+fn serve_share_state<R: ShareStateApi + 'static>(
+    state: &BrokerState,
+    request: InterBrokerRequest,
+) -> InterBrokerResponse {
+    serve(request, |decoded: R| decoded.serve(state, Ok(())))
 }
 
 fn serve<R: Message, F>(

@@ -28,6 +28,7 @@ mod produce;
 mod read_committed;
 mod replicas;
 mod settings;
+mod share_state;
 mod transactions;
 mod validation;
 mod who_leads;

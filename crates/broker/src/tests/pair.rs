@@ -14,6 +14,7 @@ use crate::background::cleaner::clean_once;
 use crate::background::flusher::LogFlusherThreads;
 use crate::executor::threads::ThreadFailureHandler;
 use crate::lifecycle::inter_broker::InterBrokerAcceptor;
+use crate::lifecycle::rpc_handler::BrokerRpcHandler;
 use crate::partition::{Partition, PartitionAccessError};
 use crate::replica;
 
@@ -66,6 +67,7 @@ impl Node {
     pub(super) fn receive(&mut self) {
         let (preface, connections) = InterBrokerAcceptor::pair(Arc::clone(&self.state));
         let (listener, incoming, _others) = listen(&TransportConfig::bulk(), connections);
+        let listener = listener.serving(Arc::new(BrokerRpcHandler(Arc::clone(&self.state))));
         let (state, stop) = (Arc::clone(&self.state), self.stop.clone());
         tokio::spawn(replica::receive(state, incoming, stop.clone()));
         let (state, stopped) = (Arc::clone(&self.state), self.stop.clone());

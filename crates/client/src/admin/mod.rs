@@ -30,7 +30,7 @@ pub use configs::{AlterOp, ConfigEntry, ConfigSource, ConfigSynonym, Resource, R
 pub use elections::Election;
 pub use groups::{
     CommittedOffset, GroupDescription, GroupFilter, GroupListing, GroupMember, GroupType,
-    ListedGroup, NewOffset,
+    ListedGroup, MemberTasks, NewOffset, ShareOffset, StreamsGroupDescription, StreamsTaskId,
 };
 pub use offsets::{FoundOffset, OffsetSpec};
 pub use producers::ActiveProducer;

@@ -147,7 +147,7 @@ fn is_abort_marker(batch: &Batch) -> bool {
     )
 }
 
-pub(super) fn damaged(
+pub(crate) fn damaged(
     partition: &TopicPartition,
     header: &BatchHeader,
     error: &BatchError,
@@ -162,7 +162,7 @@ pub(super) fn damaged(
     }
 }
 
-pub(super) fn malformed(partition: &TopicPartition, offset: Offset, error: &BatchError) -> Error {
+pub(crate) fn malformed(partition: &TopicPartition, offset: Offset, error: &BatchError) -> Error {
     Error::Malformed {
         what: format!("batch at offset {offset} of {partition}"),
         reason: error.to_string(),

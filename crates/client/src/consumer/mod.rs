@@ -32,6 +32,7 @@ use crate::client::ConnectionPurpose;
 use crate::{Client, ConsumerConfig, Error, Result};
 use events::ConsumerEvent;
 pub use fetched::SkippedAborts;
+pub(crate) use fetched::{damaged, malformed};
 pub use once::{FetchOutcome, FetchedBatch, Slice, SliceRequest};
 pub(crate) use position::FetchPosition;
 use position::PartitionFetchState;
@@ -40,9 +41,9 @@ pub use record::ConsumerRecord;
 
 /// If a broker's response is overdue by this much after `fetch.max.wait.ms`, the broker may be gone: the consumer
 /// asks others for the current leaders.
-const SILENT_AFTER: Duration = Duration::from_secs(1);
+pub(crate) const SILENT_AFTER: Duration = Duration::from_secs(1);
 /// How often it asks them.
-const SILENT_LOOK_EVERY: Duration = Duration::from_millis(250);
+pub(crate) const SILENT_LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How long the consumer retries when a leader reports a damaged batch. Another replica may become the leader in that
 /// time.
 const DAMAGED_WITHIN: Duration = Duration::from_secs(2);

@@ -35,7 +35,7 @@ pub struct ConsumerRecord {
 
 impl ConsumerRecord {
     /// A record of the batch with this header.
-    pub(super) fn of(partition: &TopicPartition, header: &BatchHeader, record: Record) -> Self {
+    pub(crate) fn of(partition: &TopicPartition, header: &BatchHeader, record: Record) -> Self {
         Self {
             topic: partition.topic.clone(),
             partition: partition.partition,

@@ -370,9 +370,7 @@ fn new_member(client: &Client, config: &GroupConfig, consumer: &ConsumerConfig) 
     match config.protocol {
         GroupProtocol::Classic => Member::Classic(Classic::new(config.clone(), rack, backoff)),
         GroupProtocol::Consumer => {
-            let random = std::iter::repeat_with(|| rand::rng().random::<[u8; 16]>());
-            let member_id = random.filter_map(Uuid::from_random).next();
-            let member_id = member_id.unwrap_or(Uuid::ZERO).to_string();
+            let member_id = random_member_id();
             Member::Modern(Modern::new(config.clone(), rack, member_id, backoff))
         }
     }
@@ -383,4 +381,11 @@ fn is_gone(error: &Error) -> bool {
         error.code(),
         Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
     )
+}
+
+/// A member id for the protocols in which the member chooses it.
+pub(crate) fn random_member_id() -> String {
+    let random = std::iter::repeat_with(|| rand::rng().random::<[u8; 16]>());
+    let member_id = random.filter_map(Uuid::from_random).next();
+    member_id.unwrap_or(Uuid::ZERO).to_string()
 }

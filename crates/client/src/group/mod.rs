@@ -32,5 +32,6 @@ mod transactions;
 
 pub use assignor::Assignor;
 pub use config::{GroupConfig, GroupProtocol};
+pub(crate) use consumer::random_member_id;
 pub use consumer::{Change, GroupConsumer};
 pub use selection::Selection;

@@ -15,8 +15,9 @@ const CONTROLLERS: &str =
 const METADATA: &str =
     "No effect: the metadata log is truncated after each snapshot, and nothing older is retained.";
 const TIERED: &str = "No effect: tiered storage is not supported.";
-const SHARE: &str = "No effect: share groups are not supported.";
-const STREAMS: &str = "No effect: streams groups are not supported.";
+const STICKY: &str = "No effect: streams groups always use the built-in assignor, sticky.";
+const WARMUP: &str = "No effect: warm-up tasks are not assigned.";
+const TAGS: &str = "No effect: the sticky assignor does not consider client tags.";
 const SASL: &str = "No effect: none of the supported SASL mechanisms uses this setting.";
 const FOR_CLIENTS: &str = "No effect: this setting is for clients that obtain OAuth tokens, and a node only validates tokens.";
 const JAVA_TLS: &str =
@@ -42,7 +43,6 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("create.topic.policy.class.name", CLASSES),
     ("delete.records.purgatory.purge.interval.requests", PURGATORY),
     ("early.start.listeners", "No effect: all listeners start serving when the node is ready."),
-    ("errors.deadletterqueue.", SHARE),
     ("fetch.purgatory.purge.interval.requests", PURGATORY),
     ("follower.fetch.last.tiered.offset.enable", TIERED),
     ("group.consumer.assignor.offload.enable", ASSIGNED),
@@ -50,8 +50,16 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("group.coordinator.background.threads", THREADS),
     ("group.coordinator.cached.buffer.max.bytes", "No effect: the group coordinator does not cache buffers between writes."),
     ("group.coordinator.threads", THREADS),
-    ("group.share.", SHARE),
-    ("group.streams.", STREAMS),
+    ("group.share.assignor.offload.enable", ASSIGNED),
+    ("group.share.assignors", "No effect: share groups always use the built-in assignor, simple."),
+    ("group.share.dlq.manager.class.name", CLASSES),
+    ("group.share.persister.class.name", CLASSES),
+    ("group.streams.assignor.offload.enable", ASSIGNED),
+    ("group.streams.assignors", STICKY),
+    ("group.streams.max.warmup.replicas", WARMUP),
+    ("group.streams.num.warmup.replicas", WARMUP),
+    ("group.streams.rack.aware.assignment.tags", TAGS),
+    ("group.streams.topology.description.plugin.class", CLASSES),
     ("internal.metadata.", METADATA),
     ("kafka.metrics.", METRICS),
     ("log.dir.failure.timeout.ms", "No effect: a broker keeps reporting a failed log directory until a controller has received the report."),
@@ -91,7 +99,13 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("sasl.server.max.receive.size", "No effect: a message during authentication is always limited to 64 KiB."),
     ("security.providers", CLASSES),
     ("server.max.startup.time.ms", "No effect: startup takes as long as log recovery requires. initial.broker.registration.timeout.ms limits the wait for the controllers."),
-    ("share.", SHARE),
+    ("share.coordinator.append.linger.ms", "No effect: the share coordinator appends its records immediately."),
+    ("share.coordinator.cached.buffer.max.bytes", "No effect: the share coordinator does not cache buffers between writes."),
+    ("share.coordinator.state.topic.compression.codec", "No effect: the records in __share_group_state are not compressed."),
+    ("share.coordinator.state.topic.min.isr", "No effect: __share_group_state uses the cluster's min.insync.replicas, limited to its number of replicas."),
+    ("share.coordinator.state.topic.replication.factor", "No effect: __share_group_state has one replica for each live broker, up to 3, and gains replicas when brokers join."),
+    ("share.coordinator.threads", THREADS),
+    ("share.fetch.purgatory.purge.interval.requests", PURGATORY),
     ("socket.connection.setup.timeout.", "No effect: connections between nodes use built-in timeouts."),
     ("socket.listen.backlog.size", "No effect: the operating system's limit applies."),
     ("socket.receive.buffer.bytes", "No effect: the operating system sizes the receive buffer of each connection automatically."),
@@ -113,7 +127,6 @@ pub(super) static BROKER: &[(&str, &str)] = &[
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static TOPIC: &[(&str, &str)] = &[
-    ("errors.deadletterqueue.", SHARE),
     ("local.retention.", TIERED),
     ("preallocate", "No effect: segment files are not preallocated."),
     ("remote.", TIERED),
@@ -121,7 +134,9 @@ pub(super) static TOPIC: &[(&str, &str)] = &[
 
 pub(super) static GROUP: &[(&str, &str)] = &[
     ("consumer.assignor.offload.enable", ASSIGNED),
-    ("errors.deadletterqueue.", SHARE),
-    ("share.", SHARE),
-    ("streams.", STREAMS),
+    ("share.assignor.offload.enable", ASSIGNED),
+    ("streams.assignor.name", STICKY),
+    ("streams.assignor.offload.enable", ASSIGNED),
+    ("streams.num.warmup.replicas", WARMUP),
+    ("streams.rack.aware.assignment.tags", TAGS),
 ];

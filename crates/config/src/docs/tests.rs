@@ -29,6 +29,8 @@ const READ_BY_NAME: &[&str] = &[
     "controller.quorum.auto.join.enable",
     "controller.quorum.bootstrap.servers",
     "controller.quorum.voters",
+    "errors.deadletterqueue.auto.create.topics.enable",
+    "errors.deadletterqueue.topic.name.prefix",
     "http.allowed.hosts",
     "http.listeners",
     "http.metrics.public",
@@ -51,6 +53,8 @@ const READ_BY_NAME: &[&str] = &[
 
 /// Keys of a node that are applied when they change, in addition to those that apply to topics and groups.
 const FOLLOWED: &[&str] = &[
+    "errors.deadletterqueue.auto.create.topics.enable",
+    "errors.deadletterqueue.topic.name.prefix",
     "producer.id.expiration.ms",
     "raudal.check.compressed.records",
     "transaction.partition.verification.enable",

@@ -15,8 +15,8 @@ use super::read::BrokerConfigReader;
 use super::roles::{ProcessRoles, ROLES};
 use super::settings::{
     ClientTelemetry, Elections, Events, Fetching, Groups, Logs, MetadataLog, Metrics,
-    MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, Sockets, Tokens, Topics,
-    Transactions,
+    MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, ShareCoordinator,
+    ShareGroups, Sockets, StreamsGroups, Tokens, Topics, Transactions,
 };
 use super::{ServerConfig, StartupContext};
 use super::{access, checks, node_logins};
@@ -118,6 +118,9 @@ pub(super) fn build(
         logs: Logs::read(&properties),
         producers: Producers::read(&properties),
         groups,
+        share_groups: ShareGroups::read(&properties),
+        streams_groups: StreamsGroups::read(&properties),
+        share_coordinator: ShareCoordinator::read(&properties),
         offsets: Offsets::read(&properties),
         transactions: Transactions::read(&properties),
         replication: Replication::read(&properties),

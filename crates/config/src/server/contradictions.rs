@@ -11,6 +11,17 @@ const WITHIN_LIMITS: &[&str] = &[
     "group.consumer.assignment.interval.ms",
     "group.consumer.heartbeat.interval.ms",
     "group.consumer.session.timeout.ms",
+    "group.share.assignment.interval.ms",
+    "group.share.delivery.count.limit",
+    "group.share.heartbeat.interval.ms",
+    "group.share.partition.max.record.locks",
+    "group.share.record.lock.duration.ms",
+    "group.share.session.timeout.ms",
+    "group.streams.assignment.interval.ms",
+    "group.streams.heartbeat.interval.ms",
+    "group.streams.num.standby.replicas",
+    "group.streams.session.timeout.ms",
+    "group.streams.task.offset.interval.ms",
 ];
 
 const MAX_PER_IP: &str = "max.connections.per.ip";

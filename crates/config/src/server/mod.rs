@@ -56,8 +56,8 @@ pub use roles::ProcessRoles;
 pub(crate) use settings::KEYS_READ;
 pub use settings::{
     ClientTelemetry, Elections, Events, Fetching, Groups, Logs, MetadataLog, Metrics,
-    MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, Sockets, Tokens, Topics,
-    Transactions,
+    MutationQuotas, Offsets, Producers, Quotas, Replication, Sessions, ShareCoordinator,
+    ShareGroups, Sockets, StreamsGroups, Tokens, Topics, Transactions,
 };
 pub use voter_mismatch::VoterMismatch;
 
@@ -122,6 +122,12 @@ pub struct ServerConfig {
     pub producers: Producers,
     /// Consumer groups.
     pub groups: Groups,
+    /// Share groups.
+    pub share_groups: ShareGroups,
+    /// Streams groups.
+    pub streams_groups: StreamsGroups,
+    /// The share coordinator.
+    pub share_coordinator: ShareCoordinator,
     /// Offsets that consumer groups commit.
     pub offsets: Offsets,
     /// Transactions.

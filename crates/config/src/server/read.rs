@@ -34,7 +34,7 @@ impl<'a> BrokerConfigReader<'a> {
 
     fn value(&self, key: &ConfigKey) -> Option<ConfigValue> {
         let given = self.properties.get(key.name());
-        let value = given.and_then(|text| ConfigValue::parse(key.kind(), text).ok());
+        let value = given.and_then(|text| key.validate(text).ok());
         let value = value.or_else(|| ConfigValue::parse(key.kind(), key.default_text()?).ok())?;
         Some(match (key.validator(), value) {
             (ConfigValidator::AtLeastOrNegative(_), ConfigValue::Whole(n)) if n < 0 => {

@@ -224,6 +224,106 @@ settings! {
         group_consumer_migration_policy: Option<String> = "group.consumer.migration.policy",
     }
 
+    /// Share groups.
+    ShareGroups {
+        /// The maximum number of members of a group.
+        group_share_max_size: i32 = "group.share.max.size",
+        /// A member that is silent for longer is removed.
+        group_share_session_timeout: Duration = "group.share.session.timeout.ms",
+        /// The lowest session timeout that a group may set.
+        group_share_min_session_timeout: Duration = "group.share.min.session.timeout.ms",
+        /// The highest session timeout that a group may set.
+        group_share_max_session_timeout: Duration = "group.share.max.session.timeout.ms",
+        /// The time between two heartbeats of a member.
+        group_share_heartbeat_interval: Duration = "group.share.heartbeat.interval.ms",
+        /// The lowest heartbeat interval that a group may set.
+        group_share_min_heartbeat_interval: Duration = "group.share.min.heartbeat.interval.ms",
+        /// The highest heartbeat interval that a group may set.
+        group_share_max_heartbeat_interval: Duration = "group.share.max.heartbeat.interval.ms",
+        /// The minimum time between two assignments of a group.
+        group_share_assignment_interval: Duration = "group.share.assignment.interval.ms",
+        /// The lowest assignment interval that a group may set.
+        group_share_min_assignment_interval: Duration = "group.share.min.assignment.interval.ms",
+        /// The highest assignment interval that a group may set.
+        group_share_max_assignment_interval: Duration = "group.share.max.assignment.interval.ms",
+        /// How long a member holds a record.
+        group_share_record_lock_duration: Duration = "group.share.record.lock.duration.ms",
+        /// The lowest lock duration that a group may set.
+        group_share_min_record_lock_duration: Duration = "group.share.min.record.lock.duration.ms",
+        /// The highest lock duration that a group may set.
+        group_share_max_record_lock_duration: Duration = "group.share.max.record.lock.duration.ms",
+        /// How often a record is delivered at most.
+        group_share_delivery_count_limit: i32 = "group.share.delivery.count.limit",
+        /// The lowest delivery count limit that a group may set.
+        group_share_min_delivery_count_limit: i32 = "group.share.min.delivery.count.limit",
+        /// The highest delivery count limit that a group may set.
+        group_share_max_delivery_count_limit: i32 = "group.share.max.delivery.count.limit",
+        /// The maximum number of unfinished records of a share partition.
+        group_share_partition_max_record_locks: i32 = "group.share.partition.max.record.locks",
+        /// The lowest limit on record locks that a group may set.
+        group_share_min_partition_max_record_locks: i32 = "group.share.min.partition.max.record.locks",
+        /// The highest limit on record locks that a group may set.
+        group_share_max_partition_max_record_locks: i32 = "group.share.max.partition.max.record.locks",
+        /// The maximum number of share sessions on a broker.
+        group_share_max_share_sessions: i32 = "group.share.max.share.sessions",
+        /// The time after which an unfinished initialization of share partitions is repeated.
+        group_share_initialize_retry_interval: Duration = "group.share.initialize.retry.interval.ms",
+    }
+
+    /// Streams groups.
+    StreamsGroups {
+        /// The maximum number of members of a group.
+        group_streams_max_size: i32 = "group.streams.max.size",
+        /// A member that is silent for longer is removed.
+        group_streams_session_timeout: Duration = "group.streams.session.timeout.ms",
+        /// The lowest session timeout that a group may set.
+        group_streams_min_session_timeout: Duration = "group.streams.min.session.timeout.ms",
+        /// The highest session timeout that a group may set.
+        group_streams_max_session_timeout: Duration = "group.streams.max.session.timeout.ms",
+        /// The time between two heartbeats of a member.
+        group_streams_heartbeat_interval: Duration = "group.streams.heartbeat.interval.ms",
+        /// The lowest heartbeat interval that a group may set.
+        group_streams_min_heartbeat_interval: Duration = "group.streams.min.heartbeat.interval.ms",
+        /// The highest heartbeat interval that a group may set.
+        group_streams_max_heartbeat_interval: Duration = "group.streams.max.heartbeat.interval.ms",
+        /// The minimum time between two assignments of a group.
+        group_streams_assignment_interval: Duration = "group.streams.assignment.interval.ms",
+        /// The lowest assignment interval that a group may set.
+        group_streams_min_assignment_interval: Duration = "group.streams.min.assignment.interval.ms",
+        /// The highest assignment interval that a group may set.
+        group_streams_max_assignment_interval: Duration = "group.streams.max.assignment.interval.ms",
+        /// How long the first assignment of an empty group waits for more members.
+        group_streams_initial_rebalance_delay: Duration = "group.streams.initial.rebalance.delay.ms",
+        /// The number of standby tasks for each stateful task.
+        group_streams_num_standby_replicas: i32 = "group.streams.num.standby.replicas",
+        /// The highest number of standby tasks that a group may set.
+        group_streams_max_standby_replicas: i32 = "group.streams.max.standby.replicas",
+        /// The lag up to which a task counts as caught up.
+        group_streams_acceptable_recovery_lag: i64 = "group.streams.acceptable.recovery.lag",
+        /// The time between two reports of a member's task offsets.
+        group_streams_task_offset_interval: Duration = "group.streams.task.offset.interval.ms",
+        /// The lowest task offset interval that a group may set.
+        group_streams_min_task_offset_interval: Duration = "group.streams.min.task.offset.interval.ms",
+    }
+
+    /// The share coordinator, and its topic.
+    ShareCoordinator {
+        /// The age from which the snapshot of a share partition is written again.
+        share_coordinator_cold_partition_snapshot_interval: Duration = "share.coordinator.cold.partition.snapshot.interval.ms",
+        /// The bytes per read while a partition of the topic is loaded.
+        share_coordinator_load_buffer_size: i32 = "share.coordinator.load.buffer.size",
+        /// The number of updates between two snapshots of a share partition.
+        share_coordinator_snapshot_update_records_per_snapshot: i32 = "share.coordinator.snapshot.update.records.per.snapshot",
+        /// The partitions of the topic. Used only when the topic is created.
+        share_coordinator_state_topic_num_partitions: i32 = "share.coordinator.state.topic.num.partitions",
+        /// The time between two deletions of records that are no longer needed.
+        share_coordinator_state_topic_prune_interval: Duration = "share.coordinator.state.topic.prune.interval.ms",
+        /// The bytes of a segment of the topic.
+        share_coordinator_state_topic_segment_bytes: i32 = "share.coordinator.state.topic.segment.bytes",
+        /// How long a write may wait for all in-sync replicas.
+        share_coordinator_write_timeout: Duration = "share.coordinator.write.timeout.ms",
+    }
+
     /// Offsets that groups commit, and their topic.
     Offsets {
         /// Bytes of metadata that may be committed with an offset.

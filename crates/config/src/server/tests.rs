@@ -587,6 +587,21 @@ fn an_even_number_of_voters_is_warned_about() {
     assert_eq!(warned_keys(&config), ["controller.quorum.voters"]);
 }
 
+#[test]
+fn share_and_streams_settings_that_were_ignored_do_not_prevent_the_start() {
+    let config = config(
+        "log.dirs=/d\nlisteners=PLAINTEXT://localhost:1\ngroup.share.persister.class.name=\n\
+         group.share.session.timeout.ms=6000\ngroup.streams.acceptable.recovery.lag=-1\n",
+    );
+    let lag = "group.streams.acceptable.recovery.lag";
+    assert_eq!(
+        warned_keys(&config),
+        [lag, "group.share.session.timeout.ms"]
+    );
+    let streams = &config.streams_groups;
+    assert_eq!(streams.group_streams_acceptable_recovery_lag, 10_000);
+}
+
 proptest::proptest! {
     #![proptest_config(proptest::prelude::ProptestConfig::with_cases(256))]
 

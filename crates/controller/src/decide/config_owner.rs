@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use config::{ConfigError, ConfigKeyScope};
 use metadata::{ConfigResourceType, MetadataImage, MetadataRecord, feature, v1};
 use protocol::Str;
-use types::NodeId;
+use types::{NodeId, SHARE_STATE_TOPIC};
 
 use super::alter_configs::{AlterConfigsError, ConfigResourceEdits};
 use super::effective::inherited_text;
@@ -113,6 +113,15 @@ impl ConfigOwner {
         })?;
         match self.scope {
             ConfigKeyScope::Topic => {
+                let compacts = |(key, value): (&str, &str)| {
+                    key == "cleanup.policy" && config::items(value).any(|it| it == "compact")
+                };
+                if &*self.name == SHARE_STATE_TOPIC && changed(&current, next).any(compacts) {
+                    return Err(AlterConfigsError::Invalid(ConfigError::Conflict(format!(
+                        "{SHARE_STATE_TOPIC} cannot be compacted, because the updates of a share \
+                         partition have the same key"
+                    ))));
+                }
                 let texts = next.iter().map(|(key, value)| (&**key, &**value));
                 config::topic::check(texts).map_err(AlterConfigsError::Invalid)
             }

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use metadata::feature::{FeatureDefinition, RAUDAL_VERSION, RaudalVersion, feature};
-use metadata::{MetadataImage, SupportedLevels, v1};
+use metadata::feature::{
+    FeatureDefinition, RAUDAL_VERSION, RaudalVersion, SHARE_AND_STREAMS_FEATURES, feature,
+};
+use metadata::{MetadataImage, MetadataRecord, SupportedLevels, v1};
 use protocol::Str;
-use types::{NodeId, OFFSETS_TOPIC, PartitionIndex};
+use types::{NodeId, OFFSETS_TOPIC, PartitionIndex, SHARE_STATE_TOPIC};
 
 use super::ControllerResult;
+use super::fields::id_bytes;
 
 /// A feature and its new level.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,6 +112,9 @@ pub enum FeatureUpdateError {
         list(.0)
     )]
     GroupsOffline(Vec<PartitionIndex>),
+    /// The feature depends on a higher level of `raudal.version`.
+    #[error("This feature needs version 9 of raudal.version; run: kcli cluster upgrade")]
+    RaudalVersionTooLow,
     /// The level would decrease, which the request does not allow.
     #[error(
         "Can't downgrade the version of this feature without setting the upgrade type to either \
@@ -152,11 +158,14 @@ pub fn update_features(
     updates: &[FeatureUpdate],
     validate_only: bool,
 ) -> Result<ControllerResult<()>, UpdateFeaturesError> {
+    let before = RaudalVersion::of(image);
+    let requested = updates.iter().find(|it| &*it.feature == RAUDAL_VERSION);
+    let after = requested.map_or(before, |it| RaudalVersion::at(it.level));
     let mut levels: BTreeMap<&str, i16> = BTreeMap::new();
     for update in updates {
         let is_new = levels.insert(&update.feature, update.level).is_none();
         let checked = match is_new {
-            true => check(image, controller, quorum, update),
+            true => check(image, controller, quorum, update, after),
             false => Err(FeatureUpdateError::Duplicate),
         };
         checked.map_err(|reason| UpdateFeaturesError {
@@ -165,25 +174,43 @@ pub fn update_features(
             reason,
         })?;
     }
+    if validate_only {
+        return Ok(ControllerResult::only(()));
+    }
+    let mut records = Vec::new();
+    if after.has_share_and_streams_groups() && !before.has_share_and_streams_groups() {
+        // An older kcli does not know these features, and a newer one would find nothing left to upgrade. Every node
+        // that supports this level supports them too.
+        for known in SHARE_AND_STREAMS_FEATURES.into_iter().filter_map(feature) {
+            levels.entry(known.name).or_insert(known.default_level);
+        }
+        // Such a topic was adopted from Kafka by a version without share groups, so its contents are stale.
+        if let Some(stale) = image.topic(SHARE_STATE_TOPIC) {
+            let topic_id = id_bytes(stale.id().0);
+            records.push(v1::RemoveTopic { topic_id }.into());
+        }
+    }
     let changed = levels
         .into_iter()
-        .filter(|(name, level)| !validate_only && image.feature_level(name) != *level);
-    let records = changed.map(|(name, level)| {
+        .filter(|(name, level)| image.feature_level(name) != *level);
+    records.extend(changed.map(|(name, level)| {
         let name = name.to_owned();
         let level = i32::from(level);
-        v1::FeatureLevel { name, level }.into()
-    });
+        MetadataRecord::from(v1::FeatureLevel { name, level })
+    }));
     Ok(ControllerResult {
-        records: records.collect(),
+        records,
         response: (),
     })
 }
 
+/// Checks one update. `after` is the level of `raudal.version` that results from the whole request.
 fn check(
     image: &MetadataImage,
     controller: NodeId,
     quorum: &[QuorumMember],
     update: &FeatureUpdate,
+    after: RaudalVersion,
 ) -> Result<(), FeatureUpdateError> {
     if let UpgradeKind::Unknown(_) = update.kind {
         return Err(FeatureUpdateError::UpgradeKind);
@@ -234,6 +261,12 @@ fn check(
         if !offline.is_empty() {
             return Err(FeatureUpdateError::GroupsOffline(offline));
         }
+    }
+    if level > 0
+        && SHARE_AND_STREAMS_FEATURES.contains(&known.name)
+        && !after.has_share_and_streams_groups()
+    {
+        return Err(FeatureUpdateError::RaudalVersionTooLow);
     }
     if level < current && update.kind == UpgradeKind::Upgrade {
         return Err(FeatureUpdateError::Downgrade);

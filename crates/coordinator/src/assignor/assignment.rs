@@ -39,6 +39,11 @@ impl PartitionAssignment {
         self.topics.get(&topic).map_or(&[], Vec::as_slice)
     }
 
+    /// Whether it holds no partition.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.topics.is_empty()
+    }
+
     /// Whether it holds that partition.
     pub(crate) fn contains(&self, topic: TopicId, partition: PartitionIndex) -> bool {
         self.of(topic).binary_search(&partition).is_ok()

@@ -48,7 +48,7 @@ enum Admission {
     Known(MemberId),
 }
 
-/// `JoinGroup`. `slot` is [`CoordinatedGroup::Absent`] or classic.
+/// `JoinGroup`. `slot` is not a consumer group. An empty streams group is replaced, and keeps its offsets.
 pub(crate) fn join(
     slot: &mut CoordinatedGroup,
     call: &GroupCall<'_>,
@@ -70,12 +70,17 @@ fn try_join<'a>(
 ) -> Result<(), (ErrorCode, &'a str)> {
     let member_id = &*request.member_id;
     check(env.settings, request).map_err(|code| (code, member_id))?;
+    if member_id.is_empty() {
+        crate::streams::delete_if_empty(slot, call.id, env.out);
+    }
     match slot {
         CoordinatedGroup::Classic(group) => group.join(call, env, request),
         CoordinatedGroup::Absent if !member_id.is_empty() => {
             Err((ErrorCode::UnknownMemberId, member_id))
         }
-        CoordinatedGroup::Consumer(_) => Err((ErrorCode::InconsistentGroupProtocol, member_id)),
+        CoordinatedGroup::Consumer(_)
+        | CoordinatedGroup::Share(_)
+        | CoordinatedGroup::Streams(_) => Err((ErrorCode::InconsistentGroupProtocol, member_id)),
         CoordinatedGroup::Absent => {
             let mut group = ClassicGroup::empty(call.id, env.now.wall_ms);
             group.join(call, env, request)?;

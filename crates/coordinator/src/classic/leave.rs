@@ -38,9 +38,7 @@ fn leave_all(
     for member in leaving {
         let left = match slot {
             CoordinatedGroup::Classic(group) => group.leave(member, env),
-            CoordinatedGroup::Absent | CoordinatedGroup::Consumer(_) => {
-                Err(ErrorCode::UnknownMemberId)
-            }
+            _ => Err(ErrorCode::UnknownMemberId),
         };
         has_left |= left == Ok(Left::Member);
         responses.push(MemberResponse {

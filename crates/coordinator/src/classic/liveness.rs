@@ -24,7 +24,7 @@ pub(crate) fn heartbeat(
             .heartbeat(env, request)
             .err()
             .unwrap_or(ErrorCode::None),
-        CoordinatedGroup::Absent | CoordinatedGroup::Consumer(_) => ErrorCode::UnknownMemberId,
+        _ => ErrorCode::UnknownMemberId,
     };
     let answer = HeartbeatResponse {
         error_code: code.to_wire(),
@@ -48,10 +48,11 @@ pub(crate) fn on_time(
         GroupTimerKind::Sync => group.on_sync_timer(env),
         GroupTimerKind::Session => group.on_silence(&key.member, env),
         GroupTimerKind::PendingMember => group.on_unused(&key.member, env),
-        // Of the consumer group that this one was before.
+        // Of the group of another type that this one was before.
         GroupTimerKind::Rebalance
         | GroupTimerKind::Assignment
         | GroupTimerKind::Regex
+        | GroupTimerKind::ShareState
         | GroupTimerKind::Expiration => {}
     }
 }

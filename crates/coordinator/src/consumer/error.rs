@@ -34,6 +34,12 @@ impl ConsumerGroupError {
         Self::new(ErrorCode::UnknownMemberId, message)
     }
 
+    /// The instance id belongs to another member.
+    pub(crate) fn instance_in_use(code: ErrorCode, instance: &str, owner: &str) -> Self {
+        let message = format!("The instance id {instance} is owned by member {owner}.");
+        Self::new(code, message)
+    }
+
     pub(crate) fn fenced(why: &str) -> Self {
         let message = format!("{why} The member must abandon all its partitions and rejoin.");
         Self::new(ErrorCode::FencedMemberEpoch, message)

@@ -26,7 +26,7 @@ pub(crate) fn assignment_interval(id: &GroupId, env: &GroupEnvironment<'_>) -> D
     choose(id, env, choice, "consumer.assignment.interval.ms")
 }
 
-fn choose(
+pub(crate) fn choose(
     id: &GroupId,
     env: &GroupEnvironment<'_>,
     choice: GroupConfigBounds,

@@ -72,6 +72,10 @@ pub(crate) fn decide(
         CoordinatedGroup::Absent | CoordinatedGroup::Classic(_) => {
             return Err(ConsumerGroupError::no_group(call.id));
         }
+        CoordinatedGroup::Share(_) | CoordinatedGroup::Streams(_) => {
+            let message = format!("Group {} is not a consumer group.", call.id);
+            return Err(ConsumerGroupError::new(ErrorCode::GroupIdNotFound, message));
+        }
     };
     let group = match (&*slot, &upgrade) {
         (_, Some(upgrade)) => &upgrade.group,
@@ -302,20 +306,20 @@ fn look_up_member(
     };
     if is_joining {
         if member.current.epoch != LEFT_FOR_NOW && !member.member_metadata.is_classic() {
-            let message = format!("The instance id {instance} is owned by member {owner}.");
-            return Err(ConsumerGroupError::new(
+            return Err(ConsumerGroupError::instance_in_use(
                 ErrorCode::UnreleasedInstanceId,
-                message,
+                instance,
+                owner,
             ));
         }
         let of = Arc::clone(owner);
         return Ok(MemberLookup::Successor { of, id });
     }
     if *owner != id {
-        let message = format!("The instance id {instance} is owned by member {owner}.");
-        return Err(ConsumerGroupError::new(
+        return Err(ConsumerGroupError::instance_in_use(
             ErrorCode::FencedInstanceId,
-            message,
+            instance,
+            owner,
         ));
     }
     check_epoch(member, request)?;
@@ -337,19 +341,13 @@ fn check_epoch(
             "The member is in a state that is not known.",
         ));
     }
-    if said == known {
-        return Ok(());
-    }
-    if said > known {
-        let why = format!("The member has a greater epoch ({said}) than the one known ({known}).");
-        return Err(ConsumerGroupError::fenced(&why));
-    }
     let covers = |claimed: &[TopicPartitions]| member.current.assigned.covers(claimed);
-    let owns_no_more = request.topic_partitions.as_deref().is_some_and(covers);
-    if said == member.current.previous_epoch && owns_no_more {
+    let owns_no_more = || request.topic_partitions.as_deref().is_some_and(covers);
+    if member.current.accepts_epoch(said, owns_no_more) {
         return Ok(());
     }
-    let why = format!("The member has a smaller epoch ({said}) than the one known ({known}).");
+    let relation = if said > known { "greater" } else { "smaller" };
+    let why = format!("The member has a {relation} epoch ({said}) than the one known ({known}).");
     Err(ConsumerGroupError::fenced(&why))
 }
 

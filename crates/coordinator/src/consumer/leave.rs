@@ -10,8 +10,7 @@ use types::ErrorCode;
 
 use super::downgrade;
 use super::error::ConsumerGroupError;
-use super::member::{CurrentAssignment, LEFT_FOR_NOW, word};
-use super::owned_partitions::OwnedPartitions;
+use super::member::{LEFT_FOR_NOW, word};
 use super::state::ConsumerGroup;
 use super::update::ConsumerGroupUpdate;
 use crate::env::{GroupCall, GroupEnvironment};
@@ -59,13 +58,11 @@ pub(crate) fn find(
     match group.static_member(instance) {
         None => Err(ConsumerGroupError::unknown_member(instance)),
         Some((owner, _)) if **owner == *member_id => Ok(Arc::clone(owner)),
-        Some((owner, _)) => {
-            let message = format!("The instance id {instance} is owned by member {owner}.");
-            Err(ConsumerGroupError::new(
-                ErrorCode::FencedInstanceId,
-                message,
-            ))
-        }
+        Some((owner, _)) => Err(ConsumerGroupError::instance_in_use(
+            ErrorCode::FencedInstanceId,
+            instance,
+            owner,
+        )),
     }
 }
 
@@ -95,14 +92,7 @@ impl ConsumerGroupUpdate<'_, '_> {
         let Some(member) = self.group.members.get(id) else {
             return;
         };
-        let current = CurrentAssignment {
-            epoch: LEFT_FOR_NOW,
-            // A member that comes back under this name has had them from the beginning.
-            assigned: member.current.assigned.since_all(0),
-            revoking: OwnedPartitions::default(),
-            ..member.current.clone()
-        };
-        let value = current.to_record();
+        let value = member.current.left_for_now().to_record();
         self.write(ConsumerGroupPart::Current(Arc::clone(id), Some(value)));
         self.disarm(id, GroupTimerKind::Rebalance);
     }

@@ -52,17 +52,17 @@ pub(crate) struct ClassicMemberInfo {
 }
 
 /// A member's progress in reconciling with its target assignment.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct CurrentAssignment {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct CurrentAssignment<K = TopicId> {
     /// The member epoch that its next heartbeat should carry.
     pub(crate) epoch: i32,
     /// Also accepted, in case the response with `epoch` was lost.
     pub(crate) previous_epoch: i32,
     pub(crate) state: ConsumerMemberState,
     /// The partitions that it may consume.
-    pub(crate) assigned: OwnedPartitions,
+    pub(crate) assigned: OwnedPartitions<K>,
     /// The partitions whose revocation it has yet to acknowledge.
-    pub(crate) revoking: OwnedPartitions,
+    pub(crate) revoking: OwnedPartitions<K>,
 }
 
 /// A member's reconciliation state, numbered as Kafka's `MemberState`.
@@ -199,9 +199,21 @@ impl ClassicMemberInfo {
     }
 }
 
-impl CurrentAssignment {
+impl<K> Default for CurrentAssignment<K> {
+    fn default() -> Self {
+        Self {
+            epoch: 0,
+            previous_epoch: 0,
+            state: ConsumerMemberState::default(),
+            assigned: OwnedPartitions::default(),
+            revoking: OwnedPartitions::default(),
+        }
+    }
+}
+
+impl<K: Clone + Ord> CurrentAssignment<K> {
     /// What no other member may have: what the member may read, and what it has not given up yet.
-    pub(crate) fn held(&self) -> impl Iterator<Item = (TopicId, PartitionIndex, i32)> {
+    pub(crate) fn held(&self) -> impl Iterator<Item = (K, PartitionIndex, i32)> {
         self.assigned.iter().chain(self.revoking.iter())
     }
 
@@ -210,6 +222,35 @@ impl CurrentAssignment {
         self.state == ConsumerMemberState::Stable && self.epoch == target_epoch
     }
 
+    /// Whether a heartbeat may carry this epoch. The previous one is accepted in case a response was lost, but only if
+    /// the member owns no more than it is assigned now.
+    pub(crate) fn accepts_epoch(&self, epoch: i32, owns_no_more: impl FnOnce() -> bool) -> bool {
+        epoch == self.epoch
+            || (epoch < self.epoch && epoch == self.previous_epoch && owns_no_more())
+    }
+
+    /// Whether the member has had the partition ever since an earlier `epoch`, so that a commit with that epoch is
+    /// still valid (KIP-1251).
+    pub(crate) fn has_held_since(&self, epoch: i32, topic: K, partition: PartitionIndex) -> bool {
+        let since = self.assigned.since(topic.clone(), partition);
+        let since = since.or_else(|| self.revoking.since(topic, partition));
+        since.is_some_and(|since| (since..self.epoch).contains(&epoch))
+    }
+
+    /// The assignment of a static member that has left and is expected back.
+    pub(crate) fn left_for_now(&self) -> Self {
+        Self {
+            epoch: LEFT_FOR_NOW,
+            previous_epoch: self.previous_epoch,
+            state: self.state,
+            // A member that comes back under this name has had them from the beginning.
+            assigned: self.assigned.since_all(0),
+            revoking: OwnedPartitions::default(),
+        }
+    }
+}
+
+impl CurrentAssignment {
     pub(crate) fn from_record(value: &ConsumerGroupCurrentMemberAssignmentValue) -> Self {
         let owned = |topics| OwnedPartitions::from_record(topics, value.member_epoch);
         Self {

@@ -21,18 +21,18 @@ mod classic_join;
 mod classic_member;
 mod downgrade;
 mod embedded;
-mod error;
-mod group_config;
-mod hash;
+pub(crate) mod error;
+pub(crate) mod group_config;
+pub(crate) mod hash;
 mod heartbeat;
 mod leave;
-mod member;
-mod owned_partitions;
+pub(crate) mod member;
+pub(crate) mod owned_partitions;
 mod query;
-mod reconcile;
+pub(crate) mod reconcile;
 mod request;
 mod state;
-mod topic_cache;
+pub(crate) mod topic_cache;
 mod update;
 mod upgrade;
 
@@ -60,6 +60,7 @@ pub(crate) use self::classic_join::join as classic_join;
 pub(crate) use self::classic_member::sync as classic_sync;
 pub(crate) use self::query::describe_missing;
 pub(crate) use self::state::ConsumerGroup;
+pub(crate) use self::update::remaining_interval;
 
 /// Names of topics that one step writes down for expressions.
 const MATCH_STEP_BYTES: usize = 4 * 1024 * 1024;
@@ -169,7 +170,7 @@ pub(crate) fn on_time(
 
 /// The topics that have changed, put together once for all groups.
 pub(crate) struct ChangedTopics<'a> {
-    names: BTreeSet<&'a str>,
+    pub(crate) names: BTreeSet<&'a str>,
     has_come_or_gone: bool,
 }
 
@@ -219,11 +220,9 @@ pub(crate) fn replay(
     let _ = id;
     match slot {
         CoordinatedGroup::Consumer(_) => {}
+        _ if is_tombstone(part) => return,
         CoordinatedGroup::Classic(_) if mode == ReplayMode::Live => return,
-        CoordinatedGroup::Absent | CoordinatedGroup::Classic(_) if is_tombstone(part) => return,
-        CoordinatedGroup::Absent | CoordinatedGroup::Classic(_) => {
-            *slot = CoordinatedGroup::Consumer(ConsumerGroup::default());
-        }
+        _ => *slot = CoordinatedGroup::Consumer(ConsumerGroup::default()),
     }
     match (slot, part) {
         (slot, ConsumerGroupPart::Metadata(None)) => *slot = CoordinatedGroup::Absent,

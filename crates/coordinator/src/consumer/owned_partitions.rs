@@ -8,13 +8,22 @@ use types::{PartitionIndex, TopicId};
 
 /// Partitions by topic id, each with the member epoch at which it was given (KIP-1251): an older
 /// commit of the member is still good for a partition that it had then. No topic is empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct OwnedPartitions {
-    topics: BTreeMap<TopicId, BTreeMap<PartitionIndex, i32>>,
+///
+/// In a streams group, a subtopology and a role take the place of the topic as `K`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OwnedPartitions<K = TopicId> {
+    topics: BTreeMap<K, BTreeMap<PartitionIndex, i32>>,
 }
 
-impl OwnedPartitions {
-    pub(crate) fn insert(&mut self, topic: TopicId, partition: PartitionIndex, since: i32) {
+impl<K> Default for OwnedPartitions<K> {
+    fn default() -> Self {
+        let topics = BTreeMap::new();
+        Self { topics }
+    }
+}
+
+impl<K: Clone + Ord> OwnedPartitions<K> {
+    pub(crate) fn insert(&mut self, topic: K, partition: PartitionIndex, since: i32) {
         let partitions = self.topics.entry(topic).or_default();
         partitions.insert(partition, since);
     }
@@ -24,27 +33,27 @@ impl OwnedPartitions {
     }
 
     /// The epoch since which the partition is there, `None` if it is not.
-    pub(crate) fn since(&self, topic: TopicId, partition: PartitionIndex) -> Option<i32> {
+    pub(crate) fn since(&self, topic: K, partition: PartitionIndex) -> Option<i32> {
         self.topics.get(&topic)?.get(&partition).copied()
     }
 
-    pub(crate) fn contains(&self, topic: TopicId, partition: PartitionIndex) -> bool {
+    pub(crate) fn contains(&self, topic: K, partition: PartitionIndex) -> bool {
         self.since(topic, partition).is_some()
     }
 
     /// All partitions in order: topic, partition, the epoch since which.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (TopicId, PartitionIndex, i32)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (K, PartitionIndex, i32)> {
         self.topics.iter().flat_map(|(topic, partitions)| {
             let partitions = partitions.iter();
-            partitions.map(|(partition, since)| (*topic, *partition, *since))
+            partitions.map(|(partition, since)| (topic.clone(), *partition, *since))
         })
     }
 
     /// The topics in order, each with its partitions in order.
-    pub(crate) fn topics(&self) -> impl Iterator<Item = (TopicId, Vec<PartitionIndex>)> {
+    pub(crate) fn topics(&self) -> impl Iterator<Item = (K, Vec<PartitionIndex>)> {
         self.topics
             .iter()
-            .map(|(topic, partitions)| (*topic, partitions.keys().copied().collect()))
+            .map(|(topic, partitions)| (topic.clone(), partitions.keys().copied().collect()))
     }
 
     /// The same partitions, all of them since the epoch `since`.
@@ -53,7 +62,9 @@ impl OwnedPartitions {
             .map(|(topic, partition, _)| (topic, partition, since))
             .collect()
     }
+}
 
+impl OwnedPartitions {
     /// Whether everything in `claimed` is here.
     pub(crate) fn covers(&self, claimed: &[heartbeat::TopicPartitions]) -> bool {
         claimed.iter().all(|topic| {
@@ -108,8 +119,8 @@ impl OwnedPartitions {
     }
 }
 
-impl FromIterator<(TopicId, PartitionIndex, i32)> for OwnedPartitions {
-    fn from_iter<I: IntoIterator<Item = (TopicId, PartitionIndex, i32)>>(partitions: I) -> Self {
+impl<K: Clone + Ord> FromIterator<(K, PartitionIndex, i32)> for OwnedPartitions<K> {
+    fn from_iter<I: IntoIterator<Item = (K, PartitionIndex, i32)>>(partitions: I) -> Self {
         let mut owned = Self::default();
         for (topic, partition, since) in partitions {
             owned.insert(topic, partition, since);

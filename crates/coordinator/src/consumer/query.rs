@@ -110,15 +110,10 @@ impl ConsumerGroup {
             return Ok(());
         };
         let current = &member.current;
-        if epoch == current.epoch {
+        if epoch == current.epoch || current.has_held_since(epoch, topic, partition) {
             return Ok(());
         }
-        let since = current.assigned.since(topic, partition);
-        let since = since.or_else(|| current.revoking.since(topic, partition));
-        match since {
-            Some(since) if epoch >= since && epoch < current.epoch => Ok(()),
-            _ => Err(stale(&member.member_metadata)),
-        }
+        Err(stale(&member.member_metadata))
     }
 
     pub(crate) fn validate_offset_fetch(

@@ -109,13 +109,11 @@ impl ConsumerGroupUpdate<'_, '_> {
     /// How long the last target has still to stand.
     fn wait_for_target(&self) -> Duration {
         let interval = group_config::assignment_interval(self.id, self.env);
-        let computed_ms = self.group.target_computed_ms;
-        let age_ms = self.env.now.wall_ms.saturating_sub(computed_ms);
-        match u64::try_from(age_ms) {
-            Ok(age_ms) if computed_ms > 0 => interval.saturating_sub(Duration::from_millis(age_ms)),
-            // Never computed; or the clock was set back, and waiting could take any time.
-            _ => Duration::ZERO,
-        }
+        remaining_interval(
+            interval,
+            self.group.target_computed_ms,
+            self.env.now.wall_ms,
+        )
     }
 
     fn arm_assignment(&mut self, wait: Duration) {
@@ -222,17 +220,17 @@ impl ConsumerGroupUpdate<'_, '_> {
         }
         let image = self.env.image;
         let member_metadata = &*member.member_metadata;
-        let is_subscribed = |topic: TopicId| {
-            let topic = image.topic_by_id(topic);
+        let is_subscribed = |topic: &TopicId| {
+            let topic = image.topic_by_id(*topic);
             topic.is_some_and(|topic| group.is_member_subscribed(member_metadata, topic.name()))
         };
         let next = ReconciliationInput {
             target_epoch: group.target_epoch,
-            target: &group.target_of(member_id),
+            target: &group.target_of(member_id).partitions().collect(),
             claimed,
             has_new_subscription,
             is_subscribed: &is_subscribed,
-            is_held: &|topic, partition| group.is_held(topic, partition),
+            is_held: &|topic, partition| group.is_held(*topic, partition),
         }
         .take(&member.current);
         if next == member.current {
@@ -324,3 +322,12 @@ pub(crate) const MEMBER_TIMERS: [GroupTimerKind; 4] = [
     GroupTimerKind::Join,
     GroupTimerKind::Sync,
 ];
+
+/// How much of the assignment interval is left for a target that was computed at `computed_ms`.
+pub(crate) fn remaining_interval(interval: Duration, computed_ms: i64, now_ms: i64) -> Duration {
+    match u64::try_from(now_ms.saturating_sub(computed_ms)) {
+        Ok(age_ms) if computed_ms > 0 => interval.saturating_sub(Duration::from_millis(age_ms)),
+        // Never computed; or the clock was set back, and waiting could take any time.
+        _ => Duration::ZERO,
+    }
+}

@@ -120,9 +120,14 @@ impl OffsetMetadataManager {
         if committer.is_transactional {
             // What the member has lost it must not commit, and its transaction must not commit the rest.
             for topic in &request.topics {
-                let id = Topic::new(topic, env).id;
+                let known = Topic::new(topic, env);
                 for partition in &topic.partitions {
-                    group.validate_partition_commit(committer, id, partition.partition_index)?;
+                    group.validate_partition_commit(
+                        committer,
+                        &known.name,
+                        known.id,
+                        partition.partition_index,
+                    )?;
                 }
             }
         }
@@ -202,7 +207,7 @@ impl<'a> Topic<'a> {
         if is_too_large(metadata, env.settings.offset_metadata_max_bytes) {
             return Err(ErrorCode::OffsetMetadataTooLarge);
         }
-        group.validate_partition_commit(committer, self.id, partition.partition_index)
+        group.validate_partition_commit(committer, &self.name, self.id, partition.partition_index)
     }
 
     fn value(

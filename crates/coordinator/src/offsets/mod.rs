@@ -67,6 +67,8 @@ pub struct OffsetMetadataManager {
     pending: PendingTxnOffsets,
     /// Where the sweep that is under way goes on: with the first group after this one. Soft state.
     swept: Option<GroupId>,
+    /// When the next periodic sweep is due. An earlier one, after a topic was deleted, leaves empty groups alone.
+    pub(crate) periodic_sweep_at: std::time::Duration,
 }
 
 impl OffsetMetadataManager {

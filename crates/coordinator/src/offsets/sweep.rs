@@ -46,6 +46,8 @@ impl OffsetMetadataManager {
         groups: &BTreeMap<GroupId, CoordinatedGroup>,
         env: &mut GroupEnvironment<'_>,
     ) {
+        let now = env.now.monotonic;
+        let is_periodic = now >= self.periodic_sweep_at;
         let mut looked_at = 0;
         let mut room = Room::of_a_step(env);
         let is_more = loop {
@@ -59,15 +61,20 @@ impl OffsetMetadataManager {
             let topics = self.groups.get(&id);
             let group = groups.get(&id).unwrap_or(&CoordinatedGroup::Absent);
             looked_at += 1 + topics.map_or(0, |topics| topics.values().map(BTreeMap::len).sum());
-            sweep_group(&id, group, topics, &self.pending, &mut room, env);
+            let is_any_left = sweep_group(&id, group, topics, &self.pending, &mut room, env);
+            if is_periodic && !is_any_left && group.validate_delete_group().is_ok() {
+                group.delete(&id, env.out);
+            }
             self.swept = Some(id);
         };
-        let wait = match is_more {
+        if is_more {
             // Not within this step, whose other timers are due as well.
-            true => PAUSE,
-            false => env.settings.offsets_retention_check_interval,
-        };
-        env.timers.arm(timer(), env.now.monotonic + wait);
+            return env.timers.arm(timer(), now + PAUSE);
+        }
+        if is_periodic {
+            self.periodic_sweep_at = now + env.settings.offsets_retention_check_interval;
+        }
+        env.timers.arm(timer(), self.periodic_sweep_at);
     }
 
     /// Marks the offsets of partitions that their topic does not have.
@@ -144,6 +151,7 @@ impl Room {
     }
 }
 
+/// Deletes the group's expired offsets. Returns whether it has any left.
 fn sweep_group(
     id: &GroupId,
     group: &CoordinatedGroup,
@@ -151,7 +159,7 @@ fn sweep_group(
     pending: &PendingTxnOffsets,
     room: &mut Room,
     env: &mut GroupEnvironment<'_>,
-) {
+) -> bool {
     let emptiness = group.empty_since();
     let mut is_any_left = pending.has_any(id);
     for (topic, partitions) in topics.into_iter().flatten() {
@@ -170,9 +178,7 @@ fn sweep_group(
             }
         }
     }
-    if !is_any_left && group.validate_delete_group().is_ok() {
-        group.delete(id, env.out);
-    }
+    is_any_left
 }
 
 fn is_expired(

@@ -20,11 +20,10 @@ use protocol::wire::Reader;
 use protocol::{Message, Str};
 
 use super::CoordinatorRecordError;
-use crate::record::{ConsumerGroupPart, GroupRecord};
+use crate::record::{ConsumerGroupPart, GroupRecord, ShareGroupPart, StreamsGroupPart};
 
 impl GroupRecord {
-    /// Reads key and value. `None`: a record of a type that is none of ours, such as those of share
-    /// groups.
+    /// Reads key and value. Returns `None` for a record of an unknown type.
     ///
     /// # Errors
     /// If the bytes are not what they say they are, or of an unknown version.
@@ -49,6 +48,20 @@ impl GroupRecord {
                 let group = owned(&key.group);
                 Self::ClassicGroup { group, value }
             }
+            10..=15 => match ShareGroupPart::decode(fields)? {
+                Some((group_id, part)) => Self::ShareGroup {
+                    group: owned(&group_id),
+                    part,
+                },
+                None => return Ok(None),
+            },
+            17..=23 => match StreamsGroupPart::decode(fields)? {
+                Some((group_id, part)) => Self::StreamsGroup {
+                    group: owned(&group_id),
+                    part,
+                },
+                None => return Ok(None),
+            },
             _ => match fields.consumer_part()? {
                 Some((group_id, part)) => Self::ConsumerGroup {
                     group: owned(&group_id),

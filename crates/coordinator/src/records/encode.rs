@@ -62,6 +62,8 @@ impl GroupRecord {
                 )
             }
             Self::ConsumerGroup { group, part } => encode_part(text(group), part),
+            Self::ShareGroup { group, part } => part.encode(group),
+            Self::StreamsGroup { group, part } => part.encode(group),
         }
     }
 }

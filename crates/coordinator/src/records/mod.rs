@@ -1,14 +1,16 @@
 //! Records as bytes, in the formats of Kafka's `__consumer_offsets`.
 //!
 //! ```text
-//! key    type: int16 │ fields, never flexible           type says what the record is (0 to 8, 16)
+//! key    type: int16 │ fields, never flexible           type says what the record is (0 to 23)
 //! value  version: int16 │ fields of that version        no value: a tombstone
 //! ```
 //!
-//! Share groups and streams groups (types 9 to 15, 17 and above) are none of ours: they are passed over.
+//! Records of unknown types are skipped, as in Kafka. `ShardRecord` relies on that.
 
 mod decode;
 mod encode;
+mod share;
+mod streams;
 #[cfg(test)]
 mod tests;
 

@@ -150,9 +150,9 @@ fn keys_of_old_times_are_read() {
 }
 
 #[test]
-fn records_of_other_groups_are_passed_over_and_unknown_versions_are_not() {
-    let share = bytes_of("000b00016700");
-    assert_eq!(GroupRecord::decode(&share, Some(&share)), Ok(None));
+fn records_of_unknown_types_are_passed_over_and_unknown_versions_are_not() {
+    let unknown = bytes_of("004000016700");
+    assert_eq!(GroupRecord::decode(&unknown, Some(&unknown)), Ok(None));
     let (key, _) = kafka_log().swap_remove(0);
     let newer = bytes_of("000500000000");
     let Err(CoordinatorRecordError::Value { version: 5, .. }) =

@@ -6,21 +6,26 @@
 //!  decide: the group's rules produce records and responses ─► write: append one batch, replay it, respond
 //! ```
 
+mod dispatch;
+mod shard_record;
 #[cfg(test)]
 mod tests;
 mod validation;
 
-use std::collections::BTreeMap;
-use std::convert::Infallible;
-use std::sync::Arc;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use metadata::feature::RaudalVersion;
 use metadata::{MetadataDelta, MetadataImage};
 use protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
 use protocol::records::TxnMarkerEntry;
 use types::{ErrorCode, Offset, PartitionIndex, ProducerIdAndEpoch};
 
-use crate::env::{CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment};
+use self::dispatch::{GroupState, with_group};
+use self::shard_record::ShardRecord;
+use crate::env::{
+    CoordinatorResult, GroupCall, GroupCaller, GroupEnvironment, ShareStateOperation,
+};
 use crate::group::CoordinatedGroup;
 use crate::handover::HandoverCompleteRecord;
 use crate::offsets::{self, OffsetMetadataManager};
@@ -33,9 +38,10 @@ use crate::runtime::{
     ShardStep,
 };
 use crate::settings::GroupCoordinatorConfig;
+use crate::share::ShareStateCounters;
 use crate::summary::GroupSummary;
-use crate::timers::{GroupTimerKey, GroupTimerKind, GroupTimers};
-use crate::{classic, consumer};
+use crate::timers::{GroupTimerKind, GroupTimers};
+use crate::{classic, consumer, share, streams};
 
 /// The most timers that one step runs. The rest are left for the next step, which is due at once.
 const TIMERS_PER_STEP: usize = 64;
@@ -56,6 +62,17 @@ pub struct GroupShard {
     pub(crate) awaited: Option<PartitionIndex>,
     /// Copied records during a load. They take effect only if [`HandoverCompleteRecord`] follows.
     copied: Vec<GroupRecord>,
+    /// Whether the topic was created before share and streams groups were served, as of the load.
+    is_old_topic: bool,
+    /// Whether share and streams records are skipped until [`ShardRecord::ShareAndStreamsMarker`].
+    lacks_marker: bool,
+    counters: ShareStateCounters,
+    /// The latest state epoch in the log.
+    written_state_epoch: i32,
+    /// The end offset (exclusive) of the last batch that a decision has appended.
+    written_to: Offset,
+    /// Operations that wait for the high watermark to reach an offset, in its order.
+    operations: VecDeque<(Offset, ShareStateOperation)>,
 }
 
 /// Timers are paused while the partition is not writable, because members cannot be served then. Times are monotonic.
@@ -72,7 +89,7 @@ impl CoordinatorShard for GroupShard {
 
     type Request<'a> = (&'a GroupCaller, &'a GroupRequest);
     type Response = GroupResponse;
-    type Action<'a> = Infallible;
+    type Action<'a> = ShareStateOperation;
     type Settings = GroupCoordinatorConfig;
 
     fn partition_for(image: &MetadataImage, group_id: &str) -> Option<PartitionIndex> {
@@ -99,6 +116,12 @@ impl CoordinatorShard for GroupShard {
             moved_by,
             awaited: moved_by.and_then(|partitioner| partitioner.former(partition)),
             copied: Vec::new(),
+            is_old_topic: is_old_topic(image),
+            lacks_marker: is_old_topic(image),
+            counters: ShareStateCounters::default(),
+            written_state_epoch: 0,
+            written_to: 0,
+            operations: VecDeque::new(),
         }
     }
 
@@ -112,9 +135,17 @@ impl CoordinatorShard for GroupShard {
             }
             ReplayEntry::Record(key, value) => match GroupRecord::decode(key, value)? {
                 Some(record) if !self.owns(record.group()) => {}
+                Some(record) if self.lacks_marker && record.is_share_or_streams() => {}
                 Some(record) if self.awaits(record.group()) => self.copied.push(record),
                 Some(record) => self.apply(&record, ReplayMode::Loading),
-                None => {}
+                None => match ShardRecord::decode(key, value) {
+                    Some(ShardRecord::ShareAndStreamsMarker) => self.lacks_marker = false,
+                    Some(ShardRecord::ShareStateEpoch(epoch)) => {
+                        self.counters.state_epoch = epoch;
+                        self.written_state_epoch = epoch;
+                    }
+                    None => {}
+                },
             },
             ReplayEntry::Pending(producer, key, value) => {
                 let record = GroupRecord::decode(key, value)?;
@@ -138,16 +169,19 @@ impl CoordinatorShard for GroupShard {
 
     fn needs_reload(&self, image: &MetadataImage) -> bool {
         self.moved_by.is_some() != moving_partitioner(image).is_some()
+            || self.is_old_topic != is_old_topic(image)
     }
 
     fn on_active(&mut self, step: &mut ShardStep<'_, Self>) {
+        self.counters.reload_count = step.reload_count;
         let out = self.decide(step, |state, env| {
             for (id, group) in state.groups.iter_mut() {
                 group.on_loaded(id, env);
             }
-            let mut deadline = env.now.monotonic;
-            if !state.offsets.has_orphans() {
-                deadline += env.settings.offsets_retention_check_interval;
+            let mut deadline = env.now.monotonic + env.settings.offsets_retention_check_interval;
+            state.offsets.periodic_sweep_at = deadline;
+            if state.offsets.has_orphans() {
+                deadline = env.now.monotonic;
             }
             env.timers.arm(offsets::sweep_timer(), deadline);
         });
@@ -215,6 +249,18 @@ impl CoordinatorShard for GroupShard {
         Ok(())
     }
 
+    fn on_committed(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        high_watermark: Offset,
+    ) -> Result<(), AppendFailed> {
+        let is_committed = |(offset, _): &mut (Offset, _)| *offset <= high_watermark;
+        while let Some((_, operation)) = self.operations.pop_front_if(is_committed) {
+            step.writer.perform(operation);
+        }
+        Ok(())
+    }
+
     fn on_timer(&mut self, step: &mut ShardStep<'_, Self>) -> Result<(), AppendFailed> {
         let now = step.now.monotonic;
         let until = match step.writer.check_writable() {
@@ -275,6 +321,7 @@ impl GroupShard {
         let mut state = GroupState {
             groups: &mut self.groups,
             offsets: &mut self.offsets,
+            counters: &mut self.counters,
         };
         decide(&mut state, &mut env);
         out
@@ -287,11 +334,25 @@ impl GroupShard {
         out: CoordinatorResult,
     ) -> Result<(), AppendFailed> {
         let records = out.records.iter();
-        if !out.records.is_empty() {
-            step.append(
+        let needs_marker =
+            self.lacks_marker && records.clone().any(GroupRecord::is_share_or_streams);
+        let state_epoch = self.counters.state_epoch;
+        let has_new_epoch = state_epoch != self.written_state_epoch;
+        if !out.records.is_empty() || has_new_epoch {
+            let own = (needs_marker
+                .then_some(ShardRecord::ShareAndStreamsMarker)
+                .into_iter())
+            .chain(has_new_epoch.then_some(ShardRecord::ShareStateEpoch(state_epoch)));
+            let own = own.map(|record| Ok(record.encode()));
+            self.written_to = step.append(
                 records.clone().map(GroupRecord::group),
-                records.clone().map(GroupRecord::encode),
+                own.chain(records.clone().map(GroupRecord::encode)),
             )?;
+            self.lacks_marker &= !needs_marker;
+            self.written_state_epoch = state_epoch;
+        }
+        for operation in out.operations {
+            self.operations.push_back((self.written_to, operation));
         }
         records.for_each(|record| self.apply(record, ReplayMode::Live));
         for (group, id, response) in out.answers {
@@ -340,6 +401,32 @@ impl GroupShard {
         }
     }
 
+    /// Whether the operation's group still waits for its result.
+    #[must_use]
+    pub fn awaits_share_state(&self, operation: &ShareStateOperation) -> bool {
+        let group = self.groups.get(&operation.group);
+        (group.and_then(CoordinatedGroup::as_share)).is_some_and(|group| group.awaits(operation))
+    }
+
+    /// The broker has performed an operation. `codes` has the result for each of its partitions.
+    ///
+    /// # Errors
+    /// An append failed.
+    pub fn on_share_state_completed(
+        &mut self,
+        step: &mut ShardStep<'_, Self>,
+        operation: &ShareStateOperation,
+        codes: &[ErrorCode],
+    ) -> Result<(), AppendFailed> {
+        let codes = step.writer.check_writable().map(|()| codes);
+        let out = self.decide(step, |state, env| {
+            with_group(state.groups, &operation.group, |group| {
+                share::on_completed(group, env, operation, codes);
+            });
+        });
+        self.write(step, out)
+    }
+
     fn on_topics(
         &mut self,
         step: &mut ShardStep<'_, Self>,
@@ -353,6 +440,8 @@ impl GroupShard {
             let changed = consumer::ChangedTopics::of(delta);
             for (id, group) in state.groups.iter_mut() {
                 consumer::on_topics(group, id, env, &changed);
+                share::on_topics(group, &changed);
+                streams::on_topics(group, &changed);
             }
         });
         self.write(step, out)
@@ -376,6 +465,16 @@ impl GroupShard {
             GroupRecord::ConsumerGroup { group, part } => {
                 with_group(&mut self.groups, group, |slot| {
                     consumer::replay(slot, group, part, mode);
+                });
+            }
+            // A share group applies its records as it writes them.
+            GroupRecord::ShareGroup { .. } if mode == ReplayMode::Live => {}
+            GroupRecord::ShareGroup { group, part } => {
+                with_group(&mut self.groups, group, |slot| share::replay(slot, part));
+            }
+            GroupRecord::StreamsGroup { group, part } => {
+                with_group(&mut self.groups, group, |slot| {
+                    streams::replay(slot, part, mode);
                 });
             }
         }
@@ -454,15 +553,17 @@ impl GroupShard {
     /// The state and offsets of the groups in [`GroupShard::list`], for metrics.
     pub fn summaries(&self) -> impl Iterator<Item = GroupSummary<'_>> {
         let groups = self.groups.iter();
-        let groups = groups.filter_map(|(id, group)| Some((id, group.state_and_size()?)));
+        let groups =
+            groups.filter_map(|(id, group)| Some((id, group.state_and_size()?, group.as_share())));
         let ids = self.offsets.group_ids();
         let without_group = ids.filter(|id| !self.groups.contains_key(*id));
-        let all = groups.chain(without_group.map(|id| (id, (offsets::EMPTY, 0))));
-        all.map(|(id, (state, member_count))| GroupSummary {
+        let all = groups.chain(without_group.map(|id| (id, (offsets::EMPTY, 0), None)));
+        all.map(|(id, (state, member_count), share)| GroupSummary {
             id,
             state,
             member_count,
             offsets: &self.offsets,
+            share,
         })
     }
 }
@@ -471,106 +572,13 @@ fn moving_partitioner(image: &MetadataImage) -> Option<GroupPartitioner> {
     GroupPartitioner::of(image).filter(GroupPartitioner::have_moved)
 }
 
-/// What a decision may change besides timers: the groups, and the progress of offset expiration. Committed offsets
-/// change only by replay.
-struct GroupState<'a> {
-    groups: &'a mut BTreeMap<GroupId, CoordinatedGroup>,
-    offsets: &'a mut OffsetMetadataManager,
-}
-
-impl GroupState<'_> {
-    fn group_id(&self, name: &str) -> GroupId {
-        match self.groups.get_key_value(name) {
-            Some((id, _)) => Arc::clone(id),
-            None => Arc::from(name),
-        }
-    }
-
-    fn dispatch(
-        &mut self,
-        call: &GroupCall<'_>,
-        env: &mut GroupEnvironment<'_>,
-        request: &GroupRequest,
-    ) {
-        let offsets = &*self.offsets;
-        with_group(self.groups, call.id, |group| match request {
-            GroupRequest::Join(request) if group.is_consumer() => {
-                consumer::classic_join(group, call, env, request);
-            }
-            GroupRequest::Join(request) => classic::join(group, call, env, request),
-            GroupRequest::Sync(request) if group.is_consumer() => {
-                consumer::classic_sync(group, call, env, request);
-            }
-            GroupRequest::Sync(request) => classic::sync(group, call, env, request),
-            GroupRequest::Heartbeat(request) if group.is_consumer() => {
-                consumer::classic_heartbeat(group, call, env, request);
-            }
-            GroupRequest::Heartbeat(request) => classic::heartbeat(group, call, env, request),
-            GroupRequest::Leave(request) if group.is_consumer() => {
-                consumer::classic_leave(group, call, env, request);
-            }
-            GroupRequest::Leave(request) => classic::leave(group, call, env, request),
-            GroupRequest::ConsumerHeartbeat(request) => {
-                consumer::heartbeat(group, call, env, request);
-            }
-            GroupRequest::OffsetCommit(request) => offsets.commit(group, call, env, request),
-            GroupRequest::TxnOffsetCommit { commit, .. } => {
-                offsets.commit_in_transaction(group, call, env, commit);
-            }
-            GroupRequest::OffsetFetch {
-                group: request,
-                require_stable,
-            } => offsets.fetch(group, call, env, request, *require_stable),
-            GroupRequest::OffsetDelete(request) => offsets.delete(group, call, env, request),
-            GroupRequest::Delete(_) => offsets.delete_group(group, call, env),
-            GroupRequest::Describe(_) => {
-                let response =
-                    if matches!(group, CoordinatedGroup::Absent) && offsets.has_any(call.id) {
-                        offsets::describe_without_group(call.id)
-                    } else {
-                        group.describe(call)
-                    };
-                env.out
-                    .answer(call.id, call.token, GroupResponse::Describe(response));
-            }
-            GroupRequest::ConsumerDescribe(_) => {
-                let response = group.consumer_describe(call, env);
-                let response = GroupResponse::ConsumerDescribe(response);
-                env.out.answer(call.id, call.token, response);
-            }
-        });
-    }
-
-    fn on_timer(&mut self, key: &GroupTimerKey, env: &mut GroupEnvironment<'_>) {
-        if key.kind == GroupTimerKind::Expiration {
-            return self.offsets.sweep(self.groups, env);
-        }
-        with_group(self.groups, &key.group, |group| match group {
-            CoordinatedGroup::Absent => {}
-            CoordinatedGroup::Classic(_) => classic::on_time(group, key, env),
-            CoordinatedGroup::Consumer(_) => consumer::on_time(group, key, env),
-        });
-    }
-}
-
-/// Calls `act` with the group, which may be absent, and removes the group if it is absent afterwards.
-fn with_group(
-    groups: &mut BTreeMap<GroupId, CoordinatedGroup>,
-    id: &GroupId,
-    act: impl FnOnce(&mut CoordinatedGroup),
-) {
-    if let Some(group) = groups.get_mut(id) {
-        act(group);
-        if matches!(group, CoordinatedGroup::Absent) {
-            groups.remove(id);
-        }
-        return;
-    }
-    let mut group = CoordinatedGroup::Absent;
-    act(&mut group);
-    if !matches!(group, CoordinatedGroup::Absent) {
-        groups.insert(Arc::clone(id), group);
-    }
+/// Whether `__consumer_offsets` may hold share and streams records that Kafka wrote before an adoption, and that were
+/// skipped since.
+fn is_old_topic(image: &MetadataImage) -> bool {
+    let level = image
+        .topic(OFFSETS_TOPIC)
+        .and_then(|topic| i16::try_from(topic.created_at_level()).ok());
+    level.is_some_and(|level| !RaudalVersion::at(level).has_share_and_streams_groups())
 }
 
 fn passes(filter: &[protocol::Str], value: &str) -> bool {

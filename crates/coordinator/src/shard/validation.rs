@@ -4,6 +4,7 @@ use types::ErrorCode;
 
 use crate::records::NAME_BYTES_MAX;
 use crate::request::{GroupRequest, GroupResponse};
+use crate::streams;
 
 impl GroupRequest {
     /// Checks that every string in the request fits into a record.
@@ -37,6 +38,13 @@ impl GroupRequest {
                         .any(|text| text.as_deref().is_some_and(is_long))
                     || topics.any(|name| is_long(name))
             }
+            Self::ShareHeartbeat(beat) => {
+                let mut topics = beat.subscribed_topic_names.iter().flatten();
+                is_long(&beat.member_id)
+                    || beat.rack_id.as_deref().is_some_and(is_long)
+                    || topics.any(|name| is_long(name))
+            }
+            Self::StreamsHeartbeat(beat) => streams::has_long_name(beat),
             _ => false,
         };
         if is_too_long {
@@ -64,7 +72,10 @@ impl GroupRequest {
             Self::Heartbeat(_)
             | Self::OffsetFetch { .. }
             | Self::Describe(_)
-            | Self::ConsumerDescribe(_) => false,
+            | Self::ConsumerDescribe(_)
+            | Self::ShareDescribe(_)
+            | Self::SharePartitions(_)
+            | Self::StreamsDescribe(_) => false,
             Self::Join(_)
             | Self::Sync(_)
             | Self::Leave(_)
@@ -72,6 +83,10 @@ impl GroupRequest {
             | Self::OffsetCommit(_)
             | Self::TxnOffsetCommit { .. }
             | Self::OffsetDelete(_)
+            | Self::ShareHeartbeat(_)
+            | Self::AlterShareOffsets(_)
+            | Self::DeleteShareOffsets(_)
+            | Self::StreamsHeartbeat(_)
             | Self::Delete(_) => true,
         }
     }
@@ -86,11 +101,18 @@ impl GroupRequest {
             | Self::Leave(_)
             | Self::TxnOffsetCommit { .. }
             | Self::OffsetDelete(_)
-            | Self::ConsumerDescribe(_) => true,
+            | Self::ConsumerDescribe(_)
+            | Self::ShareDescribe(_)
+            | Self::SharePartitions(_)
+            | Self::AlterShareOffsets(_)
+            | Self::DeleteShareOffsets(_)
+            | Self::StreamsDescribe(_) => true,
             Self::ConsumerHeartbeat(_)
             | Self::OffsetCommit(_)
             | Self::OffsetFetch { .. }
             | Self::Delete(_)
+            | Self::ShareHeartbeat(_)
+            | Self::StreamsHeartbeat(_)
             | Self::Describe(_) => false,
         }
     }

@@ -95,10 +95,10 @@ pub(super) fn topics(value: &ConsumerGroupPartitionMetadataValue) -> Value {
     json!({ "topics": topics.collect::<Vec<_>>() })
 }
 
-fn of_topic(topic_id: Uuid, partitions: &[i32]) -> Value {
+pub(super) fn of_topic(topic_id: Uuid, partitions: &[i32]) -> Value {
     json!({ "topicId": topic_id.to_string(), "partitions": partitions })
 }
 
-fn names(all: &[Str]) -> Vec<&str> {
+pub(super) fn names(all: &[Str]) -> Vec<&str> {
     all.iter().map(|name| &**name).collect()
 }

@@ -5,6 +5,8 @@
 
 mod classic;
 mod consumer;
+mod share;
+mod streams;
 mod time;
 mod transaction;
 
@@ -35,7 +37,7 @@ pub struct DecodedInternalRecord {
     pub value: Value,
 }
 
-/// Decodes a record. `None` if its type is unknown, such as those of share groups.
+/// Decodes a record. `None` if its type is unknown.
 ///
 /// # Errors
 /// A sentence, if the bytes do not match their type and version.
@@ -75,10 +77,7 @@ pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Option<DecodedIntern
                 json!({ "group": &*key.group_id })
             },
             |value: target_epoch::ConsumerGroupTargetAssignmentMetadataValue| {
-                json!({
-                    "assignmentEpoch": value.assignment_epoch,
-                    "assignedAt": time(value.assignment_timestamp),
-                })
+                target_epoch_value(value.assignment_epoch, value.assignment_timestamp)
             },
         ),
         target::ConsumerGroupTargetAssignmentMemberKey::RECORD_TYPE => raw.read(
@@ -102,7 +101,10 @@ pub fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Option<DecodedIntern
             },
             |value: regex::ConsumerGroupRegularExpressionValue| consumer::regex(&value),
         ),
-        _ => return Ok(None),
+        _ => {
+            let decoded = share::decode(record_type, raw.clone());
+            return decoded.or_else(|| streams::decode(record_type, raw)).transpose();
+        }
     };
     decoded.map(Some)
 }
@@ -139,6 +141,7 @@ fn pairs(fields: &Map<String, Value>) -> String {
 }
 
 /// The key after its type, and the value.
+#[derive(Clone)]
 struct Raw<'a> {
     reader: Reader,
     value: Option<&'a Bytes>,
@@ -194,6 +197,14 @@ fn offset_value(value: OffsetCommitValue) -> Value {
         json["topicId"] = json!(value.topic_id.to_string());
     }
     json
+}
+
+fn target_epoch_value(epoch: i32, timestamp: i64) -> Value {
+    json!({ "assignmentEpoch": epoch, "assignedAt": time(timestamp) })
+}
+
+fn of_group(group: &str) -> Value {
+    json!({ "group": group })
 }
 
 fn of_member(group: &str, member: &str) -> Value {

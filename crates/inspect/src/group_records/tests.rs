@@ -90,6 +90,15 @@ fn a_transaction_is_read() {
 }
 
 #[test]
+fn records_of_share_groups_and_streams_groups_are_read() {
+    let share = decoded("000b000167", "000000000003000000000000000900");
+    assert_eq!(key_text(&share.key), "ShareGroupMetadata group=g");
+    assert_eq!(value_text(&share.value), "epoch=3 metadataHash=9");
+    let streams = decoded("0017000167", "");
+    assert_eq!(key_text(&streams.key), "StreamsGroupTopology group=g");
+}
+
+#[test]
 fn what_is_unknown_or_damaged_is_told_and_never_guessed() {
     assert_eq!(decode(&bytes("0063"), None), Ok(None));
     assert!(decode(&bytes("00"), None).is_err());
@@ -105,7 +114,7 @@ proptest! {
 
     #[test]
     fn any_bytes_are_read_or_refused(
-        record_type in 0_i16..20,
+        record_type in 0_i16..25,
         version in -1_i16..6,
         key in proptest::collection::vec(any::<u8>(), 0..40),
         value in proptest::collection::vec(any::<u8>(), 0..80),

@@ -1,11 +1,12 @@
-//! The progress of a group: committed offsets, log end offsets, and the members that read each partition.
+//! The progress of a group: committed offsets or start offsets, log end offsets, and the members that read each partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::admin::{CommittedOffset, GroupDescription};
-use client::{Admin, Error, OffsetSpec, Result};
-use types::{ErrorCode, Offset, TopicPartition};
+use client::admin::{CommittedOffset, GroupDescription, GroupType, MemberTasks, ShareOffset};
+use client::{Admin, OffsetSpec, Result};
+use types::{Offset, TopicPartition};
 
+use super::describe::{AnyGroupDescription, ByGroup, describe, take};
 use crate::offsets::{OffsetLookupResults, known, offsets_at};
 
 /// Offsets that groups have committed, by partition.
@@ -16,7 +17,9 @@ pub type OffsetsByPartition = BTreeMap<TopicPartition, CommittedOffset>;
 pub struct GroupLag {
     /// The group and its members.
     pub group: GroupDescription,
-    /// Partitions with a committed offset and partitions assigned to a member, by topic and index.
+    /// The tasks of each member of a streams group, by member ID. Empty for other groups.
+    pub tasks: BTreeMap<String, MemberTasks>,
+    /// Partitions with an offset and partitions assigned to a member, by topic and index.
     pub partitions: Vec<PartitionProgress>,
 }
 
@@ -27,6 +30,8 @@ pub struct PartitionProgress {
     pub partition: TopicPartition,
     /// The committed offset, if there is one.
     pub committed: Option<CommittedOffset>,
+    /// The start offset and the lag, if the group is a share group.
+    pub share: Option<ShareOffset>,
     /// The end offset of the log (exclusive), as a consumer sees it. `None` if the partition has no leader, or the
     /// topic is deleted.
     pub log_end: Option<Offset>,
@@ -34,14 +39,22 @@ pub struct PartitionProgress {
     is_empty: bool,
     /// Whether the partition was deleted, so that there is nothing left to read.
     pub is_gone: bool,
-    /// The index of the member that reads it.
-    reader: Option<usize>,
+    /// The indexes of the members that read it.
+    readers: Vec<usize>,
 }
 
 impl GroupLag {
-    /// The member that reads a partition.
+    /// Whether it is a share group.
+    pub fn is_share(&self) -> bool {
+        self.group.group_type == GroupType::Share
+    }
+
+    /// The member that reads a partition. `None` if several members of a share group do.
     pub fn reader(&self, progress: &PartitionProgress) -> Option<&client::admin::GroupMember> {
-        self.group.members.get(progress.reader?)
+        if self.is_share() && progress.member_count() > 1 {
+            return None;
+        }
+        self.group.members.get(*progress.readers.last()?)
     }
 
     /// The progress in the partitions of one topic.
@@ -89,8 +102,28 @@ impl<'a> FromIterator<&'a PartitionProgress> for TotalLag {
 }
 
 impl PartitionProgress {
-    /// The lag. `None` if nothing is committed or the end offset is unknown.
+    /// The number of members to which the partition is assigned.
+    pub fn member_count(&self) -> usize {
+        self.readers.len()
+    }
+
+    /// The start offset, if the group is a share group that has fetched from the partition.
+    pub fn start_offset(&self) -> Option<Offset> {
+        self.share?.start_offset
+    }
+
+    /// The committed offset, or the start offset of a share group.
+    pub fn position(&self) -> Option<Offset> {
+        let committed = self.committed.as_ref().map(|committed| committed.offset);
+        committed.or(self.start_offset())
+    }
+
+    /// The lag. `None` if nothing is committed or the end offset is unknown. The lag of a share group comes from the
+    /// broker, which alone knows the finished records above the start offset.
     pub fn lag(&self) -> Option<i64> {
+        if let Some(share) = self.share {
+            return share.lag;
+        }
         let committed = self.committed.as_ref()?.offset;
         Some((self.log_end? - committed).max(0))
     }
@@ -108,97 +141,144 @@ pub async fn group_lags(
     names: &[String],
 ) -> Result<Vec<(String, Result<GroupLag>)>> {
     let groups: Vec<&str> = names.iter().map(String::as_str).collect();
-    let mut described = admin.describe_groups(&groups).await?;
-    let mut committed = committed(admin, &groups).await?;
-    let ends = offsets_at(admin, &read(&described, &committed), OffsetSpec::Latest).await?;
+    let described = Box::pin(describe(admin, &groups)).await?;
+    let (share_groups, others) = share_groups_and_others(&described);
+    let committed = match others.as_slice() {
+        [] => ByGroup::new(),
+        others => committed(admin, others).await?,
+    };
+    let shared = match share_groups.as_slice() {
+        [] => ByGroup::new(),
+        share_groups => admin.share_offsets(share_groups).await?,
+    };
+    let mut stored = StoredProgress::of_all(described, committed, shared);
+    let (read, unpositioned) = StoredProgress::partitions_of_all(&stored);
+    let ends = offsets_at(admin, &read, OffsetSpec::Latest).await?;
     // The start offsets are requested after the end offsets, so that records which expire in between do not count as
     // unread.
-    let uncommitted = uncommitted(&described, &committed);
-    let starts = match uncommitted.is_empty() {
+    let starts = match unpositioned.is_empty() {
         true => OffsetLookupResults::new(),
-        false => offsets_at(admin, &uncommitted, OffsetSpec::Earliest).await?,
+        false => offsets_at(admin, &unpositioned, OffsetSpec::Earliest).await?,
     };
     let results = names.iter().map(|name| {
-        let group = described
-            .remove(name)
-            .unwrap_or_else(|| Err(not_there(name)));
-        let offsets = committed
-            .remove(name)
-            .unwrap_or_else(|| Err(not_there(name)));
-        let standing = group.and_then(|group| Ok(group_lag(group, offsets?, &ends, &starts)));
-        (name.clone(), standing)
+        let lag = take(&mut stored, name).map(|stored| stored.into_lag(&ends, &starts));
+        (name.clone(), lag)
     });
     Ok(results.collect())
 }
 
-fn not_there(group: &str) -> Error {
-    Error::refused(
-        ErrorCode::GroupIdNotFound.to_wire(),
-        None,
-        format!("group {group}"),
-    )
-}
-
-/// Partitions with a committed offset, and partitions that are assigned to a member.
-pub(super) fn read(
-    described: &BTreeMap<String, Result<GroupDescription>>,
-    committed: &BTreeMap<String, Result<OffsetsByPartition>>,
-) -> BTreeSet<TopicPartition> {
-    let members = described.values().flatten().flat_map(|it| &it.members);
-    let assigned = members.flat_map(|member| &member.assignment);
-    let with_offset = committed
-        .values()
-        .flatten()
-        .flat_map(OffsetsByPartition::keys);
-    with_offset.chain(assigned).cloned().collect()
-}
-
-/// Partitions that are assigned to a member, but have no committed offset.
-pub(super) fn uncommitted(
-    described: &BTreeMap<String, Result<GroupDescription>>,
-    committed: &BTreeMap<String, Result<OffsetsByPartition>>,
-) -> BTreeSet<TopicPartition> {
-    let mut uncommitted = BTreeSet::new();
-    for (name, group) in described {
-        let (Ok(group), Some(Ok(committed))) = (group, committed.get(name)) else {
-            continue;
-        };
-        let read = group.members.iter().flat_map(|it| &it.assignment);
-        uncommitted.extend(read.filter(|it| !committed.contains_key(it)).cloned());
-    }
-    uncommitted
-}
-
-pub(super) fn group_lag(
-    group: GroupDescription,
-    mut committed: OffsetsByPartition,
-    ends: &OffsetLookupResults,
-    starts: &OffsetLookupResults,
-) -> GroupLag {
-    let mut readers = BTreeMap::new();
-    for (index, member) in group.members.iter().enumerate() {
-        readers.extend(
-            member
-                .assignment
-                .iter()
-                .map(|partition| (partition.clone(), index)),
-        );
-    }
-    let all: BTreeSet<_> = committed.keys().chain(readers.keys()).cloned().collect();
-    let partitions = all.into_iter().map(|partition| {
-        let (start, end) = (known(starts, &partition), known(ends, &partition));
-        PartitionProgress {
-            committed: committed.remove(&partition),
-            log_end: end,
-            is_empty: start.zip(end).is_some_and(|(start, end)| start >= end),
-            is_gone: !ends.contains_key(&partition),
-            reader: readers.get(&partition).copied(),
-            partition,
+/// The IDs of the share groups, and of the other groups that could be described.
+pub(super) fn share_groups_and_others(
+    described: &ByGroup<AnyGroupDescription>,
+) -> (Vec<&str>, Vec<&str>) {
+    let (mut share_groups, mut others) = (Vec::new(), Vec::new());
+    for AnyGroupDescription { group, .. } in described.values().flatten() {
+        match group.group_type {
+            GroupType::Share => share_groups.push(group.group_id.as_str()),
+            _ => others.push(group.group_id.as_str()),
         }
-    });
-    GroupLag {
-        partitions: partitions.collect(),
-        group,
+    }
+    (share_groups, others)
+}
+
+/// What its coordinator reports of a group.
+#[derive(Debug)]
+pub(super) struct StoredProgress {
+    description: AnyGroupDescription,
+    committed: OffsetsByPartition,
+    shared: BTreeMap<TopicPartition, ShareOffset>,
+}
+
+impl StoredProgress {
+    /// Joins the descriptions with the offsets that belong to each type of group.
+    pub(super) fn of_all(
+        described: ByGroup<AnyGroupDescription>,
+        mut committed: ByGroup<OffsetsByPartition>,
+        mut shared: ByGroup<BTreeMap<TopicPartition, Result<ShareOffset>>>,
+    ) -> ByGroup<Self> {
+        let mut join = |name: &str, description: AnyGroupDescription| {
+            let mut stored = Self {
+                description,
+                committed: OffsetsByPartition::new(),
+                shared: BTreeMap::new(),
+            };
+            if stored.description.group.group_type == GroupType::Share {
+                // A partition fails if its leader or its share coordinator is down. Its lag is unknown then.
+                let found = take(&mut shared, name)?.into_iter();
+                let found = found.map(|(key, offset)| (key, offset.unwrap_or_default()));
+                stored.shared = found.collect();
+            } else {
+                stored.committed = take(&mut committed, name)?;
+            }
+            Ok(stored)
+        };
+        let joined = described.into_iter().map(|(name, description)| {
+            let stored = description.and_then(|description| join(&name, description));
+            (name, stored)
+        });
+        joined.collect()
+    }
+
+    /// The partitions that the groups have offsets or members for, and those of them in which a group has no offset.
+    pub(super) fn partitions_of_all(
+        all: &ByGroup<Self>,
+    ) -> (BTreeSet<TopicPartition>, BTreeSet<TopicPartition>) {
+        let (mut read, mut unpositioned) = (BTreeSet::new(), BTreeSet::new());
+        for stored in all.values().flatten() {
+            for partition in stored.partitions() {
+                let start_offset = stored.shared.get(partition).and_then(|it| it.start_offset);
+                if start_offset.is_none() && !stored.committed.contains_key(partition) {
+                    unpositioned.insert(partition.clone());
+                }
+                read.insert(partition.clone());
+            }
+        }
+        (read, unpositioned)
+    }
+
+    fn partitions(&self) -> BTreeSet<&TopicPartition> {
+        let members = self.description.group.members.iter();
+        let assigned = members.flat_map(|member| &member.assignment);
+        let with_offset = self.committed.keys().chain(self.shared.keys());
+        with_offset.chain(assigned).collect()
+    }
+
+    /// Adds the end offsets and the start offsets of the logs.
+    pub(super) fn into_lag(
+        mut self,
+        ends: &OffsetLookupResults,
+        starts: &OffsetLookupResults,
+    ) -> GroupLag {
+        let group = &mut self.description.group;
+        let is_share = group.group_type == GroupType::Share;
+        let mut readers = BTreeMap::<_, Vec<_>>::new();
+        for (index, member) in group.members.iter_mut().enumerate() {
+            if group.group_type == GroupType::Streams {
+                // A subtopology has as many tasks as its largest topic has partitions.
+                member.assignment.retain(|key| ends.contains_key(key));
+            }
+            for partition in &member.assignment {
+                readers.entry(partition.clone()).or_default().push(index);
+            }
+        }
+        let all: Vec<_> = self.partitions().into_iter().cloned().collect();
+        let partitions = all.into_iter().map(|partition| {
+            let (start, end) = (known(starts, &partition), known(ends, &partition));
+            PartitionProgress {
+                committed: self.committed.remove(&partition),
+                share: is_share.then(|| self.shared.remove(&partition).unwrap_or_default()),
+                log_end: end,
+                is_empty: start.zip(end).is_some_and(|(start, end)| start >= end),
+                is_gone: !ends.contains_key(&partition),
+                readers: readers.remove(&partition).unwrap_or_default(),
+                partition,
+            }
+        });
+        GroupLag {
+            partitions: partitions.collect(),
+            group: self.description.group,
+            tasks: self.description.tasks,
+        }
     }
 }
 
@@ -234,10 +314,11 @@ mod tests {
                 leader_epoch: -1,
                 metadata: String::new(),
             }),
+            share: None,
             log_end,
             is_empty: false,
             is_gone: false,
-            reader: None,
+            readers: Vec::new(),
         }
     }
 
@@ -248,6 +329,19 @@ mod tests {
         assert_eq!(progress(Some(3), None).lag(), None);
         // An unclean election has truncated the log below the committed offset: there is nothing to read.
         assert_eq!(progress(Some(12), Some(10)).lag(), Some(0));
+    }
+
+    #[test]
+    fn the_lag_of_a_share_group_is_the_brokers() {
+        let mut share = ShareOffset::default();
+        share.start_offset = Some(3);
+        let of = |share| PartitionProgress {
+            share: Some(share),
+            ..progress(None, Some(10))
+        };
+        assert!(of(share).is_unknown());
+        share.lag = Some(2);
+        assert_eq!((of(share).position(), of(share).lag()), (Some(3), Some(2)));
     }
 
     #[test]
@@ -290,7 +384,7 @@ mod tests {
         };
         let group = GroupDescription {
             group_id: "g".to_owned(),
-            group_type: client::admin::GroupType::Classic,
+            group_type: GroupType::Classic,
             state: "Stable".to_owned(),
             protocol_type: "consumer".to_owned(),
             assignor: "range".to_owned(),
@@ -307,7 +401,12 @@ mod tests {
         // One log was never written to, one has expired as a whole, and one has 10 records without a committed
         // offset.
         let (starts, ends) = (offsets([0, 500, 490]), offsets([0, 500, 500]));
-        let standing = group_lag(group, OffsetsByPartition::new(), &ends, &starts);
+        let stored = StoredProgress {
+            description: group.into(),
+            committed: OffsetsByPartition::new(),
+            shared: BTreeMap::new(),
+        };
+        let standing = stored.into_lag(&ends, &starts);
         let is_unknown: Vec<_> = standing
             .partitions
             .iter()

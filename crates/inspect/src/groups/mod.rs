@@ -1,11 +1,17 @@
 //! Groups: how far they have read, and where a reset puts them.
 
+mod describe;
+mod inflight;
 mod lag;
+mod positions;
 mod reset;
 mod survey;
 mod target;
 
+pub use describe::{AnyGroupDescription, describe, describe_one};
+pub use inflight::{InFlightRange, InFlightRecords};
 pub use lag::{GroupLag, OffsetsByPartition, PartitionProgress, TotalLag, committed, group_lags};
+pub use positions::{GroupOffsetKind, is_due_to_members};
 pub use reset::{OffsetChange, ResetFacts};
 pub use target::ResetTarget;
 

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 
 use types::{Offset, TopicPartition};
 
-use super::ResetTarget;
+use super::{GroupOffsetKind, ResetTarget};
 use crate::offsets::OffsetLookupResults;
 
 /// What coordinators and leaders have told for a reset.
 #[derive(Debug)]
 pub struct ResetFacts {
-    /// What the group has committed.
+    /// The kind of offsets that the group has.
+    pub kind: GroupOffsetKind,
+    /// The group's current offsets.
     pub before: BTreeMap<TopicPartition, Offset>,
     /// The offsets of another group or of a file, if that is the target.
     pub elsewhere: BTreeMap<TopicPartition, Offset>,
@@ -42,7 +44,10 @@ impl ResetFacts {
             log_start: answered(&self.starts, partition)?,
             log_end: answered(&self.ends, partition)?,
         };
-        decide(partition, target, known)
+        Ok(OffsetChange {
+            clears_delivery_state: self.kind == GroupOffsetKind::ShareStart,
+            ..decide(partition, target, known)?
+        })
     }
 }
 
@@ -68,6 +73,8 @@ pub struct OffsetChange {
     pub wanted: Option<Offset>,
     /// The start and end offsets of the log (end exclusive).
     pub log: (Offset, Offset),
+    /// Whether the records from the new offset on are delivered again even if the offset stays, as in a share group.
+    pub clears_delivery_state: bool,
 }
 
 /// The offsets known of a partition.
@@ -137,13 +144,14 @@ fn decide(
         after,
         wanted: (wanted != after).then_some(wanted),
         log: (known.log_start, known.log_end),
+        clears_delivery_state: false,
     })
 }
 
 impl OffsetChange {
     /// Whether anything changes.
     pub fn is_change(&self) -> bool {
-        self.before != Some(self.after)
+        self.clears_delivery_state || self.before != Some(self.after)
     }
 
     /// A remark for people about the new offset.

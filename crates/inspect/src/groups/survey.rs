@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use client::admin::{GroupDescription, GroupFilter, ListedGroup};
+use client::admin::{GroupFilter, ListedGroup};
 use client::{IsolationLevel, OffsetSpec, Result};
 use futures_util::future::{join, join_all};
 use types::{OFFSETS_TOPIC, TopicPartition};
 
-use super::lag::{GroupLag, OffsetsByPartition, committed, group_lag, read, uncommitted};
-use crate::survey::{ANSWER_WITHIN, ClusterSurvey};
-
-type ByGroup<T> = BTreeMap<String, Result<T>>;
+use super::describe::{ByGroup, describe};
+use super::lag::{GroupLag, StoredProgress, committed, share_groups_and_others};
+use crate::survey::{ANSWER_WITHIN, ClusterSurvey, within};
 
 impl ClusterSurvey {
     /// The groups of all brokers that answer, by id.
@@ -47,46 +46,36 @@ impl ClusterSurvey {
         }
         let asked = by_coordinator.iter();
         let asked = asked.map(|(node_id, names)| self.of_coordinator(*node_id, names));
-        let (mut described, mut offsets) = (ByGroup::new(), ByGroup::new());
-        for (some_described, some_offsets) in join_all(asked).await {
-            described.extend(some_described);
-            offsets.extend(some_offsets);
-        }
-        let (read, uncommitted) = (
-            read(&described, &offsets),
-            uncommitted(&described, &offsets),
-        );
+        let stored: ByGroup<_> = join_all(asked).await.into_iter().flatten().collect();
+        let (read, unpositioned) = StoredProgress::partitions_of_all(&stored);
         let any = IsolationLevel::ReadUncommitted;
         let ends = self.offsets(&read, OffsetSpec::Latest, any).await;
-        let starts = self.offsets(&uncommitted, OffsetSpec::Earliest, any).await;
-        let mut standings = ByGroup::new();
-        for (name, group) in described {
-            let Some(offsets) = offsets.remove(&name) else {
-                continue;
-            };
-            let found = group.and_then(|group| Ok(group_lag(group, offsets?, &ends, &starts)));
-            standings.insert(name, found);
+        let starts = self.offsets(&unpositioned, OffsetSpec::Earliest, any).await;
+        let mut lags = ByGroup::new();
+        for (name, stored) in stored {
+            lags.insert(name, stored.map(|stored| stored.into_lag(&ends, &starts)));
             tokio::task::coop::consume_budget().await;
         }
-        standings
+        lags
     }
 
-    async fn of_coordinator(
-        &self,
-        node_id: i32,
-        names: &[&str],
-    ) -> (ByGroup<GroupDescription>, ByGroup<OffsetsByPartition>) {
+    async fn of_coordinator(&self, node_id: i32, names: &[&str]) -> ByGroup<StoredProgress> {
         let admin = self.admin();
-        let (described, offsets) = join(
-            self.ask(
-                node_id,
-                ANSWER_WITHIN,
-                Box::pin(admin.describe_groups(names)),
-            ),
+        let (described, committed) = join(
+            self.ask(node_id, ANSWER_WITHIN, Box::pin(describe(admin, names))),
             self.ask(node_id, ANSWER_WITHIN, Box::pin(committed(admin, names))),
         )
         .await;
-        (for_each(names, described), for_each(names, offsets))
+        let described = for_each(names, described);
+        let (share_groups, _) = share_groups_and_others(&described);
+        let mut shared = ByGroup::new();
+        if !share_groups.is_empty() {
+            // The coordinator waits for share coordinators and leaders, so a timeout does not mean that it is down.
+            let asked = Box::pin(admin.share_offsets(&share_groups));
+            let asked = within(ANSWER_WITHIN, "fetch offsets of share groups", asked);
+            shared = for_each(&share_groups, asked.await);
+        }
+        StoredProgress::of_all(described, for_each(names, committed), shared)
     }
 }
 

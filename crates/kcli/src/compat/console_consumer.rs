@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Parser;
+use clap::{Args, Parser};
 use client::{Admin, Client};
 use protocol::ApiKey;
 use tokio::time::Instant;
@@ -66,6 +66,16 @@ struct Options {
     /// A consumer config; may be repeated
     #[arg(long, visible_alias = "consumer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
+    #[command(flatten)]
+    formatter: FormatterOptions,
+    /// Accepted and ignored: a record that cannot be deserialized is printed unchanged
+    #[arg(long)]
+    skip_message_on_error: bool,
+}
+
+// The options that both console consumers have. A doc comment would replace the description of the tool in its help.
+#[derive(Debug, Args)]
+pub(super) struct FormatterOptions {
     /// A formatter property: print.key=true, print.timestamp=true, key.separator=:,
     /// value.deserializer=LongDeserializer
     #[arg(long, visible_alias = "property", value_name = "KEY=VALUE")]
@@ -82,9 +92,39 @@ struct Options {
     /// The value deserializer: the name of one of Kafka's built-in deserializers
     #[arg(long, value_name = "CLASS")]
     value_deserializer: Option<String>,
-    /// Accepted and ignored: a record that cannot be deserialized is printed unchanged
-    #[arg(long)]
-    skip_message_on_error: bool,
+}
+
+impl FormatterOptions {
+    /// The arguments of `kcli consume` that do the same.
+    pub(super) fn to_words(&self) -> Result<Vec<OsString>> {
+        if let Some(class) = self
+            .formatter
+            .as_deref()
+            .filter(|class| !FORMATTERS.contains(class))
+        {
+            let failure =
+                CommandFailure::usage(format!("--formatter {class}: kcli cannot run Java classes"));
+            return Err(failure.hint("`kcli consume __consumer_offsets --decode offsets` shows what groups have committed"));
+        }
+        let mut words = Vec::new();
+        for (of, class) in [
+            ("key", &self.key_deserializer),
+            ("value", &self.value_deserializer),
+        ] {
+            if let Some(class) = class {
+                words.push(format!("--formatter-property={of}.deserializer={class}").into());
+            }
+        }
+        let properties = client_settings::of_file(self.formatter_config.as_deref())?;
+        for property in properties.iter().chain(&self.formatter_property) {
+            words.extend(client_settings::known(
+                "formatter-property",
+                property,
+                FORMATTER_KEYS,
+            ));
+        }
+        Ok(words)
+    }
 }
 
 /// Runs the tool.
@@ -96,7 +136,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
     with_context(&named.global, async |context| {
         let admin = cluster::admin(context, idle_max).await?;
         if let Some(topic) = &options.topic
-            && !options.is_there(topic, admin.client()).await?
+            && !wait_for_topic(topic, admin.client(), idle_max).await?
         {
             note("Processed a total of 0 messages");
             return Ok(());
@@ -137,28 +177,32 @@ async fn own_group(admin: &Admin) -> Result<Vec<OsString>> {
     Ok(words)
 }
 
-impl Options {
-    /// Waits for the topic, which brokers may make when a consumer asks for it. `false` if the time is up.
-    async fn is_there(&self, topic: &str, client: &Client) -> Result<bool> {
-        let begun = Instant::now();
-        let mut is_told = false;
-        loop {
-            let Err(error) = client.topic_or_create(topic, true).await else {
-                return Ok(true);
-            };
-            if error.code() != Some(ErrorCode::UnknownTopicOrPartition) {
-                return Err(error.into());
-            }
-            if begun.elapsed() >= Duration::from_millis(self.idle_max_ms()) {
-                return Ok(false);
-            }
-            if !std::mem::replace(&mut is_told, true) {
-                note(&format!("there is no topic {topic} yet: waiting for it"));
-            }
-            tokio::time::sleep(LOOK_EVERY).await;
+/// Waits for the topic, which brokers may make when a consumer asks for it. `false` if the time is up.
+pub(super) async fn wait_for_topic(
+    topic: &str,
+    client: &Client,
+    timeout: Duration,
+) -> Result<bool> {
+    let begun = Instant::now();
+    let mut is_told = false;
+    loop {
+        let Err(error) = client.topic_or_create(topic, true).await else {
+            return Ok(true);
+        };
+        if error.code() != Some(ErrorCode::UnknownTopicOrPartition) {
+            return Err(error.into());
         }
+        if begun.elapsed() >= timeout {
+            return Ok(false);
+        }
+        if !std::mem::replace(&mut is_told, true) {
+            note(&format!("there is no topic {topic} yet: waiting for it"));
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
     }
+}
 
+impl Options {
     /// How long to wait for something to read, in milliseconds. Without an end, whatever kcli's own settings say.
     fn idle_max_ms(&self) -> u64 {
         self.timeout_ms.unwrap_or(u64::MAX)
@@ -166,15 +210,6 @@ impl Options {
 
     /// The words of `kcli consume` that do the same.
     fn to_words(&self) -> Result<Vec<OsString>> {
-        if let Some(class) = self
-            .formatter
-            .as_deref()
-            .filter(|class| !FORMATTERS.contains(class))
-        {
-            let failure =
-                CommandFailure::usage(format!("--formatter {class}: kcli cannot run Java classes"));
-            return Err(failure.hint("`kcli consume __consumer_offsets --decode offsets` shows what groups have committed"));
-        }
         let mut words =
             client_settings::connection_args(&self.bootstrap_server, self.command_config.as_ref());
         let group_id = [("group.id", self.group.clone())];
@@ -194,26 +229,7 @@ impl Options {
         );
         add("timeout-ms", Some(self.idle_max_ms().to_string()));
         add("isolation-level", self.isolation_level.clone());
-        let deserializers = [
-            ("key", &self.key_deserializer),
-            ("value", &self.value_deserializer),
-        ];
-        for (of, class) in deserializers {
-            add(
-                "formatter-property",
-                class
-                    .as_ref()
-                    .map(|class| format!("{of}.deserializer={class}")),
-            );
-        }
-        let properties = client_settings::of_file(self.formatter_config.as_deref())?;
-        for property in properties.iter().chain(&self.formatter_property) {
-            words.extend(client_settings::known(
-                "formatter-property",
-                property,
-                FORMATTER_KEYS,
-            ));
-        }
+        words.extend(self.formatter.to_words()?);
         if self.from_beginning && self.partition.is_none() {
             words.push("--from-beginning".into());
         }

@@ -17,6 +17,7 @@ mod columns;
 mod configs;
 mod console_consumer;
 mod console_producer;
+mod console_share_consumer;
 mod consumer_groups;
 mod cub;
 mod delete_records;
@@ -36,6 +37,7 @@ mod producer_perf_test;
 mod reassign_partitions;
 mod run_class;
 mod server;
+mod share_groups;
 mod storage;
 mod topic_filter;
 mod topics;
@@ -98,6 +100,10 @@ const TOOLS: &[Tool] = &[
         run: console_producer::run,
     },
     Tool {
+        name: "kafka-console-share-consumer",
+        run: console_share_consumer::run,
+    },
+    Tool {
         name: "kafka-consumer-groups",
         run: consumer_groups::run,
     },
@@ -148,6 +154,10 @@ const TOOLS: &[Tool] = &[
     Tool {
         name: "kafka-server-stop",
         run: server::stop,
+    },
+    Tool {
+        name: "kafka-share-groups",
+        run: share_groups::run,
     },
     Tool {
         name: "kafka-storage",

@@ -6,6 +6,7 @@
 mod cluster;
 mod events;
 mod fields;
+mod group_types;
 mod load;
 mod migrate;
 mod mirror;
@@ -14,6 +15,7 @@ mod options;
 #[path = "../promises/mod.rs"]
 mod promises;
 mod scenarios;
+mod share_consume;
 mod transactions;
 
 use std::process::ExitCode;

@@ -9,7 +9,10 @@ use protocol::records::{BatchHeader, crc32c};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{events, fields, load, migrate, mirror, mirror_status, options, transactions};
+use crate::{
+    events, fields, group_types, load, migrate, mirror, mirror_status, options, share_consume,
+    transactions,
+};
 
 /// A test, given the server's binary.
 type Scenario = fn(&Path);
@@ -24,6 +27,26 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     (
         "topics_and_groups_are_sorted_by_load_and_log_levels_change",
         load::is_traced_to_topics_and_groups,
+    ),
+    (
+        "a_share_group_is_reset_inspected_and_deleted",
+        group_types::share_group_is_reset_inspected_and_deleted,
+    ),
+    (
+        "dead_letters_are_redriven_once",
+        group_types::dead_letters_are_redriven_once,
+    ),
+    (
+        "a_streams_group_shows_its_tasks",
+        group_types::streams_group_shows_its_tasks,
+    ),
+    (
+        "a_share_consumer_acknowledges_what_it_prints",
+        share_consume::acknowledges_what_it_prints,
+    ),
+    (
+        "a_share_group_survives_a_killed_leader",
+        share_consume::survives_a_killed_leader,
     ),
     ("nodes_die_and_come_back_one_by_one", lifecycle),
     (

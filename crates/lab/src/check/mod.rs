@@ -29,7 +29,8 @@
 //!
 //! [`claims`] counts the same of one producer's numbered records: lost, duplicated, out of order, moved (a duplicate of
 //! which one copy is gone) and vanished. [`replicas`] compares replicas while they work and [`files`] those of stopped
-//! brokers or below the high watermark. [`statistics`] finds the longest gaps.
+//! brokers or below the high watermark. [`statistics`] finds the longest gaps. [`shares`] checks the deliveries of
+//! a share group.
 
 pub mod claims;
 pub mod files;
@@ -40,6 +41,7 @@ mod offsets;
 mod order;
 mod reads;
 pub mod replicas;
+pub mod shares;
 pub mod statistics;
 mod topics;
 mod transactions;

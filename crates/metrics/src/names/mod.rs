@@ -34,6 +34,7 @@ pub mod process;
 pub mod quorum;
 pub mod replicas;
 pub mod requests;
+pub mod share_groups;
 #[cfg(test)]
 mod tests;
 pub mod traffic;
@@ -48,6 +49,7 @@ pub const TABLES: &[(&str, &[&MetricFamily])] = &[
     ("Partitions", partitions::ALL),
     ("Cluster", cluster::ALL),
     ("Consumer groups", groups::ALL),
+    ("Share groups", share_groups::ALL),
     ("Transactions", transactions::ALL),
     ("Disks", disks::ALL),
     ("Controller", controller::ALL),

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use client::admin::{GroupType, NewTopic};
+use client::admin::{GroupType, ListedGroup, NewTopic};
 use security::acl::Operation::{self, AlterConfigs, Delete, DescribeConfigs, Read, Write};
 use types::{OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC, TopicPartition};
 
@@ -388,20 +388,17 @@ impl ClusterMigration {
                  migrated later: {count}"
             ));
         }
-        let of_type = |wanted| {
-            listed
-                .iter()
-                .filter(|group| group.group_type == wanted)
-                .count()
-        };
-        if let count @ 1.. = of_type(GroupType::Share) {
-            plan.remarks
-                .push(format!("share groups are not migrated: {count}"));
-        }
-        if let count @ 1.. = of_type(GroupType::Streams) {
-            plan.remarks.push(format!(
-                "Kafka Streams groups that need group.protocol=classic from now on: {count}"
-            ));
+        plan.remarks.extend(share_groups_remark(&listed));
+        let streams = listed.iter();
+        let streams = streams.filter(|group| group.group_type == GroupType::Streams);
+        if let count @ 1.. = streams.count() {
+            let versions = target.admin.api_versions(None).await;
+            let levels = versions.map_err(target.blame())?.finalized_features;
+            if levels.get("streams.version").is_none_or(|level| *level < 1) {
+                plan.remarks.push(format!(
+                    "Kafka Streams groups that need group.protocol=classic from now on: {count}"
+                ));
+            }
         }
         Ok(())
     }
@@ -500,6 +497,19 @@ impl ClusterMigration {
             ));
         }
     }
+}
+
+/// Names the share groups. Their state refers to offsets of the source, and is not translated.
+fn share_groups_remark(listed: &[ListedGroup]) -> Option<String> {
+    let groups = listed.iter().filter(|it| it.group_type == GroupType::Share);
+    let names: BTreeSet<&str> = groups.map(|it| it.group_id.as_str()).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "share groups are not migrated, and start in the target where share.auto.offset.reset \
+             says: {}",
+            Vec::from_iter(names).join(", ")
+        )
+    })
 }
 
 /// Whether the migration has begun to fill the copy that exists now.

@@ -34,8 +34,15 @@ pub struct ConnectionEntry {
     activity: Mutex<Activity>,
 }
 
+/// Is notified when a connection has closed.
+pub trait ConnectionCloseListener: Send + Sync {
+    /// Called once, with the connection's ID, on any thread. Must not block.
+    fn on_closed(&self, connection_id: u64);
+}
+
 #[derive(Clone, Debug, Default)]
 struct Activity {
+    close_listener: Option<Weak<dyn ConnectionCloseListener>>,
     principal: Option<Arc<Principal>>,
     client_id: InlineName<CLIENT_ID_BYTES_MAX>,
     software_name: InlineName<SOFTWARE_BYTES_MAX>,
@@ -114,6 +121,11 @@ impl ConnectionEntry {
         self.activity.lock().client_id.set(client_id);
     }
 
+    /// Sets the listener that is notified when the connection has closed. It replaces an earlier one.
+    pub fn set_close_listener(&self, listener: Weak<dyn ConnectionCloseListener>) {
+        self.activity.lock().close_listener = Some(listener);
+    }
+
     /// Records the software that an `ApiVersions` request names.
     pub fn set_software(&self, name: &str, version: &str) {
         let mut activity = self.activity.lock();
@@ -166,6 +178,10 @@ impl ConnectionEntry {
 impl Drop for ConnectionEntry {
     fn drop(&mut self) {
         self.table.0.lock().remove(&self.id);
+        let listener = self.activity.get_mut().close_listener.take();
+        if let Some(listener) = listener.as_ref().and_then(Weak::upgrade) {
+            listener.on_closed(self.id);
+        }
     }
 }
 
@@ -243,7 +259,7 @@ mod tests {
 
     #[test]
     fn an_entry_is_small_truncates_names_between_characters_and_leaves_when_dropped() {
-        assert!(size_of::<ConnectionEntry>() <= 304);
+        assert!(size_of::<ConnectionEntry>() <= 320);
         let table = Arc::default();
         let entry = register(&table, 1);
         entry.set_client_id(Some(&"€".repeat(10_000)));

@@ -36,7 +36,8 @@ pub use bind::{bind, bind_everywhere};
 pub use connection::CloseReason;
 pub use connection_rate::ConnectionRates;
 pub use connection_table::{
-    ConnectionEntry, ConnectionListing, ConnectionStatistics, ConnectionTable,
+    ConnectionCloseListener, ConnectionEntry, ConnectionListing, ConnectionStatistics,
+    ConnectionTable,
 };
 pub use counters::ListenerCounters;
 pub use limits::{ConnectionCounts, ListenerLimits};

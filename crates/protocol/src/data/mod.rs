@@ -19,6 +19,20 @@ pub mod kraft_topic;
 pub mod kraft_voters;
 pub mod legacy_offset_commit;
 pub mod offset_commit;
+pub mod share_group_current_member_assignment;
+pub mod share_group_member_metadata;
+pub mod share_group_metadata;
+pub mod share_group_state_partition_metadata;
+pub mod share_group_target_assignment_member;
+pub mod share_group_target_assignment_metadata;
+pub mod share_snapshot;
+pub mod share_update;
+pub mod streams_group_current_member_assignment;
+pub mod streams_group_member_metadata;
+pub mod streams_group_metadata;
+pub mod streams_group_target_assignment_member;
+pub mod streams_group_target_assignment_metadata;
+pub mod streams_group_topology;
 pub mod transaction_log;
 
 /// Calls a macro with one `(module, type)` for each of them.
@@ -70,6 +84,34 @@ macro_rules! for_each_data {
             (kraft_topic, PartitionChangeRecord)
             (kraft_topic, ClearElrRecord)
             (kraft_voters, VotersRecord)
+            (share_group_current_member_assignment, ShareGroupCurrentMemberAssignmentKey)
+            (share_group_current_member_assignment, ShareGroupCurrentMemberAssignmentValue)
+            (share_group_member_metadata, ShareGroupMemberMetadataKey)
+            (share_group_member_metadata, ShareGroupMemberMetadataValue)
+            (share_group_metadata, ShareGroupMetadataKey)
+            (share_group_metadata, ShareGroupMetadataValue)
+            (share_group_state_partition_metadata, ShareGroupStatePartitionMetadataKey)
+            (share_group_state_partition_metadata, ShareGroupStatePartitionMetadataValue)
+            (share_group_target_assignment_member, ShareGroupTargetAssignmentMemberKey)
+            (share_group_target_assignment_member, ShareGroupTargetAssignmentMemberValue)
+            (share_group_target_assignment_metadata, ShareGroupTargetAssignmentMetadataKey)
+            (share_group_target_assignment_metadata, ShareGroupTargetAssignmentMetadataValue)
+            (share_snapshot, ShareSnapshotKey)
+            (share_snapshot, ShareSnapshotValue)
+            (share_update, ShareUpdateKey)
+            (share_update, ShareUpdateValue)
+            (streams_group_current_member_assignment, StreamsGroupCurrentMemberAssignmentKey)
+            (streams_group_current_member_assignment, StreamsGroupCurrentMemberAssignmentValue)
+            (streams_group_member_metadata, StreamsGroupMemberMetadataKey)
+            (streams_group_member_metadata, StreamsGroupMemberMetadataValue)
+            (streams_group_metadata, StreamsGroupMetadataKey)
+            (streams_group_metadata, StreamsGroupMetadataValue)
+            (streams_group_target_assignment_member, StreamsGroupTargetAssignmentMemberKey)
+            (streams_group_target_assignment_member, StreamsGroupTargetAssignmentMemberValue)
+            (streams_group_target_assignment_metadata, StreamsGroupTargetAssignmentMetadataKey)
+            (streams_group_target_assignment_metadata, StreamsGroupTargetAssignmentMetadataValue)
+            (streams_group_topology, StreamsGroupTopologyKey)
+            (streams_group_topology, StreamsGroupTopologyValue)
         }
     };
 }

@@ -8,6 +8,7 @@ pub mod add_raft_voter;
 pub mod alter_client_quotas;
 pub mod alter_configs;
 pub mod alter_partition_reassignments;
+pub mod alter_share_group_offsets;
 pub mod alter_user_scram_credentials;
 pub mod api_versions;
 pub mod consumer_group_describe;
@@ -19,6 +20,8 @@ pub mod create_topics;
 pub mod delete_acls;
 pub mod delete_groups;
 pub mod delete_records;
+pub mod delete_share_group_offsets;
+pub mod delete_share_group_state;
 pub mod delete_topics;
 pub mod describe_acls;
 pub mod describe_client_quotas;
@@ -29,6 +32,7 @@ pub mod describe_groups;
 pub mod describe_log_dirs;
 pub mod describe_producers;
 pub mod describe_quorum;
+pub mod describe_share_group_offsets;
 pub mod describe_topic_partitions;
 pub mod describe_transactions;
 pub mod describe_user_scram_credentials;
@@ -41,6 +45,7 @@ pub mod get_telemetry_subscriptions;
 pub mod heartbeat;
 pub mod incremental_alter_configs;
 pub mod init_producer_id;
+pub mod initialize_share_group_state;
 pub mod join_group;
 pub mod leave_group;
 pub mod list_config_resources;
@@ -55,17 +60,25 @@ pub mod offset_fetch;
 pub mod offset_for_leader_epoch;
 pub mod produce;
 pub mod push_telemetry;
+pub mod read_share_group_state;
+pub mod read_share_group_state_summary;
 pub mod remove_raft_voter;
 pub mod renew_delegation_token;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
+pub mod share_acknowledge;
+pub mod share_fetch;
 pub mod share_group_describe;
+pub mod share_group_heartbeat;
 pub mod streams_group_describe;
+pub mod streams_group_heartbeat;
+pub mod streams_group_topology_description_update;
 pub mod sync_group;
 pub mod txn_offset_commit;
 pub mod unregister_broker;
 pub mod unregister_controller;
 pub mod update_features;
+pub mod write_share_group_state;
 pub mod write_txn_markers;
 
 /// Calls a macro with one `(ApiKey variant, module, request, response)` for each API that has
@@ -134,10 +147,23 @@ macro_rules! for_each_api {
             (PushTelemetry, push_telemetry, PushTelemetryRequest, PushTelemetryResponse)
             (ListConfigResources, list_config_resources, ListConfigResourcesRequest, ListConfigResourcesResponse)
             (DescribeTopicPartitions, describe_topic_partitions, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse)
+            (ShareGroupHeartbeat, share_group_heartbeat, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse)
             (ShareGroupDescribe, share_group_describe, ShareGroupDescribeRequest, ShareGroupDescribeResponse)
+            (ShareFetch, share_fetch, ShareFetchRequest, ShareFetchResponse)
+            (ShareAcknowledge, share_acknowledge, ShareAcknowledgeRequest, ShareAcknowledgeResponse)
             (AddRaftVoter, add_raft_voter, AddRaftVoterRequest, AddRaftVoterResponse)
             (RemoveRaftVoter, remove_raft_voter, RemoveRaftVoterRequest, RemoveRaftVoterResponse)
+            (InitializeShareGroupState, initialize_share_group_state, InitializeShareGroupStateRequest, InitializeShareGroupStateResponse)
+            (ReadShareGroupState, read_share_group_state, ReadShareGroupStateRequest, ReadShareGroupStateResponse)
+            (WriteShareGroupState, write_share_group_state, WriteShareGroupStateRequest, WriteShareGroupStateResponse)
+            (DeleteShareGroupState, delete_share_group_state, DeleteShareGroupStateRequest, DeleteShareGroupStateResponse)
+            (ReadShareGroupStateSummary, read_share_group_state_summary, ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse)
+            (StreamsGroupHeartbeat, streams_group_heartbeat, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse)
             (StreamsGroupDescribe, streams_group_describe, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse)
+            (DescribeShareGroupOffsets, describe_share_group_offsets, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse)
+            (AlterShareGroupOffsets, alter_share_group_offsets, AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse)
+            (DeleteShareGroupOffsets, delete_share_group_offsets, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse)
+            (StreamsGroupTopologyDescriptionUpdate, streams_group_topology_description_update, StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse)
             (UnregisterController, unregister_controller, UnregisterControllerRequest, UnregisterControllerResponse)
         }
     };

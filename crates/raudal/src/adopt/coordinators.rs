@@ -16,8 +16,10 @@ use types::ProducerId;
 enum Kept {
     Offset(Arc<str>),
     Group(Arc<str>),
+    ShareGroup(Arc<str>),
+    StreamsGroup(Arc<str>),
     OpenTransaction(Arc<str>),
-    /// A part of a share group or a streams group.
+    /// A record of a type that the group coordinator does not know, and skips.
     Foreign,
     Unreadable,
 }
@@ -38,6 +40,8 @@ pub(super) struct CoordinatorLogState {
 #[derive(Debug, Default)]
 pub(super) struct CoordinatorLogSummary {
     pub(super) groups: BTreeSet<Arc<str>>,
+    pub(super) share_groups: BTreeSet<Arc<str>>,
+    pub(super) streams_groups: BTreeSet<Arc<str>>,
     pub(super) offset_count: usize,
     pub(super) open_transactions: BTreeSet<Arc<str>>,
     pub(super) foreign_count: usize,
@@ -85,6 +89,8 @@ impl CoordinatorLogState {
             summary.offset_count += usize::from(matches!(kept, Kept::Offset(_)));
             match kept {
                 Kept::Offset(group) | Kept::Group(group) => summary.groups.extend([group]),
+                Kept::ShareGroup(group) => summary.share_groups.extend([group]),
+                Kept::StreamsGroup(group) => summary.streams_groups.extend([group]),
                 Kept::OpenTransaction(id) => summary.open_transactions.extend([id]),
                 Kept::Foreign => summary.foreign_count += 1,
                 Kept::Unreadable => summary.unreadable_count += 1,
@@ -96,6 +102,8 @@ impl CoordinatorLogState {
 impl CoordinatorLogSummary {
     pub(super) fn extend(&mut self, other: Self) {
         self.groups.extend(other.groups);
+        self.share_groups.extend(other.share_groups);
+        self.streams_groups.extend(other.streams_groups);
         self.offset_count += other.offset_count;
         self.open_transactions.extend(other.open_transactions);
         self.foreign_count += other.foreign_count;
@@ -106,6 +114,8 @@ impl CoordinatorLogSummary {
 fn of_group(key: &Bytes, value: Option<&Bytes>) -> Option<Kept> {
     Some(match GroupRecord::decode(key, Some(value?)) {
         Ok(Some(GroupRecord::OffsetCommit { group, .. })) => Kept::Offset(group),
+        Ok(Some(GroupRecord::ShareGroup { group, .. })) => Kept::ShareGroup(group),
+        Ok(Some(GroupRecord::StreamsGroup { group, .. })) => Kept::StreamsGroup(group),
         Ok(Some(record)) => Kept::Group(Arc::clone(record.group())),
         Ok(None) => Kept::Foreign,
         Err(_) => Kept::Unreadable,

@@ -124,9 +124,7 @@ impl KafkaNodeLogs {
         );
         if foreign > 0 {
             findings.left_behind.push(format!(
-                "share groups and the members of streams groups: {foreign} records; committed \
-                 offsets are adopted, and expire based on their commit time unless the group has \
-                 members again"
+                "group records of types that Kafka 4.4 does not write: {foreign}"
             ));
         }
         if unreadable > 0 {

@@ -92,8 +92,11 @@ fn node(
     }
     if config.roles.broker {
         let found = &logs.coordinators;
+        let others = found.groups.difference(&found.streams_groups);
         rows.extend([
-            ("groups", counted(found.groups.iter())),
+            ("groups", counted(others)),
+            ("share groups", counted(found.share_groups.iter())),
+            ("streams groups", counted(found.streams_groups.iter())),
             ("committed offsets", found.offset_count.to_string()),
             ("open transactions", counted(found.open_transactions.iter())),
         ]);

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use config::{ConfigKeyScope, Properties};
 use metadata::feature::{
-    FEATURES, GROUP_VERSION, METADATA_VERSION, RaudalVersion, TRANSACTION_VERSION,
+    FEATURES, GROUP_VERSION, METADATA_VERSION, RaudalVersion, SHARE_VERSION, STREAMS_VERSION,
+    TRANSACTION_VERSION,
 };
 use metadata::{ConfigResourceType, MetadataImage, MetadataRecord, replay, replay_more, v1};
 use protocol::data::kraft_broker::RegisterBrokerRecord;
@@ -57,6 +58,7 @@ pub(super) fn image(
         let header = v1::Topic {
             name: topic.name.to_string(),
             topic_id: id_bytes(*id),
+            // The group coordinator loads Kafka's share groups and streams groups only because of this level.
             created_at_level: RaudalVersion::NEWEST.in_topic_record(),
         };
         records.push(header.into());
@@ -80,7 +82,9 @@ fn features(state: &KraftMetadataState, findings: &mut AdoptionFindings) -> Vec<
     let records = FEATURES.iter().map(|feature| {
         let kafkas = state.features.get(feature.name).copied().unwrap_or(0);
         let level = match feature.name {
-            GROUP_VERSION | TRANSACTION_VERSION => kafkas.min(feature.max_level),
+            GROUP_VERSION | SHARE_VERSION | STREAMS_VERSION | TRANSACTION_VERSION => {
+                kafkas.min(feature.max_level)
+            }
             _ => feature.default_level,
         };
         let (name, level) = (feature.name.to_owned(), level.into());
@@ -339,6 +343,18 @@ mod tests {
         assert_eq!(eligible(&[2], &[1], &[3]), [1, 2]);
         assert_eq!(eligible(&[], &[1], &[3]), [1]);
         assert_eq!(eligible(&[], &[], &[2, 3]), [2]);
+    }
+
+    #[test]
+    fn share_and_streams_groups_keep_kafkas_levels() {
+        let mut state = KraftMetadataState::default();
+        state.features.insert(METADATA_VERSION.into(), 28);
+        state.features.insert(SHARE_VERSION.into(), 1);
+        let mut findings = AdoptionFindings::default();
+        let image = image(&state, "c", &Properties::new(), &mut findings).unwrap();
+        let levels = [SHARE_VERSION, STREAMS_VERSION].map(|name| image.feature_level(name));
+        assert_eq!(levels, [1, 0]);
+        assert!(findings.left_behind.is_empty(), "{findings:?}");
     }
 
     #[test]

@@ -212,10 +212,10 @@ mod tests {
         let newer = decode(&Bytes::from_static(b"raudal metadata backup 2\nx=1\n\n"));
         assert_eq!(newer, Err(BackupFileError::Newer));
         assert_eq!(
-            check_level(9),
+            check_level(10),
             Err(BackupFileError::NewerCluster {
-                found: 9,
-                newest: 8
+                found: 10,
+                newest: 9
             })
         );
     }

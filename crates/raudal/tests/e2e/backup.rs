@@ -129,7 +129,7 @@ fn what_must_not_be_restored_is_refused_and_nothing_changes() {
         .windows(level.len())
         .position(|it| it == level)
         .expect("in the head");
-    newer[at + level.len()] = b'9';
+    newer[at + level.len()] ^= 1;
     fs::write(here.join("damaged"), newer).expect("written");
     for (backup, why) in [
         ("cut", "it is truncated"),

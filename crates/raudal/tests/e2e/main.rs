@@ -20,6 +20,7 @@ mod quotas;
 mod refuse;
 mod released;
 mod settings;
+mod share_delivery;
 mod start;
 mod stop;
 mod support;

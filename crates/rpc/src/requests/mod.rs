@@ -1,5 +1,5 @@
-//! Kafka's requests from one broker to another, for transactions: a leader asks a coordinator to add or verify
-//! partitions, and a coordinator has leaders write markers. This module does not read their bodies.
+//! Kafka's requests from one broker to another, for transactions (verification and markers) and share groups (state,
+//! dead letters and lag). This module does not read their bodies.
 //!
 //! ```text
 //!   InterBrokerClient

@@ -73,9 +73,9 @@ impl SimulatedShard for GroupShard {
         _world: &mut SimWorld,
         _id: NodeId,
         _key: SimPartitionKey,
-        action: Self::Action<'_>,
+        _action: Self::Action<'_>,
     ) {
-        match action {}
+        unreachable!("this scene has no share groups");
     }
 
     fn respond(
@@ -196,7 +196,9 @@ impl SimWorld {
             } => self.truth.owners.on_buried(member),
             GroupRecord::OffsetCommit { .. }
             | GroupRecord::ClassicGroup { .. }
-            | GroupRecord::ConsumerGroup { .. } => {}
+            | GroupRecord::ConsumerGroup { .. }
+            | GroupRecord::ShareGroup { .. }
+            | GroupRecord::StreamsGroup { .. } => {}
         }
     }
 }
@@ -219,7 +221,10 @@ fn ended(records: &[GroupRecord]) -> Option<u8> {
                 part: ConsumerGroupPart::Metadata(value),
             } => last = Some((group, value.is_some())),
             GroupRecord::ClassicGroup { group, value } => last = Some((group, value.is_some())),
-            GroupRecord::ConsumerGroup { .. } | GroupRecord::OffsetCommit { .. } => {}
+            GroupRecord::ConsumerGroup { .. }
+            | GroupRecord::OffsetCommit { .. }
+            | GroupRecord::ShareGroup { .. }
+            | GroupRecord::StreamsGroup { .. } => {}
         }
     }
     let (group, _) = last.filter(|(_, is_there)| !is_there)?;
@@ -246,6 +251,7 @@ fn show(records: &[GroupRecord]) -> String {
             format!("{group} {members:?}")
         }
         GroupRecord::ConsumerGroup { group, part } => format!("{group} {part:?}"),
+        GroupRecord::ShareGroup { .. } | GroupRecord::StreamsGroup { .. } => format!("{record:?}"),
     });
     lines.collect::<Vec<_>>().join("; ")
 }

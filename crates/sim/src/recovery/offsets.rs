@@ -1,7 +1,6 @@
 //! A group's committed offsets, kept by the real coordinator in the log of `__consumer_offsets`. The group commits the
 //! current time as its offset, so a response shows when its offset was committed.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use coordinator::runtime::{
@@ -10,6 +9,7 @@ use coordinator::runtime::{
 };
 use coordinator::{
     GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard, OFFSETS_TOPIC,
+    ShareStateOperation,
 };
 use protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -65,8 +65,8 @@ impl PartitionWriter<GroupShard> for RecoveryWriter<'_, '_> {
         unreachable!("nothing in this scene makes a shard reload");
     }
 
-    fn perform(&mut self, action: Infallible) {
-        match action {}
+    fn perform(&mut self, _operation: ShareStateOperation) {
+        unreachable!("this scene has no share groups");
     }
 }
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use client::Admin;
-use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource, ResourceKind};
+use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource};
 use config::{ConfigKeyScope, UpdateMode};
+use inspect::config_values::is_applied;
 use inspect::quantity;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
@@ -139,31 +140,13 @@ pub(super) async fn alter_configs(
     let shown = async {
         while !is_dry
             && let Ok(entries) = user.admin().describe_configs(resource, false).await
-            && !shows(resource, &entries, changes)
+            && !changes
+                .iter()
+                .all(|(key, op)| is_applied(&entries, key, op, resource))
         {
             sleep(POLL_INTERVAL).await;
         }
     };
     let _is_shown = timeout(SHOWN_WITHIN, shown).await;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// Whether the description of a resource reflects these changes.
-fn shows(resource: &Resource, entries: &[ConfigEntry], changes: &[(String, AlterOp)]) -> bool {
-    let source = if resource.kind == ResourceKind::Topic {
-        ConfigSource::Topic
-    } else if resource.name.is_empty() {
-        ConfigSource::DynamicDefaultBroker
-    } else {
-        ConfigSource::DynamicBroker
-    };
-    changes.iter().all(|(key, change)| {
-        let mut overrides = entries.iter().filter(|entry| entry.source == source);
-        let entry = overrides.find(|entry| entry.name == *key);
-        if let AlterOp::Set(value) = change {
-            entry.is_some_and(|entry| entry.is_sensitive || entry.value.as_ref() == Some(value))
-        } else {
-            entry.is_none()
-        }
-    })
 }

@@ -1,13 +1,15 @@
 //! One shard of `__consumer_offsets` with a thousand groups of one member each.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use coordinator::runtime::{
     AppendFailed, CoordinatorShard, CoordinatorTime, EncodedRecords, PartitionWriter, ShardContext,
     ShardRuntime,
 };
-use coordinator::{GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard};
+use coordinator::{
+    GroupCaller, GroupCoordinatorConfig, GroupRequest, GroupResponse, GroupShard,
+    ShareStateOperation,
+};
 use divan::counter::ItemsCount;
 use divan::{Bencher, bench};
 use metadata::{MetadataImage, replay, v1};
@@ -58,8 +60,8 @@ impl PartitionWriter<GroupShard> for CountingWriter {
         unreachable!("no append fails");
     }
 
-    fn perform(&mut self, action: Infallible) {
-        match action {}
+    fn perform(&mut self, _: ShareStateOperation) {
+        unreachable!("there is no share group");
     }
 }
 

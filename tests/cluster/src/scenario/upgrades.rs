@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use client::admin::{AlterOp, Resource, ResourceKind};
 use client::producer::Record;
+use client::share::AcknowledgeType;
 use client::transaction::{TransactionConfig, TransactionalProducer};
-use client::{Client, Config, ProducerConfig};
+use client::{Client, Config, ConsumerConfig, ProducerConfig, ShareConfig, ShareConsumer};
 use lab::cluster::ServerInstallation;
 use lab::load::{LoadSpec, stable};
 use tokio::time::{Instant, sleep};
@@ -29,6 +31,10 @@ const RAISED_FEATURES: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
 const ROLLBACK_SINCE: i16 = 8;
 /// The level that has transactions.
 const TRANSACTIONS_SINCE: i16 = 7;
+/// The level that has share groups.
+const SHARE_GROUPS_SINCE: i16 = 9;
+/// The topic that is written in a transaction after the upgrade, and then read by a share group.
+const TRANSACTED: &str = "transacted";
 const WITHIN: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -84,12 +90,49 @@ pub(super) async fn a_cluster_is_upgraded_node_by_node_and_loses_nothing(
             "below the level that has transactions, a transactional producer got {refusal:?}"
         );
     }
+    if former_level < SHARE_GROUPS_SINCE {
+        let refusal = share_consumer(run).await?.poll(WITHIN).await.err();
+        ensure!(
+            refusal.as_ref().and_then(client::Error::code) == Some(ErrorCode::UnsupportedVersion),
+            "below the level that has share groups, a member got {refusal:?}"
+        );
+    }
     if raise_levels(run, &levels).await? {
         restart_on_new_levels(run).await?;
     } else {
         check_idle_groups(run, 100).await?;
     }
-    transact(run).await
+    transact(run).await?;
+    consume_in_share_group(run).await
+}
+
+async fn share_consumer(run: &Run) -> Result<ShareConsumer> {
+    let client = Client::connect(Config::new(run.cluster.bootstrap())).await?;
+    let share = ShareConfig::new(TRANSACTED, [TRANSACTED]);
+    Ok(ShareConsumer::connect(&client, ConsumerConfig::default(), &share).await?)
+}
+
+/// A share group gets the record that [`transact`] has written, and its acknowledgement is committed.
+async fn consume_in_share_group(run: &Run) -> Result<()> {
+    let group = Resource {
+        kind: ResourceKind::Group,
+        name: TRANSACTED.to_owned(),
+    };
+    let earliest = AlterOp::Set("earliest".to_owned());
+    let changes = [("share.auto.offset.reset".to_owned(), earliest)];
+    let admin = run.admin().await?;
+    admin.alter_configs(&group, &changes, false).await?;
+    let mut consumer = share_consumer(run).await?;
+    let records = consumer.poll(WITHIN).await?.records;
+    let offsets = Vec::from_iter(records.iter().map(|it| it.record.offset));
+    ensure!(offsets == [0], "the share group got {offsets:?}");
+    consumer.acknowledge(&records[0], AcknowledgeType::Accept);
+    let results = consumer.close().await;
+    ensure!(
+        matches!(&results[..], [only] if only.result.is_ok()),
+        "the acknowledgement ended with {results:?}"
+    );
+    Ok(())
 }
 
 /// Returns all nodes to the former version. One of them is killed instead of stopped, because a crash is a common
@@ -118,7 +161,7 @@ async fn transactional_producer(run: &Run) -> client::Result<TransactionalProduc
 
 /// Commits a transaction in a new topic. Its record and its marker become stable.
 async fn transact(run: &Run) -> Result<()> {
-    let (admin, topic) = (run.admin().await?, "transacted");
+    let (admin, topic) = (run.admin().await?, TRANSACTED);
     create_topic(&admin, topic, 1).await?;
     let mut producer = transactional_producer(run).await?;
     producer.begin()?;

@@ -57,6 +57,9 @@ type Request struct {
 	Delete     bool
 	ID         string
 	Script     []Call
+	Count      int
+	Release    int64
+	Reject     int64
 }
 
 // Outcomes has an error per topic, or null.
@@ -85,7 +88,7 @@ func main() {
 	}
 	answer := map[string]func(string, Request) any{
 		"codecs": listCodecs, "create": create, "produce": produce, "consume": consume, "offsets": offsets,
-		"group": lookAtGroup, "configure": configureGroup, "transact": transact,
+		"group": lookAtGroup, "configure": configureGroup, "transact": transact, "share": share,
 	}[os.Args[1]](os.Args[2], request)
 	check(json.NewEncoder(os.Stdout).Encode(answer))
 }

@@ -51,7 +51,7 @@ public class Client {
     public static void main(String[] args) throws Exception {
         Map<String, Step> steps = Map.of("codecs", (bootstrap, request) -> List.of("none", "gzip", "snappy", "lz4", "zstd"),
             "create", Client::create, "produce", Client::produce, "consume", Client::consume, "offsets", Client::offsets,
-            "group", Groups::look, "transact", Transact::run);
+            "group", Groups::look, "transact", Transact::run, "share", Share::run);
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         JsonNode request = JSON.readTree(in.readLine());
         if (args[0].equals("member")) {

@@ -12,6 +12,7 @@ from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
 import login
 import member
+from share import share
 from transact import transact
 
 TIMEOUT_S = 30
@@ -152,7 +153,7 @@ def main():
     request = json.loads(sys.stdin.readline())
     if sys.argv[1] == "member":
         return member.run(sys.argv[2], request)
-    steps = {step.__name__: step for step in (codecs, create, produce, consume, offsets, member.group, transact)}
+    steps = {step.__name__: step for step in (codecs, create, produce, consume, offsets, member.group, transact, share)}
     print(json.dumps(steps[sys.argv[1]](sys.argv[2], request)))
 
 

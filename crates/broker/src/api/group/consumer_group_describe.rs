@@ -11,7 +11,7 @@ use protocol::messages::consumer_group_describe::{
 use security::acl::{Authorizer, Operation, ResourceKind};
 use types::ErrorCode;
 
-use super::{respond_all, serves_consumer_groups};
+use super::{HIDDEN_TOPICS, respond_all, serves_consumer_groups};
 use crate::access::ClientIdentity;
 use crate::api::RequestContext;
 use crate::api::view::operations;
@@ -66,10 +66,9 @@ fn reads_hidden_topics(group: &DescribedGroup, authorizer: Authorizer<'_>) -> bo
 }
 
 fn without_members(group: DescribedGroup) -> DescribedGroup {
-    let message = "The group has described topic(s) that the client is not authorized to describe.";
     DescribedGroup {
         error_code: ErrorCode::TopicAuthorizationFailed.to_wire(),
-        error_message: Some(Str::from_static(message)),
+        error_message: Some(Str::from_static(HIDDEN_TOPICS)),
         members: Vec::new(),
         ..group
     }

@@ -10,7 +10,7 @@ use security::acl::{Operation, ResourceKind};
 use types::{ErrorCode, ProducerIdAndEpoch, TopicPartition, is_internal_topic};
 
 use super::{IDS_MAX, PARTITIONS_MAX, authorize_transactional_id, to_wire};
-use crate::api::{RequestContext, auto_create};
+use crate::api::RequestContext;
 use crate::coordinators::group::{self, OFFSETS_TOPIC, partition_of};
 use crate::coordinators::transaction::{AddPartitionsParams, add_batched, find_by_name};
 
@@ -115,7 +115,7 @@ fn partition_of_group(
         return Err(ErrorCode::GroupAuthorizationFailed);
     }
     let Some(index) = partition_of(&ctx.image(), group_id).map(|(index, _)| index) else {
-        auto_create::start_internal(ctx, &group::topic(&ctx.state.config));
+        group::topic(&ctx.state.config).start_creation(ctx.state);
         return Err(ErrorCode::CoordinatorLoadInProgress);
     };
     Ok(TopicPartition::new(OFFSETS_TOPIC, index))

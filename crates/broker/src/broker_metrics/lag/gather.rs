@@ -8,6 +8,7 @@ use coordinator::{GroupId, GroupOffsetPosition, GroupSummary};
 use metadata::MetadataImage;
 use types::{NodeId, Offset, PartitionIndex, TimestampMs, TopicId};
 
+use super::shares::{MeasuredShareLag, ShareGroupPartitions};
 use crate::broker_metrics::limit;
 use crate::state::BrokerState;
 
@@ -19,6 +20,9 @@ pub(crate) struct LagMeasurement {
     pub(crate) at_ms: TimestampMs,
     /// Ordered by group id.
     pub(crate) groups: Vec<MeasuredGroup>,
+    /// The share groups whose lag is yet to be measured.
+    pub(super) share_groups: Vec<ShareGroupPartitions>,
+    pub(super) share_lags: Vec<MeasuredShareLag>,
     /// The number of groups in each state, including the groups that are left out.
     pub(crate) states: BTreeMap<&'static str, usize>,
     /// Shards whose groups are not known yet.
@@ -86,7 +90,7 @@ impl LagMeasurement {
 }
 
 /// The limit for a group id, which is a label of all its series and may have 32,767 bytes.
-const ID_BYTES_MAX: usize = 255;
+pub(in crate::broker_metrics) const ID_BYTES_MAX: usize = 255;
 
 /// Collects the committed offsets, and reuses the timestamps of `before`. Takes each shard's lock twice.
 pub(super) fn gather(state: &BrokerState, before: Option<&LagMeasurement>) -> LagMeasurement {
@@ -116,6 +120,12 @@ pub(super) fn gather(state: &BrokerState, before: Option<&LagMeasurement>) -> La
             is_whole: positions.next().is_none(),
         };
         groups.insert(Arc::clone(summary.id), group);
+        let share_partitions: Vec<_> = summary.share_partitions().take(*count).collect();
+        if !share_partitions.is_empty() {
+            measurement
+                .share_groups
+                .push((Arc::clone(summary.id), share_partitions));
+        }
     });
     measurement.groups = groups.into_values().collect();
     measurement
@@ -136,7 +146,8 @@ fn choose(
             .last_key_value()
             .is_some_and(|(last, _)| summary.id < last);
         if summary.id.len() <= ID_BYTES_MAX && (chosen.len() < groups_max || is_earlier) {
-            chosen.insert(Arc::clone(summary.id), summary.positions(image).count());
+            let count = summary.positions(image).count() + summary.share_partitions().count();
+            chosen.insert(Arc::clone(summary.id), count);
         }
         if chosen.len() > groups_max {
             chosen.pop_last();

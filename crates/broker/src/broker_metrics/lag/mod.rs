@@ -12,6 +12,7 @@ mod history;
 mod leader;
 mod leaders;
 mod series;
+mod shares;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,6 +26,7 @@ use types::TimestampMs;
 use crate::executor::workers::run_blocking;
 use crate::state::BrokerState;
 
+pub(super) use gather::ID_BYTES_MAX;
 pub(crate) use gather::{LagMeasurement, MeasuredPartitionLag, lag_seconds};
 pub(crate) use history::{EVERY_MS, GroupLagSample};
 pub(crate) use leader::LeaderLagService;
@@ -68,7 +70,9 @@ pub(crate) async fn measure(state: &Arc<BrokerState>) -> Option<Arc<LagMeasureme
             run_blocking(gather).await.ok()?
         }
     };
-    leaders::ask(state, &mut measurement).await;
+    let share_lags = shares::measure(state, std::mem::take(&mut measurement.share_groups));
+    let (share_lags, ()) = tokio::join!(share_lags, leaders::ask(state, &mut measurement));
+    measurement.share_lags = share_lags;
     (measurement.finished, measurement.at_ms) = (state.clock.monotonic(), state.clock.wall_ms());
     let measurement = Arc::new(measurement);
     lags.add(Arc::clone(&measurement));

@@ -3,7 +3,7 @@
 use metrics::names::groups as names;
 use metrics::{LabelSet, MetricFamily, MetricsPage, SampleSubject, SampleValue};
 
-use super::{LagMeasurement, MeasuredPartitionLag, lag_seconds};
+use super::{LagMeasurement, MeasuredPartitionLag, lag_seconds, shares};
 
 /// Writes the groups that the reader may see, with their offsets in the topics that it may see.
 pub(in crate::broker_metrics) fn write(page: &mut MetricsPage<'_>, measurement: &LagMeasurement) {
@@ -12,6 +12,7 @@ pub(in crate::broker_metrics) fn write(page: &mut MetricsPage<'_>, measurement: 
         samples.add(&[(*state).into()], *count);
     }
     page.one(&names::SHARDS_LOADING, measurement.loading_count);
+    shares::write(page, &measurement.share_lags);
 
     let (mut groups, mut topics, mut offsets) = (Vec::new(), Vec::new(), Vec::new());
     for group in &measurement.groups {

@@ -1,7 +1,10 @@
 //! The group coordinator: [`GroupShard`] on the [`CoordinatorRuntime`], for `__consumer_offsets`.
 
+pub(crate) mod end_offsets;
 mod moving;
 mod settings;
+pub(crate) mod share_lag;
+mod share_operations;
 
 use std::sync::Arc;
 
@@ -19,6 +22,7 @@ use tokio::sync::{Semaphore, oneshot};
 use types::{ErrorCode, PartitionIndex};
 
 pub(crate) use self::moving::MovedGroupsService;
+use self::share_operations::ShareOperationQueue;
 use super::runtime::{CoordinatorDeps, CoordinatorHooks, CoordinatorRuntime, CoordinatorTopic};
 use crate::partition::{Partition, PartitionAppendInfo, VerificationGuard};
 
@@ -39,6 +43,10 @@ pub(crate) fn partition_of<'a>(
 }
 
 /// A group's response, or the means to wait for it.
+#[expect(
+    clippy::large_enum_variant,
+    reason = "a box would cost every heartbeat an allocation"
+)]
 #[derive(Debug)]
 pub(crate) enum GroupReply {
     Now(GroupResponse),
@@ -71,15 +79,24 @@ pub(crate) struct GroupCoordinator {
     dialler: NodeDialler,
     /// Held while moved groups are read for another partition.
     handing_over: Arc<Semaphore>,
+    share_operations: Arc<ShareOperationQueue>,
 }
 
 impl GroupCoordinator {
     pub(crate) fn new(deps: &CoordinatorDeps, dialler: NodeDialler) -> Arc<Self> {
-        let hooks = CoordinatorHooks {
+        let share_operations = Arc::<ShareOperationQueue>::default();
+        let queue = Arc::clone(&share_operations);
+        let hooks = CoordinatorHooks::<GroupShard> {
+            perform: Some(Box::new(move |shard, operation| {
+                queue.push(shard, operation);
+            })),
             reconfigure: |config, image, delta| {
                 settings::are_concerned(delta).then(|| settings::of(config, image))
             },
-            tasks: &[|state| Box::pin(state.groups.copy_moved())],
+            tasks: &[
+                |state| Box::pin(state.groups.copy_moved()),
+                |state| Box::pin(share_operations::run(state)),
+            ],
             ..CoordinatorHooks::default()
         };
         let settings = settings::of_file(&deps.config);
@@ -87,6 +104,7 @@ impl GroupCoordinator {
             runtime: CoordinatorRuntime::new(deps, topic(&deps.config), settings, hooks),
             dialler,
             handing_over: Arc::new(Semaphore::new(1)),
+            share_operations,
         })
     }
 

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use config::server::ServerConfig;
-use coordinator::{GroupConfigBounds, GroupCoordinatorConfig, MigrationPolicy, OFFSETS_TOPIC};
+use coordinator::{
+    GroupConfigBounds, GroupCoordinatorConfig, MigrationPolicy, OFFSETS_TOPIC, ShareGroupConfig,
+    StreamsGroupConfig,
+};
 use metadata::{ConfigResourceType, MetadataDelta, MetadataImage};
 
 use crate::metadata_cache::configs;
-
-const ASSIGNMENT_INTERVAL: &str = "group.consumer.assignment.interval.ms";
 
 /// Whether the delta may change the settings.
 pub(super) fn are_concerned(delta: &MetadataDelta) -> bool {
@@ -25,10 +26,25 @@ pub(super) fn of(config: &ServerConfig, image: &MetadataImage) -> GroupCoordinat
     // A batch has to fit into a segment, and an operator may have made those small.
     let segment_bytes = count(configs::of_topic(config, image, OFFSETS_TOPIC).segment_bytes);
     settings.batch_bytes_max = settings.batch_bytes_max.min(segment_bytes);
-    // The only key that changes while the broker runs, for all brokers at once.
-    let dynamic = image.config(ConfigResourceType::Broker, "", ASSIGNMENT_INTERVAL);
-    if let Some(ms) = dynamic.and_then(|text| text.trim().parse().ok()) {
-        settings.consumer_assignment_interval.default = Duration::from_millis(ms);
+    // The only keys that change while the broker runs, for all brokers at once.
+    for (key, bounds) in [
+        (
+            "group.consumer.assignment.interval.ms",
+            &mut settings.consumer_assignment_interval,
+        ),
+        (
+            "group.share.assignment.interval.ms",
+            &mut settings.share.assignment_interval,
+        ),
+        (
+            "group.streams.assignment.interval.ms",
+            &mut settings.streams.assignment_interval,
+        ),
+    ] {
+        let dynamic = image.config(ConfigResourceType::Broker, "", key);
+        if let Some(ms) = dynamic.and_then(|text| text.trim().parse().ok()) {
+            bounds.default = Duration::from_millis(ms);
+        }
     }
     settings
 }
@@ -61,12 +77,64 @@ pub(super) fn of_file(config: &ServerConfig) -> GroupCoordinatorConfig {
         consumer_regex_refresh_interval: groups.group_consumer_regex_refresh_interval,
         consumer_assignors: groups.group_consumer_assignors.clone(),
         consumer_migration: migration(groups.group_consumer_migration_policy.as_deref()),
+        share: share(config),
+        streams: streams(config),
         offset_metadata_max_bytes: count(offsets.offset_metadata_max_bytes),
         commit_timeout: offsets.offsets_commit_timeout,
         offsets_retention: Duration::from_secs(minutes.saturating_mul(60)),
         offsets_retention_check_interval: offsets.offsets_retention_check_interval,
         has_authorizer: config.access.is_some(),
         ..GroupCoordinatorConfig::default()
+    }
+}
+
+fn share(config: &ServerConfig) -> ShareGroupConfig {
+    let share = &config.share_groups;
+    ShareGroupConfig {
+        max_size: count(share.group_share_max_size),
+        session_timeout: GroupConfigBounds {
+            default: share.group_share_session_timeout,
+            min: share.group_share_min_session_timeout,
+            max: share.group_share_max_session_timeout,
+        },
+        heartbeat_interval: GroupConfigBounds {
+            default: share.group_share_heartbeat_interval,
+            min: share.group_share_min_heartbeat_interval,
+            max: share.group_share_max_heartbeat_interval,
+        },
+        assignment_interval: GroupConfigBounds {
+            default: share.group_share_assignment_interval,
+            min: share.group_share_min_assignment_interval,
+            max: share.group_share_max_assignment_interval,
+        },
+        initialize_retry_interval: share.group_share_initialize_retry_interval,
+    }
+}
+
+fn streams(config: &ServerConfig) -> StreamsGroupConfig {
+    let streams = &config.streams_groups;
+    StreamsGroupConfig {
+        max_size: count(streams.group_streams_max_size),
+        session_timeout: GroupConfigBounds {
+            default: streams.group_streams_session_timeout,
+            min: streams.group_streams_min_session_timeout,
+            max: streams.group_streams_max_session_timeout,
+        },
+        heartbeat_interval: GroupConfigBounds {
+            default: streams.group_streams_heartbeat_interval,
+            min: streams.group_streams_min_heartbeat_interval,
+            max: streams.group_streams_max_heartbeat_interval,
+        },
+        assignment_interval: GroupConfigBounds {
+            default: streams.group_streams_assignment_interval,
+            min: streams.group_streams_min_assignment_interval,
+            max: streams.group_streams_max_assignment_interval,
+        },
+        initial_rebalance_delay: streams.group_streams_initial_rebalance_delay,
+        standby_replicas: count(streams.group_streams_num_standby_replicas),
+        standby_replicas_max: count(streams.group_streams_max_standby_replicas),
+        task_offset_interval: streams.group_streams_task_offset_interval,
+        acceptable_recovery_lag: streams.group_streams_acceptable_recovery_lag,
     }
 }
 

@@ -11,6 +11,7 @@
 
 mod load;
 mod shard;
+mod topic_creation;
 mod writer;
 
 use std::collections::BTreeMap;
@@ -76,7 +77,7 @@ pub(crate) struct CoordinatorTopic {
     pub(crate) name: &'static str,
     /// The key type in `FindCoordinator`.
     pub(crate) key_type: i8,
-    /// The kind of resource on which a client needs `Describe` for a key.
+    /// The kind of resource on which a client needs `Describe` for a key. On the cluster it needs `ClusterAction` instead.
     pub(crate) resource_kind: ResourceKind,
     /// Whether the cluster's feature level allows this coordinator.
     pub(crate) is_enabled: fn(&MetadataImage) -> bool,
@@ -85,6 +86,8 @@ pub(crate) struct CoordinatorTopic {
     pub(crate) segment_bytes: i32,
     /// How much of the log a load reads at a time.
     pub(crate) load_buffer_bytes: i32,
+    /// The topic configs that determine how obsolete records are removed.
+    pub(crate) cleanup_configs: &'static [(&'static str, &'static str)],
 }
 
 impl CoordinatorTopic {
@@ -103,6 +106,7 @@ impl CoordinatorTopic {
             partition_count: config.offsets.offsets_topic_num_partitions,
             segment_bytes: config.offsets.offsets_topic_segment_bytes,
             load_buffer_bytes: config.offsets.offsets_load_buffer_size,
+            cleanup_configs: &[("cleanup.policy", "compact")],
         }
     }
 
@@ -123,7 +127,7 @@ impl<S: CoordinatorShard<Response: Send, Settings: Send + Sync> + Send> SharedSh
 
 type ActionHandler<S> =
     Box<dyn Fn(&ShardHandle<S>, <S as CoordinatorShard>::Action<'_>) + Send + Sync>;
-type BackgroundTask = fn(&BrokerState) -> BoxFuture<'_, ()>;
+type BackgroundTask = fn(&Arc<BrokerState>) -> BoxFuture<'_, ()>;
 
 /// What a coordinator may add to its runtime. By default it adds nothing.
 pub(crate) struct CoordinatorHooks<S: SharedShard> {

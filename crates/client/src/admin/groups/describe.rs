@@ -25,7 +25,7 @@ use crate::{Error, Result};
 pub struct GroupDescription {
     /// The group's id.
     pub group_id: String,
-    /// The group's protocol: classic or consumer.
+    /// The group's protocol.
     pub group_type: GroupType,
     /// The state in Kafka's words: `Stable`, `Empty`, `PreparingRebalance`, `Reconciling`, ….
     pub state: String,
@@ -33,9 +33,9 @@ pub struct GroupDescription {
     pub protocol_type: String,
     /// The assignor: `range`, `uniform`, …; empty without members.
     pub assignor: String,
-    /// Counts changes of members and subscriptions. Consumer groups only.
+    /// Counts changes of members and subscriptions. `None` for classic groups.
     pub group_epoch: Option<i32>,
-    /// The group epoch that the target assignment was made for. Consumer groups only.
+    /// The group epoch that the target assignment was made for. `None` for classic groups.
     pub assignment_epoch: Option<i32>,
     /// The broker that coordinates the group, as last heard.
     pub coordinator: Option<i32>,
@@ -56,7 +56,7 @@ pub struct GroupMember {
     pub client_id: String,
     /// The address that the member connects from, after a slash.
     pub client_host: String,
-    /// The assignment epoch that the member has reached. Consumer groups only.
+    /// The assignment epoch that the member has reached. `None` in classic groups.
     pub epoch: Option<i32>,
     /// The topics that the member subscribes to by name.
     pub topics: Vec<String>,
@@ -64,7 +64,7 @@ pub struct GroupMember {
     pub topic_regex: Option<String>,
     /// The partitions that the member reads.
     pub assignment: Vec<TopicPartition>,
-    /// The partitions that the member will read after the rebalance. Consumer groups only.
+    /// The partitions that the member will read after the rebalance. Consumer groups and streams groups only.
     pub target: Option<Vec<TopicPartition>>,
     /// Whether the member uses the consumer protocol, not the classic one. `None` if the broker does not tell.
     pub is_modern: Option<bool>,
@@ -93,11 +93,16 @@ impl Admin {
         if !others.is_empty() {
             described.extend(self.describe_classic(&others).await?);
         }
-        let known = self.client.coordinators(CoordinatorKeyType::Group).lock();
         for group in described.values_mut().flatten() {
-            group.coordinator = known.get(&group.group_id).copied();
+            group.coordinator = self.known_coordinator(&group.group_id);
         }
         Ok(described)
+    }
+
+    /// The broker that was last found to coordinate a group.
+    pub(super) fn known_coordinator(&self, group: &str) -> Option<i32> {
+        let known = self.client.coordinators(CoordinatorKeyType::Group).lock();
+        known.get(group).copied()
     }
 
     async fn describe_modern(&self, groups: &[&str]) -> Result<ByKey<GroupDescription>> {

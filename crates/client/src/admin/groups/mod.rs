@@ -7,12 +7,16 @@ mod delete;
 mod describe;
 mod list;
 mod offsets;
+mod share;
+mod streams;
 
 use std::fmt;
 
 pub use describe::{GroupDescription, GroupMember};
 pub use list::{GroupFilter, GroupListing, ListedGroup};
 pub use offsets::{CommittedOffset, NewOffset};
+pub use share::ShareOffset;
+pub use streams::{MemberTasks, StreamsGroupDescription, StreamsTaskId};
 
 /// The protocol of a group.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

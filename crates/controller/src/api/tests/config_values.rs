@@ -6,7 +6,7 @@ use protocol::Str;
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
-use types::ErrorCode;
+use types::{ErrorCode, SHARE_STATE_TOPIC};
 
 use super::OK;
 use super::configs::{
@@ -107,4 +107,16 @@ fn keys_that_nodes_of_the_former_version_do_not_know_wait_for_the_upgrade() {
     for resource in resources {
         assert_eq!(tell(&mut cluster, &[resource]), [OK]);
     }
+}
+
+#[test]
+fn the_share_state_topic_cannot_be_compacted() {
+    let mut cluster = Cluster::of(1);
+    cluster.create(SHARE_STATE_TOPIC, &[&[1]]);
+    let mut set = |policy| {
+        let edits: &[Edit<'_>] = &[("cleanup.policy", SET, Some(policy))];
+        tell(&mut cluster, &[(TOPIC, SHARE_STATE_TOPIC, edits)])
+    };
+    assert_eq!(set("delete"), [OK]);
+    assert_ne!(set("delete, compact"), [OK]);
 }

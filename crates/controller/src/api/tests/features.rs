@@ -1,5 +1,5 @@
 use bytes::Bytes;
-use metadata::feature::{self, RAUDAL_VERSION};
+use metadata::feature::{self, RAUDAL_VERSION, SHARE_VERSION, STREAMS_VERSION};
 use metadata::{SupportedLevels, v1};
 use protocol::Str;
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
@@ -7,7 +7,7 @@ use protocol::messages::update_features::{
     FeatureUpdateKey, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 use rpc::RegistrationParams;
-use types::{ErrorCode, NodeId, Uuid};
+use types::{ErrorCode, NodeId, SHARE_STATE_TOPIC, Uuid};
 
 use super::{Answer, OK, answer, error};
 use crate::decide::testing::{Cluster, registration};
@@ -62,13 +62,11 @@ fn levels_that_are_not_served_are_refused() {
         ("eligible.leader.replicas.version", -1, UPGRADE),
         "A feature version cannot be less than 0.",
     );
-    for name in ["no.such", "streams.version", "share.version"] {
-        refused(
-            &cluster,
-            (name, 1, UPGRADE),
-            "Local controller 100 does not support this feature.",
-        );
-    }
+    refused(
+        &cluster,
+        ("no.such", 1, UPGRADE),
+        "Local controller 100 does not support this feature.",
+    );
 }
 
 #[test]
@@ -146,6 +144,11 @@ fn upgraded(members: &[(i32, bool)]) -> Cluster {
         name: RAUDAL_VERSION.to_owned(),
         level: 1,
     };
+    let disabled = [SHARE_VERSION, STREAMS_VERSION].map(|name| v1::FeatureLevel {
+        name: name.to_owned(),
+        level: 0,
+    });
+    cluster.commit(&disabled.map(Into::into));
     cluster.commit(&[former.into()]);
     (1..=3).for_each(|id| cluster.join(&registration(id)));
     cluster.quorum = members
@@ -283,4 +286,67 @@ fn groups_do_not_move_while_some_of_their_partitions_have_no_leader() {
          partitions, and the groups would have no coordinator until then; start the brokers that \
          host these partitions first.",
     );
+}
+
+fn group_features(cluster: &Cluster) -> [i16; 2] {
+    [SHARE_VERSION, STREAMS_VERSION].map(|name| cluster.image.feature_level(name))
+}
+
+#[test]
+fn share_and_streams_groups_begin_with_level_9_unless_the_request_says_otherwise() {
+    assert_eq!(group_features(&Cluster::of(1)), [2, 1]);
+
+    let mut cluster = upgraded(&[(1, true)]);
+    cluster.tell(2, &request(&[(RAUDAL_VERSION, 8, UPGRADE)]));
+    assert_eq!(group_features(&cluster), [0, 0]);
+    for name in [SHARE_VERSION, STREAMS_VERSION] {
+        refused(
+            &cluster,
+            (name, 1, UPGRADE),
+            "This feature needs version 9 of raudal.version; run: kcli cluster upgrade",
+        );
+    }
+    let both = [(SHARE_VERSION, 1, UPGRADE), (RAUDAL_VERSION, 9, UPGRADE)];
+    assert_eq!(words(&cluster.tell(2, &request(&both))), OK);
+    assert_eq!(group_features(&cluster), [1, 1]);
+
+    cluster.tell(2, &request(&[(STREAMS_VERSION, 0, SAFE_DOWNGRADE)]));
+    cluster.tell(2, &request(&[(RAUDAL_VERSION, 9, UPGRADE)]));
+    assert_eq!(group_features(&cluster), [1, 0]);
+}
+
+#[test]
+fn share_groups_wait_for_a_broker_of_the_former_version() {
+    let mut cluster = upgraded(&[]);
+    let mut former = registration(4);
+    let level_8 = SupportedLevels { min: 1, max: 8 };
+    former.features.insert(RAUDAL_VERSION.into(), level_8);
+    former.features.remove(SHARE_VERSION);
+    cluster.join(&former);
+    for (name, level) in [(SHARE_VERSION, 2), (RAUDAL_VERSION, 9)] {
+        refused(
+            &cluster,
+            (name, level, UPGRADE),
+            "Broker 4 does not support this version; upgrade it first.",
+        );
+    }
+}
+
+#[test]
+fn only_the_step_to_level_9_deletes_the_share_state_topic() {
+    let mut cluster = upgraded(&[]);
+    let survives = |cluster: &mut Cluster, level, validate_only| {
+        let request = UpdateFeaturesRequest {
+            validate_only,
+            ..request(&[(RAUDAL_VERSION, level, UPGRADE)])
+        };
+        assert_eq!(words(&cluster.tell(2, &request)), OK);
+        cluster.image.topic(SHARE_STATE_TOPIC).is_some()
+    };
+    cluster.create(SHARE_STATE_TOPIC, &[&[1]]);
+    assert!(survives(&mut cluster, 8, false));
+    assert!(survives(&mut cluster, 9, true));
+    assert!(!survives(&mut cluster, 9, false));
+    cluster.create(SHARE_STATE_TOPIC, &[&[1]]);
+    assert!(survives(&mut cluster, 9, false));
 }

@@ -279,7 +279,7 @@ impl History {
     fn current_generation(&self) -> i32 {
         match &self.room.slot {
             CoordinatedGroup::Classic(group) => group.generation,
-            CoordinatedGroup::Absent | CoordinatedGroup::Consumer(_) => 0,
+            _ => 0,
         }
     }
 }

@@ -291,6 +291,7 @@ impl World {
             CoordinatedGroup::Consumer(group) => {
                 group.members.keys().map(ToString::to_string).collect()
             }
+            other => panic!("not a group of these tests: {other:?}"),
         };
         let modern = self.modern.iter().map(|c| (c.id.clone(), &c.owned));
         let classic = self.classic.iter().map(|c| (c.id.to_string(), &c.owned));

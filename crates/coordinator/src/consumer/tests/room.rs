@@ -280,6 +280,7 @@ impl Room {
                     CoordinatedGroup::Absent => {}
                     CoordinatedGroup::Classic(_) => classic::on_time(slot, &key, env),
                     CoordinatedGroup::Consumer(_) => consumer::on_time(slot, &key, env),
+                    other => panic!("not a group of these tests: {other:?}"),
                 });
             }
         }
@@ -347,7 +348,7 @@ impl Room {
         let may = self.slot.validate_offset_commit(&committer).and_then(|()| {
             let (topic, partition) = partition;
             self.slot
-                .validate_partition_commit(&committer, id_of(topic), partition)
+                .validate_partition_commit(&committer, topic, id_of(topic), partition)
         });
         may.err().map_or(0, types::ErrorCode::to_wire)
     }
@@ -382,7 +383,7 @@ fn take_in(slot: &mut CoordinatedGroup, record: &GroupRecord, mode: ReplayMode) 
             classic::replay(slot, group, value.as_ref(), mode);
         }
         GroupRecord::ConsumerGroup { group, part } => consumer::replay(slot, group, part, mode),
-        GroupRecord::OffsetCommit { .. } => panic!("not a group's: {record:?}"),
+        _ => panic!("not a group's: {record:?}"),
     }
 }
 

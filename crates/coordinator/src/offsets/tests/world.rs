@@ -427,6 +427,7 @@ fn show(record: &GroupRecord) -> String {
             None => format!("{group}: group †"),
         },
         GroupRecord::ConsumerGroup { group, part } => format!("{group}: {part:?}"),
+        GroupRecord::ShareGroup { .. } | GroupRecord::StreamsGroup { .. } => format!("{record:?}"),
     }
 }
 
@@ -450,7 +451,7 @@ pub(super) fn topic_id(id: u8) -> TopicId {
 pub(super) fn newest(world: &World) -> protocol::data::offset_commit::OffsetCommitValue {
     let newest = world.log.iter().rev().find_map(|record| match record {
         GroupRecord::OffsetCommit { value, .. } => value.clone(),
-        GroupRecord::ClassicGroup { .. } | GroupRecord::ConsumerGroup { .. } => None,
+        _ => None,
     });
     newest.expect("a committed offset")
 }

@@ -27,8 +27,15 @@ Run this last, when every node runs the new version. A downgrade is not possible
 const LEVELS: [&str; 2] = ["metadata.version", RAUDAL_VERSION];
 /// The level of `raudal.version` that brings transactions.
 pub(crate) const TRANSACTIONS_SINCE: i16 = 7;
-/// They begin with the protocol that new clusters have. From then on its level is the operator's choice.
-const TRANSACTION_VERSION: (&str, i16) = ("transaction.version", 2);
+/// The level of `raudal.version` that brings share groups and streams groups.
+const SHARE_AND_STREAMS_GROUPS_SINCE: i16 = 9;
+/// The features that a level of `raudal.version` brings, with the level that they have in new clusters. They are
+/// raised together with it. From then on their levels are the operator's choice.
+const NEW_FEATURES: [(i16, &str, i16); 3] = [
+    (TRANSACTIONS_SINCE, "transaction.version", 2),
+    (SHARE_AND_STREAMS_GROUPS_SINCE, "share.version", 2),
+    (SHARE_AND_STREAMS_GROUPS_SINCE, "streams.version", 1),
+];
 /// Kafka's upgrade type that never lowers a level.
 const UPGRADE: i8 = 1;
 /// How long one broker may take to say what it supports.
@@ -132,13 +139,14 @@ fn steps_to(
         (to > from).then_some(FeatureUpgradeStep { feature, from, to })
     });
     let mut steps: Vec<_> = steps.collect();
-    let brings_transactions = steps.iter().any(|step| {
-        step.feature == RAUDAL_VERSION && (step.from + 1..=step.to).contains(&TRANSACTIONS_SINCE)
-    });
-    let (feature, to) = TRANSACTION_VERSION;
-    let from = in_force.get(feature).copied().unwrap_or(0);
-    if brings_transactions && from < to {
-        steps.push(FeatureUpgradeStep { feature, from, to });
+    for (since, feature, to) in NEW_FEATURES {
+        let is_brought = steps.iter().any(|step| {
+            step.feature == RAUDAL_VERSION && (step.from + 1..=step.to).contains(&since)
+        });
+        let from = in_force.get(feature).copied().unwrap_or(0);
+        if is_brought && from < to {
+            steps.push(FeatureUpgradeStep { feature, from, to });
+        }
     }
     steps
 }
@@ -251,5 +259,21 @@ mod tests {
         };
         assert_eq!([raised(6, 7), raised(2, 9)], [Some((0, 2)); 2]);
         assert_eq!([raised(5, 6), raised(7, 7), raised(7, 8)], [None; 3]);
+    }
+
+    #[test]
+    fn share_and_streams_groups_are_enabled_in_the_step_to_level_9() {
+        let raised = |from| {
+            let in_force = [(RAUDAL_VERSION.to_owned(), from)].into();
+            let steps = steps_to(&in_force, &[(RAUDAL_VERSION, 9)].into());
+            Vec::from_iter(steps.iter().map(|it| (it.feature, it.to)))
+        };
+        let all = [
+            (RAUDAL_VERSION, 9),
+            ("share.version", 2),
+            ("streams.version", 1),
+        ];
+        assert_eq!(raised(8), all);
+        assert_eq!(raised(9), []);
     }
 }

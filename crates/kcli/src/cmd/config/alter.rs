@@ -5,7 +5,8 @@ use std::time::Duration;
 use clap::Args;
 use clap_complete::ArgValueCompleter;
 use client::Admin;
-use client::admin::{AlterOp, ConfigEntry, ConfigSource, Resource, ResourceKind};
+use client::admin::{AlterOp, ConfigEntry};
+use inspect::config_values::{is_applied, is_set};
 use tokio::time::Instant;
 
 use super::ConfigTarget;
@@ -200,35 +201,6 @@ async fn applied_values(
     }
 }
 
-/// Whether the described configs show the effect of an operation. An operation without effect, such as appending an item
-/// that the list has, is applied from the start.
-fn is_applied(configs: &[ConfigEntry], key: &str, op: &AlterOp, resource: &Resource) -> bool {
-    let config = configs.iter().find(|config| config.name == key);
-    let shown = config.and_then(|config| config.value.as_deref());
-    let shown = list_items(shown.unwrap_or_default());
-    match op {
-        AlterOp::Delete => !is_set(configs, key, resource),
-        // A sensitive value is never shown, so there is nothing to wait for.
-        _ if config.is_some_and(|config| config.is_sensitive) => true,
-        AlterOp::Set(value) => list_items(value) == shown,
-        AlterOp::Append(value) => list_items(value).iter().all(|item| shown.contains(item)),
-        AlterOp::Subtract(value) => !list_items(value).iter().any(|item| shown.contains(item)),
-    }
-}
-
-/// The items of a value in a canonical spelling, because brokers describe parsed values: `0.5` for `0.50`.
-fn list_items(value: &str) -> Vec<String> {
-    let items = value.split(',').map(str::trim);
-    let canonical = |item: &str| match item.parse::<f64>() {
-        Ok(number) => number.to_string(),
-        Err(_) => item.to_ascii_lowercase(),
-    };
-    items
-        .filter(|item| !item.is_empty())
-        .map(canonical)
-        .collect()
-}
-
 /// The broker's explanation for a key that it accepts but does not use.
 fn why_ignored<'c>(configs: &'c [ConfigEntry], key: &str) -> Option<&'c str> {
     let known = configs.iter().find(|config| config.name == key);
@@ -236,18 +208,6 @@ fn why_ignored<'c>(configs: &'c [ConfigEntry], key: &str) -> Option<&'c str> {
     documentation
         .starts_with("No effect")
         .then_some(documentation)
-}
-
-/// Whether the key is set on this resource, and not only inherited.
-fn is_set(configs: &[ConfigEntry], key: &str, resource: &Resource) -> bool {
-    let own = match resource.kind {
-        ResourceKind::Topic => ConfigSource::Topic,
-        ResourceKind::Group => ConfigSource::Group,
-        ResourceKind::Broker if resource.name.is_empty() => ConfigSource::DynamicDefaultBroker,
-        ResourceKind::Broker => ConfigSource::DynamicBroker,
-    };
-    let mut set = configs.iter().filter(|config| config.source == own);
-    set.any(|config| config.name == key)
 }
 
 fn value_of(configs: &[ConfigEntry], key: &str) -> Option<String> {
@@ -269,6 +229,8 @@ fn planned(op: &AlterOp) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use client::admin::ConfigSource;
+
     use super::*;
     use crate::cmd::config::resource;
 
@@ -287,42 +249,6 @@ mod tests {
         assert!(is_set(&[config(ConfigSource::Topic)], "a", &topic));
         assert!(!is_set(&[config(ConfigSource::StaticBroker)], "a", &topic));
         assert!(!is_set(&[config(ConfigSource::Topic)], "b", &topic));
-    }
-
-    #[test]
-    fn a_change_is_applied_once_the_described_value_has_its_effect() {
-        let topic = resource::parse("topic/t").expect("a topic");
-        let (own, inherited) = (ConfigSource::Topic, ConfigSource::Default);
-        let set = |value: &str| AlterOp::Set(value.to_owned());
-        let append = |value: &str| AlterOp::Append(value.to_owned());
-        let subtract = |value: &str| AlterOp::Subtract(value.to_owned());
-        for (op, value, source, expected) in [
-            (set("5"), Some("7"), own, false),
-            (set("5"), Some("5"), own, true),
-            (set("0.50"), Some("0.5"), own, true),
-            (set("TRUE"), Some("true"), own, true),
-            (set("x, y"), Some("x,y"), own, true),
-            (set("secret"), None, own, true),
-            (append("y"), Some("x"), own, false),
-            (append("x"), Some("x,y"), own, true),
-            (subtract("y"), Some("x,y"), own, false),
-            (subtract("y"), Some("x"), own, true),
-            (AlterOp::Delete, Some("5"), own, false),
-            (AlterOp::Delete, Some("5"), inherited, true),
-        ] {
-            let configs = [ConfigEntry {
-                name: "a".to_owned(),
-                value: value.map(str::to_owned),
-                source,
-                is_read_only: false,
-                is_sensitive: value.is_none(),
-                synonyms: Vec::new(),
-                documentation: None,
-            }];
-            let found = is_applied(&configs, "a", &op, &topic);
-            assert_eq!(found, expected, "{op:?} {value:?}");
-        }
-        assert!(!is_applied(&[], "a", &set("5"), &topic));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::{ArgAction, Args};
 use clap_complete::ArgValueCompleter;
+use client::share::{AcknowledgeType, ShareAcquireMode};
 use client::{IsolationLevel, Reset, Settings};
 use inspect::schema_records::FieldCondition;
 use regex::Regex;
@@ -120,6 +121,18 @@ pub(crate) struct ConsumeArgs {
     /// With --group: the instance ID for static membership, which avoids a rebalance on restart
     #[arg(long, value_name = "ID")]
     group_instance_id: Option<String>,
+    /// Join this share group: share the records with its members as in a queue, and acknowledge each record after it is printed
+    #[arg(long, value_name = "GROUP")]
+    pub(super) share_group: Option<String>,
+    /// With --share-group: how printed records are acknowledged: accept, release or reject [default: accept]
+    #[arg(long, value_name = "HOW", requires = "share_group", value_parser = acknowledge_type)]
+    pub(super) acknowledge: Option<AcknowledgeType>,
+    /// With --share-group: `batch_optimized` acquires whole batches, `record_limit` no more records than requested [default: `record_limit` with -n, else `batch_optimized`]
+    #[arg(long, value_name = "MODE", requires = "share_group", value_parser = acquire_mode)]
+    pub(super) acquire_mode: Option<ShareAcquireMode>,
+    /// With --share-group: also print each record's delivery count
+    #[arg(long, requires = "share_group")]
+    print_delivery: bool,
 }
 
 /// How records are printed.
@@ -150,7 +163,73 @@ impl ConsumeArgs {
         if !self.decodes_schemas() {
             self.registry.refuse_without("--decode schemas")?;
         }
-        Ok(())
+        match &self.share_group {
+            Some(group) => self.check_share_group(group),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses the options that have no meaning in a share group.
+    fn check_share_group(&self, group: &str) -> Result {
+        if group.is_empty() {
+            return Err(CommandFailure::usage("--share-group: the name is empty"));
+        }
+        let config = |setting| {
+            format!("this is a config of the group: `kcli config set group/{group} {setting}`")
+        };
+        let (earliest, isolation) = (
+            config("share.auto.offset.reset=earliest"),
+            config("share.isolation.level=read_committed"),
+        );
+        let position = "the group decides which records a member receives";
+        let filter = "records that do not match would be acknowledged without being printed";
+        let other_kind = "it applies to consumer groups";
+        let options = [
+            (self.from_beginning, "--from-beginning", earliest.as_str()),
+            (
+                self.isolation_level.is_some(),
+                "--isolation-level",
+                &isolation,
+            ),
+            (self.offset.is_some(), "--offset", position),
+            (self.tail.is_some(), "--tail", position),
+            (self.partitions.is_some(), "--partition", position),
+            (
+                self.exit_at_end,
+                "--exit-at-end",
+                "use --timeout to exit when no more records arrive",
+            ),
+            (
+                self.regex.is_some(),
+                "--regex",
+                "a share group subscribes to topic names only",
+            ),
+            (!self.grep.is_empty(), "--grep", filter),
+            (!self.conditions.is_empty(), "--where", filter),
+            (
+                !self.commit,
+                "--commit",
+                "use --acknowledge release to leave the records to other members",
+            ),
+            (self.group.is_some(), "--group", other_kind),
+            (
+                self.group_protocol.is_some(),
+                "--group-protocol",
+                other_kind,
+            ),
+            (
+                self.group_instance_id.is_some(),
+                "--group-instance-id",
+                other_kind,
+            ),
+        ];
+        match options.into_iter().find(|(is_given, ..)| *is_given) {
+            Some((_, name, hint)) => Err(CommandFailure::usage(format!(
+                "{name} cannot be used with --share-group"
+            ))
+            .hint(hint)),
+            None => Ok(()),
+        }
     }
 
     /// The client settings with all options applied.
@@ -178,7 +257,7 @@ impl ConsumeArgs {
         let consumer = &mut settings.consumer;
         consumer.isolation_level = self.isolation_level.unwrap_or(consumer.isolation_level);
         settings.group.is_auto_commit &= self.commit;
-        if !settings.group.group_id.is_empty() {
+        if !settings.group.group_id.is_empty() || self.share_group.is_some() {
             self.check_group()?;
             // Here `--timeout` limits the wait for events, not requests to the coordinator.
             let shared = &mut settings.client;
@@ -260,7 +339,9 @@ impl ConsumeArgs {
             }
             (OutputFormat::Table, None) => Ok(RecordPrintStyle::Layout(self.layout()?)),
             (OutputFormat::Wide, None) => {
-                Ok(RecordPrintStyle::Layout(ConsoleFormatter::everything()))
+                let mut layout = ConsoleFormatter::everything();
+                layout.has_delivery = self.share_group.is_some();
+                Ok(RecordPrintStyle::Layout(layout))
             }
             (OutputFormat::Yaml | OutputFormat::Name, _) => Err(CommandFailure::usage(
                 "records cannot be printed in this format: use -o json, jsonl, csv or wide",
@@ -278,6 +359,7 @@ impl ConsumeArgs {
         layout.has_timestamp = self.print_timestamp;
         layout.has_partition = self.print_partition;
         layout.has_offset = self.print_offset;
+        layout.has_delivery = self.print_delivery;
         for (key, value) in &self.properties {
             layout.set(key, value).map_err(CommandFailure::usage)?;
         }
@@ -290,5 +372,22 @@ fn isolation_level(text: &str) -> Result<IsolationLevel, String> {
         "read_uncommitted" => Ok(IsolationLevel::ReadUncommitted),
         "read_committed" => Ok(IsolationLevel::ReadCommitted),
         _ => Err("expected read_uncommitted or read_committed".to_owned()),
+    }
+}
+
+fn acknowledge_type(text: &str) -> Result<AcknowledgeType, String> {
+    match text {
+        "accept" => Ok(AcknowledgeType::Accept),
+        "release" => Ok(AcknowledgeType::Release),
+        "reject" => Ok(AcknowledgeType::Reject),
+        _ => Err("expected accept, release or reject".to_owned()),
+    }
+}
+
+fn acquire_mode(text: &str) -> Result<ShareAcquireMode, String> {
+    match text {
+        "batch_optimized" => Ok(ShareAcquireMode::BatchOptimized),
+        "record_limit" => Ok(ShareAcquireMode::RecordLimit),
+        _ => Err("expected batch_optimized or record_limit".to_owned()),
     }
 }

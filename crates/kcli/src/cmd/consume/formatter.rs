@@ -11,6 +11,7 @@ pub(crate) const KEYS: &[&str] = &[
     "print.timestamp",
     "print.partition",
     "print.offset",
+    "print.delivery",
     "print.epoch",
     "print.headers",
     "print.key",
@@ -34,6 +35,7 @@ pub(super) struct ConsoleFormatter {
     pub(super) has_timestamp: bool,
     pub(super) has_partition: bool,
     pub(super) has_offset: bool,
+    pub(super) has_delivery: bool,
     pub(super) has_epoch: bool,
     pub(super) has_headers: bool,
     pub(super) has_key: bool,
@@ -53,6 +55,7 @@ impl Default for ConsoleFormatter {
             has_timestamp: false,
             has_partition: false,
             has_offset: false,
+            has_delivery: false,
             has_epoch: false,
             has_headers: false,
             has_key: false,
@@ -89,6 +92,7 @@ impl ConsoleFormatter {
             "print.timestamp" => self.has_timestamp = is_true,
             "print.partition" => self.has_partition = is_true,
             "print.offset" => self.has_offset = is_true,
+            "print.delivery" => self.has_delivery = is_true,
             "print.epoch" => self.has_epoch = is_true,
             "print.headers" => self.has_headers = is_true,
             "print.key" => self.has_key = is_true,
@@ -106,17 +110,27 @@ impl ConsoleFormatter {
     }
 
     /// Appends an event.
-    pub(super) fn render(&self, record: &ConsumerRecord, out: &mut Vec<u8>) {
+    pub(super) fn render(
+        &self,
+        record: &ConsumerRecord,
+        delivery_count: Option<i16>,
+        out: &mut Vec<u8>,
+    ) {
         let time_type = if record.is_log_append_time {
             "LogAppendTime"
         } else {
             "CreateTime"
         };
         let numbers = [
-            (self.has_timestamp, time_type, record.timestamp_ms),
-            (self.has_partition, "Partition", record.partition.into()),
-            (self.has_offset, "Offset", record.offset),
-            (self.has_epoch, "Epoch", record.leader_epoch.into()),
+            (self.has_timestamp, time_type, Some(record.timestamp_ms)),
+            (
+                self.has_partition,
+                "Partition",
+                Some(record.partition.into()),
+            ),
+            (self.has_offset, "Offset", Some(record.offset)),
+            (self.has_delivery, "Delivery", delivery_count.map(i64::from)),
+            (self.has_epoch, "Epoch", Some(record.leader_epoch.into())),
         ];
         let mut is_first = true;
         let mut separate = |out: &mut Vec<u8>| {
@@ -126,7 +140,11 @@ impl ConsoleFormatter {
         };
         for (_, label, number) in numbers.into_iter().filter(|(is_shown, ..)| *is_shown) {
             separate(out);
-            out.extend(format!("{label}:{number}").into_bytes());
+            let field = match number {
+                Some(number) => format!("{label}:{number}"),
+                None => format!("{label}:NOT_PRESENT"),
+            };
+            out.extend(field.into_bytes());
         }
         if self.has_headers {
             separate(out);
@@ -196,7 +214,7 @@ mod tests {
 
     fn shown(layout: &ConsoleFormatter) -> String {
         let mut out = Vec::new();
-        layout.render(&record(), &mut out);
+        layout.render(&record(), None, &mut out);
         String::from_utf8(out).expect("text")
     }
 

@@ -14,7 +14,7 @@ use types::TopicPartition;
 use super::args::{ConsumeArgs, RecordPrintStyle};
 use super::printer::RecordPrinter;
 use super::selector::RecordSelector;
-use super::termination::{ConsumeEndReason, POLL_WAIT, conclude, warn_about_trouble};
+use super::termination::{ConsumeEndReason, JOIN_WITHIN, POLL_WAIT, conclude, warn_about_trouble};
 use super::unstable_partitions::{PartitionEndOffsets, UnstablePartitions};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -22,8 +22,6 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::check_reader;
 use crate::topics;
 
-/// How long joining the group may take, whatever `--timeout` says about events.
-const JOIN_WITHIN: Duration = Duration::from_secs(60);
 /// How long a member without partitions waits for an assignment. The coordinator assigns in the background and
 /// answers with the next heartbeat.
 const EMPTY_WITHIN: Duration = Duration::from_secs(10);

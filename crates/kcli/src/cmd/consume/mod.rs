@@ -1,4 +1,4 @@
-//! `kcli consume`: read events of topics, alone or as a member of a group.
+//! `kcli consume`: read records of topics, alone or as a member of a consumer group or a share group.
 
 mod args;
 mod bounds;
@@ -12,6 +12,7 @@ pub(crate) mod json_record;
 mod printer;
 mod run;
 mod selector;
+mod share;
 mod start;
 mod termination;
 mod unstable_partitions;
@@ -20,3 +21,4 @@ pub(crate) use args::ConsumeArgs;
 pub(crate) use formatter::KEYS as FORMATTER_KEYS;
 pub(crate) use printer::CSV_HEADER;
 pub(crate) use run::run;
+pub(crate) use share::require_share_groups;

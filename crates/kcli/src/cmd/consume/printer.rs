@@ -62,6 +62,16 @@ impl RecordPrinter {
 
     /// Prints an event; it is written at the latest by `flush`.
     pub(super) fn print(&mut self, record: &ConsumerRecord, decoded: &DecodedRecord) -> Result {
+        self.print_delivery(record, decoded, None)
+    }
+
+    /// As `print`, with the delivery count that a record has in a share group.
+    pub(super) fn print_delivery(
+        &mut self,
+        record: &ConsumerRecord,
+        decoded: &DecodedRecord,
+        delivery_count: Option<i16>,
+    ) -> Result {
         let is_first = self.printed_count == 0;
         self.printed_count += 1;
         let meaning = self
@@ -73,6 +83,9 @@ impl RecordPrinter {
         let record = &*record;
         let json = || {
             let mut json = json_record::json(record);
+            if let Some(count) = delivery_count {
+                json["deliveryCount"] = count.into();
+            }
             if let Some(meaning) = &meaning {
                 meaning.put_into(&mut json);
             }
@@ -83,7 +96,7 @@ impl RecordPrinter {
         };
         let out = &mut self.buffer;
         match &self.style {
-            RecordPrintStyle::Layout(layout) => layout.render(record, out),
+            RecordPrintStyle::Layout(layout) => layout.render(record, delivery_count, out),
             RecordPrintStyle::Template(template) => {
                 template.render(&fields(record, self.printed_count), out);
             }

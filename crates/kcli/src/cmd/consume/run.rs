@@ -13,6 +13,7 @@ use super::export_summary;
 use super::group;
 use super::printer::RecordPrinter;
 use super::selector::RecordSelector;
+use super::share;
 use super::start::{self, PartitionReadRange};
 use super::termination::{ConsumeEndReason, POLL_WAIT, conclude, warn_about_trouble};
 use super::unstable_partitions::UnstablePartitions;
@@ -28,6 +29,12 @@ pub(crate) async fn run(consume: ConsumeArgs, context: &CommandContext) -> Resul
     let style = consume.style(context.output.format)?;
     let settings = consume.settings(context)?;
     let mut selector = RecordSelector::new(&consume, context).await?;
+    if let Some(name) = &consume.share_group {
+        return Box::pin(share::run(
+            &consume, name, settings, style, selector, context,
+        ))
+        .await;
+    }
     if !settings.group.group_id.is_empty() {
         return Box::pin(group::run(&consume, settings, style, selector, context)).await;
     }

@@ -12,6 +12,8 @@ use crate::failure::{CommandFailure, Result};
 use crate::output::note;
 
 pub(super) const POLL_WAIT: Duration = Duration::from_secs(1);
+/// How long joining a group may take, whatever `--timeout` says about records.
+pub(super) const JOIN_WITHIN: Duration = Duration::from_secs(60);
 /// A connection problem is reported after this time.
 const NOTICE_DELAY: Duration = Duration::from_secs(3);
 

@@ -72,6 +72,7 @@ impl DrillConclusion {
             not_healed: self.not_healed,
             not_struck: self.not_struck,
             is_topic_deleted: false,
+            share_verdict: None,
             ledger: notes.loaded.ledger,
             verdict: verdict.map_err(|failure| failure.message),
         }

@@ -19,7 +19,9 @@ use super::preflight::{PreflightReport, look_again, preflight};
 use super::recovery::are_back;
 use super::report;
 use super::session::DrillSession;
+use super::share_group;
 use super::victim::DrillTarget;
+use crate::cmd::consume::require_share_groups;
 use crate::cmd::dev;
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
@@ -51,12 +53,18 @@ pub(crate) struct DrillKillArgs {
     /// Restore the node halfway between the fault and the end, and wait until its replicas are in sync
     #[arg(long)]
     restore: bool,
+    /// Also consume the records with a temporary share group, and verify that it loses none and repeats none that it has accepted
+    #[arg(long, conflicts_with = "topic")]
+    share_group: bool,
 }
 
 /// Runs the drill and prints its outcome.
 pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result {
     kill.load.check()?;
     let admin = context.admin().await?;
+    if kill.share_group {
+        require_share_groups(&admin).await?;
+    }
     let cluster_state =
         DrillClusterState::snapshot(&admin, kill.load.topic.as_deref(), context).await?;
     refuse_compacted(&cluster_state)?;
@@ -82,6 +90,10 @@ pub(crate) async fn run(kill: DrillKillArgs, context: &CommandContext) -> Result
             context,
         )
         .await;
+    if kill.share_group {
+        let is_needed = matches!(&carried_out, Ok(outcome) if !outcome.is_proved());
+        share_group::clear_up(&admin, &cluster_state.topic, is_needed).await;
+    }
     own_topic::clear_up(&cluster_state, &admin, &mut carried_out).await;
     report::finish(&carried_out?, &kill.load.reports, context)
 }
@@ -137,6 +149,10 @@ impl DrillKillArgs {
             "proof",
             "every acknowledged record is read back and counted".to_owned(),
         ));
+        if self.share_group {
+            let text = "a temporary share group consumes the records; its deliveries are checked";
+            plan.push(("queue", text.to_owned()));
+        }
         plan
     }
 
@@ -150,6 +166,10 @@ impl DrillKillArgs {
         context: &CommandContext,
     ) -> Result<DrillOutcome> {
         let began = crate::time_spec::display(context.now_ms());
+        let mut members = None;
+        if self.share_group {
+            members = Some(share_group::start(admin, &cluster_state.topic, context).await?);
+        }
         let mut session =
             DrillSession::start(admin, cluster_state, &self.load, victims, context).await?;
         let interrupt = context.interrupt.clone();
@@ -220,6 +240,11 @@ impl DrillKillArgs {
         }
         let run = session.run;
         let (notes, reader) = session.finish().await?;
+        let mut share_verdict = None;
+        if let Some(members) = members {
+            context.remark("waiting until the share group has consumed all records");
+            share_verdict = Some(members.finish(&notes.loaded.ledger, &interrupt).await);
+        }
         let not_struck = fault_evidence::missed(&striker, &injected_faults, cluster_state, &notes);
         if striker.is_slow() {
             move_to_first_sign(
@@ -248,7 +273,10 @@ impl DrillKillArgs {
         if interrupt.is_cancelled() && is_untouched {
             return Err(CommandFailure::reported(ExitReason::Interrupted));
         }
-        Ok(outcome)
+        Ok(DrillOutcome {
+            share_verdict,
+            ..outcome
+        })
     }
 }
 

@@ -27,6 +27,7 @@ mod recovery;
 mod report;
 mod rolling;
 mod session;
+mod share_group;
 mod topic_plan;
 mod verify;
 mod victim;

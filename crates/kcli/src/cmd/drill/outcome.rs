@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use lab::check::claims::ClaimsVerdict;
+use lab::check::shares::ShareVerdict;
 use lab::drill::{DrillAnalysis, DrillGap, InjectedFault, longest, ms};
 use lab::history::SendLedger;
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::fields::{self, shown};
 use super::preflight::{PreflightReport, PreflightSeverity};
+use super::share_group;
 use crate::exit::ExitReason;
 
 /// The version of the JSON format.
@@ -42,6 +44,8 @@ pub(super) struct DrillOutcome {
     pub(super) is_topic_deleted: bool,
     /// The result of reading back, or why that failed.
     pub(super) verdict: Result<ClaimsVerdict, String>,
+    /// With `--share-group`: the result of checking its history, or why that was not possible.
+    pub(super) share_verdict: Option<Result<ShareVerdict, String>>,
 }
 
 impl DrillOutcome {
@@ -64,9 +68,16 @@ impl DrillOutcome {
         unproved.map(|it| it.partition.to_string()).collect()
     }
 
-    /// Whether every acknowledged record was read back, once and in order.
+    /// Whether every acknowledged record was read back, once and in order, and consumed by the share group, if any.
     pub(super) fn is_proved(&self) -> bool {
+        let mut shares = self.share_verdict.iter();
         self.verdict.as_ref().is_ok_and(ClaimsVerdict::is_clean)
+            && shares.all(|share| share.as_ref().is_ok_and(ShareVerdict::is_clean))
+    }
+
+    /// The verdict on the share group, if there is one.
+    pub(super) fn share(&self) -> Option<&ShareVerdict> {
+        self.share_verdict.as_ref()?.as_ref().ok()
     }
 
     /// The drill's exit code.
@@ -74,6 +85,8 @@ impl DrillOutcome {
         match &self.verdict {
             Err(_) => ExitReason::Unreachable,
             Ok(verdict) if !verdict.is_clean() => ExitReason::Broken,
+            Ok(_) if self.share().is_some_and(|share| !share.is_clean()) => ExitReason::Broken,
+            Ok(_) if matches!(self.share_verdict, Some(Err(_))) => ExitReason::Unreachable,
             Ok(_) if !self.not_struck.is_empty() => ExitReason::NothingStruck,
             Ok(_) if !self.unproved().is_empty() || self.not_healed.is_some() => {
                 ExitReason::Unhealthy
@@ -85,8 +98,21 @@ impl DrillOutcome {
         }
     }
 
-    /// The outcome in one sentence.
+    /// The outcome in words, with a failure first.
     pub(super) fn sentence(&self) -> String {
+        let log = self.log_sentence();
+        match &self.share_verdict {
+            None => log,
+            Some(Err(why)) => format!("Not verified: {why}. {log}"),
+            Some(Ok(share)) if share.is_clean() => {
+                format!("{log}. {}", share_group::sentence(share))
+            }
+            Some(Ok(share)) => format!("{}. {log}", share_group::sentence(share)),
+        }
+    }
+
+    /// The outcome of producing and reading back.
+    fn log_sentence(&self) -> String {
         let verdict = match &self.verdict {
             Err(why) => return format!("Not verified: {why}"),
             Ok(verdict) => verdict,
@@ -193,7 +219,7 @@ impl DrillOutcome {
             .plan
             .iter()
             .map(|(label, text)| json!({ "label": label, "text": text }));
-        json!({
+        let mut report = json!({
             "version": VERSION,
             "drill": self.drill,
             "clusterId": self.cluster_id,
@@ -218,7 +244,14 @@ impl DrillOutcome {
             "verification": self.verdict.as_ref().ok(),
             "notVerified": self.verdict.as_ref().err(),
             "chart": self.analysis.buckets,
-        })
+        });
+        if let Some(share) = &self.share_verdict {
+            report["shareGroup"] = json!({
+                "verification": share.as_ref().ok(),
+                "notVerified": share.as_ref().err(),
+            });
+        }
+        report
     }
 }
 

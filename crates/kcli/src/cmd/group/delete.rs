@@ -2,6 +2,7 @@
 
 use clap::Args;
 use client::Error;
+use inspect::groups::describe;
 use types::ErrorCode;
 
 use super::names::{self, GroupIdArgs};
@@ -9,7 +10,7 @@ use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
 
-/// Delete consumer groups and all their committed offsets. The groups must have no members.
+/// Delete groups and all their offsets. The groups must have no members.
 #[derive(Debug, Args)]
 pub(crate) struct GroupDeleteArgs {
     #[command(flatten)]
@@ -27,8 +28,8 @@ pub(crate) async fn run(delete: GroupDeleteArgs, context: &CommandContext) -> Re
     let groups: Vec<&str> = names.iter().map(String::as_str).collect();
     if context.is_dry_run {
         let mut items = Vec::new();
-        for (name, result) in admin.describe_groups(&groups).await? {
-            items.push(match result {
+        for (name, result) in Box::pin(describe(&admin, &groups)).await? {
+            items.push(match result.map(|described| described.group) {
                 // Older brokers return a group with the state Dead for unknown groups.
                 Ok(group) if group.state == "Dead" && delete.if_exists => {
                     ItemResult::done(name, "absent")

@@ -2,7 +2,8 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use inspect::groups::committed;
+use client::Admin;
+use inspect::groups::{GroupOffsetKind, committed, describe_one};
 use types::{ErrorCode, TopicPartition};
 
 use super::names;
@@ -12,7 +13,7 @@ use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 use crate::items::{self, ItemResult};
 
-/// Delete a group's committed offsets for topics that it is not consuming.
+/// Delete a group's offsets for topics that it is not consuming. A share group must have no members.
 #[derive(Debug, Args)]
 pub(crate) struct GroupDeleteOffsetsArgs {
     /// The group ID
@@ -37,21 +38,17 @@ pub(crate) struct GroupDeleteOffsetsArgs {
 pub(crate) async fn run(delete: GroupDeleteOffsetsArgs, context: &CommandContext) -> Result {
     let group = names::one(delete.group.as_ref(), delete.kafkas.as_ref())?;
     let admin = context.admin().await?;
+    if GroupOffsetKind::of_group(&admin, &group).await? == GroupOffsetKind::ShareStart {
+        return of_share_group(&admin, &group, &delete.topic, context).await;
+    }
     let found = committed(&admin, &[&group]).await?.remove(&group);
     let offsets = match found.unwrap_or_else(|| Ok(std::collections::BTreeMap::new())) {
         Ok(offsets) if !offsets.is_empty() => offsets,
         Ok(_) => {
-            let code = ErrorCode::GroupIdNotFound.to_wire();
-            return match admin.describe_groups(&[&group]).await?.remove(&group) {
-                Some(Ok(_)) => Err(CommandFailure::failed(format!(
-                    "group {group} has no offsets"
-                ))),
-                Some(Err(error)) => Err(names::explain(&admin, &group, error).await),
-                None => {
-                    let error = client::Error::refused(code, None, format!("group {group}"));
-                    Err(names::explain(&admin, &group, error).await)
-                }
-            };
+            return Err(match describe_one(&admin, &group).await {
+                Ok(_) => CommandFailure::failed(format!("group {group} has no offsets")),
+                Err(error) => names::explain(&admin, &group, error).await,
+            });
         }
         Err(error) => return Err(names::explain(&admin, &group, error).await),
     };
@@ -114,6 +111,48 @@ pub(crate) async fn run(delete: GroupDeleteOffsetsArgs, context: &CommandContext
         }
     }
     items::finish(context, "PARTITION", &items)
+}
+
+/// Deletes start offsets and delivery state, which is possible only for whole topics.
+async fn of_share_group(
+    admin: &Admin,
+    group: &str,
+    parts: &[TopicPartitionSelection],
+    context: &CommandContext,
+) -> Result {
+    if parts.iter().any(|part| part.partitions.is_some()) {
+        return Err(CommandFailure::usage(
+            "the offsets of a share group can be deleted only for whole topics",
+        ));
+    }
+    let found = admin.share_offsets(&[group]).await?.remove(group);
+    let offsets = found.transpose()?.unwrap_or_default();
+    let (mut topics, mut items) = (Vec::new(), Vec::new());
+    for topic in parts.iter().map(|part| part.topic.as_str()) {
+        if !offsets.keys().any(|key| *key.topic == *topic) {
+            let text = format!("group {group} has no offsets for topic {topic}");
+            items.push(ItemResult::failed(topic, CommandFailure::failed(text)));
+        } else if context.is_dry_run {
+            items.push(ItemResult::done(topic, "would be deleted"));
+        } else if !topics.contains(&topic) {
+            topics.push(topic);
+        }
+    }
+    if !topics.is_empty() {
+        let list = topics.join(", ");
+        let question =
+            format!("delete the offsets and the delivery state of group {group} in {list}");
+        context.confirm(&question).await?;
+        let deleted = match admin.delete_share_offsets(group, &topics).await {
+            Ok(deleted) => deleted,
+            Err(error) => return Err(names::explain(admin, group, error).await),
+        };
+        items.extend(deleted.into_iter().map(|(topic, result)| match result {
+            Ok(()) => ItemResult::done(topic, "deleted"),
+            Err(error) => ItemResult::failed(topic, error.into()),
+        }));
+    }
+    items::finish(context, "TOPIC", &items)
 }
 
 fn explain(group: &str, error: client::Error) -> CommandFailure {

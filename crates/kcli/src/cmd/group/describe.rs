@@ -25,7 +25,7 @@ Examples:
 /// The escape codes that clear a terminal and move the cursor to its upper left corner.
 const CLEAR: &[u8] = b"\x1b[H\x1b[2J";
 
-/// Show the state, lag and members of consumer groups.
+/// Show the state, lag and members of groups.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct GroupDescribeArgs {
@@ -127,7 +127,7 @@ impl GroupDescribeArgs {
             page = page.table(lag::table(group_lag));
         }
         if self.shows(Part::Members) && (!group.members.is_empty() || !self.section.is_empty()) {
-            page = page.table(members::table(group));
+            page = page.table(members::table(group_lag));
         }
         page
     }
@@ -163,7 +163,7 @@ fn facts(group_lag: &GroupLag) -> ObjectFields {
 
 fn to_json(group_lag: &GroupLag) -> Value {
     let partitions = fact(lag::partitions_json(group_lag));
-    let members = fact(members::json(&group_lag.group));
+    let members = fact(members::json(group_lag));
     facts(group_lag)
         .json_only("partitions", partitions)
         .json_only("members", members)

@@ -1,5 +1,7 @@
 //! `kcli group lag`.
 
+use std::slice;
+
 use clap::Args;
 use inspect::groups::{GroupLag, PartitionProgress, TotalLag, group_lags, host};
 use serde_json::{Value, json};
@@ -20,6 +22,9 @@ Examples:
 LAG is the log end offset minus the committed offset. A consumer commits every few seconds \
 (auto.commit.interval.ms), so its position may be ahead of its committed offset. A transaction marker \
 also takes an offset, so a group that has consumed every record can keep a lag of 1.
+
+A share group has no committed offsets. All its records below START are finished, and LAG is the number of \
+records from there on that are not. MEMBERS is the number of members that share the partition.
 
 The total includes only partitions whose lag is known. The lag is unknown for an offline partition, and \
 for one that has records but no committed offset. unknownPartitions counts these partitions; if there \
@@ -85,7 +90,7 @@ pub(super) fn finish(
 
 fn page(group_lags: &[GroupLag]) -> ReportPage {
     let all: Vec<_> = group_lags.iter().flat_map(partitions).collect();
-    let page = ReportPage::default().table(rows().table(&all));
+    let page = ReportPage::default().table(rows(group_lags).table(&all));
     match group_lags {
         [] => page,
         _ => {
@@ -104,21 +109,30 @@ fn partitions(group_lag: &GroupLag) -> Vec<Read<'_>> {
     partitions.map(|progress| (group_lag, progress)).collect()
 }
 
-/// The fields of a partition's row.
-fn rows<'a>() -> RowFields<'a, Read<'a>> {
+/// The fields of a partition's row. The fields of share groups are present only if one of the groups is one.
+fn rows<'a>(groups: &[GroupLag]) -> RowFields<'a, Read<'a>> {
     let reader = |(group_lag, it): &Read<'a>| group_lag.reader(it);
-    RowFields::new(|(_, it): &Read<'_>| it.partition.to_string())
+    let mut rows = RowFields::new(|(_, it): &Read<'_>| it.partition.to_string())
         .column_only(TableColumn::new("GROUP"), |(group_lag, _)| {
             TableCell::from(group_lag.group.group_id.as_str())
         })
         .text("TOPIC", "topic", |(_, it)| fact(&*it.partition.topic))
         .number("PARTITION", "partition", |(_, it)| {
             fact(it.partition.partition)
-        })
-        .number("COMMITTED", "committed", |(_, it)| {
-            fact(it.committed.as_ref().map(|c| c.offset))
-        })
-        .number("END", "logEnd", |(_, it)| fact(it.log_end))
+        });
+    let committed = |(_, it): &Read<'a>| fact(it.committed.as_ref().map(|c| c.offset));
+    let has_share = groups.iter().any(GroupLag::is_share);
+    rows = if has_share && groups.iter().all(GroupLag::is_share) {
+        rows.json_only("committed", committed)
+    } else {
+        rows.number("COMMITTED", "committed", committed)
+    };
+    if has_share {
+        rows = rows
+            .number("MEMBERS", "memberCount", |(_, it)| fact(it.member_count()))
+            .number("START", "startOffset", |(_, it)| fact(it.start_offset()));
+    }
+    rows.number("END", "logEnd", |(_, it)| fact(it.log_end))
         .number("LAG", "lag", |(_, it)| {
             fact(it.lag()).shown(lag_cell(it.lag()))
         })
@@ -136,6 +150,7 @@ fn rows<'a>() -> RowFields<'a, Read<'a>> {
         })
         .wide("EPOCH", "leaderEpoch", |(_, it)| {
             let epoch = it.committed.as_ref().map(|c| c.leader_epoch);
+            let epoch = epoch.or(it.share.and_then(|share| share.leader_epoch));
             fact(epoch.filter(|epoch| *epoch >= 0)).shown(TableCell::optional(epoch))
         })
         .wide("METADATA", "metadata", |(_, it)| {
@@ -148,7 +163,7 @@ fn rows<'a>() -> RowFields<'a, Read<'a>> {
 
 /// The partitions for people.
 pub(super) fn table(group_lag: &GroupLag) -> TextTable {
-    rows().table(&partitions(group_lag))
+    rows(slice::from_ref(group_lag)).table(&partitions(group_lag))
 }
 
 /// The lag in colour: green if there is none.
@@ -189,7 +204,7 @@ fn to_json(group_lag: &GroupLag) -> Value {
 
 /// The partitions for programs.
 pub(super) fn partitions_json(group_lag: &GroupLag) -> Vec<Value> {
-    rows().objects(&partitions(group_lag))
+    rows(slice::from_ref(group_lag)).objects(&partitions(group_lag))
 }
 
 #[cfg(test)]

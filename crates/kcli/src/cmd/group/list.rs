@@ -28,7 +28,7 @@ const STATES: &[&str] = &[
     "Dead",
 ];
 
-/// List consumer groups.
+/// List consumer, share and streams groups.
 #[derive(Debug, Args)]
 pub(crate) struct GroupListArgs {
     /// List only groups in these states, such as stable, empty or reconciling
@@ -113,7 +113,7 @@ async fn lags(
             Ok(lag) => {
                 lags.insert(name, (lag.group.members.len(), lag.total_lag()));
             }
-            // The group was deleted after it was listed, or is of a type without committed offsets.
+            // The group was deleted after it was listed, or is of an unknown type.
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
             Err(error) => errors.push(format!("the lag of group {name} is unknown: {error}")),
         }

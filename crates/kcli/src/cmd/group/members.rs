@@ -1,17 +1,18 @@
-//! The members of a group with their partitions.
+//! The members of a group with their partitions and, in a streams group, their tasks.
 
 use std::collections::BTreeMap;
 
-use client::admin::{GroupDescription, GroupMember};
-use inspect::groups::host;
+use client::admin::{GroupDescription, GroupMember, GroupType, MemberTasks, StreamsTaskId};
+use inspect::groups::{GroupLag, host};
 use serde_json::{Value, json};
 use types::TopicPartition;
 
 use crate::output::{RowFields, TableCell, TableColumn, TextTable, fact};
 
 /// The fields of a member's row.
-fn rows(group: &GroupDescription) -> RowFields<'_, GroupMember> {
-    RowFields::new(|member: &GroupMember| member.member_id.clone())
+fn rows(group_lag: &GroupLag) -> RowFields<'_, GroupMember> {
+    let group = &group_lag.group;
+    let rows = RowFields::new(|member: &GroupMember| member.member_id.clone())
         .text("MEMBER", "memberId", |member| fact(&member.member_id))
         .text("CLIENT ID", "clientId", |member| fact(&member.client_id))
         .text("HOST", "host", |member| fact(host(&member.client_host)))
@@ -37,17 +38,37 @@ fn rows(group: &GroupDescription) -> RowFields<'_, GroupMember> {
         })
         .wide("PROTOCOL", "protocol", |member| {
             fact(protocol(group, member))
+        });
+    if group.group_type != GroupType::Streams {
+        return rows;
+    }
+    let tasks = |member: &GroupMember| group_lag.tasks.get(&member.member_id);
+    let of_role = |role: fn(&MemberTasks) -> &[StreamsTaskId]| {
+        move |member: &GroupMember| {
+            let ids = tasks(member).map(role).unwrap_or_default();
+            let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
+            fact(&ids).shown(TableCell::list(&ids))
+        }
+    };
+    rows.text("ACTIVE", "activeTasks", of_role(|tasks| &tasks.active))
+        .text("STANDBY", "standbyTasks", of_role(|tasks| &tasks.standby))
+        .wide("WARMUP", "warmupTasks", of_role(|tasks| &tasks.warmup))
+        .wide("PROCESS", "processId", move |member| {
+            fact(tasks(member).map(|tasks| &tasks.process_id))
+        })
+        .wide("ENDPOINT", "endpoint", move |member| {
+            fact(tasks(member).and_then(|tasks| tasks.endpoint.as_ref()))
         })
 }
 
 /// The members for people.
-pub(super) fn table(group: &GroupDescription) -> TextTable {
-    rows(group).table(&group.members)
+pub(super) fn table(group_lag: &GroupLag) -> TextTable {
+    rows(group_lag).table(&group_lag.group.members)
 }
 
 /// The members for programs.
-pub(super) fn json(group: &GroupDescription) -> Vec<Value> {
-    rows(group).objects(&group.members)
+pub(super) fn json(group_lag: &GroupLag) -> Vec<Value> {
+    rows(group_lag).objects(&group_lag.group.members)
 }
 
 fn partitions(all: &[TopicPartition]) -> Vec<Value> {

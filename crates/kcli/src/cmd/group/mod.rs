@@ -8,10 +8,12 @@
 mod delete;
 mod delete_offsets;
 mod describe;
+mod inflight;
 mod lag;
 mod list;
 mod members;
 mod names;
+mod redrive;
 mod reset;
 
 use clap::Subcommand;
@@ -25,21 +27,25 @@ pub(crate) use reset::{GroupResetArgs, PlannedOffset};
 /// Verbs on groups.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// List consumer groups
+    /// List consumer, share and streams groups
     #[command(visible_alias = "ls")]
     List(list::GroupListArgs),
-    /// Show the state, lag and members of consumer groups
+    /// Show the state, lag and members of groups
     Describe(describe::GroupDescribeArgs),
     /// Show the committed offset and consumer lag of groups for each partition
     Lag(lag::GroupLagArgs),
-    /// Reset a group's committed offsets, after a preview and a confirmation
+    /// Reset a group's offsets, after a preview and a confirmation
     #[command(visible_alias = "seek")]
     Reset(Box<GroupResetArgs>),
-    /// Delete consumer groups and all their committed offsets
+    /// Delete groups and all their offsets
     #[command(visible_alias = "rm")]
     Delete(delete::GroupDeleteArgs),
-    /// Delete a group's committed offsets for topics or partitions
+    /// Delete a group's offsets for topics or partitions
     DeleteOffsets(delete_offsets::GroupDeleteOffsetsArgs),
+    /// Show the records that a share group has in flight, and the members that hold them
+    Inflight(inflight::GroupInflightArgs),
+    /// Produce the dead letters of a share group to their source topics again
+    Redrive(redrive::GroupRedriveArgs),
 }
 
 /// Runs a verb.
@@ -48,8 +54,10 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::List(list) => list::run(list, context).await,
         Command::Describe(describe) => describe::run(describe, context).await,
         Command::Lag(lag) => lag::run(lag, context).await,
-        Command::Reset(reset) => reset::run(*reset, context).await,
+        Command::Reset(reset) => Box::pin(reset::run(*reset, context)).await,
         Command::Delete(delete) => delete::run(delete, context).await,
         Command::DeleteOffsets(delete) => delete_offsets::run(delete, context).await,
+        Command::Inflight(inflight) => inflight::run(inflight, context).await,
+        Command::Redrive(redrive) => redrive::run(redrive, context).await,
     }
 }

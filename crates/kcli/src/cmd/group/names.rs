@@ -2,8 +2,9 @@
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::admin::GroupFilter;
+use client::admin::{GroupFilter, GroupType};
 use client::{Admin, Error};
+use inspect::groups::describe_one;
 use types::ErrorCode;
 
 use crate::complete;
@@ -63,6 +64,21 @@ pub(super) fn one(given: Option<&String>, kafkas: Option<&String>) -> Result<Str
             Err(CommandFailure::usage("no group specified").hint("see `kcli group list`"))
         }
     }
+}
+
+/// Fails unless the group exists and is a share group.
+pub(super) async fn require_share_group(admin: &Admin, name: &str) -> Result {
+    match describe_one(admin, name).await {
+        Ok(group) if group.group_type == GroupType::Share => Ok(()),
+        Ok(group) => Err(not_a_share_group(name, &group.group_type)),
+        Err(error) => Err(explain(admin, name, error).await),
+    }
+}
+
+pub(super) fn not_a_share_group(name: &str, group_type: &GroupType) -> CommandFailure {
+    CommandFailure::failed(format!(
+        "group {name} is a {group_type} group, not a share group"
+    ))
 }
 
 /// An error about a group as a failure. If the group is unknown, with the nearest names as a hint.

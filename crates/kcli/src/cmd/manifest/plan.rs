@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
 use client::admin::{AlterOp, NewTopic, Resource, ResourceKind};
-use config::{ConfigKey, ConfigKeyScope, ConfigValue};
+use config::{ConfigKey, ConfigKeyScope};
 use inspect::access::acls::{check_operation, parse_host};
+use inspect::config_values::{definition, is_same_value};
 use security::acl::{ANY, Acl, PatternKind};
 use security::quota::{Kind, Limit};
 
@@ -165,7 +166,7 @@ impl Planner<'_> {
             let before = before.cloned().flatten();
             if !before
                 .as_ref()
-                .is_some_and(|before| is_same(scope, key, before, value))
+                .is_some_and(|before| is_same_value(scope, key, before, value))
             {
                 values.push(value_change(key, before, Some(value.clone())));
             }
@@ -345,15 +346,6 @@ fn value_change(key: &str, before: Option<String>, after: Option<String>) -> Val
     }
 }
 
-/// The definition of a config, also if it is set for one listener as `listener.name.LISTENER.KEY`.
-fn definition(scope: ConfigKeyScope, key: &str) -> Option<&'static ConfigKey> {
-    config::key(scope, key).or_else(|| {
-        let rest = key.strip_prefix("listener.name.")?;
-        let mut dots = rest.match_indices('.');
-        dots.find_map(|(at, _)| config::key(scope, &rest[at + 1..]))
-    })
-}
-
 /// Refuses a config whose value brokers do not return. It would differ in every run.
 fn require_comparable(
     scope: ConfigKeyScope,
@@ -386,12 +378,6 @@ fn require_effective(acl: &Acl) -> Result {
         ));
     }
     Ok(())
-}
-
-/// Brokers return values in their own spelling: `0.50` as `0.5`, and `compact, delete` without the space.
-fn is_same(scope: ConfigKeyScope, key: &str, before: &str, after: &str) -> bool {
-    let parsed = |text: &str| ConfigValue::parse(definition(scope, key)?.kind(), text).ok();
-    before == after || parsed(before).is_some_and(|before| Some(before) == parsed(after))
 }
 
 #[cfg(test)]

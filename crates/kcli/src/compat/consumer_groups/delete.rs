@@ -13,22 +13,36 @@ use crate::topics::partitions;
 /// Deletes groups with all their offsets.
 pub(super) async fn groups(groups: &[String], admin: &Admin) -> Result {
     let names: Vec<&str> = groups.iter().map(String::as_str).collect();
+    let results = admin.delete_groups(&names).await.map_err(refused)?;
+    let results = results.into_iter();
+    let explained =
+        |result: client::Result<()>| result.map_err(|error| message::with_class(&error));
+    report_deletions(
+        "consumer",
+        results.map(|(group, result)| (group, explained(result))),
+    )
+}
+
+/// Prints which groups were deleted, and why the others were not. `kind` is `consumer` or `share`.
+pub(in crate::compat) fn report_deletions(
+    kind: &str,
+    results: impl IntoIterator<Item = (String, Result<(), String>)>,
+) -> Result {
     let (mut deleted, mut failed) = (Vec::new(), String::new());
-    for (group, result) in admin.delete_groups(&names).await.map_err(refused)? {
+    for (group, result) in results {
         match result {
             Ok(()) => deleted.push(format!("'{group}'")),
-            Err(error) => {
-                let why = message::with_class(&error);
+            Err(why) => {
                 failed += &format!("* Group '{group}' could not be deleted due to: {why}\n");
             }
         }
     }
     let deleted = deleted.join(", ");
     let told = match (failed.is_empty(), deleted.is_empty()) {
-        (true, _) => format!("Deletion of requested consumer groups ({deleted}) was successful.\n"),
-        (false, true) => format!("\nError: Deletion of some consumer groups failed:\n{failed}"),
+        (true, _) => format!("Deletion of requested {kind} groups ({deleted}) was successful.\n"),
+        (false, true) => format!("\nError: Deletion of some {kind} groups failed:\n{failed}"),
         (false, false) => format!(
-            "\nError: Deletion of some consumer groups failed:\n{failed}\nThese consumer groups were deleted successfully: \
+            "\nError: Deletion of some {kind} groups failed:\n{failed}\nThese {kind} groups were deleted successfully: \
              {deleted}\n"
         ),
     };

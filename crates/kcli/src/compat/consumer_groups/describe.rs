@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use client::Admin;
-use client::admin::{GroupDescription, GroupMember};
+use client::admin::{GroupDescription, GroupMember, GroupType};
 use inspect::groups::{GroupLag, PartitionProgress, group_lags};
 use types::TopicPartition;
 
@@ -14,8 +14,12 @@ use crate::output::{note, print_text};
 
 /// How far groups have read.
 pub(super) async fn offsets(groups: &[String], verbose: bool, admin: &Admin) -> Result {
-    for (_, group_lag) in group_lags(admin, groups).await? {
+    for (name, group_lag) in group_lags(admin, groups).await? {
         let group_lag = group_lag.map_err(refused)?;
+        if let GroupType::Share | GroupType::Streams = group_lag.group.group_type {
+            // Kafka's tool fails for these groups, with the broker's error for the APIs of consumer groups.
+            described(&[name], admin).await?;
+        }
         remark(&group_lag.group);
         if group_lag.partitions.is_empty() {
             continue;
@@ -132,7 +136,7 @@ fn of_member(group: &GroupDescription, member: &GroupMember) -> Vec<String> {
 }
 
 /// `cities:0,1;people:2`.
-fn assignment(partitions: &[TopicPartition]) -> String {
+pub(in crate::compat) fn assignment(partitions: &[TopicPartition]) -> String {
     let mut topics: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for partition in partitions {
         topics

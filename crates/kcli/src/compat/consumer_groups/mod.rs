@@ -15,6 +15,7 @@ use std::time::Duration;
 use clap::{Args, Parser};
 use client::Admin;
 use client::admin::GroupFilter;
+use inspect::groups::GroupOffsetKind;
 use regex::Regex;
 
 use super::cluster::CompatConnectionArgs;
@@ -22,6 +23,10 @@ use super::options;
 use crate::failure::{CommandFailure, Result};
 use crate::output::print_text;
 use list::GroupDisplayArgs;
+
+pub(super) use delete::report_deletions;
+pub(super) use describe::assignment;
+pub(super) use reset::CompatResetOffsetsArgs;
 
 /// List, describe and delete consumer groups, and reset their offsets.
 #[derive(Debug, Parser)]
@@ -54,7 +59,7 @@ struct Options {
     #[command(flatten)]
     shown: GroupDisplayArgs,
     #[command(flatten)]
-    reset: reset::CompatResetOffsetsArgs,
+    reset: CompatResetOffsetsArgs,
 }
 
 #[derive(Debug, Args)]
@@ -116,8 +121,9 @@ impl Options {
             } => {
                 let is_export_of_one = self.group.len() == 1;
                 let groups = self.groups(admin).await?;
+                let kind = GroupOffsetKind::Committed;
                 self.reset
-                    .run(&groups, &self.topic, is_export_of_one, admin)
+                    .run(kind, &groups, &self.topic, is_export_of_one, admin)
                     .await
             }
             _ => delete::offsets(&self.groups(admin).await?, &self.topic, admin).await,

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::Args;
 use client::Admin;
-use client::admin::NewOffset;
+use inspect::groups::{GroupOffsetKind, describe_one};
 use types::{Clock as _, ErrorCode, SystemClock};
 
 use crate::cmd::group::{GroupResetArgs, PlannedOffset};
@@ -16,7 +16,7 @@ use crate::output::{note, print_text};
 
 /// The options of `--reset-offsets`.
 #[derive(Debug, Args)]
-pub(super) struct CompatResetOffsetsArgs {
+pub(in crate::compat) struct CompatResetOffsetsArgs {
     /// Apply the reset
     #[arg(long, requires = "reset_offsets")]
     execute: bool,
@@ -26,7 +26,7 @@ pub(super) struct CompatResetOffsetsArgs {
     /// Print the new offsets as CSV (topic,partition,offset) for --from-file
     #[arg(long, requires = "reset_offsets")]
     export: bool,
-    /// All topics for which the group has committed offsets
+    /// All topics for which the group has offsets
     #[arg(long, conflicts_with = "topic", requires = "reset_offsets")]
     all_topics: bool,
     #[command(flatten)]
@@ -64,8 +64,9 @@ struct CompatResetTargetArgs {
 
 impl CompatResetOffsetsArgs {
     /// Plans it for each group, does it if asked to, and prints the plans.
-    pub(super) async fn run(
+    pub(in crate::compat) async fn run(
         &self,
+        kind: GroupOffsetKind,
         groups: &[String],
         topics: &[String],
         is_for_one: bool,
@@ -80,6 +81,10 @@ impl CompatResetOffsetsArgs {
         let mut plans = Vec::new();
         for group in groups {
             if let Some(state) = busy_state(group, admin).await? {
+                if kind == GroupOffsetKind::ShareStart {
+                    let message = format!("Share group '{group}' is not empty.");
+                    return Err(CommandFailure::failed(message));
+                }
                 let why = format!("inactive, but the current state is {state}.");
                 let told = format!(
                     "\nError: Assignments can only be reset if the group '{group}' is {why}\n"
@@ -87,13 +92,11 @@ impl CompatResetOffsetsArgs {
                 print_text(&told)?;
                 continue;
             }
-            let planned = self.plan(group, topics, &place, admin).await?;
+            let planned = self.plan(kind, group, topics, &place, admin).await?;
             if self.execute {
-                let orders = planned
-                    .iter()
-                    .map(|it| (it.partition.clone(), NewOffset::from(it.offset)));
-                let results = admin
-                    .alter_offsets(group, &orders.collect::<Vec<_>>())
+                let orders = planned.iter().map(|it| (it.partition.clone(), it.offset));
+                let results = kind
+                    .write(admin, group, &orders.collect::<Vec<_>>())
                     .await
                     .map_err(refused)?;
                 results
@@ -111,6 +114,7 @@ impl CompatResetOffsetsArgs {
 
     async fn plan(
         &self,
+        kind: GroupOffsetKind,
         group: &str,
         topics: &[String],
         place: &str,
@@ -120,7 +124,9 @@ impl CompatResetOffsetsArgs {
         words.extend(topics.iter().map(|topic| format!("--topic={topic}").into()));
         words.extend(["--".into(), group.into()]);
         let reset = client_settings::own::<GroupResetArgs>(words)?.command;
-        let planned = reset.planned(admin, SystemClock::new().wall_ms()).await;
+        let planned = reset
+            .planned(admin, kind, SystemClock::new().wall_ms())
+            .await;
         let planned =
             planned.map_err(|failure| match failure.code().and_then(message::of_code) {
                 Some(words) => CommandFailure {
@@ -166,12 +172,11 @@ impl CompatResetOffsetsArgs {
 
 /// The state of a group that has members, which is not reset.
 async fn busy_state(group: &str, admin: &Admin) -> Result<Option<String>> {
-    let described = admin.describe_groups(&[group]).await.map_err(refused)?;
-    match described.into_values().next() {
-        Some(Ok(group)) if matches!(&*group.state, "Empty" | "Dead") => Ok(None),
-        Some(Ok(group)) => Ok(Some(group.state)),
-        Some(Err(error)) if error.code() != Some(ErrorCode::GroupIdNotFound) => Err(refused(error)),
-        _ => Ok(None),
+    match describe_one(admin, group).await {
+        Ok(group) if matches!(&*group.state, "Empty" | "Dead") => Ok(None),
+        Ok(group) => Ok(Some(group.state)),
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
+        Err(error) => Err(refused(error)),
     }
 }
 

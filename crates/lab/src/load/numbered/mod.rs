@@ -3,8 +3,10 @@
 
 mod payload;
 mod reader;
+mod share_members;
 mod writer;
 
 pub use payload::NumberedPayload;
 pub use reader::{DeliveredRecord, LiveReads, NumberedReader, ReadBackError};
+pub use share_members::ShareMembers;
 pub use writer::{NumberedWriteResult, NumberedWriter};

@@ -73,6 +73,7 @@ public class Witness {
             new NewTopic("orders", 3, replicas).configs(Map.of("max.message.bytes", "2000000")),
             new NewTopic("payments", 1, replicas),
             new NewTopic("empty", 1, replicas),
+            new NewTopic("jobs", 1, replicas),
             new NewTopic("deleted", 1, replicas),
             new NewTopic("profiles", 1, replicas).configs(Map.of("cleanup.policy", "compact", "segment.ms", "50",
                 "min.cleanable.dirty.ratio", "0.01")))).all().get();
@@ -150,12 +151,34 @@ public class Witness {
             member.commitSync(Map.of(ORDERS, new OffsetAndMetadata(7, Optional.of(0), "by " + protocol)));
             members.add(member);
         }
-        try (var share = new KafkaShareConsumer<>(with("group.id", "share"), new StringDeserializer(),
-                new StringDeserializer())) {
-            share.subscribe(List.of("empty"));
-            until(() -> share.poll(Duration.ofMillis(50)).isEmpty()
-                && admin.listGroups().all().get().stream().anyMatch(it -> it.groupId().equals("share")));
+        try (var producer = producer()) {
+            for (String value : List.of("accepted", "released", "rejected"))
+                producer.send(new ProducerRecord<>("jobs", value));
         }
+        set(new ConfigResource(ConfigResource.Type.GROUP, "share"), "share.auto.offset.reset", "earliest");
+        try (var share = shareConsumer()) {
+            var records = firstRecords(share);
+            share.acknowledge(records.get(0), AcknowledgeType.ACCEPT);
+            share.acknowledge(records.get(1), AcknowledgeType.RELEASE);
+            share.acknowledge(records.get(2), AcknowledgeType.REJECT);
+            share.commitSync();
+        }
+    }
+
+    static KafkaShareConsumer<String, String> shareConsumer() {
+        var share = new KafkaShareConsumer<>(with("group.id", "share", "share.acknowledgement.mode", "explicit"),
+            new StringDeserializer(), new StringDeserializer());
+        share.subscribe(List.of("jobs"));
+        return share;
+    }
+
+    static List<ConsumerRecord<String, String>> firstRecords(KafkaShareConsumer<String, String> share) throws Exception {
+        List<ConsumerRecord<String, String>> records = new ArrayList<>();
+        until(() -> {
+            share.poll(Duration.ofMillis(50)).forEach(records::add);
+            return !records.isEmpty();
+        });
+        return records;
     }
 
     static void writeTransactions() throws Exception {
@@ -246,6 +269,11 @@ public class Witness {
         until(() -> !offsets("open").isEmpty());
         for (String group : List.of("classic", "consumer", "abandoned", "open"))
             System.out.println(group + " " + offsets(group).values().stream().map(OffsetAndMetadata::offset).toList());
+        try (var share = shareConsumer()) {
+            // Before it closed, the first member may have fetched the released record once more.
+            System.out.println("share " + firstRecords(share).stream()
+                .map(it -> it.value() + (it.deliveryCount().get() > 1 ? " again" : " for the first time")).toList());
+        }
     }
 
     static List<ConsumerRecord<String, String>> read(TopicPartition partition, String isolation) {

@@ -39,6 +39,8 @@ share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
 share.coordinator.state.topic.num.partitions=1
 group.initial.rebalance.delay.ms=0
+group.share.heartbeat.interval.ms=500
+group.share.min.heartbeat.interval.ms=500
 log.cleaner.backoff.ms=100
 log.cleaner.dedupe.buffer.size=4194304
 log.initial.task.delay.ms=0
@@ -188,7 +190,7 @@ fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
         "Kafka was killed",
         "3: classic, consumer, exactly-once",
         "open transactions  2: abandoned, open",
-        "share groups",
+        "share groups       1: share",
     ];
     assert_says(&adopt(dir, &["--check", "--killed"]), 0, &report);
     assert_eq!(files(dir), before);
@@ -223,6 +225,7 @@ fn all_that_kafka_has_served_is_served_and_its_clients_go_on() {
         "consumer [8]",
         "abandoned []",
         "open [40]",
+        "share [released again]",
     ];
     assert_eq!(witness.ask("go-on"), went_on);
     assert_eq!(server.stop(), 0);

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use client::admin::NewTopic;
+use client::admin::{self, AlterOp, NewTopic};
 use client::producer::{Producer, Record};
-use client::{Admin, Client, ProducerConfig};
+use client::share::AcknowledgeType;
+use client::{Admin, Client, ConsumerConfig, ProducerConfig, ShareConfig, ShareConsumer};
 use futures_util::future::join_all;
 use lab::cluster::{ClusterLayout, LabCluster, ServerInstallation};
 use security::acl::{Acl, Operation, ResourceKind};
@@ -118,6 +119,42 @@ fn newest_lag(answer: &Answer) -> Value {
 }
 
 #[tokio::test]
+async fn a_share_group_shows_its_lag_and_its_records_in_flight() {
+    let layout = ClusterLayout::default().with("share.coordinator.state.topic.num.partitions", "3");
+    let (_cluster, admin, nodes) = cluster(layout).await;
+    let group = admin::Resource {
+        kind: admin::ResourceKind::Group,
+        name: "q".to_owned(),
+    };
+    let earliest = AlterOp::Set("earliest".to_owned());
+    let changes = [("share.auto.offset.reset".to_owned(), earliest)];
+    let altered = admin.alter_configs(&group, &changes, false).await;
+    altered.expect("altered");
+    let share = ShareConfig::new("q", ["t"]);
+    let consumer = ShareConsumer::connect(admin.client(), ConsumerConfig::default(), &share).await;
+    let (mut consumer, mut records) = (consumer.expect("connected"), Vec::new());
+    let deadline = Instant::now() + TIMEOUT;
+    while records.len() < 15 {
+        assert!(Instant::now() < deadline, "{} records", records.len());
+        let polled = consumer.poll(Duration::from_millis(100)).await;
+        records.extend(polled.expect("polled").records);
+    }
+    for record in &records[..11] {
+        consumer.acknowledge(record, AcknowledgeType::Accept);
+    }
+    let results = consumer.commit().await;
+    assert!(results.iter().all(|sent| sent.result.is_ok()));
+    let expected = [
+        ("raudal_sharegroup_lag{", 4),
+        ("raudal_sharegroup_inflight_records{", 4),
+        ("raudal_share_acquired_records_total ", 15),
+        (r#"acknowledged_records_total{type="accept"}"#, 11),
+        ("raudal_share_sessions ", 3),
+    ];
+    Pages::until(&nodes, &expected).await;
+}
+
+#[tokio::test]
 async fn sums_over_all_nodes_count_once_and_a_failover_shows() {
     let (mut cluster, admin, mut nodes) =
         cluster(ClusterLayout::default().with_controllers()).await;
@@ -159,6 +196,8 @@ async fn sums_over_all_nodes_count_once_and_a_failover_shows() {
     let own = own.filter(|it| !it.name.starts_with("raudal_client_"));
     // The mirror's metrics need two clusters, which kcli's tests of `mirror status` have.
     let own = own.filter(|family| !family.name.starts_with("raudal_mirror_"));
+    // The metrics of a share group have their own test.
+    let own = own.filter(|family| !family.name.starts_with("raudal_sharegroup_"));
     let untold: Vec<_> = own
         .map(|it| it.name)
         .filter(|it| !told.contains(it))

@@ -4,6 +4,7 @@
 
 mod cluster;
 mod groups;
+mod share_and_streams;
 mod topics;
 mod transactions;
 mod visitor;
@@ -58,6 +59,10 @@ const ALLOWED: &[Rule] = &[
     ("reader", Operation::Describe, ResourceKind::TransactionalId, "x-describe"),
     ("reader", Operation::Write, ResourceKind::TransactionalId, "x-write"),
     ("reader", Operation::Describe, ResourceKind::TransactionalId, "x-open"),
+    ("reader", Operation::Read, ResourceKind::Group, "g-share"),
+    ("reader", Operation::Read, ResourceKind::Group, "g-workers"),
+    ("reader", Operation::Read, ResourceKind::Group, "g-streams-"),
+    ("keeper", Operation::Delete, ResourceKind::Group, "g-share"),
     ("keeper", Operation::Delete, ResourceKind::Topic, "old-"),
     ("keeper", Operation::DescribeConfigs, ResourceKind::Topic, "t-describe"),
     ("keeper", Operation::AlterConfigs, ResourceKind::Topic, "t-read"),
@@ -123,6 +128,7 @@ async fn table(port: u16) -> String {
         groups::ask(&mut visitor).await;
         cluster::ask(&mut visitor).await;
         transactions::ask(&mut visitor).await;
+        share_and_streams::ask(&mut visitor, &admin).await;
         for (row, code) in visitor.answers {
             rows.entry(row).or_default()[column] = code.to_string();
         }

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
-use client::admin::NewOffset;
-use client::{Error, IsolationLevel, OffsetSpec};
-use inspect::groups::{GroupLag, OffsetChange, ResetFacts, ResetTarget};
+use client::{IsolationLevel, OffsetSpec};
+use inspect::groups::{
+    GroupLag, GroupOffsetKind, OffsetChange, ResetFacts, ResetTarget, is_due_to_members,
+};
 use inspect::offsets::known;
 use inspect::survey::ClusterSurvey;
 use inspect::topics::{chosen, keys};
 use serde::{Deserialize, Serialize};
-use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
+use types::{Offset, TimestampMs, TopicPartition};
 use utoipa::ToSchema;
 
 use super::find;
@@ -77,6 +78,8 @@ struct ResetPartition {
 }
 
 /// Resets the committed offsets of a group that has no members.
+///
+/// For a share group, it sets the start offsets and discards the delivery state.
 #[utoipa::path(
     post, path = "/groups/{group}/reset", params(("group" = String, Path), GroupNameParams), request_body = ResetOffsetsRequest,
     responses((status = OK, body = ResetOffsetsResponse))
@@ -104,7 +107,7 @@ pub(super) async fn reset_offsets(
         .map(|key| (key.clone(), facts.plan(&key, &target)));
     let mut planned: BTreeMap<_, _> = planned.collect();
     if !reset.dry_run {
-        commit(&user, &name, &mut planned).await?;
+        commit(&user, facts.kind, &name, &mut planned).await?;
     }
     let partitions = planned.into_iter().map(|(key, change)| ResetPartition {
         topic: key.topic.to_string(),
@@ -164,9 +167,12 @@ async fn facts(
     target: &ResetTarget,
     topics: Option<&[ResetTopic]>,
 ) -> Result<(BTreeSet<TopicPartition>, ResetFacts)> {
-    let before = committed(group_lag);
+    let before = positions(survey, group_lag).await?;
     let elsewhere = match target {
-        ResetTarget::Group(other) => Some(committed(&find::group_lag(survey, other).await?.1)),
+        ResetTarget::Group(other) => {
+            let (_, other) = find::group_lag(survey, other).await?;
+            Some(positions(survey, &other).await?)
+        }
         _ => None,
     };
     let keys = match topics {
@@ -189,6 +195,7 @@ async fn facts(
         _ => None,
     };
     let facts = ResetFacts {
+        kind: GroupOffsetKind::of_type(&group_lag.group.group_type),
         before,
         elsewhere: elsewhere.unwrap_or_default(),
         starts,
@@ -198,10 +205,19 @@ async fn facts(
     Ok((keys, facts))
 }
 
-fn committed(group_lag: &GroupLag) -> BTreeMap<TopicPartition, Offset> {
+async fn positions(
+    survey: &ClusterSurvey,
+    group_lag: &GroupLag,
+) -> Result<BTreeMap<TopicPartition, Offset>> {
+    if group_lag.is_share() {
+        // `group_lag` does not distinguish a start offset that could not be read from one that is not set.
+        let group = &group_lag.group.group_id;
+        let offsets = GroupOffsetKind::ShareStart.read(survey.admin(), group);
+        return Ok(offsets.await?);
+    }
     let all = group_lag.partitions.iter();
-    let all = all.filter_map(|it| Some((it.partition.clone(), it.committed.as_ref()?.offset)));
-    all.collect()
+    let all = all.filter_map(|it| Some((it.partition.clone(), it.position()?)));
+    Ok(all.collect())
 }
 
 fn named(survey: &ClusterSurvey, topics: &[ResetTopic]) -> Result<BTreeSet<TopicPartition>> {
@@ -220,21 +236,21 @@ fn named(survey: &ClusterSurvey, topics: &[ResetTopic]) -> Result<BTreeSet<Topic
 /// Commits the changes, and replaces those that are refused with the reason.
 async fn commit(
     user: &RequestUser,
+    kind: GroupOffsetKind,
     name: &str,
     planned: &mut BTreeMap<TopicPartition, Result<OffsetChange, String>>,
 ) -> Result<()> {
     let moved = planned.values().flatten().filter(|it| it.is_change());
-    let orders = moved.map(|it| (it.partition.clone(), NewOffset::from(it.after)));
+    let orders = moved.map(|it| (it.partition.clone(), it.after));
     let orders = &orders.collect::<Vec<_>>();
     if orders.is_empty() {
         return Ok(());
     }
-    let alter = |admin: client::Admin| async move { admin.alter_offsets(name, orders).await };
+    let alter = |admin: client::Admin| async move { kind.write(&admin, name, orders).await };
     let results = carry_out(user, alter).await?;
-    let has_joined = |error: &Error| error.code() == Some(ErrorCode::UnknownMemberId);
     if results
         .values()
-        .any(|it| it.as_ref().is_err_and(has_joined))
+        .any(|it| it.as_ref().is_err_and(is_due_to_members))
     {
         return Err(is_active(name));
     }

@@ -56,7 +56,25 @@ struct GroupMemberView {
     host: String,
     #[schema(required)]
     instance_id: Option<String>,
+    /// In a streams group, the input partitions of the active tasks.
     partitions: Vec<AssignedPartition>,
+    /// Null unless the group is a streams group.
+    #[schema(required)]
+    tasks: Option<MemberTasksView>,
+}
+
+/// The process and the tasks of a member of a streams group. A task ID such as `0_3` is a subtopology and a partition.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+#[schema(as = MemberTasks)]
+struct MemberTasksView {
+    process_id: String,
+    /// The member's `application.server`.
+    #[schema(required)]
+    endpoint: Option<String>,
+    active: Vec<String>,
+    standby: Vec<String>,
+    warmup: Vec<String>,
 }
 
 /// A partition that is assigned to a member.
@@ -72,8 +90,14 @@ struct AssignedPartition {
 struct GroupPartition {
     topic: String,
     partition: i32,
+    /// Always null for a share group.
     #[schema(required)]
     committed: Option<i64>,
+    /// The offset below which a share group has finished all records. Null for other groups.
+    #[schema(required)]
+    start_offset: Option<i64>,
+    /// The number of members to which the partition is assigned. If several share it, the member's fields are null.
+    member_count: usize,
     #[schema(required)]
     log_end: Option<i64>,
     #[schema(required)]
@@ -125,10 +149,12 @@ pub(super) async fn group(
         .filter_map(|it| it.lag_seconds)
         .reduce(f64::max);
     let is_behind = group_lag.total_lag().known > Some(0);
+    let members = group_lag.group.members.iter();
+    let members = members.map(|one| member(one, group_lag.tasks.get(&one.member_id)));
     Ok(Json(GroupDetail {
         facts: GroupFacts::new(listed, Some(&group_lag)),
         lag_seconds: largest.filter(|_| !is_behind || !unread.is_empty()),
-        members: group_lag.group.members.iter().map(member).collect(),
+        members: members.collect(),
         assignor: group_lag.group.assignor,
         group_epoch: group_lag.group.group_epoch,
         assignment_epoch: group_lag.group.assignment_epoch,
@@ -150,7 +176,7 @@ async fn oldest_unread(
     let any = IsolationLevel::ReadUncommitted;
     let starts = survey.offsets(&keys, OffsetSpec::Earliest, any).await;
     let wanted = behind.iter().filter_map(|it| {
-        let offset = it.committed.as_ref()?.offset;
+        let offset = it.position()?;
         Some((
             it.partition.clone(),
             offset.max(known(&starts, &it.partition)?),
@@ -173,6 +199,8 @@ fn partition(
         topic: progress.partition.topic.to_string(),
         partition: progress.partition.partition,
         committed: committed.map(|it| it.offset),
+        start_offset: progress.start_offset(),
+        member_count: progress.member_count(),
         log_end: progress.log_end,
         lag: progress.lag(),
         lag_seconds: age_ms.map(|ms| ms as f64 / 1000.0),
@@ -187,7 +215,8 @@ fn partition(
     }
 }
 
-fn member(member: &admin::GroupMember) -> GroupMemberView {
+fn member(member: &admin::GroupMember, tasks: Option<&admin::MemberTasks>) -> GroupMemberView {
+    let ids = |ids: &[admin::StreamsTaskId]| ids.iter().map(ToString::to_string).collect();
     let partitions = member.assignment.iter().map(|key| AssignedPartition {
         topic: key.topic.to_string(),
         partition: key.partition,
@@ -198,5 +227,12 @@ fn member(member: &admin::GroupMember) -> GroupMemberView {
         host: host(&member.client_host).to_owned(),
         instance_id: member.instance_id.clone(),
         partitions: partitions.collect(),
+        tasks: tasks.map(|tasks| MemberTasksView {
+            process_id: tasks.process_id.clone(),
+            endpoint: tasks.endpoint.clone(),
+            active: ids(&tasks.active),
+            standby: ids(&tasks.standby),
+            warmup: ids(&tasks.warmup),
+        }),
     }
 }

@@ -37,7 +37,7 @@ struct GroupSummaryView {
 #[serde(rename_all = "camelCase")]
 pub(super) struct GroupFacts {
     group: String,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer`, `share` or `streams`.
     #[serde(rename = "type")]
     group_type: String,
     /// Kafka's name for the group state, such as `Stable` or `Empty`.

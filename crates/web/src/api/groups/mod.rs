@@ -3,6 +3,7 @@
 mod change;
 mod detail;
 pub(super) mod find;
+mod inflight;
 mod list;
 
 use utoipa_axum::router::OpenApiRouter;
@@ -14,5 +15,6 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(list::groups))
         .routes(routes!(detail::group, change::delete_group))
+        .routes(routes!(inflight::list_in_flight))
         .routes(routes!(change::reset_offsets))
 }

@@ -71,6 +71,7 @@ fn outcome() -> DrillOutcome {
         not_healed: None,
         not_struck: vec![],
         is_topic_deleted: false,
+        share_verdict: None,
         verdict: Ok(ClaimsVerdict {
             acknowledged: 300,
             found: 300,

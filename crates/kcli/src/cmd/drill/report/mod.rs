@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 
 use figures::{all_latencies, by_gap, shown_events};
 use lab::check::claims::ClaimsVerdict;
+use lab::check::shares::ShareVerdict;
 
-use super::fields;
 use super::outcome::DrillOutcome;
+use super::{fields, share_group};
 use crate::context::CommandContext;
 use crate::exit::ExitReason;
 use crate::failure::{CommandFailure, Result};
@@ -36,6 +37,9 @@ pub(super) fn finish(
             .samples
             .iter()
             .for_each(|sample| note(&format!("error: {sample}")));
+    }
+    for sample in outcome.share().iter().flat_map(|share| &share.samples) {
+        note(&format!("error: {sample}"));
     }
     for path in files {
         context.remark(&format!("report: {}", path.display()));
@@ -76,18 +80,38 @@ fn page(outcome: &DrillOutcome) -> ReportPage {
     if let Ok(verdict) = &outcome.verdict {
         page = page.title("read back").facts(verdict_facts(verdict));
     }
+    if let Some(share) = outcome.share() {
+        page = page.title("share group").facts(share_facts(share));
+    }
     page.facts(vec![(
         "verdict",
         TableCell::toned(outcome.sentence(), tone),
     )])
 }
 
-/// The counts of a verdict, with failures in red.
-pub(super) fn verdict_facts(verdict: &ClaimsVerdict) -> Vec<(&'static str, TableCell)> {
-    let bad = |count: u64| match count {
+/// The number of violations, in red unless it is 0.
+fn bad(count: u64) -> TableCell {
+    match count {
         0 => TableCell::toned("0", ColorTone::Good),
         _ => TableCell::toned(count.to_string(), ColorTone::Bad),
-    };
+    }
+}
+
+fn share_facts(share: &ShareVerdict) -> Vec<(&'static str, TableCell)> {
+    let plain = |count: u64| TableCell::from(count.to_string());
+    vec![
+        ("accepted", plain(share.accepted)),
+        ("accepted but not confirmed", plain(share.unconfirmed)),
+        ("released on purpose", plain(share.released)),
+        ("delivered again", plain(share.delivered_again)),
+        ("delivered after accept", bad(share.delivered_after_accept)),
+        ("lost", bad(share.lost)),
+        ("longest pause", TableCell::from(share_group::pause(share))),
+    ]
+}
+
+/// The counts of a verdict, with failures in red.
+pub(super) fn verdict_facts(verdict: &ClaimsVerdict) -> Vec<(&'static str, TableCell)> {
     vec![
         (
             "acknowledged",

@@ -1,4 +1,4 @@
-//! `kcli group reset`: sets the committed offsets of a group without members.
+//! `kcli group reset`: sets the committed offsets, or the start offsets, of a group without members.
 
 mod file;
 mod plan;
@@ -9,9 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use clap_complete::ArgValueCompleter;
-use client::admin::{GroupDescription, NewOffset};
+use client::admin::{GroupDescription, GroupType};
 use client::{Admin, Error, OffsetSpec};
-use inspect::groups::{OffsetChange, ResetFacts, ResetTarget, committed};
+use inspect::groups::{
+    GroupOffsetKind, OffsetChange, ResetFacts, ResetTarget, describe_one, is_due_to_members,
+};
 use inspect::offsets::offsets_at;
 use serde_json::Value;
 use types::{ErrorCode, Offset, TimestampMs, TopicPartition};
@@ -32,12 +34,16 @@ Examples:
   kcli group reset teams --to @-1h --dry-run            preview a reset to one hour ago
   kcli group reset copy --to group:teams --yes          copy the offsets of another group
   kcli group reset teams --to current --export > F      save the offsets; restore with --to file:F
+  kcli group reset workers --share --topics jobs --to start    create a share group that starts at the beginning
+
+For a share group, the command sets the start offsets and discards the delivery state: all records from the new \
+start offset on are delivered, including those that were already accepted.
 
 The group must have no members, so stop its consumers first. The options of kafka-consumer-groups are \
 also accepted: --to-earliest, --to-latest, --to-current, --to-datetime, --by-duration, --shift-by, \
 --to-offset, --from-file, --all-topics, --topic, --export and --execute.";
 
-/// Reset a group's committed offsets, after a preview and a confirmation.
+/// Reset a group's offsets, after a preview and a confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct GroupResetArgs {
@@ -62,6 +68,9 @@ pub(crate) struct GroupResetArgs {
     /// Reset all topics with committed offsets (the default)
     #[arg(long, hide = true)]
     all_topics: bool,
+    /// If the group does not exist, create it as a share group
+    #[arg(long)]
+    share: bool,
     /// Print the new offsets in Kafka's CSV format (topic,partition,offset) without applying them
     #[arg(long)]
     export: bool,
@@ -88,8 +97,17 @@ pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Resu
     let admin = context.admin().await?;
     let may_be_new =
         !reset.topics.is_empty() || matches!(target, ResetTarget::File(_) | ResetTarget::Group(_));
-    let is_new = !is_there_without_members(&admin, &group, may_be_new).await?;
-    let (changes, failures) = reset.plan(&admin, &group, &target).await?;
+    let group_type = type_if_without_members(&admin, &group, may_be_new).await?;
+    let is_new = group_type.is_none();
+    let kind = match &group_type {
+        None if reset.share => GroupOffsetKind::ShareStart,
+        None => GroupOffsetKind::Committed,
+        Some(other) if reset.share && *other != GroupType::Share => {
+            return Err(names::not_a_share_group(&group, other));
+        }
+        Some(group_type) => GroupOffsetKind::of_type(group_type),
+    };
+    let (changes, mut failures) = reset.plan(&admin, kind, &group, &target).await?;
     let is_asked_for = context.is_confirmed || reset.execute;
     if reset.export {
         write_stdout(file::export(&changes).as_bytes())?;
@@ -119,39 +137,29 @@ pub(crate) async fn run(reset: GroupResetArgs, context: &CommandContext) -> Resu
                 moved.len()
             ))
             .await?;
-        refuse_if_moved(&offsets_of(&admin, &group).await?, &moved, &group)?;
+        refuse_if_moved(&offsets_of(&admin, kind, &group).await?, &moved, &group)?;
     }
-    carry_out(
-        &admin,
-        &group,
-        &changes,
-        &moved,
-        failures,
-        reset.export,
-        context,
-    )
-    .await
+    let done = carry_out(&admin, kind, &group, &changes, &mut failures).await?;
+    if !reset.export {
+        print(&done, "changed", context)?;
+    }
+    finish(&failures)
 }
 
-/// Whether the group exists.
+/// The type of the group; `None` if it does not exist.
 ///
 /// # Errors
 /// The group has members.
-async fn is_there_without_members(admin: &Admin, group: &str, may_be_new: bool) -> Result<bool> {
-    let described = admin.describe_groups(&[group]).await?.remove(group);
-    let error = match described {
-        Some(Ok(found)) if found.members.is_empty() => return Ok(found.state != "Dead"),
-        Some(Ok(found)) => return Err(active(&found)),
-        Some(Err(error)) => error,
-        None => Error::refused(
-            ErrorCode::GroupIdNotFound.to_wire(),
-            None,
-            format!("group {group}"),
-        ),
-    };
-    match error.code() {
-        Some(ErrorCode::GroupIdNotFound) if may_be_new => Ok(false),
-        _ => Err(names::explain(admin, group, error).await),
+async fn type_if_without_members(
+    admin: &Admin,
+    group: &str,
+    may_be_new: bool,
+) -> Result<Option<GroupType>> {
+    match describe_one(admin, group).await {
+        Ok(found) if !found.members.is_empty() => Err(active(&found)),
+        Ok(found) => Ok((found.state != "Dead").then_some(found.group_type)),
+        Err(error) if may_be_new && error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
+        Err(error) => Err(names::explain(admin, group, error).await),
     }
 }
 
@@ -180,11 +188,12 @@ impl GroupResetArgs {
     pub(crate) async fn planned(
         &self,
         admin: &Admin,
+        kind: GroupOffsetKind,
         now_ms: TimestampMs,
     ) -> Result<Vec<PlannedOffset>> {
         let group = names::one(self.group.as_ref(), self.kafkas.as_ref())?;
         let target = self.place.target(now_ms)?;
-        let (changes, failures) = self.plan(admin, &group, &target).await?;
+        let (changes, failures) = self.plan(admin, kind, &group, &target).await?;
         if let Some(failure) = failures.into_iter().next() {
             return Err(failure);
         }
@@ -200,12 +209,16 @@ impl GroupResetArgs {
     async fn plan(
         &self,
         admin: &Admin,
+        kind: GroupOffsetKind,
         group: &str,
         target: &ResetTarget,
     ) -> Result<(Vec<OffsetChange>, Vec<CommandFailure>)> {
-        let before = offsets_of(admin, group).await?;
+        let before = offsets_of(admin, kind, group).await?;
         let elsewhere = match target {
-            ResetTarget::Group(other) => Some(offsets_of(admin, other).await?),
+            ResetTarget::Group(other) => {
+                let kind = GroupOffsetKind::of_group(admin, other).await?;
+                Some(offsets_of(admin, kind, other).await?)
+            }
             ResetTarget::File(path) => Some(file::read(path, group)?),
             _ => None,
         };
@@ -226,6 +239,7 @@ impl GroupResetArgs {
             _ => None,
         };
         let facts = ResetFacts {
+            kind,
             before,
             elsewhere: elsewhere.unwrap_or_default(),
             starts,
@@ -251,16 +265,10 @@ impl GroupResetArgs {
     }
 }
 
-async fn offsets_of(admin: &Admin, group: &str) -> Result<Offsets> {
-    match committed(admin, &[group]).await?.remove(group) {
-        Some(Ok(offsets)) => {
-            let all = offsets.into_iter();
-            Ok(all
-                .map(|(partition, committed)| (partition, committed.offset))
-                .collect())
-        }
-        Some(Err(error)) => Err(names::explain(admin, group, error).await),
-        None => Ok(Offsets::new()),
+async fn offsets_of(admin: &Admin, kind: GroupOffsetKind, group: &str) -> Result<Offsets> {
+    match kind.read(admin, group).await {
+        Ok(offsets) => Ok(offsets),
+        Err(error) => Err(names::explain(admin, group, error).await),
     }
 }
 
@@ -278,21 +286,20 @@ fn nothing_to_go_from(group: &str, target: &ResetTarget) -> CommandFailure {
     }
 }
 
-/// Commits the changes, and returns the result of each.
+/// Applies the changes. Returns those that succeeded, and adds to `failures` for the others.
 async fn carry_out(
     admin: &Admin,
+    kind: GroupOffsetKind,
     group: &str,
     changes: &[OffsetChange],
-    moved: &[OffsetChange],
-    mut failures: Vec<CommandFailure>,
-    is_silent: bool,
-    context: &CommandContext,
-) -> Result {
+    failures: &mut Vec<CommandFailure>,
+) -> Result<Vec<OffsetChange>> {
+    let moved = changes.iter().filter(|change| change.is_change());
     let orders: Vec<_> = moved
-        .iter()
-        .map(|change| (change.partition.clone(), NewOffset::from(change.after)))
+        .map(|change| (change.partition.clone(), change.after))
         .collect();
-    let mut results = admin.alter_offsets(group, &orders).await?;
+    let results = kind.write(admin, group, &orders).await;
+    let mut results = results.map_err(|error| refused(group, error))?;
     let mut done = Vec::new();
     for change in changes {
         match results.remove(&change.partition) {
@@ -300,10 +307,7 @@ async fn carry_out(
             Some(Err(error)) => failures.push(refused(group, error)),
         }
     }
-    if !is_silent {
-        print(&done, "changed", context)?;
-    }
-    finish(&failures)
+    Ok(done)
 }
 
 /// Refuses the reset if the committed offsets have changed since the plan was shown: a consumer may have joined, read
@@ -325,7 +329,7 @@ fn refuse_if_moved(now: &Offsets, shown: &[OffsetChange], group: &str) -> Result
 }
 
 fn refused(group: &str, error: Error) -> CommandFailure {
-    let has_members = error.code() == Some(ErrorCode::UnknownMemberId);
+    let has_members = is_due_to_members(&error);
     let failure = CommandFailure::from(error);
     match has_members {
         true => failure.hint(format!(
@@ -381,6 +385,7 @@ mod tests {
             after: 0,
             wanted: None,
             log: (0, 100),
+            clears_delivery_state: false,
         };
         let now = |offset| Offsets::from([(partition.clone(), offset)]);
         assert!(refuse_if_moved(&now(50), &[shown(Some(50))], "g").is_ok());

@@ -1,0 +1,349 @@
+//! One fetch at one share partition: it waits for its turn, reads the log without the lock, and then acquires.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use delivery::{
+    AcquireRequest, AcquiredRange, DeliveryTime, ShareFetchPlan, ShareLogRead, ShareMemberId,
+};
+use types::{ErrorCode, Offset};
+
+use super::led_partition::{FetchWaiter, LedSharePartition};
+use super::log_chunk::{ChunkRead, LogChunk};
+use super::sessions::ShareSession;
+use crate::partition::{FetchWait, PartitionReadView};
+use crate::state::BrokerState;
+
+/// A larger read is not kept for the next fetch.
+const KEPT_BYTES_MAX: usize = 256 * 1024;
+
+/// What a fetch may still take.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FetchAllowance {
+    pub(crate) request: AcquireRequest,
+    pub(crate) max_bytes: usize,
+    /// The response has no records yet, so one batch is returned whatever its size.
+    pub(crate) is_first: bool,
+    /// Only measure what could be acquired, for `MinBytes`.
+    pub(crate) is_probe: bool,
+}
+
+/// Acquired records, and the batches that contain them.
+#[derive(Debug, Default)]
+pub(crate) struct AcquiredBatches {
+    pub(crate) ranges: Vec<AcquiredRange>,
+    pub(crate) slices: Vec<Bytes>,
+}
+
+/// The result of [`FetchTurn::attempt`].
+#[derive(Debug)]
+pub(crate) enum TurnOutcome {
+    Acquired(AcquiredBatches),
+    /// The result of a probe: this many bytes are available, or `usize::MAX` if there are more than a fetch takes.
+    Available(usize),
+    /// Nothing can be acquired now.
+    Empty,
+    /// Nothing was acquired, but the state has moved on, for example past aborted records.
+    Retry,
+    /// The read has to run on a worker. Its result goes to [`FetchTurn::supply`].
+    NeedsWorker(Box<ChunkRead>),
+    /// The share partition was unloaded. With [`ErrorCode::None`] the fetch should load it again.
+    Unloaded(ErrorCode),
+    /// The log cannot be read.
+    Failed(ErrorCode),
+}
+
+/// A fetch's place in the queue of a share partition. Dropping it passes the turn on.
+pub(crate) struct FetchTurn {
+    state: Arc<BrokerState>,
+    session: Arc<ShareSession>,
+    share: Arc<LedSharePartition>,
+    /// The fetch joins the queue only if the share partition was verified since then.
+    verified_since: Duration,
+    is_queued: bool,
+    /// The wait that is registered with the share partition.
+    wait: Option<Arc<FetchWait>>,
+    /// Set if it is this fetch's turn, and only the log has nothing: the view of the attempt, and the isolation level.
+    log_end: Option<(PartitionReadView, bool)>,
+    is_watching: bool,
+    /// What a worker or the latest probe has read.
+    supplied: Option<Arc<LogChunk>>,
+    /// The visible end of the log at that probe.
+    probed_end: Option<Offset>,
+}
+
+impl FetchTurn {
+    pub(super) const fn new(
+        state: Arc<BrokerState>,
+        session: Arc<ShareSession>,
+        share: Arc<LedSharePartition>,
+        verified_since: Duration,
+    ) -> Self {
+        Self {
+            state,
+            session,
+            share,
+            verified_since,
+            is_queued: false,
+            wait: None,
+            log_end: None,
+            is_watching: false,
+            supplied: None,
+            probed_end: None,
+        }
+    }
+
+    /// Hands over what a worker has read, for the next attempt.
+    pub(crate) fn supply(&mut self, chunk: LogChunk) {
+        (self.supplied, self.probed_end) = (Some(Arc::new(chunk)), None);
+    }
+
+    /// Tries to acquire records without blocking. From now on `wait` is woken when the share partition may have
+    /// something for this fetch.
+    pub(crate) fn attempt(
+        &mut self,
+        wait: &Arc<FetchWait>,
+        allowance: FetchAllowance,
+    ) -> TurnOutcome {
+        self.unwatch();
+        self.log_end = None;
+        let (state, share, member) = (&self.state, &self.share, &self.session.key.member);
+        let view = share.view(state);
+        let mut guard = share.phase.lock();
+        let phase = &mut *guard;
+        let (Some(view), None) = (view, phase.unloaded) else {
+            return TurnOutcome::Unloaded(phase.unloaded.unwrap_or(ErrorCode::None));
+        };
+        let mut waiter = FetchWaiter {
+            wait: Arc::clone(wait),
+            session: Arc::clone(&self.session),
+            is_unverified: phase.verified_at < self.verified_since,
+            is_probe: allowance.is_probe,
+            awaited_offset: None,
+        };
+        self.wait = Some(Arc::clone(wait));
+        let Some(loaded) = phase.loaded.as_mut().filter(|_| !waiter.is_unverified) else {
+            phase.verification_wanted_at = phase.verification_wanted_at.max(self.verified_since);
+            register(&mut phase.waiters, waiter);
+            share.settle(state, guard);
+            return TurnOutcome::Empty;
+        };
+        let mut has_changed = loaded.refresh(state, &share.key.group);
+        let position = (
+            loaded.delivery.start_offset(),
+            loaded.delivery.next_offset(),
+        );
+        loaded.delivery.advance_log_start(view.log_start_offset);
+        has_changed |= position
+            != (
+                loaded.delivery.start_offset(),
+                loaded.delivery.next_offset(),
+            );
+        if !std::mem::replace(&mut self.is_queued, true) {
+            loaded.delivery.enqueue(member);
+            // A further member shrinks the others' shares of the locks, which can pass the turn on.
+            has_changed |= loaded.delivery.next_in_turn() != Some(member);
+        }
+        let is_read_committed = loaded.settings.current.is_read_committed;
+        let visible_end = if is_read_committed {
+            view.last_stable_offset
+        } else {
+            view.high_watermark
+        };
+        let plan = loaded.delivery.plan_fetch(member, visible_end);
+        if loaded.delivery.next_in_turn() == Some(member) {
+            waiter.awaited_offset = loaded.delivery.next_offset();
+        }
+        if waiter.awaited_offset.is_some() {
+            self.log_end = Some((view.clone(), is_read_committed));
+        } else {
+            share.report_hot_key(state, loaded);
+        }
+        let mut is_in_the_way = false;
+        if allowance.is_probe && plan.is_some() {
+            // It keeps available records from the others, so it has to notice a fetch that does not wait for `MinBytes`.
+            waiter.awaited_offset = None;
+            is_in_the_way = phase
+                .waiters
+                .values()
+                .any(|other| !other.is_probe && !other.is_unverified);
+        }
+        let (kept, bytes_per_offset) = (
+            plan.and_then(|_| loaded.chunk.clone()),
+            loaded.bytes_per_offset,
+        );
+        let max_locks = loaded.delivery.config().max_locks;
+        register(&mut phase.waiters, waiter);
+        if has_changed {
+            share.settle(state, guard);
+        } else {
+            drop(guard);
+        }
+        let Some(plan) = plan else {
+            return TurnOutcome::Empty;
+        };
+
+        if is_in_the_way {
+            return TurnOutcome::Available(usize::MAX);
+        }
+        if self.probed_end.take().is_some_and(|end| end < visible_end) {
+            self.supplied = None;
+        }
+
+        let wanted_count = allowance.request.max_records.min(max_locks);
+        let read = ChunkRead {
+            partition: Arc::clone(&share.partition),
+            reader: view.reader,
+            plan,
+            wanted_end: plan.offset.saturating_add(wanted_count).min(visible_end),
+            visible_end,
+            is_read_committed,
+            bytes_per_offset,
+            max_bytes: allowance.max_bytes,
+        };
+        let kept = kept.filter(|chunk| chunk.offsets.end >= read.wanted_end);
+        let mut at_hand = self.supplied.take().into_iter().chain(kept);
+        let chunk = match at_hand.find(|chunk| chunk.serves(plan, is_read_committed)) {
+            Some(chunk) => chunk,
+            None => match read.try_cached() {
+                Ok(Some(chunk)) => Arc::new(chunk),
+                Ok(None) => return TurnOutcome::NeedsWorker(Box::new(read)),
+                Err(code) => return TurnOutcome::Failed(code),
+            },
+        };
+        self.acquire(chunk, plan, visible_end, allowance)
+    }
+
+    fn acquire(
+        &mut self,
+        chunk: Arc<LogChunk>,
+        plan: ShareFetchPlan,
+        visible_end: Offset,
+        allowance: FetchAllowance,
+    ) -> TurnOutcome {
+        let window = chunk.window(plan.offset, allowance.max_bytes);
+        let size = chunk.size_of(&window);
+        let exhausted = window.end == chunk.batches.len() && chunk.offsets.end >= visible_end;
+        if allowance.is_probe {
+            (self.supplied, self.probed_end) = (Some(chunk), exhausted.then_some(visible_end));
+            return TurnOutcome::Available(if exhausted { size } else { usize::MAX });
+        }
+        if size > allowance.max_bytes && !allowance.is_first {
+            return TurnOutcome::Empty;
+        }
+        let batches = &chunk.batches[window];
+        let end = batches
+            .last()
+            .map_or(plan.offset, |last| last.last_offset + 1);
+        let keys_before = |offset| chunk.keys.partition_point(|(keyed, _)| *keyed < offset);
+        let keys_from = plan.keys_from.unwrap_or(end).max(plan.offset).min(end);
+        let read = ShareLogRead {
+            plan,
+            batches,
+            visible_end,
+            exhausted,
+            aborted: &chunk.aborted_from(plan.offset),
+            keys: &chunk.keys[keys_before(keys_from)..keys_before(end)],
+        };
+        let (state, share, member) = (&self.state, &self.share, &self.session.key.member);
+        let now = DeliveryTime {
+            monotonic: state.clock.monotonic(),
+            wall_ms: state.clock.wall_ms(),
+        };
+
+        let mut guard = share.phase.lock();
+        let phase = &mut *guard;
+
+        let Some(loaded) = phase.loaded.as_mut().filter(|_| !self.session.is_closed()) else {
+            return TurnOutcome::Retry;
+        };
+        let ranges = loaded
+            .delivery
+            .acquire(member, allowance.request, &read, now);
+        let has_moved = loaded.delivery.plan_fetch(member, visible_end) != Some(plan);
+        let has_rest =
+            (loaded.delivery.next_offset()).is_some_and(|next| chunk.offsets.contains(&next));
+        loaded.chunk =
+            (has_rest && chunk.bytes.len() <= KEPT_BYTES_MAX).then(|| Arc::clone(&chunk));
+        if let Some(first) = chunk.batches.first() {
+            let offset_count = usize::try_from(chunk.offsets.end - first.first_offset).unwrap_or(1);
+            loaded.bytes_per_offset = chunk.bytes.len().div_ceil(offset_count.max(1));
+        }
+        if !ranges.is_empty() {
+            // The fetch is about to respond, so the next member need not wait for that.
+            loaded.delivery.dequeue(member);
+            phase.waiters.remove(member);
+            (self.is_queued, self.wait) = (false, None);
+        }
+        share.settle(state, guard);
+
+        if ranges.is_empty() {
+            return if has_moved {
+                TurnOutcome::Retry
+            } else {
+                TurnOutcome::Empty
+            };
+        }
+        let slices = chunk.slices(&ranges);
+        let count: i64 = ranges.iter().map(AcquiredRange::count).sum();
+        state.shares.counters.acquired.add(count.unsigned_abs());
+        share
+            .partition
+            .traffic()
+            .on_fetched(slices.iter().map(Bytes::len).sum());
+        TurnOutcome::Acquired(AcquiredBatches { ranges, slices })
+    }
+
+    /// Has the log wake the fetch when it has grown since the latest attempt. Only the fetch whose turn it is watches, so
+    /// that an append does not wake every member.
+    pub(crate) fn watch_log(&mut self) {
+        let (Some((view, is_read_committed)), Some(wait)) = (self.log_end.take(), &self.wait)
+        else {
+            return;
+        };
+        let partition = &self.share.partition;
+        self.is_watching = if is_read_committed {
+            partition.watch_stable(wait, view.leader_epoch, view.last_stable_offset)
+        } else {
+            partition.watch(wait, view.leader_epoch, view.high_watermark)
+        };
+        if !self.is_watching {
+            wait.wake();
+        }
+    }
+
+    fn unwatch(&mut self) {
+        if let (true, Some(wait)) = (std::mem::take(&mut self.is_watching), &self.wait) {
+            self.share.partition.unwatch(wait);
+        }
+    }
+}
+
+/// Replaces the member's waiter. A fetch of an earlier session is woken, so that it leaves the queue.
+fn register(waiters: &mut HashMap<ShareMemberId, FetchWaiter>, waiter: FetchWaiter) {
+    let displaced = waiters.insert(Arc::clone(&waiter.session.key.member), waiter);
+    if let Some(displaced) = displaced.filter(|displaced| displaced.session.is_closed()) {
+        displaced.wait.wake();
+    }
+}
+
+impl Drop for FetchTurn {
+    fn drop(&mut self) {
+        self.unwatch();
+        let Some(wait) = &self.wait else {
+            return;
+        };
+        let member = &self.session.key.member;
+        let mut phase = self.share.phase.lock();
+        // A fetch of the member's next session may have taken the entry.
+        if (phase.waiters.get(member)).is_some_and(|waiter| Arc::ptr_eq(&waiter.wait, wait)) {
+            phase.waiters.remove(member);
+        }
+        if let (true, Some(loaded)) = (self.is_queued, &mut phase.loaded) {
+            loaded.delivery.dequeue(member);
+        }
+        self.share.settle(&self.state, phase);
+    }
+}

@@ -1,0 +1,120 @@
+//! The counters and events of a share partition.
+
+use std::time::Duration;
+
+use events::{EventCode, bounded_name};
+use serde_json::{Value, json};
+
+use super::led_partition::{LedSharePartition, LoadedShare};
+use crate::local_events;
+use crate::state::BrokerState;
+
+/// A share partition records an event of one kind at most this often.
+const EVENT_INTERVAL: Duration = Duration::from_mins(10);
+/// The search for a hot key visits the whole window.
+const HOT_KEY_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// A failover of the dead-letter topic's leader fails fewer attempts than this.
+const BLOCKED_AFTER_FAILURES: u32 = 3;
+
+/// Keeps a lasting condition from filling the event store.
+#[derive(Debug, Default)]
+pub(super) struct EventLimiter {
+    next_loss_event: Duration,
+    /// Lost offsets that no event has counted yet.
+    unreported_loss: i64,
+    next_hot_key_check: Duration,
+    /// Consecutive failures to write dead letters.
+    pub(super) dead_letter_failures: u32,
+}
+
+impl LedSharePartition {
+    /// Reports what has happened since the previous call.
+    pub(super) fn report(&self, state: &BrokerState, loaded: &mut LoadedShare) {
+        let (happened, totals) = (loaded.delivery.take_counters(), &state.shares.counters);
+        if happened.expired > 0 {
+            totals.expired.add(happened.expired.unsigned_abs());
+        }
+        if happened.removed_by_retention > 0 {
+            totals
+                .lost
+                .add(happened.removed_by_retention.unsigned_abs());
+            let (limiter, now) = (&mut loaded.events, state.clock.monotonic());
+            limiter.unreported_loss += happened.removed_by_retention;
+            if now >= limiter.next_loss_event {
+                limiter.next_loss_event = now + EVENT_INTERVAL;
+                let count = std::mem::take(&mut limiter.unreported_loss);
+                let message = format!("{count} offsets were deleted before they were finished");
+                self.record(
+                    state,
+                    EventCode::ShareRecordsLost,
+                    &message,
+                    json!({ "count": count }),
+                );
+            }
+        }
+    }
+
+    /// Reports a key that holds most of a full window. The event names an offset, because those who may see events need not
+    /// be allowed to read keys.
+    pub(super) fn report_hot_key(&self, state: &BrokerState, loaded: &mut LoadedShare) {
+        let (delivery, limiter) = (&loaded.delivery, &mut loaded.events);
+        let max_locks = delivery.config().max_locks;
+        if !delivery.config().order_by_key || delivery.unfinished() < max_locks {
+            return;
+        }
+        let now = state.clock.monotonic();
+        if now < limiter.next_hot_key_check {
+            return;
+        }
+        limiter.next_hot_key_check = now + HOT_KEY_CHECK_INTERVAL;
+        if let Some((offset, count)) = delivery.hot_key()
+            && i64::try_from(count).is_ok_and(|count| count * 2 >= max_locks)
+        {
+            limiter.next_hot_key_check = now + EVENT_INTERVAL;
+            let message = format!(
+                "{count} records have the key of offset {offset}, and later records wait for them"
+            );
+            self.record(
+                state,
+                EventCode::ShareKeyHot,
+                &message,
+                json!({ "offset": offset, "count": count }),
+            );
+        }
+    }
+
+    pub(super) fn report_dead_letter_failure(
+        &self,
+        state: &BrokerState,
+        loaded: &mut LoadedShare,
+        reason: &str,
+    ) {
+        state.shares.counters.dead_letter_failures.increment();
+        let failures = &mut loaded.events.dead_letter_failures;
+        *failures = failures.saturating_add(1);
+        if *failures == BLOCKED_AFTER_FAILURES {
+            let topic = bounded_name(
+                loaded
+                    .settings
+                    .current
+                    .dead_letter_topic
+                    .as_deref()
+                    .unwrap_or_default(),
+            );
+            let message = format!("dead letters cannot be written to {topic}: {reason}");
+            let details = json!({ "deadLetterTopic": topic, "count": loaded.delivery.archiving() });
+            self.record(state, EventCode::DeadLettersBlocked, &message, details);
+        }
+    }
+
+    fn record(&self, state: &BrokerState, code: EventCode, message: &str, details: Value) {
+        let partition = self.partition.topic_partition();
+        (state.events).record(local_events::of_share_partition(
+            code,
+            partition,
+            &self.key.group,
+            message,
+            details,
+        ));
+    }
+}

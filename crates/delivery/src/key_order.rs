@@ -1,0 +1,60 @@
+//! Order by key: a record may be delivered only when all earlier records of its key are finished.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use types::Offset;
+
+/// The key hashes of the records whose finish is not committed. Keys with equal hashes share one order.
+#[derive(Debug, Default)]
+pub(crate) struct KeyOrder {
+    /// The keys of all unfinished records below this offset are known.
+    pub(crate) scanned: Offset,
+    by_offset: BTreeMap<Offset, u64>,
+    by_key: BTreeSet<(u64, Offset)>,
+}
+
+impl KeyOrder {
+    pub(crate) fn insert(&mut self, offset: Offset, key: u64) {
+        self.by_offset.insert(offset, key);
+        self.by_key.insert((key, offset));
+    }
+
+    fn offsets_of(&self, key: u64) -> impl Iterator<Item = Offset> {
+        self.by_key
+            .range((key, Offset::MIN)..=(key, Offset::MAX))
+            .map(|(_, offset)| *offset)
+    }
+
+    pub(crate) fn is_blocked(&self, offset: Offset) -> bool {
+        self.by_offset
+            .get(&offset)
+            .is_some_and(|key| self.offsets_of(*key).next() != Some(offset))
+    }
+
+    /// Forgets the records in `offsets`, and returns the records that are now the first of their keys.
+    pub(crate) fn finish(&mut self, offsets: Range<Offset>) -> Vec<Offset> {
+        let mut keys = Vec::new();
+        while let Some((&offset, &key)) = self.by_offset.range(offsets.clone()).next() {
+            self.by_offset.remove(&offset);
+            self.by_key.remove(&(key, offset));
+            keys.push(key);
+        }
+        keys.into_iter()
+            .filter_map(|key| self.offsets_of(key).next())
+            .collect()
+    }
+
+    /// The record below `end` that the most others below `end` wait for, and their number.
+    pub(crate) fn hot_key(&self, end: Offset) -> Option<(Offset, usize)> {
+        let mut keys = BTreeMap::new();
+        for (offset, key) in self.by_offset.range(..end) {
+            keys.entry(key)
+                .and_modify(|(_, waiting)| *waiting += 1)
+                .or_insert((*offset, 0));
+        }
+        keys.into_values()
+            .filter(|(_, waiting)| *waiting > 0)
+            .max_by_key(|(_, waiting)| *waiting)
+    }
+}

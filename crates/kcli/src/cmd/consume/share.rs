@@ -1,0 +1,202 @@
+//! Reading as a member of a share group: acknowledges each record after it has been printed.
+
+use std::time::Duration;
+
+use client::share::{AcknowledgeType, AcknowledgementResult, ShareAcquireMode, ShareRecord};
+use client::{Admin, Settings, ShareConfig, ShareConsumer};
+use tokio::time::Instant;
+
+use super::args::{ConsumeArgs, RecordPrintStyle};
+use super::printer::RecordPrinter;
+use super::selector::RecordSelector;
+use super::termination::{ConsumeEndReason, JOIN_WITHIN, POLL_WAIT, conclude, warn_about_trouble};
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{check_reader, note};
+use crate::topics;
+
+/// The level of `raudal.version` that brings share groups.
+const RAUDAL_LEVEL: i16 = 9;
+
+/// Fails unless the cluster serves share groups, and says how to enable them.
+pub(crate) async fn require_share_groups(admin: &Admin) -> Result {
+    let features = admin.api_versions(None).await?.finalized_features;
+    let level = |name: &str| features.get(name).copied();
+    if let Some(level) = level("raudal.version").filter(|level| *level < RAUDAL_LEVEL) {
+        let message = format!(
+            "share groups need raudal.version {RAUDAL_LEVEL}, and this cluster has {level}"
+        );
+        return Err(CommandFailure::failed(message)
+            .hint("upgrade all nodes, then run `kcli cluster upgrade`"));
+    }
+    if level("share.version").unwrap_or(0) < 1 {
+        let message =
+            "share groups are not enabled: the feature share.version is 0 in this cluster";
+        return Err(CommandFailure::failed(message)
+            .hint("enable them with `kafka-features.sh upgrade --feature share.version=1`"));
+    }
+    Ok(())
+}
+
+/// Reads, prints and acknowledges records.
+pub(super) async fn run(
+    consume: &ConsumeArgs,
+    group: &str,
+    settings: Settings,
+    style: RecordPrintStyle,
+    selector: RecordSelector,
+    context: &CommandContext,
+) -> Result {
+    let client = context.client_with(settings.client).await?;
+    require_share_groups(&Admin::new(client.clone())).await?;
+    for name in &consume.topics {
+        topics::find(&client, name).await?;
+    }
+    // A record that is acquired and not printed would use up one of its deliveries.
+    let default_mode = if consume.max_messages.is_some() {
+        ShareAcquireMode::RecordLimit
+    } else {
+        ShareAcquireMode::BatchOptimized
+    };
+    let config = ShareConfig::new(group, &consume.topics)
+        .acquiring(consume.acquire_mode.unwrap_or(default_mode));
+    let decision = consume.acknowledge.unwrap_or(AcknowledgeType::Accept);
+    if decision == AcknowledgeType::Release {
+        context.remark(
+            "note: released records are delivered again, also to this command, until they reach the group's \
+             delivery count limit and are archived",
+        );
+    }
+    let mut member = ShareMember {
+        consume,
+        context,
+        poll_records_max: settings.consumer.poll_records_max,
+        consumer: ShareConsumer::connect(&client, settings.consumer, &config).await?,
+        decision,
+        is_confirmed: true,
+        selector,
+        printer: RecordPrinter::new(style, context.output.has_header)
+            .decoding(consume.decodes_offsets()),
+    };
+    let outcome = member.read().await;
+    let finished = member.printer.finish();
+    let is_last_confirmed = warn_about_unconfirmed(&member.consumer.close().await);
+    conclude(outcome, finished, &member.printer, context)?;
+    if !(member.is_confirmed && is_last_confirmed) {
+        return Err(CommandFailure::reported(ExitReason::Failed));
+    }
+    member.selector.conclude()
+}
+
+struct ShareMember<'a> {
+    consume: &'a ConsumeArgs,
+    context: &'a CommandContext,
+    consumer: ShareConsumer,
+    poll_records_max: usize,
+    decision: AcknowledgeType,
+    /// Whether all acknowledgements so far have succeeded.
+    is_confirmed: bool,
+    selector: RecordSelector,
+    printer: RecordPrinter,
+}
+
+impl ShareMember<'_> {
+    async fn read(&mut self) -> Result<ConsumeEndReason> {
+        let idle_max = self.consume.idle_max(self.context);
+        let begun = Instant::now();
+        // The time of the last record, or of the first assignment. Joining does not count as waiting for records.
+        let mut idle_since: Option<Instant> = None;
+        let idle_left = |since: Option<Instant>| match (idle_max, since) {
+            (None, _) => Duration::MAX,
+            (Some(max), Some(since)) => max.saturating_sub(since.elapsed()),
+            (Some(max), None) => max.max(JOIN_WITHIN).saturating_sub(begun.elapsed()),
+        };
+        let mut is_trouble_reported = false;
+        loop {
+            let wanted = self.wanted_count();
+            if wanted == 0 {
+                return Ok(ConsumeEndReason::Done);
+            }
+            self.consumer
+                .set_poll_records_max(wanted.min(self.poll_records_max));
+            let polled = tokio::select! {
+                polled = self.consumer.poll(idle_left(idle_since).min(POLL_WAIT)) => polled?,
+                () = self.context.interrupt.cancelled() => return Ok(ConsumeEndReason::Interrupted),
+            };
+            self.is_confirmed &= warn_about_unconfirmed(&polled.acknowledgements);
+            self.print(&polled.records[..wanted.min(polled.records.len())])
+                .await?;
+            if !polled.records.is_empty()
+                || (idle_since.is_none() && self.consumer.has_assignment())
+            {
+                idle_since = Some(Instant::now());
+            }
+            check_reader()?;
+            warn_about_trouble(
+                self.consumer.trouble(),
+                &mut is_trouble_reported,
+                self.context,
+            );
+            if polled.records.is_empty() && idle_left(idle_since).is_zero() {
+                return self.stopped(idle_since.is_some());
+            }
+        }
+    }
+
+    /// How many more records are to be printed.
+    fn wanted_count(&self) -> usize {
+        let max = self.consume.max_messages.unwrap_or(u64::MAX);
+        usize::try_from(max.saturating_sub(self.printer.printed_count())).unwrap_or(usize::MAX)
+    }
+
+    /// Acknowledges the records once all of them have been written. After an error they are released by `close`.
+    async fn print(&mut self, records: &[ShareRecord]) -> Result {
+        for acquired in records {
+            // Filters are refused with a share group, so every record is selected.
+            let decoded = self
+                .selector
+                .select(&acquired.record)
+                .await?
+                .unwrap_or_default();
+            self.printer.print_delivery(
+                &acquired.record,
+                &decoded,
+                Some(acquired.delivery_count),
+            )?;
+        }
+        self.printer.flush()?;
+        for acquired in records {
+            self.consumer.acknowledge(acquired, self.decision);
+        }
+        Ok(())
+    }
+
+    /// Ends reading after the time without records is up. That is a success if the brokers respond.
+    fn stopped(&self, was_assigned: bool) -> Result<ConsumeEndReason> {
+        let message = match self.consumer.trouble() {
+            Some((_, error)) => format!("stopped while the brokers were not responding: {error}"),
+            None if was_assigned => return Ok(ConsumeEndReason::Done),
+            None if self.consumer.is_joined() => {
+                "stopped before the share group had assigned partitions".to_owned()
+            }
+            None => "stopped before the coordinator of the share group had responded".to_owned(),
+        };
+        Err(CommandFailure::new(ExitReason::Unreachable, message))
+    }
+}
+
+/// Warns about each acknowledgement that has failed. Returns whether all have succeeded.
+fn warn_about_unconfirmed(results: &[AcknowledgementResult]) -> bool {
+    let errors = results
+        .iter()
+        .filter_map(|sent| Some((sent.offsets.len(), sent.result.as_ref().err()?)));
+    let Some((count, error)) = errors.reduce(|(sum, first), (count, _)| (sum + count, first))
+    else {
+        return true;
+    };
+    note(&format!(
+        "warning: the acknowledgement of {count} printed record(s) failed, so they may be delivered again: {error}"
+    ));
+    false
+}
