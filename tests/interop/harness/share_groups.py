@@ -40,7 +40,8 @@ class Row(Base):
 
     def expect(self, deliveries):
         """A new member gets these offsets with these delivery counts, and nothing else."""
-        request = {"group": self.topic, "topic": self.topic, "count": len(deliveries), "release": RELEASED, "reject": REJECTED}
+        request = {"group": self.topic, "topic": self.topic, "count": len(deliveries)}
+        request |= {"release": RELEASED, "reject": REJECTED}
         delivered, failure = ask(self.target, self.client, "share", request)
         good = [[offset, count, self.written[offset][2]] for offset, count in deliveries]
         if failure or delivered != good:

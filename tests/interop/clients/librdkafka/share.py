@@ -2,9 +2,8 @@
 
 import time
 
-from confluent_kafka import AcknowledgeType, ShareConsumer
-
 import login
+from confluent_kafka import AcknowledgeType, ShareConsumer
 
 TIMEOUT_S = 30
 
