@@ -32,6 +32,7 @@ pub mod recovery;
 pub mod replay;
 mod restore;
 mod snapshot;
+mod tiered;
 mod topic;
 
 #[cfg(test)]
@@ -49,4 +50,5 @@ pub use record::{Kind, MetadataRecord};
 pub use replay::{ReplayError, ReplayErrorKind, replay, replay_more};
 pub use restore::{CounterExhaustedError, restored};
 pub use snapshot::{snapshot, snapshot_records};
+pub use tiered::{RemoteObjectId, TieredState, TieringMode};
 pub use topic::{InvalidPartition, PartitionRegistration, TopicImage};

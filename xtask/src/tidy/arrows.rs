@@ -15,6 +15,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("config", &["types", "security", "patterns"]),
     ("replication", &["types"]),
     ("delivery", &["types"]),
+    ("tiering", &["types", "metadata"]),
     (
         "coordinator",
         &["types", "protocol", "metadata", "patterns"],
@@ -25,6 +26,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     // effects
     ("storage", &["types", "metrics", "protocol"]),
     ("net", &["types", "metrics", "protocol", "security"]),
+    ("bucket", &["config", "net", "tiering"]),
     ("rpc", &["types", "metadata", "replication"]),
     (
         "events",
@@ -56,6 +58,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "storage",
             "net",
             "rpc",
+            "tiering",
+            "bucket",
         ],
     ),
     ("client", &["types", "protocol", "security", "net"]),
@@ -106,6 +110,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "registry",
             "mirror",
             "web",
+            "tiering",
+            "bucket",
         ],
     ),
     (
@@ -131,6 +137,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rpc",
             "controller",
             "client",
+            "tiering",
         ],
     ),
     ("cluster-tests", &["types", "protocol", "client", "lab"]),

@@ -1,0 +1,412 @@
+//! Decides what a partition's leader uploads, commits and deletes.
+//!
+//! ```text
+//!  Upload ─► WriteManifest ─► Propose ─► (committed) ─┬─► TrimLocal
+//!                                                     └─► … delete delay … ─► Delete
+//! ```
+//!
+//! The archiver learns of a commit only from the metadata, never from a response. It repeats a proposal until the
+//! metadata show it, so lost responses and concurrent `DeleteRecords` requests need no handling of their own.
+
+mod collector;
+mod retention;
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use metadata::{RemoteObjectId, TieredState, TieringMode};
+use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
+
+use crate::{
+    LocalLogView, LocalSegment, RemoteManifest, RemoteObject, RetentionLimits, TieringPolicy,
+    UploadedSegment,
+};
+use collector::GarbageCollector;
+
+/// What the archiver decides from.
+#[derive(Clone, Copy, Debug)]
+pub struct ArchiverInput<'a> {
+    /// The committed state, from metadata in which this broker leads in the archiver's epoch.
+    pub state: Option<&'a TieredState>,
+    /// The leader's log.
+    pub log: &'a LocalLogView,
+    /// The settings.
+    pub policy: &'a TieringPolicy,
+    /// Whether objects of earlier generations may be deleted (`kcli remote take-over`).
+    pub owns_ancestors: bool,
+    /// The wall clock. It affects only when something happens.
+    pub now_ms: TimestampMs,
+}
+
+/// One remote segment to write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SegmentUpload {
+    /// The ID of its objects.
+    pub id: RemoteObjectId,
+    /// Its offsets. Those below the local start offset have no records.
+    pub offsets: Range<Offset>,
+    /// See [`RemoteSegment::newest_ms`](crate::RemoteSegment::newest_ms).
+    pub newest_ms: TimestampMs,
+}
+
+/// The archiver's next step. The caller reports a request to the bucket with the named method or with
+/// [`PartitionArchiver::on_failed`], before it asks for another step. It may also skip a step and ask again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ArchiverAction {
+    /// Propose this state to the controller, and wait for newer metadata.
+    Propose(TieredState),
+    /// Close the active segment.
+    Roll,
+    /// Raise the local start offset. Followers adopt it through replication.
+    TrimLocal(Offset),
+    /// Read this manifest, then call [`PartitionArchiver::on_manifest_loaded`].
+    LoadManifest(RemoteObjectId),
+    /// Write these segments from the snapshot of the log that the input described, then call
+    /// [`PartitionArchiver::on_uploaded`].
+    Upload(Vec<SegmentUpload>),
+    /// Write these objects in order, then call [`PartitionArchiver::on_manifest_written`].
+    WriteManifest(Vec<(RemoteObject, Bytes)>),
+    /// List the partition's objects, then call [`PartitionArchiver::on_listed`].
+    List,
+    /// Delete these objects, then call [`PartitionArchiver::on_deleted`].
+    Delete(Vec<RemoteObject>),
+}
+
+impl ArchiverAction {
+    /// Whether the step sends requests to the bucket.
+    #[must_use]
+    pub const fn needs_bucket(&self) -> bool {
+        !matches!(self, Self::Propose(_) | Self::Roll | Self::TrimLocal(_))
+    }
+}
+
+/// A manifest that is not committed yet.
+#[derive(Clone, Debug)]
+struct PendingManifest {
+    manifest: RemoteManifest,
+    is_written: bool,
+}
+
+/// The archiver of one partition in one leader epoch. There must never be a second one for the same epoch, because it
+/// would use the same object names.
+#[derive(Clone, Debug)]
+pub struct PartitionArchiver {
+    topic_id: TopicId,
+    last_id: RemoteObjectId,
+    /// The committed manifest, once it was needed.
+    manifest: Option<RemoteManifest>,
+    pending: Option<PendingManifest>,
+    collector: GarbageCollector,
+    /// Whether the cleaner has passed the end of a copy, so that the copy cannot be continued.
+    must_replace: bool,
+    /// The base offset of the active segment, and since when it has had records that are not in the bucket.
+    waiting_since: Option<(Offset, TimestampMs)>,
+    /// The time of the last failure and the pause after it, until the next commit.
+    backoff: Option<(TimestampMs, i64)>,
+}
+
+impl PartitionArchiver {
+    /// The archiver of a leader whose log needs no [repair](crate::log_repair).
+    #[must_use]
+    pub fn new(topic_id: TopicId, generation: i64, leader_epoch: LeaderEpoch) -> Self {
+        Self {
+            topic_id,
+            last_id: RemoteObjectId {
+                generation,
+                leader_epoch,
+                number: 0,
+            },
+            manifest: None,
+            pending: None,
+            collector: GarbageCollector::default(),
+            must_replace: false,
+            waiting_since: None,
+            backoff: None,
+        }
+    }
+
+    /// The next step; `None` if nothing is due. Steps that need no bucket come first, so they continue during an outage.
+    pub fn next_action(&mut self, input: &ArchiverInput<'_>) -> Option<ArchiverAction> {
+        if let Some(state) = input.state {
+            self.observe(state, input);
+        }
+        if let Some(next) = self.mode_change(input) {
+            return Some(ArchiverAction::Propose(next));
+        }
+        let state = input.state?;
+        if let Some(pending) = self.pending.as_ref().filter(|pending| pending.is_written) {
+            return Some(ArchiverAction::Propose(pending.manifest.state_after(state)));
+        }
+        let start_offset = retention::start_offset(state, self.manifest.as_ref(), input);
+        if start_offset > state.start_offset {
+            return Some(ArchiverAction::Propose(state.starting_at(start_offset)));
+        }
+        let local_start = retention::local_start_offset(state, input);
+        if local_start > input.log.start_offset {
+            return Some(ArchiverAction::TrimLocal(local_start));
+        }
+        if self.is_roll_due(state, input) {
+            return Some(ArchiverAction::Roll);
+        }
+        self.bucket_action(state, input)
+    }
+
+    /// How long requests to the bucket still pause after a failure.
+    #[must_use]
+    pub fn backoff_left_ms(&self, now_ms: TimestampMs) -> Option<i64> {
+        let (failed_ms, pause_ms) = self.backoff?;
+        // If the clock was set back, the pause ends.
+        let elapsed = now_ms.saturating_sub(failed_ms);
+        (0..pause_ms).contains(&elapsed).then(|| pause_ms - elapsed)
+    }
+
+    /// The committed manifest was read.
+    pub fn on_manifest_loaded(&mut self, manifest: RemoteManifest) {
+        self.manifest = Some(manifest);
+    }
+
+    /// All segments of an upload are complete. `input` is the one that led to the upload.
+    pub fn on_uploaded(&mut self, uploaded: &[UploadedSegment], input: &ArchiverInput<'_>) {
+        let (Some(state), Some(first)) = (input.state, uploaded.first()) else {
+            return;
+        };
+        let is_whole_log = first.segment.base_offset <= state.start_offset;
+        // The cleaner may have removed a tombstone or a marker whose records the copy still has.
+        self.must_replace = state.mode == TieringMode::Copied && !is_whole_log && first.has_gaps;
+        if self.must_replace {
+            self.collector.on_abandoned();
+        } else {
+            self.prepare_manifest(state, !is_whole_log, uploaded, input.policy);
+        }
+    }
+
+    /// The objects of the manifest are complete.
+    pub fn on_manifest_written(&mut self) {
+        if let Some(pending) = &mut self.pending {
+            pending.is_written = true;
+        }
+    }
+
+    /// The bucket has these objects of the partition.
+    pub fn on_listed(&mut self, objects: &[RemoteObject], input: &ArchiverInput<'_>) {
+        if let Some(manifest) = &self.manifest {
+            self.collector.on_listed(objects, manifest, input);
+        }
+    }
+
+    /// These objects are deleted.
+    pub fn on_deleted(&mut self, objects: &[RemoteObject]) {
+        self.collector.on_deleted(objects);
+    }
+
+    /// A request to the bucket has failed. It may still take effect.
+    pub fn on_failed(
+        &mut self,
+        action: &ArchiverAction,
+        policy: &TieringPolicy,
+        now_ms: TimestampMs,
+    ) {
+        match action {
+            // A missing permission to list or delete must not hold up uploads.
+            ArchiverAction::List | ArchiverAction::Delete(_) => {
+                return self
+                    .collector
+                    .postpone(now_ms.saturating_add(policy.backoff_ms_max));
+            }
+            ArchiverAction::Upload(_) => self.collector.on_abandoned(),
+            _ => {}
+        }
+        let pause_ms = self
+            .backoff
+            .map_or(policy.backoff_ms, |(_, ms)| ms.saturating_mul(2));
+        self.backoff = Some((now_ms, pause_ms.min(policy.backoff_ms_max)));
+    }
+
+    fn observe(&mut self, state: &TieredState, input: &ArchiverInput<'_>) {
+        self.collector.observe(input);
+        let Some(pending) = self.pending.take_if(|pending| {
+            state.manifest == Some(pending.manifest.id) || state.mode != pending.manifest.mode
+        }) else {
+            return;
+        };
+        if state.manifest == Some(pending.manifest.id) {
+            self.collector
+                .on_committed(self.manifest.as_ref(), &pending.manifest, input);
+            self.manifest = Some(pending.manifest);
+            self.backoff = None;
+        } else {
+            self.collector.on_abandoned();
+        }
+    }
+
+    fn mode_change(&self, input: &ArchiverInput<'_>) -> Option<TieredState> {
+        let (log, wanted) = (input.log, input.policy.mode?);
+        let empty = |offset| TieredState::empty_after(input.state, self.topic_id, wanted, offset);
+        let Some(state) = input
+            .state
+            .filter(|state| state.mode != TieringMode::Disabled)
+        else {
+            // A partition without records costs no metadata.
+            let begins = wanted != TieringMode::Disabled && log.high_watermark > 0;
+            return begins.then(|| empty(log.start_offset));
+        };
+        match (state.mode, wanted) {
+            (_, TieringMode::Disabled) => Some(empty(0)),
+            // The copy may have keys whose tombstones the log has lost, so it is not reused.
+            (TieringMode::Copied, TieringMode::Tiered) => {
+                Some(empty(log.start_offset.max(state.start_offset)))
+            }
+            // A tiered partition never becomes a copy, because the disks lack its old records.
+            _ => None,
+        }
+    }
+
+    fn is_roll_due(&mut self, state: &TieredState, input: &ArchiverInput<'_>) -> bool {
+        let (log, policy, now_ms) = (input.log, input.policy, input.now_ms);
+        let Some(active) = log
+            .segments_from(0)
+            .last()
+            .filter(|active| active.bytes > 0)
+        else {
+            return false;
+        };
+        if retention::has_expired(active, state, input) {
+            return true;
+        }
+        if state.mode == TieringMode::Disabled
+            || !policy.uploads
+            || active.end_offset <= state.end_offset
+        {
+            return false;
+        }
+        self.waiting_since
+            .take_if(|(base, _)| *base != active.base_offset);
+        let first_seen = (active.base_offset, log.modified_ms.min(now_ms));
+        let (_, since_ms) = *self.waiting_since.get_or_insert(first_seen);
+        now_ms.saturating_sub(since_ms) >= policy.roll_ms
+    }
+
+    fn bucket_action(
+        &mut self,
+        state: &TieredState,
+        input: &ArchiverInput<'_>,
+    ) -> Option<ArchiverAction> {
+        if self.backoff_left_ms(input.now_ms).is_some() {
+            return None;
+        }
+        if let Some(pending) = &self.pending {
+            return Some(ArchiverAction::WriteManifest(pending.manifest.encode()));
+        }
+        if let Some(action) = self.collector.next_action(input.now_ms) {
+            return Some(action);
+        }
+        let uploads = self.plan_uploads(state, input);
+        let is_outdated = self.collector.needs_manifest(state)
+            || self.manifest.as_ref().is_some_and(|manifest| {
+                (manifest.mode, manifest.start_offset, manifest.end_offset())
+                    != (state.mode, state.start_offset, state.end_offset)
+            });
+        let has_work = !uploads.is_empty() || is_outdated || retention::is_due(state, input);
+        if has_work && self.manifest.is_none() && !state.is_empty() {
+            return state.manifest.map(ArchiverAction::LoadManifest);
+        }
+        if !uploads.is_empty() {
+            return Some(ArchiverAction::Upload(uploads));
+        }
+        if is_outdated {
+            self.prepare_manifest(state, !state.is_empty(), &[], input.policy);
+            return self.bucket_action(state, input);
+        }
+        let cleaned = TieredState {
+            sequence: state.sequence + 1,
+            needs_cleanup: false,
+            ..*state
+        };
+        (state.needs_cleanup && self.collector.is_done())
+            .then_some(ArchiverAction::Propose(cleaned))
+    }
+
+    /// The next segment after the tiered end, or all segments of a copy that is replaced.
+    fn plan_uploads(
+        &mut self,
+        state: &TieredState,
+        input: &ArchiverInput<'_>,
+    ) -> Vec<SegmentUpload> {
+        let (log, policy) = (input.log, input.policy);
+        if state.mode == TieringMode::Disabled || !policy.uploads {
+            return Vec::new();
+        }
+        let stable = |limits, from| log.exceeding(limits, (from, log.stable_offset), input.now_ms);
+        if state.end_offset < log.start_offset && log.start_offset <= log.stable_offset {
+            // These records were deleted before tiering began. An empty segment lets readers pass.
+            let offsets = state.end_offset..log.start_offset;
+            return vec![SegmentUpload {
+                id: self.next_id(),
+                offsets,
+                newest_ms: state.newest_ms,
+            }];
+        }
+        let mut due = stable(policy.copy_lag, state.end_offset);
+        let local_bytes = log.bytes_from(0) - log.bytes_from(state.end_offset);
+        let is_replaced = state.mode == TieringMode::Copied
+            && (self.must_replace
+                || (state.is_empty() && !due.is_empty())
+                || local_bytes < state.bytes / 4 * 3);
+        if !is_replaced {
+            return Vec::from_iter(self.take_upload(state.end_offset, &mut due, policy));
+        }
+        let (mut from, mut uploads) = (state.start_offset, Vec::new());
+        let mut all = stable(RetentionLimits::ZERO, from);
+        while let Some(upload) = self.take_upload(from, &mut all, policy) {
+            from = upload.offsets.end;
+            uploads.push(upload);
+        }
+        if from < state.end_offset {
+            uploads.clear();
+        }
+        uploads
+    }
+
+    /// Takes as many of `segments` as make up one remote segment.
+    fn take_upload(
+        &mut self,
+        from: Offset,
+        segments: &mut &[LocalSegment],
+        policy: &TieringPolicy,
+    ) -> Option<SegmentUpload> {
+        let mut merged = *segments.split_off_first()?;
+        while let Some((next, rest)) = segments.split_first()
+            && merged.bytes + next.bytes <= policy.merged_bytes_max
+        {
+            merged.bytes += next.bytes;
+            merged.end_offset = next.end_offset;
+            merged.newest_ms = merged.newest_ms.max(next.newest_ms);
+            *segments = rest;
+        }
+        Some(SegmentUpload {
+            id: self.next_id(),
+            offsets: from..merged.end_offset,
+            newest_ms: merged.newest_ms,
+        })
+    }
+
+    fn prepare_manifest(
+        &mut self,
+        state: &TieredState,
+        keeps_segments: bool,
+        uploaded: &[UploadedSegment],
+        policy: &TieringPolicy,
+    ) {
+        let id = self.next_id();
+        let base = self.manifest.as_ref().filter(|_| keeps_segments);
+        self.pending = Some(PendingManifest {
+            manifest: RemoteManifest::derive(id, base, state, uploaded, policy.page_segments),
+            is_written: false,
+        });
+    }
+
+    fn next_id(&mut self) -> RemoteObjectId {
+        self.last_id.number += 1;
+        self.last_id
+    }
+}

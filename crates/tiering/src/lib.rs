@@ -1,0 +1,27 @@
+//! Tiered storage as a pure state machine, and the formats of the objects in the bucket.
+//!
+//! ```text
+//!  log start          local start        tiered end       LSO   HW   LEO
+//!      ├──────── in the bucket ───────────────┤
+//!                         ├──────────── on this disk ─────────────────┤
+//! ```
+//!
+//! The controller commits a [`metadata::TieredState`], which points to an immutable [`RemoteManifest`]. A partition's
+//! leader runs a [`PartitionArchiver`], and checks its log with [`log_repair`] before it leads. The broker and the
+//! simulator carry out the actions. `docs/adr/0028-tiered-storage.md` has the invariants.
+
+mod archiver;
+mod codec;
+mod local_log;
+mod manifest;
+pub mod names;
+mod repair;
+mod segment_index;
+
+pub use archiver::{ArchiverAction, ArchiverInput, PartitionArchiver, SegmentUpload};
+pub use codec::ObjectFormatError;
+pub use local_log::{LocalLogView, LocalSegment, RetentionLimits, TieringPolicy};
+pub use manifest::{RemoteManifest, RemoteSegment, UploadedSegment};
+pub use names::{PartitionFolder, RemoteObject};
+pub use repair::{ElectedLog, LogRepair, log_repair};
+pub use segment_index::{CHUNK_BYTES, RemoteChunk, RemoteSegmentIndex, RemoteTransaction};
