@@ -26,7 +26,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     // effects
     ("storage", &["types", "metrics", "protocol"]),
     ("net", &["types", "metrics", "protocol", "security"]),
-    ("bucket", &["config", "net", "tiering"]),
+    ("bucket", &["config", "metadata", "net", "tiering"]),
     ("rpc", &["types", "metadata", "replication"]),
     (
         "events",
