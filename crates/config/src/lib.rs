@@ -36,6 +36,7 @@ pub mod otel;
 mod problem;
 pub mod properties;
 pub mod providers;
+pub mod remote;
 pub mod sasl;
 pub mod security_keys;
 pub mod server;

@@ -91,7 +91,7 @@ pub fn resolve(
             }
             Err(obstacle) => obstacle,
         };
-        // Keys of plugins are never read.
+        // Keys of plugins keep the placeholder. Tiered storage checks those that it reads.
         let known =
             table::key(ConfigKeyScope::Broker, key).or_else(|| listener_keys::known_in_file(key));
         let Some(key) = known.filter(|key| needs_value(key, text)) else {

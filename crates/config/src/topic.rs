@@ -4,6 +4,7 @@ use crate::config_error::ConfigError;
 use crate::key::{ConfigKey, ConfigKeyScope};
 use crate::layers::{ConfigLayers, MIN_INSYNC_REPLICAS};
 use crate::properties::Properties;
+use crate::remote::RemoteTopicConfig;
 use crate::table;
 use crate::value::ConfigValue;
 
@@ -95,6 +96,8 @@ pub struct TopicConfig {
     pub min_insync_replicas_set: Option<i32>,
     /// Whether segment files get their full size when they are created.
     pub preallocate: bool,
+    /// Tiered storage.
+    pub remote: RemoteTopicConfig,
     /// Old segments are deleted beyond this size; `None` means no limit.
     pub retention_bytes: Option<i64>,
     /// Old segments are deleted after this time; `None` means no limit.
@@ -149,7 +152,7 @@ pub fn outvoted_min_insync_replicas(file: &Properties, cluster: Option<&str>) ->
 /// The effective configuration of a topic.
 #[must_use]
 pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
-    let read = Reader { layers };
+    let read = TopicConfigReader { layers };
     let cleanup = read.list("cleanup.policy");
     let has_policy = |policy: &str| cleanup.iter().any(|item| item == policy);
     TopicConfig {
@@ -184,6 +187,7 @@ pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
         min_compaction_lag_ms: read.long("min.compaction.lag.ms"),
         min_insync_replicas_set: read.int_if_set("min.insync.replicas"),
         preallocate: read.boolean("preallocate"),
+        remote: RemoteTopicConfig::read(&read),
         retention_bytes: limit(read.long("retention.bytes")),
         retention_ms: limit(read.long("retention.ms")),
         segment_bytes: read.segment_bytes(),
@@ -194,7 +198,7 @@ pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
     }
 }
 
-/// Checks all overrides of one topic together.
+/// Checks all overrides of one topic together. [`crate::remote::check_topic`] checks those of tiered storage.
 ///
 /// # Errors
 /// A key is unknown, a value is invalid, or two values contradict each other.
@@ -207,9 +211,6 @@ pub fn check<'a>(
         match (name, crate::validate(ConfigKeyScope::Topic, name, text)?) {
             ("min.compaction.lag.ms", ConfigValue::Whole(ms)) => min_lag = Some(ms),
             ("max.compaction.lag.ms", ConfigValue::Whole(ms)) => max_lag = Some(ms),
-            ("remote.storage.enable", ConfigValue::Boolean(true)) => {
-                return Err(ConfigError::Conflict(NO_TIERED_STORAGE.to_owned()));
-            }
             _ => {}
         }
     }
@@ -222,15 +223,12 @@ pub fn check<'a>(
     }
 }
 
-const NO_TIERED_STORAGE: &str = "Tiered Storage functionality is disabled in the broker. \
-     Topic cannot be configured with remote log storage.";
-
 /// Reads the effective values of topic keys.
-struct Reader<'r, 'a> {
-    layers: &'r ConfigLayers<'a>,
+pub(crate) struct TopicConfigReader<'r, 'a> {
+    pub(crate) layers: &'r ConfigLayers<'a>,
 }
 
-impl Reader<'_, '_> {
+impl TopicConfigReader<'_, '_> {
     fn key(name: &str) -> &'static ConfigKey {
         table::key(ConfigKeyScope::Topic, name)
             .expect("a topic key named in this file is in the table")
@@ -245,7 +243,7 @@ impl Reader<'_, '_> {
         ConfigValue::parse(key.kind(), default).expect("a default is of its key's type")
     }
 
-    fn long(&self, name: &str) -> i64 {
+    pub(crate) fn long(&self, name: &str) -> i64 {
         match self.value(name) {
             ConfigValue::Whole(n) => n,
             other => unreachable!("{name} is a whole number, not {other:?}"),
@@ -288,7 +286,7 @@ impl Reader<'_, '_> {
         }
     }
 
-    fn boolean(&self, name: &str) -> bool {
+    pub(crate) fn boolean(&self, name: &str) -> bool {
         match self.value(name) {
             ConfigValue::Boolean(yes) => yes,
             other => unreachable!("{name} is a boolean, not {other:?}"),
@@ -310,7 +308,7 @@ impl Reader<'_, '_> {
     }
 }
 
-fn limit(n: i64) -> Option<i64> {
+pub(crate) fn limit(n: i64) -> Option<i64> {
     (n >= 0).then_some(n)
 }
 
@@ -477,7 +475,6 @@ mod tests {
                 "conflict topic config setting min.compaction.lag.ms (9) > \
                  max.compaction.lag.ms (8)",
             ),
-            (&[("remote.storage.enable", "true")], NO_TIERED_STORAGE),
         ];
         for (overrides, message) in cases {
             let error = check(overrides.iter().copied()).expect_err(message);

@@ -104,6 +104,16 @@ const GROUPS: &[(&str, &[&str])] = &[
             "telemetry.",
         ],
     ),
+    (
+        "Tiered storage",
+        &[
+            "follower.fetch.last.tiered.",
+            "log.local.",
+            "log.remote.",
+            "raudal.remote.",
+            "remote.",
+        ],
+    ),
     ("Log compaction", &["log.cleaner."]),
     (
         "Log directories",

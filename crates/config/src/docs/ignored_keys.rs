@@ -14,7 +14,10 @@ const CONTROLLERS: &str =
     "No effect: controllers use Raudal's own protocol to communicate with each other.";
 const METADATA: &str =
     "No effect: the metadata log is truncated after each snapshot, and nothing older is retained.";
-const TIERED: &str = "No effect: tiered storage is not supported.";
+pub(crate) const REMOTE_METADATA: &str = "No effect: the controllers and the bucket store the remote log metadata, so there is no metadata manager.";
+const REMOTE_RATES: &str =
+    "No effect: the rates of tiered storage are measured continuously, not over windows.";
+const REMOTE_THREADS: &str = "No effect: remote.log.manager.copier.thread.pool.size limits the background work of tiered storage.";
 const STICKY: &str = "No effect: streams groups always use the built-in assignor, sticky.";
 const WARMUP: &str = "No effect: warm-up tasks are not assigned.";
 const TAGS: &str = "No effect: the sticky assignor does not consider client tags.";
@@ -44,7 +47,6 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("delete.records.purgatory.purge.interval.requests", PURGATORY),
     ("early.start.listeners", "No effect: all listeners start serving when the node is ready."),
     ("fetch.purgatory.purge.interval.requests", PURGATORY),
-    ("follower.fetch.last.tiered.offset.enable", TIERED),
     ("group.consumer.assignor.offload.enable", ASSIGNED),
     ("group.coordinator.append.linger.ms", "No effect: the group coordinator appends its records immediately."),
     ("group.coordinator.background.threads", THREADS),
@@ -65,9 +67,7 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("log.dir.failure.timeout.ms", "No effect: a broker keeps reporting a failed log directory until a controller has received the report."),
     ("log.flush.start.offset.checkpoint.interval.ms", "No effect: log start offsets are checkpointed with the recovery points, every log.flush.offset.checkpoint.interval.ms."),
     ("log.initial.task.delay.ms", "No effect: log maintenance starts without an initial delay."),
-    ("log.local.retention.", TIERED),
     ("log.preallocate", "No effect: segment files are not preallocated."),
-    ("log.remote.", TIERED),
     ("metadata.log.max.snapshot.interval.ms", "No effect: only metadata.log.max.record.bytes.between.snapshots triggers snapshots."),
     ("metadata.log.segment.", METADATA),
     ("metadata.max.idle.interval.ms", CONTROLLERS),
@@ -83,7 +83,15 @@ pub(super) static BROKER: &[(&str, &str)] = &[
     ("principal.builder.class", CLASSES),
     ("producer.purgatory.purge.interval.requests", PURGATORY),
     ("queued.max.requests", "No effect: pending requests are limited by their total size, with queued.max.request.bytes."),
-    ("remote.", TIERED),
+    ("remote.log.index.file.cache.", "No effect: remote indexes are cached in memory, within raudal.remote.cache.bytes."),
+    ("remote.log.manager.copy.quota.", REMOTE_RATES),
+    ("remote.log.manager.expiration.thread.pool.size", REMOTE_THREADS),
+    ("remote.log.manager.fetch.quota.", REMOTE_RATES),
+    ("remote.log.manager.follower.thread.pool.size", REMOTE_THREADS),
+    ("remote.log.manager.task.retry.jitter", "No effect: the jitter of retries is not configurable."),
+    ("remote.log.manager.thread.pool.size", REMOTE_THREADS),
+    ("remote.log.metadata.", REMOTE_METADATA),
+    ("remote.log.storage.manager.class.", "No effect: tiered storage is built in, and raudal.remote.url selects the object store."),
     ("replica.alter.log.dirs.io.max.bytes.per.second", "No effect: replicas cannot be moved between the log directories of a broker."),
     ("replica.fetch.", PUSHED),
     ("replica.socket.", PUSHED),
@@ -127,9 +135,7 @@ pub(super) static BROKER: &[(&str, &str)] = &[
 
 #[rustfmt::skip] // One key, one line.
 pub(super) static TOPIC: &[(&str, &str)] = &[
-    ("local.retention.", TIERED),
     ("preallocate", "No effect: segment files are not preallocated."),
-    ("remote.", TIERED),
 ];
 
 pub(super) static GROUP: &[(&str, &str)] = &[

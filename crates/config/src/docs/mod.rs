@@ -6,6 +6,8 @@ mod group;
 mod ignored_keys;
 mod topic;
 
+pub(crate) use ignored_keys::REMOTE_METADATA;
+
 use crate::key::ConfigKeyScope;
 use crate::listener_keys;
 use crate::listener_prefix;

@@ -44,6 +44,12 @@ const READ_BY_NAME: &[&str] = &[
     "node.id",
     "process.roles",
     "raudal.check.compressed.records",
+    "remote.log.manager.task.interval.ms",
+    "remote.log.manager.task.retry.backoff.max.ms",
+    "remote.log.manager.task.retry.backoff.ms",
+    "remote.log.reader.max.pending.tasks",
+    "remote.log.storage.manager.impl.prefix",
+    "remote.log.storage.system.enable",
     "sasl.mechanism.controller.protocol",
     "sasl.mechanism.inter.broker.protocol",
     "security.inter.broker.protocol",
@@ -57,6 +63,13 @@ const FOLLOWED: &[&str] = &[
     "errors.deadletterqueue.topic.name.prefix",
     "producer.id.expiration.ms",
     "raudal.check.compressed.records",
+    "follower.fetch.last.tiered.offset.enable",
+    "remote.fetch.max.wait.ms",
+    "remote.list.offsets.request.timeout.ms",
+    "remote.log.manager.copier.thread.pool.size",
+    "remote.log.manager.copy.max.bytes.per.second",
+    "remote.log.manager.fetch.max.bytes.per.second",
+    "remote.log.reader.threads",
     "transaction.partition.verification.enable",
 ];
 
@@ -111,6 +124,8 @@ fn a_key_has_an_effect_if_and_only_if_it_is_read() {
             || crate::otel::KEYS.contains(&name)
             || crate::tls::KEYS.contains(&name)
             || crate::sasl::has_key(name)
+            || name.starts_with("raudal.remote.")
+            || FOLLOWED.contains(&name)
             || READ_BY_NAME.contains(&name)
             || ONLY_AT_RUN_TIME.contains(&name);
         assert_eq!(has_effect(ConfigKeyScope::Broker, name), is_read, "{name}");
@@ -176,6 +191,11 @@ fn negative_numbers_pass_without_a_warning_only_if_they_have_a_meaning() {
         // -1 means "no limit".
         "log.retention.bytes",
         "queued.max.request.bytes",
+        // Negative values refer to another retention limit, or mean "no limit".
+        "log.local.retention.bytes",
+        "log.local.retention.ms",
+        "log.remote.copy.lag.bytes",
+        "log.remote.copy.lag.ms",
         // -1 is zlib's default, and zstd's fastest levels are negative.
         "compression.gzip.level",
         "compression.zstd.level",

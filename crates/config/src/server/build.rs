@@ -1,7 +1,7 @@
 //! Builds a node's configuration, and checks its parts against each other.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use security::sasl::SaslMechanism;
 use types::NodeId;
@@ -23,6 +23,7 @@ use super::{access, checks, node_logins};
 use crate::otel::OtlpExportConfig;
 use crate::problem::{StartupProblem, StartupProblems, StartupWarning};
 use crate::properties::Properties;
+use crate::remote::{self, BucketProvider, BucketUrl, RemoteStorageConfig};
 use crate::sasl::SaslServerConfig;
 use crate::value::items;
 
@@ -93,10 +94,15 @@ pub(super) fn build(
     warn_about_dirs(&log_dirs, &mut warnings);
     let groups = Groups::read(&properties);
     warn_about_assignors(&groups.group_consumer_assignors, &mut warnings);
+    let rack = reader.read("broker.rack");
+    let remote = RemoteStorageConfig::read(&mut properties, roles.broker, &mut warnings)?;
+    if let Some(remote) = &remote {
+        warn_about_bucket(&remote.bucket.url, &log_dirs, is_alone, &mut warnings);
+    }
     Ok(ServerConfig {
         roles,
         node_id,
-        rack: reader.read("broker.rack"),
+        rack,
         listeners,
         http,
         quorum,
@@ -112,6 +118,7 @@ pub(super) fn build(
         metrics: Metrics::read(&properties),
         client_telemetry: ClientTelemetry::read(&properties),
         otel: OtlpExportConfig::read(&properties, &mut warnings)?,
+        remote,
         tokens: Tokens::read(&properties),
         events: Events::read(&properties),
         fetching: Fetching::read(&properties),
@@ -462,6 +469,30 @@ fn warn_about_dirs(dirs: &[PathBuf], warnings: &mut Vec<StartupWarning>) {
     for dir in dirs.iter().filter(|dir| dir.starts_with("/tmp")) {
         let message = format!("{} does not survive a reboot", dir.display());
         warnings.push(StartupWarning::new("log.dirs", message));
+    }
+}
+
+fn warn_about_bucket(
+    url: &BucketUrl,
+    log_dirs: &[PathBuf],
+    is_alone: bool,
+    warnings: &mut Vec<StartupWarning>,
+) {
+    if url.provider != BucketProvider::File {
+        return;
+    }
+    if log_dirs
+        .iter()
+        .any(|dir| Path::new(&url.bucket).starts_with(dir))
+    {
+        let message =
+            "the directory is inside log.dirs, so it frees no space and is lost with the logs";
+        warnings.push(StartupWarning::new(remote::URL, message));
+    }
+    if !is_alone {
+        let message = "all brokers must share this directory, for example over NFS; otherwise a \
+                       new leader cannot read the tiered records";
+        warnings.push(StartupWarning::new(remote::URL, message));
     }
 }
 

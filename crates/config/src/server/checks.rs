@@ -10,7 +10,7 @@ use crate::listener_keys;
 use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
 use crate::value::ConfigType;
-use crate::{sasl, security_keys, table, tls};
+use crate::{remote, sasl, security_keys, table, tls};
 
 /// The keys of MirrorMaker 2 stand after this. The mirror reads and checks them.
 pub const MIRROR_PREFIX: &str = "raudal.mirror.";
@@ -160,6 +160,7 @@ impl KeyCheckResults {
                      whether the previous line should end with a backslash";
                 self.warnings.push(StartupWarning::new("[hidden]", message));
             }
+            Err(ConfigError::UnknownKey { .. }) if remote::is_plugin_key(properties, name) => {}
             Err(ConfigError::UnknownKey { .. }) => self.unknown(name, variable),
             Err(ConfigError::Value { value, reason, .. })
                 if of_listener.is_some() || was_ignored(name) =>

@@ -17,7 +17,7 @@ mod listeners;
 pub(crate) mod missing_quorum;
 mod node_logins;
 mod quorum;
-mod read;
+pub(crate) mod read;
 mod roles;
 mod secrets;
 mod settings;
@@ -34,6 +34,7 @@ use types::NodeId;
 use crate::docs::why_ignored_in_file;
 use crate::otel::OtlpExportConfig;
 use crate::properties::Properties;
+use crate::remote::{self, RemoteStorageConfig};
 use crate::sasl::{self, SaslServerConfig};
 use crate::{listener_prefix, tls};
 use node_logins::{TO_BROKERS, TO_CONTROLLERS};
@@ -110,6 +111,8 @@ pub struct ServerConfig {
     pub client_telemetry: ClientTelemetry,
     /// Where the node sends its metrics, if anywhere.
     pub otel: Option<OtlpExportConfig>,
+    /// Tiered storage, if a bucket is configured and not switched off.
+    pub remote: Option<RemoteStorageConfig>,
     /// Delegation tokens.
     pub tokens: Tokens,
     /// The store of events and history.
@@ -204,6 +207,9 @@ impl ServerConfig {
                 "No effect: there is no authorizer. Set authorizer.class.name to enable \
                  authorization.",
             );
+        }
+        if let Some(reason) = remote::why_ignored(self.remote.as_ref(), &self.properties, name) {
+            return Some(reason);
         }
         why_ignored_in_file(name).or_else(|| {
             let (listener, key) = match listener_prefix::split(name) {

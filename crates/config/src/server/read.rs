@@ -11,24 +11,24 @@ use crate::validator::ConfigValidator;
 use crate::value::ConfigValue;
 
 /// Reads broker keys: the operator's value, or the default.
-pub(super) struct BrokerConfigReader<'a> {
+pub(crate) struct BrokerConfigReader<'a> {
     properties: &'a Properties,
 }
 
 impl<'a> BrokerConfigReader<'a> {
-    pub(super) const fn new(properties: &'a Properties) -> Self {
+    pub(crate) const fn new(properties: &'a Properties) -> Self {
         Self { properties }
     }
 
     /// The value of a key. The key must exist.
-    pub(super) fn read<T: FromValue>(&self, name: &str) -> T {
+    pub(crate) fn read<T: FromValue>(&self, name: &str) -> T {
         let key =
             table::key(ConfigKeyScope::Broker, name).expect("a key named in this crate is known");
         T::from_value(self.value(key))
     }
 
     /// The operator's text, if the key is set.
-    pub(super) fn text(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn text(&self, name: &str) -> Option<&'a str> {
         self.properties.get(name).map(str::trim)
     }
 
@@ -46,7 +46,7 @@ impl<'a> BrokerConfigReader<'a> {
 }
 
 /// A type of settings. Values that do not fit saturate; they were refused before.
-pub(super) trait FromValue {
+pub(crate) trait FromValue {
     fn from_value(value: Option<ConfigValue>) -> Self;
 }
 
