@@ -129,6 +129,11 @@ impl PartitionArchiver {
     pub fn next_action(&mut self, input: &ArchiverInput<'_>) -> Option<ArchiverAction> {
         if let Some(state) = input.state {
             self.observe(state, input);
+            // This precedes a change of mode, after which the pointer no longer hides the deleted records.
+            let local_start = retention::local_start_offset(state, input);
+            if local_start > input.log.start_offset {
+                return Some(ArchiverAction::TrimLocal(local_start));
+            }
         }
         if let Some(next) = self.mode_change(input) {
             return Some(ArchiverAction::Propose(next));
@@ -140,10 +145,6 @@ impl PartitionArchiver {
         let start_offset = retention::start_offset(state, self.manifest.as_ref(), input);
         if start_offset > state.start_offset {
             return Some(ArchiverAction::Propose(state.starting_at(start_offset)));
-        }
-        let local_start = retention::local_start_offset(state, input);
-        if local_start > input.log.start_offset {
-            return Some(ArchiverAction::TrimLocal(local_start));
         }
         if self.is_roll_due(state, input) {
             return Some(ArchiverAction::Roll);
@@ -263,11 +264,7 @@ impl PartitionArchiver {
 
     fn is_roll_due(&mut self, state: &TieredState, input: &ArchiverInput<'_>) -> bool {
         let (log, policy, now_ms) = (input.log, input.policy, input.now_ms);
-        let Some(active) = log
-            .segments_from(0)
-            .last()
-            .filter(|active| active.bytes > 0)
-        else {
+        let Some(active) = log.segments.last().filter(|active| active.bytes > 0) else {
             return false;
         };
         if retention::has_expired(active, state, input) {
@@ -275,7 +272,7 @@ impl PartitionArchiver {
         }
         if state.mode == TieringMode::Disabled
             || !policy.uploads
-            || active.end_offset <= state.end_offset
+            || active.end_offset <= state.end_offset.max(log.start_offset)
         {
             return false;
         }
@@ -336,7 +333,7 @@ impl PartitionArchiver {
         if state.mode == TieringMode::Disabled || !policy.uploads {
             return Vec::new();
         }
-        let stable = |limits, from| log.exceeding(limits, (from, log.stable_offset), input.now_ms);
+        let stable = |limits, from| log.due_for_upload(limits, from, input.now_ms);
         if state.end_offset < log.start_offset && log.start_offset <= log.stable_offset {
             // These records were deleted before tiering began. An empty segment lets readers pass.
             let offsets = state.end_offset..log.start_offset;

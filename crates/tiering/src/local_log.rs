@@ -61,8 +61,34 @@ impl LocalLogView {
     pub(crate) fn exceeding(
         &self,
         limits: RetentionLimits,
-        (offset, limit): (Offset, Offset),
+        offsets: (Offset, Offset),
         now_ms: TimestampMs,
+    ) -> &[LocalSegment] {
+        self.closed_while(offsets, |segment, later_bytes| {
+            limits.are_exceeded(segment.newest_ms, later_bytes, now_ms)
+        })
+    }
+
+    /// The longest run of closed, stable segments from `offset` on that have waited for `copy_lag`. As in Kafka, a
+    /// segment with a timestamp in the future does not wait for its time.
+    pub(crate) fn due_for_upload(
+        &self,
+        copy_lag: RetentionLimits,
+        offset: Offset,
+        now_ms: TimestampMs,
+    ) -> &[LocalSegment] {
+        self.closed_while((offset, self.stable_offset), |segment, later_bytes| {
+            let age_ms = now_ms.saturating_sub(segment.newest_ms);
+            copy_lag.ms.is_some_and(|ms| !(0..ms).contains(&age_ms))
+                || copy_lag.bytes.is_some_and(|bytes| later_bytes >= bytes)
+        })
+    }
+
+    /// `is_wanted` gets each segment with the size of all later ones.
+    fn closed_while(
+        &self,
+        (offset, limit): (Offset, Offset),
+        is_wanted: impl Fn(&LocalSegment, u64) -> bool,
     ) -> &[LocalSegment] {
         let closed = self.closed_from(offset);
         let mut later_bytes = closed
@@ -70,8 +96,7 @@ impl LocalLogView {
             .map_or(0, |first| self.bytes_from(first.base_offset));
         let run = closed.iter().take_while(|segment| {
             later_bytes -= segment.bytes;
-            segment.end_offset <= limit
-                && limits.are_exceeded(segment.newest_ms, later_bytes, now_ms)
+            segment.end_offset <= limit && is_wanted(segment, later_bytes)
         });
         &closed[..run.count()]
     }

@@ -223,9 +223,12 @@ impl RemoteManifest {
     /// See [`ObjectFormatError`].
     pub fn decode(object: &[u8], pages: &[Bytes]) -> Result<Self, ObjectFormatError> {
         let mut manifest = Self::decode_head(object)?;
-        let mut segments = Vec::new();
-        for page in pages {
+        let mut segments: Vec<RemoteSegment> = Vec::new();
+        for (page, (_, end_offset)) in pages.iter().zip(&manifest.pages) {
             segments.extend(get_list(&mut codec::open(PAGE_MAGIC, page)?, get_segment)?);
+            if segments.last().map(|last| last.end_offset) != Some(*end_offset) {
+                return Err(ObjectFormatError::Corrupt);
+            }
         }
         segments.append(&mut manifest.segments);
         segments.retain(|segment| segment.end_offset > manifest.start_offset);

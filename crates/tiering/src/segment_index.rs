@@ -123,7 +123,10 @@ impl RemoteSegmentIndex {
             aborted: get_list(&mut input, get_transaction)?,
             producers: Bytes::copy_from_slice(input),
         };
-        let is_valid = index.chunks.iter().all(|chunk| !chunk.positions.is_empty());
+        let is_valid = index.chunks.iter().all(|chunk| !chunk.positions.is_empty())
+            && index.chunks.is_sorted_by(|a, b| {
+                a.positions.end == b.positions.start && a.end_offset < b.end_offset
+            });
         is_valid.then_some(index).ok_or(ObjectFormatError::Corrupt)
     }
 }

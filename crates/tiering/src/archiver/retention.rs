@@ -77,7 +77,8 @@ pub(super) fn has_expired(
 }
 
 fn local_limits(input: &ArchiverInput<'_>) -> RetentionLimits {
-    if input.policy.uploads {
+    // Once tiering is being switched off, the disks have the only copy that stays.
+    if input.policy.uploads && input.policy.mode != Some(TieringMode::Disabled) {
         input.policy.local_retention
     } else {
         RetentionLimits::default()

@@ -1,0 +1,6 @@
+//! The formats of tiered storage, and transcripts of its archiver. `sim --tiering` tests them under faults.
+
+mod formats;
+mod leader;
+mod repair;
+mod transcripts;

@@ -1,0 +1,288 @@
+//! What `PartitionArchiver` does. "Tiered 0..10" is the commit of a state with that mode, start and end.
+
+use metadata::TieringMode;
+use proptest::prelude::*;
+use tiering::RetentionLimits;
+
+use crate::leader::{DELETE_DELAY_MS, TestLeader};
+
+#[test]
+fn the_archiver_trims_and_deletes_only_after_the_commit() {
+    let mut leader = TestLeader::new(&[10, 10]);
+    leader.policy.local_retention.bytes = Some(10);
+    assert_eq!(
+        leader.run(),
+        "Tiered 0..0, upload 0..10, manifest, Tiered 0..10, trim 10, upload 10..20, manifest, Tiered 0..20"
+    );
+    assert_eq!(leader.run_after(DELETE_DELAY_MS - 1), "");
+    assert_eq!(leader.run_after(1), "delete 1, list, Tiered 0..20");
+}
+
+#[test]
+fn an_idle_archiver_does_nothing_even_after_an_election() {
+    assert_eq!(TestLeader::new(&[]).run_after(1 << 40), "");
+    let mut leader = TestLeader::settled(&[10, 10]);
+    assert_eq!(leader.run_after(1 << 40), "");
+    leader.reelect(1);
+    assert_eq!(leader.run_after(1 << 40), "");
+}
+
+#[test]
+fn uploads_merge_segments_and_stop_at_the_last_stable_offset() {
+    let mut leader = TestLeader::new(&[10, 10, 10]);
+    leader.policy.merged_bytes_max = 100;
+    leader.log.stable_offset = 29;
+    assert_eq!(
+        leader.run(),
+        "Tiered 0..0, upload 0..20, manifest, Tiered 0..20"
+    );
+}
+
+#[test]
+fn retention_does_not_count_bytes_twice_after_an_election() {
+    let mut leader = TestLeader::settled(&[10, 10]);
+    leader.reelect(1);
+    leader.log = TestLeader::new(&[7, 18]).log;
+    leader.policy.retention.bytes = Some(16);
+    assert_eq!(leader.run(), "load, upload 20..25, manifest, Tiered 0..25");
+    leader.append(1);
+    assert_eq!(
+        leader.run(),
+        "Tiered 10..25, trim 10, manifest, Tiered 10..25"
+    );
+}
+
+#[test]
+fn uploads_continue_from_a_start_offset_inside_a_segment() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.delete_records(4);
+    assert_eq!(leader.run(), "trim 4, manifest, Tiered 4..10");
+    leader.add_segments(&[10]);
+    leader.delete_records(15);
+    assert_eq!(
+        leader.run(),
+        "trim 15, upload 15..20, manifest, Tiered 15..20"
+    );
+}
+
+#[test]
+fn a_pending_manifest_does_not_undo_delete_records() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.add_segments(&[10]);
+    assert_eq!(leader.step().unwrap(), "upload 10..20");
+    leader.delete_records(15);
+    assert_eq!(
+        leader.run(),
+        "trim 15, manifest, Tiered 15..20, manifest, Tiered 15..20"
+    );
+}
+
+#[test]
+fn uploads_continue_after_all_remote_segments_have_expired() {
+    let mut leader = TestLeader::settled(&[10, 10]);
+    leader.policy.retention.ms = Some(5_000);
+    assert_eq!(leader.run_after(5_000 - leader.now_ms), "");
+    assert_eq!(
+        leader.run_after(1),
+        "Tiered 20..20, trim 20, manifest, Tiered 20..20"
+    );
+    assert_eq!(leader.run_after(DELETE_DELAY_MS), "delete 5, Tiered 20..20");
+    leader.add_segments(&[10]);
+    assert_eq!(leader.run(), "upload 20..30, manifest, Tiered 20..30");
+}
+
+#[test]
+fn an_expired_active_segment_is_closed_even_if_its_records_are_deleted() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.append(5);
+    leader.delete_records(15);
+    leader.policy.retention.ms = Some(5_000);
+    leader.settle();
+    assert_eq!(leader.run_after(5_000), "roll");
+}
+
+#[test]
+fn tiering_that_is_switched_off_and_on_begins_at_the_local_start() {
+    let mut leader = TestLeader::settled(&[10, 10]);
+    leader.log.start_offset = 10;
+    leader.policy.mode = Some(TieringMode::Disabled);
+    assert_eq!(leader.run(), "Disabled 0..0, manifest, Disabled 0..0");
+    leader.policy.mode = Some(TieringMode::Tiered);
+    assert_eq!(
+        leader.run(),
+        "Tiered 10..10, upload 10..20, manifest, Tiered 10..20"
+    );
+    leader.settle();
+    assert!(leader.bucket.keys().eq(&leader.manifest().objects()));
+}
+
+#[test]
+fn switching_tiering_off_trims_exactly_the_deleted_records() {
+    let mut leader = TestLeader::settled(&[10, 10]);
+    leader.delete_records(5);
+    leader.policy.local_retention = RetentionLimits::ZERO;
+    leader.policy.mode = Some(TieringMode::Disabled);
+    assert_eq!(
+        leader.run(),
+        "trim 5, Disabled 0..0, manifest, Disabled 0..0"
+    );
+}
+
+#[test]
+fn copy_disable_stops_uploads_and_local_retention_but_not_total_retention() {
+    let mut leader = TestLeader::settled(&[10, 10]);
+    leader.policy.uploads = false;
+    leader.policy.local_retention = RetentionLimits::ZERO;
+    leader.add_segments(&[10]);
+    assert_eq!(leader.run(), "");
+    leader.policy.retention.bytes = Some(20);
+    assert_eq!(
+        leader.run(),
+        "Tiered 10..20, trim 10, manifest, Tiered 10..20"
+    );
+}
+
+#[test]
+fn either_copy_lag_makes_a_segment_due() {
+    let mut leader = TestLeader::new(&[10, 10]);
+    leader.policy.copy_lag = RetentionLimits {
+        ms: Some(500),
+        bytes: Some(11),
+    };
+    assert_eq!(leader.run_after(499), "Tiered 0..0");
+    leader.append(1);
+    assert_eq!(leader.run(), "upload 0..10, manifest, Tiered 0..10");
+    assert_eq!(leader.run_after(1), "upload 10..20, manifest, Tiered 0..20");
+}
+
+#[test]
+fn a_timestamp_in_the_future_does_not_delay_an_upload() {
+    let mut leader = TestLeader::new(&[10]);
+    leader.policy.copy_lag = RetentionLimits {
+        ms: Some(0),
+        bytes: None,
+    };
+    leader.log.segments[0].newest_ms = 60_000;
+    assert_eq!(
+        leader.run(),
+        "Tiered 0..0, upload 0..10, manifest, Tiered 0..10"
+    );
+}
+
+#[test]
+fn the_roll_interval_counts_from_the_first_waiting_record() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.append(1);
+    assert_eq!(leader.run_after(leader.policy.roll_ms - 1), "");
+    leader.append(1);
+    assert_eq!(
+        leader.run_after(1),
+        "roll, upload 10..12, manifest, Tiered 0..12"
+    );
+}
+
+#[test]
+fn retention_continues_during_an_outage_while_requests_back_off() {
+    let mut leader = TestLeader::settled(&[10]);
+    leader.reelect(1);
+    leader.is_bucket_down = true;
+    leader.add_segments(&[10, 10]);
+    leader.policy.local_retention = RetentionLimits::ZERO;
+    assert_eq!(leader.run(), "trim 10, failed");
+    for pause_ms in [10, 20, 30, 30] {
+        assert_eq!(leader.run_after(pause_ms - 1), "");
+        assert_eq!(leader.run_after(1), "failed");
+    }
+    leader.policy.retention.bytes = Some(10);
+    assert_eq!(leader.run(), "Tiered 20..20, trim 20");
+    leader.is_bucket_down = false;
+    assert_eq!(
+        leader.run_after(30),
+        "upload 20..30, manifest, Tiered 20..30, trim 30"
+    );
+}
+
+#[test]
+fn a_copy_is_replaced_once_the_cleaner_has_passed_its_end_or_shrunk_the_log() {
+    let mut leader = TestLeader::new(&[10]);
+    leader.policy.mode = Some(TieringMode::Copied);
+    leader.policy.local_retention = RetentionLimits::ZERO;
+    leader.settle();
+    leader.add_segments(&[10]);
+    leader.compacted_below = 20;
+    assert_eq!(
+        leader.run(),
+        "upload 10..20, upload 0..10 10..20, manifest, Copied 0..20"
+    );
+    leader.log.segments[0].bytes = 5;
+    assert_eq!(leader.run(), "");
+    leader.log.segments[0].bytes = 4;
+    assert_eq!(leader.run(), "upload 0..10 10..20, manifest, Copied 0..20");
+}
+
+#[test]
+fn objects_of_an_earlier_generation_stay_until_the_take_over() {
+    let mut leader = TestLeader::settled(&[10, 10]);
+    let original = leader.bucket.clone();
+    leader.reelect(2);
+    leader.delete_records(10);
+    leader.settle();
+    assert!(
+        original
+            .keys()
+            .all(|object| leader.bucket.contains_key(object))
+    );
+    leader.owns_ancestors = true;
+    leader.settle();
+    assert!(leader.bucket.keys().eq(&leader.manifest().objects()));
+}
+
+proptest! {
+    #[test]
+    fn next_action_never_spins_and_leaves_no_garbage(
+        events in prop::collection::vec((0..12_u8, 0..30_u8, 0..6_usize), 0..60),
+    ) {
+        let mut leader = TestLeader::new(&[10]);
+        for (kind, amount, step_count) in events {
+            apply_event(&mut leader, kind, amount);
+            for _ in 0..step_count {
+                leader.step();
+            }
+        }
+        leader.run();
+        leader.is_bucket_down = false;
+        leader.policy.mode = Some(TieringMode::Tiered);
+        leader.run();
+        // Only a commit makes a leader look for the objects that its predecessors have left.
+        leader.delete_records(0);
+        leader.run_after(1 << 30);
+        leader.settle();
+        prop_assert_eq!(leader.run_after(1 << 30), "");
+        prop_assert!(leader.bucket.keys().eq(&leader.manifest().objects()));
+    }
+}
+
+fn apply_event(leader: &mut TestLeader, kind: u8, amount: u8) {
+    let limits = RetentionLimits {
+        ms: amount.is_multiple_of(2).then_some(i64::from(amount) * 100),
+        bytes: amount.is_multiple_of(3).then_some(amount.into()),
+    };
+    let modes = [
+        TieringMode::Disabled,
+        TieringMode::Copied,
+        TieringMode::Tiered,
+    ];
+    match kind {
+        0 => leader.append(amount.into()),
+        1 => leader.now_ms += i64::from(amount) * 100,
+        2 => leader.reelect(1),
+        3 => leader.is_bucket_down = amount < 10,
+        4 => leader.policy.uploads = amount > 10,
+        5 => leader.policy.retention = limits,
+        6 => leader.policy.local_retention = limits,
+        7 => leader.policy.copy_lag = limits,
+        8 => leader.policy.mode = modes.get(usize::from(amount % 4)).copied(),
+        9 => leader.compacted_below = leader.log.high_watermark,
+        _ => leader.add_segments(&[i64::from(amount) + 1]),
+    }
+}
