@@ -20,6 +20,9 @@ pub struct LogConfig {
     pub retention_ms: Option<i64>,
     /// `retention.bytes`: the oldest segments beyond this size are deleted.
     pub retention_bytes: Option<u64>,
+    /// Whether old records are in a bucket. The log then applies no retention by time or size, and deletes segments as
+    /// soon as its start offset has passed them.
+    pub is_tiered: bool,
     /// Whether `cleanup.policy` contains `delete`.
     pub delete: bool,
     /// Whether `cleanup.policy` contains `compact`.
@@ -55,6 +58,7 @@ impl Default for LogConfig {
             index_interval_bytes: 4096,
             retention_ms: Some(WEEK_MS),
             retention_bytes: None,
+            is_tiered: false,
             delete: true,
             compact: false,
             min_cleanable_dirty_ratio: 0.5,

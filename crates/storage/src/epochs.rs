@@ -81,10 +81,6 @@ impl LeaderEpochCache {
         changed
     }
 
-    pub(crate) fn clear(&mut self) {
-        self.entries.clear();
-    }
-
     /// The epoch of the record at `offset`.
     pub(crate) fn at(&self, offset: Offset) -> LeaderEpoch {
         let after = self.entries.partition_point(|&(_, start)| start <= offset);

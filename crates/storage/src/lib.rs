@@ -21,6 +21,7 @@
 //!   it, an incomplete end of the log is truncated and reported.
 //! - Indexes, producer snapshots and the leader-epoch file are caches: if they are lost or wrong, they are rebuilt from
 //!   the log. So is the index of aborted transactions, which is never used where it might lack an entry.
+//!   A tiered log syncs its producer snapshots, because it no longer has all records from which they were built.
 //! - A read returns complete batches with correct checksums, or an error.
 //!
 //! # What this crate does not know
@@ -54,8 +55,8 @@ pub use error::{AppendError, Error, ReadError};
 pub use files::meta_properties::MetaProperties;
 pub use log::{
     AppendInfo, CleanableBytes, FlushJob, LastShutdown, Log, LogDeps, LogOpenOptions, LogReader,
-    ReadResult, RecoveryReport, RetiredSegment, SegmentTimes, TimestampOffset, ValidatedBatch,
-    verify_segment_files,
+    ProducerSnapshotJob, ReadResult, RecoveryReport, RetiredSegment, SegmentSummary, SegmentTimes,
+    TimestampOffset, ValidatedBatch, verify_segment_files,
 };
 pub use producers::{
     AbortedTransaction, AppendOrigin, ProducerDescription, ProducerStatus, TxnVerification,

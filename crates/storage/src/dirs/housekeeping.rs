@@ -1,7 +1,7 @@
 //! Regular background work. Each directory has a thread for its logs.
 //!
 //! ```text
-//!  every call      flush appended records, remove files whose delay is over: only of logs that need it
+//!  every call      flush appended records, trim tiered logs, remove files whose delay is over: only of logs that need it
 //!  at intervals    high watermarks │ recovery points, log starts, summaries, unused files and memory │
 //!                  retention, rolls │ silent producers
 //!  after 64 MiB    recovery points; later where there are more than 16,000 logs
@@ -14,6 +14,7 @@ use types::{Offset, TimestampMs, TopicPartition};
 use super::dir::{CheckpointKind, LogDirectory};
 use super::flush::flush;
 use super::{DirStatus, LogDirs, SharedLog};
+use crate::log::prepare_trim;
 use crate::segment::buffers;
 use crate::{Error, Log, RetiredSegment};
 
@@ -135,6 +136,21 @@ fn check_returned_files(log: &SharedLog) {
     }
 }
 
+/// The tiered logs whose start offset has passed a segment. They do not wait for the next retention check.
+fn prepare_trims(
+    dir: &LogDirectory,
+    logs: &[(TopicPartition, SharedLog)],
+) -> Vec<(TopicPartition, SharedLog)> {
+    let due = logs.iter().filter(|(_, log)| log.lock().is_trim_due());
+    let due: Vec<_> = due.cloned().collect();
+    for (_, log) in &due {
+        dir.watch.note_progress();
+        // The segments are deleted even after an error, because a full disk may be its cause.
+        log_failure("trim", prepare_trim(log));
+    }
+    due
+}
+
 /// Returns the high watermark of a partition; `None` if the broker does not know it.
 type HighWatermark<'a> = &'a dyn Fn(&TopicPartition) -> Option<Offset>;
 
@@ -225,10 +241,13 @@ impl LogDirs {
         } else {
             self.logs_of(dir, noted)
         };
+        let trimmed = prepare_trims(dir, &logs);
         report.flushed_logs = flush(dir, &logs);
         if due.retention {
             self.check_clock(dir, now_ms);
             report.deleted_segments = self.apply_retention(dir, &logs, now_ms, high_watermark);
+        } else {
+            report.deleted_segments = self.apply_retention(dir, &trimmed, now_ms, high_watermark);
         }
         for (tp, log) in &logs {
             dir.watch.note_progress();

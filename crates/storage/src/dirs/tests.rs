@@ -25,6 +25,7 @@ mod in_memory;
 mod many;
 mod reopen;
 mod summaries;
+mod tiered;
 mod young;
 
 const NOW_MS: i64 = 1_700_000_000_000;

@@ -431,17 +431,31 @@ fn scan_for_aborts(log: &Mutex<Log>) -> Result<(), ReadError> {
 }
 
 fn scan(log: &Mutex<Log>) -> Result<(), ReadError> {
+    let mut scanned = Scanned::default();
     let truncation_count = {
         let log = log.lock();
         tracing::info!(
             partition = %log.topic_partition,
             "scanning the log for aborted transactions"
         );
+        // A transaction may have begun in records that are only in the bucket.
+        let first = log.first_base_offset();
+        scanned.end_offset = first;
+        if log.config.is_tiered && log.snapshots.contains(&first) {
+            scanned.producers = log.read_snapshot(first).unwrap_or_default();
+        }
         log.truncation_count
     };
-    let mut scanned = Scanned::default();
     for _ in 0..UNLOCKED_PASS_COUNT {
         let reader = log.lock().reader();
+        if reader
+            .segments()
+            .first()
+            .is_some_and(|first| first.base_offset() > scanned.end_offset)
+        {
+            // Segments were deleted before they were scanned, perhaps with markers.
+            return Err(ReadError::Changed);
+        }
         scanned.go_on(reader.segments(), reader.log_end_offset())?;
     }
     let mut log = log.lock();

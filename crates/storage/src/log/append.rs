@@ -134,7 +134,7 @@ impl Log {
         if let Some(first) = placed.first()
             && first.header.base_offset < self.log_end_offset
         {
-            self.truncate_fully_and_start_at(first.header.base_offset)?;
+            self.restart_at_batch(first.header.base_offset)?;
         }
         let mut rest = &placed[..];
         while !rest.is_empty() {

@@ -35,11 +35,14 @@ mod recovery;
 mod reopen;
 mod replay;
 mod reserve;
+mod restart;
 mod retention;
 mod roll;
+mod snapshot_job;
 mod summary;
 mod swap;
 mod swap_recovery;
+mod tiered;
 mod transactions;
 mod truncate;
 
@@ -80,8 +83,11 @@ pub use model::{
 pub use reader::LogReader;
 use reserve::BlockReservation;
 pub use retention::{RetiredSegment, SegmentTimes};
+pub use snapshot_job::ProducerSnapshotJob;
 pub(crate) use summary::LogStateSummary;
 pub(crate) use swap::{CleanedFiles, SegmentGroup};
+pub use tiered::SegmentSummary;
+pub(crate) use tiered::prepare_trim;
 
 /// Kafka's file of leader epochs.
 pub(crate) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
@@ -178,7 +184,7 @@ struct Unsynced {
     epochs: bool,
     /// Sealed segments whose index files were written.
     sealed: Vec<Arc<LogSegment>>,
-    /// The files of aborted transactions that were written.
+    /// The files of aborted transactions that were written, and the producer snapshots of a tiered log.
     files: BTreeSet<PathBuf>,
     /// Set while the partition's folder and its first files are not durable. It is the number from
     /// [`DirState::note_folder`]. An empty log is not synced because of it: the next start can create it again.

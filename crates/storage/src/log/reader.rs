@@ -73,6 +73,13 @@ impl LogReader {
         self
     }
 
+    /// The same reader without the records below `offset`.
+    #[must_use]
+    pub fn starting_at(mut self, offset: Offset) -> Self {
+        self.log_start_offset = self.log_start_offset.max(offset);
+        self
+    }
+
     pub(super) fn segments(&self) -> &[Arc<LogSegment>] {
         &self.segments
     }

@@ -38,7 +38,8 @@ impl SegmentTimes {
     /// The largest timestamp. If that is far in the future, the time of the last write instead, because a single such
     /// record must not keep the segment for ever (KAFKA-18929). Otherwise the timestamp counts, because the clock may
     /// have been behind at the last write.
-    fn newest(self, now: TimestampMs) -> TimestampMs {
+    #[must_use]
+    pub fn newest(self, now: TimestampMs) -> TimestampMs {
         let latest = now.saturating_add(CLOCKS_DIFFER_MS);
         let largest = self.largest_timestamp.filter(|largest| *largest <= latest);
         largest.unwrap_or(self.modified)
@@ -119,6 +120,9 @@ impl Log {
             return Ok(false);
         }
         self.move_log_start(offset);
+        if self.is_trim_due() {
+            self.note_chores();
+        }
         Ok(true)
     }
 
@@ -162,8 +166,16 @@ impl Log {
         self.count_while(|i, _| i < last && self.end_of(i) <= self.log_start_offset)
     }
 
+    fn applies_retention(&self) -> bool {
+        self.config.delete && !self.config.is_tiered
+    }
+
     fn count_beyond_size(&self, high_watermark: Offset) -> usize {
-        let Some(limit) = self.config.retention_bytes.filter(|_| self.config.delete) else {
+        let Some(limit) = self
+            .config
+            .retention_bytes
+            .filter(|_| self.applies_retention())
+        else {
             return 0;
         };
         let mut surplus = self.size_bytes().saturating_sub(limit);
@@ -176,7 +188,11 @@ impl Log {
     }
 
     fn count_too_old(&self, high_watermark: Offset, now_ms: TimestampMs) -> Result<usize, Error> {
-        let Some(limit_ms) = self.config.retention_ms.filter(|_| self.config.delete) else {
+        let Some(limit_ms) = self
+            .config
+            .retention_ms
+            .filter(|_| self.applies_retention())
+        else {
             return Ok(0);
         };
         let mut failed = None;
@@ -190,12 +206,16 @@ impl Log {
         failed.map_or(Ok(count), Err)
     }
 
-    fn times_of(&self, index: usize, segment: &LogSegment) -> Result<SegmentTimes, Error> {
+    pub(super) fn times_of(
+        &self,
+        index: usize,
+        segment: &LogSegment,
+    ) -> Result<SegmentTimes, Error> {
         let is_active = index + 1 == self.segments.len();
         let largest_timestamp = if is_active {
             self.active.builder.max_timestamp()
         } else {
-            segment.max_of_time_index()?.map(|max| max.timestamp)
+            segment.sealed_max_timestamp()?
         };
         Ok(SegmentTimes {
             largest_timestamp,

@@ -184,14 +184,26 @@ impl Log {
         result.map_err(|e| Error::io(&segment.path(LogFileKind::OffsetIndex), e))
     }
 
-    /// Writes a snapshot of the producers as of the log's end, from which recovery can start. Not synced, because it
-    /// can be rebuilt from the log.
+    /// Writes a snapshot of the producers as of the log's end, from which recovery can start. Not synced here,
+    /// because it can be rebuilt from the log.
     pub(super) fn write_producer_snapshot(&mut self, offset: Offset) -> Result<(), Error> {
         self.try_to_vouch_for_aborts(offset);
+        self.write_snapshot_file(offset, &snapshot::encode(&self.producers), false)
+    }
+
+    /// In a tiered log, the next flush syncs a file that is not durable at once.
+    pub(super) fn write_snapshot_file(
+        &mut self,
+        offset: Offset,
+        bytes: &[u8],
+        is_durable: bool,
+    ) -> Result<(), Error> {
         let path = names::path(&self.dir, offset, LogFileKind::Snapshot);
-        let bytes = snapshot::encode(&self.producers);
-        let result = self.disk().replace(&path, &bytes, false);
+        let result = self.disk().replace(&path, bytes, is_durable);
         result.map_err(|e| Error::io(&path, e))?;
+        if self.config.is_tiered && !is_durable {
+            self.unsynced.files.insert(path);
+        }
         self.snapshots.insert(offset);
         self.mark_names();
         Ok(())

@@ -26,6 +26,7 @@ mod regions;
 mod reserve;
 mod retention;
 mod room;
+mod tiered;
 mod truncation;
 
 const DIR: &str = "/data/t-0";

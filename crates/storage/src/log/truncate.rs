@@ -17,10 +17,10 @@ use crate::segment::index::{OffsetEntry, TimeEntry};
 use crate::segment::{IndexBuilder, LogSegment, SegmentIndexes};
 
 /// Where to truncate a segment.
-struct CutPosition {
+pub(super) struct CutPosition {
     position: u64,
     /// The end offset of the last batch that is kept. Exclusive.
-    end_offset: Offset,
+    pub(super) end_offset: Offset,
 }
 
 impl Log {
@@ -51,52 +51,17 @@ impl Log {
         result.map_err(|error| self.on_failed_truncation(error))
     }
 
-    /// Removes all records and starts again at `offset`, for a follower whose log ends below the leader's start.
-    ///
-    /// # Errors
-    /// If the disk returns an error. The log is then offline.
-    pub fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<(), Error> {
-        self.check_online()?;
-        let first = self.first_base_offset();
-        // If one of these fails, nothing has changed yet.
-        self.create_folder()
-            .map_err(|error| self.dir_state.on_error(error))?;
-        self.cancel_swap()?;
-        self.lower_recovery_point(first.min(offset), true)
-            .map_err(|error| self.dir_state.on_error(error))?;
-        let result = self.restart_at(offset);
-        result.map_err(|error| self.on_failed_truncation(error))
-    }
-
     /// After half a truncation, only opening the log again can show its state.
-    fn on_failed_truncation(&mut self, error: Error) -> Error {
+    pub(super) fn on_failed_truncation(&mut self, error: Error) -> Error {
         let error = self.dir_state.on_error(error);
         self.is_half_truncated = true;
         let offline = self.go_offline(format!("truncation failed: {error}"));
         if error.is_offline() { error } else { offline }
     }
 
-    fn restart_at(&mut self, offset: Offset) -> Result<(), Error> {
-        self.drop_segments_from(0)?;
-        for snapshot in std::mem::take(&mut self.snapshots) {
-            self.remove_snapshot(snapshot)?;
-        }
-        self.forget_segments(offset);
-        self.start_empty(offset)?;
-        self.producers.clear();
-        self.markers_known_from = offset;
-        self.undurable_transaction = None;
-        self.aborts.doubted_below = 0;
-        self.vouch_for_aborts(offset)?;
-        let mut epochs = self.epochs.clone();
-        epochs.clear();
-        self.set_epochs(epochs)?;
-        self.flush()
-    }
-
     /// Removes epochs without records that start at or after `offset`. Elections without a write leave them at the end
     /// of the log (KAFKA-10706).
-    fn truncate_epochs(&mut self, offset: Offset) -> Result<(), Error> {
+    pub(super) fn truncate_epochs(&mut self, offset: Offset) -> Result<(), Error> {
         let mut epochs = self.epochs.clone();
         if epochs.truncate_end(offset) {
             self.set_epochs(epochs)?;
@@ -132,7 +97,7 @@ impl Log {
     }
 
     /// Removes whole segments, the last one first.
-    fn drop_segments_from(&mut self, index: usize) -> Result<(), Error> {
+    pub(super) fn drop_segments_from(&mut self, index: usize) -> Result<(), Error> {
         let dropped: Vec<_> = self.segments.iter().skip(index).cloned().collect();
         for segment in dropped.iter().rev() {
             segment.mark_changed();
@@ -272,7 +237,7 @@ impl Log {
 
 /// Finds the first batch that reaches `offset`. The log then ends where the batch before it ends, even if compaction
 /// has left a gap after that: recovery finds the same end, and replicas can copy it.
-fn find_cut(segment: &LogSegment, offset: Offset) -> Result<CutPosition, Error> {
+pub(super) fn find_cut(segment: &LogSegment, offset: Offset) -> Result<CutPosition, Error> {
     let mut scan = segment.scan_near(offset.saturating_sub(1))?;
     let mut end_offset = segment.base_offset();
     loop {

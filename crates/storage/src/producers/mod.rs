@@ -31,6 +31,7 @@ pub(crate) use check::producer_of;
 pub use check::{AppendDecision, AppendOrigin, ProducerStatus, TxnVerification};
 pub use entry::BatchMeta;
 pub(crate) use entry::ProducerStateEntry;
+pub use snapshot::describe_snapshot;
 use unstable_transactions::UnstableTransactions;
 use unverified_producers::UnverifiedProducers;
 

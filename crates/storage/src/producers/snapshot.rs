@@ -15,8 +15,9 @@ use bytes::{Buf, BufMut};
 use protocol::records::crc32c;
 use types::{Offset, ProducerEpoch, ProducerId};
 
-use super::ProducerStateManager;
 use super::entry::{BatchMeta, ProducerStateEntry};
+use super::{ProducerDescription, ProducerStateManager};
+use crate::Error;
 
 const VERSION: i16 = 1;
 const HEADER_LEN: usize = 10;
@@ -132,6 +133,26 @@ pub(crate) fn decode(bytes: &[u8], offset: Offset) -> Result<ProducerStateManage
         }
     }
     Ok(producers)
+}
+
+/// Reads a snapshot that comes from a leader or from the bucket. An empty slice stands for no producers.
+pub(crate) fn decode_received(bytes: &[u8], offset: Offset) -> Result<ProducerStateManager, Error> {
+    if bytes.is_empty() {
+        return Ok(ProducerStateManager::default());
+    }
+    decode(bytes, offset).map_err(|error| {
+        Error::Invalid(format!(
+            "invalid producer snapshot at offset {offset}: {error}"
+        ))
+    })
+}
+
+/// The producers of a snapshot taken at `offset`, in no order. An empty slice stands for no producers.
+///
+/// # Errors
+/// [`Error::Invalid`] if the snapshot is malformed.
+pub fn describe_snapshot(bytes: &[u8], offset: Offset) -> Result<Vec<ProducerDescription>, Error> {
+    Ok(decode_received(bytes, offset)?.describe())
 }
 
 /// Reads an entry, which must be [`ENTRY_LEN`] bytes long.

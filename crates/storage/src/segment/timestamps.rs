@@ -52,6 +52,16 @@ impl LogSegment {
         last.map_err(|e| Error::io(indexes.times.path(), e))
     }
 
+    /// The same timestamp, for regular calls: only the first one reads the file.
+    pub(crate) fn sealed_max_timestamp(&self) -> Result<Option<TimestampMs>, Error> {
+        // A search that is reading the index must not delay the caller, who holds the log's lock.
+        if let Some(mut indexes) = self.indexes.try_write() {
+            let loaded = indexes.times.load_last();
+            loaded.map_err(|e| Error::io(indexes.times.path(), e))?;
+        }
+        Ok(self.max_of_time_index()?.map(|max| max.timestamp))
+    }
+
     /// The first record in `range` with a timestamp of `target` or later.
     pub(crate) fn first_at_or_after(
         &self,

@@ -1,0 +1,103 @@
+//! Removes all records of a log, and starts it again at another offset, with or without producers.
+
+use types::Offset;
+
+use super::Log;
+use crate::Error;
+use crate::epochs::LeaderEpochCache;
+use crate::producers::{ProducerStateManager, snapshot};
+
+impl Log {
+    /// Removes all records and starts again at `offset`, for a follower whose log ends below the leader's start.
+    ///
+    /// # Errors
+    /// If the disk returns an error. The log is then offline.
+    pub fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<(), Error> {
+        self.restart(offset, None)
+    }
+
+    /// Removes all records and starts again at `offset`, with the producers of a snapshot that was taken there. An
+    /// empty slice stands for no producers. Durable on return. A crash leaves a prefix of the old log, an empty log at
+    /// offset 0, or the new log with its producers.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the snapshot is malformed; nothing has changed then. Otherwise as
+    /// [`Log::truncate_fully_and_start_at`].
+    pub fn start_at_with_producers(&mut self, offset: Offset, bytes: &[u8]) -> Result<(), Error> {
+        self.check_online()?;
+        let producers = snapshot::decode_received(bytes, offset)?;
+        if self.is_in_memory || self.first_base_offset() != offset || self.log_end_offset != offset
+        {
+            return self.restart(offset, Some(producers));
+        }
+        // The follower of an idle partition gets here at each connection, and normally writes nothing.
+        if !self.snapshots.contains(&offset)
+            || self.read_snapshot(offset).as_ref() != Some(&producers)
+        {
+            self.write_snapshot_file(offset, &snapshot::encode(&producers), true)
+                .map_err(|error| self.dir_state.on_error(error))?;
+        }
+        self.adopt_producers(producers);
+        self.truncate_epochs(0)
+    }
+
+    /// Moves an empty log that starts inside a batch to that batch's base offset, with its producers.
+    pub(super) fn restart_at_batch(&mut self, base_offset: Offset) -> Result<(), Error> {
+        let producers = snapshot::decode(&snapshot::encode(&self.producers), base_offset);
+        self.restart(
+            base_offset,
+            producers.ok().filter(|producers| producers.len() > 0),
+        )
+    }
+
+    fn restart(
+        &mut self,
+        offset: Offset,
+        producers: Option<ProducerStateManager>,
+    ) -> Result<(), Error> {
+        self.check_online()?;
+        // A log that a crash leaves without segments starts here. Only at offset 0 it cannot lack producers.
+        let fallback = match producers {
+            Some(_) => 0,
+            None => self.first_base_offset().min(offset),
+        };
+        // If one of these fails, nothing has changed yet.
+        self.create_folder()
+            .map_err(|error| self.dir_state.on_error(error))?;
+        self.cancel_swap()?;
+        self.lower_recovery_point(fallback, true)
+            .map_err(|error| self.dir_state.on_error(error))?;
+        let result = self.replace_files(offset, producers);
+        result.map_err(|error| self.on_failed_truncation(error))
+    }
+
+    fn replace_files(
+        &mut self,
+        offset: Offset,
+        producers: Option<ProducerStateManager>,
+    ) -> Result<(), Error> {
+        self.drop_segments_from(0)?;
+        for snapshot in std::mem::take(&mut self.snapshots) {
+            self.remove_snapshot(snapshot)?;
+        }
+        self.forget_segments(offset);
+        if let Some(producers) = &producers {
+            // The snapshot is durable before the segment exists.
+            self.write_snapshot_file(offset, &snapshot::encode(producers), true)?;
+        }
+        self.start_empty(offset)?;
+        self.adopt_producers(producers.unwrap_or_default());
+        self.aborts.doubted_below = 0;
+        self.vouch_for_aborts(offset)?;
+        self.set_epochs(LeaderEpochCache::default())?;
+        self.flush()
+    }
+
+    /// Sets the producers of an empty log.
+    fn adopt_producers(&mut self, producers: ProducerStateManager) {
+        self.markers_known_from = self.log_end_offset;
+        self.undurable_transaction = producers.first_open_offset();
+        self.aborts.is_kept |= producers.has_transactions();
+        self.producers = producers;
+    }
+}
