@@ -104,3 +104,17 @@ fn cause<T: StdError + 'static>(error: &object_store::Error) -> Option<&T> {
 pub(crate) fn root_cause(error: &(dyn StdError + 'static)) -> String {
     causes(error).last().unwrap_or(error).to_string()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_leaves_out_the_token_that_the_response_repeats() {
+        let body = "<Error><Code>ExpiredToken</Code><Message>Expired.</Message><Token-0>secret</Token-0></Error>";
+        assert_eq!(
+            from_response(StatusCode::BAD_REQUEST, body, false).to_string(),
+            "the server responded with 400 Bad Request: ExpiredToken: Expired."
+        );
+    }
+}
