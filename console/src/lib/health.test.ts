@@ -27,6 +27,11 @@ const unhealthy = (...codes: string[]): Health => ({
   reasons: codes.map(code => ({ code, message: '' })),
 });
 
+test('a partition under repair is not shown as online', () => {
+  expect(condition(unhealthy('bucketFailing'))).toBe('degraded');
+  expect(condition(unhealthy('bucketFailing', 'partitionRepairing'))).toBe('repairing');
+});
+
 test('reasons are told once for each kind', () => {
   const health: Health = {
     ...healthy,

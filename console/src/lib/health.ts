@@ -25,6 +25,8 @@ export const CONDITION_TONES = {
   /** The stored voters are no majority of the configured ones, so the other nodes may form a separate cluster. */
   split: 'bad',
   offline: 'bad',
+  /** Some leaders do not serve their partitions until they have repaired their logs from the bucket. */
+  repairing: 'bad',
   underMinIsr: 'bad',
   /** Some brokers do not respond, so the metadata about their partitions may be out of date. */
   unreachable: 'warn',
@@ -44,6 +46,7 @@ export function condition(health: Health): ClusterCondition {
   if (known.some(isQuorumLoss)) return 'noQuorum';
   if (has('votersNoMajority')) return 'split';
   if (health.offlinePartitions > 0) return 'offline';
+  if (has('partitionRepairing')) return 'repairing';
   if (health.underMinIsrPartitions > 0) return 'underMinIsr';
   return has('brokerUnreachable') ? 'unreachable' : 'degraded';
 }

@@ -80,6 +80,23 @@ const reasons: Record<
     meaning: 'The broker rejects new records for the partitions on this disk.',
     remedy: 'Delete topics, reduce retention.ms or enlarge the disk.',
   },
+  bucketFailing: {
+    title: () => 'Tiered storage is failing',
+    meaning:
+      'Segments stay on disk until they are uploaded, and older records may be unreadable. The details estimate when a disk is full.',
+    remedy: 'Run “kcli remote check” to find the failing request or the missing permission.',
+  },
+  bucketsDiffer: {
+    title: () => 'Warning: the brokers have different buckets',
+    meaning: 'A broker cannot read the records that were uploaded to another bucket.',
+    remedy: 'Set the same raudal.remote.url on every node.',
+  },
+  partitionRepairing: {
+    title: () => 'Logs are being repaired from the bucket',
+    meaning:
+      'A leader lacks records that the bucket has. Clients can neither produce nor consume until the repair is complete.',
+    remedy: 'If this lasts, “kcli remote status” lists the topics and their errors.',
+  },
   logDirOffline: {
     title: () => 'A log directory is offline',
     meaning: 'Its replicas are offline, and leadership moves to replicas on other brokers.',

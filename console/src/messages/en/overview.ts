@@ -20,6 +20,8 @@ export default {
   safeMeaning: 'Each partition has a leader.',
   visibleOnline: 'The cluster is degraded, but the partitions visible to this user are online',
   visibleOnlineMeaning: 'Topics that this user may not describe could be offline.',
+  repairing: 'Some partitions are unavailable',
+  repairingMeaning: 'Their leaders are repairing their logs from the bucket.',
   tight: 'Some writes are rejected',
   tightMeaning: 'Partitions under min ISR reject writes with acks=all.',
   broken: (partitions: string) =>

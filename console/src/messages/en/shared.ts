@@ -66,6 +66,7 @@ export default {
     offline: 'Offline partitions',
     underMinIsr: 'Under min ISR',
     unreachable: 'Partly unknown',
+    repairing: 'Repairing',
     degraded: 'Needs attention',
     unknown: 'State unknown',
   },

@@ -34,6 +34,9 @@ export default {
   brokerStopping: name => `Broker ${name} began a controlled shutdown`,
   brokerUnfenced: name => `Broker ${name} was unfenced and is active`,
   brokerUnregistered: name => `Broker ${name} was unregistered from the cluster`,
+  bucketFailing: name => `Tiered storage is failing on broker ${name}`,
+  bucketRecovered: name => `Tiered storage has recovered on broker ${name}`,
+  bucketTakenOver: () => 'The restored cluster took over the bucket',
   compatibilityChanged: (name, _, it) =>
     `${name ? `Compatibility level of ${name}` : 'Default compatibility level'}: ${it.before ?? 'not set'} → ${it.after ?? 'not set'}`,
   configChanged: change,
@@ -83,6 +86,7 @@ export default {
   tokenRenewed: (_, __, it) => `A delegation token of ${it.owner} was renewed`,
   topicCreated: name => `Topic ${name} was created`,
   topicDeleted: name => `Topic ${name} was deleted`,
+  topicRestored: name => `Topic ${name} was restored from the bucket`,
   transactionAborted: name => `The open transaction of ${name} was aborted`,
   txnMarkerWritten: (name, count, it) =>
     count > 1

@@ -18,7 +18,7 @@ export default {
   copies: 'Replication factor',
   replicas: 'Replicas and ISR',
   records: 'Records',
-  size: 'Size',
+  size: 'Size on disk',
   traffic: 'Measure traffic',
   recordsIn: 'Records in',
   bytesIn: 'Bytes in',
@@ -43,7 +43,8 @@ export default {
   byDefault: 'default',
   delete: 'Delete topic',
   deleted: (name: string) => `Deleted topic ${name}`,
-  deleteHint: 'This deletes the topic and all its records from all brokers. It cannot be undone.',
+  deleteHint:
+    'This deletes the topic and all its records from all brokers. It cannot be undone, unless the topic is in tiered storage.',
   deletesSchemas: 'This deletes all registered schemas',
   deletesSchemasHint:
     'The schema registry stores its subjects in this topic. Without them, consumers cannot decode the records that were written with these schemas.',

@@ -84,6 +84,23 @@ const es: typeof en = {
       meaning: 'El broker rechaza los registros nuevos de las particiones de ese disco.',
       remedy: 'Borra topics, reduce retention.ms o amplía el disco.',
     },
+    bucketFailing: {
+      title: () => 'El almacenamiento por niveles (tiered storage) está fallando',
+      meaning:
+        'Los segmentos siguen en disco hasta que se suben, y puede que no se puedan leer los registros antiguos. Los detalles estiman cuándo se llenará un disco.',
+      remedy: 'Ejecuta «kcli remote check» para ver qué petición falla o qué permiso falta.',
+    },
+    bucketsDiffer: {
+      title: () => 'Aviso: los brokers tienen buckets distintos',
+      meaning: 'Un broker no puede leer los registros que se subieron a otro bucket.',
+      remedy: 'Configura el mismo raudal.remote.url en todos los nodos.',
+    },
+    partitionRepairing: {
+      title: () => 'Se están reparando logs desde el bucket',
+      meaning:
+        'A un líder le faltan registros que están en el bucket. No se puede producir ni consumir hasta que termine la reparación.',
+      remedy: 'Si se prolonga, «kcli remote status» muestra los topics y sus errores.',
+    },
     logDirOffline: {
       title: () => 'Un directorio de logs está fuera de servicio',
       meaning: 'Sus réplicas no están disponibles, y el liderazgo pasa a réplicas de otros brokers.',

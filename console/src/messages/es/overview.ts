@@ -23,6 +23,8 @@ const es: typeof en = {
   safeMeaning: 'Ninguna partición está offline.',
   visibleOnline: 'El clúster está degradado, pero las particiones visibles para este usuario tienen líder',
   visibleOnlineMeaning: 'Los topics que este usuario no puede describir podrían estar offline.',
+  repairing: 'Hay particiones no disponibles',
+  repairingMeaning: 'Sus líderes están reparando sus logs desde el bucket.',
   tight: 'Se rechazan algunas escrituras',
   tightMeaning: 'Las particiones por debajo del ISR mínimo rechazan las escrituras con acks=all.',
   broken: partitions =>

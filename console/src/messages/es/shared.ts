@@ -70,6 +70,7 @@ const es: typeof en = {
     offline: 'Particiones sin líder',
     underMinIsr: 'Bajo ISR mínimo',
     unreachable: 'Estado incierto',
+    repairing: 'En reparación',
     degraded: 'Requiere atención',
     unknown: 'Estado desconocido',
   },

@@ -32,6 +32,9 @@ const es: Record<keyof typeof en, Tell> = {
   brokerStopping: name => `El broker ${name} inicia un apagado controlado`,
   brokerUnfenced: name => `El broker ${name} entra en servicio (unfenced)`,
   brokerUnregistered: name => `El broker ${name} se da de baja del clúster`,
+  bucketFailing: name => `El almacenamiento por niveles falla en el broker ${name}`,
+  bucketRecovered: name => `El almacenamiento por niveles se recupera en el broker ${name}`,
+  bucketTakenOver: () => 'El clúster restaurado toma el control del bucket',
   compatibilityChanged: (name, _, it) =>
     `Nivel de compatibilidad ${name ? `de ${name}` : 'predeterminado'}: ${it.before ?? 'sin fijar'} → ${it.after ?? 'sin fijar'}`,
   configChanged: change,
@@ -81,6 +84,7 @@ const es: Record<keyof typeof en, Tell> = {
   tokenRenewed: (_, __, it) => `Se renueva un token de delegación de ${it.owner}`,
   topicCreated: name => `Se crea el topic ${name}`,
   topicDeleted: name => `Se borra el topic ${name}`,
+  topicRestored: name => `Se restaura el topic ${name} desde el bucket`,
   transactionAborted: name => `Se aborta la transacción abierta de ${name}`,
   txnMarkerWritten: (name, count, it) =>
     count > 1

@@ -20,7 +20,7 @@ const es: typeof en = {
   copies: 'Factor de replicación',
   replicas: 'Réplicas e ISR',
   records: 'Registros',
-  size: 'Tamaño',
+  size: 'Tamaño en disco',
   traffic: 'Medir el tráfico',
   recordsIn: 'Registros de entrada',
   bytesIn: 'Bytes de entrada',
@@ -45,7 +45,8 @@ const es: typeof en = {
   byDefault: 'por defecto',
   delete: 'Borrar topic',
   deleted: name => `Se ha borrado el topic ${name}`,
-  deleteHint: 'Se borran el topic y todos sus registros en todos los brokers. No se puede deshacer.',
+  deleteHint:
+    'Se borran el topic y todos sus registros en todos los brokers. No se puede deshacer, salvo que el topic esté en el almacenamiento por niveles.',
   deletesSchemas: 'Se borrarán todos los esquemas registrados',
   deletesSchemasHint:
     'El registro de esquemas guarda sus subjects en este topic. Sin ellos, los consumidores no pueden decodificar los registros escritos con estos esquemas.',

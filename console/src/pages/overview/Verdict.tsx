@@ -26,6 +26,7 @@ export function Verdict({ health, isStale }: { health: Health; isStale: boolean 
     noQuorum: [t.noQuorum, t.noQuorumMeaning],
     split: [t.split, t.splitMeaning],
     offline: [t.broken(count(health.offlinePartitions)), t.brokenMeaning],
+    repairing: [t.repairing, t.repairingMeaning],
     underMinIsr: [t.tight, t.tightMeaning],
     unreachable: [t.unreachable, t.unreachableMeaning],
     degraded: health.mayOmitTopics ? [t.visibleOnline, t.visibleOnlineMeaning] : [t.safe, t.safeMeaning],
