@@ -70,6 +70,11 @@ pub struct MetadataDelta {
     pub quotas: bool,
     /// Whether delegation tokens differ.
     pub tokens: bool,
+    /// Partitions whose pointer into the bucket was set, or removed with its topic. A new pointer alone does not put a
+    /// partition into `topics`.
+    pub tiered: BTreeSet<(TopicId, PartitionIndex)>,
+    /// Whether the generation in the bucket or the deleted remote topics differ.
+    pub remote: bool,
 }
 
 impl MetadataDelta {
@@ -114,6 +119,8 @@ impl MetadataDelta {
         self.scram_users.extend(later.scram_users);
         self.quotas |= later.quotas;
         self.tokens |= later.tokens;
+        self.tiered.extend(later.tiered);
+        self.remote |= later.remote;
     }
 
     /// Compares two images, for a node that jumps to a snapshot instead of replaying entries. Costs
@@ -129,6 +136,13 @@ impl MetadataDelta {
             acls: older.acls != newer.acls,
             quotas: older.quotas != newer.quotas,
             tokens: older.tokens != newer.tokens,
+            tiered: older
+                .tiered
+                .diff(&newer.tiered)
+                .map(|item| *difference(&item).0)
+                .collect(),
+            remote: older.remote_generation != newer.remote_generation
+                || older.deleted_remote_topics != newer.deleted_remote_topics,
             ..Self::default()
         };
         for item in older.topics.diff(&newer.topics) {

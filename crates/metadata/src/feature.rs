@@ -60,6 +60,10 @@ pub const SCHEMAS_NEED: &str = "The schema registry needs version 8 of raudal.ve
 pub const SHARE_AND_STREAMS_GROUPS_NEED: &str = "Share groups and streams groups need version 9 of raudal.version, and the features \
                                                  share.version and streams.version. Upgrade all nodes, then run: kcli cluster upgrade";
 
+/// The error message for tiered storage below the level that has it.
+pub const TIERED_STORAGE_NEEDS: &str = "Tiered storage needs version 10 of raudal.version. Upgrade all nodes, then run: kcli \
+                                        cluster upgrade";
+
 /// The features that can be enabled only at the level of [`RAUDAL_VERSION`] that has share groups and streams groups.
 pub const SHARE_AND_STREAMS_FEATURES: [&str; 2] = [SHARE_VERSION, STREAMS_VERSION];
 
@@ -152,7 +156,7 @@ pub struct RaudalVersion(i16);
 
 impl RaudalVersion {
     /// The highest level that this version serves.
-    pub const NEWEST: Self = Self(9);
+    pub const NEWEST: Self = Self(10);
 
     /// The level of that image.
     #[must_use]
@@ -233,6 +237,12 @@ impl RaudalVersion {
     #[must_use]
     pub const fn has_share_and_streams_groups(self) -> bool {
         self.0 >= 9
+    }
+
+    /// Whether every node knows the records of tiered storage, and every broker can read from the bucket.
+    #[must_use]
+    pub const fn has_tiered_storage(self) -> bool {
+        self.0 >= 10
     }
 
     /// Whether every leader shows its followers a token when it opens a stream. A follower then refuses callers

@@ -14,7 +14,8 @@ use types::{BrokerEpoch, NodeId, PartitionIndex, TopicId};
 
 use crate::index::{ReplicaIndex, ReplicaIndexKey};
 use crate::{
-    BrokerRegistration, ConfigResourceType, PartitionRegistration, ResourceConfigs, TopicImage,
+    BrokerRegistration, ConfigResourceType, DeletedRemoteTopic, PartitionRegistration,
+    RemoteGeneration, ResourceConfigs, TieredState, TopicImage,
 };
 
 /// The config that drains a broker: while it is `true`, the broker leads only what no other broker can lead.
@@ -81,6 +82,10 @@ pub struct MetadataImage {
     /// By id.
     pub(crate) tokens: OrdMap<Arc<str>, Arc<TokenInformation>>,
     pub(crate) token_ids: OrdMap<TokenFingerprint, Arc<str>>,
+    /// Separate from `topics`, so that an upload does not invalidate what is cached about its topic.
+    pub(crate) tiered: OrdMap<(TopicId, PartitionIndex), Arc<TieredState>>,
+    pub(crate) remote_generation: Option<Arc<RemoteGeneration>>,
+    pub(crate) deleted_remote_topics: OrdMap<TopicId, Arc<DeletedRemoteTopic>>,
 }
 
 impl Default for MetadataImage {
@@ -103,6 +108,9 @@ impl Default for MetadataImage {
             quotas: Quotas::default(),
             tokens: OrdMap::new(),
             token_ids: OrdMap::new(),
+            tiered: OrdMap::new(),
+            remote_generation: None,
+            deleted_remote_topics: OrdMap::new(),
         }
     }
 }

@@ -18,6 +18,7 @@
 //! - broker epochs, leader epochs, partition epochs, the controller epoch and the next producer id
 //!   never go backwards.
 
+pub mod backup;
 mod broker;
 mod config;
 mod delta;
@@ -29,6 +30,7 @@ mod index;
 mod partitions;
 mod record;
 pub mod recovery;
+mod remote;
 pub mod replay;
 mod restore;
 mod snapshot;
@@ -47,8 +49,9 @@ pub use hash::content_hash;
 pub use image::{ActiveController, BROKER_DRAIN, MetadataImage, MetadataOffset, TopicNames};
 pub use record::v1;
 pub use record::{Kind, MetadataRecord};
+pub use remote::{DeletedRemoteTopic, PurgeStage, RemoteGeneration};
 pub use replay::{ReplayError, ReplayErrorKind, replay, replay_more};
-pub use restore::{CounterExhaustedError, restored};
+pub use restore::{CounterExhaustedError, RestoredEnd, relocated, restored};
 pub use snapshot::{snapshot, snapshot_records};
 pub use tiered::{RemoteObjectId, TieredState, TieringMode};
 pub use topic::{InvalidPartition, PartitionRegistration, TopicImage};

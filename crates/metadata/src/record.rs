@@ -53,6 +53,11 @@ impl Kind {
             Self::RemoveDelegationToken(_) => "RemoveDelegationToken",
             Self::Cause(_) => "Cause",
             Self::VoterChange(_) => "VoterChange",
+            Self::TieredPartition(_) => "TieredPartition",
+            Self::RemoteGeneration(_) => "RemoteGeneration",
+            Self::RetainRemoteTopic(_) => "RetainRemoteTopic",
+            Self::DeletedRemoteTopic(_) => "DeletedRemoteTopic",
+            Self::RemoteTopicChange(_) => "RemoteTopicChange",
         }
     }
 
@@ -64,8 +69,8 @@ impl Kind {
             Self::BrokerChange(_) => 1,
             // 1: `created_at_level`.
             Self::Topic(_) => 1,
-            // 1 to 8: levels 2 to 9 of `raudal.version`.
-            Self::FeatureLevel(_) => 8,
+            // 1 to 9: levels 2 to 10 of `raudal.version`.
+            Self::FeatureLevel(_) => 9,
             _ => 0,
         }
     }
@@ -122,6 +127,7 @@ record_from! {
     Acl RemoveAcl ScramCredential RemoveScramCredential
     Quota DelegationToken RemoveDelegationToken
     Cause VoterChange
+    TieredPartition RemoteGeneration RetainRemoteTopic DeletedRemoteTopic RemoteTopicChange
 }
 
 impl ConfigResourceType {

@@ -7,6 +7,7 @@ mod cluster;
 mod convert;
 mod error;
 mod quota;
+mod remote;
 mod token;
 mod topic;
 
@@ -105,6 +106,11 @@ impl Replay {
                 self.on_remove_delegation_token(body);
                 Ok(())
             }
+            Kind::TieredPartition(body) => self.on_tiered_partition(body),
+            Kind::RemoteGeneration(body) => self.on_remote_generation(body),
+            Kind::RetainRemoteTopic(body) => self.on_retain_remote_topic(body),
+            Kind::DeletedRemoteTopic(body) => self.on_deleted_remote_topic(body),
+            Kind::RemoteTopicChange(body) => self.on_remote_topic_change(body),
             // Causes and voters are for the history that brokers keep, and are in no image.
             Kind::NoOp(_) | Kind::Cause(_) | Kind::VoterChange(_) => Ok(()),
         }

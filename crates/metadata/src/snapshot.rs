@@ -29,6 +29,20 @@ pub fn snapshot_records(image: &MetadataImage) -> impl Iterator<Item = MetadataR
         .into_iter()
         .chain(topics)
         .chain(after_topics(image))
+        .chain(remote_records(image))
+}
+
+fn remote_records(image: &MetadataImage) -> impl Iterator<Item = MetadataRecord> {
+    let generation = image
+        .remote_generation()
+        .map(|generation| v1::RemoteGeneration::from(generation).into());
+    let pointers = image
+        .tiered_states()
+        .map(|(topic_id, index, state)| v1::TieredPartition::new(topic_id, index, state).into());
+    let deleted = image
+        .deleted_remote_topics()
+        .map(|topic| v1::DeletedRemoteTopic::from(&**topic).into());
+    generation.into_iter().chain(pointers).chain(deleted)
 }
 
 fn before_topics(image: &MetadataImage) -> Vec<MetadataRecord> {
@@ -150,6 +164,7 @@ pub(crate) fn partition_record(
         removing_replicas: node_ids(&partition.removing_replicas),
         elr: node_ids(&partition.elr),
         last_known_elr: node_ids(&partition.last_known_elr),
+        restored_ends: partition.restored_ends.iter().map(Into::into).collect(),
     }
 }
 

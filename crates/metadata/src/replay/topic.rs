@@ -115,6 +115,7 @@ impl Replay {
                 .index
                 .on_change((id, index), Some(partition), None);
         }
+        self.remove_tiered_states(id);
         self.remove_configs(ConfigResourceType::Topic, &topic.name);
         self.delta.on_topic(id, &topic.name, ChangeKind::Removed);
         Ok(())
@@ -148,6 +149,7 @@ fn new_partition(body: &v1::Partition) -> Result<PartitionRegistration, ReplayEr
         leader: leader.transpose()?,
         leader_epoch: LeaderEpoch(body.leader_epoch),
         partition_epoch: PartitionEpoch(body.partition_epoch),
+        restored_ends: body.restored_ends.iter().map(Into::into).collect(),
     })
 }
 
@@ -162,6 +164,7 @@ fn changed_partition(
     }
     let mut next = before.clone();
     next.partition_epoch = given;
+    (next.restored_ends).extend(body.restored_ends.iter().map(crate::RestoredEnd::from));
     let directories = body.directories.as_ref();
     if let Some(list) = directories {
         next.directories = convert::directories(&list.directories)?;
