@@ -28,6 +28,7 @@ mod http2;
 pub mod lag;
 pub mod log_reports;
 pub mod proto;
+pub mod remote_storage;
 pub mod replication;
 pub mod requests;
 pub mod server;
@@ -48,4 +49,8 @@ pub use client::{
 pub use cluster::refuse_other_clusters;
 pub use controller_view::ControllerView;
 pub use error::Error;
+pub use remote_storage::{
+    RemoteStorageChange, RemoteStorageRequest, RemoteStorageResponse, TieredStateError,
+    TieredStateProposal, TopicRestoration,
+};
 pub use status::LeaderHint;

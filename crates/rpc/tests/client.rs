@@ -136,6 +136,13 @@ impl Control for Script {
         Err(Status::unimplemented("not in the script"))
     }
 
+    async fn alter_remote_storage(
+        &self,
+        _request: Request<wire::AlterRemoteStorageRequest>,
+    ) -> Result<Response<wire::AlterRemoteStorageResponse>, Status> {
+        Err(Status::unimplemented("not in the script"))
+    }
+
     async fn tell_logs(
         &self,
         _request: Request<wire::TellLogsRequest>,

@@ -21,6 +21,7 @@ use super::cause;
 use super::check::BackgroundCheck;
 use super::engine::{ControllerEngine, fence, record};
 use super::event::{ControllerEvent, ControllerReplySender, ControllerRequestError, answer};
+use super::remote_storage;
 use crate::api::{self, AdminRequestContext, ControllerMutationQuota};
 use crate::decide::{
     self, BrokerHeartbeatError, BrokerRegistrationError, ProposingBroker, QuorumMember,
@@ -89,6 +90,9 @@ impl ControllerEngine {
                 report,
                 reply,
             } => self.on_replica_log_report(batch, sender, report, reply),
+            ControllerEvent::AlterRemoteStorage { request, reply } => {
+                remote_storage::on_request(batch, &mut self.random, *request, reply);
+            }
             ControllerEvent::AllocateProducerIds {
                 broker,
                 epoch,
@@ -441,7 +445,7 @@ fn registration_refused(error: &BrokerRegistrationError) -> ControllerRequestErr
     ControllerRequestError::code(code, error)
 }
 
-fn heartbeat_refused(error: &BrokerHeartbeatError) -> ControllerRequestError {
+pub(super) fn heartbeat_refused(error: &BrokerHeartbeatError) -> ControllerRequestError {
     let code = match error {
         BrokerHeartbeatError::NotRegistered(_) => ErrorCode::BrokerIdNotRegistered,
         BrokerHeartbeatError::Restored(_) | BrokerHeartbeatError::StaleEpoch { .. } => {
@@ -453,7 +457,7 @@ fn heartbeat_refused(error: &BrokerHeartbeatError) -> ControllerRequestError {
 
 /// The answer if the records of a decision cannot be added to the batch. Records that do not fit the image are a
 /// mistake of the controller; too many bytes are a mistake of the request. Only this request fails.
-fn not_recorded(error: &BatchAppendError) -> ControllerRequestError {
+pub(super) fn not_recorded(error: &BatchAppendError) -> ControllerRequestError {
     let code = match error {
         BatchAppendError::Image(error) => {
             tracing::error!(

@@ -5,7 +5,7 @@ use rpc::log_reports::BrokerLogReport;
 use rpc::{
     AlterPartitionOutcome, AssignDirectoryOutcome, DirectoryAssignment, ForwardRequest,
     ForwardResult, HeartbeatResult, HeartbeatState, ProducerIdBlock, QuorumStatus,
-    RegistrationParams, RegistrationResult,
+    RegistrationParams, RegistrationResult, RemoteStorageRequest, RemoteStorageResponse,
 };
 use tokio::sync::oneshot;
 use types::{BrokerEpoch, ErrorCode, NodeId};
@@ -92,6 +92,13 @@ pub enum ControllerEvent {
         /// Receives the reasons why partitions stay offline.
         reply: ControllerReplySender<Vec<String>>,
     },
+    /// A broker changes the metadata of tiered storage.
+    AlterRemoteStorage {
+        /// The broker and its change.
+        request: Box<RemoteStorageRequest>,
+        /// Receives the response.
+        reply: ControllerReplySender<RemoteStorageResponse>,
+    },
     /// A broker needs producer ids.
     AllocateProducerIds {
         /// The broker.
@@ -120,6 +127,7 @@ impl ControllerEvent {
             Self::AlterPartitions { reply, .. } => answer(reply, Err(error)),
             Self::AssignDirectories { reply, .. } => answer(reply, Err(error)),
             Self::ReportReplicaLogs { reply, .. } => answer(reply, Err(error)),
+            Self::AlterRemoteStorage { reply, .. } => answer(reply, Err(error)),
             Self::AllocateProducerIds { reply, .. } => answer(reply, Err(error)),
             Self::DescribeQuorum { reply, .. } => answer(reply, Err(error)),
             Self::SessionBroken { .. } | Self::DialRefused { .. } => {}

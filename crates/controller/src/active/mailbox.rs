@@ -48,6 +48,7 @@ impl MailboxMessage {
         match self {
             Self::Event(ControllerEvent::AlterPartitions { reply, .. }) => reply.is_closed(),
             Self::Event(ControllerEvent::AssignDirectories { reply, .. }) => reply.is_closed(),
+            Self::Event(ControllerEvent::AlterRemoteStorage { reply, .. }) => reply.is_closed(),
             _ => false,
         }
     }

@@ -25,6 +25,7 @@ mod image_check;
 mod mailbox;
 mod proposals;
 mod recovery;
+mod remote_storage;
 mod task;
 mod term;
 mod upkeep;

@@ -25,7 +25,7 @@ pub struct AdminRequestContext<'a> {
     pub via: Option<NodeId>,
     /// The client's user.
     pub principal: &'a Principal,
-    /// The wall-clock time. Only delegation tokens need it.
+    /// The wall-clock time. Only delegation tokens and `DeleteTopics` need it.
     pub now_ms: TimestampMs,
     /// The client's controller mutation quota, if it has one.
     pub mutation_quota: Option<ControllerMutationQuota>,

@@ -45,7 +45,7 @@ impl AdminApi for DeleteTopicsApi {
     ) -> ControllerResult<Self::Response> {
         let targets = targets(version, request);
         let ControllerResult { records, response } =
-            delete_topics(image, context.settings, &targets);
+            delete_topics(image, context.settings, &targets, context.now_ms);
         let responses = response.into_iter().map(|(target, result)| {
             let (error_code, text) = worded(&result, |error| code(error, version));
             let (name, id) = match result {

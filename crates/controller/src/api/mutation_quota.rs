@@ -65,6 +65,7 @@ fn topic_id(record: &MetadataRecord) -> Option<&[u8]> {
     match &record.kind {
         Some(Kind::Topic(topic)) => Some(&topic.topic_id),
         Some(Kind::Partition(partition)) => Some(&partition.topic_id),
+        Some(Kind::RetainRemoteTopic(retained)) => Some(&retained.topic_id),
         Some(Kind::RemoveTopic(removed)) => Some(&removed.topic_id),
         _ => None,
     }

@@ -16,7 +16,7 @@ use super::placement::{self, ReplicaAssignmentError};
 use super::topic_name::INTERNAL_REPLICATION_FACTOR;
 use super::{
     ControllerResult, ControllerSettings, ResultsByTopic, TopicNameError, check_topic_name,
-    new_keys,
+    new_keys, tiered_configs,
 };
 
 /// Kafka's own metadata log. It is no topic in the image, and a topic must not have its name.
@@ -157,7 +157,7 @@ fn asked_partitions(settings: &ControllerSettings, request: &CreateTopicsRequest
     asked.fold(0, usize::saturating_add)
 }
 
-fn check_name(
+pub(super) fn check_name(
     image: &MetadataImage,
     taken: &BTreeMap<String, Str>,
     name: &Str,
@@ -195,6 +195,8 @@ fn create_topic(
         ConfigKeyScope::Topic,
         overrides.keys().map(|key| &**key),
     )?;
+    let lookup = |key: &str| overrides.get(key).map(|value| &**value);
+    tiered_configs::check_topic(image, settings, &topic.name, &lookup)?;
     let assignment = if topic.assignments.is_empty() {
         automatic(image, settings, random, topic)?
     } else {

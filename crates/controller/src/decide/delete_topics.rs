@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use metadata::{MetadataImage, TopicImage, v1};
 use protocol::Str;
-use types::TopicId;
+use types::{TimestampMs, TopicId};
 
 use super::fields::id_bytes;
 use super::{ControllerResult, ControllerSettings};
@@ -57,12 +57,13 @@ pub enum DeleteTopicError {
 }
 
 /// Decides a `DeleteTopics` request, with one result for each distinct target, in the order of the request. A refused
-/// topic does not affect the others.
+/// topic does not affect the others. A topic with pointers into the bucket leaves a [`metadata::DeletedRemoteTopic`].
 #[must_use]
 pub fn delete_topics(
     image: &MetadataImage,
     settings: &ControllerSettings,
     targets: &[TopicToDelete],
+    now_ms: TimestampMs,
 ) -> ControllerResult<Vec<(TopicToDelete, Result<TopicDeletion, DeleteTopicError>)>> {
     let mut decision = ControllerResult::only(Vec::with_capacity(targets.len().min(1024)));
     let copies = copies(targets);
@@ -79,6 +80,13 @@ pub fn delete_topics(
             .map(deleted);
         if let Ok(topic) = &result {
             let topic_id = id_bytes(topic.id.0);
+            if image.tiered_states_of(topic.id).next().is_some() {
+                let retained = v1::RetainRemoteTopic {
+                    topic_id: topic_id.clone(),
+                    deleted_ms: now_ms,
+                };
+                decision.records.push(retained.into());
+            }
             decision.records.push(v1::RemoveTopic { topic_id }.into());
         }
         decision.response.push((target.clone(), result));

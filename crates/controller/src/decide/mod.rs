@@ -38,8 +38,11 @@ mod quotas;
 mod reassignments;
 mod recovery;
 mod registration;
+mod remote_storage;
 mod scram;
 mod settings;
+mod tiered_states;
+mod tiered_configs;
 mod tokens;
 mod topic_name;
 mod upkeep;
@@ -73,8 +76,12 @@ pub use reassignments::{
 };
 pub use recovery::{LogReports, RecoveryRound, recover};
 pub use registration::{BrokerRegistrationError, RegistrationEpoch, is_outdated, register_broker};
+pub use remote_storage::{
+    RemoteStorageError, advance_purge, create_remote_generation, restore_topic, take_over_ancestors,
+};
 pub use scram::{AlterScramError, alter_scram};
 pub use settings::{ControllerSettings, FirstUser};
+pub use tiered_states::alter_tiered_states;
 pub use tokens::{
     DelegationTokenError, TokenRequestContext, create_token, expire_token, remove_expired_tokens,
     renew_token,

@@ -5,3 +5,4 @@ mod brokers;
 mod histories;
 mod partitions;
 mod placement;
+mod remote_storage;

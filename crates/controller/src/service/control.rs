@@ -287,6 +287,19 @@ impl Control for ControlService {
         Ok(Response::new(wire::TellLogsResponse { blockers }))
     }
 
+    async fn alter_remote_storage(
+        &self,
+        request: Request<wire::AlterRemoteStorageRequest>,
+    ) -> Result<Response<wire::AlterRemoteStorageResponse>, Status> {
+        let request = rpc::RemoteStorageRequest::from_wire(request.into_inner());
+        let request = Box::new(request.map_err(|error| invalid(&error))?);
+        let asked = self
+            .mailbox
+            .ask(|reply| ControllerEvent::AlterRemoteStorage { request, reply });
+        let response = asked.await.map_err(|error| self.refused(error))?;
+        Ok(Response::new(response.to_wire()))
+    }
+
     async fn describe_quorum(
         &self,
         _request: Request<wire::DescribeQuorumRequest>,

@@ -12,6 +12,7 @@ mod access;
 mod brokers;
 mod derived_events;
 mod partitions;
+mod remote;
 #[cfg(test)]
 mod tests;
 mod topics;
@@ -120,6 +121,7 @@ fn events_of(decision: &ControllerDecision<'_>) -> Vec<Event> {
     let mut derived_events = DerivedEvents::default();
     brokers::derive_events(decision, &mut derived_events);
     topics::derive_events(decision, &mut derived_events);
+    remote::derive_events(decision, &mut derived_events);
     partitions::derive_events(decision, &mut derived_events);
     access::derive_events(decision, &mut derived_events);
     let by = decision.author();

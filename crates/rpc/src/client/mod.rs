@@ -20,6 +20,7 @@ use crate::alter_partitions::{self, AlterPartitionOutcome, PartitionUpdate};
 use crate::assign_directories::{self, AssignDirectoryOutcome, DirectoryAssignment};
 use crate::log_reports::{self, BrokerLogReport};
 use crate::proto::control::v1 as wire;
+use crate::remote_storage::{RemoteStorageRequest, RemoteStorageResponse};
 use attempts::ControllerAttempts;
 use pool::{ControllerCallKind, ControllerPool, ControllerStub};
 
@@ -232,6 +233,25 @@ impl ControllerClient {
             async move { stub.tell_logs(request).await }
         });
         Ok(told.await?.blockers)
+    }
+
+    /// Changes the metadata of tiered storage. On success the change is committed.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`], or [`Error::NoController`] after `timeout`. Proposals have their own codes in the response.
+    ///
+    /// # Cancel safety
+    /// A dropped call may have been carried out; repeating it is harmless.
+    pub async fn alter_remote_storage(
+        &self,
+        request: &RemoteStorageRequest,
+        timeout: Duration,
+    ) -> Result<RemoteStorageResponse, Error> {
+        let response = self.call(timeout, |mut stub, bound| {
+            let request = bounded(request.to_wire(), bound);
+            async move { stub.alter_remote_storage(request).await }
+        });
+        RemoteStorageResponse::from_wire(&response.await?, &request.change)
     }
 
     /// The voters and observers of the quorum, with their offsets.

@@ -236,7 +236,7 @@ impl RecoveryCluster<'_> {
             name: Some(Str::from(TOPIC)),
             id: TopicId::ZERO,
         }];
-        self.commit(&decide::delete_topics(&self.image, &self.settings, &targets).records);
+        self.commit(&decide::delete_topics(&self.image, &self.settings, &targets, 0).records);
     }
 
     pub(super) fn add_partition(&mut self) {

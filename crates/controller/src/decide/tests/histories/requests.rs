@@ -161,7 +161,7 @@ impl Cluster {
                         id: TopicId::ZERO,
                     },
                 };
-                delete_topics(image, settings, &[target]).records
+                delete_topics(image, settings, &[target], 0).records
             }
             AnyRequest::Grow { name, by } => {
                 let request = grow(image, *name, *by);
