@@ -13,6 +13,7 @@ mod matrix;
 mod quotas;
 mod reassignments;
 mod subscriptions;
+mod tiered_configs;
 mod tokens;
 
 use protocol::frame::{decode_body, encode_body};

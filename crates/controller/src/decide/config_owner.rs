@@ -10,7 +10,7 @@ use types::{NodeId, SHARE_STATE_TOPIC};
 
 use super::alter_configs::{AlterConfigsError, ConfigResourceEdits};
 use super::effective::inherited_text;
-use super::{ControllerSettings, check_topic_name, new_keys};
+use super::{ControllerSettings, check_topic_name, new_keys, tiered_configs};
 
 /// Longest value in bytes, as in Kafka.
 const VALUE_BYTES_MAX: usize = 32_767;
@@ -123,7 +123,10 @@ impl ConfigOwner {
                     ))));
                 }
                 let texts = next.iter().map(|(key, value)| (&**key, &**value));
-                config::topic::check(texts).map_err(AlterConfigsError::Invalid)
+                config::topic::check(texts).map_err(AlterConfigsError::Invalid)?;
+                let overrides = |key: &str| next.get(key).map(String::as_str);
+                tiered_configs::check_topic(image, settings, &self.name, &overrides)
+                    .map_err(AlterConfigsError::Invalid)
             }
             ConfigKeyScope::Broker => self.check_broker(image, settings, next),
             ConfigKeyScope::Group => {
@@ -167,6 +170,9 @@ impl ConfigOwner {
         let current = self.current(image);
         let limits = |key: &str| settings.file.get(key);
         config::broker::check(is_for_all, changed(&current, next), &limits)
+            .map_err(AlterConfigsError::InvalidOfBroker)?;
+        let defaults = |key: &str| next.get(key).map(String::as_str);
+        tiered_configs::check_broker_defaults(image, settings, &self.name, &defaults)
             .map_err(AlterConfigsError::InvalidOfBroker)
     }
 

@@ -1,0 +1,115 @@
+//! The rules for configs of tiered storage that depend on the state of the cluster.
+
+use config::layers::ValueLookup;
+use config::topic::{TopicConfig, effective};
+use config::{ConfigError, ConfigLayers};
+use metadata::feature::{RaudalVersion, TIERED_STORAGE_NEEDS};
+use metadata::{ConfigResourceType, MetadataImage, TieringMode, TopicImage};
+use types::TRANSACTIONS_TOPIC;
+
+use super::ControllerSettings;
+
+/// Checks the overrides that a new or existing topic is going to have.
+pub(super) fn check_topic(
+    image: &MetadataImage,
+    settings: &ControllerSettings,
+    name: &str,
+    overrides: ValueLookup<'_>,
+) -> Result<(), ConfigError> {
+    let layers = ConfigLayers {
+        resource: Some(&|key| overrides(key)),
+        broker: None,
+        cluster: Some(&|key| image.config(ConfigResourceType::Broker, "", key)),
+        file: Some(&|key| settings.file.get(key)),
+    };
+    let current = current_config(image, settings, name);
+    let next = effective(&layers);
+    if next.remote.storage_enable && !current.remote.storage_enable {
+        check_enabling(image, settings, name)?;
+    }
+    if next.cleanup_compact
+        && !current.cleanup_compact
+        && image
+            .topic(name)
+            .is_some_and(|topic| is_tiered(image, topic, &current))
+    {
+        return Err(ConfigError::Conflict(format!(
+            "Topic {name} cannot be compacted, because it is tiered, and records in the bucket \
+             are not compacted. Copy it to a new compacted topic, or first delete its remote data \
+             with `remote.storage.enable=false,remote.log.delete.on.disable=true`."
+        )));
+    }
+    config::remote::check_topic(&layers, current.remote.storage_enable)
+}
+
+/// Checks that no tiered topic inherits compaction from the new dynamic configs of one broker, or of all brokers
+/// (`broker` is empty).
+pub(super) fn check_broker_defaults(
+    image: &MetadataImage,
+    settings: &ControllerSettings,
+    broker: &str,
+    next: ValueLookup<'_>,
+) -> Result<(), ConfigError> {
+    const KEY: &str = "log.cleanup.policy";
+    if next(KEY) == image.config(ConfigResourceType::Broker, broker, KEY) {
+        return Ok(());
+    }
+    let of_cluster = image.config(ConfigResourceType::Broker, "", KEY);
+    let policy = next(KEY)
+        .or(of_cluster.filter(|_| !broker.is_empty()))
+        .or(settings.file.get(KEY));
+    if !config::items(policy.unwrap_or_default()).any(|item| item == "compact") {
+        return Ok(());
+    }
+    for topic in image.topics() {
+        let name = topic.name();
+        let inherits = image
+            .config(ConfigResourceType::Topic, name, "cleanup.policy")
+            .is_none();
+        if inherits && is_tiered(image, topic, &current_config(image, settings, name)) {
+            return Err(ConfigError::Conflict(format!(
+                "{KEY} cannot include compact, because the tiered topic {name} would inherit it. \
+                 First set cleanup.policy=delete on the tiered topics."
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn check_enabling(
+    image: &MetadataImage,
+    settings: &ControllerSettings,
+    name: &str,
+) -> Result<(), ConfigError> {
+    // A dedicated controller without the switch learns from the generation that brokers have a bucket.
+    let has_bucket =
+        config::remote::is_system_enabled(&settings.file) || image.remote_generation().is_some();
+    let message = if !RaudalVersion::of(image).has_tiered_storage() {
+        TIERED_STORAGE_NEEDS
+    } else if !has_bucket {
+        "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with \
+         remote log storage."
+    } else if name == TRANSACTIONS_TOPIC {
+        "__transaction_state cannot use remote storage, because a restored copy could fence \
+         producers."
+    } else {
+        return Ok(());
+    };
+    Err(ConfigError::Conflict(message.to_owned()))
+}
+
+/// Whether records may be only in the bucket. The pointers follow a change of the config with a delay, so both count.
+fn is_tiered(image: &MetadataImage, topic: &TopicImage, config: &TopicConfig) -> bool {
+    let mut states = image.tiered_states_of(topic.id());
+    (config.remote.storage_enable && !config.cleanup_compact)
+        || states.any(|(.., state)| state.mode == TieringMode::Tiered)
+}
+
+fn current_config(image: &MetadataImage, settings: &ControllerSettings, name: &str) -> TopicConfig {
+    effective(&ConfigLayers {
+        resource: Some(&|key| image.config(ConfigResourceType::Topic, name, key)),
+        broker: None,
+        cluster: Some(&|key| image.config(ConfigResourceType::Broker, "", key)),
+        file: Some(&|key| settings.file.get(key)),
+    })
+}
