@@ -214,8 +214,9 @@ impl Surveyor<'_> {
             && start < log.first_offset
         {
             to.obstacles.push(format!(
-                "{name}: the records from offset {start} to {} are only in tiered storage; \
-                 migrate the running cluster with: kcli migrate run",
+                "{name}: the records from offset {start} to {} are only in tiered storage, and \
+                 the remote segments that Kafka wrote cannot be read; migrate the running cluster \
+                 with: kcli migrate run",
                 log.first_offset
             ));
         }

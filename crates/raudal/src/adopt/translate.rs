@@ -150,6 +150,7 @@ fn partition(kafkas: &PartitionRecord) -> v1::Partition {
         removing_replicas: kafkas.removing_replicas.clone(),
         elr: replicas.filter(|node| eligible.contains(node)).collect(),
         last_known_elr: Vec::new(),
+        restored_ends: Vec::new(),
     }
 }
 
@@ -213,10 +214,14 @@ fn check_config(
 ) -> Result<(), (ConfigKeyScope, String)> {
     let valid = |scope| (scope, config::validate(scope, key, value).map(drop));
     let (scope, checked) = match kind {
-        ConfigResourceType::Topic if key == REMOTE_STORAGE && value.trim() != "false" => {
+        ConfigResourceType::Topic
+            if key == REMOTE_STORAGE && !value.trim().eq_ignore_ascii_case("false") =>
+        {
             return Err((
                 ConfigKeyScope::Topic,
-                "tiered storage is not supported".to_owned(),
+                "the remote segments that Kafka wrote cannot be read; enable it again after the \
+                 adoption to upload the local segments"
+                    .to_owned(),
             ));
         }
         ConfigResourceType::Broker if key == MIN_INSYNC_REPLICAS && !name.is_empty() => {
