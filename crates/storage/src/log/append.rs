@@ -259,10 +259,9 @@ impl Log {
         Ok(batches)
     }
 
-    /// Whether the log has no records yet and starts in the middle of this batch.
+    /// Whether the log has no records, apart from deleted ones, and starts in the middle of this batch.
     fn starts_within(&self, header: &BatchHeader) -> bool {
         self.log_start_offset == self.log_end_offset
-            && self.segments.iter().all(|segment| segment.is_empty())
             && header.base_offset >= 0
             && header.next_offset() > self.log_end_offset
     }

@@ -43,6 +43,10 @@ impl Log {
 
     /// Moves an empty log that starts inside a batch to that batch's base offset, with its producers.
     pub(super) fn restart_at_batch(&mut self, base_offset: Offset) -> Result<(), Error> {
+        if self.first_base_offset() < self.log_end_offset {
+            // Its deleted records end inside the leader's batch, so they and their producers had diverged.
+            return self.restart(base_offset, None);
+        }
         let producers = snapshot::decode(&snapshot::encode(&self.producers), base_offset);
         self.restart(
             base_offset,

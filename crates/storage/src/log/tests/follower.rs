@@ -368,3 +368,20 @@ fn a_follower_writes_the_same_bytes_however_they_are_split() {
         assert_eq!(read.bytes, bytes);
     }
 }
+
+#[test]
+fn deleted_records_that_end_within_the_leaders_first_batch_are_replaced() {
+    let mut leader = Bench::new().create();
+    append(&mut leader, 2);
+    append(&mut leader, 3);
+    let mut follower = Bench::new().create();
+    let diverged = producer_batch(9, 0, 0, 1);
+    follower.append_as_leader(&[diverged], EPOCH).unwrap();
+    append(&mut follower, 2);
+    follower.increment_log_start(3).unwrap();
+    let read = leader.reader().read(3, 1, 5, true).unwrap();
+    follower.append_as_follower(read.bytes).unwrap();
+    assert_eq!(offsets(&follower), [(2, 4)]);
+    assert_eq!(follower.log_start_offset(), 3);
+    assert_eq!(follower.producer_count(), 0);
+}
