@@ -154,6 +154,38 @@ groups:
     annotations:
       summary: "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours."
       runbook_url: "docs/monitoring.md#raudaldiskfillingup"
+  - alert: RaudalBucketFailing
+    expr: "raudal_remote_failing{job=~\"raudal.*\"} == 1"
+    for: "5m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "Tiered storage is failing on {{ $labels.instance }}."
+      runbook_url: "docs/monitoring.md#raudalbucketfailing"
+  - alert: RaudalBucketOutageFillsDisk
+    expr: "raudal_remote_disk_full_seconds{job=~\"raudal.*\"} < 6 * 3600 and on (job) raudal_remote_failing{job=~\"raudal.*\"} == 1"
+    for: "2m"
+    labels:
+      severity: critical
+    annotations:
+      summary: "Tiered storage is failing, and a disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}."
+      runbook_url: "docs/monitoring.md#raudalbucketoutagefillsdisk"
+  - alert: RaudalRemoteCopyLagGrowing
+    expr: "min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes{job=~\"raudal.*\",topic=\"\"}[15m]) > min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes{job=~\"raudal.*\",topic=\"\"}[15m] offset 15m)"
+    for: "30m"
+    labels:
+      severity: warning
+    annotations:
+      summary: "The uploads of {{ $labels.instance }} are falling behind: {{ $value | humanize1024 }}B are waiting."
+      runbook_url: "docs/monitoring.md#raudalremotecopylaggrowing"
+  - alert: RaudalPartitionsRepairing
+    expr: "sum by (job) (raudal_remote_repairing_partitions{job=~\"raudal.*\"}) > 0"
+    for: "5m"
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $value }} partitions are unavailable until their logs are repaired from the bucket."
+      runbook_url: "docs/monitoring.md#raudalpartitionsrepairing"
   - alert: RaudalRequestsSlow
     expr: "histogram_quantile(0.99, rate(raudal_request_duration_seconds_bucket{job=~\"raudal.*\",api=~\"Produce|Fetch\"}[5m])) > 0.5"
     for: "10m"

@@ -23,16 +23,21 @@ VARIABLES = {
 ONE_NODE_DOWN = ["NodeDown", "BrokerFenced", "QuorumWithoutMargin", "PartitionsUnderReplicated", "PartitionsAtMinIsr"]
 
 
-def check(tools: pathlib.Path, programs: pathlib.Path, work: pathlib.Path, strimzi: pathlib.Path | None) -> list[str]:
+def check(
+    tools: pathlib.Path, programs: pathlib.Path, work: pathlib.Path, strimzi: pathlib.Path | None, is_tiered: bool
+) -> list[str]:
     with contextlib.ExitStack() as stack:
         receiver = clients.Receiver(stack)
         export = f"raudal.otel.endpoint=http://127.0.0.1:{receiver.server_port}\nraudal.otel.interval.ms=3000\n"
-        cluster = Cluster(stack, programs, work, export)
+        bucket = f"raudal.remote.url=file://{work}/bucket\nraudal.remote.roll.ms=2000\n" if is_tiered else ""
+        cluster = Cluster(stack, programs, work, export + bucket)
         prometheus = Prometheus(stack, tools, cluster, labels_of_strimzi if strimzi else lambda _node: {})
         alerts = rules.of_file(cluster.kcli("generate", "prometheus-rules"))
         cluster.kcli("generate", "grafana", "--dir", work / "dashboards")
         try:
             prepare(cluster)
+            if is_tiered:
+                cluster.kcli("config", "set", "topic/orders", "remote.storage.enable=true")
             stack.enter_context(clients.load(cluster.bootstrap))
             fail_over(cluster, prometheus, alerts)
         except TimeoutError as error:
@@ -41,7 +46,9 @@ def check(tools: pathlib.Path, programs: pathlib.Path, work: pathlib.Path, strim
 
         queries = {query for file in (work / "dashboards").iterdir() for query in queries_of(file)}
         series = {found for query in alerts.values() for found in re.findall(r"\w+\{job[^}]*\}", query)}
-        problems = [f"no data: {query}" for query in without_data(prometheus, queries | series)]
+        absent = {query for query in queries | series if "_remote" in query and not is_tiered}
+        problems = [f"no data: {query}" for query in without_data(prometheus, (queries | series) - absent)]
+        problems += [f"data without a bucket: {query}" for query in absent if prometheus.has_ever_found(query)]
         print(f"{len(queries)} queries of dashboards, {len(series)} selectors of rules", flush=True)
         pages = [cluster.get(node, "/metrics") for node in NODES]
         if strimzi:

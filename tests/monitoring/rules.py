@@ -49,6 +49,10 @@ CASES = {
     "DiskFull": (1, {"raudal_disk_full": (1, 0)}),
     "DiskLow": (6, {'raudal_log_dir_free_bytes{dir="/d"}': (14, 16), 'raudal_log_dir_size_bytes{dir="/d"}': (100, 100)}),
     "DiskFillingUp": (40, {'raudal_log_dir_free_bytes{dir="/d"}': ("300-1x40", "500-1x40")}),
+    "BucketFailing": (6, {"raudal_remote_failing": (1, "0x2 1x3")}),
+    "BucketOutageFillsDisk": (3, {"raudal_remote_disk_full_seconds": (3600, 3600), "raudal_remote_failing@2": (1, 0)}),
+    "RemoteCopyLagGrowing": (50, {"kafka_server_brokertopicmetrics_remotecopylagbytes": ("0+9x50", "0+9x9 " * 5 + "99")}),
+    "PartitionsRepairing": (6, {"raudal_remote_repairing_partitions": (1, "0x2 1x3")}),
     "RequestsSlow": (
         15,
         {

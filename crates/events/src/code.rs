@@ -60,6 +60,9 @@ codes! {
     BrokerStopping "brokerStopping" Info false "A broker began a controlled shutdown.";
     BrokerUnfenced "brokerUnfenced" Info false "A broker was unfenced and is in service.";
     BrokerUnregistered "brokerUnregistered" Info true "A broker was removed from the cluster.";
+    BucketFailing "bucketFailing" Error false "A broker's requests to the bucket or its uploads keep failing.";
+    BucketRecovered "bucketRecovered" Info false "A broker's requests to the bucket and its uploads no longer fail.";
+    BucketTakenOver "bucketTakenOver" Info true "A restored cluster took over the objects of earlier generations in the bucket.";
     CompatibilityChanged "compatibilityChanged" Info true "A compatibility level of the schema registry was set, changed or unset.";
     ConfigChanged "configChanged" Info true "A config was set, changed or unset.";
     ControllerElected "controllerElected" Info false "A controller became the active controller.";
@@ -95,6 +98,7 @@ codes! {
     TokenRenewed "tokenRenewed" Info true "The expiry time of a delegation token changed.";
     TopicCreated "topicCreated" Info true "A topic was created.";
     TopicDeleted "topicDeleted" Info true "A topic was deleted.";
+    TopicRestored "topicRestored" Info true "A deleted topic was restored from the bucket.";
     TransactionAborted "transactionAborted" Info true "An open transaction was aborted in the console, and its producer was fenced.";
     TxnMarkerWritten "txnMarkerWritten" Info true "A client wrote a transaction marker, usually to abort a hanging transaction.";
     UserChanged "userChanged" Info true "A user's SCRAM credential was changed.";

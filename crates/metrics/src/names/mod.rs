@@ -32,6 +32,7 @@ pub mod mirror;
 pub mod partitions;
 pub mod process;
 pub mod quorum;
+pub mod remote;
 pub mod replicas;
 pub mod requests;
 pub mod share_groups;
@@ -52,6 +53,7 @@ pub const TABLES: &[(&str, &[&MetricFamily])] = &[
     ("Share groups", share_groups::ALL),
     ("Transactions", transactions::ALL),
     ("Disks", disks::ALL),
+    ("Tiered storage", remote::ALL),
     ("Controller", controller::ALL),
     ("Quorum", quorum::ALL),
     ("Mirror", mirror::ALL),

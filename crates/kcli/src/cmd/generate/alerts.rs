@@ -107,6 +107,20 @@ alerts! {
     DiskFillingUp warning "30m"
         "predict_linear(raudal_log_dir_free_bytes{@}[1h], 6 * 3600) < 0"
         "At the current rate, {{ $labels.dir }} on {{ $labels.instance }} will be full within 6 hours.";
+    BucketFailing warning "5m"
+        "raudal_remote_failing{@} == 1"
+        "Tiered storage is failing on {{ $labels.instance }}.";
+    // Followers keep their segments too while a leader cannot upload.
+    BucketOutageFillsDisk critical "2m"
+        "raudal_remote_disk_full_seconds{@} < 6 * 3600 and on (job) raudal_remote_failing{@} == 1"
+        "Tiered storage is failing, and a disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}.";
+    // The minimum ignores the segments that are uploaded soon after they were closed.
+    RemoteCopyLagGrowing warning "30m"
+        "min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes{@,topic=\"\"}[15m]) > min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes{@,topic=\"\"}[15m] offset 15m)"
+        "The uploads of {{ $labels.instance }} are falling behind: {{ $value | humanize1024 }}B are waiting.";
+    PartitionsRepairing critical "5m"
+        "sum by (job) (raudal_remote_repairing_partitions{@}) > 0"
+        "{{ $value }} partitions are unavailable until their logs are repaired from the bucket.";
     RequestsSlow warning "10m"
         "histogram_quantile(0.99, rate(raudal_request_duration_seconds_bucket{@,api=~\"Produce|Fetch\"}[5m])) > 0.5"
         "The p99 latency of {{ $labels.api }} requests on {{ $labels.instance }} is {{ $value | humanizeDuration }}.";

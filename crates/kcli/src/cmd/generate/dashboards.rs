@@ -335,6 +335,23 @@ const STORAGE_ROWS: &[&[DashboardPanel]] = &[
             (r#"sum by (instance) (rate(raudal_fsync_duration_seconds_count{@,instance=~"$node"}[$__rate_interval]))"#, "{{instance}}"),
         ]),
     ],
+    &[
+        Lines("Tiered storage: size", "bytes", &[
+            (r#"topk(10, sum by (topic) (kafka_server_brokertopicmetrics_remotelogsizebytes{@,instance=~"$node",topic!=""}))"#, "{{topic}}"),
+        ]),
+        Lines("Tiered storage: upload lag", "bytes", &[
+            (r#"kafka_server_brokertopicmetrics_remotecopylagbytes{@,instance=~"$node",topic=""}"#, "{{instance}}"),
+        ]),
+        Lines("Tiered storage: throughput", "Bps", &[
+            (r#"sum(rate(kafka_server_brokertopicmetrics_remotecopybytes_total{@,instance=~"$node"}[$__rate_interval]))"#, "written"),
+            (r#"sum(rate(kafka_server_brokertopicmetrics_remotefetchbytes_total{@,instance=~"$node"}[$__rate_interval]))"#, "read"),
+        ]),
+        Lines("Tiered storage: errors", "reqps", &[
+            (r#"sum(rate(kafka_server_brokertopicmetrics_remotecopyerrors_total{@,instance=~"$node"}[$__rate_interval]))"#, "write"),
+            (r#"sum(rate(kafka_server_brokertopicmetrics_remotefetcherrors_total{@,instance=~"$node"}[$__rate_interval]))"#, "read"),
+            (r#"sum(rate(kafka_server_brokertopicmetrics_remotedeleteerrors_total{@,instance=~"$node"}[$__rate_interval]))"#, "delete"),
+        ]),
+    ],
 ];
 
 #[rustfmt::skip] // One query, one line.
