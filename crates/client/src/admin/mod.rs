@@ -32,7 +32,7 @@ pub use groups::{
     CommittedOffset, GroupDescription, GroupFilter, GroupListing, GroupMember, GroupType,
     ListedGroup, MemberTasks, NewOffset, ShareOffset, StreamsGroupDescription, StreamsTaskId,
 };
-pub use offsets::{FoundOffset, OffsetSpec};
+pub use offsets::{FoundOffset, OffsetSpec, TieredOffsetSpec};
 pub use producers::ActiveProducer;
 pub use quorum::{QuorumDescription, QuorumListener, QuorumReplica};
 pub use quotas::{QuotaFilter, QuotaListing, QuotaMatch};

@@ -46,6 +46,18 @@ impl OffsetSpec {
     }
 }
 
+/// An offset at the border between a broker's disk and tiered storage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TieredOffsetSpec {
+    /// The first offset on the leader's disk (KIP-405).
+    EarliestLocal,
+    /// The last offset in tiered storage (KIP-1005).
+    LatestTiered,
+    /// The first offset that is not in tiered storage yet (KIP-1023).
+    EarliestPendingUpload,
+}
+
 /// An offset that was looked up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FoundOffset {
@@ -69,10 +81,44 @@ impl Admin {
         asked: &[(TopicPartition, OffsetSpec)],
         isolation_level: IsolationLevel,
     ) -> Result<ByPartition<FoundOffset>> {
-        let make = |items: &[_], _| list_request(items, isolation_level, self.timeout_ms());
+        let make = |items: &[_], _| {
+            list_request(
+                items,
+                OffsetSpec::to_wire,
+                isolation_level,
+                self.timeout_ms(),
+            )
+        };
         let may_mend = |error: &Error, _| error.is_retriable();
         self.by_leader(asked, "list offsets", make, found_offsets, may_mend)
             .await
+    }
+
+    /// Looks up offsets of tiered storage. Returns `None` if the brokers are too old for this kind of lookup.
+    ///
+    /// # Errors
+    /// As [`Admin::list_offsets`].
+    pub async fn list_tiered_offsets(
+        &self,
+        partitions: &[TopicPartition],
+        spec: TieredOffsetSpec,
+    ) -> Result<Option<ByPartition<FoundOffset>>> {
+        let (timestamp, version) = match spec {
+            TieredOffsetSpec::EarliestLocal => (-4, 8),
+            TieredOffsetSpec::LatestTiered => (-5, 9),
+            TieredOffsetSpec::EarliestPendingUpload => (-6, 11),
+        };
+        let versions = self.api_versions(None).await?;
+        let range = versions.ranges.get(&(ListOffsetsRequest::KEY as i16));
+        if range.is_none_or(|(_, newest)| *newest < version) {
+            return Ok(None);
+        }
+        let asked: Vec<_> = partitions.iter().map(|key| (key.clone(), ())).collect();
+        let level = IsolationLevel::ReadUncommitted;
+        let make = |items: &[_], _| list_request(items, |()| timestamp, level, self.timeout_ms());
+        let may_mend = |error: &Error, _| error.is_retriable();
+        let found = self.by_leader(&asked, "list offsets", make, found_offsets, may_mend);
+        found.await.map(Some)
     }
 
     /// As [`Admin::list_offsets`], with one request to this leader, which is not repeated.
@@ -85,7 +131,12 @@ impl Admin {
         asked: &[(TopicPartition, OffsetSpec)],
         isolation_level: IsolationLevel,
     ) -> Result<ByPartition<FoundOffset>> {
-        let request = list_request(asked, isolation_level, self.timeout_ms());
+        let request = list_request(
+            asked,
+            OffsetSpec::to_wire,
+            isolation_level,
+            self.timeout_ms(),
+        );
         let response = self.client.broker(leader).await?.request(&request).await?;
         Ok(found_offsets(&response).into_iter().collect())
     }
@@ -258,8 +309,9 @@ fn by_topic<I: Copy>(items: &[(TopicPartition, I)]) -> BTreeMap<&str, Vec<(i32, 
     topics
 }
 
-fn list_request(
-    items: &[(TopicPartition, OffsetSpec)],
+fn list_request<S: Copy>(
+    items: &[(TopicPartition, S)],
+    to_wire: impl Fn(S) -> i64,
     isolation_level: IsolationLevel,
     timeout_ms: i32,
 ) -> ListOffsetsRequest {
@@ -271,7 +323,7 @@ fn list_request(
                 .into_iter()
                 .map(|(partition_index, spec)| ListOffsetsPartition {
                     partition_index,
-                    timestamp: spec.to_wire(),
+                    timestamp: to_wire(spec),
                     ..ListOffsetsPartition::default()
                 })
                 .collect(),

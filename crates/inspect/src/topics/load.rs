@@ -3,14 +3,15 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
+use client::admin::TieredOffsetSpec;
 use client::metadata::Topic;
 use client::{IsolationLevel, OffsetSpec};
-use futures_util::future::join3;
-use tokio::time::{Instant, sleep};
+use futures_util::future::{join, join3};
+use tokio::time::{Instant, sleep, timeout};
 use types::TopicPartition;
 
 use crate::offsets::{OffsetLookupResults, known};
-use crate::survey::ClusterSurvey;
+use crate::survey::{ANSWER_WITHIN, ClusterSurvey};
 
 /// The start offsets, end offsets and sizes that brokers reported for the logs of some topics.
 #[derive(Debug)]
@@ -47,10 +48,10 @@ impl TopicGrowth {
     pub async fn measure(survey: &ClusterSurvey, topics: &[&Topic], interval: Duration) -> Self {
         // Healthy brokers respond at the start of a report, however long it then waits for one that hangs.
         let started = Instant::now();
-        let first = Box::pin(TopicLogReports::of(survey, topics)).await;
+        let first = Box::pin(TopicLogReports::of_disks(survey, topics)).await;
         sleep(interval).await;
         let elapsed = started.elapsed();
-        let second = Box::pin(TopicLogReports::of(survey, topics)).await;
+        let second = Box::pin(TopicLogReports::of_disks(survey, topics)).await;
         Self {
             first,
             second,
@@ -86,6 +87,24 @@ impl TopicLogReports {
             ends,
             sizes,
         }
+    }
+
+    /// The same with the local start offsets, if they are known in time. Sizes do not include tiered storage, so only these
+    /// offsets give the average record size.
+    async fn of_disks(survey: &ClusterSurvey, topics: &[&Topic]) -> Self {
+        let keys: Vec<_> = topics.iter().copied().flat_map(all_keys).collect();
+        let starts = survey
+            .admin()
+            .list_tiered_offsets(&keys, TieredOffsetSpec::EarliestLocal);
+        let (mut reports, starts) =
+            join(Self::of(survey, topics), timeout(ANSWER_WITHIN, starts)).await;
+        if let Ok(Ok(Some(starts))) = starts {
+            let found = starts
+                .into_iter()
+                .filter_map(|(key, found)| Some((key, Ok(found.ok()?.offset))));
+            reports.starts.extend(found);
+        }
+        reports
     }
 
     /// Whether any broker reported sizes, which requires the Describe permission on the cluster.

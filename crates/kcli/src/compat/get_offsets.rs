@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 
 use clap::Parser;
+use client::admin::{FoundOffset, TieredOffsetSpec};
 use client::{Admin, IsolationLevel, OffsetSpec};
 use types::TopicPartition;
 
@@ -28,7 +29,7 @@ struct Options {
     /// Topics with partitions: cities:0,people:1-3,pets:2-
     #[arg(long, value_name = "PATTERNS", conflicts_with_all = ["topic", "partitions"])]
     topic_partitions: Option<String>,
-    /// latest, earliest, max-timestamp, or a timestamp in milliseconds
+    /// latest, earliest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or a timestamp in milliseconds
     #[arg(long, default_value = "latest")]
     time: String,
     /// Exclude internal topics
@@ -50,18 +51,10 @@ struct Rule {
 /// Runs the tool.
 pub(super) fn run(words: &[OsString]) -> Result {
     let options: Options = options::parse(words)?;
-    let Some(place) = parse_offset_spec(&options.time)? else {
-        note("note: tiered storage holds no records, so it has no offsets");
-        return Ok(());
-    };
+    let lookup = parse_offset_spec(&options.time)?;
     let rules = options.rules()?;
     options.cluster.work(async |admin| {
-        let asked: Vec<_> = options
-            .meant(&rules, admin)
-            .await?
-            .into_iter()
-            .map(|it| (it, place))
-            .collect();
+        let asked = options.meant(&rules, admin).await?;
         if asked.is_empty() {
             return Err(CommandFailure::failed(
                 "Could not match any topic-partitions with the specified filters",
@@ -69,10 +62,7 @@ pub(super) fn run(words: &[OsString]) -> Result {
         }
         // In the order of Kafka's tool: 10 stands before 2.
         let mut lines = BTreeMap::new();
-        for (partition, found) in admin
-            .list_offsets(&asked, IsolationLevel::ReadUncommitted)
-            .await?
-        {
+        for (partition, found) in look_up(admin, asked, lookup).await? {
             match found {
                 Ok(found) if found.offset >= 0 => {
                     let line = format!(
@@ -94,15 +84,45 @@ pub(super) fn run(words: &[OsString]) -> Result {
     })
 }
 
-/// The offsets that are asked for. `None` for those in tiered storage.
-fn parse_offset_spec(text: &str) -> Result<Option<OffsetSpec>> {
-    Ok(Some(match text {
-        "latest" | "-1" => OffsetSpec::Latest,
-        "earliest" | "-2" | "earliest-local" | "-4" => OffsetSpec::Earliest,
-        "max-timestamp" | "-3" => OffsetSpec::MaxTimestamp,
-        "latest-tiered" | "-5" | "earliest-pending-upload" | "-6" => return Ok(None),
+/// The value of `--time`.
+#[derive(Clone, Copy, Debug)]
+enum Lookup {
+    Log(OffsetSpec),
+    Tiered(TieredOffsetSpec),
+}
+
+async fn look_up(
+    admin: &Admin,
+    partitions: Vec<TopicPartition>,
+    lookup: Lookup,
+) -> client::Result<BTreeMap<TopicPartition, client::Result<FoundOffset>>> {
+    let spec = match lookup {
+        Lookup::Log(spec) => spec,
+        Lookup::Tiered(spec) => match admin.list_tiered_offsets(&partitions, spec).await? {
+            Some(found) => return Ok(found),
+            None if spec == TieredOffsetSpec::EarliestLocal => OffsetSpec::Earliest,
+            None => {
+                note("note: the brokers are too old to report this offset of tiered storage");
+                return Ok(BTreeMap::new());
+            }
+        },
+    };
+    let asked: Vec<_> = partitions.into_iter().map(|key| (key, spec)).collect();
+    admin
+        .list_offsets(&asked, IsolationLevel::ReadUncommitted)
+        .await
+}
+
+fn parse_offset_spec(text: &str) -> Result<Lookup> {
+    Ok(match text {
+        "latest" | "-1" => Lookup::Log(OffsetSpec::Latest),
+        "earliest" | "-2" => Lookup::Log(OffsetSpec::Earliest),
+        "max-timestamp" | "-3" => Lookup::Log(OffsetSpec::MaxTimestamp),
+        "earliest-local" | "-4" => Lookup::Tiered(TieredOffsetSpec::EarliestLocal),
+        "latest-tiered" | "-5" => Lookup::Tiered(TieredOffsetSpec::LatestTiered),
+        "earliest-pending-upload" | "-6" => Lookup::Tiered(TieredOffsetSpec::EarliestPendingUpload),
         _ => match text.parse() {
-            Ok(ms) => OffsetSpec::Timestamp(ms),
+            Ok(ms) => Lookup::Log(OffsetSpec::Timestamp(ms)),
             Err(_) => {
                 return Err(
                     CommandFailure::usage(format!("Malformed time argument {text}."))
@@ -110,7 +130,7 @@ fn parse_offset_spec(text: &str) -> Result<Option<OffsetSpec>> {
                 );
             }
         },
-    }))
+    })
 }
 
 impl Options {

@@ -22,7 +22,8 @@ Examples:
 
 Bytes are those of one replica of each partition, after compression. RECORDS counts offsets, so a compacted topic \
 has fewer records. Traffic is the growth of end offsets and log sizes during the interval, and does not include reads. \
-If retention or compaction removes data meanwhile, BYTES/S is estimated from the average record size.";
+If retention or compaction removes data meanwhile, BYTES/S is estimated from the average record size. RECORDS includes \
+tiered storage, and BYTES does not; see `kcli remote status`.";
 
 const INTERVAL_DEFAULT: Duration = Duration::from_secs(5);
 /// In a shorter interval, the duration of the requests would dominate the rates.

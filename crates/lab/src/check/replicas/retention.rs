@@ -3,7 +3,7 @@
 //! Each replica deletes old segments on its own, every `log.retention.check.interval.ms` since its broker started. So
 //! the log start offsets of healthy replicas differ for minutes.
 
-use client::admin::ConfigEntry;
+use client::admin::{ConfigEntry, TieredOffsetSpec};
 use client::{Admin, IsolationLevel, OffsetSpec};
 use types::{Clock as _, Offset, SystemClock, TimestampMs, TopicPartition};
 
@@ -50,6 +50,10 @@ impl<'a> AuditRetention<'a> {
         broker: i32,
         start: Offset,
     ) -> bool {
+        // A new replica of a tiered partition starts where the bucket ends.
+        if self.last_tiered(partition).await >= Some(start - 1) {
+            return true;
+        }
         if let Some(since) = self.limits.kept_since(self.clock.wall_ms())
             && let Some(first_kept) = self.first_since(partition, since).await
             && is_before(start, first_kept)
@@ -61,6 +65,15 @@ impl<'a> AuditRetention<'a> {
             // A segment is only deleted if the log stays larger than the limit without it.
             Some(limit) => self.size(partition, broker).await >= Some(limit),
         }
+    }
+
+    /// The last offset in tiered storage, -1 if there is none; `None` if it is unknown.
+    async fn last_tiered(&self, partition: &TopicPartition) -> Option<Offset> {
+        let asked = std::slice::from_ref(partition);
+        let found = self
+            .admin
+            .list_tiered_offsets(asked, TieredOffsetSpec::LatestTiered);
+        Some(found.await.ok()??.remove(partition)?.ok()?.offset)
     }
 
     /// The offset of the leader's first record at or after a time, -1 if there is none; `None` if the leader does not
