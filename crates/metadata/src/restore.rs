@@ -10,6 +10,8 @@
 //! - **Leaders and ISRs** are unknown. The brokers report their logs, and [`crate::recovery`]
 //!   elects the leaders.
 
+mod bucket;
+
 use std::sync::Arc;
 
 use types::{BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, TimestampMs, Uuid};
@@ -18,6 +20,7 @@ use crate::{
     ActiveController, BrokerRegistration, MetadataImage, MetadataOffset, PartitionRegistration,
     TopicImage,
 };
+pub use bucket::{RestoredEnd, relocated};
 
 /// Where the clock of 32-bit counters begins: 2026-01-01. They count its seconds, which lasts until 2094.
 const CLOCK_BEGINS_MS: TimestampMs = 1_767_225_600_000;

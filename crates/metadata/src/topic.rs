@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use types::{DirectoryId, LeaderEpoch, NodeId, PartitionEpoch, PartitionIndex, TopicId};
 
+use crate::RestoredEnd;
 use crate::partitions::PartitionTable;
 
 /// A topic with its partitions. Cheap to clone.
@@ -123,6 +124,8 @@ pub struct PartitionRegistration {
     pub leader_epoch: LeaderEpoch,
     /// Grows with every change at all.
     pub partition_epoch: PartitionEpoch,
+    /// One entry for each restore from the bucket that may have lost records, oldest first.
+    pub restored_ends: Vec<RestoredEnd>,
 }
 
 /// Why a partition breaks the rules of [`PartitionRegistration`].

@@ -34,6 +34,8 @@ pub struct RegistryState {
     /// The approximate memory usage of the state.
     pub(crate) size_bytes: usize,
     pub(crate) usage: PrincipalUsage,
+    /// New schemas get greater IDs than this, in every context.
+    pub(crate) last_skipped_id: i32,
 }
 
 #[derive(Clone, Debug)]
@@ -75,6 +77,13 @@ impl RegistryState {
             self.usage.replay(key, value, before, self.size_bytes);
         }
         is_applied
+    }
+
+    /// Leaves the next `count` IDs unused in every context, because records that the log has lost may have assigned them.
+    pub fn skip_ids(&mut self, count: i32) {
+        let highest = self.contexts.values().map(|context| context.highest_id);
+        let highest = highest.fold(self.last_skipped_id, i32::max);
+        self.last_skipped_id = highest.saturating_add(count);
     }
 
     fn apply(&mut self, key: &[u8], value: Option<&[u8]>) -> Option<()> {

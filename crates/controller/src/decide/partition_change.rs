@@ -73,6 +73,9 @@ pub(super) fn unclean_change(
         removing_replicas: list(&before.removing_replicas, &after.removing_replicas),
         elr: list(&before.elr, &after.elr),
         last_known_elr: list(&before.last_known_elr, &after.last_known_elr),
+        restored_ends: (after.restored_ends.iter().skip(before.restored_ends.len()))
+            .map(Into::into)
+            .collect(),
     };
     let is_same = PartitionRegistration {
         leader_epoch: before.leader_epoch,

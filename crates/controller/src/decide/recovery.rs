@@ -79,6 +79,7 @@ impl LogReports {
             (*epoch == partition.leader_epoch).then_some((log, &known.state))
         };
         recovery::decide(image, (topic, partition), brokers, &report_of, accepted)
+            .map(|election| election.with_bucket(image, topic.id(), index))
     }
 }
 

@@ -1,5 +1,6 @@
 //! One committed offset.
 
+use metadata::PartitionRegistration;
 use protocol::data::offset_commit::OffsetCommitValue;
 use types::{Offset, TimestampMs, TopicId};
 
@@ -29,6 +30,14 @@ impl OffsetAndMetadata {
     /// Whether it was committed for this creation of the topic, as far as can be told.
     pub(crate) fn belongs_to(&self, topic_id: TopicId) -> bool {
         self.topic_id == TopicId::ZERO || self.topic_id == topic_id
+    }
+
+    /// The offset at which the group resumes. If a later restore has lost records that the group had consumed, new records
+    /// have their offsets, and the group must not skip those.
+    pub(crate) fn resume_offset(&self, partition: &PartitionRegistration) -> Offset {
+        (partition.restored_ends.iter())
+            .filter(|end| self.commit_timestamp < end.restored_ms)
+            .fold(self.offset, |offset, end| offset.min(end.end_offset))
     }
 }
 

@@ -36,6 +36,11 @@ impl OffsetMetadataManager {
             }
             (Ok(()), None) => self.fetch_all(call, env),
         };
+        if env.image.restored_ms().is_some() {
+            for topic in &mut topics {
+                self.lower_to_restored_ends(call, env, topic);
+            }
+        }
         if require_stable && self.pending.has_any(call.id) {
             topics
                 .iter_mut()
@@ -48,6 +53,32 @@ impl OffsetMetadataManager {
         };
         env.out
             .answer(call.id, call.token, GroupResponse::OffsetFetch(answer));
+    }
+
+    fn lower_to_restored_ends(
+        &self,
+        call: &GroupCall<'_>,
+        env: &GroupEnvironment<'_>,
+        topic: &mut OffsetFetchResponseTopics,
+    ) {
+        let known = env.image.topic(&topic.name);
+        for fetched in &mut topic.partitions {
+            let index = fetched.partition_index;
+            let (Some(registration), Some(committed)) = (
+                known.and_then(|known| known.partition(index)),
+                self.get(call.id, &topic.name, index),
+            ) else {
+                continue;
+            };
+            let offset = committed.resume_offset(registration);
+            if registration.awaits_logs() {
+                // Only the election determines the restored end. The consumer retries.
+                *fetched = partition(index, None);
+                fetched.error_code = ErrorCode::UnstableOffsetCommit.to_wire();
+            } else if offset < fetched.committed_offset {
+                (fetched.committed_offset, fetched.committed_leader_epoch) = (offset, NONE);
+            }
+        }
     }
 
     fn hide_unstable(&self, call: &GroupCall<'_>, topic: &mut OffsetFetchResponseTopics) {

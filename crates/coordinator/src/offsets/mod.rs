@@ -108,7 +108,8 @@ impl OffsetMetadataManager {
                 topic: Arc::clone(topic.name()),
                 topic_id: topic.id(),
                 partition: *partition,
-                offset: committed.offset,
+                offset: (topic.partition(*partition))
+                    .map_or(committed.offset, |known| committed.resume_offset(known)),
             })
         })
     }

@@ -40,6 +40,8 @@ pub struct RecoveryElection {
     pub partition: PartitionRegistration,
     /// The first offset from which acknowledged records may be lost; `None` if none are.
     pub may_lack_from: Option<Offset>,
+    /// The leader's log.
+    pub(super) log: LogPosition,
 }
 
 /// Why a partition stays offline.
@@ -165,6 +167,15 @@ pub fn decide<'a>(
     let best = most_complete(&candidates, last_complete)
         .ok_or_else(|| RecoveryBlocker::BrokersMissing(partition.replicas.clone()))?;
 
+    // If every broker is back with new disks, the bucket has all that is left, and an operator has nothing to decide.
+    let is_new = |found: &Candidate<'_>| found.state.brokers.is_none() && found.log.end == 0;
+    let has_only_bucket =
+        last_complete.is_none() && image.restored_ms().is_some() && candidates.iter().all(is_new);
+    let accepted = if has_only_bucket {
+        AcceptedLoss::Anything
+    } else {
+        accepted
+    };
     let factor = partition.replication_factor();
     let is_lossless = match (accepted, last_complete) {
         (AcceptedLoss::Anything, _) => false,
@@ -183,6 +194,7 @@ pub fn decide<'a>(
     Ok(RecoveryElection {
         partition: led_by(image, partition, &candidates, best)?,
         may_lack_from: (!is_lossless).then(|| certain_end(&candidates, best, last_complete)),
+        log: best.clone(),
     })
 }
 

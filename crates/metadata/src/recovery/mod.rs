@@ -7,6 +7,7 @@
 //! controller:  reports ─▶ decide ─▶ a leader, or the RecoveryBlocker that `kcli cluster health` shows
 //! ```
 
+mod bucket;
 mod election;
 mod placement;
 mod position;

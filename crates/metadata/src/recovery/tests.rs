@@ -284,3 +284,43 @@ fn a_former_replica_whose_log_diverges_stays_a_replica() {
     assert_eq!(replicas_after(log(&[(0, 0)], 1, 0)), nodes(&[2]));
     assert_eq!(replicas_after(log(&[(0, 0)], 2, 0)), nodes(&[2, 1]));
 }
+
+#[test]
+fn after_a_restore_with_a_bucket_only_the_loss_of_all_disks_is_accepted_automatically() {
+    let mut scene = Scene::restored(&[1, 2, 3]);
+    let new_disk = |scene: &mut Scene, id| {
+        scene.report(id, LogPosition::default()).1 = RecoveryState::default();
+    };
+    (1..=3).for_each(|id| new_disk(&mut scene, id));
+    let blocker = |scene: &Scene| scene.elect(AcceptedLoss::Nothing).err();
+    let unknown = |ids| Some(RecoveryBlocker::PeersUnknown(nodes(ids)));
+    assert_eq!(blocker(&scene), unknown(&[1, 2, 3]));
+
+    let id = scene.image.topic("t").expect("exists").id();
+    let generation = v1::RemoteGeneration {
+        current: NOW_MS,
+        ancestors: vec![1],
+        owns_ancestors: false,
+    };
+    let state = crate::TieredState::empty_after(None, id, crate::TieringMode::Tiered, 5);
+    let pointer = v1::TieredPartition::new(id, 0, &state);
+    scene.image = then(&scene.image, &[generation.into(), pointer.into()]);
+    let restored_end = |scene: &Scene, accepted| {
+        let election = scene.elect(accepted).expect("a leader");
+        election
+            .with_bucket(&scene.image, id, 0)
+            .partition
+            .restored_ends[0]
+            .end_offset
+    };
+    assert_eq!(restored_end(&scene, AcceptedLoss::Nothing), 5);
+
+    scene.reports.remove(&NodeId(3));
+    assert_eq!(
+        blocker(&scene),
+        Some(RecoveryBlocker::BrokersMissing(nodes(&[3])))
+    );
+    scene.report(3, LogPosition::new(5, 9, 9, &[(LeaderEpoch(0), 5)]));
+    assert_eq!(blocker(&scene), unknown(&[1, 2]));
+    assert_eq!(restored_end(&scene, AcceptedLoss::Anything), 9);
+}

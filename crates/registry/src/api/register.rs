@@ -447,6 +447,7 @@ fn evolve(
         .contexts
         .get(context)
         .map_or(0, |it| it.highest_id)
+        .max(state.last_skipped_id)
         .max(request.given_id);
     let id = same.map(|it| it.id).or(highest.checked_add(1));
     let id = id.ok_or_else(|| {
