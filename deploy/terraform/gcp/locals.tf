@@ -3,6 +3,7 @@ locals {
   hosts      = { for id in keys(var.nodes) : id => "${var.name}-${id}.${local.domain}" }
   is_outside = length(var.outside_ranges) > 0
   labels     = merge({ cluster = var.name }, var.labels)
+  remote_url = one([for bucket in google_storage_bucket.tiered : "gs://${bucket.name}"])
 
   # Keys of a map are sorted as text, which puts 10 before 9.
   ids     = [for id in sort([for id in keys(var.nodes) : format("%09d", id)]) : tostring(tonumber(id))]
@@ -54,6 +55,7 @@ locals {
       settings = merge(
         { "default.replication.factor" = local.replicas },
         local.is_monitored ? local.http_settings[id] : {},
+        var.tiered_storage ? { "raudal.remote.url" = local.remote_url } : {},
         var.settings,
       )
     }), "\r", "")

@@ -8,12 +8,15 @@ resource "google_compute_disk" "data" {
   labels = local.labels
 }
 
-# prevent_destroy takes no variable, so it stands here: a disk that is to be deleted or replaced takes its guard along,
-# and that is refused.
+# prevent_destroy takes no variable, so it stands here: a disk or bucket that is to be deleted or replaced takes its
+# guard along, and that is refused.
 resource "terraform_data" "guard" {
-  for_each = var.protect ? google_compute_disk.data : {}
+  for_each = var.protect ? merge(
+    { for id, disk in google_compute_disk.data : id => disk.id },
+    { for bucket in google_storage_bucket.tiered : "bucket" => bucket.id },
+  ) : {}
 
-  triggers_replace = each.value.id
+  triggers_replace = each.value
 
   lifecycle {
     prevent_destroy = true
@@ -96,5 +99,6 @@ resource "google_compute_instance" "node" {
     google_secret_manager_secret_iam_member.node,
     google_storage_bucket_iam_member.package,
     google_storage_bucket_iam_member.state,
+    google_storage_bucket_iam_member.tiered,
   ]
 }

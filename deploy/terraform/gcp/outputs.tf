@@ -21,6 +21,11 @@ output "hosts" {
   value       = local.hosts
 }
 
+output "remote_url" {
+  description = "The bucket that tiered_storage creates, as raudal format --restore takes it"
+  value       = local.remote_url
+}
+
 output "commands" {
   description = "The commands to run next"
   value = join("\n", concat(
@@ -43,6 +48,7 @@ output "commands" {
       "kcli drill kill --restore ${local.gcloud}",
       "kcli cluster roll --upgrade 'sudo raudal-setup' ${local.gcloud}",
     ],
+    var.tiered_storage ? ["kcli remote check"] : [],
     [for id in local.ids : local.ssh[id]],
     flatten([for id in slice(local.brokers, 0, min(1, length(local.brokers))) : [
       "# The console is at http://localhost:${local.ports.http} while this tunnel is open:",

@@ -121,6 +121,17 @@ variable "logins" {
   default     = false
 }
 
+variable "tiered_storage" {
+  description = "Whether to create a bucket for tiered storage and backups, and configure the nodes to use it"
+  type        = bool
+  default     = false
+
+  validation {
+    condition     = !(var.tiered_storage && contains(keys(var.settings), "raudal.remote.url"))
+    error_message = "Set either tiered_storage, which creates a bucket, or raudal.remote.url in settings for an existing bucket."
+  }
+}
+
 variable "settings" {
   description = "Additional keys of server.properties, for all nodes"
   type        = map(string)
@@ -128,7 +139,7 @@ variable "settings" {
 }
 
 variable "protect" {
-  description = "Whether Terraform refuses to delete machines and data disks"
+  description = "Whether Terraform refuses to delete machines, data disks and the bucket of tiered_storage"
   type        = bool
   default     = true
 }

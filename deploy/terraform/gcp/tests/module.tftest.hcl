@@ -131,3 +131,37 @@ run "a_changed_script_changes_the_machine_in_place" {
     error_message = "metadata_startup_script makes new machines."
   }
 }
+
+run "tiered_storage_is_off_by_default" {
+  assert {
+    condition     = output.remote_url == null && !strcontains(google_compute_instance.node["1"].metadata.raudal-properties, "remote")
+    error_message = "An existing cluster would get a bucket."
+  }
+}
+
+run "tiered_storage_has_a_bucket_that_expires_only_unfinished_uploads" {
+  variables {
+    tiered_storage = true
+  }
+  assert {
+    condition = alltrue([
+      for node in google_compute_instance.node :
+      strcontains(node.metadata.raudal-properties, "\nraudal.remote.url=gs://${google_storage_bucket_iam_member.tiered[0].bucket}\n") &&
+      contains(node.service_account[0].scopes, "cloud-platform")
+    ])
+    error_message = "A node does not know the bucket, or its access scopes do not allow writing to it."
+  }
+  assert {
+    condition     = one(one(google_storage_bucket.tiered[0].lifecycle_rule).action).type == "AbortIncompleteMultipartUpload"
+    error_message = "The lifecycle rule must remove unfinished uploads, and nothing else."
+  }
+}
+
+run "two_buckets_for_tiered_storage_are_refused" {
+  command = plan
+  variables {
+    tiered_storage = true
+    settings       = { "raudal.remote.url" = "gs://another" }
+  }
+  expect_failures = [var.tiered_storage]
+}

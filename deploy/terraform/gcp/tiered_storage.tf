@@ -1,0 +1,36 @@
+# The bucket for tiered storage. Old records exist only here, so the guard in nodes.tf protects it like a data disk.
+resource "google_storage_bucket" "tiered" {
+  count = var.tiered_storage ? 1 : 0
+
+  name                        = "${google_service_account.nodes.project}-${var.name}-tiered"
+  location                    = var.subnetwork.region
+  labels                      = local.labels
+  uniform_bucket_level_access = true
+  public_access_prevention    = "enforced"
+  force_destroy               = !var.protect
+
+  # A broker that crashes during an upload leaves parts that are billed, but that no listing shows.
+  # No rule may delete objects: the brokers apply retention.
+  lifecycle_rule {
+    condition {
+      age = 1
+    }
+    action {
+      type = "AbortIncompleteMultipartUpload"
+    }
+  }
+
+  # By default, Google would bill every expired segment for another seven days.
+  soft_delete_policy {
+    retention_duration_seconds = 0
+  }
+}
+
+# The role covers objects and multipart uploads. It can change neither the bucket nor who has access to it.
+resource "google_storage_bucket_iam_member" "tiered" {
+  count = var.tiered_storage ? 1 : 0
+
+  bucket = google_storage_bucket.tiered[0].name
+  role   = "roles/storage.objectUser"
+  member = google_service_account.nodes.member
+}
