@@ -69,6 +69,29 @@ pub(crate) fn change_a_running_cluster(binary: &Path) {
     assert_eq!(records.stdout, "verde\n");
 }
 
+pub(crate) fn tiered_storage(binary: &Path) {
+    let cluster = Cluster::start(binary, 1);
+    let create = "topic create archive -c remote.storage.enable=true";
+    says(
+        &cluster.kcli(create).exits(1),
+        "Tiered Storage functionality is disabled",
+    );
+    let enabled = cluster.kcli("dev start --tiered -c raudal.remote.roll.ms=100");
+    says(&enabled.ok(), create);
+    let first = nodes(&cluster);
+    cluster.kcli("dev start --tiered").ok();
+    assert_eq!(nodes(&cluster), first, "the value of -c is kept");
+    cluster.kcli(create).ok();
+    cluster.kcli("remote check").ok();
+
+    let foreign = cluster.path("dev/bucket/notes");
+    fs::write(&foreign, "").expect("the bucket's folder exists");
+    cluster.kcli("dev wipe --yes").ok();
+    let left = fs::read_dir(cluster.path("dev/bucket")).expect("kept");
+    let left: Vec<_> = left.flatten().map(|entry| entry.path()).collect();
+    assert_eq!(left, [foreign]);
+}
+
 pub(crate) fn fixed_options(binary: &Path) {
     let cluster = Cluster::start(binary, 1);
     let first = nodes(&cluster);

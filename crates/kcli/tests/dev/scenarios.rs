@@ -33,6 +33,22 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         group_types::share_group_is_reset_inspected_and_deleted,
     ),
     (
+        "remote_audit_finds_removed_and_changed_objects",
+        crate::remote::audit_finds_removed_and_changed_objects,
+    ),
+    (
+        "remote_status_and_health_report_an_unwritable_bucket",
+        crate::remote::an_unwritable_bucket_is_reported_until_it_recovers,
+    ),
+    (
+        "remote_check_finds_brokers_that_do_not_share_the_bucket",
+        crate::remote::check_finds_brokers_that_do_not_share_the_bucket,
+    ),
+    (
+        "remote_commands_require_their_acls",
+        crate::remote::commands_require_their_acls,
+    ),
+    (
         "dead_letters_are_redriven_once",
         group_types::dead_letters_are_redriven_once,
     ),
@@ -48,6 +64,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
         "a_share_group_survives_a_killed_leader",
         share_consume::survives_a_killed_leader,
     ),
+    (
+        "topic_restore_undoes_the_chosen_deletion",
+        crate::topic_restore::undoes_the_chosen_deletion,
+    ),
     ("nodes_die_and_come_back_one_by_one", lifecycle),
     (
         "new_options_are_applied_to_a_running_cluster_and_bad_ones_leave_it_intact",
@@ -56,6 +76,10 @@ pub(crate) const ALL: &[(&str, Scenario)] = &[
     (
         "options_that_cannot_change_are_named_with_commands_that_work",
         options::fixed_options,
+    ),
+    (
+        "tiered_storage_is_added_and_wiped_with_the_cluster",
+        options::tiered_storage,
     ),
     (
         "a_cluster_goes_on_with_the_server_that_is_named",

@@ -301,8 +301,16 @@ impl SavedCluster {
     pub async fn wipe(&self) -> Result<()> {
         self.kill_all().await?;
         // Deletes only these files: the folder may have existed before.
-        for node in &self.nodes {
-            let folder = Self::home(&self.dir, node.id);
+        let homes = self.nodes.iter().map(|node| Self::home(&self.dir, node.id));
+        // A listing, so that an edited cluster ID cannot name a folder outside the bucket.
+        let entries = std::fs::read_dir(self.bucket_dir())
+            .into_iter()
+            .flatten()
+            .flatten();
+        let objects = entries
+            .filter(|entry| entry.file_name() == *self.cluster_id)
+            .map(|entry| entry.path());
+        for folder in homes.chain(objects) {
             match std::fs::remove_dir_all(&folder) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                     return Err(Error::file(folder, error));
@@ -322,8 +330,17 @@ impl SavedCluster {
         }
         drop(RealDisk.remove(&self.dir.join(LOCK)));
         // Fails if the folder contains other files, and then it stays.
+        drop(std::fs::remove_dir(self.bucket_dir()));
         drop(std::fs::remove_dir(&self.dir));
         Ok(())
+    }
+
+    /// The folder that serves as the bucket if the cluster has tiered storage. It is canonical, because the URL of a
+    /// bucket cannot contain `..`.
+    #[must_use]
+    pub fn bucket_dir(&self) -> PathBuf {
+        let canonical = self.dir.canonicalize();
+        canonical.as_ref().unwrap_or(&self.dir).join("bucket")
     }
 }
 

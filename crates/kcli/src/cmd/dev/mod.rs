@@ -11,6 +11,7 @@ mod reconfigure;
 mod secure;
 mod show;
 mod start;
+mod tiered;
 
 use clap::Subcommand;
 use lab::cluster::Error;

@@ -6,7 +6,7 @@ use clap::Args;
 use lab::cluster::{LabNode, SavedCluster};
 
 use super::layout::{add_http_ports, add_services, plan};
-use super::secure;
+use super::{secure, tiered};
 use crate::failure::Result;
 use crate::topics::config_value;
 
@@ -36,6 +36,9 @@ pub(super) struct ClusterOptions {
     /// Enable the REST proxy on each broker, the first on port 8082. An existing cluster is restarted with it
     #[arg(long)]
     pub(super) rest_proxy: bool,
+    /// Enable tiered storage, with a folder as the bucket and short intervals. An existing cluster is restarted with it
+    #[arg(long)]
+    pub(super) tiered: bool,
 }
 
 impl ClusterOptions {
@@ -54,6 +57,7 @@ impl ClusterOptions {
             secure: cluster.admin.is_some(),
             registry: count(|node| node.registry_port.is_some()) > 0,
             rest_proxy: count(|node| node.rest_proxy_port.is_some()) > 0,
+            tiered: tiered::is_enabled(cluster),
         }
     }
 
@@ -67,6 +71,7 @@ impl ClusterOptions {
             secure: self.secure || existing.secure,
             registry: self.registry || existing.registry,
             rest_proxy: self.rest_proxy || existing.rest_proxy,
+            tiered: self.tiered || existing.tiered,
         }
     }
 
@@ -117,6 +122,7 @@ impl ClusterOptions {
             ("--secure", self.secure),
             ("--registry", self.registry),
             ("--rest-proxy", self.rest_proxy),
+            ("--tiered", self.tiered),
         ] {
             words.extend(is_set.then(|| name.to_owned()));
         }

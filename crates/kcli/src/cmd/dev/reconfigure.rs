@@ -1,11 +1,11 @@
-//! Applies `--registry`, `--rest-proxy` and `-c` to an existing cluster, by restarting it with changed files.
+//! Applies `--registry`, `--rest-proxy`, `--tiered` and `-c` to an existing cluster, by restarting it with changed files.
 
 use lab::cluster::{LabNode, SavedCluster, ServerInstallation};
 
-use super::health;
 use super::layout::add_services;
 use super::node_commands::STOP_TIMEOUT;
 use super::options::ClusterOptions;
+use super::{health, tiered};
 use crate::context::CommandContext;
 use crate::failure::{CommandFailure, Result};
 
@@ -42,8 +42,9 @@ impl ClusterReconfiguration {
             check_new_ports(&old, &new)?;
             let is_new = |pair: &(String, String)| old.service_keys().all(|known| known != *pair);
             let keys = new.service_keys().filter(is_new);
-            let keys: Vec<_> = keys.chain(options.configs.iter().cloned()).collect();
             let text = old.read_config()?;
+            let keys = keys.chain(tiered::missing_keys(&text, cluster, options));
+            let keys: Vec<_> = keys.chain(options.configs.iter().cloned()).collect();
             let changed = with_keys(&text, &keys);
             if changed != text {
                 warnings.extend(validate(cluster, &new, &keys)?);
@@ -53,6 +54,10 @@ impl ClusterReconfiguration {
                 node: new,
                 text: changed,
             });
+        }
+        if !options.sets(config::remote::URL) && options.tiered {
+            // The server warns that all brokers must share the folder, which they do on one machine.
+            warnings.retain(|warning| !warning.contains(&format!("{}: ", config::remote::URL)));
         }
         warnings.sort();
         warnings.dedup();

@@ -6,6 +6,7 @@ use std::path::Path;
 use lab::cluster::{LabNode, ProcessState, SavedCluster};
 use serde_json::json;
 
+use super::tiered;
 use crate::context::CommandContext;
 use crate::dev_cluster::DevClusterDir;
 use crate::exit::ExitReason;
@@ -85,6 +86,9 @@ pub(super) fn print(cluster: &SavedCluster, context: &CommandContext) -> Result 
     ] {
         facts.extend((!urls.is_empty()).then(|| (label, TableCell::from(urls.join("  ")))));
     }
+    if tiered::is_enabled(cluster) {
+        facts.push(("bucket", TableCell::from(tiered::folder_url(cluster))));
+    }
     if let Some(admin) = &cluster.admin {
         facts.push((
             "administrator",
@@ -136,6 +140,11 @@ pub(super) fn how_to_break(cluster: &SavedCluster, dir: Option<&Path>, context: 
         ),
         None => String::new(),
     };
+    let tiering = if tiered::is_enabled(cluster) {
+        tiered::HINTS
+    } else {
+        ""
+    };
     let path = std::env::var_os("PATH").unwrap_or_default();
     let own = std::env::current_exe().ok();
     let own = own.as_deref().and_then(Path::parent);
@@ -143,7 +152,7 @@ pub(super) fn how_to_break(cluster: &SavedCluster, dir: Option<&Path>, context: 
     context.remark(&format!(
         "
 use it
-  {found}{reach}kcli topic create cities -p 3 -r {replicas}{users}
+  {found}{reach}kcli topic create cities -p 3 -r {replicas}{users}{tiering}
 break it
   kcli drill kill --restore{place}           kill a leader under load, and check for loss
   kcli dev kill {victim}{place}                     kill a node

@@ -8,7 +8,7 @@ use lab::cluster::{ProcessState, SavedCluster};
 use super::layout::replicas;
 use super::options::ClusterOptions;
 use super::reconfigure::ClusterReconfiguration;
-use super::{conflict, health, secure, show};
+use super::{conflict, health, secure, show, tiered};
 use crate::context::CommandContext;
 use crate::dev_cluster::{DevClusterDir, dir_of};
 use crate::failure::Result;
@@ -101,6 +101,7 @@ impl DevStartArgs {
     ) -> Result {
         let replicas = replicas(&cluster.nodes).to_string();
         let mut configs = vec![("default.replication.factor".to_owned(), replicas)];
+        configs.extend(tiered::missing_keys("", cluster, &self.options));
         configs.extend(self.options.configs.iter().cloned());
         if self.options.secure {
             secure::write(cluster, &configs)?;
