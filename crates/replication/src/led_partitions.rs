@@ -29,6 +29,30 @@ pub trait LedPartitions {
     /// The session is over.
     fn close(&mut self, partition: &Self::Partition, session: SessionId);
 
+    /// [`TieredLeaderLog::restart_offset`](crate::TieredLeaderLog::restart_offset) if the partition is tiered.
+    fn restart_offset(
+        &mut self,
+        _partition: &Self::Partition,
+        _position: &LogExtent,
+        _restarted_at: Option<Offset>,
+    ) -> Option<Offset> {
+        None
+    }
+
+    /// Begins to read the producer snapshot at an offset that [`restart_offset`](Self::restart_offset) has returned.
+    /// [`ReplicationSender::on_producers`](crate::ReplicationSender::on_producers) must follow.
+    ///
+    /// # Errors
+    /// If no read has begun.
+    fn read_producers(
+        &mut self,
+        _partition: &Self::Partition,
+        _session: SessionId,
+        _offset: Offset,
+    ) -> Result<(), ReadBackoff> {
+        Err(ReadBackoff::LogChanged)
+    }
+
     /// The follower said where its log stands.
     ///
     /// # Errors

@@ -63,6 +63,7 @@ mod progress;
 mod receiver;
 mod replica;
 mod sender;
+mod tiered;
 mod watch;
 
 pub use epochs::{EpochHistory, LeaderOffsets, LogExtent, ReconcileAction};
@@ -91,4 +92,5 @@ pub use replica::{
     AckEffect, HighWatermarkAdvance, LocalReplica, ReplicaRole, ReplicaStopReason, RoleTransition,
 };
 pub use sender::{ReplicationSender, SenderLimits};
+pub use tiered::TieredLeaderLog;
 pub use watch::{IsrWatch, WatchedLeader};

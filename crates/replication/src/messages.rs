@@ -79,6 +79,18 @@ pub enum MessageToFollower<R> {
         /// What to do.
         reconcile: ReconcileAction,
     },
+    /// [`ReconcileAction::StartAt`] for a tiered partition, with a piece of the leader's producer snapshot. The follower
+    /// acts on the last piece. A stream carries one snapshot at a time.
+    StartWithProducers {
+        /// The partition.
+        handle: u32,
+        /// The new log start offset, at which the snapshot was taken.
+        offset: Offset,
+        /// The next bytes of the snapshot.
+        piece: Vec<u8>,
+        /// Whether the snapshot ends with this piece.
+        is_last: bool,
+    },
     /// Complete batches that continue the follower's log.
     Append {
         /// The partition.
@@ -111,6 +123,7 @@ impl<R> MessageToFollower<R> {
         match self {
             Self::Open { handle, .. }
             | Self::Reconcile { handle, .. }
+            | Self::StartWithProducers { handle, .. }
             | Self::Append { handle, .. }
             | Self::Offsets { handle, .. }
             | Self::Close { handle } => *handle,

@@ -30,6 +30,8 @@ const PARKED_MAX: Duration = Duration::from_secs(3);
 const OPEN_MAX: usize = 1 << 20;
 /// Messages in one frame, well below what the leader takes.
 const FRAME_ITEMS: usize = 4096;
+/// The largest producer snapshot, which is also the largest that a log reads from its disk.
+const SNAPSHOT_BYTES_MAX: usize = 512 << 20;
 
 /// Whether the leader's process is the registered one, according to the follower's metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -214,6 +216,8 @@ pub struct PendingLogCut<P> {
     pub session: SessionId,
     /// The change to make.
     pub cut: LogCut,
+    /// The leader's producer snapshot, with [`LogCut::StartAt`] in a tiered partition.
+    pub producers: Option<Vec<u8>>,
 }
 
 /// How a follower's log is truncated.
@@ -228,7 +232,7 @@ pub enum LogCut {
     },
     /// Empties the log and restarts it at `offset`.
     StartAt {
-        /// The leader's log start offset.
+        /// The new log start offset.
         offset: Offset,
     },
     /// Truncates at a range of missing records that the leader has, so that they are replicated
@@ -249,6 +253,8 @@ pub struct ReplicationReceiver<P> {
     consumed_bytes: u64,
     /// Whether `consumed_bytes` was reported to the leader.
     is_reported: bool,
+    /// The handle whose producer snapshot is arriving, with the pieces so far.
+    snapshot: Option<(u32, Vec<u8>)>,
 }
 
 impl<P> Default for ReplicationReceiver<P> {
@@ -259,6 +265,7 @@ impl<P> Default for ReplicationReceiver<P> {
             answers: Vec::new(),
             consumed_bytes: 0,
             is_reported: true,
+            snapshot: None,
         }
     }
 }
@@ -302,6 +309,14 @@ impl<P: Clone> ReplicationReceiver<P> {
             }
             MessageToFollower::Reconcile { handle, reconcile } => {
                 return self.on_reconcile(followed, handle, reconcile);
+            }
+            MessageToFollower::StartWithProducers {
+                handle,
+                offset,
+                piece,
+                is_last,
+            } => {
+                return self.on_snapshot_piece(followed, handle, &piece, is_last.then_some(offset));
             }
             MessageToFollower::Append {
                 handle,
@@ -361,6 +376,32 @@ impl<P: Clone> ReplicationReceiver<P> {
             partition: open.partition.clone(),
             session: open.session,
             cut,
+            producers: None,
+        })
+    }
+
+    /// `start_offset` is set with the last piece.
+    fn on_snapshot_piece<R>(
+        &mut self,
+        followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
+        handle: u32,
+        piece: &[u8],
+        start_offset: Option<Offset>,
+    ) -> Option<PendingLogCut<P>> {
+        let open = self.open.get(&handle)?;
+        let (owner, snapshot) = self.snapshot.get_or_insert((handle, Vec::new()));
+        if *owner != handle || snapshot.len() + piece.len() > SNAPSHOT_BYTES_MAX {
+            self.refuse(followed, handle, FollowerRejection::Diverged);
+            return None;
+        }
+        snapshot.extend_from_slice(piece);
+        let offset = start_offset?;
+        Some(PendingLogCut {
+            handle,
+            partition: open.partition.clone(),
+            session: open.session,
+            cut: LogCut::StartAt { offset },
+            producers: self.snapshot.take().map(|(_, snapshot)| snapshot),
         })
     }
 
@@ -446,6 +487,7 @@ impl<P: Clone> ReplicationReceiver<P> {
             partition,
             session,
             cut: LogCut::CopyFrom { offset },
+            producers: None,
         })
     }
 
@@ -554,6 +596,7 @@ impl<P: Clone> ReplicationReceiver<P> {
         followed: &mut impl FollowedPartitions<Partition = P, Records = R>,
         handle: u32,
     ) {
+        self.snapshot.take_if(|(owner, _)| *owner == handle);
         if let Some(open) = self.open.remove(&handle) {
             followed.close(&open.partition, open.session);
         }

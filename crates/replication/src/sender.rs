@@ -13,6 +13,8 @@
 //! their lag, because a quota pauses the whole connection at the follower and must not delay
 //! in-sync replicas.
 
+mod restarts;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
@@ -22,6 +24,7 @@ use crate::{
     FollowerRejection, LedPartitions, MessageToFollower, MessageToLeader, OutboundData,
     OutboundRecords, PartitionKey, ReadBackoff, ReconcileAction, ReplicationLane, SessionId,
 };
+use restarts::FollowerRestarts;
 
 /// How long offsets wait for records to travel with. A consumer that reads from a follower waits as long for the last
 /// records before a silence; a frame of their own costs as much as one with records.
@@ -68,6 +71,8 @@ struct Carried<P> {
     follows_from: Option<Offset>,
     /// Once the follower has acknowledged this much, the live lane takes over.
     leaves_at: Option<Offset>,
+    /// Where the follower was last told to start with the leader's producers.
+    restarted_at: Option<Offset>,
 }
 
 /// The leader's end of one stream. Times are monotonic.
@@ -99,6 +104,7 @@ pub struct ReplicationSender<P, R> {
     reading: Option<u32>,
     /// Until this time, a quota delays reads for the partitions in `data`.
     held_back_until: Option<Duration>,
+    restarts: FollowerRestarts,
 }
 
 impl<P: Clone, R> ReplicationSender<P, R> {
@@ -122,6 +128,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             consumed_bytes: 0,
             reading: None,
             held_back_until: None,
+            restarts: FollowerRestarts::new(),
         }
     }
 
@@ -231,6 +238,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             is_queued: false,
             follows_from: None,
             leaves_at: None,
+            restarted_at: None,
         };
         self.carried.insert(handle, carried);
     }
@@ -307,6 +315,11 @@ impl<P: Clone, R> ReplicationSender<P, R> {
         let (partition, session) = (&carried.partition, carried.session);
         match message {
             MessageToLeader::Position { position, .. } => {
+                if let Some(offset) = led.restart_offset(partition, &position, carried.restarted_at)
+                {
+                    carried.restarted_at = Some(offset);
+                    return self.restarts.push(handle, offset);
+                }
                 let Ok(reconcile) = led.on_position(partition, session, &position) else {
                     return self.close_and_open_again(led, handle, AFTER_MISMATCH, now);
                 };
@@ -364,6 +377,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
                 self.on_touched(led, partition);
             }
         }
+        self.begin_restart(led, now);
         if self.lane == ReplicationLane::CatchUp {
             self.catch_up(led, now);
         }
@@ -374,6 +388,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
     pub fn has_frame(&self, now: Duration) -> bool {
         let sends_data = self.lane == ReplicationLane::Live && self.has_window();
         !self.control.is_empty()
+            || self.restarts.has_piece()
             || (sends_data && !self.data.is_empty())
             || self.idle_due.is_some_and(|due| due <= now)
     }
@@ -390,6 +405,7 @@ impl<P: Clone, R> ReplicationSender<P, R> {
             // Records must not overtake what announces them.
             return frame;
         }
+        frame.extend(self.next_snapshot_piece());
         if self.lane == ReplicationLane::Live {
             self.pack_records(led, &mut frame, now);
         }

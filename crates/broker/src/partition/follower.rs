@@ -321,7 +321,8 @@ impl Partition {
         }
     }
 
-    /// Drops everything and begins at `offset`. Waits for the disk.
+    /// Drops everything and begins at `offset`, in a tiered partition with the leader's producer snapshot.
+    /// Waits for the disk.
     ///
     /// # Errors
     /// See [`FollowPartitionError`].
@@ -329,6 +330,7 @@ impl Partition {
         &self,
         session: SessionId,
         offset: Offset,
+        producers: Option<&[u8]>,
     ) -> Result<LogExtent, FollowPartitionError> {
         let mut state = self.state.lock();
         let follower = state.follower()?;
@@ -338,14 +340,26 @@ impl Partition {
             .map_err(FollowPartitionError::Refused)?;
         let log = self.log.lock();
         let partition = &self.topic_partition;
+        let (start, end) = (log.log_start_offset(), log.log_end_offset());
+        if let Some(producers) = producers {
+            if (start, end) != (offset, offset) {
+                tracing::info!(
+                    %partition, from = end, to = offset,
+                    "the log starts again with the leader's producers; older records are in the bucket"
+                );
+            }
+            // No loss is reported: diverged records above `offset` were truncated before, and others are copied again.
+            return self.cut(state, log, offset, |log| {
+                log.start_at_with_producers(offset, producers)
+            });
+        }
         tracing::info!(
-            %partition, from = log.log_end_offset(), to = offset,
+            %partition, from = end, to = offset,
             "truncated the whole log; it now starts at the leader's log start offset"
         );
         self.cut(state, log, offset, |log| {
             // Records without leader epochs cannot be compared with the leader's, so they are only copied again.
-            let is_copied_again =
-                !log.latest_epoch().is_known() && log.log_start_offset() < log.log_end_offset();
+            let is_copied_again = !log.latest_epoch().is_known() && start < end;
             let lost = cut.is_below_high_watermark && !is_copied_again;
             self.report_truncation(log, offset, lost.then_some(offset..committed));
             log.truncate_fully_and_start_at(offset)

@@ -8,11 +8,12 @@ use bytes::Bytes;
 use replication::{
     AckError, FollowerAck, IsrLimits, IsrProposal, IsrProposalFailure, LeaderOffsets, LogExtent,
     MarkUrgency, NextSend, OpenDecision, OutboundRecords, ReconcileAction, SendInfo, SessionId,
+    TieredLeaderLog,
 };
-use storage::LogReader;
+use storage::{LogReader, ProducerSnapshotJob};
 use types::{BrokerEpoch, NodeId, Offset};
 
-use super::{Effects, FollowerConnection, History, Partition, PendingWakeups, State};
+use super::{Effects, FollowerConnection, History, Partition, PendingWakeups, State, position};
 
 /// What to send for one partition.
 #[derive(Debug)]
@@ -58,6 +59,37 @@ impl Partition {
             leading.close(session);
             state.release_tail();
         }
+    }
+
+    /// See [`TieredLeaderLog::restart_offset`]. `None` also if this broker does not lead.
+    pub(crate) fn restart_offset(
+        &self,
+        follower: &LogExtent,
+        restarted_at: Option<Offset>,
+        tiered_end: Offset,
+        skips_uploaded: bool,
+    ) -> Option<Offset> {
+        let state = self.state.lock();
+        let high_watermark = state.replica.leading()?.leader.high_watermark();
+        let log = self.log.lock();
+        let leader = TieredLeaderLog {
+            extent: position(&log),
+            high_watermark,
+            tiered_end,
+            skips_uploaded,
+        };
+        leader.restart_offset(follower, restarted_at, &History(&log))
+    }
+
+    /// Prepares the producer snapshot for a follower that starts at `offset`. `None` if the session is over.
+    pub(crate) fn follower_snapshot_job(
+        &self,
+        session: SessionId,
+        offset: Offset,
+    ) -> Option<ProducerSnapshotJob> {
+        let state = self.state.lock();
+        let is_open = state.replica.leading()?.has(session);
+        is_open.then(|| self.log.lock().producer_snapshot_job(offset))
     }
 
     /// The follower said where its log stands. Returns what to answer.

@@ -125,6 +125,10 @@ impl LeaderStream {
                 sender.on_read(led, read, now);
                 continue;
             }
+            if let Poll::Ready(read) = led.poll_producers(cx) {
+                sender.on_producers(led, read, now);
+                continue;
+            }
             if sender.is_done() {
                 return Poll::Ready(LeaderStreamEnd::Done);
             }
@@ -145,6 +149,9 @@ impl LeaderStream {
                 if !items.is_empty() {
                     room.send(LeaderFrame { items });
                 }
+            }
+            if sender.has_waiting_restart() {
+                continue;
             }
             let deadline = sender.next_deadline(now).map(|at| self.began + at);
             // Partitions do not wake this task for new offsets while it has a deadline for them. If the last frame has

@@ -226,7 +226,10 @@ impl FromLeader {
             } => work
                 .partition
                 .truncate(work.session, leader_epoch, end_offset),
-            LogCut::StartAt { offset } => work.partition.start_at(work.session, offset),
+            LogCut::StartAt { offset } => {
+                work.partition
+                    .start_at(work.session, offset, work.producers.as_deref())
+            }
             LogCut::CopyFrom { offset } => work.partition.recopy(work.session, offset),
         });
         let worked = worked.await;

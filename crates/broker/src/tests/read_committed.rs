@@ -15,7 +15,7 @@ use super::*;
 use crate::partition::{AckRoute, FetchWait, Partition};
 
 /// One record of this producer's transaction.
-fn record(producer: i64, sequence: i32, timestamp: i64) -> Bytes {
+pub(super) fn record(producer: i64, sequence: i32, timestamp: i64) -> Bytes {
     let mut builder = BatchBuilder::new(Compression::None);
     builder
         .set_producer(ProducerId(producer), ProducerEpoch(0), sequence)
@@ -25,7 +25,7 @@ fn record(producer: i64, sequence: i32, timestamp: i64) -> Bytes {
     builder.build().expect("built").bytes
 }
 
-fn marker(producer: i64, outcome: Outcome) -> Bytes {
+pub(super) fn marker(producer: i64, outcome: Outcome) -> Bytes {
     let marker = EndTxnMarker {
         outcome,
         coordinator_epoch: 4,

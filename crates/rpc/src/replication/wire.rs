@@ -186,6 +186,17 @@ fn to_follower(item: WireMessageToFollower) -> LeaderItem {
                 log_start_offset: offsets.log_start_offset,
             }),
         },
+        WireMessageToFollower::StartWithProducers {
+            handle,
+            offset,
+            piece,
+            is_last,
+        } => LeaderItem::StartWithProducers(wire::StartWithProducers {
+            handle,
+            offset,
+            piece: piece.into(),
+            is_last,
+        }),
         WireMessageToFollower::Append {
             handle,
             base_offset,
@@ -237,6 +248,12 @@ fn from_leader(item: LeaderItem) -> Result<WireMessageToFollower, MalformedFrame
             reconcile: ReconcileAction::StartAt {
                 offset: offset(start.offset, "start offset")?,
             },
+        },
+        LeaderItem::StartWithProducers(start) => WireMessageToFollower::StartWithProducers {
+            handle: start.handle,
+            offset: offset(start.offset, "start offset")?,
+            piece: start.piece.into(),
+            is_last: start.is_last,
         },
         LeaderItem::Follow(follow) => WireMessageToFollower::Reconcile {
             handle: follow.handle,

@@ -69,6 +69,12 @@ fn every_leader_item() -> Vec<WireMessageToFollower> {
                 log_start_offset: 6,
             },
         },
+        WireMessageToFollower::StartWithProducers {
+            handle: 1,
+            offset: 80,
+            piece: vec![1, 2, 3],
+            is_last: true,
+        },
         WireMessageToFollower::Close { handle: 1 },
     ]
 }
@@ -245,6 +251,10 @@ fn numbers_of_a_leader_out_of_range_are_refused() {
         }),
         LeaderItem::Truncate(wire::Truncate {
             end_offset: -1,
+            ..Default::default()
+        }),
+        LeaderItem::StartWithProducers(wire::StartWithProducers {
+            offset: -1,
             ..Default::default()
         }),
         LeaderItem::StartAt(wire::StartAt {

@@ -126,7 +126,7 @@ fn a_cut_that_fails_half_way_leaves_no_high_watermark_beyond_the_log() {
     let failing = DiskFault::Error(std::io::ErrorKind::StorageFull);
     // The word about the cut is written, and the first file removed.
     disk.plan(Some(DiskOperation::Names), 4, 1, failing);
-    let failure = partition.start_at(SessionId(2), 10);
+    let failure = partition.start_at(SessionId(2), 10, None);
     assert!(failure.is_err() && partition.log().lock().is_offline());
     assert_eq!(partition.high_watermark(), 0);
 }

@@ -250,7 +250,7 @@ impl Cluster {
                     .truncate(session, leader_epoch, end_offset)
                     .map(|position| Some(report(&position))),
                 ReconcileAction::StartAt { offset } => partition
-                    .start_at(session, offset)
+                    .start_at(session, offset, None)
                     .map(|position| Some(report(&position))),
                 ReconcileAction::Follow { offset, offsets } => {
                     partition.follow(session, offset, offsets).map(ack)
@@ -267,6 +267,7 @@ impl Cluster {
             WireMessageToFollower::Offsets { offsets, .. } => {
                 partition.on_leader_offsets(session, offsets).map(|()| None)
             }
+            WireMessageToFollower::StartWithProducers { .. } => panic!("the topic is not tiered"),
             WireMessageToFollower::Close { .. } => Ok(None),
         };
         if is_cut {

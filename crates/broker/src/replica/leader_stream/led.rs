@@ -10,6 +10,8 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
+use config::ConfigValue;
+use metadata::TieringMode;
 use replication::{
     AckError, FollowerAck, FollowerRejection, LeaderOffsets, LedPartitions, LogExtent,
     OpenDecision, OpenedPartition, OutboundData, OutboundRecords, PartitionKey, ReadBackoff,
@@ -27,6 +29,8 @@ use crate::state::BrokerState;
 /// Reads of files in one turn of the connection's task. Each may have to open its file first, which takes 200 µs from the
 /// disk, and a follower with a new disk needs one of every partition.
 const READS_PER_TURN: usize = 32;
+
+const SKIPS_UPLOADED_KEY: &str = "follower.fetch.last.tiered.offset.enable";
 
 /// A read on its way.
 #[derive(Debug)]
@@ -46,6 +50,8 @@ pub(super) struct StreamLeaderPartitions {
     /// Partitions whose files are looked for, as the follower lacks records.
     file_checks: HashMap<PartitionKey, oneshot::Receiver<bool>>,
     reading: Option<Reading>,
+    /// The producer snapshot that a worker is reading.
+    producers: Option<oneshot::Receiver<Result<Vec<u8>, ReadBackoff>>>,
     /// Of this turn.
     read_count: usize,
 }
@@ -57,6 +63,7 @@ impl StreamLeaderPartitions {
             connection,
             file_checks: HashMap::new(),
             reading: None,
+            producers: None,
             read_count: 0,
         }
     }
@@ -138,6 +145,19 @@ impl StreamLeaderPartitions {
         })
     }
 
+    /// The result of [`LedPartitions::read_producers`]; pending without one.
+    pub(super) fn poll_producers(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> Poll<Result<Vec<u8>, ReadBackoff>> {
+        let Some(result) = &mut self.producers else {
+            return Poll::Pending;
+        };
+        let result = ready!(Pin::new(result).poll(cx));
+        self.producers = None;
+        Poll::Ready(result.unwrap_or(Err(ReadBackoff::Storage)))
+    }
+
     fn on_read(&self, read: &Reading, result: ReadResult) -> OutboundData<Vec<Bytes>> {
         let (partition, bytes) = (&read.partition, result.bytes.len());
         let Some(mut records) = to_records(partition, read.session, read.from, result) else {
@@ -207,7 +227,11 @@ fn to_records(
 }
 
 fn unreadable(partition: &Partition, error: &ReadError) -> OutboundData<Vec<Bytes>> {
-    OutboundData::Unreadable(match error {
+    OutboundData::Unreadable(backoff_after(partition, error))
+}
+
+fn backoff_after(partition: &Partition, error: &ReadError) -> ReadBackoff {
+    match error {
         // Retention or a deletion of records went past: the handshake finds out where to begin.
         ReadError::OffsetOutOfRange { .. } | ReadError::Changed | ReadError::WouldBlock => {
             ReadBackoff::LogChanged
@@ -217,7 +241,7 @@ fn unreadable(partition: &Partition, error: &ReadError) -> OutboundData<Vec<Byte
             warn!(%partition, %error, "records cannot be read for a follower");
             ReadBackoff::Storage
         }
-    })
+    }
 }
 
 impl LedPartitions for StreamLeaderPartitions {
@@ -248,6 +272,37 @@ impl LedPartitions for StreamLeaderPartitions {
 
     fn close(&mut self, partition: &Arc<Partition>, session: SessionId) {
         partition.close_stream(session);
+    }
+
+    fn restart_offset(
+        &mut self,
+        partition: &Arc<Partition>,
+        position: &LogExtent,
+        restarted_at: Option<Offset>,
+    ) -> Option<Offset> {
+        let tiered = partition.tiered_state();
+        let tiered = tiered.filter(|tiered| tiered.mode == TieringMode::Tiered)?;
+        let (state, image) = (&self.state, self.state.image());
+        let value =
+            state.with_broker_layers(&image, |layers| layers.broker_value(SKIPS_UPLOADED_KEY));
+        let skips_uploaded = value == Some(ConfigValue::Boolean(true));
+        partition.restart_offset(position, restarted_at, tiered.end_offset, skips_uploaded)
+    }
+
+    fn read_producers(
+        &mut self,
+        partition: &Arc<Partition>,
+        session: SessionId,
+        offset: Offset,
+    ) -> Result<(), ReadBackoff> {
+        let job = partition.follower_snapshot_job(session, offset);
+        let (job, partition) = (job.ok_or(ReadBackoff::LogChanged)?, Arc::clone(partition));
+        let result = self.state.workers.run_if_wanted(move |_is_wanted| {
+            let snapshot = job.run().map(Vec::from);
+            snapshot.map_err(|error| backoff_after(&partition, &error))
+        });
+        self.producers = Some(result.map_err(|_busy| ReadBackoff::LogChanged)?);
+        Ok(())
     }
 
     fn on_position(
