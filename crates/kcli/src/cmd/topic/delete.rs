@@ -12,6 +12,9 @@ use crate::topics;
 
 /// Delete topics and all their records.
 #[derive(Debug, Args)]
+#[command(
+    after_help = "With tiered storage, uploaded records stay in the bucket for raudal.remote.purge.delay.ms (one day), and `kcli topic restore` brings them back. All other records are deleted permanently."
+)]
 pub(crate) struct TopicDeleteArgs {
     /// The topics to delete
     #[arg(required = true, value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]

@@ -9,6 +9,7 @@ mod history;
 mod list;
 mod load;
 mod offsets;
+mod restore;
 mod trim;
 
 use clap::Subcommand;
@@ -29,6 +30,8 @@ pub(crate) enum Command {
     /// Delete topics and all their records
     #[command(visible_alias = "rm")]
     Delete(delete::TopicDeleteArgs),
+    /// Restore a deleted topic from tiered storage
+    Restore(restore::TopicRestoreArgs),
     /// Add partitions to a topic
     #[command(alias = "alter")]
     AddPartitions(add_partitions::TopicAddPartitionsArgs),
@@ -49,6 +52,7 @@ pub(crate) async fn run(command: Command, context: &CommandContext) -> Result {
         Command::List(list) => list::run(list, context).await,
         Command::Describe(describe) => describe::run(describe, context).await,
         Command::Delete(delete) => delete::run(delete, context).await,
+        Command::Restore(restore) => restore::run(restore, context).await,
         Command::AddPartitions(add) => add_partitions::run(add, context).await,
         Command::Offsets(offsets) => offsets::run(offsets, context).await,
         Command::Trim(trim) => trim::run(trim, context).await,

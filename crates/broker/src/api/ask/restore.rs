@@ -1,0 +1,211 @@
+//! Lists and restores deleted topics, and takes over the bucket. The broker authorizes, and the controller decides.
+
+use std::sync::Arc;
+
+use metadata::{DeletedRemoteTopic, v1};
+use protocol::ApiKey;
+use rpc::{RemoteStorageChange, TopicRestoration};
+use security::acl::{CLUSTER, Operation, ResourceKind};
+use tiering::restore_queries::{
+    BucketTakeOverQuery, RestorableTopic, RestorableTopicsQuery, RestoredOffsetRange,
+    TopicRestoreQuery,
+};
+use types::{ErrorCode, TopicId};
+
+use super::remote::manager;
+use super::{Asking, Refused};
+use crate::random_id::random_uuid;
+
+/// The longest valid topic name. It bounds the lines of the audit log.
+const NAME_BYTES_MAX: usize = 249;
+
+/// The restorable topics that the client may describe.
+pub(super) fn list(
+    asking: &Asking,
+    query: &RestorableTopicsQuery,
+) -> Result<Vec<RestorableTopic>, Refused> {
+    let delay = manager(&asking.state)?.config.purge_delay;
+    let delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
+    let image = asking.state.image();
+    let authorizer = asking.identity.guard(&asking.state, &image);
+    let visible = image.deleted_remote_topics().filter(|topic| {
+        query
+            .topic
+            .as_deref()
+            .is_none_or(|name| *name == *topic.name)
+            && authorizer.authorize(Operation::Describe, ResourceKind::Topic, &topic.name)
+            && topic.is_restorable()
+    });
+    let mut topics = Vec::from_iter(visible.map(|topic| {
+        RestorableTopic {
+            topic: topic.name.to_string(),
+            topic_id: topic.id.to_string(),
+            deleted_at: topic.deleted_ms,
+            purge_at: topic.deleted_ms.saturating_add(delay_ms),
+            partition_count: topic.partition_count,
+            bytes: topic
+                .pointers
+                .values()
+                .map(|state| state.bytes)
+                .fold(0, u64::saturating_add),
+        }
+    }));
+    topics.sort_by(|a, b| (&a.topic, a.deleted_at).cmp(&(&b.topic, b.deleted_at)));
+    Ok(topics)
+}
+
+/// Responds once the topic exists. Its leaders may still be repairing their logs from the bucket.
+pub(super) async fn restore_topic(
+    asking: Asking,
+    query: TopicRestoreQuery,
+) -> Result<Vec<RestoredOffsetRange>, Refused> {
+    if query.topic.len().max(query.new_name.len()) > NAME_BYTES_MAX {
+        let message = format!("a topic name has at most {NAME_BYTES_MAX} characters");
+        return Err(Refused::new(ErrorCode::InvalidTopicException, message));
+    }
+    authorize_restore(&asking, &query)?;
+    manager(&asking.state)?;
+    let deleted = find(&asking, &query)?;
+    if !query.validate_only {
+        let names = [query.topic.as_str(), &query.new_name];
+        audit(
+            &asking,
+            ApiKey::CreateTopics,
+            &names,
+            "asked the controller to restore a deleted topic",
+        );
+        let restoration = TopicRestoration {
+            former_topic_id: deleted.id,
+            topic_id: TopicId(random_uuid()),
+            name: query.new_name,
+        };
+        commit(&asking, RemoteStorageChange::RestoreTopic(restoration)).await?;
+    }
+    let ranges = (0..deleted.partition_count).map(|partition| {
+        let state = deleted
+            .pointers
+            .get(&partition)
+            .map(|state| **state)
+            .unwrap_or_default();
+        RestoredOffsetRange {
+            partition,
+            start_offset: state.start_offset,
+            end_offset: state.end_offset,
+            bytes: state.bytes,
+        }
+    });
+    Ok(ranges.collect())
+}
+
+/// Requires Alter on the cluster.
+pub(super) async fn take_over(asking: Asking, query: BucketTakeOverQuery) -> Result<(), Refused> {
+    let api = ApiKey::AlterConfigs;
+    require(
+        &asking,
+        api,
+        (Operation::Alter, ResourceKind::Cluster, CLUSTER),
+    )?;
+    manager(&asking.state)?;
+    audit(
+        &asking,
+        api,
+        &[CLUSTER],
+        "asked the controller to take over the bucket",
+    );
+    commit(&asking, RemoteStorageChange::TakeOver(query.generation)).await
+}
+
+fn authorize_restore(asking: &Asking, query: &TopicRestoreQuery) -> Result<(), Refused> {
+    let on_topic = |operation, name: &str| {
+        require(
+            asking,
+            ApiKey::CreateTopics,
+            (operation, ResourceKind::Topic, name),
+        )
+    };
+    // A deletion can be restored only once, so this takes the records away from everyone else.
+    on_topic(Operation::Delete, &query.topic)?;
+    if query.new_name != query.topic {
+        // Other ACLs apply to the new name.
+        on_topic(Operation::Read, &query.topic)?;
+        on_topic(Operation::DescribeConfigs, &query.topic)?;
+    }
+    asking
+        .require(Operation::Create, ResourceKind::Cluster, CLUSTER)
+        .or_else(|_denied| on_topic(Operation::Create, &query.new_name))
+}
+
+/// Finds the deleted topic. An ID only selects among the deletions of the name that was authorized.
+fn find(asking: &Asking, query: &TopicRestoreQuery) -> Result<Arc<DeletedRemoteTopic>, Refused> {
+    let image = asking.state.image();
+    let candidates = image.deleted_remote_topics().filter(|topic| {
+        *topic.name == *query.topic
+            && query
+                .topic_id
+                .as_ref()
+                .is_none_or(|id| *id == topic.id.to_string())
+            && topic.is_restorable()
+    });
+    let Some(latest) = candidates.max_by_key(|topic| topic.deleted_ms) else {
+        let with_id = if query.topic_id.is_some() {
+            " with this ID"
+        } else {
+            ""
+        };
+        let message = format!("the bucket has no deleted topic '{}'{with_id}", query.topic);
+        return Err(Refused::new(ErrorCode::UnknownTopicOrPartition, message));
+    };
+    if image.topic(&query.new_name).is_some() {
+        let message = format!("Topic '{}' already exists.", query.new_name);
+        return Err(Refused::new(ErrorCode::TopicAlreadyExists, message));
+    }
+    Ok(Arc::clone(latest))
+}
+
+/// Checks a permission, and logs a denial under the Kafka API that is closest to the request.
+fn require(
+    asking: &Asking,
+    api: ApiKey,
+    permission: (Operation, ResourceKind, &str),
+) -> Result<(), Refused> {
+    let (state, (operation, resource, name)) = (&asking.state, permission);
+    asking.require(operation, resource, name).map_err(|denied| {
+        state.audit.denied(
+            state.clock.monotonic(),
+            asking.identity.named(),
+            api,
+            permission,
+        );
+        Refused::new(denied.code, format!("{} '{name}'", denied.message))
+    })
+}
+
+fn audit(asking: &Asking, api: ApiKey, resources: &[&str], message: &str) {
+    let state = &asking.state;
+    if state.config.access.is_some() {
+        state.audit.changed(
+            state.clock.monotonic(),
+            asking.identity.named(),
+            api,
+            &resources,
+            message,
+        );
+    }
+}
+
+async fn commit(asking: &Asking, change: RemoteStorageChange) -> Result<(), Refused> {
+    let (principal, host) = asking.identity.named();
+    let cause = v1::Cause {
+        principal: principal.to_string(),
+        client_host: host.to_string(),
+        ..v1::Cause::default()
+    };
+    match asking.state.alter_remote_storage(change, cause).await {
+        Ok(_) => Ok(()),
+        Err(rpc::Error::Rejected { code, message }) => Err(Refused::new(code, message)),
+        Err(error) => {
+            let message = format!("{error}; the change may still take effect");
+            Err(Refused::new(ErrorCode::RequestTimedOut, message))
+        }
+    }
+}
