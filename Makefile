@@ -70,7 +70,7 @@ controls: setup ## the tests that only Apache Kafka takes part in: they show tha
 		$(CARGO) nextest run --locked --workspace --ignore-default-filter -E 'not default()'
 
 .PHONY: sim
-sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery or --shares; crates/sim)
+sim: setup ## RUNS simulated cluster lifetimes from SEED on, until one fails (SCENE=--groups, --transactions, --voters, --recovery, --shares or --tiering; crates/sim)
 	RUSTFLAGS="--cfg tokio_unstable" $(CARGO) run --profile sim --locked -p sim -- $(SCENE) --seed $(SEED) --runs $(RUNS)
 
 .PHONY: mutants
@@ -158,6 +158,13 @@ chaos: quick ## random faults by seed against a cluster of processes (DURATION=s
 upgrade: setup ## upgrades a cluster of the latest release node by node under load, rolls it back, and upgrades it again (FROM=0.1.0: no rollback)
 	RAUDAL_FORMER=$$(tests/former $(FROM)); export RAUDAL_FORMER; \
 	PATH="$$(tests/tools cargo-nextest):$$PATH" $(CARGO) nextest run --locked --workspace --no-capture raudal::a_cluster_is_upgraded
+
+.PHONY: tiered
+tiered: setup ## tiered storage against SeaweedFS: kills, cuts, a replaced disk and a restore (needs micromamba and network namespaces)
+	SEAWEEDFS=$$(tests/tools seaweedfs); KAFKA_LIBS=$$(tests/tools kafka-libs); PATH="$$(tests/tools cargo-nextest):$$PATH"; \
+	export SEAWEEDFS KAFKA_LIBS; \
+	$(CARGO) nextest run --locked --workspace -E 'package(bucket)'; \
+	CHAOS_ALL=1 tests/buckets/run s3 $(CARGO) nextest run --frozen --workspace --no-capture -E 'binary(scenarios) & test(tiered)'
 
 .PHONY: bench
 bench: setup ## micro-benchmarks of the hot paths, allocations counted

@@ -65,6 +65,9 @@ fn reason_to_leave_out(
     if scenario.needs_librdkafka && cluster_tests::load::group::librdkafka().is_none() {
         return Some("needs what tests/interop/run installs");
     }
+    if scenario.needs_s3 && std::env::var("BUCKET_SERVER").as_deref() != Ok("s3") {
+        return Some("needs SeaweedFS in a network namespace: make tiered");
+    }
     if scenario.needs_former {
         match (kind, ServerInstallation::former()) {
             (ServerSoftware::ApacheKafka, _) => return Some("is about versions of Raudal"),

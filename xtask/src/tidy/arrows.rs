@@ -67,6 +67,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "inspect",
         &[
             "types", "events", "protocol", "security", "config", "schemas", "net", "client", "rpc",
+            "tiering",
         ],
     ),
     (
@@ -118,7 +119,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "kcli",
         &[
             "types", "protocol", "security", "config", "storage", "client", "inspect", "net",
-            "rpc", "lab", "mirror", "schemas",
+            "rpc", "lab", "mirror", "schemas", "tiering",
         ],
     ),
     // tests across crates
@@ -140,7 +141,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "tiering",
         ],
     ),
-    ("cluster-tests", &["types", "protocol", "client", "lab"]),
+    (
+        "cluster-tests",
+        &["types", "protocol", "config", "bucket", "client", "lab"],
+    ),
     (
         "benches",
         &[

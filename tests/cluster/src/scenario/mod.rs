@@ -11,6 +11,7 @@ mod places;
 mod restarts;
 mod restores;
 mod sabotage;
+mod tiered;
 mod topics;
 mod transactions;
 mod upgrades;
@@ -53,6 +54,8 @@ pub struct Scenario {
     pub needs_librdkafka: bool,
     /// Whether it starts with a released version of Raudal.
     pub needs_former: bool,
+    /// Whether it needs the S3 server and the network namespace of `tests/buckets/run`.
+    pub needs_s3: bool,
     /// Whether it must have findings, because it tests the checks and not the cluster.
     pub is_sabotage: bool,
     play: Play,
@@ -78,6 +81,7 @@ macro_rules! scenario {
             needs_java: false,
             needs_librdkafka: false,
             needs_former: false,
+            needs_s3: false,
             is_sabotage: false,
             play: |run, target| Box::pin($module::$name(run, target)),
         };
@@ -221,6 +225,22 @@ pub fn all() -> Vec<Scenario> {
             transactions::producers_that_are_killed_suspended_and_replaced_leave_whole_transactions
         ),
         scenario!(transactions::transactions_survive_the_death_of_the_whole_cluster),
+        scenario!(
+            tiered::tiered_transactions_survive_a_killed_leader_and_the_loss_of_every_disk,
+            is_quick,
+            is_beyond_kafka
+        ),
+        scenario!(
+            tiered::tiered_transactions_survive_kills_cuts_and_the_loss_of_every_disk,
+            is_beyond_kafka,
+            needs_java,
+            needs_s3
+        ),
+        scenario!(
+            tiered::a_replaced_broker_copies_at_most_a_tenth_of_a_tiered_topic,
+            is_beyond_kafka,
+            needs_s3
+        ),
         scenario!(
             upgrades::a_cluster_is_upgraded_node_by_node_and_loses_nothing,
             is_quick,

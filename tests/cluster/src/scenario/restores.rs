@@ -125,7 +125,12 @@ fn back_up(run: &Run, target: &ServerInstallation, node: i32) -> Result<PathBuf>
     Ok(file)
 }
 
-fn restore(run: &Run, target: &ServerInstallation, node: i32, backup: &Path) -> Result<()> {
+pub(super) fn restore(
+    run: &Run,
+    target: &ServerInstallation,
+    node: i32,
+    backup: &Path,
+) -> Result<()> {
     raudal(run, target, node, &["format", "-c"], &["--restore"], backup)
 }
 
