@@ -105,20 +105,34 @@ pub(crate) fn records(partition: &PartitionData) -> Result<Bytes> {
         .map_or_else(Bytes::new, |records| records.to_bytes()))
 }
 
-/// `--topic --bootstrap --size` (of a value, to compute the payload) `--partition-bytes`
+/// `--topic --bootstrap --size` (of a value, to compute the payload) `--partition-bytes --once` (1: ends when all
+/// records have been read)
 pub(crate) fn run(args: &Args) -> Result<()> {
     let topic = args.text("topic")?;
     let topic_leaders = TopicLeaders::fetch(args.text("bootstrap")?, topic)?;
     let bytes_max = args.number("partition-bytes", 1 << 20)?;
     let record_bytes: u64 = args.number("size", 1024)?;
+    let is_once = args.number("once", 0)? != 0;
     let window = Window::new();
     let mut crew = Crew::new();
     for (address, partitions) in &topic_leaders.leaders {
         let reader = Reader::new(address, topic, partitions, bytes_max, 500)?;
         let window = window.clone();
-        crew.hire(move || read_again_and_again(reader, &window));
+        crew.hire(move || {
+            let read = if is_once {
+                read_once
+            } else {
+                read_again_and_again
+            };
+            Ok((read(reader, &window)?, window.now()))
+        });
     }
-    let (counts, took) = crew.run(&window, args)?;
+    let (results, mut took) = crew.run(&window, args)?;
+    let (counts, ends): (Vec<_>, Vec<_>) = results.into_iter().unzip();
+    if is_once {
+        // The crew notices the end of its threads too late for a short run.
+        took = ends.into_iter().max().unwrap_or(took);
+    }
     let records: u64 = counts.iter().map(|(records, _)| records).sum();
     let wire_bytes: u64 = counts.iter().map(|(_, bytes)| bytes).sum();
     report::result(&json!({
@@ -148,6 +162,28 @@ pub(crate) fn read_again_and_again(mut reader: Reader, window: &Window) -> Resul
             let is_end = next_offset.is_none_or(|next| next >= partition.high_watermark);
             let next_offset = next_offset.filter(|_| !is_end).unwrap_or(0);
             reader.advance(partition.partition_index, next_offset);
+        }
+    }
+    Ok((record_count, byte_count))
+}
+
+/// The number of records and bytes up to the high watermarks. Responses may be empty while tiered records are downloaded.
+fn read_once(mut reader: Reader, window: &Window) -> Result<(u64, u64)> {
+    let (mut record_count, mut byte_count) = (0, 0);
+    while !reader.at.is_empty() {
+        ensure!(!window.is_over(), "time is up at {:?}", reader.at);
+        let topics = reader.fetch()?.responses;
+        for partition in topics.iter().flat_map(|topic| &topic.partitions) {
+            let (index, bytes) = (partition.partition_index, records(partition)?);
+            byte_count += bytes.len() as u64;
+            let (count, next_offset) = outline(bytes)?;
+            record_count += count;
+            if let Some(next_offset) = next_offset {
+                reader.advance(index, next_offset);
+            }
+            reader
+                .at
+                .retain(|at| *at != (index, partition.high_watermark));
         }
     }
     Ok((record_count, byte_count))
