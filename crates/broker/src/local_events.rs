@@ -162,6 +162,23 @@ pub(crate) fn disk(broker: NodeId, is_full: bool) -> Event {
     )
 }
 
+/// Tiered storage has begun to fail with `error`, or has recovered.
+pub(crate) fn bucket(broker: NodeId, error: Option<&str>) -> Event {
+    let (code, message, details) = match error.map(bounded_name) {
+        Some(error) => (
+            EventCode::BucketFailing,
+            format!("tiered storage is failing on broker {broker}: {error}"),
+            json!({ "broker": broker.0, "error": error }),
+        ),
+        None => (
+            EventCode::BucketRecovered,
+            format!("tiered storage has recovered on broker {broker}"),
+            json!({ "broker": broker.0 }),
+        ),
+    };
+    Event::new(code, EventSubject::Broker(broker.0), message, details)
+}
+
 /// The client that requested a change. Only a Kafka client has a client ID.
 pub(crate) fn author(principal: &str, host: IpAddr, client_id: Option<&str>) -> Author {
     Author {

@@ -51,7 +51,7 @@ pub fn resource(id: i32) -> Resource {
 }
 
 /// `broker 2`, or `brokers 2, 3`.
-pub(crate) fn named(ids: &BTreeSet<i32>) -> String {
+pub fn named(ids: &BTreeSet<i32>) -> String {
     let noun = if ids.len() == 1 { "broker" } else { "brokers" };
     let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
     format!("{noun} {}", ids.join(", "))

@@ -14,6 +14,7 @@ use types::{ErrorCode, NodeId, TopicPartition};
 
 use crate::controllers::{self, QueryFailure, SilentBrokers};
 use crate::data_loss::{self, ClusterDataLoss};
+use crate::remote::ClusterRemoteStatus;
 use crate::topics::is_internal;
 use crate::{PartitionHealth, RAUDAL_VERSION, min_isr, quorum_configs};
 
@@ -41,6 +42,8 @@ pub struct ClusterSnapshot {
     pub data_loss: ClusterDataLoss,
     /// The quorum settings by live broker. Empty for Apache Kafka, and if the user may not describe configs.
     pub quorum_configs: BTreeMap<i32, QuorumVoters>,
+    /// The state of tiered storage by live broker. Empty for Apache Kafka.
+    pub remote: ClusterRemoteStatus,
     /// Whether the user may not describe all topics, and the logs of some broker are unknown. That broker may then have
     /// topics that appear nowhere in this snapshot.
     pub has_unchecked_topics: bool,
@@ -78,12 +81,17 @@ impl ClusterSnapshot {
         // Apache Kafka has no audit service, and its static quorum is always the configured one.
         let of_raudal = async {
             if !is_raudal(admin, within).await {
-                return (ClusterDataLoss::default(), BTreeMap::new());
+                return (
+                    ClusterDataLoss::default(),
+                    BTreeMap::new(),
+                    ClusterRemoteStatus::default(),
+                );
             }
             let data_loss = data_loss::data_loss(admin, &cluster, &topics, within);
-            join(
+            join3(
                 data_loss,
                 quorum_configs::of_brokers(admin, &cluster, within),
+                ClusterRemoteStatus::take(admin, &cluster, within),
             )
             .await
         };
@@ -92,7 +100,7 @@ impl ClusterSnapshot {
             log_dirs(admin, &cluster, within),
             Box::pin(of_raudal),
         );
-        let ((min_isrs, log_dirs, (data_loss, quorum_configs)), (adding, quorum)) =
+        let ((min_isrs, log_dirs, (data_loss, quorum_configs, remote)), (adding, quorum)) =
             join(of_brokers, of_controllers).await;
         let is_undecided = match &quorum {
             None => false,
@@ -111,6 +119,7 @@ impl ClusterSnapshot {
             log_dirs,
             data_loss,
             quorum_configs,
+            remote,
             has_unchecked_topics,
         };
         if is_undecided {

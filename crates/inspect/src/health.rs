@@ -96,6 +96,7 @@ impl ClusterHealth {
                 warnings.push(reason);
             }
         }
+        warnings.extend(snapshot.remote.mismatch());
         reasons.extend(reasons::summary(snapshot, now_ms));
         let partitions = snapshot.partitions();
         let count = |state| partitions.iter().filter(|(_, _, s)| *s == state).count();
@@ -193,6 +194,7 @@ fn cluster_margin(snapshot: &ClusterSnapshot, now_ms: i64) -> Option<(usize, Opt
         let smallest = of_partitions.min();
         margins.extend(smallest.map(|margin| (margin, Some(&*topic.name))));
     }
+    margins.extend(snapshot.remote.repairing().map(|_| (0, None)));
     let smallest = margins.into_iter().min_by_key(|(margin, _)| *margin);
     smallest.filter(|(margin, _)| is_complete || *margin == 0)
 }

@@ -22,6 +22,7 @@ pub mod quantity;
 mod quorum_configs;
 pub mod reasons;
 pub mod reassignments;
+pub mod remote;
 pub mod schema_records;
 pub mod schema_text;
 mod state;

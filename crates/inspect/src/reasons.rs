@@ -11,7 +11,7 @@ use crate::controllers::{LOSS, REMEDY};
 use crate::data_loss::ReplicaDataLoss;
 use crate::partition_faults::{self, PartitionFault, PartitionFaultKind};
 use crate::topics::is_internal;
-use crate::{ClusterSnapshot, brokers};
+use crate::{ClusterSnapshot, brokers, remote};
 
 /// A voter that has fetched nothing for this long does not keep up.
 const VOTER_LAG_MS: i64 = 10_000;
@@ -70,7 +70,7 @@ impl HealthReason {
         }
     }
 
-    fn blames(self, nodes: impl IntoIterator<Item = i32>) -> Self {
+    pub(crate) fn blames(self, nodes: impl IntoIterator<Item = i32>) -> Self {
         let nodes = nodes.into_iter().collect();
         Self { nodes, ..self }
     }
@@ -82,8 +82,8 @@ impl HealthReason {
 }
 
 /// The reasons of all nodes, then one for each faulty partition. Commands that restart nodes use these, because they
-/// need to know which node each fault is due to. Voter mismatches are left out: a restart is how a corrected
-/// configuration takes effect. So are discarded records, which a restart does not affect.
+/// need to know which node each fault is due to. Voter mismatches and a failing bucket are left out: a restart is how a
+/// corrected configuration takes effect. So are discarded records, which a restart does not affect.
 pub fn all(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
     let mut reasons = of_nodes(snapshot, now_ms);
     let topics = partition_faults::by_topic(snapshot);
@@ -109,6 +109,7 @@ pub(crate) fn summary(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReas
                 }),
         );
     }
+    reasons.extend(snapshot.remote.failing());
     reasons.extend(discarded(&snapshot.data_loss.discarded));
     if let count @ 1.. = snapshot.data_loss.unchecked_count {
         let message = format!(
@@ -177,6 +178,8 @@ fn of_nodes(snapshot: &ClusterSnapshot, now_ms: i64) -> Vec<HealthReason> {
         reasons.push(HealthReason::new(code, format!("broker {id}: {path} is {why}")).blames([id]));
     }
     reasons.extend(incomplete(&snapshot.data_loss.missing));
+    reasons.extend(remote::unknown(snapshot));
+    reasons.extend(snapshot.remote.repairing());
     reasons
 }
 

@@ -59,6 +59,7 @@ pub(crate) fn snapshot(fenced: &[i32], topics: Vec<Topic>) -> ClusterSnapshot {
         log_dirs: BTreeMap::new(),
         data_loss: ClusterDataLoss::default(),
         quorum_configs: BTreeMap::new(),
+        remote: crate::remote::ClusterRemoteStatus::default(),
         has_unchecked_topics: false,
     }
 }

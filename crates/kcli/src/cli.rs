@@ -95,6 +95,9 @@ pub(crate) enum Command {
     /// Describe the KRaft metadata quorum, and add or remove voters
     #[command(subcommand)]
     Quorum(cmd::quorum::Command),
+    /// Manage tiered storage: check the bucket, and show sizes and upload lag
+    #[command(subcommand)]
+    Remote(cmd::remote::Command),
     /// Mirror topics and group offsets to another cluster, and fail over consumer groups
     #[command(subcommand)]
     Mirror(cmd::mirror::Command),
@@ -117,7 +120,7 @@ pub(crate) enum Command {
     /// Inject failures under load, and verify that no acknowledged record is lost
     #[command(subcommand)]
     Drill(cmd::drill::Command),
-    /// Verify that all replicas of a topic are identical, byte for byte
+    /// Verify that all replicas of a topic are identical, or that its objects in the bucket are intact
     Audit(cmd::audit::AuditArgs),
     /// Troubleshoot: look up error codes, test listeners, dump log segments, collect a support bundle
     #[command(subcommand)]
@@ -165,6 +168,7 @@ pub(crate) async fn run(command: Command, global: &GlobalArgs, context: &Command
             cmd::partition::run(cmd::partition::Command::Move(command), context).await
         }
         Command::Quorum(command) => cmd::quorum::run(command, context).await,
+        Command::Remote(command) => cmd::remote::run(command, context).await,
         Command::Mirror(command) => cmd::mirror::run(command, context).await,
         Command::Migrate(command) => cmd::migrate::run(command, context).await,
         Command::Events(events) => cmd::events::run(events, context).await,

@@ -15,7 +15,9 @@ mod codec;
 mod local_log;
 mod manifest;
 pub mod names;
+pub mod queries;
 mod repair;
+pub mod restore_queries;
 mod segment_index;
 
 pub use archiver::{ArchiverAction, ArchiverInput, PartitionArchiver, SegmentUpload};

@@ -11,6 +11,8 @@ mod connections;
 mod events;
 mod lag;
 mod registry;
+mod remote;
+mod restore;
 mod share_inflight;
 
 use std::future::ready;
@@ -24,6 +26,10 @@ use protocol::broker_query::{self, ANSWER_BYTES_MAX, BrokerQuery, QUESTION_BYTES
 use security::acl::{Authorizer, Operation, ResourceKind};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tiering::queries::{
+    RemoteAuditQuery, RemoteBrokerStatus, RemoteCheckQuery, RemotePartitionQuery,
+};
+use tiering::restore_queries::{BucketTakeOverQuery, RestorableTopicsQuery, TopicRestoreQuery};
 use types::ErrorCode;
 
 use crate::access::ClientIdentity;
@@ -46,6 +52,17 @@ fn route(asking: Asking, query: &BrokerQuery) -> Result<Answering, Refused> {
         "registry" => registry::answer(asking, body),
         "about" => call(asking, body, |asking, ()| ready(Ok(about::answer(&asking)))),
         ConnectionListing::SUBJECT => call(asking, body, |asking, ()| connections::answer(asking)),
+        RemoteBrokerStatus::SUBJECT => {
+            call(asking, body, |asking, ()| remote::status::of_broker(asking))
+        }
+        RemotePartitionQuery::SUBJECT => call(asking, body, remote::status::of_partitions),
+        RemoteCheckQuery::SUBJECT => call(asking, body, remote::check::answer),
+        RemoteAuditQuery::SUBJECT => call(asking, body, remote::audit::answer),
+        RestorableTopicsQuery::SUBJECT => call(asking, body, |asking, query| {
+            ready(restore::list(&asking, &query))
+        }),
+        TopicRestoreQuery::SUBJECT => call(asking, body, restore::restore_topic),
+        BucketTakeOverQuery::SUBJECT => call(asking, body, restore::take_over),
         ::events::EVENTS => call(asking, body, events::events),
         ::events::HISTORY => call(asking, body, events::history),
         _ => Err(Refused::new(

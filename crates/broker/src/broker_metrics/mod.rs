@@ -17,6 +17,7 @@ mod leaderships;
 mod listeners;
 mod partitions;
 mod process;
+mod remote;
 mod replicas;
 pub(crate) mod requests;
 mod sampler;
@@ -43,6 +44,7 @@ pub(crate) struct BrokerMetrics {
     pub(crate) listeners: listeners::ListenerMetricsMap,
     pub(crate) charts: charts::ChartHistory,
     pub(crate) lags: lag::ConsumerLagMetrics,
+    pub(crate) remote: remote::RemoteStorageMonitor,
     /// How long opening the logs took.
     pub(crate) recovery: OnceLock<Duration>,
 }
@@ -56,6 +58,7 @@ impl BrokerMetrics {
             listeners: listeners::ListenerMetricsMap::default(),
             charts: charts::ChartHistory::default(),
             lags: lag::ConsumerLagMetrics::default(),
+            remote: remote::RemoteStorageMonitor::new(),
             recovery: OnceLock::new(),
         }
     }

@@ -67,6 +67,7 @@ impl ChartSampler {
         if last.is_some_and(|last| last.at_ms == at_ms) {
             return;
         }
+        super::remote::sample(state);
         let reading = Reading::take(state, at_ms, last.map(|it| it.replicas));
         if let Some(last) = last {
             let values = reading.since(last, measured.listeners.connection_count());

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::limit;
 use super::replicas::ReplicaMetricsScan;
-use super::{cluster, disks, lag, partitions, share_groups, transactions};
+use super::{cluster, disks, lag, partitions, remote, share_groups, transactions};
 use crate::stage::BrokerStage;
 use crate::state::BrokerState;
 
@@ -105,6 +105,7 @@ impl MetricsSource for BrokerMetricsExporter {
         census.write(state, page);
         transactions::write(state, page, &census.partitions);
         disks::write(state, page, census.log_bytes());
+        remote::write(state, page, topics_max);
         let mut topic_count = census.topics.len();
         if tells_of_cluster {
             cluster::write(page, &image, topics_max);

@@ -156,7 +156,7 @@ async fn brokers(admin: &Admin) -> Result<(Vec<Broker>, Vec<UnheardBroker>), Err
     ))
 }
 
-async fn within<A>(
+pub(crate) async fn within<A>(
     after: Duration,
     node: i32,
     asking: impl Future<Output = Result<A, AskError>>,

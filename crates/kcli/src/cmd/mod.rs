@@ -24,6 +24,7 @@ pub(crate) mod profile;
 pub(crate) mod quorum;
 pub(crate) mod quota;
 pub(crate) mod registry;
+pub(crate) mod remote;
 pub(crate) mod security;
 pub(crate) mod token;
 pub(crate) mod topic;

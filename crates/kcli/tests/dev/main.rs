@@ -14,8 +14,10 @@ mod mirror_status;
 mod options;
 #[path = "../promises/mod.rs"]
 mod promises;
+mod remote;
 mod scenarios;
 mod share_consume;
+mod topic_restore;
 mod transactions;
 
 use std::process::ExitCode;

@@ -3,6 +3,7 @@
 //! The comparison is [`lab::check::replicas`]; here are its options, and what is printed about it.
 
 mod progress;
+mod remote;
 mod show;
 
 use clap::Args;
@@ -19,11 +20,11 @@ use crate::{complete, topics};
 /// Verify that all replicas of a topic are identical, byte for byte.
 #[derive(Debug, Args)]
 pub(crate) struct AuditArgs {
-    /// The topic to audit
-    #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
-    topic: String,
+    /// The topic to audit. With --remote, the default is all topics
+    #[arg(value_name = "TOPIC", required_unless_present = "remote", add = ArgValueCompleter::new(complete::topics))]
+    topic: Option<String>,
     /// Audit only this partition; may be repeated
-    #[arg(short = 'p', long = "partition", value_name = "N")]
+    #[arg(short = 'p', long = "partition", value_name = "N", requires = "topic")]
     partitions: Vec<i32>,
     /// Also recompute every checksum instead of comparing the stored ones
     #[arg(long)]
@@ -31,15 +32,22 @@ pub(crate) struct AuditArgs {
     /// Fetch the batches and compare them in kcli, even if the brokers can compute digests
     #[arg(long)]
     fetch: bool,
+    /// Audit tiered storage instead: the leaders download every object, verify it, and compare it with their logs
+    #[arg(long, conflicts_with_all = ["deep", "fetch"])]
+    remote: bool,
 }
 
 /// Compares the replicas of each partition. Exit code 11 if replicas differ, 10 if a replica could not be compared or
 /// has lost the beginning of its log.
 pub(crate) async fn run(audit: AuditArgs, context: &CommandContext) -> Result {
+    let name = match audit.topic.as_deref() {
+        Some(name) if !audit.remote => name,
+        topic => return remote::run(topic, &audit.partitions, context).await,
+    };
     let admin = context.admin().await?;
-    let topic = topics::find(admin.client(), &audit.topic).await?;
-    let configs = configs(&admin, &audit.topic).await;
-    refuse_compacted(&configs, &audit.topic)?;
+    let topic = topics::find(admin.client(), name).await?;
+    let configs = configs(&admin, name).await;
+    refuse_compacted(&configs, name)?;
     let retention = AuditRetention::new(&configs, &admin);
     for wanted in &audit.partitions {
         if topic.partition(*wanted).is_none() {

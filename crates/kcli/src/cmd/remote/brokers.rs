@@ -1,0 +1,35 @@
+//! The first request of each tiered storage command, which finds out whether the cluster has a bucket.
+
+use client::Admin;
+use client::admin::AskError;
+use inspect::remote::ClusterRemoteStatus;
+
+use crate::failure::{CommandFailure, Result};
+
+/// The status of the live brokers, and the IDs of the fenced ones.
+///
+/// # Errors
+/// No broker reports a bucket.
+pub(crate) async fn with_bucket(admin: &Admin) -> Result<(ClusterRemoteStatus, Vec<i32>)> {
+    let cluster = admin.describe_cluster().await?;
+    let within = admin.client().config().request_timeout;
+    let remote = ClusterRemoteStatus::take(admin, &cluster, within).await;
+    if remote.statuses().any(|(_, status)| status.bucket.is_some()) {
+        let fenced = cluster
+            .brokers
+            .iter()
+            .filter(|broker| broker.is_fenced == Some(true));
+        return Ok((remote, fenced.map(|broker| broker.broker.id).collect()));
+    }
+    Err(match remote.brokers.into_values().find_map(Result::err) {
+        None => CommandFailure::failed("the cluster has no bucket for tiered storage")
+            .hint("set raudal.remote.url on every node, or try `kcli dev start --tiered`"),
+        Some(AskError::NotRaudal { node_id, .. }) => CommandFailure::failed(format!(
+            "this command requires Raudal, and broker {node_id} is not a Raudal broker"
+        )),
+        Some(AskError::TooOld { node_id, .. }) => CommandFailure::failed(format!(
+            "broker {node_id} runs an older version of Raudal, which has no tiered storage"
+        )),
+        Some(error) => error.into(),
+    })
+}

@@ -1,0 +1,278 @@
+//! `kcli remote status`.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use clap_complete::ArgValueCompleter;
+use client::Admin;
+use futures_util::future::join_all;
+use inspect::remote::ClusterRemoteStatus;
+use inspect::topics::is_internal;
+use tiering::queries::{RemotePartitionPage, RemotePartitionQuery, RemotePartitionStatus};
+
+use super::brokers;
+use crate::context::CommandContext;
+use crate::exit::ExitReason;
+use crate::failure::{CommandFailure, Result};
+use crate::output::{
+    ColorTone, CommandReport, FieldValue, ObjectFields, ReportPage, RowFields, TableCell, fact,
+    note,
+};
+use crate::{complete, time_spec, topics};
+
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  kcli remote status                one row for each topic
+  kcli remote status cities         one row for each partition of a topic
+  kcli remote status --partitions   one row for each partition of all topics
+
+MODE is `tiered` if old records are only in the bucket, `copied` if the bucket has a copy of the whole \
+log, and `local` if the topic is not in the bucket. LOCAL is the size on the leader's disk. LAG is the size \
+of the closed segments that are not uploaded yet. The command requires Describe on the cluster, and exits \
+with 10 if a broker or a partition has an error.";
+
+/// The notes after the table name this many topics.
+const NAMED_TOPICS_MAX: usize = 5;
+
+/// Show the local and remote size, the offsets and the upload lag of topics.
+#[derive(Debug, Args)]
+pub(crate) struct RemoteStatusArgs {
+    /// Show the partitions of this topic
+    #[arg(value_name = "TOPIC", add = ArgValueCompleter::new(complete::topics))]
+    topic: Option<String>,
+    /// Show the partitions of all topics
+    #[arg(long)]
+    partitions: bool,
+}
+
+/// The partitions of one topic, or a single partition.
+type Row<'a> = &'a [RemotePartitionStatus];
+
+/// Prints the cluster's summary and a table.
+pub(super) async fn run(args: &RemoteStatusArgs, context: &CommandContext) -> Result {
+    let admin = context.admin().await?;
+    let (remote, _) = brokers::with_bucket(&admin).await?;
+    let mut problems: Vec<_> = remote
+        .failing()
+        .into_iter()
+        .map(|reason| reason.message)
+        .collect();
+    let partitions = partitions(&admin, &remote, args.topic.as_deref(), &mut problems).await?;
+    let by_topic: Vec<Row<'_>> = partitions.chunk_by(|a, b| a.topic == b.topic).collect();
+    let (key, fields, rows) = if args.partitions || args.topic.is_some() {
+        (
+            "partitions",
+            partition_fields(),
+            partitions.chunks(1).collect(),
+        )
+    } else {
+        ("topics", topic_fields(), by_topic.clone())
+    };
+    let (json, facts) = summary(&remote)
+        .json_only("problems", fact(&problems))
+        .json_only(key, fact(fields.objects(&rows)))
+        .into_parts();
+    let page = ReportPage::default()
+        .facts(facts)
+        .table(fields.table(&rows));
+    context.output.print(&CommandReport::new(&json, page))?;
+    remark_on_local_topics(&by_topic, context);
+    if let Some(mismatch) = remote.mismatch() {
+        note(&format!("warning: {}", mismatch.message));
+    }
+    let errors = by_topic.iter().filter_map(|row| {
+        row.iter().find_map(|one| {
+            Some(format!(
+                "{}-{}: {}",
+                one.topic,
+                one.partition,
+                one.error.as_ref()?
+            ))
+        })
+    });
+    problems.extend(errors.take(NAMED_TOPICS_MAX));
+    for problem in &problems {
+        note(&format!("error: {problem}"));
+    }
+    if problems.is_empty() {
+        Ok(())
+    } else {
+        Err(CommandFailure::reported(ExitReason::Unhealthy))
+    }
+}
+
+/// All partitions in order, internal topics last. Those that no leader has reported have only an error.
+async fn partitions(
+    admin: &Admin,
+    remote: &ClusterRemoteStatus,
+    topic: Option<&str>,
+    problems: &mut Vec<String>,
+) -> Result<Vec<RemotePartitionStatus>> {
+    let topics = match topic {
+        Some(name) => vec![topics::find(admin.client(), name).await?],
+        None => admin
+            .client()
+            .all_topics()
+            .await?
+            .topics
+            .values()
+            .cloned()
+            .collect(),
+    };
+    let mut all = BTreeMap::new();
+    let mut insert = |status: RemotePartitionStatus| {
+        all.insert(
+            (
+                is_internal(&status.topic),
+                status.topic.clone(),
+                status.partition,
+            ),
+            status,
+        );
+    };
+    for topic in &topics {
+        for partition in &topic.partitions {
+            insert(RemotePartitionStatus {
+                topic: topic.name.to_string(),
+                partition: partition.index,
+                error: Some("no leader has reported this partition".to_owned()),
+                ..RemotePartitionStatus::default()
+            });
+        }
+    }
+    let responses = remote.brokers.iter().map(|(&id, status)| async move {
+        match status {
+            Ok(_) => (id, led_by(admin, id, topic).await),
+            Err(error) => (id, Err(error.clone().into())),
+        }
+    });
+    for (id, response) in join_all(responses).await {
+        match response {
+            Ok(led) => led.into_iter().for_each(&mut insert),
+            Err(failure) => problems.push(format!("broker {id}: {failure}")),
+        }
+    }
+    Ok(all.into_values().collect())
+}
+
+async fn led_by(admin: &Admin, id: i32, topic: Option<&str>) -> Result<Vec<RemotePartitionStatus>> {
+    let mut query = RemotePartitionQuery {
+        topic: topic.map(str::to_owned),
+        ..RemotePartitionQuery::default()
+    };
+    let mut led = Vec::new();
+    loop {
+        let page: RemotePartitionPage =
+            admin.ask(id, RemotePartitionQuery::SUBJECT, &query).await?;
+        led.extend(page.partitions);
+        match page.next {
+            Some(next) if next > query.from => query.from = next,
+            _ => return Ok(led),
+        }
+    }
+}
+
+fn summary(remote: &ClusterRemoteStatus) -> ObjectFields {
+    let statuses = || remote.statuses().map(|(_, status)| status);
+    let generation = match statuses().find_map(|status| status.generation) {
+        Some(generation) => fact(generation),
+        None => fact(())
+            .shown("none; after an upgrade, tiered storage requires `kcli cluster upgrade`")
+            .toned(ColorTone::Warn),
+    };
+    let take_over = if statuses().any(|status| status.is_take_over_pending) {
+        fact(true)
+            .shown("pending; the original cluster's objects are kept until `kcli remote take-over`")
+            .toned(ColorTone::Warn)
+    } else {
+        fact(false).shown("not needed")
+    };
+    let backup = match statuses().filter_map(|status| status.backup_at).max() {
+        Some(at) => fact(at).shown(time_spec::display(at)),
+        None => fact(()).shown("none reported").toned(ColorTone::Warn),
+    };
+    ObjectFields::default()
+        .with(
+            "bucket",
+            "bucket",
+            fact(statuses().find_map(|status| status.bucket.as_ref())),
+        )
+        .with("generation", "generation", generation)
+        .with("take-over", "isTakeOverPending", take_over)
+        .with("metadata backup", "metadataBackupAt", backup)
+}
+
+fn topic_fields<'a>() -> RowFields<'a, Row<'a>> {
+    let fields = RowFields::new(|row: &Row<'a>| row[0].topic.clone())
+        .text("TOPIC", "topic", |row| fact(&row[0].topic))
+        .number("PARTITIONS", "partitions", |row| fact(row.len()))
+        .text("MODE", "mode", |row| fact(mode(row)));
+    with_sizes(fields)
+}
+
+fn partition_fields<'a>() -> RowFields<'a, Row<'a>> {
+    let fields = RowFields::new(|row: &Row<'a>| format!("{}-{}", row[0].topic, row[0].partition))
+        .text("TOPIC", "topic", |row| fact(&row[0].topic))
+        .number("PARTITION", "partition", |row| fact(row[0].partition))
+        .wide("LEADER", "leader", |row| fact(row[0].leader))
+        .text("MODE", "mode", |row| fact(mode(row)))
+        .number("START", "logStartOffset", |row| {
+            fact(row[0].log_start_offset)
+        })
+        .number("LOCAL START", "localStartOffset", |row| {
+            fact(row[0].local_start_offset)
+        })
+        .number("TIERED END", "tieredEndOffset", |row| {
+            fact(row[0].tiered_end_offset)
+        })
+        .number("END", "logEndOffset", |row| fact(row[0].log_end_offset));
+    with_sizes(fields)
+}
+
+fn with_sizes<'a>(fields: RowFields<'a, Row<'a>>) -> RowFields<'a, Row<'a>> {
+    fields
+        .number("LOCAL", "localBytes", |row| sum(row, |one| one.local_bytes))
+        .number("REMOTE", "remoteBytes", |row| {
+            sum(row, |one| one.remote_bytes)
+        })
+        .number("LAG", "lagBytes", |row| sum(row, |one| one.lag_bytes))
+        .text("STATE", "state", |row| match error(row) {
+            Some(_) => fact("error").toned(ColorTone::Bad),
+            None => fact("ok").toned(ColorTone::Good),
+        })
+        .wide("ERROR", "error", |row| fact(error(row)))
+}
+
+fn mode(row: Row<'_>) -> Option<&str> {
+    row.iter().find_map(|partition| partition.mode.as_deref())
+}
+
+fn error(row: Row<'_>) -> Option<&str> {
+    row.iter().find_map(|partition| partition.error.as_deref())
+}
+
+/// The sum is unknown if one of its parts is.
+fn sum(row: Row<'_>, bytes: fn(&RemotePartitionStatus) -> Option<u64>) -> FieldValue {
+    let total: Option<u64> = row.iter().map(bytes).sum();
+    fact(total).shown(TableCell::bytes(
+        total.and_then(|total| total.try_into().ok()),
+    ))
+}
+
+fn remark_on_local_topics(topics: &[Row<'_>], context: &CommandContext) {
+    let local = topics.iter().filter(|row| {
+        mode(row) == Some(RemotePartitionStatus::LOCAL) && !is_internal(&row[0].topic)
+    });
+    let mut names: Vec<String> = local.map(|row| row[0].topic.clone()).collect();
+    if names.len() > NAMED_TOPICS_MAX {
+        let others = names.split_off(NAMED_TOPICS_MAX).len();
+        names.push(format!("and {others} more"));
+    }
+    if !names.is_empty() {
+        let names = names.join(", ");
+        context.remark(&format!(
+            "note: not in the bucket, so a restore would leave them empty: {names}"
+        ));
+        context.remark("  hint: kcli config set topic/NAME remote.storage.enable=true");
+    }
+}
