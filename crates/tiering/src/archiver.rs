@@ -99,6 +99,9 @@ pub struct PartitionArchiver {
     collector: GarbageCollector,
     /// Whether the cleaner has passed the end of a copy, so that the copy cannot be continued.
     must_replace: bool,
+    /// The log end offset when this leader began. Earlier cleaners, also on other replicas, may have removed a value in
+    /// favour of any record below it, so a new copy that ended earlier could lack that key altogether.
+    inherited_end: Option<Offset>,
     /// The base offset of the active segment, and since when it has had records that are not in the bucket.
     waiting_since: Option<(Offset, TimestampMs)>,
     /// The time of the last failure and the pause after it, until the next commit.
@@ -120,6 +123,7 @@ impl PartitionArchiver {
             pending: None,
             collector: GarbageCollector::default(),
             must_replace: false,
+            inherited_end: None,
             waiting_since: None,
             backoff: None,
         }
@@ -127,6 +131,8 @@ impl PartitionArchiver {
 
     /// The next step; `None` if nothing is due. Steps that need no bucket come first, so they continue during an outage.
     pub fn next_action(&mut self, input: &ArchiverInput<'_>) -> Option<ArchiverAction> {
+        let log_end = input.log.segments.last().map(|active| active.end_offset);
+        self.inherited_end = self.inherited_end.or(log_end);
         if let Some(state) = input.state {
             self.observe(state, input);
             // This precedes a change of mode, after which the pointer no longer hides the deleted records.
@@ -252,6 +258,8 @@ impl PartitionArchiver {
             return begins.then(|| empty(log.start_offset));
         };
         match (state.mode, wanted) {
+            // A new leader's high watermark may still be too low to trim the deleted records.
+            (TieringMode::Tiered, _) if log.start_offset < state.start_offset => None,
             (_, TieringMode::Disabled) => Some(empty(0)),
             // The copy may have keys whose tombstones the log has lost, so it is not reused.
             (TieringMode::Copied, TieringMode::Tiered) => {
@@ -358,7 +366,7 @@ impl PartitionArchiver {
             from = upload.offsets.end;
             uploads.push(upload);
         }
-        if from < state.end_offset {
+        if !state.is_empty() && from < state.end_offset.max(self.inherited_end.unwrap_or(0)) {
             uploads.clear();
         }
         uploads

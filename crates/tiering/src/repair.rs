@@ -42,8 +42,15 @@ pub fn log_repair(state: &TieredState, log: &ElectedLog) -> Option<LogRepair> {
             TieringMode::Copied | TieringMode::Tiered => Some(LogRepair::StartAtTieredEnd),
         };
     }
+    // Followers of a copied partition start without producers. So the uploader may not have known a transaction that
+    // began in deleted records, and that transaction may still be running.
+    let known_from = if state.mode == TieringMode::Copied {
+        state.start_offset
+    } else {
+        0
+    };
     let lacks_marker = log
         .open_transaction
-        .is_some_and(|first| first < state.end_offset);
+        .is_some_and(|first| (known_from..state.end_offset).contains(&first));
     (lacks_marker && !state.is_empty()).then_some(LogRepair::EndTransactions)
 }

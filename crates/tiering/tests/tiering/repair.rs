@@ -15,12 +15,16 @@ fn log_repair_lets_the_bucket_win() {
         (Tiered, 19, None, Some(5), Some(StartAtTieredEnd)),
         (Tiered, 25, Some((19, 2)), None, Some(StartAtTieredEnd)),
         (Tiered, 25, Some((19, 4)), None, Some(StartAtTieredEnd)),
+        (Tiered, 25, None, Some(9), Some(EndTransactions)),
+        (Copied, 25, None, Some(10), Some(EndTransactions)),
+        (Copied, 25, None, Some(9), None),
         (Copied, 19, None, None, Some(Download)),
         (Copied, 25, Some((22, 2)), None, Some(Download)),
         (Copied, 25, Some((22, 4)), None, None),
     ] {
         let state = TieredState {
             mode,
+            start_offset: 10,
             end_offset: 20,
             last_epoch: LeaderEpoch(3),
             ..TieredState::default()

@@ -122,6 +122,9 @@ fn switching_tiering_off_trims_exactly_the_deleted_records() {
     leader.delete_records(5);
     leader.policy.local_retention = RetentionLimits::ZERO;
     leader.policy.mode = Some(TieringMode::Disabled);
+    leader.log.high_watermark = 0;
+    assert_eq!(leader.run(), "manifest, Tiered 5..20");
+    leader.log.high_watermark = 20;
     assert_eq!(
         leader.run(),
         "trim 5, Disabled 0..0, manifest, Disabled 0..0"
@@ -218,6 +221,21 @@ fn a_copy_is_replaced_once_the_cleaner_has_passed_its_end_or_shrunk_the_log() {
     assert_eq!(leader.run(), "");
     leader.log.segments[0].bytes = 4;
     assert_eq!(leader.run(), "upload 0..10 10..20, manifest, Copied 0..20");
+}
+
+#[test]
+fn a_new_leader_replaces_a_copy_only_with_all_records_that_it_inherited() {
+    let mut leader = TestLeader::new(&[10]);
+    leader.policy.mode = Some(TieringMode::Copied);
+    leader.settle();
+    leader.append(5);
+    leader.log.segments[0].bytes = 1;
+    leader.reelect(1);
+    assert_eq!(leader.run(), "");
+    assert_eq!(
+        leader.run_after(leader.policy.roll_ms),
+        "roll, load, upload 0..10 10..15, manifest, Copied 0..15"
+    );
 }
 
 #[test]
