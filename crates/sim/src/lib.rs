@@ -30,6 +30,7 @@ pub mod recovery;
 pub mod run;
 pub mod scene;
 pub mod shares;
+pub mod tiered;
 pub mod trace;
 pub mod transaction;
 pub mod voters;

@@ -53,6 +53,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
             "--voters" => arguments.options.scene = SimScene::Voters,
             "--recovery" => arguments.options.scene = SimScene::Recovery,
             "--shares" => arguments.options.scene = SimScene::Shares,
+            "--tiering" => arguments.options.scene = SimScene::Tiering,
             "--mutants" => arguments.all_mutants = true,
             "--seed" => arguments.seed = Some(number(&value()?)?),
             "--runs" => arguments.runs = Some(number(&value()?)?),

@@ -156,6 +156,7 @@ impl Mutant {
             Self::Product(name) if name.starts_with("quorum::") => SimScene::Voters,
             Self::Product(name) if name.starts_with("transactions::") => SimScene::Transactions,
             Self::Product(name) if name.starts_with("delivery::") => SimScene::Shares,
+            Self::Product(name) if name.starts_with("tiering::") => SimScene::Tiering,
             Self::Glue(ModelMutant::ShareReadDoesNotFence) => SimScene::Shares,
             Self::Glue(mutant) if ModelMutant::OF_TRANSACTIONS.contains(&mutant) => {
                 SimScene::Transactions

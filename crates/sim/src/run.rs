@@ -11,6 +11,7 @@ use crate::plan::RunPlan;
 use crate::recovery::{self, plan::RecoveryPlan};
 use crate::scene::SimScene;
 use crate::shares::{self, plan::SharePlan};
+use crate::tiered::{self, plan::TieringPlan};
 use crate::voters;
 use crate::world::SimWorld;
 
@@ -46,6 +47,11 @@ pub fn run(options: &RunOptions) -> RunOutcome {
         let mut plan = SharePlan::of(options.seed);
         plan.faults = options.left_of(plan.faults);
         return shares::run(&plan, options.mutant, options.is_traced);
+    }
+    if options.scene == SimScene::Tiering {
+        let mut plan = TieringPlan::of(options.seed);
+        plan.faults = options.left_of(plan.faults);
+        return tiered::run(&plan, options.mutant, options.is_traced);
     }
     let mut plan = options.plan();
     plan.faults = options.left_of(plan.faults);
@@ -95,14 +101,16 @@ pub fn shrink(options: &RunOptions) -> RunOptions {
 }
 
 impl RunOptions {
-    /// What the seed stands for, unless it is about voters, recovery or share groups.
+    /// What the seed stands for, unless its scene has its own kind of plan.
     fn plan(&self) -> RunPlan {
         match self.scene {
             SimScene::Groups => RunPlan::with_groups(self.seed),
             SimScene::Transactions => RunPlan::with_transactions(self.seed),
-            SimScene::Topics | SimScene::Voters | SimScene::Recovery | SimScene::Shares => {
-                RunPlan::of(self.seed)
-            }
+            SimScene::Topics
+            | SimScene::Voters
+            | SimScene::Recovery
+            | SimScene::Shares
+            | SimScene::Tiering => RunPlan::of(self.seed),
         }
     }
 
@@ -127,6 +135,12 @@ impl RunOptions {
         }
         if self.scene == SimScene::Shares {
             let plan = SharePlan::of(self.seed);
+            let faults = plan.faults.iter();
+            let lines = faults.map(|(step, fault)| format!("at step {step:>4} {fault:?}"));
+            return (plan.to_string(), lines.collect());
+        }
+        if self.scene == SimScene::Tiering {
+            let plan = TieringPlan::of(self.seed);
             let faults = plan.faults.iter();
             let lines = faults.map(|(step, fault)| format!("at step {step:>4} {fault:?}"));
             return (plan.to_string(), lines.collect());
@@ -156,6 +170,7 @@ impl fmt::Display for RunOptions {
             SimScene::Voters => write!(f, " --voters")?,
             SimScene::Recovery => write!(f, " --recovery")?,
             SimScene::Shares => write!(f, " --shares")?,
+            SimScene::Tiering => write!(f, " --tiering")?,
         }
         if !self.without.is_empty() {
             let list: Vec<String> = self.without.iter().map(usize::to_string).collect();

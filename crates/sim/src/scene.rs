@@ -16,4 +16,6 @@ pub enum SimScene {
     Recovery,
     /// A share group, with the real share partition and share coordinator.
     Shares,
+    /// Tiered storage, with the real archiver over the real logs.
+    Tiering,
 }

@@ -127,6 +127,17 @@ const KILLERS: &[(&str, u64)] = &[
     ("delivery::ArchivedBeforeDeadLetter", 4),
     ("delivery::AbortedRecordsAcquired", 1),
     ("glue::ShareReadDoesNotFence", 1),
+    ("tiering::TrimBeforeCommit", 1),
+    ("tiering::CommitWithoutEpoch", 21),
+    ("tiering::DeleteBeforeCommit", 1),
+    ("tiering::UploadAboveLastStableOffset", 1),
+    ("tiering::StartAtWithoutProducers", 8),
+    ("tiering::LeadWithoutRepair", 3),
+    ("tiering::DivergedLogLeads", 167),
+    ("tiering::CompactedCopyContinued", 3),
+    ("tiering::BytesCountedTwice", 1),
+    ("tiering::RehearsalDeletes", 1),
+    ("tiering::FailedUploadForgotten", 3),
 ];
 
 /// Mistakes that need hundreds or thousands of seeds: `sim --mutants` hunts them.

@@ -13,6 +13,8 @@ const VOTERS_SEEDS: u64 = 30;
 const RECOVERY_SEEDS: u64 = 100;
 /// And with a share group.
 const SHARES_SEEDS: u64 = 200;
+/// And with tiered storage.
+const TIERING_SEEDS: u64 = 100;
 
 #[test]
 fn one_seed_twice_gives_identical_bytes() {
@@ -20,6 +22,7 @@ fn one_seed_twice_gives_identical_bytes() {
     assert_repeats(8, SimScene::Topics);
     assert_repeats(3, SimScene::Recovery);
     assert_repeats(3, SimScene::Shares);
+    assert_repeats(3, SimScene::Tiering);
 }
 
 #[test]
@@ -85,4 +88,35 @@ fn share_groups_keep_their_invariants() {
     let accepted = one + other;
     println!("{SHARES_SEEDS} seeds, {accepted} records accepted");
     assert!(accepted > SHARES_SEEDS * 50, "the runs do something");
+}
+
+#[test]
+fn tiered_storage_keeps_its_invariants() {
+    let (one, other) = on_two_threads(|half| {
+        let mut reached = Vec::new();
+        for seed in (1..=TIERING_SEEDS).filter(|seed| seed % 2 == half) {
+            let (options, outcome) = outcome(seed, SimScene::Tiering);
+            assert_eq!(outcome.violation, None, "{options}");
+            reached.extend(outcome.counts.into_keys());
+        }
+        reached
+    });
+    let reached = [one, other].concat();
+    for path in [
+        "copy replaced",
+        "deletion after a take-over",
+        "follower started with the leader's producers",
+        "late deletion",
+        "late write",
+        "proposal of a deposed leader",
+        "repair: downloaded the copy",
+        "repair: ended transactions",
+        "repair: started at the tiered end",
+        "restore",
+        "retention",
+        "retry of a batch that is only in the bucket",
+        "tiering switched off",
+    ] {
+        assert!(reached.contains(&path), "no run has reached: {path}");
+    }
 }

@@ -1,0 +1,190 @@
+//! Carries out the archiver's actions, one request at a time. Mirrors `broker::remote::archive`.
+
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+use metadata::TieredState;
+use tiering::{ArchiverAction, ArchiverInput, LocalLogView, LocalSegment, UploadedSegment};
+use types::{NodeId, Offset, TimestampMs};
+
+use super::bucket::BucketRequest;
+use super::control::TieringMetadata;
+use super::replica::{TieredReplica, TieredRole};
+use super::upload;
+use super::world::TieringWorld;
+
+/// An action whose requests to the bucket are not complete.
+pub(super) struct ArchiveJob {
+    action: ArchiverAction,
+    snapshot: Snapshot,
+    requests: VecDeque<BucketRequest>,
+    uploaded: Vec<UploadedSegment>,
+}
+
+/// Everything from which one action is decided.
+struct Snapshot {
+    metadata: Rc<TieringMetadata>,
+    pointer: Option<TieredState>,
+    view: LocalLogView,
+    now_ms: TimestampMs,
+}
+
+impl Snapshot {
+    fn of(replica: &TieredReplica, now_ms: TimestampMs) -> Self {
+        let log = replica.log.lock();
+        let summaries = log.segment_summaries().expect("the disk works");
+        let segments = summaries.iter().map(|summary| LocalSegment {
+            base_offset: summary.base_offset,
+            end_offset: summary.end_offset,
+            bytes: summary.bytes,
+            newest_ms: summary.times.newest(now_ms),
+        });
+        let first_open = log.first_open_transaction().unwrap_or(Offset::MAX);
+        let view = LocalLogView {
+            start_offset: log.log_start_offset(),
+            stable_offset: log
+                .last_stable_offset(replica.high_watermark)
+                .min(first_open),
+            high_watermark: replica.high_watermark,
+            segments: segments.collect(),
+            modified_ms: summaries
+                .last()
+                .map_or(now_ms, |active| active.times.modified),
+        };
+        Self {
+            metadata: Rc::clone(&replica.metadata),
+            pointer: replica.metadata.pointer(),
+            view,
+            now_ms,
+        }
+    }
+
+    fn input(&self) -> ArchiverInput<'_> {
+        ArchiverInput {
+            state: self.pointer.as_ref(),
+            log: &self.view,
+            policy: &self.metadata.policy,
+            owns_ancestors: self.metadata.generation().owns_ancestors,
+            now_ms: self.now_ms,
+        }
+    }
+}
+
+impl TieringWorld<'_> {
+    pub(super) fn archive(&mut self, id: NodeId) {
+        if matches!(self.replicas[&id].role, TieredRole::Repairing) {
+            self.repair(id);
+            return self.assign(id);
+        }
+        let Some(mut job) = self.replica(id).job.take().or_else(|| self.next_job(id)) else {
+            return;
+        };
+        if self.random.one_in(4) {
+            self.replica(id).job = Some(job);
+            return;
+        }
+        let succeeded = self.request(job.requests.pop_front().unwrap_or(BucketRequest::Read));
+        if succeeded && !job.requests.is_empty() {
+            self.replica(id).job = Some(job);
+        } else {
+            self.complete(id, &job, succeeded);
+        }
+    }
+
+    /// The leader ends, but its request in flight still arrives.
+    pub(super) fn abandon_job(&mut self, id: NodeId) {
+        let job = self
+            .replicas
+            .get_mut(&id)
+            .and_then(|replica| replica.job.take());
+        if let Some(request) = job.and_then(|mut job| job.requests.pop_front()) {
+            self.delay(request);
+        }
+    }
+
+    /// Carries out the next action if it needs no bucket, and otherwise prepares its requests.
+    fn next_job(&mut self, id: NodeId) -> Option<ArchiveJob> {
+        let now_ms = self.now_ms();
+        let replica = self.replica(id);
+        let snapshot = replica.leads().then(|| Snapshot::of(replica, now_ms))?;
+        let TieredRole::Leading(archiver) = &mut replica.role else {
+            return None;
+        };
+        let (action, log) = (
+            archiver.next_action(&snapshot.input())?,
+            replica.log.clone(),
+        );
+        self.check_action(id, &action, &snapshot.input());
+        let (mut requests, mut uploaded) = (VecDeque::new(), Vec::new());
+        match &action {
+            ArchiverAction::Propose(state) => self.propose(id, *state),
+            ArchiverAction::Roll => log.lock().roll_active().expect("the disk works"),
+            ArchiverAction::TrimLocal(offset) => {
+                log.lock()
+                    .increment_log_start(*offset)
+                    .expect("the offset is in the log");
+            }
+            ArchiverAction::Upload(uploads) => {
+                for upload in uploads {
+                    let (segment, puts) =
+                        upload::scan(&log, upload, uploads.last() == Some(upload));
+                    uploaded.push(segment);
+                    requests.extend(puts);
+                }
+            }
+            ArchiverAction::WriteManifest(objects) => {
+                requests.extend(
+                    objects
+                        .iter()
+                        .map(|(object, bytes)| BucketRequest::Put(*object, bytes.clone())),
+                );
+            }
+            ArchiverAction::Delete(objects) => {
+                requests.push_back(BucketRequest::Delete(objects.clone()));
+            }
+            ArchiverAction::LoadManifest(_) | ArchiverAction::List => {}
+        }
+        match &action {
+            ArchiverAction::WriteManifest(objects) => {
+                self.say(id, format_args!("writes {:?}", objects[0].0));
+            }
+            ArchiverAction::Propose(state) => {
+                self.say(id, format_args!("proposes state {}", state.sequence));
+            }
+            _ => self.say(id, format_args!("{action:?}")),
+        }
+        action.needs_bucket().then_some(ArchiveJob {
+            action,
+            snapshot,
+            requests,
+            uploaded,
+        })
+    }
+
+    fn complete(&mut self, id: NodeId, job: &ArchiveJob, succeeded: bool) {
+        let (input, now_ms, is_current) =
+            (job.snapshot.input(), self.now_ms(), self.is_current(id));
+        let Some(TieredRole::Leading(archiver)) =
+            self.replicas.get_mut(&id).map(|replica| &mut replica.role)
+        else {
+            return;
+        };
+        match &job.action {
+            _ if !succeeded => archiver.on_failed(&job.action, input.policy, now_ms),
+            ArchiverAction::LoadManifest(id) => match self.bucket.manifest(*id) {
+                Some(manifest) => archiver.on_manifest_loaded(manifest),
+                None => archiver.on_failed(&job.action, input.policy, now_ms),
+            },
+            ArchiverAction::Upload(_) => archiver.on_uploaded(&job.uploaded, &input),
+            ArchiverAction::WriteManifest(_) => archiver.on_manifest_written(),
+            ArchiverAction::List => {
+                archiver.on_listed(&Vec::from_iter(self.bucket.objects.keys().copied()), &input);
+                if is_current {
+                    self.bucket.unlisted.clear();
+                }
+            }
+            ArchiverAction::Delete(objects) => archiver.on_deleted(objects),
+            ArchiverAction::Propose(_) | ArchiverAction::Roll | ArchiverAction::TrimLocal(_) => {}
+        }
+    }
+}
