@@ -148,16 +148,6 @@ impl TieringWorld<'_> {
                 .expect("the log is readable");
             if !read.bytes.is_empty() {
                 let appended = follower.log.lock().append_as_follower(read.bytes);
-                let starts_in_batch = read.first_offset < follower.start_offset();
-                if appended.is_err() && starts_in_batch && leader.metadata.tiered().is_none() {
-                    follower
-                        .log
-                        .lock()
-                        .truncate_fully_and_start_at(offset)
-                        .expect("the disk works");
-                    return self
-                        .count("limit: a diverged follower refuses the leader's first batch");
-                }
                 appended.expect("the batches continue the log");
                 self.say(id, format_args!("copies up to {}", read.next_offset));
             }
