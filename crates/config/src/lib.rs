@@ -36,6 +36,7 @@ pub mod otel;
 mod problem;
 pub mod properties;
 pub mod providers;
+mod reader;
 pub mod remote;
 pub mod sasl;
 pub mod security_keys;

@@ -1,10 +1,13 @@
 //! The typed configuration of a topic.
 
+mod remote;
+
+pub use remote::{RemoteTopicConfig, check_remote};
+
 use crate::config_error::ConfigError;
 use crate::key::{ConfigKey, ConfigKeyScope};
 use crate::layers::{ConfigLayers, MIN_INSYNC_REPLICAS};
 use crate::properties::Properties;
-use crate::remote::RemoteTopicConfig;
 use crate::table;
 use crate::value::ConfigValue;
 
@@ -198,7 +201,7 @@ pub fn effective(layers: &ConfigLayers<'_>) -> TopicConfig {
     }
 }
 
-/// Checks all overrides of one topic together. [`crate::remote::check_topic`] checks those of tiered storage.
+/// Checks all overrides of one topic together. [`check_remote`] checks those of tiered storage.
 ///
 /// # Errors
 /// A key is unknown, a value is invalid, or two values contradict each other.
@@ -224,8 +227,8 @@ pub fn check<'a>(
 }
 
 /// Reads the effective values of topic keys.
-pub(crate) struct TopicConfigReader<'r, 'a> {
-    pub(crate) layers: &'r ConfigLayers<'a>,
+struct TopicConfigReader<'r, 'a> {
+    layers: &'r ConfigLayers<'a>,
 }
 
 impl TopicConfigReader<'_, '_> {
@@ -243,7 +246,7 @@ impl TopicConfigReader<'_, '_> {
         ConfigValue::parse(key.kind(), default).expect("a default is of its key's type")
     }
 
-    pub(crate) fn long(&self, name: &str) -> i64 {
+    fn long(&self, name: &str) -> i64 {
         match self.value(name) {
             ConfigValue::Whole(n) => n,
             other => unreachable!("{name} is a whole number, not {other:?}"),
@@ -286,7 +289,7 @@ impl TopicConfigReader<'_, '_> {
         }
     }
 
-    pub(crate) fn boolean(&self, name: &str) -> bool {
+    fn boolean(&self, name: &str) -> bool {
         match self.value(name) {
             ConfigValue::Boolean(yes) => yes,
             other => unreachable!("{name} is a boolean, not {other:?}"),
@@ -308,7 +311,7 @@ impl TopicConfigReader<'_, '_> {
     }
 }
 
-pub(crate) fn limit(n: i64) -> Option<i64> {
+fn limit(n: i64) -> Option<i64> {
     (n >= 0).then_some(n)
 }
 

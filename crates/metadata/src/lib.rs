@@ -49,9 +49,11 @@ pub use hash::content_hash;
 pub use image::{ActiveController, BROKER_DRAIN, MetadataImage, MetadataOffset, TopicNames};
 pub use record::v1;
 pub use record::{Kind, MetadataRecord};
-pub use remote::{DeletedRemoteTopic, PurgeStage, RemoteGeneration};
 pub use replay::{ReplayError, ReplayErrorKind, replay, replay_more};
-pub use restore::{CounterExhaustedError, RestoredEnd, relocated, restored};
+pub use restore::{CounterExhaustedError, relocated, restored};
 pub use snapshot::{snapshot, snapshot_records};
-pub use tiered::{RemoteObjectId, TieredState, TieringMode};
+pub use tiered::{
+    DeletedRemoteTopic, PurgeStage, RemoteGeneration, RemoteObjectId, RestoredEnd, TieredState,
+    TieringMode,
+};
 pub use topic::{InvalidPartition, PartitionRegistration, TopicImage};

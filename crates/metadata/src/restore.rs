@@ -20,7 +20,7 @@ use crate::{
     ActiveController, BrokerRegistration, MetadataImage, MetadataOffset, PartitionRegistration,
     TopicImage,
 };
-pub use bucket::{RestoredEnd, relocated};
+pub use bucket::relocated;
 
 /// Where the clock of 32-bit counters begins: 2026-01-01. They count its seconds, which lasts until 2094.
 const CLOCK_BEGINS_MS: TimestampMs = 1_767_225_600_000;

@@ -1,6 +1,12 @@
-//! What the metadata know of the bucket: one pointer for each partition (`docs/adr/0028-tiered-storage.md`).
+//! What the metadata know of the bucket: one pointer for each partition, the cluster's generation, and the deleted topics
+//! that still have objects (`docs/adr/0028-tiered-storage.md`).
 
-use types::{LeaderEpoch, Offset, TimestampMs, TopicId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use types::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, is_internal_topic};
+
+use crate::ResourceConfigs;
 
 /// Identifies one write of a partition's leader to the bucket. Later writes have greater IDs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -101,4 +107,78 @@ impl TieredState {
     pub const fn is_empty(&self) -> bool {
         self.start_offset >= self.end_offset
     }
+}
+
+/// Separates the objects of a restored cluster from those of the clusters that it descends from.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RemoteGeneration {
+    /// The generation under which this cluster writes: the time of its creation, in milliseconds since 1970.
+    pub current: i64,
+    /// The earlier generations, whose objects this cluster may still read.
+    pub ancestors: Vec<i64>,
+    /// Whether this cluster may delete the objects of its ancestors (`kcli remote take-over`).
+    pub owns_ancestors: bool,
+}
+
+/// How far the purge of a deleted topic has advanced. It never goes back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PurgeStage {
+    /// No object has been deleted.
+    Retained,
+    /// Objects are being deleted, so the topic cannot be restored any more.
+    Purging,
+    /// The remaining objects belong to ancestors, which this cluster did not own at the time.
+    AwaitingTakeOver,
+}
+
+/// A deleted topic that still has objects in the bucket. It is either restored or purged.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeletedRemoteTopic {
+    /// The name, which other topics may have as well.
+    pub name: Arc<str>,
+    /// The ID that the topic had.
+    pub id: TopicId,
+    /// The time of the deletion, by the controller's clock.
+    pub deleted_ms: TimestampMs,
+    /// The configs that were set on the topic.
+    pub configs: ResourceConfigs,
+    /// The number of replicas of the first partition, without those that a reassignment was removing.
+    pub replication_factor: i32,
+    /// The number of partitions, including those without a pointer.
+    pub partition_count: i32,
+    /// The greatest leader epoch of all partitions.
+    pub leader_epoch: LeaderEpoch,
+    /// The last pointer of each partition that had one.
+    pub pointers: BTreeMap<PartitionIndex, Arc<TieredState>>,
+    /// How far the purge has advanced.
+    pub stage: PurgeStage,
+}
+
+impl DeletedRemoteTopic {
+    /// Whether the topic can be restored. Internal topics cannot, because their coordinators recreate them.
+    #[must_use]
+    pub fn is_restorable(&self) -> bool {
+        let mut pointers = self.pointers.values();
+        self.stage == PurgeStage::Retained
+            && !is_internal_topic(&self.name)
+            && pointers.any(|state| state.mode != TieringMode::Disabled)
+    }
+
+    /// The folders with the topic's objects. A topic that was restored before can have several.
+    #[must_use]
+    pub fn folders(&self) -> BTreeSet<TopicId> {
+        self.pointers.values().map(|state| state.folder).collect()
+    }
+}
+
+/// Where a partition's records ended after a restore that may have lost later ones. New records reuse the offsets from
+/// there on, so positions that were stored before the restore are valid only up to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RestoredEnd {
+    /// The time of the restore, which is the generation that it began.
+    pub restored_ms: TimestampMs,
+    /// Greater than the epoch of every leader before the restore, and less than that of every later one.
+    pub leader_epoch: LeaderEpoch,
+    /// The exclusive end of the restored records.
+    pub end_offset: Offset,
 }

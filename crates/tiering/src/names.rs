@@ -11,7 +11,7 @@
 use metadata::RemoteObjectId;
 use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 
-/// An object of one partition. Manifests sort first, so they are deleted before the objects that they name.
+/// An object of one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RemoteObject {
     /// A [`RemoteManifest`](crate::RemoteManifest).

@@ -9,7 +9,7 @@ use super::url::{BucketProvider, BucketUrl, may_have_credentials};
 use super::{URL, plugin};
 use crate::problem::StartupProblem;
 use crate::properties::Properties;
-use crate::server::read::BrokerConfigReader;
+use crate::reader::BrokerConfigReader;
 
 pub(super) const ENDPOINT: &str = "raudal.remote.endpoint";
 pub(super) const REGION: &str = "raudal.remote.region";

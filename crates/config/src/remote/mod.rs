@@ -1,4 +1,4 @@
-//! Tiered storage: a node's bucket, and the topic configs that use it.
+//! Tiered storage: a node's bucket.
 //!
 //! `raudal.remote.url` enables tiered storage, unless `remote.log.storage.system.enable` is explicitly false. The keys
 //! of Aiven's plugin need that switch, as they do in Kafka. Earlier releases ignored them, so a plugin configuration
@@ -9,19 +9,17 @@ mod plugin;
 mod source;
 #[cfg(test)]
 mod tests;
-mod topic;
 mod url;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use bucket::{BucketConfig, BucketCredentials, BucketSecret};
-pub use topic::{RemoteTopicConfig, check_topic};
 pub use url::{BucketProvider, BucketUrl, BucketUrlError};
 
 use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
-use crate::server::read::BrokerConfigReader;
+use crate::reader::BrokerConfigReader;
 use source::BucketKeySource;
 
 /// The key that names the bucket.

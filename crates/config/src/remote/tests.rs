@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::server::{ServerConfig, StartupContext};
+use crate::topic::{RemoteTopicConfig, check_remote};
 use crate::{ConfigLayers, ConfigValue, describe};
 
 const PLUGIN: &str = "remote.log.storage.system.enable=true
@@ -213,7 +214,7 @@ fn topic(overrides: &str) -> Result<RemoteTopicConfig, String> {
         resource: Some(&|key| overrides.get(key)),
         ..ConfigLayers::default()
     };
-    check_topic(&layers, false).map_err(|error| error.to_string())?;
+    check_remote(&layers, false).map_err(|error| error.to_string())?;
     Ok(crate::topic::effective(&layers).remote)
 }
 

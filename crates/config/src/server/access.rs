@@ -4,9 +4,9 @@ use security::Principal;
 use security::acl::AuthorizerConfig;
 
 use super::listeners::{ListenerProtocol, NodeListeners};
-use super::read::BrokerConfigReader;
 use crate::problem::{StartupProblem, StartupWarning};
 use crate::properties::Properties;
+use crate::reader::BrokerConfigReader;
 
 const CLASS: &str = "authorizer.class.name";
 const SUPER_USERS: &str = "super.users";

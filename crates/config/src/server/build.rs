@@ -11,7 +11,6 @@ use super::listen::{self, CONTROLLER_NAMES};
 use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
 use super::missing_quorum::{KRAFT_KEYS, sign_of_several_brokers};
 use super::quorum::{BOOTSTRAP, QuorumVoters, VOTERS};
-use super::read::BrokerConfigReader;
 use super::roles::{ProcessRoles, ROLES};
 use super::settings::{
     ClientTelemetry, Elections, Events, Fetching, Groups, Logs, MetadataLog, Metrics,
@@ -23,6 +22,7 @@ use super::{access, checks, node_logins};
 use crate::otel::OtlpExportConfig;
 use crate::problem::{StartupProblem, StartupProblems, StartupWarning};
 use crate::properties::Properties;
+use crate::reader::BrokerConfigReader;
 use crate::remote::{self, BucketProvider, BucketUrl, RemoteStorageConfig};
 use crate::sasl::SaslServerConfig;
 use crate::value::items;

@@ -1,10 +1,10 @@
 //! Checks values against each other, as Kafka does when it starts. Kafka refuses to start, but here older versions have
 //! accepted such files, and a node must still start after an upgrade. So these are warnings.
 
-use super::read::BrokerConfigReader;
 use crate::group;
 use crate::problem::StartupWarning;
 use crate::properties::Properties;
+use crate::reader::BrokerConfigReader;
 
 /// Keys whose values must be between two limits, which are keys too.
 const WITHIN_LIMITS: &[&str] = &[

@@ -3,8 +3,8 @@
 
 use super::addresses::HostAndPort;
 use super::listeners::{ListenerConfig, ListenerProtocol, NodeListeners};
-use super::read::BrokerConfigReader;
 use crate::problem::{StartupProblem, StartupWarning};
+use crate::reader::BrokerConfigReader;
 use crate::tls::HTTP_KEYS;
 
 const LISTENERS: &str = HTTP_KEYS[0];

@@ -2,9 +2,9 @@
 
 use super::addresses::HostAndPort;
 use super::listeners::{AdvertisedListener, ListenerConfig, ListenerProtocol, NodeListeners};
-use super::read::BrokerConfigReader;
 use super::roles::ProcessRoles;
 use crate::problem::StartupProblem;
+use crate::reader::BrokerConfigReader;
 use crate::value::items;
 
 const LISTENERS: &str = "listeners";

@@ -17,7 +17,6 @@ mod listeners;
 pub(crate) mod missing_quorum;
 mod node_logins;
 mod quorum;
-pub(crate) mod read;
 mod roles;
 mod secrets;
 mod settings;

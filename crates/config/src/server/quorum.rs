@@ -3,8 +3,8 @@
 use types::NodeId;
 
 use super::addresses::HostAndPort;
-use super::read::BrokerConfigReader;
 use crate::problem::StartupProblem;
+use crate::reader::BrokerConfigReader;
 use crate::value::items;
 
 /// The voters of the metadata quorum, as far as they are configured.

@@ -1,7 +1,7 @@
 //! What the node is: a broker, a controller, or both.
 
-use super::read::BrokerConfigReader;
 use crate::problem::StartupProblem;
+use crate::reader::BrokerConfigReader;
 
 pub(super) const ROLES: &str = "process.roles";
 

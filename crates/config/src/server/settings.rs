@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use security::token::TokenSecretKey;
 
-use super::read::BrokerConfigReader;
 use crate::properties::Properties;
+use crate::reader::BrokerConfigReader;
 
 macro_rules! settings {
     ($(

@@ -39,7 +39,7 @@ pub(super) fn check_topic(
              with `remote.storage.enable=false,remote.log.delete.on.disable=true`."
         )));
     }
-    config::remote::check_topic(&layers, current.remote.storage_enable)
+    config::topic::check_remote(&layers, current.remote.storage_enable)
 }
 
 /// Checks that no tiered topic inherits compaction from the new dynamic configs of one broker, or of all brokers

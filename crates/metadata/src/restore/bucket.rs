@@ -3,24 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use types::{
-    BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, Uuid,
-};
+use types::{BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, PartitionIndex, TimestampMs, Uuid};
 
 use crate::topic::placement_of;
-use crate::{BrokerRegistration, MetadataImage, PartitionRegistration, TopicImage, v1};
-
-/// Where a partition's records ended after a restore that may have lost later ones. New records reuse the offsets from
-/// there on, so positions that were stored before the restore are valid only up to it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RestoredEnd {
-    /// The time of the restore, which is the generation that it began.
-    pub restored_ms: TimestampMs,
-    /// Greater than the epoch of every leader before the restore, and less than that of every later one.
-    pub leader_epoch: LeaderEpoch,
-    /// The exclusive end of the restored records.
-    pub end_offset: Offset,
-}
+use crate::{
+    BrokerRegistration, MetadataImage, PartitionRegistration, RestoredEnd, TopicImage, v1,
+};
 
 impl From<&RestoredEnd> for v1::RestoredEnd {
     fn from(end: &RestoredEnd) -> Self {

@@ -1,8 +1,8 @@
 //! The tiered storage configs of a topic. The refusals have Kafka's texts, which tools and users search for.
 
+use super::{TopicConfigReader, limit};
 use crate::config_error::ConfigError;
 use crate::layers::ConfigLayers;
-use crate::topic::{TopicConfigReader, limit};
 
 /// The tiered storage settings of a topic, with the special values -2 and -1 resolved.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub struct RemoteTopicConfig {
 }
 
 impl RemoteTopicConfig {
-    pub(crate) fn read(reader: &TopicConfigReader<'_, '_>) -> Self {
+    pub(super) fn read(reader: &TopicConfigReader<'_, '_>) -> Self {
         let [bytes, ms] = RetentionLimits::read(reader);
         Self {
             storage_enable: reader.boolean("remote.storage.enable"),
@@ -42,7 +42,7 @@ impl RemoteTopicConfig {
 ///
 /// # Errors
 /// The retention limits contradict each other, or tiering is disabled without consent to the deletion.
-pub fn check_topic(layers: &ConfigLayers<'_>, was_enabled: bool) -> Result<(), ConfigError> {
+pub fn check_remote(layers: &ConfigLayers<'_>, was_enabled: bool) -> Result<(), ConfigError> {
     let reader = TopicConfigReader { layers };
     let config = RemoteTopicConfig::read(&reader);
     if !config.storage_enable {
